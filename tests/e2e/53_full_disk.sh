@@ -81,12 +81,11 @@ is_empty() { member_is m1 initialised && ! find "$DIR/m1/raft" "$DIR/m1/store" -
 t "its disk is full half-way" refused_text 1 'the disk is full, and nothing was brought back: make room' half_way "$DIR/m1/raft/open-4" 1 "$DIR/m1/filler" restore
 t "it is as empty as before" wait_ok 20 "an empty member" is_empty
 rm -f "$DIR/m1/filler"
-restore >"$DIR/said" 2>&1 &
-half=$!
-t "with room the same command begins once more" wait_ok 20 "rows" test -e "$DIR/m1/raft/open-4"
-kill -KILL "$(daemon_pid m1)"
-wait "$half"
-t "its daemon is killed meanwhile" test $? -ne 0
+daemon=$(daemon_pid m1)
+LEFT="kill" half_way "$DIR/m1/raft/open-4" 1 "$DIR/watched" restore >"$DIR/said" 2>&1
+said=$?
+t "with room the same command begins once more" wait_ok 20 "the daemon's end" test ! -e "/proc/$daemon"
+t "its daemon is killed meanwhile" test "$said" -ne 0
 whole_or_empty() { is_empty || back_again; }
 t "it is as empty as before once more, or whole where it was that quick" wait_ok 20 "the member" whole_or_empty
 restored() { back_again || restore; }

@@ -2,14 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """half_way.py PID FILE BYTES FILLER [LEFT]: waits until FILE has so many bytes, holds the process, fills the disk
 of FILLER but for LEFT bytes, and lets the process go on. FILLER is there, and empty, once it watches. So a disk is full
-half-way, however fast the machine is. A member looks at its disk each second: it is held for longer, and looks first."""
+half-way, however fast the machine is. A member looks at its disk each second: it is held for longer, and looks first.
+With `kill` for LEFT the process is killed at that point, and nothing is filled."""
 import os
 import signal
 import sys
 import time
 
 pid, path, most, filler = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.argv[4]
-left = int(sys.argv[5]) if len(sys.argv) > 5 else 0
+left = sys.argv[5] if len(sys.argv) > 5 else "0"
 end = time.monotonic() + 60
 with open(filler, "wb"):
     pass
@@ -21,11 +22,14 @@ while True:
         pass
     if time.monotonic() > end:
         sys.exit(f"{path} did not come")
+if left == "kill":
+    os.kill(pid, signal.SIGKILL)
+    sys.exit()
 os.kill(pid, signal.SIGSTOP)
 held = time.monotonic()
 try:
     with open(filler, "wb", buffering=0) as file:
-        while (disk := os.statvfs(filler)).f_bavail * disk.f_frsize > left:
+        while (disk := os.statvfs(filler)).f_bavail * disk.f_frsize > int(left):
             file.write(bytes(1 << 16))
 except OSError:
     pass  # it is full

@@ -42,6 +42,29 @@ static bool is_authorized(void *arg)
     return m->fake.authorized(m->fake.impl);
 }
 
+static bool sees_three_well(void *arg)
+{
+    const struct on_member *o = arg;
+    struct cluster_member member[LIMIT_MEMBERS];
+    bool well = cluster_members(o->k->member[o->i].cluster, member, LIMIT_MEMBERS) == 3;
+    for (unsigned i = 0; i < 3 && well; i++) {
+        well = member[i].alive && member[i].authorized;
+    }
+    return well;
+}
+
+/* It comes to that, and stays so for a while. */
+static void expect_votes(struct cluster_kit *k, unsigned i, unsigned voters, unsigned standbys)
+{
+    struct on_member voting = { .k = k, .i = i, .vote = REPLICA_VOTER, .wanted = voters };
+    struct on_member standing_by = { .k = k, .i = i, .vote = REPLICA_STANDBY, .wanted = standbys };
+    cr_expect(cluster_kit_until(k, has_votes, &voting, 15000));
+    cr_expect(cluster_kit_until(k, has_votes, &standing_by, 15000));
+    cluster_kit_run(k, 2000);
+    cr_expect_eq(cluster_kit_votes(k, i, REPLICA_VOTER), voters);
+    cr_expect_eq(cluster_kit_votes(k, i, REPLICA_STANDBY), standbys);
+}
+
 static void three(struct cluster_kit *k)
 {
     cluster_kit_open(k);
@@ -51,7 +74,6 @@ static void three(struct cluster_kit *k)
 Test(cluster_members, one_creates_two_join_and_writes_are_forwarded)
 {
     static struct cluster_kit k;
-    struct cluster_member member[LIMIT_MEMBERS];
     three(&k);
     cr_expect(k.member[0].spent_at_m3, "the invite was spent before M3 was asked for");
     cr_expect_eq(k.member[1].authorized, 1u);
@@ -63,11 +85,8 @@ Test(cluster_members, one_creates_two_join_and_writes_are_forwarded)
     struct on_member there = { .k = &k, .i = other, .number = 1 };
     cr_expect(cluster_kit_until(&k, has_client, &there, 3000), "visible elsewhere");
     cr_expect(cluster_kit_until(&k, cluster_kit_digests_equal, &k, 3000));
-    cluster_kit_run(&k, 1500);
-    cr_assert_eq(cluster_members(k.member[follower].cluster, member, LIMIT_MEMBERS), 3u);
-    for (unsigned i = 0; i < 3; i++) {
-        cr_expect(member[i].alive && member[i].authorized, "%s", member[i].name);
-    }
+    struct on_member here = { .k = &k, .i = follower };
+    cr_expect(cluster_kit_until(&k, sees_three_well, &here, 10000));
     cluster_kit_close(&k);
 }
 
@@ -313,19 +332,13 @@ Test(cluster_members, a_pair_has_one_voter_and_four_have_three)
     cluster_kit_must_create(&k, 0);
     cluster_kit_up(&k, 1);
     cluster_kit_must_join(&k, 1, 0);
-    cluster_kit_run(&k, 3000);
-    cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_VOTER), 1u);
-    cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_STANDBY), 1u);
+    expect_votes(&k, 0, 1, 1);
     (void)cluster_kit_must_write(&k, 1, 1);
     for (unsigned i = 2; i < 4; i++) {
         cluster_kit_up(&k, i);
         cluster_kit_must_join(&k, i, 0);
     }
-    struct on_member voters = { .k = &k, .vote = REPLICA_VOTER, .wanted = 3 };
-    cr_expect(cluster_kit_until(&k, has_votes, &voters, 10000));
-    cluster_kit_run(&k, 2000);
-    cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_VOTER), 3u);
-    cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_STANDBY), 1u);
+    expect_votes(&k, 0, 3, 1);
     cluster_kit_close(&k);
 }
 
@@ -383,9 +396,7 @@ Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
                  ERR_OK);
     cr_assert(cluster_kit_until(&k, cluster_kit_answered, &read, 6000));
     cr_expect_eq(read.error, ERR_OK);
-    cluster_kit_run(&k, 3000);
-    cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_VOTER), 3u,
-                 "a reader and a standby beside three");
+    expect_votes(&k, 0, 3, 2); /* a reader and a standby beside three */
     cr_expect(stands(&reader));
     struct standing standby = { &k, 0, 4, REPLICA_STANDBY, false };
     cr_expect(stands(&standby));
@@ -404,8 +415,8 @@ Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
     three(&k);
     cluster_kit_up(&k, 3);
     cluster_kit_must_join(&k, 3, 0);
-    cluster_kit_run(&k, 2000);
-    cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_VOTER), 3u);
+    expect_votes(&k, 0, 3, 1);
+    cr_assert(cluster_kit_until(&k, has_leader, &k, 15000));
     const unsigned old = cluster_kit_leader(&k);
     cluster_kit_must_set_reader(&k, (old + 1) % 3, old, true, ERR_OK);
     struct on_member elsewhere = { .k = &k, .i = old };
@@ -416,9 +427,7 @@ Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
     cr_expect(cluster_kit_until(&k, has_votes, &voters, 15000), "the standby votes in its place");
     (void)cluster_kit_must_write(&k, old, 3);
     cluster_kit_must_set_reader(&k, old, old, false, ERR_OK);
-    cluster_kit_run(&k, 2000);
-    cr_expect_eq(cluster_kit_votes(&k, old, REPLICA_VOTER), 3u, "four have three voters");
-    cr_expect_eq(cluster_kit_votes(&k, old, REPLICA_STANDBY), 1u);
+    expect_votes(&k, old, 3, 1);
     cluster_kit_close(&k);
 }
 
@@ -491,11 +500,6 @@ Test(cluster_members, a_joiner_that_dies_after_m4_is_in_the_roster)
     cluster_kit_close(&k);
 }
 
-static bool has_joined(void *arg)
-{
-    return cluster_kit_join_end(arg) == ERR_OK;
-}
-
 static void ignore_index(void *arg, enum err e, uint64_t index)
 {
     (void)arg;
@@ -517,7 +521,7 @@ Test(cluster_members, a_machine_that_takes_a_lost_one_s_address_becomes_a_member
     struct cluster_kit_join_under_way *join = cluster_kit_join_begin(&k, 1, 0);
     cr_assert(cluster_kit_until(&k, has_two_rows, &k, 10000));
     c->health->membership.busy = false;
-    cr_expect(cluster_kit_until(&k, has_joined, join, 10000));
+    cr_expect_eq(cluster_kit_join_end(join), ERR_OK);
     struct standing second = { .k = &k, .at = 0, .member = 1, .vote = REPLICA_STANDBY };
     cr_expect(cluster_kit_until(&k, stands, &second, 10000));
     cr_expect_eq(cluster_kit_votes(&k, 0, REPLICA_STANDBY), 1u, "the lost one's is gone");

@@ -181,7 +181,6 @@ Test(cluster_transfer, goes_on_where_it_was_after_a_broken_connection)
     struct at there = { .k = &k, .i = 1, .number = 150 };
     cr_assert(cluster_kit_until(&k, has_client, &there, 60000));
     cr_expect_eq(status_of(&k, 1).fetches, 1);
-    cluster_kit_run(&k, 500);
     cr_expect_eq(cluster_kit_join_end(j), ERR_OK);
     cluster_kit_close(&k);
 }
@@ -260,6 +259,7 @@ static uint64_t room(void)
     return (uint64_t)st.f_bavail * st.f_frsize;
 }
 
+/* It is, and has heard that the other one has come to the index in `bytes`. */
 static bool is_low(void *arg)
 {
     const struct at *a = arg;
@@ -268,7 +268,7 @@ static bool is_low(void *arg)
     unsigned low = 0, enough = 0;
     for (unsigned i = 0; i < count; i++) {
         low += m[i].space == CLUSTER_SPACE_LOW ? 1 : 0;
-        enough += !m[i].self && m[i].alive && m[i].applied_index > 0 ? 1 : 0;
+        enough += !m[i].self && m[i].alive && m[i].applied_index >= a->bytes ? 1 : 0;
     }
     return low == 1 && enough == 1;
 }
@@ -284,14 +284,18 @@ Test(cluster_transfer, a_member_low_on_disk_leaves_it_to_another)
     cluster_kit_up(&k, 1);
     cluster_kit_must_join(&k, 1, 0);
     must_write(&k, 0, 151, 250);
-    struct at at = { .k = &k, .i = 0 };
+    /* Up to a new snapshot, so that the join brings no newer one that the other may lack. */
+    const uint64_t cut = status_of(&k, 0).snapshot_index;
+    struct at at = { .k = &k, .i = 0, .number = 250 };
+    while (status_of(&k, 0).snapshot_index == cut) {
+        at.bytes = cluster_kit_must_write(&k, 0, ++at.number);
+    }
     cr_assert(cluster_kit_until(&k, is_low, &at, 20000));
     k.transfer_rate = 40000;
     cluster_kit_up(&k, 2);
     struct cluster_kit_join_under_way *j = cluster_kit_join_begin(&k, 2, 0);
     struct at there = { .k = &k, .i = 2, .number = 250 };
     cr_assert(cluster_kit_until(&k, has_client, &there, 60000), "%s", transfer_of(&k, 2).text);
-    cluster_kit_run(&k, 500);
     cr_expect_eq(cluster_kit_join_end(j), ERR_OK);
     cr_expect_geq(status_of(&k, 2).fetches, 2, "the first was refused");
     cluster_kit_close(&k);

@@ -8,7 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -30,13 +32,30 @@ static uint64_t now_ms(void)
     return clock_mono_ms(clock_system());
 }
 
+enum { FIRST_PORT = 10000, BLOCKS = 500, BLOCK_PORTS = 40 };
+
+/* A block of ports is this process's while it has the block's name among the abstract sockets. */
+static unsigned take_block(void)
+{
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    for (unsigned i = 0; i < BLOCKS; i++) {
+        const unsigned first = FIRST_PORT + ((unsigned)getpid() + i) % BLOCKS * BLOCK_PORTS;
+        struct sockaddr_un name = { .sun_family = AF_UNIX };
+        (void)snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "ringkeep-test-ports-%u", first);
+        if (bind(fd, (const struct sockaddr *)&name, sizeof name) == 0) {
+            return first;
+        }
+    }
+    abort();
+}
+
 /* A block for each process: tests run side by side, and what the kernel calls free another
  * may have taken by the time it is used. The port after a member's peer port is its transfer port. */
 unsigned cluster_kit_port(void)
 {
-    enum { FIRST = 10000, BLOCKS = 500, PORTS = 40 };
-    static unsigned calls;
-    return FIRST + (unsigned)getpid() % BLOCKS * PORTS + 2 * calls++ % PORTS;
+    static unsigned first, calls;
+    first = first != 0 ? first : take_block();
+    return first + 2 * calls++ % BLOCK_PORTS;
 }
 
 /* -- stepping ----------------------------------------------------------------------- */
@@ -736,6 +755,7 @@ void cluster_kit_join(struct cluster_kit *k,
 }
 
 struct cluster_kit_join_under_way {
+    struct cluster_kit *kit;
     struct cluster_kit_answer answer;
 };
 
@@ -750,11 +770,13 @@ struct cluster_kit_join_under_way *cluster_kit_join_begin(struct cluster_kit *k,
     memcpy(address[0], k->member[donor].join, LIMIT_ADDRESS);
     begin_join(k, joiner, &v, (const char(*)[LIMIT_ADDRESS])address, 1, &j.answer);
     assert(j.answer.error == ERR_OK);
+    j.kit = k;
     return &j;
 }
 
-enum err cluster_kit_join_end(const struct cluster_kit_join_under_way *j)
+enum err cluster_kit_join_end(struct cluster_kit_join_under_way *j)
 {
+    (void)cluster_kit_until(j->kit, was_answered, &j->answer, 40000);
     return j->answer.calls == 1 ? j->answer.error : ERR_WRONG_STATE;
 }
 
