@@ -51,6 +51,7 @@
 #define LIMIT_ASSIGNMENTS_PER_CLIENT 3500u
 #define LIMIT_OBJECTS_PER_KEYRING 1000000u
 #define LIMIT_INVITES 64u
+#define LIMIT_IDS_TOGETHER 64u /* writes of a client whose ids begin alike */
 #define LIMIT_OUTCOME_WINDOW 1000000u /* indexes whose outcomes are remembered */
 #define LIMIT_RESERVATIONS 64u
 #define LIMIT_SWEEP_COMMANDS 256u /* a second, of 32 rows each, for what a deleted keyring left */
@@ -72,6 +73,8 @@
 #define LIMIT_JOIN_CONNECTIONS 8u
 #define LIMIT_PEER_CONNECTIONS 128u
 #define LIMIT_REQUESTS_PER_CONNECTION 64u
+#define LIMIT_SEND_TOGETHER 8u   /* requests of a program's threads that leave together, */
+#define LIMIT_SEND_TOGETHER_MS 2u /* and how long the first may wait for that */
 #define LIMIT_TURNS_CREDIT_MS 10u /* of others' work, that a client gets at once after a pause */
 #define LIMIT_TURN_REQUESTS 512u /* taken at a door in one turn of the loop, of all clients; */
 #define LIMIT_TURN_SHARE 64u     /* of one at most, */
@@ -83,6 +86,8 @@
 #define LIMIT_PROPOSAL_BATCH 1024u
 #define LIMIT_PROPOSAL_BATCH_SIZE 1048576u /* bytes of one raft append or message */
 #define LIMIT_RAFT_BATCHES 8u                     /* appended, not yet committed */
+#define LIMIT_RAFT_GATHER_MS 5u                   /* behind such a one, the next waits so long for more entries */
+#define LIMIT_LOG_FILES_ENDING 4u                 /* threads that wait for the kernel to let go of a file of the log */
 #define LIMIT_RAFT_MESSAGE_ENTRIES 256u           /* entries in one AppendEntries */
 #define LIMIT_INDEX_WAITERS 4096u
 #define LIMIT_GROUP_COMMIT_ENTRIES 8000u
@@ -210,8 +215,12 @@
 #define LIMIT_RING_LARGE_SLOTS 8u
 #define LIMIT_RING_LARGE 131072u
 #define LIMIT_RING_WAIT_MS 50u
-#define LIMIT_RING_DEFERRED 8u     /* replies of a busy worker that share one wake-up */
+#define LIMIT_RING_GATHERED 32u    /* requests of one turn of the daemon's loop that share one wake-up */
+#define LIMIT_RING_DEFERRED 8u     /* replies of a busy worker that do, */
+#define LIMIT_RING_DEFER_US 150u   /* and more, until they have taken so long */
 #define LIMIT_RING_DEFER_MS 4u     /* the longest that such a reply waits, but for one operation */
+#define LIMIT_RING_LINGER_US 150u  /* that a worker waits awake for the next call, */
+#define LIMIT_RING_LINGER_CALLS 8u /* after so many at most that came as soon */
 #define LIMIT_CORE_WAITING 4096u   /* calls of one client that wait for a worker; of each of n that wait, an n-th */
 #define LIMIT_KEYGEN_WAITING 8u    /* of them, long RSA keys: one is made at a time */
 #define LIMIT_CORE_AHEAD_US 1000u  /* of clients' work that lies in one worker's ring; the rest waits in turns. */
