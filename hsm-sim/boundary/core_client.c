@@ -17,8 +17,8 @@
 #include <uv.h>
 
 #include "base/clock.h"
-#include "base/crypt/digest.h"
 #include "base/turns.h"
+#include "hsm-sim/boundary/core_blamed.h"
 #include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_deaths.h"
 #include "hsm-sim/boundary/ring.h"
@@ -61,11 +61,6 @@ struct lane {
     bool over;   /* its worker ended: the same */
 };
 
-struct blamed {
-    uint8_t hash[DIGEST_SIZE];
-    uint64_t until_ms;
-};
-
 struct core_rings {
     struct core seam;
     struct lane lane[LIMIT_WORKERS];
@@ -76,9 +71,8 @@ struct core_rings {
     unsigned working[TURNS_KINDS];
     uint64_t short_ns; /* when a client's short call ended last, while clients share the core */
     uv_timer_t timer;
-    struct blamed blamed[LIMIT_QUARANTINE];
-    unsigned next_blamed;
-    uint64_t blamed_until_ms; /* none is in force after this */
+    uv_idle_t kick; /* runs before the loop sleeps */
+    struct core_blamed blamed;
     uint64_t order;
     struct core_rings_stats stats;
     struct buf reply;
@@ -99,6 +93,11 @@ static uint64_t now_ns(void)
 }
 
 /* -- calls -------------------------------------------------------------------------- */
+
+static struct bytes request_of(const struct call *c)
+{
+    return bytes_of(c->request, c->size);
+}
 
 static void call_finish(struct call *c, enum err e, const struct core_reply *reply)
 {
@@ -177,53 +176,27 @@ static enum err call_make(struct core_rings *r, const struct core_request *reque
     return ERR_OK;
 }
 
-/* -- quarantine ------------------------------------------------------------------------ */
-
-/* Of what a retry repeats: neither handle nor request id nor whose it is. */
-static void call_hash(const struct call *c, uint8_t out[DIGEST_SIZE])
-{
-    uint8_t head[CORE_REQUEST_HEAD];
-    struct bytes pieces[2] = { { head, sizeof head },
-                               { c->request + sizeof head, c->size - sizeof head } };
-    memcpy(head, c->request, sizeof head);
-    memset(head + 8, 0, 8);
-    memset(head + 32, 0, 24);
-    memset(head + 96, 0, sizeof head - 96);
-    digest_sha256(pieces, 2, out);
-}
-
-static void blame(struct core_rings *r, const struct call *c)
-{
-    struct blamed *b = &r->blamed[r->next_blamed++ % LIMIT_QUARANTINE];
-    call_hash(c, b->hash);
-    b->until_ms = now_ms() + LIMIT_QUARANTINE_MS;
-    r->blamed_until_ms = b->until_ms;
-    r->stats.quarantined++;
-}
-
-static bool is_blamed(const struct core_rings *r, const struct call *c, uint64_t now)
-{
-    uint8_t hash[DIGEST_SIZE];
-    if (now >= r->blamed_until_ms) {
-        return false;
-    }
-    call_hash(c, hash);
-    for (unsigned i = 0; i < LIMIT_QUARANTINE; i++) {
-        bool same =
-            bytes_equal(bytes_of(r->blamed[i].hash, sizeof hash), bytes_of(hash, sizeof hash));
-        if (same && r->blamed[i].until_ms > now) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* -- lanes ------------------------------------------------------------------------------- */
 
+static void on_kick(uv_idle_t *kick)
+{
+    struct core_rings *r = kick->data;
+    for (unsigned i = 0; i < r->lanes; i++) {
+        ring_kick(r->lane[i].ring);
+    }
+    (void)uv_idle_stop(kick);
+}
+
+/* A worker that was woken for the first call of a turn would sleep again before the second. */
 static enum err lane_submit(struct lane *l, struct call *c)
 {
     unsigned slot = 0;
-    TRY(ring_submit_sized(l->ring, bytes_of(c->request, c->size), c->reply_size, &slot));
+    ring_defer(l->ring);
+    TRY(ring_submit_sized(l->ring, request_of(c), c->reply_size, &slot));
+    (void)uv_idle_start(&l->owner->kick, on_kick);
+    if (ring_deferred(l->ring) >= LIMIT_RING_GATHERED) {
+        ring_kick(l->ring);
+    }
     assert(slot < SLOTS && l->call[slot] == NULL);
     l->call[slot] = c;
     c->order = ++l->owner->order;
@@ -236,11 +209,14 @@ static enum err lane_submit(struct lane *l, struct call *c)
 }
 
 /* Its worker may compute it with calls like it that are there (hsm-sim/lanes/lanes.h). What it costs
- * is known, and not much. */
+ * is known, and not much. While nobody else waits, the next computation is filled before it begins. */
 static bool lane_has_company(const struct lane *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;
-    return alike > 0 && alike < ring_worker_lanes(l->ring) &&
+    const unsigned lanes = ring_worker_lanes(l->ring);
+    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_AHEAD_US;
+    const unsigned rounds = lanes > 1 && brief && !turns_shared(l->owner->turns) ? 2 : 1;
+    return alike > 0 && alike < rounds * lanes &&
            c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
 }
 
@@ -303,7 +279,7 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
 /* Copies of a request that ended a worker may wait already. True: this one waits no more. */
 static bool refuse_late(struct core_rings *r, struct call *c)
 {
-    const bool blamed = c->blames != r->stats.quarantined && is_blamed(r, c, now_ms());
+    const bool blamed = c->blames != r->stats.quarantined && core_blamed_has(&r->blamed, request_of(c), now_ms());
     c->blames = r->stats.quarantined;
     if (blamed) {
         turns_take(r->turns, &c->turn);
@@ -491,7 +467,8 @@ static void lane_died(struct lane *l, enum ring_end end)
                                              : place_of(c, suspect, end);
         fate[count] = core_deaths_judge(end, place, c->repeats, c->tried);
         if (is_refused_now(c, suspect, fate[count])) {
-            blame(r, c);
+            core_blamed_add(&r->blamed, request_of(c), now_ms());
+            r->stats.quarantined++;
         }
         failed[count++] = lane_release(l, i, 0);
     }
@@ -644,7 +621,7 @@ static enum err rings_call(void *impl,
         return ERR_CANCELLED;
     }
     TRY(call_make(r, request, &c));
-    if (is_blamed(r, c, now)) {
+    if (core_blamed_has(&r->blamed, request_of(c), now)) {
         call_finish(c, ERR_QUARANTINED, NULL);
         return ERR_QUARANTINED;
     }
@@ -678,7 +655,7 @@ static void rings_free(struct core_rings *r)
 static void on_closed(uv_handle_t *handle)
 {
     struct core_rings *r;
-    if (handle->type == UV_TIMER) {
+    if (handle->type != UV_POLL) {
         r = handle->data;
     } else {
         r = ((struct lane *)handle->data)->owner;
@@ -741,8 +718,9 @@ enum err core_rings_open(struct uv_loop_s *loop,
     r->seam.impl = r;
     r->stats.workers = workers;
     (void)uv_timer_init(loop, &r->timer);
-    r->timer.data = r;
-    r->open_handles = 1;
+    (void)uv_idle_init(loop, &r->kick);
+    r->timer.data = r->kick.data = r;
+    r->open_handles = 2;
     e = lanes_open(r, loop, fds, workers);
     if (e == ERR_OK) {
         e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &room);
@@ -777,6 +755,7 @@ void core_rings_close(struct core_rings *c)
     finish_waiting(c, UINT64_MAX, ERR_CANCELLED);
     finish_refused(c, ERR_CANCELLED);
     uv_close((uv_handle_t *)&c->timer, on_closed);
+    uv_close((uv_handle_t *)&c->kick, on_closed);
 }
 
 struct core_rings_stats core_rings_stats(const struct core_rings *c)

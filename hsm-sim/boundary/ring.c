@@ -61,6 +61,7 @@ struct ring_shared {
     _Atomic uint32_t worker_defers; /* replies lie there whose wake-up is still to come */
     _Atomic uint64_t worker_end;    /* the launcher's word: epoch of the worker, enum ring_end */
     alignas(LINE) _Atomic uint32_t worker_sleeps;
+    _Atomic uint32_t daemon_defers; /* the same of requests; an older daemon leaves 0 */
     alignas(LINE) _Atomic uint32_t daemon_sleeps;
     struct ring_queue submission, completion;
     alignas(LINE) _Atomic uint32_t size[SLOTS];
@@ -84,7 +85,7 @@ struct ring {
     uint32_t worker_epoch, daemon_epoch;
     uint64_t lost;
     bool deferring;
-    unsigned deferred;        /* worker: replies since the last wake-up */
+    unsigned deferred;        /* entries since the last wake-up */
     bool follows_crash;       /* worker */
     uint32_t cost;            /* worker: of the next reply; daemon: of the last */
     bool busy[SLOTS];         /* daemon: in flight; worker: taken, not replied */
@@ -186,6 +187,52 @@ static void drain_event(int fd)
 
 /* -- both sides ----------------------------------------------------------------- */
 
+static void wake_other(struct ring *r)
+{
+    if (r->worker) {
+        wake(&r->shared->daemon_sleeps, r->wake_daemon);
+    } else {
+        wake(&r->shared->worker_sleeps, r->wake_worker);
+    }
+}
+
+static _Atomic uint32_t *own_defers(struct ring *r)
+{
+    return r->worker ? &r->shared->worker_defers : &r->shared->daemon_defers;
+}
+
+/* An entry for the other side, and its wake-up unless that is deferred. */
+static void give(struct ring *r, uint64_t entry)
+{
+    if (r->deferring && r->deferred++ == 0) {
+        atomic_store_explicit(own_defers(r), 1, memory_order_relaxed);
+    }
+    queue_push(r->worker ? &r->shared->completion : &r->shared->submission, &r->tail, entry);
+    if (!r->deferring) {
+        wake_other(r);
+    }
+}
+
+void ring_defer(struct ring *r)
+{
+    r->deferring = true;
+}
+
+void ring_kick(struct ring *r)
+{
+    r->deferring = false;
+    if (r->deferred > 0) {
+        r->deferred = 0;
+        wake_other(r);
+        atomic_store_explicit(own_defers(r), 0, memory_order_release);
+    }
+}
+
+unsigned ring_deferred(const struct ring *r)
+{
+    return r->deferred;
+}
+
 enum err ring_create(int fds[3])
 {
     int memory = memfd_create("ringkeep-ring", MFD_CLOEXEC | MFD_ALLOW_SEALING);
@@ -268,6 +315,7 @@ static void daemon_start(struct ring *r)
     r->tail = atomic_load(&s->submission.tail);
     r->head = atomic_load(&s->completion.tail);
     atomic_store(&s->completion.head, r->head);
+    atomic_store(&s->daemon_defers, 0);
     atomic_store(&s->daemon_sleeps, 1);
 }
 
@@ -344,8 +392,7 @@ enum err ring_submit_sized(struct ring *r, struct bytes request, size_t reply_si
     ring_slot_copy_in(r, taken, request);
     atomic_store_explicit(&r->shared->cost[taken], 0, memory_order_relaxed);
     atomic_store_explicit(&r->shared->mark[taken], RING_NOT_BEGUN, memory_order_relaxed);
-    queue_push(&r->shared->submission, &r->tail, entry_make(r, taken, r->daemon_epoch));
-    wake(&r->shared->worker_sleeps, r->wake_worker);
+    give(r, entry_make(r, taken, r->daemon_epoch));
     *slot = taken;
     return ERR_OK;
 }
@@ -544,13 +591,7 @@ enum err ring_reply(struct ring *r, unsigned slot, struct bytes reply)
     ring_slot_copy_in(r, taken, reply);
     atomic_store_explicit(&r->shared->cost[taken], r->cost, memory_order_relaxed);
     r->cost = 0;
-    if (r->deferring && r->deferred++ == 0) {
-        atomic_store_explicit(&r->shared->worker_defers, 1, memory_order_relaxed);
-    }
-    queue_push(&r->shared->completion, &r->tail, entry_make(r, taken, asked));
-    if (!r->deferring) {
-        wake(&r->shared->daemon_sleeps, r->wake_daemon);
-    }
+    give(r, entry_make(r, taken, asked));
     return ERR_OK;
 }
 
@@ -577,33 +618,16 @@ void ring_tell_cost(struct ring *r, uint32_t ns)
     r->cost = ns;
 }
 
-void ring_defer(struct ring *r)
+bool ring_has_requests(struct ring *r)
 {
-    assert(r->worker);
-    r->deferring = true;
-}
-
-void ring_kick(struct ring *r)
-{
-    assert(r->worker);
-    r->deferring = false;
-    if (r->deferred > 0) {
-        r->deferred = 0;
-        wake(&r->shared->daemon_sleeps, r->wake_daemon);
-        atomic_store_explicit(&r->shared->worker_defers, 0, memory_order_release);
-    }
-}
-
-unsigned ring_deferred(const struct ring *r)
-{
-    return r->deferred;
+    return !queue_empty(&r->shared->submission, r->head);
 }
 
 bool ring_sleep_begin(struct ring *r)
 {
     atomic_store_explicit(&r->shared->worker_sleeps, 1, memory_order_relaxed);
     atomic_thread_fence(memory_order_seq_cst);
-    if (!queue_empty(&r->shared->submission, r->head)) {
+    if (ring_has_requests(r)) {
         atomic_store_explicit(&r->shared->worker_sleeps, 0, memory_order_relaxed);
         return false;
     }
@@ -618,8 +642,10 @@ int ring_wake_fd(const struct ring *r)
 /* Timed out with work there although the flag is still up: nobody woke us. */
 void ring_sleep_end(struct ring *r, bool timed_out)
 {
-    bool up = atomic_exchange(&r->shared->worker_sleeps, 0) != 0;
-    if (timed_out && up && !queue_empty(&r->shared->submission, r->head)) {
+    const bool unsaid = timed_out && ring_has_requests(r) &&
+                        atomic_load(&r->shared->daemon_defers) == 0;
+    const bool up = atomic_exchange(&r->shared->worker_sleeps, 0) != 0;
+    if (unsaid && up) {
         r->lost++;
         atomic_store_explicit(&r->shared->worker_lost, r->lost, memory_order_relaxed);
     }

@@ -39,6 +39,12 @@ void ring_tell_end(const int fds[3], enum ring_end how);
 /* Either side maps the descriptors; takes them over. Checks size and seals. */
 enum err ring_attach(const int fds[3], bool worker, struct ring **out) MUST_USE;
 void ring_detach(struct ring *r);
+/* Either side may let what it gives share a wake-up: between ring_defer and ring_kick it lies
+ * in the queue, where the other side sees it if it is awake, but wakes nobody. The number
+ * that wait for a kick is ring_deferred. */
+void ring_defer(struct ring *r);
+void ring_kick(struct ring *r);
+unsigned ring_deferred(const struct ring *r);
 
 /* -- daemon ---------------------------------------------------------------- */
 /* Takes a free slot of fitting size. ERR_BUSY: none free; ERR_TOO_LARGE. */
@@ -86,12 +92,7 @@ bool ring_follows_crash(const struct ring *r);
 void ring_tell_lanes(struct ring *r, unsigned lanes);
 /* What the next reply took, for ring_last_cost. */
 void ring_tell_cost(struct ring *r, uint32_t ns);
-/* A busy worker may let replies share a wake-up: between ring_defer and ring_kick
- * replies lie in the queue, where a daemon that is awake sees them, but wake nobody.
- * The number that wait for a kick is ring_deferred. */
-void ring_defer(struct ring *r);
-void ring_kick(struct ring *r);
-unsigned ring_deferred(const struct ring *r);
+bool ring_has_requests(struct ring *r);
 /* Waits at most LIMIT_RING_WAIT_MS for requests; counts waits that timed out
  * although work was there (a lost wake-up). */
 void ring_wait(struct ring *r);

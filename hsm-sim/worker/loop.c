@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/worker/gather.h"
+#include "hsm-sim/worker/linger.h"
 #include "hsm-sim/worker/worker.h"
 #include "hsm-sim/worker/maker.h"
 
@@ -49,12 +51,13 @@ struct worker_loop {
     struct lanes *lanes;     /* NULL: every request is computed alone */
     uint64_t alone_until_ns; /* so is it for a while after a worker that crashed */
     struct gather *gather;
+    struct lingering linger;
     uint64_t sequence;
     struct pending pending[PENDING];
     unsigned pending_count;
     uint64_t began_ns;   /* the work of now: when the last was done, or a wait was over */
     uint32_t share_ns;   /* of what was done for several at once */
-    uint64_t kick_at_ns; /* for the oldest reply that waits for a wake-up */
+    uint64_t deferred_ns; /* when the oldest reply that waits for a wake-up was begun */
     bool keeper_gone;
     atomic_bool stop;
     struct secret reply, frame; /* LIMIT_RING_LARGE, LIMIT_KEEPER_FRAME */
@@ -282,13 +285,19 @@ static bool is_short(const struct core_request *request)
            request->verb == CORE_ENCRYPT || request->verb == CORE_DECRYPT;
 }
 
+static void defer(struct worker_loop *l)
+{
+    if (ring_deferred(l->ring) == 0) {
+        l->deferred_ns = l->began_ns;
+    }
+    ring_defer(l->ring);
+}
+
 static void kick_in_time(struct worker_loop *l)
 {
     const unsigned deferred = ring_deferred(l->ring);
-    if (deferred == 1) {
-        l->kick_at_ns = l->began_ns + UINT64_C(1000000) * LIMIT_RING_DEFER_MS;
-    }
-    if (deferred >= LIMIT_RING_DEFERRED || (deferred > 0 && l->began_ns >= l->kick_at_ns)) {
+    const uint64_t most_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
+    if (deferred > 0 && l->began_ns - l->deferred_ns >= 1000 * most_us) {
         ring_kick(l->ring);
     }
 }
@@ -367,7 +376,7 @@ static bool handle(struct worker_loop *l, const struct held *h)
     if (row->runs == CORE_RUNS_KEEPER) {
         relay(l, h->slot, request);
     } else if (is_short(request)) {
-        ring_defer(l->ring);
+        defer(l);
         work(l, h->slot, bytes_of(h->room, h->size), request);
         kick_in_time(l);
     } else {
@@ -391,7 +400,7 @@ static void handle_together(struct worker_loop *l, struct held *const held[LANES
 {
     bool waits[LANES];
     unsigned waiting = 0;
-    ring_defer(l->ring);
+    defer(l);
     for (unsigned i = 0; i < count; i++) {
         worker_lane_begin(l->worker, i, &held[i]->request);
         work(l, held[i]->slot, bytes_of(held[i]->room, held[i]->size), &held[i]->request);
@@ -427,6 +436,7 @@ static enum err take_all(struct worker_loop *l)
         gather_ahead(l->gather, alone ? 1 : GATHER_MOST);
         TRY(gather_fill(l->gather, l->ring));
         const unsigned count = gather_next(l->gather, held);
+        linger_count(&l->linger, count, l->began_ns);
         if (count > 1) {
             handle_together(l, held, count);
         } else {
@@ -449,6 +459,16 @@ static enum err drain_ring(struct worker_loop *l)
     const enum err e = take_all(l);
     ring_kick(l->ring);
     return e;
+}
+
+/* Not while the keeper owes an answer: that would not be seen. */
+static void stay_awake(struct worker_loop *l)
+{
+    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0;
+    while (stays && !ring_has_requests(l->ring)) {
+        (void)sched_yield();
+        stays = linger_on(&l->linger, l->clock->mono_ns(l->clock->impl));
+    }
 }
 
 /* Says whether the keeper may have something. */
@@ -489,6 +509,7 @@ int worker_loop_run(struct worker_loop *l)
         if (drain_ring(l) != ERR_NOTFOUND) {
             return HSM_RESTART;
         }
+        stay_awake(l);
         const bool looks = sleep_a_while(l);
         if ((looks && drain_keeper(l, 0, &ignored) != ERR_NOTFOUND) || l->keeper_gone) {
             return HSM_RESTART;

@@ -187,7 +187,9 @@ void worker_answer(struct worker *w,
         e = w->unfit ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
         e = e == ERR_OK ? handler(w, request, &a) : e;
     }
-    ERR_clear_error();
+    if (ERR_peek_error() != 0) {
+        ERR_clear_error();
+    }
     fastkey_digest_wipe(w->mech.digest);
     if (row != NULL) {
         note_refusal(w, row, e);

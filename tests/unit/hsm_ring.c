@@ -299,6 +299,29 @@ Test(hsm_ring, deferred_replies_lie_there_and_share_a_wake_up)
     cr_expect(readable(ring_event_fd(door)), "after a kick replies wake again");
 }
 
+Test(hsm_ring, deferred_requests_share_a_wake_up_and_it_is_not_lost_before)
+{
+    unsigned slot = 0;
+    cr_assert(ring_sleep_begin(worker));
+    ring_defer(door);
+    cr_assert_eq(ring_submit(door, filled(SMALL, 1), &slot), ERR_OK);
+    cr_assert_eq(ring_submit(door, filled(SMALL, 1), &slot), ERR_OK);
+    cr_expect(ring_has_requests(worker));
+    cr_expect_not(readable(ring_wake_fd(worker)));
+    ring_kick(door);
+    cr_expect(readable(ring_wake_fd(worker)));
+    ring_sleep_end(worker, false);
+
+    size_t size = 0;
+    while (ring_take(worker, room, &size, &slot) == ERR_OK) {
+    }
+    cr_assert(ring_sleep_begin(worker));
+    ring_defer(door);
+    cr_assert_eq(ring_submit(door, filled(SMALL, 1), &slot), ERR_OK);
+    ring_sleep_end(worker, true);
+    cr_expect_eq(ring_lost_wakeups(worker), 0);
+}
+
 Test(hsm_ring, wait_is_bounded)
 {
     for (unsigned i = 0; i < 3; i++) {

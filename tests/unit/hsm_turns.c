@@ -222,24 +222,24 @@ Test(hsm_turns, one_client_alone_fills_the_rings, TIMEOUT)
     close_bed(&b);
 }
 
-/* How many of two clients' calls, of 5 ms each, lie in the ring of a worker at once. */
-static unsigned count_company(unsigned lanes)
+/* How many calls of client 1 and another one, or itself again, lie in the ring of a worker at once. */
+static unsigned count_company(unsigned lanes, uint32_t cost_ns, unsigned other)
 {
     struct bed b;
     unsigned there = 0;
     open_bed(&b, 1);
     ring_tell_lanes(b.worker[0], lanes);
     sign(1, RSA, 1);
-    cr_assert(work(0, 5 * MS, 1));
+    cr_assert(work(0, cost_ns, 1));
     turn();
     sign(1, RSA, 20);
-    sign(2, RSA, 20);
-    while (work(0, 5 * MS, 1)) {
+    sign(other, RSA, 20);
+    while (work(0, cost_ns, 1)) {
         there++;
     }
     while (b.answered[1] + b.answered[2] < 41) {
         turn();
-        (void)work(0, 5 * MS, 1);
+        (void)work(0, cost_ns, 1);
     }
     close_bed(&b);
     return there;
@@ -248,8 +248,16 @@ static unsigned count_company(unsigned lanes)
 /* Signatures with P-384 of several clients came one by one, though eight cost less than one. */
 Test(hsm_turns, what_is_computed_together_lies_there_together, TIMEOUT)
 {
-    cr_expect_leq(count_company(1), 2);
-    cr_expect_eq(count_company(8), 8);
+    cr_expect_leq(count_company(1, 5 * MS, 2), 2);
+    cr_expect_eq(count_company(8, 5 * MS, 2), 8);
+}
+
+/* A worker that begins before the daemon has filled its ring again computes with empty lanes. */
+Test(hsm_turns, a_client_alone_fills_the_next_computation_too, TIMEOUT)
+{
+    cr_expect_eq(count_company(8, MS / 10 * 9, 1), 16);
+    cr_expect_eq(count_company(1, MS / 10 * 9, 1), 12, "10 ms of work");
+    cr_expect_eq(count_company(8, 5 * MS, 1), 8, "whoever comes next would wait too long");
 }
 
 static void rsa_template(struct buf *out, uint64_t bits)

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* When a worker without work stays awake, by made-up times. */
+#include <criterion/criterion.h>
+
+#include "base/limits.h"
+#include "hsm-sim/worker/linger.h"
+
+#define US UINT64_C(1000)
+#define MOST (LIMIT_RING_LINGER_US * US)
+
+static struct lingering l;
+static uint64_t now = 1000000 * US;
+
+/* So many calls come after a pause, and are done: does it stay awake? */
+static bool stays_after(uint64_t pause, unsigned calls)
+{
+    now += pause;
+    linger_count(&l, calls, now);
+    now += 20 * US;
+    return linger_begin(&l, now);
+}
+
+Test(hsm_linger, for_one_call_after_the_other_and_not_for_long)
+{
+    cr_expect_not(stays_after(0, 1), "the first says nothing of the next");
+    cr_assert(stays_after(MOST / 2, 1));
+    cr_expect(linger_on(&l, now + MOST - 1));
+    cr_expect_not(linger_on(&l, now + MOST));
+    cr_expect_not(linger_begin(&l, now + MOST), "woken without a call");
+}
+
+Test(hsm_linger, not_for_rare_calls_and_not_for_many_at_once)
+{
+    (void)stays_after(0, 1);
+    cr_expect_not(stays_after(MOST, 1));
+    cr_expect_not(stays_after(US, LIMIT_RING_LINGER_CALLS + 1));
+    cr_expect(stays_after(US, LIMIT_RING_LINGER_CALLS));
+}
+
+Test(hsm_linger, not_for_a_while_where_others_kept_the_processor)
+{
+    (void)stays_after(0, 1);
+    cr_assert(stays_after(US, 1));
+    cr_expect_not(linger_on(&l, now + 3000 * US));
+    (void)stays_after(3000 * US, 1);
+    cr_expect_not(stays_after(US, 1));
+    (void)stays_after(1000000 * US, 1);
+    cr_expect(stays_after(US, 1));
+}
