@@ -18,10 +18,25 @@
 
 /* -- writes ------------------------------------------------------------------------ */
 
+/* Members keep rows in the order of their ids, and write whole pages. So the ids of a client's
+ * next writes begin alike: they lie on a few pages, not each on its own. 112 bits stay chance. */
+static void keep_together(struct ringkeep_client *c, struct client_ids *ids)
+{
+    client_lock(c);
+    if (c->writes++ % LIMIT_IDS_TOGETHER == 0) {
+        memcpy(c->id_start, ids->object, sizeof(c->id_start));
+    }
+    memcpy(ids->request, c->id_start, sizeof(c->id_start));
+    memcpy(ids->object, c->id_start, sizeof(c->id_start));
+    memcpy(ids->public_object, c->id_start, sizeof(c->id_start));
+    client_unlock(c);
+}
+
 void client_ops_begin_write(struct ringkeep_client *c, struct client_ids *ids, struct Ringkeep__Write *out)
 {
     static const Ringkeep__Write empty = RINGKEEP__WRITE__INIT;
     random_fill(random_system(), ids, sizeof(*ids));
+    keep_together(c, ids);
     *out = empty;
     out->request_id = client_pb_of(ids->request, ID_SIZE);
     out->base_index = client_call_index(c);

@@ -72,9 +72,15 @@ static struct ring **ring_find(struct catalogue *c, const uint8_t keyring_id[ID_
     return at;
 }
 
+/* By both halves: a client's ids may begin alike. */
+static struct row **bucket_of(struct catalogue *c, const uint8_t object_id[ID_SIZE])
+{
+    return &c->bucket[(get_u64(object_id) ^ get_u64(object_id + 8)) % BUCKETS];
+}
+
 static struct row **row_find(struct catalogue *c, const struct ring *ring, const uint8_t object_id[ID_SIZE])
 {
-    struct row **at = &c->bucket[get_u64(object_id) % BUCKETS];
+    struct row **at = bucket_of(c, object_id);
     while (*at != NULL &&
            ((*at)->ring != ring || memcmp((*at)->object_id, object_id, ID_SIZE) != 0)) {
         at = &(*at)->chain;
@@ -152,7 +158,7 @@ static enum err take_ring(struct catalogue *c, const uint8_t keyring_id[ID_SIZE]
 
 static void link_row(struct catalogue *c, struct row *r)
 {
-    struct row **bucket = &c->bucket[get_u64(r->object_id) % BUCKETS];
+    struct row **bucket = bucket_of(c, r->object_id);
     r->chain = *bucket;
     *bucket = r;
     r->sibling = r->ring->first;

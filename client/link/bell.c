@@ -61,6 +61,11 @@ void client_bell_mark(struct client_bell *b, struct client_bells *all)
     }
 }
 
+bool client_bell_is_marked(const struct client_bell *b)
+{
+    return atomic_load_explicit(&b->sleeps, memory_order_relaxed) == 0;
+}
+
 void client_bells_ring(const struct client_bells *all)
 {
     for (unsigned i = 0; i < all->count; i++) {

@@ -36,6 +36,7 @@ void client_bell_hang(struct client_bell *b);
 void client_bell_sleep(struct client_bell *b, uint64_t until_ms);
 /* With the lock: whoever sleeps there is to be woken. */
 void client_bell_mark(struct client_bell *b, struct client_bells *all);
+bool client_bell_is_marked(const struct client_bell *b);
 /* Without the lock. Who sleeps there by then may be another one, and looks around. */
 void client_bells_ring(const struct client_bells *all);
 

@@ -312,8 +312,8 @@ static void push(struct ringkeep_client *c, struct client_conn *conn)
 
 void client_mux_flush(struct ringkeep_client *c)
 {
-    while (c->mux.unsent) {
-        c->mux.unsent = false;
+    while (c->mux.unsent > 0) {
+        c->mux.unsent = 0;
         for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
             if (conn->out.size > 0 && conn->phase == CLIENT_CONN_OPEN && !conn->broken) {
                 push(c, conn);
@@ -421,27 +421,52 @@ static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s
     client_bell_give(&c->mux.belfry, bell);
 }
 
+/* Threads that were woken together ask again one after the other, and one write serves them as well
+ * as one each. So the last of them to wake up sends for all. True: there is such a thread. */
+static bool another_sends(const struct ringkeep_client *c)
+{
+    const struct client_sleeper *s = c->mux.sleepers;
+    if (c->mux.unsent == 0 || c->mux.unsent >= LIMIT_SEND_TOGETHER) {
+        return false;
+    }
+    while (s != NULL && !client_bell_is_marked(s->bell)) {
+        s = s->next;
+    }
+    return s != NULL;
+}
+
+static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
+{
+    if (c->mux.reading) {
+        sleep_for_reader(c, s, until_ms);
+        return;
+    }
+    if (!c->mux.unread) {
+        read_turn(c, until_ms);
+    }
+    hand_out(c, s);
+    s->woken = s->woken || s->short_of;
+}
+
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
+    const uint64_t send_by_ms = c->now_ms + LIMIT_SEND_TOGETHER_MS; /* the other one may get no processor */
     do {
-        client_mux_flush(c);
-        if (s->woken) {
-            break;
+        const bool holds = c->now_ms < send_by_ms && send_by_ms < until_ms && another_sends(c);
+        if (!holds) {
+            client_mux_flush(c);
         }
-        if (c->mux.reading) {
-            sleep_for_reader(c, s, until_ms);
-        } else {
-            if (!c->mux.unread) {
-                read_turn(c, until_ms);
-            }
-            hand_out(c, s);
-            s->woken = s->woken || s->short_of;
+        if (!s->woken) {
+            wait_once(c, s, holds ? send_by_ms : until_ms);
         }
     } while (!s->woken && c->now_ms < until_ms);
-    s->woken = false;
     if (!c->mux.reading && c->mux.sleepers != NULL) {
         client_bell_mark(c->mux.sleepers->bell, &c->mux.bells); /* that one reads from now on */
     }
+    if (!another_sends(c)) {
+        client_mux_flush(c);
+    }
+    s->woken = false;
 }
 
 /* -- sending -------------------------------------------------------------------------------------- */
@@ -456,7 +481,7 @@ static enum err append(
     }
     TRY(message_append(&conn->out, type, number, message, LIMIT_FRAME_CLIENT));
     conn->request = number;
-    c->mux.unsent = true;
+    c->mux.unsent++;
     conn->heard_ms = conn->in_flight == 0 && conn->late_count == 0 ? c->now_ms : conn->heard_ms;
     return ERR_OK;
 }

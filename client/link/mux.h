@@ -41,8 +41,8 @@ struct client_mux {
     uint64_t resumed;                /* connections that went on with a TLS session */
     bool reading;                    /* a thread is at it, and nothing is freed */
     bool unread;                     /* a connection has what was read and not handed out, */
-    bool unsent;                     /* or what was asked and not written, */
     bool odd;                        /* or is in the making or at its end */
+    unsigned unsent;                 /* requests that were asked and not written */
     struct client_sleeper *sleepers; /* those who wait for the one that reads */
     struct client_belfry belfry;
     struct client_bells bells;       /* of those to wake once the lock is free */

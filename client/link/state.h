@@ -97,6 +97,8 @@ struct ringkeep_client {
     bool have_incarnation;
     uint8_t incarnation[ID_SIZE];
     uint64_t index; /* highest seen of this incarnation */
+    unsigned writes;
+    uint8_t id_start[2]; /* of the ids of its latest writes */
     bool have_pins;
     struct envelope_pinned pins;
     struct client_slots slots; /* as last told */
