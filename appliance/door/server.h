@@ -43,6 +43,8 @@ struct server_options {
     size_t frame_limit; /* of a known connection */
     bool any_user; /* at the local socket: the owner looks at server_peer_uid itself */
     struct server_handlers handlers;
+    /* After the last of those frames that came together; NULL: nobody cares. */
+    void (*on_frames_end)(struct server_conn *c);
 };
 
 enum err server_open(const struct server_options *options, struct server **out) MUST_USE;

@@ -34,6 +34,9 @@ static enum err take_frames(struct server_conn *c)
         c->part_ms = 0;
         c->server->o.handlers.on_frame(c->server->o.handlers.arg, c, &frame);
     }
+    if (c->server->o.on_frames_end != NULL) {
+        c->server->o.on_frames_end(c);
+    }
     e = e == ERR_NOTFOUND ? ERR_OK : e;
     if (e != ERR_OK || c->closing) {
         frames_drop(&c->in);
@@ -53,7 +56,7 @@ static enum err take_clear(struct server_conn *c)
     uint8_t *clear = c->server->clear;
     bool closed = false;
     size_t got = 1;
-    while (got > 0 && !closed && !c->closing && !c->ending) {
+    while (got > 0 && !closed && !c->closing && !c->ending && tls_has_part(c->tls)) {
         TRY(tls_read(c->tls, clear, SERVER_CLEAR, &got, &closed));
         const enum err e = got > 0 ? take_plain(c, bytes_of(clear, got)) : ERR_OK;
         bytes_wipe(clear, got);
@@ -110,7 +113,9 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     }
     const struct bytes chunk = bytes_of(buf->base, (size_t)got);
     const enum err e = c->tls != NULL ? take_cipher(c, chunk) : take_plain(c, chunk);
-    bytes_wipe(buf->base, (size_t)got);
+    if (c->tls == NULL) {
+        bytes_wipe(buf->base, (size_t)got);
+    }
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }

@@ -141,7 +141,8 @@ enum err client_door_open(struct appliance *a, struct client_door **out)
                                             .per_key = known / LIMIT_CLIENT_SHARE,
                                             .frame_limit = LIMIT_FRAME_CLIENT,
                                             .handlers = { on_ready, on_frame, on_close, on_free,
-                                                          on_end, d } };
+                                                          on_end, d },
+                                            .on_frames_end = dispatch_frames_end };
     enum err e = searches_open(a->loop, a->clock, &d->searches);
     if (e == ERR_OK) {
         e = server_open(&options, &d->server);

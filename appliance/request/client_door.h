@@ -23,6 +23,8 @@ struct client {
     uint32_t minor;                   /* what its hello says that it takes (proto/frame.h); 0: none came */
     enum err standing;                /* ERR_OK: registered and not revoked when last looked */
     uint64_t checked_index;           /* of the view it was looked up in, +1; 0: never */
+    struct store_view *view;          /* for its requests that came together (dispatch.h); NULL: none is open */
+    uint64_t shown;                   /* what was visible before that was opened */
     struct session_table sessions;
     uint64_t log_s;                   /* second that log_lines counts */
     unsigned log_lines;

@@ -231,12 +231,12 @@ static void run_in(struct request *r, struct store_view *view)
 }
 
 /* What is visible now is in the view. */
-static enum err open_view(struct request *r, struct store_view **out)
+static enum err open_view(const struct appliance *a, uint64_t *shown, struct store_view **out)
 {
     struct replica_status before;
-    cluster_replica_status(r->a->cluster, &before);
-    r->shown = before.visible_index;
-    return store_view_open(r->a->store, out);
+    cluster_replica_status(a->cluster, &before);
+    *shown = before.visible_index;
+    return store_view_open(a->store, out);
 }
 
 /* A view opened now is fresh enough, though its own index may be lower: an index can be that of
@@ -246,7 +246,7 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
     STORE_VIEW_SCOPED *view = NULL;
     (void)index;
     if (e == ERR_OK) { /* a member that stops answers what waits after its door is closed */
-        e = r->a->clients == NULL ? ERR_CANCELLED : open_view(r, &view);
+        e = r->a->clients == NULL ? ERR_CANCELLED : open_view(r->a, &r->shown, &view);
     }
     if (e != ERR_OK) {
         request_fail(r, e);
@@ -309,15 +309,14 @@ static void wait_for(struct request *r, uint64_t min_index)
 static void run(struct request *r)
 {
     const uint64_t min_index = least_index(r);
-    STORE_VIEW_SCOPED *view = NULL;
-    const enum err e = open_view(r, &view);
+    struct client *c = r->client;
+    const enum err e = c->view != NULL ? ERR_OK : open_view(r->a, &c->shown, &c->view);
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
     }
-    if (min_index > store_view_index(view) && min_index > r->shown) {
-        store_view_close(view);
-        view = NULL;
+    r->shown = c->shown;
+    if (min_index > store_view_index(c->view) && min_index > r->shown) {
         wait_for(r, min_index);
         return;
     }
@@ -325,7 +324,16 @@ static void run(struct request *r)
         dispatch_confirm(r);
         return;
     }
-    run_in(r, view);
+    run_in(r, c->view);
+}
+
+void dispatch_frames_end(struct server_conn *conn)
+{
+    struct client *c = server_user(conn);
+    if (c != NULL) {
+        store_view_close(c->view);
+        c->view = NULL;
+    }
 }
 
 /* One that was unknown may have been registered meanwhile. */

@@ -29,6 +29,8 @@ bool dispatch_key(const struct request *r, struct bytes *object_id);
 bool dispatch_writes(const struct request *r);
 /* Takes a frame of a client; answers now or later. */
 void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame);
+/* Frames that came together share a view: all were sent before it was opened. This closes it. */
+void dispatch_frames_end(struct server_conn *conn);
 /* The checks and the handler once more, in a view of now. */
 void dispatch_again(struct request *r);
 /* The same in a view that holds all that anybody was told before this call. */

@@ -66,6 +66,7 @@ static void on_frame(void *arg, struct server_conn *conn, const struct frame *fr
 {
     (void)arg;
     dispatch_frame(&kit.a, server_user(conn), frame);
+    dispatch_frames_end(conn);
 }
 
 static void on_close(void *arg, struct server_conn *conn)
