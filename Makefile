@@ -34,7 +34,8 @@ RAFT := build/borrowed/raft
 # The core finds it at run time (hsm-sim/lanes/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
-LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate
+# Only libraft calls raft-glue/log_files.c, and comes after it: so -u asks for it.
+LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
   -isystem $(RAFT)/usr/include -isystem /usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
 LDFLAGS := $(OPT_$(MODE)) -pie -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed

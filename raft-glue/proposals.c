@@ -53,9 +53,12 @@ enum err proposals_add(struct proposals *p, struct bytes command, replica_outcom
     return ERR_OK;
 }
 
-bool proposals_ready(const struct proposals *p)
+/* An append costs each member a write to its disk and two messages, however little is in it. So what
+ * comes while one is on its way goes together behind it, unless that one takes long. */
+bool proposals_ready(const struct proposals *p, uint64_t now_ms)
 {
-    return p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES;
+    const bool gathers = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;
+    return p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES && !gathers;
 }
 
 static void on_batch(struct raft_apply *req, int status, void *result)
@@ -140,9 +143,13 @@ static void fail_last(struct proposals *p)
     q.cb(q.arg, refused ? ERR_NOT_LEADER : ERR_UNKNOWN_OUTCOME, NULL);
 }
 
-enum err proposals_submit(struct proposals *p, struct raft *raft)
+enum err proposals_submit(struct proposals *p, struct raft *raft, uint64_t now_ms)
 {
-    while (proposals_ready(p)) {
+    if (!proposals_ready(p, now_ms)) {
+        return ERR_OK;
+    }
+    p->appended_ms = now_ms;
+    while (p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES) {
         const int rc = submit_batch(p, raft);
         if (rc == RAFT_NOTLEADER) {
             for (unsigned left = p->waiting; left > 0; left--) {

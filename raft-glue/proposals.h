@@ -21,7 +21,8 @@ struct proposal {
 struct proposals {
     struct proposal *ring; /* LIMIT_PROPOSALS */
     unsigned first, handed, logged, waiting;
-    unsigned batches; /* appended, not yet committed */
+    unsigned batches;     /* appended, not yet committed */
+    uint64_t appended_ms; /* the last of them */
     size_t bytes;
 };
 
@@ -33,10 +34,10 @@ enum err proposals_add(struct proposals *p,
                        replica_outcome_cb cb,
                        void *arg) MUST_USE;
 /* True: proposals_submit would append something. */
-bool proposals_ready(const struct proposals *p);
+bool proposals_ready(const struct proposals *p, uint64_t now_ms);
 /* One raft_apply for what waits, or few where it exceeds a batch. ERR_IO: libraft
  * failed in a way that is fatal. */
-enum err proposals_submit(struct proposals *p, struct raft *raft) MUST_USE;
+enum err proposals_submit(struct proposals *p, struct raft *raft, uint64_t now_ms) MUST_USE;
 /* The entry (index, term) is committed. True: it is one of these. */
 bool proposals_hand(struct proposals *p, uint64_t index, uint64_t term);
 void proposals_outcome(struct proposals *p, uint64_t index, const struct outcome *outcome);

@@ -80,7 +80,8 @@ static void on_turn(uv_timer_t *timer)
     if (r->stopped) {
         return;
     }
-    if ((!r->snapshots.held && proposals_submit(&r->proposals, &r->raft) != ERR_OK) ||
+    const uint64_t now_ms = clock_mono_ms(r->options.clock);
+    if ((!r->snapshots.held && proposals_submit(&r->proposals, &r->raft, now_ms) != ERR_OK) ||
         barriers_submit(&r->barriers, &r->raft) != ERR_OK) {
         replica_die(r, "raft: an entry could not be appended");
     }
@@ -161,7 +162,7 @@ static void step(void *arg)
     snapshots_step(r);
     replica_step_past(r);
     applier_kick(r->applier);
-    if (proposals_ready(&r->proposals) && !r->snapshots.held) {
+    if (proposals_ready(&r->proposals, clock_mono_ms(r->options.clock)) && !r->snapshots.held) {
         ask_turn(r);
     }
 }

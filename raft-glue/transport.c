@@ -4,7 +4,6 @@
  * peer claims. */
 #include "raft-glue/transport.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <uv.h>
@@ -96,32 +95,6 @@ static int connect_to_peer(struct raft_uv_transport *raft,
 static void close_all(struct raft_uv_transport *raft, raft_uv_transport_close_cb cb)
 {
     cb(raft);
-}
-
-/* -- the log's files --------------------------------------------------------------------- */
-
-#define FILL 65536u
-
-/* libraft reserves room for each file of its log before it is used. Blocks that were never written
- * cannot be written without waiting, and each entry would go through a thread of libuv's: so they
- * are filled here, before the file's turn comes. The linker puts this function around libraft's
- * (LIBRAFT in the Makefile); any thread. 0 or a negative errno. */
-int __real_UvOsFallocate(int fd, off_t offset, off_t size);
-int __wrap_UvOsFallocate(int fd, off_t offset, off_t size);
-int __wrap_UvOsFallocate(int fd, off_t offset, off_t size)
-{
-    static const uint8_t zeros[FILL];
-    const int reserved = __real_UvOsFallocate(fd, offset, size);
-    off_t done = 0;
-    while (reserved == 0 && done < size) {
-        const size_t left = (size_t)(size - done);
-        const ssize_t n = pwrite(fd, zeros, left < FILL ? left : FILL, offset + done);
-        if (n < 0 && errno != EINTR) {
-            return -errno;
-        }
-        done += n > 0 ? n : 0;
-    }
-    return reserved;
 }
 
 enum err transport_open_io(struct transport *t,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* TCP and TLS of one connection; see link.h. At most one write is under way:
- * what is sent meanwhile gathers as ciphertext and leaves in the next one. Loop
- * thread. */
+ * what is sent meanwhile gathers in clear, to share TLS records, and leaves in the next
+ * one. Loop thread. */
 #include "cluster/link/link.h"
 
 #include <assert.h>
@@ -31,7 +31,7 @@ struct link {
     void *arg;
     size_t send_limit;
     struct frames in;
-    struct buf sending;
+    struct buf gathered, sending;
     bool ready, raw, writing, closing, ending, reading;
     unsigned handles;
     enum err error;
@@ -54,6 +54,7 @@ static void on_handle_closed(uv_handle_t *handle)
     }
     tls_conn_close(l->tls);
     frames_drop(&l->in);
+    buf_drop(&l->gathered);
     buf_drop(&l->sending);
     bytes_wipe(l->chunk, sizeof l->chunk);
     free(l);
@@ -120,9 +121,24 @@ static void on_written(uv_write_t *write, int status)
     }
 }
 
+/* False: the link is closed. */
+static bool seal(struct link *l)
+{
+    const enum err e = l->gathered.size > 0 ? tls_write(l->tls, buf_bytes(&l->gathered)) : ERR_OK;
+    bytes_wipe(l->gathered.data, l->gathered.size);
+    buf_clear(&l->gathered);
+    if (l->gathered.capacity > KEEP_BUFFER) {
+        buf_drop(&l->gathered);
+    }
+    if (e != ERR_OK && !l->ending) {
+        link_close(l, e, tls_reason(l->tls));
+    }
+    return !l->closing;
+}
+
 static void flush(struct link *l)
 {
-    if (l->writing || l->closing) {
+    if (l->writing || l->closing || !seal(l)) {
         return;
     }
     const struct bytes pending = tls_pending(l->tls);
@@ -151,7 +167,7 @@ static void flush(struct link *l)
 size_t link_queued(const struct link *l)
 {
     const size_t under_way = l->writing ? l->sending.size : 0;
-    return under_way + tls_pending(l->tls).size;
+    return under_way + l->gathered.size + tls_pending(l->tls).size;
 }
 
 enum err link_write(struct link *l, struct bytes data)
@@ -162,11 +178,7 @@ enum err link_write(struct link *l, struct bytes data)
     if (link_queued(l) + data.size > l->send_limit) {
         return ERR_BUSY;
     }
-    const enum err e = tls_write(l->tls, data);
-    if (e != ERR_OK) {
-        link_close(l, e, tls_reason(l->tls));
-        return ERR_UNREACHABLE;
-    }
+    TRY(buf_append(&l->gathered, data, l->send_limit));
     flush(l);
     return ERR_OK;
 }
@@ -190,6 +202,7 @@ void link_end(struct link *l, enum err e, const char *why)
     link_set_deadline(l, END_MS);
     l->ending = true;
     (void)uv_read_stop((uv_stream_t *)&l->tcp);
+    (void)seal(l); /* broken TLS still has its alert to send */
     tls_shutdown(l->tls);
     flush(l);
 }

@@ -38,6 +38,17 @@ Test(raft_replica, one_member_gives_an_outcome_with_index_and_handle)
     raft_net_close(&n);
 }
 
+Test(raft_replica, entries_gather_behind_an_append_unless_that_takes_long)
+{
+    struct proposals p = { .waiting = 1, .appended_ms = 1000 };
+    cr_expect(proposals_ready(&p, 1000), "none is on its way");
+    p.batches = 1;
+    cr_expect_not(proposals_ready(&p, 1000 + LIMIT_RAFT_GATHER_MS - 1));
+    cr_expect(proposals_ready(&p, 1000 + LIMIT_RAFT_GATHER_MS));
+    p.batches = LIMIT_RAFT_BATCHES;
+    cr_expect_not(proposals_ready(&p, 2000));
+}
+
 Test(raft_replica, a_refusal_is_an_outcome_not_an_error)
 {
     struct raft_net n;

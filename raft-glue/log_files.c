@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What libraft does with the files of its log, in less time (log_files.h). */
+#include "raft-glue/log_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdalign.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <sys/uio.h>
+
+#include "base/executor_thread.h"
+#include "base/limits.h"
+
+#define ZEROS 65536u
+#define PIECES 16u /* of one write: each waits for the disk, and entries wait behind it */
+
+/* -- a file's beginning ----------------------------------------------------------------- */
+
+static int fill(int fd, off_t at, off_t end)
+{
+    static const alignas(4096) uint8_t zeros[ZEROS];
+    while (at < end) {
+        struct iovec piece[PIECES];
+        unsigned count = 0;
+        for (off_t left = end - at; left > 0 && count < PIECES; left -= ZEROS) {
+            piece[count++] = (struct iovec){ (void *)(uintptr_t)zeros, left < ZEROS ? (size_t)left : ZEROS };
+        }
+        const ssize_t n = pwritev(fd, piece, (int)count, at);
+        if (n < 0 && errno != EINTR) {
+            return -errno;
+        }
+        at += n > 0 ? n : 0;
+    }
+    return 0;
+}
+
+/* Past the kernel's cache, as the entries will go. -EINVAL: not on this disk, or of this size. */
+static int fill_directly(int fd, off_t at, off_t end)
+{
+    const int flags = fcntl(fd, F_GETFL);
+    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) != 0) {
+        return -EINVAL;
+    }
+    const int filled = fill(fd, at, end);
+    return fcntl(fd, F_SETFL, flags) == 0 ? filled : -errno;
+}
+
+/* libraft reserves room for each file before it is used. Blocks that were never written cannot be
+ * written without waiting, and each entry would go through a thread of libuv's: so they are filled
+ * here, before the file's turn comes. */
+int __wrap_UvOsFallocate(int fd, off_t offset, off_t size)
+{
+    const int reserved = __real_UvOsFallocate(fd, offset, size);
+    const int filled = reserved == 0 ? fill_directly(fd, offset, offset + size) : reserved;
+    return reserved == 0 && filled == -EINVAL ? fill(fd, offset, offset + size) : filled;
+}
+
+/* -- its checksums ------------------------------------------------------------------------- */
+
+#define STRIDE 8u
+
+/* libraft's sum of a byte with so many zeros behind it. */
+static uint32_t sums[STRIDE][256];
+static pthread_once_t sums_made = PTHREAD_ONCE_INIT;
+
+static void make_sums(void)
+{
+    for (unsigned byte = 0; byte < 256; byte++) {
+        const uint8_t text[STRIDE] = { (uint8_t)byte };
+        for (unsigned zeros = 0; zeros < STRIDE; zeros++) {
+            sums[zeros][byte] = __real_byteCrc32(text, 1 + zeros, 0);
+        }
+    }
+}
+
+/* libraft waits for the sum of each byte before it looks at the next. A CRC is linear, so the sums of
+ * eight can be looked up side by side. zlib's is another one: it takes the lowest bit first. */
+unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
+{
+    const uint8_t *at = data;
+    (void)pthread_once(&sums_made, make_sums);
+    for (; size >= STRIDE; size -= STRIDE, at += STRIDE) {
+        sum = sums[7][at[0] ^ sum >> 24] ^ sums[6][at[1] ^ (uint8_t)(sum >> 16)] ^
+              sums[5][at[2] ^ (uint8_t)(sum >> 8)] ^ sums[4][at[3] ^ (uint8_t)sum] ^
+              sums[3][at[4]] ^ sums[2][at[5]] ^ sums[1][at[6]] ^ sums[0][at[7]];
+    }
+    return __real_byteCrc32(at, size, sum);
+}
+
+/* -- its end ----------------------------------------------------------------------------- */
+
+static atomic_uint ending;
+
+static void *end_context(void *context)
+{
+    (void)__real_UvOsIoDestroy((aio_context_t)(uintptr_t)context);
+    atomic_fetch_sub(&ending, 1);
+    return NULL;
+}
+
+/* The kernel takes 20 to 40 ms to end a file's context of writes, though none is under way, and
+ * libraft asks for it on the thread that also sends heartbeats. */
+int __wrap_UvOsIoDestroy(aio_context_t context)
+{
+    pthread_t thread;
+    if (atomic_fetch_add(&ending, 1) < LIMIT_LOG_FILES_ENDING &&
+        thread_start(&thread, end_context, (void *)(uintptr_t)context) == 0) {
+        (void)pthread_detach(thread);
+        return 0;
+    }
+    atomic_fetch_sub(&ending, 1);
+    return __real_UvOsIoDestroy(context);
+}
