@@ -427,9 +427,12 @@ static void set_up(struct run *r)
     }
 }
 
+/* A session's public key comes without a blob. A stored one has its attributes between a header and
+ * two tags (sks/blob.h). */
 static bool add_size(void *arg, const struct ringkeep_object *o)
 {
-    *(size_t *)arg += o->blob_size;
+    enum { AROUND = 128 + 2 * 16 };
+    *(size_t *)arg += o->blob_size > 0 ? o->blob_size : AROUND + o->attributes_size;
     return true;
 }
 
