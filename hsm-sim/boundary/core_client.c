@@ -214,7 +214,7 @@ static bool lane_has_company(const struct lane *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;
     const unsigned lanes = ring_worker_lanes(l->ring);
-    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_AHEAD_US;
+    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US / 4; /* also with lanes half empty */
     const unsigned rounds = lanes > 1 && brief && !turns_shared(l->owner->turns) ? 2 : 1;
     return alike > 0 && alike < rounds * lanes &&
            c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
