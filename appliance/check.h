@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `ringkeepd --check DIR [--json]`: the folders of a member that does not run (DIR/store,
- * DIR/raft, DIR/core), read and not changed. Decision 0061. */
+ * DIR/raft, DIR/core), read and not changed. */
 #ifndef RINGKEEP_APPLIANCE_CHECK_H
 #define RINGKEEP_APPLIANCE_CHECK_H
 

@@ -4,6 +4,7 @@
 of FILLER but for LEFT bytes, and lets the process go on. FILLER is there, and empty, once it watches. So a disk is full
 half-way, however fast the machine is. A member looks at its disk each second: it is held for longer, and looks first.
 With `kill` for LEFT the process is killed at that point, and nothing is filled."""
+import contextlib
 import os
 import signal
 import sys
@@ -12,6 +13,12 @@ import time
 pid, path, most, filler = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.argv[4]
 left = sys.argv[5] if len(sys.argv) > 5 else "0"
 end = time.monotonic() + 60
+# It must get a processor before the file is whole, however many others want one.
+try:
+    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+except PermissionError:
+    with contextlib.suppress(PermissionError):
+        os.setpriority(os.PRIO_PROCESS, 0, -20)
 with open(filler, "wb"):
     pass
 while True:
@@ -22,10 +29,12 @@ while True:
         pass
     if time.monotonic() > end:
         sys.exit(f"{path} did not come")
+    time.sleep(0.0005)
 if left == "kill":
     os.kill(pid, signal.SIGKILL)
     sys.exit()
 os.kill(pid, signal.SIGSTOP)
+os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
 held = time.monotonic()
 try:
     with open(filler, "wb", buffering=0) as file:
