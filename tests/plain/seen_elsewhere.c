@@ -20,6 +20,7 @@
 #include "tests/lib/kit/client.h"
 
 #define MOST 100000u
+#define SPARE 2000u /* rounds that may not count */
 
 static struct client_kit here, there;
 
@@ -118,39 +119,50 @@ static bool sync_block(int fd)
 
 /* -- the clients -------------------------------------------------------------------------------- */
 
-/* Who answered most of what any member can answer. */
-static const char *member_of(struct ringkeep_client *c, struct ringkeep_member *all)
+/* The member of its affinity group, and how many signatures that has answered. */
+static struct client_member own_member(struct ringkeep_client *c)
 {
-    size_t n = 0, most = 0;
-    if (ringkeep_members(c, all, CLIENT_MEMBERS, &n, NULL) != ERR_OK || n == 0) {
-        return "nobody";
+    struct client_member own = { .name = "nobody" };
+    client_lock(c);
+    for (unsigned i = 0; i < c->member_end; i++) {
+        own = c->members[i].mapped && c->members[i].preferred ? c->members[i] : own;
     }
-    for (size_t i = 1; i < n && i < CLIENT_MEMBERS; i++) {
-        most = all[i].requests > all[most].requests ? i : most;
+    client_unlock(c);
+    return own;
+}
+
+/* A client leaves a member that is slow for a while. Such a round does not count, but a miss in it does. */
+static int counted_round(unsigned *done, unsigned *misses)
+{
+    const uint64_t at_here = own_member(here.client).requests, at_there = own_member(there.client).requests;
+    const int error = round_of(*done, misses);
+    if (own_member(here.client).requests > at_here && own_member(there.client).requests > at_there) {
+        (*done)++;
+    } else {
+        (void)usleep(50000);
     }
-    return all[most].name;
+    return error;
 }
 
 int main(int argc, char **argv)
 {
-    static struct ringkeep_member at_here[CLIENT_MEMBERS], at_there[CLIENT_MEMBERS];
     const unsigned count = argc == 7 ? (unsigned)strtoul(argv[5], NULL, 10) : 0;
-    unsigned misses = 0;
-    if (count == 0 || count > MOST) {
+    unsigned misses = 0, done = 0;
+    if (count == 0 || count > MOST - SPARE) {
         return 2;
     }
     const int fd = open(argv[6], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     int error = client_kit_open(&here, argv[1], argv[3], argv[4]);
     error = error == ERR_OK ? client_kit_open(&there, argv[2], argv[3], argv[4]) : error;
-    for (unsigned i = 0; i < count && error == ERR_OK; i++) {
-        error = sync_block(fd) ? round_of(i, &misses) : ERR_IO;
+    for (unsigned i = 0; done < count && i < count + SPARE && error == ERR_OK; i++) {
+        error = sync_block(fd) ? counted_round(&done, &misses) : ERR_IO;
     }
     if (error != ERR_OK) {
         printf("error %d %s\n", error, ringkeep_error_text(error));
         return 1;
     }
-    printf("misses %u of %u at %s and %s\n", misses, count, member_of(here.client, at_here),
-           member_of(there.client, at_there));
+    const struct client_member first = own_member(here.client), second = own_member(there.client);
+    printf("misses %u of %u at %s and %s\n", misses, done, first.name, second.name);
     print(&same);
     print(&other);
     print(&disk);
