@@ -284,11 +284,13 @@ Test(cluster_transfer, a_member_low_on_disk_leaves_it_to_another)
     cluster_kit_up(&k, 1);
     cluster_kit_must_join(&k, 1, 0);
     must_write(&k, 0, 151, 250);
-    /* Up to a new snapshot, so that the join brings no newer one that the other may lack. */
+    /* Up to a new snapshot, so that the join brings no newer one that the other may lack. Slowly:
+     * the log is kept for the other one until it is seen to have caught up. */
     const uint64_t cut = status_of(&k, 0).snapshot_index;
     struct at at = { .k = &k, .i = 0, .number = 250 };
     while (status_of(&k, 0).snapshot_index == cut) {
         at.bytes = cluster_kit_must_write(&k, 0, ++at.number);
+        cluster_kit_run(&k, 50);
     }
     cr_assert(cluster_kit_until(&k, is_low, &at, 20000));
     k.transfer_rate = 40000;
