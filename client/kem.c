@@ -41,17 +41,6 @@ static bool on_made(void *arg, const struct ringkeep_object *o)
     return m->error == ERR_OK;
 }
 
-static enum err keep_sent(const struct client_request *r, void *out, size_t *out_size)
-{
-    const size_t size = r->reply->has_data ? r->reply->data.len : 0;
-    const bool fits = size > 0 && size <= *out_size;
-    *out_size = size;
-    if (fits) {
-        memcpy(out, r->reply->data.data, size);
-    }
-    return fits ? ERR_OK : size == 0 ? ERR_PROTOCOL : ERR_TOO_LARGE;
-}
-
 static enum err encapsulate(struct ringkeep_client *c,
                             const uint8_t *keyring_id,
                             const struct ringkeep_derivation *with,
@@ -76,7 +65,8 @@ static enum err encapsulate(struct ringkeep_client *c,
     m.template_ = client_pb_of(list.data, list.size);
     m.object_id = client_pb_of(ids.object, ID_SIZE);
     enum err e = client_call_run(c, &r);
-    e = e == ERR_OK ? keep_sent(&r, out, out_size) : e;
+    e = e == ERR_OK ? client_ops_give(r.reply, out, out_size) : e;
+    e = e == ERR_OK && *out_size == 0 ? ERR_PROTOCOL : e;
     e = e == ERR_OK ? client_ops_show_made(r.reply, 1, ids.object, cb, arg) : e;
     message_drop(&r.arena);
     return e;

@@ -19,27 +19,28 @@
 /* -- writes ------------------------------------------------------------------------ */
 
 /* Members keep rows in the order of their ids, and write whole pages. So the ids of a client's
- * next writes begin alike: they lie on a few pages, not each on its own. 112 bits stay chance. */
+ * next writes begin alike: they lie on a few pages, not each on its own. 112 bits stay chance.
+ * The caller holds the lock. */
 static void keep_together(struct ringkeep_client *c, struct client_ids *ids)
 {
-    client_lock(c);
     if (c->writes++ % LIMIT_IDS_TOGETHER == 0) {
         memcpy(c->id_start, ids->object, sizeof(c->id_start));
     }
     memcpy(ids->request, c->id_start, sizeof(c->id_start));
     memcpy(ids->object, c->id_start, sizeof(c->id_start));
     memcpy(ids->public_object, c->id_start, sizeof(c->id_start));
-    client_unlock(c);
 }
 
 void client_ops_begin_write(struct ringkeep_client *c, struct client_ids *ids, struct Ringkeep__Write *out)
 {
     static const Ringkeep__Write empty = RINGKEEP__WRITE__INIT;
     random_fill(random_system(), ids, sizeof(*ids));
-    keep_together(c, ids);
     *out = empty;
     out->request_id = client_pb_of(ids->request, ID_SIZE);
-    out->base_index = client_call_index(c);
+    client_lock(c);
+    keep_together(c, ids);
+    out->base_index = c->index;
+    client_unlock(c);
 }
 
 static bool show_object(const Ringkeep__ObjectInfo *o, struct bytes blob, ringkeep_object_cb cb, void *arg)
@@ -361,7 +362,7 @@ static unsigned operation_frame(enum ringkeep_operation operation)
     }
 }
 
-static enum err give(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
+enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
 {
     const size_t size = reply->has_data ? reply->data.len : 0;
     const bool fits = size <= *out_size && (out != NULL || size == 0);
@@ -378,7 +379,7 @@ static enum err give(const struct Ringkeep__Reply *reply, void *out, size_t *out
 enum err client_ops_fetch(struct ringkeep_client *c, struct client_request *r, void *out, size_t *out_size)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? give(r->reply, out, out_size) : e;
+    e = e == ERR_OK ? client_ops_give(r->reply, out, out_size) : e;
     message_drop(&r->arena);
     return e;
 }

@@ -55,7 +55,9 @@ enum err client_ops_envelope(struct client_call *call,
                              struct bytes material,
                              uint8_t challenge[ID_SIZE],
                              struct buf *envelope) MUST_USE;
-/* client_call_run, and the reply's data to a caller's buffer; ERR_TOO_LARGE: *size says how much. */
+/* The reply's data to a caller's buffer; ERR_TOO_LARGE: *size says how much. */
+enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *size) MUST_USE;
+/* client_call_run, then client_ops_give. */
 enum err client_ops_fetch(struct ringkeep_client *c, struct client_request *r, void *out, size_t *size) MUST_USE;
 /* Shows `wanted` objects of a reply: that of first_id first, the public one of a
  * pair last. ERR_PROTOCOL where the reply has others. */

@@ -262,14 +262,16 @@ const struct Ringkeep__AdminField *admin_door_field(const struct shell_reply *r,
     return NULL;
 }
 
+enum err admin_door_lacks(struct shell *s, const char *name)
+{
+    return shell_say(s, ERR_PROTOCOL, "the member's answer lacks '%s': is its release another one than this command's?", name);
+}
+
 enum err admin_door_bytes(struct shell *s, const struct shell_reply *r, const char *name, uint8_t *out, size_t size)
 {
     const Ringkeep__AdminField *f = admin_door_field(r, name);
     if (f == NULL || !f->has_data || f->data.len != size) {
-        return shell_say(
-            s, ERR_PROTOCOL,
-            "the member's answer lacks '%s': is its release another one than this command's?",
-            name);
+        return admin_door_lacks(s, name);
     }
     memcpy(out, f->data.data, size);
     return ERR_OK;

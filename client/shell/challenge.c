@@ -46,14 +46,17 @@ enum err challenge_get(struct shell *s, struct shell_challenge *out)
     return copy_field(&r, "identities", ENVELOPE_IDENTITIES_MAX, &out->identities);
 }
 
+enum err challenge_too_early(struct shell *s)
+{
+    return shell_say(s, ERR_SEALED, "this member has no login key yet: authorize it first (ringkeep cluster authorize)");
+}
+
 enum err challenge_login_key(struct shell *s, const struct shell_challenge *c, uint8_t out[32])
 {
     struct envelope_login_key l;
     uint8_t id_pub[32];
     if (envelope_login_key_parse(buf_bytes(&c->login_key), &l) != ERR_OK) {
-        return shell_say(
-            s, ERR_SEALED,
-            "this member has no login key yet: authorize it first (ringkeep cluster authorize)");
+        return challenge_too_early(s);
     }
     bool known = memcmp(l.member_id, c->core.core_id, ID_SIZE) == 0;
     if (known) {

@@ -67,6 +67,8 @@ enum err admin_door_ask_at(struct shell *s, int fd, const struct Ringkeep__Admin
     MUST_USE;
 /* NULL: no such field. */
 const struct Ringkeep__AdminField *admin_door_field(const struct shell_reply *r, const char *name);
+/* ERR_PROTOCOL with words: the answer has no such field. */
+enum err admin_door_lacks(struct shell *s, const char *name) MUST_USE;
 /* A bytes field of exactly size bytes; ERR_PROTOCOL with words. */
 enum err admin_door_bytes(struct shell *s, const struct shell_reply *r, const char *name, uint8_t *out, size_t size)
     MUST_USE;
@@ -114,6 +116,8 @@ struct shell_challenge {
 void shell_challenge_drop(struct shell_challenge *c);
 #define CHALLENGE_SCOPED __attribute__((cleanup(shell_challenge_drop))) struct shell_challenge
 enum err challenge_get(struct shell *s, struct shell_challenge *out) MUST_USE;
+/* ERR_SEALED with words: the member has no login key yet. */
+enum err challenge_too_early(struct shell *s) MUST_USE;
 /* LK, as the pinned core or another one known here has signed it. */
 enum err challenge_login_key(struct shell *s, const struct shell_challenge *c, uint8_t out[32]) MUST_USE;
 /* A power that an officer lent is given in the place of his password: its bytes, and what new

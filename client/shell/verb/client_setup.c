@@ -114,10 +114,7 @@ static enum err write_certificate(struct shell *s, const struct shell_reply *r, 
 {
     const Ringkeep__AdminField *f = admin_door_field(r, field);
     if (f == NULL || !f->has_data || f->data.len == 0) {
-        return shell_say(
-            s, ERR_PROTOCOL,
-            "the member's answer lacks '%s': is its release another one than this command's?",
-            field);
+        return admin_door_lacks(s, field);
     }
     const enum err e = x509_cert_write(path, client_pb_bytes(f->data));
     return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, err_text(e));
@@ -130,9 +127,7 @@ static enum err write_pins(struct shell *s, const struct shell_challenge *c, con
     TRY(challenge_login_key(s, c, lk_pub));
     const enum err e = client_pins_first(buf_bytes(&c->login_key), buf_bytes(&c->identities), &pins);
     if (e != ERR_OK) {
-        return shell_say(
-            s, ERR_SEALED,
-            "this member has no login key yet: authorize it first (ringkeep cluster authorize)");
+        return challenge_too_early(s);
     }
     const size_t size = client_pins_encode(&pins, content);
     return shell_file_write(s, path, bytes_of(content, size), 0600, true);
