@@ -60,6 +60,7 @@ help:
 	@echo "make compose-up [MEMBERS=3]     the same cluster in containers; compose-demo, compose-status, compose-down,"
 	@echo "                                compose-clean (its data too); exit 3 where no container engine answers"
 	@echo "make test                       every test;  make asan: the same under ASan and UBSan"
+	@echo "make test-busy [RUNS=1]         make test beside a loop that takes a processor, again and again"
 	@echo "make test-release RELEASE=13    every test in another release of Debian, 12 or 13, made once below RELEASE_ROOTS"
 	@echo "make conformance                the PKCS#11 module to the letter of the standard, and SoftHSM beside it"
 	@echo "make conformance32              the same, compiled for 32-bit programs, where Debian's i386 libraries are"
@@ -121,7 +122,9 @@ test:
 	@tests/run/run.sh
 test-release:
 	@tests/run/release.sh $(RELEASE)
-.PHONY: test-release
+test-busy:
+	@tests/run/busy.sh $(or $(RUNS),1)
+.PHONY: test-release test-busy
 sim:
 	@$(MAKE) -s $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \

@@ -213,13 +213,15 @@ static uint64_t sign_past_a_cut_member(void)
 
 Test(client_call, a_request_at_a_member_cut_off_its_network_goes_elsewhere_before_the_network_says_so, .timeout = 60)
 {
+    struct ringkeep_counters earlier, counters;
     const uint64_t first = sign_past_a_cut_member();
     cr_expect_lt(first, 2000, "%u ms", (unsigned)first);
-    const uint64_t before = now_ms();
+    ringkeep_counters(c, &earlier);
     for (unsigned i = 0; i < 20; i++) {
         cr_expect_eq(sign(), ERR_OK);
     }
-    cr_expect_lt(now_ms() - before, 500, "the cut member is asked again and again");
+    ringkeep_counters(c, &counters);
+    cr_expect_lt(counters.hedges - earlier.hedges, 10, "the cut member is asked again and again");
     close_all();
 }
 

@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `make test-busy RUNS=n`: `make test` n times, beside a loop that takes a processor. A line for
+# each run says how much of one the loop got. Logs: build/busy/DATE-TIME.
+set -uo pipefail
+cd "$(dirname "$0")/../.." || exit 1
+runs=${1:-1}
+[[ $runs =~ ^[1-9][0-9]{0,2}$ ]] || { echo "error: RUNS=$runs: give a number from 1 to 999" >&2; exit 2; }
+
+# Among dozens of processes of its own rank the loop would get a fraction of a processor. So it
+# has the highest one, which only root may give. It ends with this script, whatever ends that.
+# shellcheck disable=SC2016
+nice -n -20 bash -c 'while [ -e "/proc/$0" ]; do for ((i = 0; i < 10000; i++)); do :; done; done' $$ &
+loop=$!
+loop_ticks() { awk '{ print $14 + $15 }' "/proc/$loop/stat"; }
+
+one_run() { # NUMBER: the exit code of make test
+    local logs began=$SECONDS ticks code took
+    logs=build/busy/$(date +%Y%m%d-%H%M%S)
+    ticks=$(loop_ticks)
+    mkdir -p "$logs"
+    make --no-print-directory test >"$logs/make-test.txt" 2>&1
+    code=$?
+    took=$((SECONDS - began + 1))
+    cp build/dev/test-results/*.log "$logs"
+    grep '^failed ' "$logs/make-test.txt"
+    echo "run $1: $(grep -E '^[0-9]+ passed' "$logs/make-test.txt" | tail -n 1); $took s;" \
+        "the loop had $((($(loop_ticks) - ticks) * 100 / $(getconf CLK_TCK) / took)) % of a processor; $logs"
+    return "$code"
+}
+
+failed=0
+for run in $(seq "$runs"); do one_run "$run" || failed=$((failed + 1)); done
+echo "$((runs - failed)) of $runs runs passed"
+[ "$failed" -eq 0 ]
