@@ -15,6 +15,7 @@ setup() { # setup m1 PORT OPTIONS..
 }
 by_hand() { # by_hand COMMAND..: as setup says, the member is started while it waits
     local code asks
+    : >"$DIR/advice"
     "$@" >"$DIR/answer" 2>"$DIR/advice" &
     asks=$!
     wait_ok 20 "its advice" grep -q 'ringkeep-run --dir' "$DIR/advice" && start_member "$2" --mtk "$DIR/$2.mtk" || return 1
@@ -64,6 +65,7 @@ if [ "$(id -u)" -eq 0 ]; then
     t "nor those with the key beside them" refused_text 6 "the core has its key already" "${service[@]}" m1
     mv "$core/mtk" "$medium/mtk"
     moved() {
+        : >"$DIR/advice"
         "${service[@]}" m1 2>"$DIR/advice" &
         wait_ok 20 "its advice" grep -q 'ringkeep-run --dir' "$DIR/advice"
         local code=$?

@@ -25,6 +25,7 @@ make_keys() { # all clients at once, without a pause: a worker always has someth
     makers=()
     rm -f "$DIR/enough"
     for i in "${!confs[@]}"; do
+        : >"$DIR/made.$i"
         "$BUILD/tests/plain/key_maker" "${confs[i]}" demo "$(pin demo)" 900 2 "$DIR/enough" >"$DIR/made.$i" &
         makers+=($!)
     done

@@ -54,9 +54,13 @@ END
 }
 
 # -- load, a capture, a member that joins -------------------------------------------
-"$canary" capture "$DIR/capture" $((1792 + BASE)) $((1815 + BASE)) >"$DIR/capture.ready" &
-capture=$!
-wait_ok 10 "the capture" grep -q ready "$DIR/capture.ready"
+begin_capture() {
+    : >"$DIR/capture.ready"
+    "$canary" capture "$DIR/capture" $((1792 + BASE)) $((1815 + BASE)) >"$DIR/capture.ready" &
+    capture=$!
+    wait_ok 10 "the capture" grep -q ready "$DIR/capture.ready"
+}
+begin_capture
 maker_begin
 t "a key is imported" tool --write-object "$DIR/x.der" --type privkey --label imported --id ab
 t "it signs" use
@@ -147,9 +151,7 @@ went_by() { for port in "$@"; do grep -q "^ports .*\b$port\b" "$DIR/found" || { 
 t "the capture has client and peer doors" went_by $((1792 + BASE)) $((1793 + BASE)) $((1803 + BASE)) $((1813 + BASE))
 by_join_door() { went_by $((1795 + BASE)) || went_by $((1805 + BASE)); }
 t "and the join door of one member" by_join_door
-"$canary" capture "$DIR/capture" $((1792 + BASE)) $((1815 + BASE)) >"$DIR/capture.ready" &
-capture=$!
-wait_ok 10 "the capture" grep -q ready "$DIR/capture.ready"
+begin_capture
 say_in_clear
 kill -TERM "$capture"
 wait "$capture"

@@ -78,6 +78,7 @@ digests_agree() {
 maker_begin() { # not within t; the keys are in $DIR/made
     for _ in 1 2 3; do # a login on a crowded machine may come too late
         rm -f "$DIR/enough"
+        : >"$DIR/made"
         "$BUILD/tests/plain/key_maker" "$DIR/client/ringkeep.conf" demo "$(pin demo)" 900 4 "$DIR/enough" 15 >"$DIR/made" &
         maker=$!
         maker_more 10 && maker_has 10 && return
