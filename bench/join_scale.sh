@@ -41,7 +41,6 @@ writes_began=$(date +%s.%N)
 "$BUILD/tests/plain/key_maker" "$RINGKEEP_CONF" demo "$DIR/secrets/demo.pin" 3600 "$THREADS" > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
 maker=$!
 bench_pids+=("$maker")
-leader() { for m in m1 m2 m3; do [ "$(member_field "$m" role 2>/dev/null)" = leader ] && { echo "$m"; return; }; done; return 1; }
 was_cut() { [ "$(member_field "$(leader)" snapshot)" -gt 2000 ]; }
 wait_for 120 "the log to be cut" was_cut
 mv "$DIR/later" "$DIR/m4"

@@ -100,13 +100,3 @@ end_load() {
 }
 
 now() { say "   $(date +%T) $*"; }
-leader() { # the member that says of itself that it leads
-    local m
-    for m in $(members); do
-        if [ "$(member_field "$m" role 2>/dev/null)" = leader ]; then
-            printf '%s\n' "$m"
-            return 0
-        fi
-    done
-    return 1
-}

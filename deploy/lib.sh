@@ -89,3 +89,14 @@ member_field() {
         }'
 }
 member_is() { [ "$(member_field "$1" state 2>/dev/null)" = "$2" ]; }
+in_role() { # in_role leader: the first member that says so of itself
+    local m
+    for m in $(members); do
+        if [ "$(member_field "$m" role 2>/dev/null)" = "$1" ]; then
+            printf '%s\n' "$m"
+            return 0
+        fi
+    done
+    return 1
+}
+leader() { in_role leader; }

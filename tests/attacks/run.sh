@@ -50,8 +50,7 @@ short() { [ "${SHORT:-}" = yes ]; }
 up >"$DIR.up.log" 2>&1 || { cat "$DIR.up.log"; echo "not ok attacks: no cluster"; exit 1; }
 rm -f "$DIR.up.log"
 attacks_world >"$DIR/world.log" 2>&1 || { cat "$DIR/world.log"; echo "not ok attacks: no keyrings to attack"; exit 1; }
-wait_ok 20 "a leader" leader || exit 1
-first=$(leader)
+first=$(await_role leader) || exit 1
 follower=$(members | grep -v "^$first$" | head -n 1)
 run_all() {
     if only_member "$first"; then

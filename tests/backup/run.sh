@@ -30,10 +30,9 @@ make_keys() {
 step "a program makes keys, signs, and something is encrypted for it" make_keys
 step "a keyring for many objects" admin m1 keyring create bulk --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 step "each member gets $OBJECTS objects" fill_members bulk "$OBJECTS"
-authorized() { member_is m1 authorized && member_is m2 authorized && member_is m3 authorized; }
 wait_for 60 "the doors" admin m1 --json status
 step "they serve again" admin m1 cluster authorize --co-pin-file "$(pin co)"
-step "all of them" wait_ok 60 "all authorized" authorized
+step "all of them" wait_ok 60 "all authorized" all_authorized
 step "there is a recovery key" admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 knows_key() { client key list demo --pin-file "$(pin demo)" && [ "$(stat -c %s "$DIR/client/login.state")" -eq 256 ]; }
 step "a client learns it at a login: it pins three members and the key" wait_ok 30 "four rows" knows_key
@@ -41,7 +40,7 @@ step "a client learns it at a login: it pins three members and the key" wait_ok 
 # -- a backup while keys are made and the leader dies ------------------------------------------------
 maker_begin
 grep '^acked' "$DIR/made" | cut -d' ' -f2 | sort >"$DIR/before"
-first=$(leader)
+first=$(await_role leader)
 other=$([ "$first" = m1 ] && echo m2 || echo m1)
 admin "$other" backup create --out "$file" >"$DIR/said" 2>&1 &
 backup=$!
@@ -97,7 +96,7 @@ step "all have the same state" digests_agree
 # -- a keyring comes back while the leader dies ----------------------------------------------------------------
 count() { admin m1 --json keyring list | json "sum(r['objects'] for r in d['rows'] if r['label'] == 'bulk')"; }
 step "the large keyring is deleted" admin m1 keyring delete bulk destroy --co-pin-file "$(pin co)"
-first=$(leader)
+first=$(await_role leader)
 other=$([ "$first" = m1 ] && echo m2 || echo m1)
 bulk() { restore_at "$other" --keyring bulk --co-pin-file "$(pin co)"; }
 bulk >"$DIR/said" 2>&1 &

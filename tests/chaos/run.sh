@@ -104,8 +104,7 @@ for pid in "${clients[@]}"; do wait "$pid" || { cat "$DIR/clients.log"; echo "er
 spent "faults"
 
 # -- what is there afterwards -----------------------------------------------------------------
-serve_all() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
-wait_ok 60 "all members to serve" serve_all || { echo "error: a member does not come back by itself"; failed=1; }
+wait_ok 60 "all members to serve" all_authorized || { echo "error: a member does not come back by itself"; failed=1; }
 digests_agree >"$DIR/digests" || { cat "$DIR/digests"; echo "error: the digests differ"; failed=1; }
 for m in $(members); do
     for k in demo other; do admin "$m" --json objects "$k" >"$DIR/objects.$m.$k" || { echo "error: no objects of $m"; failed=1; }; done

@@ -48,8 +48,7 @@ t "a key operation answers not authorized" says_not_authorized
 still() { sleep 5; sealed_all; }
 t "they stay sealed" still
 t "the Crypto Officer authorizes one" admin m2 cluster authorize --co-pin-file "$DIR/away/co.pin"
-serve_all() { member_is m1 authorized && member_is m2 authorized && member_is m3 authorized; }
-t "then all three serve" wait_ok 30 "authorized" serve_all
+t "then all three serve" wait_ok 30 "authorized" all_authorized
 t "keys sign again" client key list demo --pin-file "$DIR/away/demo.pin"
 rm -rf "$DIR/secrets" && mv "$DIR/away" "$DIR/secrets"
 e2e_finish

@@ -33,8 +33,7 @@ for m in sys.argv[1:]:
 t "m1 shows that it lost m3" wait_ok 15 "m3 lost" lost m1 m3
 start_member m3
 t "m3 comes back authorized by itself" wait_ok 30 "m3 authorized" member_is m3 authorized
-inherited() { grep -q 'inherited the SMK' "$DIR/m3/log/ringkeepd.log"; }
-t "its log says that it inherited" inherited
+t "its log says that it inherited" logs m3 'inherited the SMK'
 t "the program signed all the while" says '^ok signs .* [0-9]{2,}$'
 t "digests agree" digests_agree
 
@@ -44,7 +43,6 @@ start_member m3
 t "m3 alone comes back sealed" wait_ok 20 "m3 sealed" member_is m3 sealed
 still_sealed() { sleep 6 && member_is m3 sealed; }
 t "it stays sealed" still_sealed
-status_has() { admin "$1" status | tee /dev/stderr | grep -qF -- "$2"; }
 t "status says what to do" status_has m3 "cluster authorize"
 t "status says that there is no majority" status_has m3 "no majority"
 not_authorized() { refused_text 7 authorize client key list demo --pin-file "$(pin demo)"; }
@@ -60,10 +58,10 @@ t "a creation there fails and says why" asked create '^error (13|14) '
 t "status shows that m1 and m2 do not answer" lost m3 m1 m2
 t "and still that there is no majority" status_has m3 "no majority"
 t "a login there fails and says why" refused_text 3 'majority|answer|unknown' client key list demo --pin-file "$(pin demo)"
-t "it is no leader" refused_text 1 '' member_is m3 leader
+no_leader() { ! leader; }
+t "it is no leader" no_leader
 
 for m in m1 m2; do start_member "$m"; done
-all_authorized() { member_is m1 authorized && member_is m2 authorized && member_is m3 authorized; }
 t "the others come back and inherit from m3" wait_ok 40 "authorized" all_authorized
 t "the program writes again" asked create '^ok '
 t "digests agree again" digests_agree
@@ -76,7 +74,7 @@ mv "$DIR/m2/core/mtk" "$DIR/mtk.aside"
 start_member m2
 left_down() { grep -qE 'left down.* keeper 78' "$DIR/m2/log/run.log"; }
 t "a core without its MTK stays down" wait_ok 20 "left down" left_down
-t "its log says why" grep -q 'master tamper key is missing' "$DIR/m2/log/keeper.log"
+t "its log says why" logs m2 'master tamper key is missing' keeper
 t "status says that the core does not answer" wait_ok 15 "status" status_has m2 "core does not answer"
 no_new_key() { [ ! -e "$DIR/m2/core/mtk" ]; }
 t "no new key was made" no_new_key

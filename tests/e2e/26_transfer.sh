@@ -21,8 +21,7 @@ t "each member gets $OBJECTS objects" fill_members bulk "$OBJECTS"
 answer_all() { local m; for m in m1 m2 m3; do admin "$m" --json status >/dev/null || return 1; done; }
 wait_ok 40 "the admin doors" answer_all
 t "the Crypto Officer authorizes one" admin m1 cluster authorize --co-pin-file "$(pin co)"
-serve_all() { member_is m1 authorized && member_is m2 authorized && member_is m3 authorized; }
-t "all three serve" wait_ok 60 "authorized" serve_all
+t "all three serve" wait_ok 60 "authorized" all_authorized
 t "digests agree with the objects" digests_agree
 
 # Until all is done: logs are cut by writes alone. At most 250 keys a second, or the store
@@ -49,8 +48,7 @@ t "it serves" wait_ok 40 "m4" member_is m4 authorized
 away() { # away m3: stopped until every log begins after its own end, which is no later than the leader's
     local l last
     stop_member "$1" || return 1
-    wait_ok 60 "a leader" leader
-    l=$(leader) && last=$(member_field "$l" last) || return 1
+    l=$(await_role leader) && last=$(member_field "$l" last) || return 1
     wait_ok 100 "the logs to be cut" cut_past "$last"
 }
 fetching() { [[ $(member_field "$1" fetching 2>/dev/null) =~ ^[1-9] ]]; }
@@ -68,7 +66,7 @@ t "it comes back and catches up" wait_ok 90 "m3" near m3
 t "m3 is away once more" away m3
 start_member m3
 t "it fetches the state again" wait_ok 40 "the fetch" fetching m3
-kill_source() { local l; l=$(leader) && kill_daemon "$l"; }
+kill_source() { local l; l=$(await_role leader) && kill_daemon "$l"; }
 t "the source's daemon is killed in the middle" kill_source
 t "m3 catches up from another" wait_ok 90 "m3" near m3
 

@@ -11,7 +11,7 @@ t "a cluster of three is up" up
 election_ms=600
 stop_leader() {
     local m from
-    wait_ok 20 "a leader" leader && m=$(leader) || return 1
+    m=$(await_role leader) || return 1
     maker_begin
     from=$(($(cut -d' ' -f1 /proc/uptime | tr -d .) * 10))
     stop_member "$m" || return 1

@@ -140,7 +140,6 @@ t "a PIN file with a mark and CRLF is the same password" crlf
 # -- kill -9 between count and comparison -----------------------------------------
 t "a third keyring is made" keyring three single first3
 t "its first password is changed too" client keyring passwd three --pin-file "$(pin first3)" --new-pin-file "$(pin own3)"
-authorized() { for m in $(members); do member_is "$m" authorized || return 1; done; }
 keeper_pid() { pgrep -P "$(member_pid "$1")" -f 'ringkeep-hsm keeper' | grep .; }
 replaced() { # what member pid: another one runs there
     local now
@@ -150,13 +149,12 @@ replaced() { # what member pid: another one runs there
 # its successor, then what they say.
 kill_round() { # what delay_ms
     local victim pid
-    wait_ok 40 "a leader" leader
-    victim=$(leader) && pid=$("$1" "$victim") || { echo "no leader, or it has no such process"; return 1; }
+    victim=$(await_role leader) && pid=$("$1" "$victim") || { echo "no leader, or it has no such process"; return 1; }
     wrong three krco >"$DIR/killed" &
     sleep "$(printf '0.%03d' "$2")"
     kill -KILL "$pid" && echo "$victim" >>"$DIR/kills"
     wait $!
-    wait_ok 40 "the next one" replaced "$1" "$victim" "$pid" && wait_ok 60 "all authorized" authorized
+    wait_ok 40 "the next one" replaced "$1" "$victim" "$pid" && wait_ok 60 "all authorized" all_authorized
 }
 before=$(compares)
 for delay in 20 60 100 140 180; do
@@ -182,7 +180,7 @@ gone() { ! admin "$1" --json keyring list | grep -q '"three"'; }
 for m in $(members); do t "at $m, too" wait_ok 40 "no keyring three" gone "$m"; done
 
 # -- passwords of the cluster's officers ----------------------------------------------
-t "all are authorized" wait_ok 60 "all authorized" authorized
+t "all are authorized" wait_ok 60 "all authorized" all_authorized
 t "m3 stops" stop_member m3
 t "the CO changes its password" admin m1 co password --co-pin-file "$(pin co)" --new-pin-file "$(pin co-second)"
 t "the PO too" admin m2 po password --po-pin-file "$(pin po)" --new-pin-file "$(pin po-second)"

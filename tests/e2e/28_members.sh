@@ -18,12 +18,9 @@ import json, sys
 print(next((r[sys.argv[2]] for r in json.load(sys.stdin)["rows"] if r["name"] == sys.argv[1]), "none"))' "$2" "$3"
 }
 others() { local m; for m in m1 m2 m3; do [ "$m" = "$1" ] || echo "$m"; done; }
-first=$(leader)
+first=$(await_role leader)
 second=$(others "$first" | head -n 1)
 third=$(others "$first" | tail -n 1)
-voters() { # voters OBSERVER COUNT
-    [ "$(admin "$1" --json member list | python3 -c 'import json,sys; print(sum(r["vote"] == "voter" for r in json.load(sys.stdin)["rows"]))')" -eq "$2" ]
-}
 
 # -- what is refused ------------------------------------------------------------------
 t "no member removes itself" refused_text 1 'another one' po "$first" member remove "$first"
@@ -78,7 +75,7 @@ at_new() { "$BUILD/ringkeep" --config "$(at "$moved")" key list demo --pin-file 
 t "a client is served there" wait_ok 30 "served" at_new
 
 # -- a dead one ------------------------------------------------------------------------
-dead=$(leader)
+dead=$(await_role leader)
 rest=$(others "$dead" | head -n 1)
 t "the leader dies" stop_member "$dead"
 silent() { [ "$(field_of "$rest" "$dead" alive)" = no ]; }

@@ -12,16 +12,16 @@ core_of() { pgrep -P "$(member_pid "$1")" | grep -vx "$(daemon_pid "$1")"; }
 keeper_of() { pgrep -P "$(member_pid "$1")" -f 'ringkeep-hsm keeper'; }
 moved() { local now; now=$(leader) && [ "$now" != "$1" ]; }
 
-hung=$(leader)
+hung=$(await_role leader)
 # shellcheck disable=SC2046
 hang() { kill -STOP $(core_of "$hung") && wait_ok 15 "another leader" moved "$hung"; }
 t "the leader's core hangs: leadership moves and no creation fails" while_making hang
-t "its log says why" grep -q 'no core to serve with' "$DIR/$hung/log/ringkeepd.log"
+t "its log says why" logs "$hung" 'no core to serve with'
 # shellcheck disable=SC2046
 kill -CONT $(core_of "$hung")
 t "it serves again" wait_ok 30 "authorized" member_is "$hung" authorized
 
-killed=$(leader)
+killed=$(await_role leader)
 end_core() { kill -KILL "$(keeper_of "$killed")" && wait_ok 30 "authorized again" member_is "$killed" authorized; }
 t "the leader's core dies: it inherits anew, and no creation fails" while_making end_core
 t "digests agree" digests_agree
@@ -64,8 +64,7 @@ if unshare -m true 2>/dev/null && t "m3 gets a small disk" room; then
     filler() { head -c "$(($(df --output=avail -B1 "$disk" | tail -n 1) - 6291456))" /dev/zero >"$disk/filler"; }
     t "it fills up" filler
     t "the others see it" wait_ok 10 "full" disk_says full
-    not_leader() { [ "$(leader)" != "$full" ]; }
-    t "it does not lead" not_leader
+    t "it does not lead" wait_ok 15 "another leader" moved "$full"
     starts() { timeout 10 "$BUILD/tests/plain/key_maker" "$DIR/near/ringkeep.conf" demo "$(pin demo)" 1 1; }
     t "a program that prefers it starts, and makes keys" starts
     t "they write on without an error" while_making true

@@ -65,7 +65,6 @@ start_there() {
     (in_release "$other" setsid "$build/ringkeep-run" --dir "$DIR/$1" --bin "$build" --workers 2 </dev/null >>"$DIR/$1/start.log" 2>&1 &)
 }
 runs_there() { [ "$(readlink "/proc/$(daemon_pid "$1")/root")" != / ]; }
-voters() { [ "$(admin "$1" --json member list | json 'sum(r["vote"] == "voter" for r in d["rows"])')" -eq 3 ]; }
 
 # ML-DSA, which only Debian 13 has: a key is made where all three are of it. Once there, it signs as
 # long as one of them is.
@@ -96,7 +95,7 @@ replace() { # m1 m2
     find "$DIR/$1" -mindepth 1 ! -name ringkeepd.conf -delete
     rm -f "$DIR/secrets/cores" # the new core has a name that is known with another key
     start_there "$1"
-    wait_ok 30 "the admin door of $1" admin "$1" --json status && join_member "$1" "$2" && wait_ok 60 "three voters" voters "$2" && runs_there "$1"
+    wait_ok 30 "the admin door of $1" admin "$1" --json status && join_member "$1" "$2" && wait_ok 60 "three voters" voters "$2" 3 && runs_there "$1"
 }
 t "m2 gives way to one of Debian $other" replace m2 m1
 t "no key of ML-DSA is made that some member cannot use" quantum

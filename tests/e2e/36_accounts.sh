@@ -45,7 +45,7 @@ t "which asks for no password where her role may not" refused_text 1 'takes the 
 told() { by_ssh alice@127.0.0.1 affinity create x --json | grep -q '"error": "ROLE"'; }
 t "programs are told the same by ssh" told
 t "what would be an option to ssh is no host" refused 2 "$BUILD/ringkeep" --member -oProxyCommand=id status
-t "the log names her and her address" grep -q 'who="alice ssh 127.0.0.1" code="ROLE" what="affinity create"' "$DIR/m1/log/ringkeepd.log"
+t "the log names her and her address" logs m1 'who="alice ssh 127.0.0.1" code="ROLE" what="affinity create"'
 
 # -- more power ---------------------------------------------------------------------------------------
 t "she becomes an administrator" po m1 account role alice admin

@@ -53,7 +53,7 @@ before=$(daemon_pid m1)
 page() { curl -sf "http://127.0.0.1:$port/metrics"; }
 kill -HUP "$(member_pid m1)"
 t "SIGHUP opens the metrics' page" wait_ok 10 "the page" page
-t "and names what takes a restart" grep -F '[raft] transfer_rate has another value now: it takes a restart' "$log/ringkeepd.log"
+t "and names what takes a restart" logs m1 '\[raft\] transfer_rate has another value now: it takes a restart'
 echo 'no setting' >>"$DIR/m1/ringkeepd.conf"
 kill -HUP "$(member_pid m1)"
 t "a file with an error changes nothing" wait_ok 10 "the error" grep 'all stays as it was' "$log/ringkeepd.log"

@@ -29,7 +29,7 @@ while read -r line <&7; do
     case $line in
         kill)
             before=$(ids m2 | wc -l)
-            victim=$(leader) && pid=$(daemon_pid "$victim") && kill -KILL "$pid" && killed=yes
+            victim=$(await_role leader) && pid=$(daemon_pid "$victim") && kill -KILL "$pid" && killed=yes
             address "$victim" >&8
             echo >&8
             ;;

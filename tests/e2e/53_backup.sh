@@ -11,7 +11,6 @@ file=$DIR/one.rkbackup
 
 sign() { client sign "$1" "$2" --mechanism ECDSA_SHA256 --in "$BUILD/ringkeep" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 verify() { client verify "$1" "$2" --mechanism ECDSA_SHA256 --in "$BUILD/ringkeep" --signature "$DIR/$3" --pin-file "$(pin demo)"; }
-make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 key_id() { client --json key list demo --pin-file "$(pin demo)" | json "' '.join(o['object'] for o in d['rows'] if o['label'] == '$1' and 'private' in o['class'])"; }
 status() { admin m1 --json status | json "d['$1']"; }
 

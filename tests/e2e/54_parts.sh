@@ -49,7 +49,7 @@ in_parts() { # in_parts TYPE: two parts, a member dies, two more, each other mem
     t "$1: $2 is back" wait_ok 120 "$2 to be authorized" member_is "$2" authorized
 }
 start parts || { echo "not ok a program logs in"; e2e_failed=1; }
-in_parts rsa "$(leader)"
+in_parts rsa "$(await_role leader)"
 in_parts ec m1
 in_parts ec m2
 in_parts ec m3
@@ -90,8 +90,7 @@ t "a key to sign with" asked "key ec" '^ok key'
 long() { echo "long $bits" | "$BUILD/tests/plain/parts_client" "$RINGKEEP_CONF" demo "$(pin demo)" >"$DIR/long" 2>&1; }
 long &
 maker=$!
-begun() { [ "$(cat "$DIR/long")" = ready ]; }
-t "another program makes $bits bits" wait_ok 60 "the key to be begun" begun
+t "another program makes $bits bits" wait_ok 60 "the key to be begun" grep -qx ready "$DIR/long"
 signs_meanwhile() { # not one error, and none that waited for the key
     local line
     while kill -0 "$maker" 2>/dev/null; do

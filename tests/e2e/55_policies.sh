@@ -14,7 +14,6 @@ value_of() { # value_of FIELD NUMBER LIST-COMMAND..
 }
 so() { admin "$1" policy set --so-pin-file "$(pin "so-$1")" "${@:2}"; }
 new_pin() { (umask 077 && head -c 12 /dev/urandom | base64 >"$DIR/secrets/$1"); }
-make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 
 # -- of a core -----------------------------------------------------------------------
 t "the list of a core has bounds" is "$(value_of most 33 admin m1 policy list)" 3500

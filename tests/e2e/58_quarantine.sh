@@ -7,9 +7,7 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 t "a cluster of three is up" up
 
-make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 has_key() { client --json key list demo --pin-file "$(pin demo)" | tee /dev/stderr | grep -q "\"$1\""; }
-status_has() { admin "$1" status | tee /dev/stderr | grep -qF -- "$2"; }
 votes() { # votes OBSERVER MEMBER TEXT
     admin "$1" --json status | python3 -c '
 import json, sys
@@ -17,14 +15,12 @@ row = next(r for r in json.load(sys.stdin)["rows"] if r["name"] == sys.argv[1])
 print(row)
 sys.exit(0 if sys.argv[2] in row["votes"] else 1)' "$2" "$3"
 }
-in_log() { grep -q "$2" "$DIR/$1/log/ringkeepd.log"; }
-has_leader() { leader >/dev/null; }
-leads_no_more() { ! has_leader; }
+leads_no_more() { ! leader; }
 # Without the quarantine there is one within two seconds.
 no_leader_for() {
     local end=$(($(date +%s) + $1))
     while [ "$(date +%s)" -lt "$end" ]; do
-        if has_leader; then echo "leader: $(leader)"; return 1; fi
+        ! leader || return 1
         sleep 0.2
     done
 }
@@ -35,8 +31,8 @@ authorize() { # the first that serves gives the SMK to the others
     member_is "$1" authorized || admin "$1" cluster authorize --co-pin-file "$(pin co)"
 }
 
-t "there is a leader" wait_ok 20 "a leader" has_leader
-first=$(leader)
+t "there is a leader" wait_ok 20 "a leader" leader
+first=$(await_role leader)
 # shellcheck disable=SC2046
 set -- $(members | grep -v "^$first$")
 back=$1 away=$2
@@ -58,8 +54,8 @@ t "its old disk is put back" put_back "$back"
 start_member "$back"
 t "$first finds it out" wait_ok 60 "quarantine" votes "$first" "$back" "no: quarantine until entry"
 t "so does $back itself" wait_ok 60 "quarantine" votes "$back" "$back" "no: quarantine until entry"
-t "the log of $back says it" in_log "$back" 'this member went back in time'
-t "the security log of $first says it" in_log "$first" 'security.*went back in time'
+t "the log of $back says it" logs "$back" 'this member went back in time'
+t "the security log of $first says it" logs "$first" 'security.*went back in time'
 t "the two elect nobody" no_leader_for 6
 t "status says what to do" status_has "$first" "members in quarantine went back in time"
 
@@ -105,7 +101,7 @@ t "$away answers" wait_ok 40 "status" answers "$away"
 t "they elect nobody who lacks the key" no_leader_for 8
 t "$back knows that it may not vote" votes "$back" "$back" "no: quarantine until entry"
 start_member "$first"
-t "with $first there is a leader" wait_ok 60 "a leader" has_leader
+t "with $first there is a leader" wait_ok 60 "a leader" leader
 t "someone is authorized" authorize "$first"
 t "all are" wait_ok 60 "authorized" member_is "$back" authorized
 t "the key is there" wait_ok 60 "the key" has_key only-two
@@ -115,10 +111,10 @@ t "its quarantine is over" wait_ok 30 "level" level "$back"
 
 # -- its vote counts again ----------------------------------------------------------------
 t "all are well" wait_ok 60 "authorized" member_is "$away" authorized
-now=$(leader)
+now=$(await_role leader)
 [ "$now" != "$back" ] || now=$first
 t "$now is stopped" stop_member "$now"
-t "the other two have a leader" wait_ok 30 "a leader" has_leader
+t "the other two have a leader" wait_ok 30 "a leader" leader
 t "and write" wait_ok 60 "a key" make_key with-its-vote
 start_member "$now"
 t "$back votes" wait_ok 60 "votes" votes "$back" "$back" yes
@@ -126,7 +122,7 @@ t "all are back" wait_ok 60 "authorized" member_is "$now" authorized
 t "digests agree" digests_agree
 
 # -- two of three are put back ---------------------------------------------------------------
-now=$(leader)
+now=$(await_role leader)
 # shellcheck disable=SC2046
 set -- $(members | grep -v "^$now$")
 for m in "$@"; do

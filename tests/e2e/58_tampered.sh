@@ -11,9 +11,6 @@ edit=$(cd "$(dirname "$0")" && pwd)/raft_edit.py
 for i in 1 2 3; do write_conf "m$i" "$i" "$(printf 'snapshot_threshold = 50\nsnapshot_trailing = 50')"; done
 t "a cluster of three is up" up
 
-make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
-log_has() { grep -q "$2" "$DIR/$1/log/ringkeepd.log"; }
-follower() { local m; for m in $(members); do [ "$(member_field "$m" role)" = follower ] && { echo "$m"; return 0; }; done; return 1; }
 is_level() { wait_ok 90 "$bad" member_is "$bad" authorized && digests_agree; }
 aside() { rm -rf "${DIR:?}/kept" && cp -a "$DIR/$bad" "$DIR/kept"; }
 put_back() { rm -rf "${DIR:?}/$bad" && mv "$DIR/kept" "$DIR/$bad"; }
@@ -21,8 +18,7 @@ put_back() { rm -rf "${DIR:?}/$bad" && mv "$DIR/kept" "$DIR/$bad"; }
 starts_not() { start_member "$bad"; wait_ok 60 "its refusal" log_has "$bad" "$1" && ! member_is "$bad" authorized; }
 
 keys_until_snapshot() { for _ in $(seq 1 60); do make_key filler || return 1; [ "$(member_field "$bad" snapshot)" -gt 0 ] && return 0; done; return 1; }
-wait_ok 20 "a follower" follower
-bad=$(follower)
+bad=$(await_role follower)
 t "logs are cut" keys_until_snapshot
 t "all agree" digests_agree
 

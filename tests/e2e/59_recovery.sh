@@ -13,13 +13,10 @@ t "a cluster of three is up" up
 . "$here/deploy/steps.sh"
 set +e +o pipefail
 
-make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 has_key() { client --json key list demo --pin-file "$(pin demo)" | tee /dev/stderr | grep -q "\"$1\""; }
 recover() { "$BUILD/ringkeep" cluster recover "$DIR/$1/ringkeepd.conf" ${2:+"$2"}; }
 word_of() { recover "$1" | sed -n "s/.*To go on.* \([0-9a-f]\{16\}\)\$/\1/p"; }
 po() { admin "$@" --po-pin-file "$(pin po)"; }
-status_has() { admin "$1" status | tee /dev/stderr | grep -qF -- "$2"; }
-has_leader() { leader >/dev/null; }
 token() { # the same through the module
     coproc token { RINGKEEP_CONF=$RINGKEEP_CONF "$BUILD/tests/plain/p11_stays" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" 2>&1; }
     # shellcheck disable=SC2154
@@ -68,15 +65,15 @@ rm -rf "$DIR/m2" && mv "$DIR/m2.wiped" "$DIR/m2"
 # -- recovered -----------------------------------------------------------------------------
 t "m3 is recovered" recover m3 "$(word_of m3)"
 start_member m3
-t "m3 leads" wait_ok 60 "a leader" has_leader
+t "m3 leads" wait_ok 60 "a leader" leader
 renamed() { local now; now=$(member_field m3 incarnation); [ -n "$now" ] && [ "$now" != "$was" ]; }
 t "under a new incarnation" wait_ok 20 "a new incarnation" renamed
-t "the security log says it" wait_ok 20 "log" grep -q 'recovered after a lost majority' "$DIR/m3/log/ringkeepd.log"
+t "the security log says it" logs m3 'recovered after a lost majority'
 t "it knows that logins of before must end" test -s "$DIR/m3/raft/renew"
 t "the Crypto Officer authorizes it" admin m3 cluster authorize --co-pin-file "$(pin co)"
 t "it is authorized" wait_ok 20 "authorized" member_is m3 authorized
 t "they have ended" test ! -e "$DIR/m3/raft/renew"
-t "the security log says that, too" grep -q 'tickets of before have ended' "$DIR/m3/log/ringkeepd.log"
+t "the security log says that, too" logs m3 'tickets of before have ended'
 t "its keys are there" wait_ok 60 "the key" has_key before
 lost() { ! has_key lost; }
 t "what it never had is lost, as was said" lost
@@ -112,10 +109,9 @@ for m in m1 m2; do
 done
 t "digests agree" digests_agree
 t "keys of before are there" has_key before
-voters() { [ "$(admin m3 --json member list | python3 -c 'import json,sys; print(sum(r["vote"] == "voter" for r in json.load(sys.stdin)["rows"]))')" -eq "$1" ]; }
-t "three vote" wait_ok 60 "three voters" voters 3
+t "three vote" wait_ok 60 "three voters" voters m3 3
 t "m3 is stopped" stop_member m3
-t "the others have a leader" wait_ok 60 "a leader" has_leader
+t "the others have a leader" wait_ok 60 "a leader" leader
 t "and make keys" wait_ok 60 "a key" make_key without-it
 start_member m3
 t "m3, once recovered, starts again" wait_ok 60 "authorized" member_is m3 authorized

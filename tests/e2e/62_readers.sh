@@ -13,9 +13,6 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
 
 po() { admin "$@" --po-pin-file "$(pin po)"; }
-voters() { # voters OBSERVER COUNT
-    [ "$(admin "$1" --json member list | python3 -c 'import json,sys; print(sum(r["vote"] == "voter" for r in json.load(sys.stdin)["rows"]))')" -eq "$2" ]
-}
 at_member() { local conf; conf=$(at "$1") && "$BUILD/ringkeep" --config "$conf" "${@:2}" --pin-file "$(pin demo)"; }
 
 # -- a fourth is a standby, a reader is none ---------------------------------------------
@@ -38,7 +35,7 @@ t "without the PO nobody is promoted" refused_text 4 . admin m1 member promote m
 t "a name that no member has" refused_text 5 'member list' po m1 member promote m9
 
 # -- a voter goes, the standby votes; the reader does not -------------------------------------
-first=$(leader)
+first=$(await_role leader)
 gone=m3
 [ "$first" != m3 ] || gone=m2
 stays=m2
@@ -51,7 +48,7 @@ serves() { at_member "$1" key generate demo --type ec:P-256 --label "after-$2" >
 t "writes go on, from the reader too" serves m5 removal
 
 # -- the leader becomes a reader, and votes again -----------------------------------------------
-first=$(leader)
+first=$(await_role leader)
 t "the leader becomes a reader" po "$first" member demote "$first"
 leads_no_more() { local l; l=$(leader) && [ "$l" != "$first" ]; }
 t "another leads" wait_ok 60 "another leader" leads_no_more

@@ -55,7 +55,7 @@ echo "# lease, leaders stopped: $(cat "$DIR/races")"
 other_of() { local m; for m in m1 m2 m3; do [ "$m" = "$1" ] || { echo "$m"; return; }; done; }
 stopped_races() {
     local l m
-    l=$(leader) && m=$(other_of "$l")
+    l=$(await_role leader) && m=$(other_of "$l")
     "$BUILD/tests/plain/strict_races" demo "$(pin demo)" "5:$(daemon_pid "$m")" "$(at "$l")" "$(at "$m")" >"$DIR/races"
 }
 t "a member is stopped under its lease, a key is destroyed, it goes on" stopped_races

@@ -9,24 +9,21 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
 
 breaks() { "$BUILD/tests/plain/store_breaker" "$DIR/$1/store" "$2"; }
-follower() { local m; for m in $(members); do [ "$(member_field "$m" role)" = follower ] && { echo "$m"; return 0; }; done; return 1; }
 copy_of() { # copy_of MEMBER: what m1 (or WHERE) shows of its copy
     admin "${WHERE:-m1}" --json status | python3 -c '
 import json, sys
 print(next(r["copy"] for r in json.load(sys.stdin)["rows"] if r["name"] == sys.argv[1]))' "$1"
 }
-log_has() { grep -q "$2" "$DIR/$1/log/ringkeepd.log"; }
 copy_is() { [ "$(copy_of "$1")" = "$2" ]; }
-all_are() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
 
 while_making true
-bad=$(follower)
+bad=$(await_role follower)
 first=$bad
 before=$(member_field "$bad" id)
 damage() { stop_member "$bad" && breaks "$bad" apply && start_member "$bad" && wait_ok 60 "it says so" log_has "$bad" 'not the majority' && wait_ok 90 "$bad" member_is "$bad" authorized; }
 t "one object differs at a follower: it comes back, and no creation fails meanwhile" while_making damage
-t "it says that it ended, and why" log_has "$bad" 'this member stops: its state at index [0-9]* is not the majority'
-t "it took over another member's state" log_has "$bad" "took over another member's state"
+t "it says that it ended, and why" logs "$bad" 'this member stops: its state at index [0-9]* is not the majority'
+t "it took over another member's state" logs "$bad" "took over another member's state"
 t "it has its own id still" test "$(member_field "$bad" id)" = "$before"
 t "all show its copy as sound" wait_ok 20 "sound" copy_is "$bad" sound
 t "digests agree" digests_agree
@@ -43,7 +40,7 @@ t "the two that are left say that they differ" wait_ok 60 "doubt" in_doubt
 refused() { ! client key generate demo --type ec:P-256 --label doubtful --pin-file "$(pin demo)" >"$DIR/out" 2>&1 && grep -q 'DOUBT\|states differ' "$DIR/out"; }
 t "no writes are taken" refused
 start_member "$third"
-t "the third decides: all serve again" wait_ok 120 "all" all_are
+t "the third decides: all serve again" wait_ok 120 "all" all_authorized
 t "digests agree at last" digests_agree
 t "keys are made" while_making true
 
@@ -55,7 +52,7 @@ rots() { # it may serve on for some seconds first, until the others suffice with
         wait_ok 90 "it ends" log_has "$one" "$rot_ends" && wait_ok 90 "$one" member_is "$one" authorized
 }
 t "a byte rots in the file of the third: it is found and comes back, and no creation fails meanwhile" while_making rots
-t "it took over a sound state" log_has "$one" "took over another member's state"
+t "it took over a sound state" logs "$one" "took over another member's state"
 scrubbed() { [ "$(member_field "$one" scrub)" = sound ]; }
 t "the next walk finds nothing" wait_ok 90 "a walk" scrubbed
 t "digests agree still" digests_agree
@@ -68,7 +65,7 @@ t "damaged again while another member is down" again
 t "it serves on, since it is needed" wait_ok 60 "it says so" log_has "$bad" 'it serves on until the other members suffice'
 start_member "$one"
 t "it goes when the other is back, and stays down" wait_ok 60 "it is down" down "$bad"
-t "and says what to do" log_has "$bad" 'stays down: .*test this machine'
+t "and says what to do" logs "$bad" 'stays down: .*test this machine'
 by_hand() { stop_member "$bad" && start_member "$bad"; }
 t "it is started by hand" by_hand
 t "started by hand it comes back the same way" wait_ok 90 "$bad" member_is "$bad" authorized
@@ -80,9 +77,15 @@ checks() { # checks CODE WORD: of the member $first
     [ $? -eq "$1" ] && python3 -m json.tool <"$DIR/out" >/dev/null && grep -q -- "$2" "$DIR/out"
 }
 t "a member that runs is not checked" checks 3 'stop the member first'
-expected=$(member_field "$first" digest)
-stop_member "$first"
-t "one that was stopped is sound, with the digest that status showed" checks 0 "$expected"
+as_shown() { # a member's own duties write now and then, also between the two
+    local shown
+    for _ in 1 2 3; do
+        shown=$(member_field "$first" digest) && stop_member "$first" && checks 0 "$shown" && return 0
+        start_member "$first" && wait_ok 60 "$first" member_is "$first" authorized && digests_agree || return 1
+    done
+    return 1
+}
+t "one that was stopped is sound, with the digest that status showed" as_shown
 cp -a "$DIR/$first" "$DIR/kept"
 breaks "$first" frame
 t "a byte in a head: the row is named" checks 1 'damaged row: objects'

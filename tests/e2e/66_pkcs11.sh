@@ -34,7 +34,7 @@ listed() { suite "$BUILD" list | grep -E '^(slot|object) '; }
 same_as_before() { listed >"$DIR/now" && diff "$DIR/before" "$DIR/now" && [ "$(grep -c ^object "$DIR/now")" -ge 3 ]; }
 t "objects of the token" suite "$BUILD" keep
 listed >"$DIR/before"
-kill_leader() { kill -KILL "$(daemon_pid "$(leader)")"; }
+kill_leader() { kill -KILL "$(daemon_pid "$(await_role leader)")"; }
 t "the leader is killed" kill_leader
 t "slot and handles are the same at the others" same_as_before
 # One after the other: together they would need a login of the CO.

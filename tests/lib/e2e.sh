@@ -16,6 +16,8 @@ export BUILD DIR BASE
 set +e +o pipefail
 # shellcheck source=tests/lib/tally.sh
 . "$here/tests/lib/tally.sh"
+# shellcheck source=tests/lib/asks.sh
+. "$here/tests/lib/asks.sh"
 # What a failure's reader wants to know of each member: its warnings, its last lines.
 e2e_tell() {
     local m
@@ -48,6 +50,7 @@ unhex() { python3 -c 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdi
 client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
+make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 json() { python3 -c 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }
 at() { # a client's configuration that names one member alone
@@ -55,24 +58,7 @@ at() { # a client's configuration that names one member alone
     { grep -v '^ *member *=' "$DIR/client/ringkeep.conf"; echo "member = $(member_field "$1" address)"; } >"$conf"
     echo "$conf"
 }
-votes() { # votes OBSERVER "m1 voter" "m4 reader" ...: its list says so
-    admin "$1" --json member list | python3 -c '
-import json, sys
-has = {r["name"] + " " + r["vote"] for r in json.load(sys.stdin)["rows"]}
-print(sorted(has))
-sys.exit(not set(sys.argv[1:]) <= has)' "${@:2}"
-}
-# Digests of all members, one line each, once equal; fails after two minutes.
-digests_agree() {
-    local end=$((SECONDS + 120)) seen=""
-    while [ "$SECONDS" -lt "$end" ]; do
-        seen=$(for m in $(members); do member_field "$m" applied digest; done | sort -u)
-        [ "$(printf '%s\n' "$seen" | wc -l)" -eq 1 ] && return 0
-        nap 0.2
-    done
-    printf '%s\n' "$seen"
-    return 1
-}
+
 # -- keys made while something happens: no creation may fail -----------------------------------
 # At most 250 a second: more would only take the processors from what is tested.
 maker_begin() { # not within t; the keys are in $DIR/made
@@ -106,11 +92,6 @@ while_making() { # while_making COMMAND...: it succeeds, and so does each creati
     maker_well && maker_has 20 && return "$code"
 }
 
-leader() {
-    local m
-    for m in $(members); do [ "$(member_field "$m" role 2>/dev/null)" = leader ] && { echo "$m"; return 0; }; done
-    return 1
-}
 stop_member() {
     local pid
     pid=$(member_pid "$1") || return 0

@@ -4,7 +4,7 @@
 RACES=${RACES:-100}
 races() { # races COUNT: the writer at the leader, one user at each member
     local m first users=()
-    first=$(at "$(leader)")
+    first=$(at "$(await_role leader)")
     for m in m1 m2 m3; do users+=("$(at "$m")"); done
     "$BUILD/tests/plain/strict_races" demo "$(pin demo)" "$1" "$first" "${users[@]}" >"$DIR/races"
 }
@@ -14,7 +14,7 @@ stop_leaders() { # stop_leaders SECONDS: for so long, again and again while "rac
     local pid
     while [ -e "$DIR/racing" ]; do
         sleep 0.3
-        pid=$(daemon_pid "$(leader)") && kill -STOP "$pid" && sleep "$1" && kill -CONT "$pid"
+        pid=$(daemon_pid "$(await_role leader)") && kill -STOP "$pid" && sleep "$1" && kill -CONT "$pid"
         sleep 2
     done
 }

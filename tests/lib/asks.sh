@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# What scripts ask of their cluster, for tests/lib/e2e.sh.
+
+# await_role leader: who has it. A busy machine makes elections at any time, so `leader` alone may name nobody.
+await_role() {
+    local end=$((SECONDS + 30 * WAIT_FACTOR))
+    until in_role "$1"; do
+        [ "$SECONDS" -lt "$end" ] || { echo "no member is $1" >&2; return 1; }
+        nap 0.2
+    done
+}
+all_authorized() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
+status_has() { admin "$1" status | tee /dev/stderr | grep -qF -- "$2"; } # status_has MEMBER TEXT
+log_has() { grep -q -- "$2" "$DIR/$1/log/${3:-ringkeepd}.log"; } # log_has MEMBER PATTERN [PROCESS]
+# The same, but it waits: a line may be written after what it tells of can be seen.
+logs() { wait_ok 20 "a line of $1: $2" log_has "$@"; }
+voters() { # voters OBSERVER COUNT
+    [ "$(admin "$1" --json member list | json 'sum(r["vote"] == "voter" for r in d["rows"])')" -eq "$2" ]
+}
+votes() { # votes OBSERVER "m1 voter" "m4 reader" ...: its list says so
+    admin "$1" --json member list | python3 -c '
+import json, sys
+has = {r["name"] + " " + r["vote"] for r in json.load(sys.stdin)["rows"]}
+print(sorted(has))
+sys.exit(not set(sys.argv[1:]) <= has)' "${@:2}"
+}
+# All members answer with the same index and digest; fails after two minutes.
+digests_agree() {
+    local end=$((SECONDS + 120)) seen=""
+    while [ "$SECONDS" -lt "$end" ]; do
+        seen=$(for m in $(members); do member_field "$m" applied digest; done | sort -u)
+        [[ $seen =~ ^[0-9]+\ [0-9a-f]+$ ]] && return 0
+        nap 0.2
+    done
+    printf '%s\n' "$seen"
+    return 1
+}
