@@ -133,6 +133,7 @@ check and_answers_nothing_else until_seen ringkeepd.log 'SELF_TEST'
 stop
 m=$usual
 : >"$m/log/run.log"
+: >"$m/log/ringkeepd.log"
 start
 until_seen ringkeepd.log '^state=1 '
 keeper=$(pid_of 'ringkeep-hsm keeper') daemon=$(pid_of 'ringkeepd ') worker=$(pid_of 'worker --index 0')

@@ -87,10 +87,11 @@ t "all within three years" ending 1095 3
 
 # -- an account that ends, and a member that does not hear of it ------------------------------------------
 kill -STOP "$(daemon_pid m1)"
-wait_ok 60 "while a member hears nothing, the others end the account" po m2 account delete alice
+ended() { po m2 account delete alice || refused 5 po m2 account delete alice; } # an answer may be lost
+t "while a member hears nothing, the others end the account" wait_ok 60 "its end" ended
 kill -CONT "$(daemon_pid m1)"
 gone() { [ "$(by_ssh alice@127.0.0.1 member list >/dev/null 2>&1; echo $?)" -eq 4 ]; }
-wait_ok 20 "that member refuses her, too, once it has heard" gone
+t "that member refuses her, too, once it has heard" wait_ok 20 "a refusal" gone
 noted_gone() { ! people_noted alice; }
 wait_ok 20 "the daemon has written it down" noted_gone
 t "she is no user of this machine" people_users
