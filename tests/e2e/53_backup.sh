@@ -45,15 +45,22 @@ drilled() { status last_drill | grep ": $1 objects opened\$"; }
 t "whose core opens the public half of each pair; the status tells the day" drilled 'well, 2 of 4'
 gone_again() { ! find "$DIR/drills" -name 'ringkeep-drill.*' | grep .; }
 mkdir "$DIR/drills"
+# This drill stands still once it has started its member: the command is the grandparent of the launcher.
+mv "$DIR/bin/ringkeep-run" "$DIR"
+cat >"$DIR/bin/ringkeep-run" <<EOF
+#!/bin/sh
+kill -STOP \$(ps -o ppid= -p \$PPID) && exec "$DIR/ringkeep-run" "\$@"
+EOF
+chmod +x "$DIR/bin/ringkeep-run"
 (cd "$DIR" && exec "$DIR/bin/ringkeep" --socket m1/ctl/admin.sock --pins secrets/cores backup drill "$file" --dir "$DIR/drills" --share "$shares/share-2.txt" --share "$shares/share-3.txt" >/dev/null 2>&1) &
 half=$!
 runs() { [ -n "$(find "$DIR/drills" -name run.pid)" ]; }
 t "another one is under way" wait_ok 20 "its member" runs
-kill -TERM "$half"
+kill -TERM "$half" && kill -CONT "$half"
 t "and is ended: nothing of it stays" wait_ok 20 "no folder" gone_again
 t "a password wants its keyring" refused_text 2 'is the password of a keyring' drill --pin-file "$(pin demo)"
 t "a drill wants room" refused_text 2 'no folder for the drill can be made in' drill --dir "$DIR/nowhere" --share "$shares/share-2.txt" --share "$shares/share-3.txt"
-mv "$DIR/bin/ringkeep-run" "$DIR"
+rm "$DIR/bin/ringkeep-run"
 t "and the programs of a member" refused_text 1 'the member of the drill does not start' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 
 # -- files that are not right ---------------------------------------------------------------------------
