@@ -7,10 +7,12 @@ cd "$(dirname "$0")/../.." || exit 1
 runs=${1:-1}
 [[ $runs =~ ^[1-9][0-9]{0,2}$ ]] || { echo "error: RUNS=$runs: give a number from 1 to 999" >&2; exit 2; }
 
-# Among dozens of processes of its own rank the loop would get a fraction of a processor. So it
-# has the highest one, which only root may give. It ends with this script, whatever ends that.
+# Among dozens of processes of its own rank the loop would get a fraction of a processor. So it has the
+# highest one, which only root may give. Linux may share the processors among sessions first, so it has
+# one of its own, of that rank too. It ends with this script, whatever ends that.
 # shellcheck disable=SC2016
-nice -n -20 bash -c 'while [ -e "/proc/$0" ]; do for ((i = 0; i < 10000; i++)); do :; done; done' $$ &
+setsid nice -n -20 bash -c '[ ! -e /proc/self/autogroup ] || echo -20 >/proc/self/autogroup
+    while [ -e "/proc/$0" ]; do for ((i = 0; i < 10000; i++)); do :; done; done' $$ &
 loop=$!
 loop_ticks() { awk '{ print $14 + $15 }' "/proc/$loop/stat"; }
 

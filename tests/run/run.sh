@@ -96,8 +96,7 @@ plain() { # NAME: seconds and arguments are in its .run file
 }
 script() { lines "$1" 1800 "${isolated[@]}" "tests/e2e/$1.sh"; }
 host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
-# What only computes lets clusters go first, and is done before them.
-tsan() { lines tsan 1800 nice -n 5 tests/run/tsan.sh; }
+tsan() { lines tsan 1800 tests/run/tsan.sh; }
 lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
 
 # -- which, and where -----------------------------------------------------------------------

@@ -7,7 +7,8 @@ cd "$(dirname "$0")/../.." || exit 1
 mapfile -t programs < <(make -s --no-print-directory MODE=tsan tsan-list)
 [ "${#programs[@]}" -gt 0 ] || { echo "not ok tsan: no programs"; exit 1; }
 echo "building for TSan"
-make -s --no-print-directory -j"$(nproc)" MODE=tsan tsan-build || { echo "not ok tsan: the programs do not build"; exit 1; }
+# The compiler lets the clusters of other tests go first. The programs do not: they have a deadline.
+nice -n 5 make -s --no-print-directory -j"$(nproc)" MODE=tsan tsan-build || { echo "not ok tsan: the programs do not build"; exit 1; }
 failed=0
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
@@ -17,7 +18,7 @@ for program in "${programs[@]}"; do
     name=$(basename "$program") arguments=()
     run=tests/plain/$name.run
     [ ! -e "$run" ] || read -r -a arguments <"$run"
-    if timeout -k 10 600 "$program" "${arguments[@]:1}" >"$log" 2>&1 && ! grep -q 'WARNING: ThreadSanitizer' "$log"; then
+    if timeout -v -k 10 600 "$program" "${arguments[@]:1}" >"$log" 2>&1 && ! grep -q 'WARNING: ThreadSanitizer' "$log"; then
         echo "ok $name under TSan"
     else
         tail -n 60 "$log"
