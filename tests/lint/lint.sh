@@ -18,7 +18,18 @@ check() { # check NAME COMMAND...
     fi
 }
 make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_verbs.def build/borrowed/raft/rows || exit 1
-mapfile -t sources < <(git ls-files '*.c')
+# unjudged TOOL CHECK: CHECK for the sources that TOOL has not passed as they are now. A change of anything
+# else that it reads, a header for one, makes all of them new.
+unjudged() {
+    local passed=build/lint/$1.passed included others now sources
+    mapfile -t included < <(git grep -hoP '^#include "\K[^"]+\.(c|inc)(?=")')
+    others=$({ "$1" --version && echo "${nodes[*]}" && git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' \
+        tests/lint/lint.sh deploy/borrowed.txt "${included[@]}" | xargs -0 sha256sum; } | sha256sum)
+    now=$(git ls-files -z '*.c' | xargs -0 sha256sum | sed "s/^/${others%% *} /")
+    mkdir -p build/lint && touch "$passed"
+    mapfile -t sources < <(grep -vxFf "$passed" <<<"$now" | awk '{ print $3 }')
+    { [ "${#sources[@]}" -eq 0 ] || "$2"; } && echo "$now" >"$passed"
+}
 # How far the analyzer follows the paths of one function (clang's own bound is 225,000): a few
 # files take most of its time. `make test` looks less deep than `make lint`.
 nodes=(-Xclang -analyzer-config -Xclang "max-nodes=${NODES:-225000}")
@@ -53,8 +64,8 @@ check attacks tests/attacks/catalogue.py
 check shell scripts
 # Each release's own have other false alarms, so one release's judge.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
-    check cppcheck cpp_check
-    check clang-tidy clang_tidy
+    check cppcheck unjudged cppcheck cpp_check
+    check clang-tidy unjudged clang-tidy clang_tidy
 else
     echo "skip lint cppcheck and clang-tidy: those of Debian 12 judge"
 fi
