@@ -21,7 +21,7 @@ one_run() { # NUMBER: the exit code of make test
     logs=build/busy/$(date +%Y%m%d-%H%M%S)
     ticks=$(loop_ticks)
     mkdir -p "$logs"
-    make --no-print-directory test >"$logs/make-test.txt" 2>&1
+    DEADLINE_FACTOR=2 make --no-print-directory test >"$logs/make-test.txt" 2>&1
     code=$?
     took=$((SECONDS - began + 1))
     cp build/dev/test-results/*.log "$logs"

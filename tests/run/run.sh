@@ -14,9 +14,9 @@ mkdir -p "$out"
 rm -rf "${out:?}"/*
 export RINGKEEP_TEST_BUILD=$PWD/$BUILD
 export UBSAN_OPTIONS="print_stacktrace=1"
-# Sanitizers take a program three to ten times as long.
-deadline_factor=1
-[ "$MODE" = dev ] || deadline_factor=2
+# A deadline ends a test that hangs. Sanitizers take a program three to ten times as long.
+deadline_factor=${DEADLINE_FACTOR:-1}
+[ "$MODE" = dev ] || deadline_factor=$((deadline_factor * 2))
 # shellcheck source=tests/run/lanes.sh
 . tests/run/lanes.sh
 
