@@ -44,22 +44,20 @@ static void must(bool good, const char *what)
 static struct guess {
     uint8_t *at;
     size_t size;
-    uint8_t *wrong;
+    uint8_t first, last; /* the bits that are wrong there now */
 } guess;
 
-static void mend(void)
+static void set_wrong(uint8_t first, uint8_t last)
 {
-    if (guess.wrong != NULL) {
-        *guess.wrong ^= 1;
-        guess.wrong = NULL;
-    }
+    guess.at[0] ^= (uint8_t)(guess.first ^ first);
+    guess.at[guess.size - 1] ^= (uint8_t)(guess.last ^ last);
+    guess.first = first;
+    guess.last = last;
 }
 
 static void spoil(unsigned class)
 {
-    mend();
-    guess.wrong = class == 0 ? guess.at : guess.at + guess.size - 1;
-    *guess.wrong ^= 1;
+    set_wrong((uint8_t)(1 - class), (uint8_t)class);
 }
 
 static enum err compare_password(void)
@@ -173,11 +171,11 @@ static void judge(void)
 static struct guess guess_of(size_t i)
 {
     const struct guess all[SECRETS] = {
-        { row.check, sizeof row.check, NULL },
-        { pka + SALT, SEAL_PKA - SALT, NULL },
-        { ticket + sizeof ticket - CRYPT_TAG, CRYPT_TAG, NULL },
-        { mac, MAC, NULL },
-        { blob.data + blob.size - BLOB_TAG, BLOB_TAG, NULL },
+        { row.check, sizeof row.check, 0, 0 },
+        { pka + SALT, SEAL_PKA - SALT, 0, 0 },
+        { ticket + sizeof ticket - CRYPT_TAG, CRYPT_TAG, 0, 0 },
+        { mac, MAC, 0, 0 },
+        { blob.data + blob.size - BLOB_TAG, BLOB_TAG, 0, 0 },
     };
     return all[i];
 }
@@ -191,7 +189,7 @@ static int measure(size_t i, size_t samples)
     (void)snprintf(name, sizeof name, "%s_first_and_last_byte_take_the_same_time", now->name);
     must(now->compare() == ERR_OK, "a right one is taken");
     const int failed = timing_check(&c, samples);
-    mend();
+    set_wrong(0, 0);
     return failed;
 }
 

@@ -21,7 +21,7 @@ static enum err answer;
 /* Class 0 is another's, 1 nobody's. */
 static void prepare(unsigned class)
 {
-    sample_id(id, 'K', FIRST + (unsigned)rand() % KEYRINGS + (class == 0 ? 0 : KEYRINGS));
+    sample_id(id, 'K', FIRST + (unsigned)rand() % KEYRINGS + class * KEYRINGS);
 }
 
 static void ask(void)

@@ -38,7 +38,7 @@ static void make_type2(unsigned class)
         em[i] |= 1;
     }
     em[0] = 0;
-    em[1] = class == 0 ? 2 : 3;
+    em[1] = (uint8_t)(2 + class);
     em[10 + place % (K - 10)] = 0;
 }
 
@@ -46,7 +46,7 @@ static void make_type2(unsigned class)
 static void make_oaep(unsigned class)
 {
     (void)!crypt_random(em, K);
-    em[0] = class == 0 ? 0 : 1;
+    em[0] = (uint8_t)class;
 }
 
 static void run_type2(void)
