@@ -4,10 +4,11 @@
 e2e_failed=0
 # What an idle machine does in a second may take a busy one four.
 export WAIT_FACTOR=${WAIT_FACTOR:-4}
-# t NAME COMMAND...: one test.
+# t NAME COMMAND...: one test. LATE=seconds: it comes so much later, as it may on a busy machine.
 t() {
     local name=$1 out
     shift
+    [ -z "${LATE:-}" ] || sleep "$LATE"
     if out=$("$@" 2>&1); then
         echo "ok $name"
     else
