@@ -13,7 +13,7 @@ if [ "$(id -u)" -ne 0 ]; then
     skip "1,000 keys are never where they must not be" "needs root"
     e2e_finish
 fi
-canary=$(dirname "$0")/canary.py
+canary=$here/tests/e2e/canary.py
 conf=$DIR/client/ringkeep.conf
 IMPORTED=${IMPORTED:-900} GENERATED=${GENERATED:-100}
 CRASHES_MEANT=yes
