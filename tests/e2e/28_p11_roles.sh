@@ -30,4 +30,5 @@ t "then the next waits" wait_ok 30 "a pause" refused_text 4 'wait before the nex
 t "keyring roles says so" wait_ok 30 "a pause" in_pause shown 0
 t "after the pause one more is taken" wait_ok 30 "its end" refused_text 4 'login: wrong password' wrong
 t "and the pause is longer" wait_ok 30 "a longer pause" in_pause shown 2
+t "in which the next waits again" wait_ok 30 "a pause" refused_text 4 'wait before the next try' wrong
 e2e_finish
