@@ -58,7 +58,6 @@ t "a creation there fails and says why" asked create '^error (13|14) '
 t "status shows that m1 and m2 do not answer" lost m3 m1 m2
 t "and still that there is no majority" status_has m3 "no majority"
 t "a login there fails and says why" refused_text 3 'majority|answer|unknown' client key list demo --pin-file "$(pin demo)"
-no_leader() { ! leader; }
 t "it is no leader" no_leader
 
 for m in m1 m2; do start_member "$m"; done
@@ -72,8 +71,7 @@ t "status warns of an MTK beside the state" status_has m2 "$mtk_text"
 t "m2 is stopped" stop_member m2
 mv "$DIR/m2/core/mtk" "$DIR/mtk.aside"
 start_member m2
-left_down() { grep -qE 'left down.* keeper 78' "$DIR/m2/log/run.log"; }
-t "a core without its MTK stays down" wait_ok 20 "left down" left_down
+t "a core without its MTK stays down" logs m2 'left down.* keeper 78' run
 t "its log says why" logs m2 'master tamper key is missing' keeper
 t "status says that the core does not answer" wait_ok 15 "status" status_has m2 "core does not answer"
 no_new_key() { [ ! -e "$DIR/m2/core/mtk" ]; }

@@ -84,8 +84,7 @@ t "a silent member cannot leave by itself" refused_text 1 'member delete' po "$r
 t "the others delete it" po "$rest" member delete "$dead"
 t "one of two votes" wait_ok 20 "one voter" voters "$rest" 1
 start_member "$dead"
-refused_by() { grep -qE "a key that is no member" "$DIR/$1/log/ringkeepd.log"; }
-t "it comes back and the others refuse its key" wait_ok 20 "refused" refused_by "$rest"
+t "it comes back and the others refuse its key" wait_ok 20 "refused" log_has "$rest" 'a key that is no member'
 t "it stays sealed" sealed_for_good "$dead"
 t "the others do not show it" gone "$rest" "$dead"
 t "and serve" client key list demo --pin-file "$(pin demo)"

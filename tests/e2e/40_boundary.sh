@@ -69,9 +69,8 @@ t "root does not run a member in another user's directory" foreign
 # starts_not TEXT: the daemon says why and stays down; set right, it serves again.
 starts_not() {
     stop_member m1 && : >"$DIR/m1/log/ringkeepd.log" && "${@:2}" && start_member m1 &&
-        logs m1 "$1" && wait_ok 30 "its end" no_daemon && stop_member m1
+        logs m1 "$1" && wait_ok 30 "its end" no_daemon m1 && stop_member m1
 }
-no_daemon() { ! daemon_pid m1; }
 link_key() { mv "$DIR/m1/tls/member.key" "$DIR/key.aside" && ln -s "$DIR/key.aside" "$DIR/m1/tls/member.key"; }
 t "a configuration that everybody may write is refused" starts_not 'ringkeepd.conf: everybody may write' chmod o+w "$DIR/m1/ringkeepd.conf"
 chmod o-w "$DIR/m1/ringkeepd.conf"

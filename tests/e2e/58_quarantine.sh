@@ -15,12 +15,11 @@ row = next(r for r in json.load(sys.stdin)["rows"] if r["name"] == sys.argv[1])
 print(row)
 sys.exit(0 if sys.argv[2] in row["votes"] else 1)' "$2" "$3"
 }
-leads_no_more() { ! leader; }
 # Without the quarantine there is one within two seconds.
 no_leader_for() {
     local end=$(($(date +%s) + $1))
     while [ "$(date +%s)" -lt "$end" ]; do
-        ! leader || return 1
+        no_leader || return 1
         sleep 0.2
     done
 }
@@ -49,7 +48,7 @@ t "$away is stopped" stop_member "$away"
 t "a key is acknowledged by the two others" make_key only-two
 t "nobody was suspected so far" no_alarm
 t "$back is stopped" stop_member "$back"
-t "$first alone leads no more" wait_ok 20 "no leader" leads_no_more
+t "$first alone leads no more" wait_ok 20 "no leader" no_leader
 t "its old disk is put back" put_back "$back"
 start_member "$back"
 t "$first finds it out" wait_ok 60 "quarantine" votes "$first" "$back" "no: quarantine until entry"
@@ -134,7 +133,7 @@ done
 t "a key is made" make_key newest
 t "all have it" digests_agree
 for m in "$@"; do t "$m is stopped" stop_member "$m"; done
-t "$now leads no more" wait_ok 20 "no leader" leads_no_more
+t "$now leads no more" wait_ok 20 "no leader" no_leader
 for m in "$@"; do
     t "the old disk of $m is put back" put_back "$m"
     start_member "$m"

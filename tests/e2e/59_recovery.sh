@@ -90,10 +90,8 @@ t "it says that the lost ones are away" status_has m3 'm1'
 # -- an old disk comes back --------------------------------------------------------------
 mv "$DIR/m1" "$DIR/m1.wiped" && cp -a "$DIR/image-m1" "$DIR/m1"
 start_member m1
-refused_old() { grep -q 'another incarnation' "$DIR/m3/log/ringkeepd.log"; }
-t "an old member is refused in words" wait_ok 60 "refused" refused_old
-told_old() { grep -q 'another incarnation: it must join anew' "$DIR/m1/log/ringkeepd.log"; }
-t "it is told so itself" wait_ok 60 "told" told_old
+t "an old member is refused in words" wait_ok 60 "refused" log_has m3 'another incarnation'
+t "it is told so itself" wait_ok 60 "told" log_has m1 'another incarnation: it must join anew'
 stays_out() { sleep 3; ! member_is m1 authorized; }
 t "it gets no SMK" stays_out
 t "m1 is stopped" stop_member m1

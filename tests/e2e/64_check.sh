@@ -58,13 +58,12 @@ t "the next walk finds nothing" wait_ok 90 "a walk" scrubbed
 t "digests agree still" digests_agree
 
 # -- twice in a day: the machine is to blame ------------------------------------------------
-down() { ! daemon_pid "$1" >/dev/null; }
 bad=$first
 again() { stop_member "$one" && stop_member "$bad" && breaks "$bad" frame && start_member "$bad"; }
 t "damaged again while another member is down" again
 t "it serves on, since it is needed" wait_ok 60 "it says so" log_has "$bad" 'it serves on until the other members suffice'
 start_member "$one"
-t "it goes when the other is back, and stays down" wait_ok 60 "it is down" down "$bad"
+t "it goes when the other is back, and stays down" wait_ok 60 "it is down" no_daemon "$bad"
 t "and says what to do" logs "$bad" 'stays down: .*test this machine'
 by_hand() { stop_member "$bad" && start_member "$bad"; }
 t "it is started by hand" by_hand

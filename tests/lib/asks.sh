@@ -10,6 +10,8 @@ await_role() {
         nap 0.2
     done
 }
+no_leader() { ! leader; }
+no_daemon() { ! daemon_pid "$1"; }
 all_authorized() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
 status_has() { admin "$1" status | tee /dev/stderr | grep -qF -- "$2"; } # status_has MEMBER TEXT
 log_has() { grep -q -- "$2" "$DIR/$1/log/${3:-ringkeepd}.log"; } # log_has MEMBER PATTERN [PROCESS]
