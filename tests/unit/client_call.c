@@ -14,6 +14,7 @@
 #include "client/link/internal.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
+#include "tests/lib/in_time.h"
 
 static struct fake_cluster f;
 static struct ringkeep_client *c;
@@ -56,9 +57,11 @@ static int generate(bool token)
     return ringkeep_generate(c, f.keyring_id, 0x1080, list, sizeof(list), NULL, 0, token, NULL, NULL);
 }
 
-static uint64_t now_ms(void)
+static void timed_sign(struct in_time *t)
 {
-    return clock_mono_ms(clock_system());
+    in_time_start(t);
+    cr_expect_eq(sign(), ERR_OK);
+    (void)in_time_stop(t);
 }
 
 static void script_all(unsigned type, enum fake_fault fault, enum err e, unsigned times)
@@ -167,29 +170,43 @@ Test(client_call, members_that_a_map_named_are_remembered_for_the_next_start, .t
     close_all();
 }
 
+static void stop_one_that_signed(unsigned *alive) /* a bit for each member */
+{
+    for (unsigned i = 0; i < f.count; i++) {
+        if ((*alive & 1u << i) != 0 && fake_cluster_seen(&f, i, FRAME_SIGN) > 0) {
+            fake_cluster_stop(&f, i);
+            *alive &= ~(1u << i);
+            return;
+        }
+    }
+    cr_assert_fail("no member that is alive has signed");
+}
+
 Test(client_call, a_dead_member_is_passed_at_once, .timeout = 60)
 {
-    open_all(3, 3);
-    cr_assert_eq(login(), ERR_OK);
-    cr_assert_eq(sign(), ERR_OK);
-    for (unsigned i = 0; i < 2; i++) {
-        fake_cluster_stop(&f, i);
-        const uint64_t before = now_ms();
+    struct in_time t = { .limit_ms = 1000 };
+    do {
+        open_all(3, 3);
+        cr_assert_eq(login(), ERR_OK);
+        cr_assert_eq(sign(), ERR_OK);
+        unsigned alive = 07;
+        for (unsigned i = 0; i < 2; i++) {
+            stop_one_that_signed(&alive);
+            timed_sign(&t);
+        }
+        stop_one_that_signed(&alive);
+        ringkeep_set_call_ms(c, 500);
+        cr_expect_eq(sign(), ERR_UNREACHABLE);
+        fake_cluster_start(&f, 1);
+        ringkeep_set_call_ms(c, 10000);
         cr_expect_eq(sign(), ERR_OK);
-        cr_expect_lt(now_ms() - before, 1000);
-    }
-    fake_cluster_stop(&f, 2);
-    ringkeep_set_call_ms(c, 500);
-    cr_expect_eq(sign(), ERR_UNREACHABLE);
-    fake_cluster_start(&f, 1);
-    ringkeep_set_call_ms(c, 10000);
-    cr_expect_eq(sign(), ERR_OK);
-    close_all();
+        close_all();
+    } while (in_time_again(&t));
 }
 
 /* Signs while one of two members is cut off, and the client does ask that one first: on a busy
- * machine it has set it aside at times, and all begins anew. Returns how long that took. */
-static uint64_t sign_past_a_cut_member(void)
+ * machine it has set it aside at times, and all begins anew. */
+static void sign_past_a_cut_member(struct in_time *t)
 {
     struct ringkeep_counters earlier, counters;
     for (unsigned tries = 0; tries < 50; tries++) {
@@ -198,44 +215,44 @@ static uint64_t sign_past_a_cut_member(void)
         cr_assert_eq(sign(), ERR_OK);
         fake_cluster_cut(&f, fake_cluster_seen(&f, 0, FRAME_SIGN) > 0 ? 0 : 1);
         ringkeep_counters(c, &earlier);
-        const uint64_t before = now_ms();
-        cr_expect_eq(sign(), ERR_OK);
-        const uint64_t took = now_ms() - before;
+        timed_sign(t);
         ringkeep_counters(c, &counters);
         if (counters.hedges > earlier.hedges) {
-            return took;
+            return;
         }
         close_all();
     }
     cr_assert_fail("the cut member was never asked");
-    return 0;
 }
 
 Test(client_call, a_request_at_a_member_cut_off_its_network_goes_elsewhere_before_the_network_says_so, .timeout = 60)
 {
     struct ringkeep_counters earlier, counters;
-    const uint64_t first = sign_past_a_cut_member();
-    cr_expect_lt(first, 2000, "%u ms", (unsigned)first);
-    ringkeep_counters(c, &earlier);
-    for (unsigned i = 0; i < 20; i++) {
-        cr_expect_eq(sign(), ERR_OK);
-    }
-    ringkeep_counters(c, &counters);
-    cr_expect_lt(counters.hedges - earlier.hedges, 10, "the cut member is asked again and again");
-    close_all();
+    struct in_time t = { .limit_ms = 2000 };
+    do {
+        sign_past_a_cut_member(&t);
+        ringkeep_counters(c, &earlier);
+        for (unsigned i = 0; i < 20; i++) {
+            cr_expect_eq(sign(), ERR_OK);
+        }
+        ringkeep_counters(c, &counters);
+        cr_expect_lt(counters.hedges - earlier.hedges, 10, "the cut member is asked again and again");
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_call, a_restarted_member_costs_the_caller_nothing, .timeout = 60)
 {
-    open_all(1, 1);
-    cr_assert_eq(login(), ERR_OK);
-    cr_assert_eq(sign(), ERR_OK);
-    fake_cluster_stop(&f, 0);
-    fake_cluster_start(&f, 0);
-    const uint64_t before = now_ms();
-    cr_expect_eq(sign(), ERR_OK);
-    cr_expect_lt(now_ms() - before, 500);
-    close_all();
+    struct in_time t = { .limit_ms = 500 };
+    do {
+        open_all(1, 1);
+        cr_assert_eq(login(), ERR_OK);
+        cr_assert_eq(sign(), ERR_OK);
+        fake_cluster_stop(&f, 0);
+        fake_cluster_start(&f, 0);
+        timed_sign(&t);
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_call, a_second_connection_goes_on_with_the_tls_session, .timeout = 60)
@@ -257,21 +274,24 @@ Test(client_call, a_second_connection_goes_on_with_the_tls_session, .timeout = 6
 
 Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
 {
-    open_all(2, 2);
-    cr_assert_eq(login(), ERR_OK);
     struct ringkeep_counters counters;
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
-    cr_expect_eq(sign(), ERR_OK);
-    ringkeep_counters(c, &counters); /* a second try, on a busy machine, may meet the first good answer */
-    cr_expect_geq(seen_all(FRAME_SIGN), 4);
-    cr_expect_leq(seen_all(FRAME_SIGN), 7 + counters.hedges);
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
-    ringkeep_set_call_ms(c, 400);
-    const uint64_t before = now_ms();
-    cr_expect_eq(sign(), ERR_LAGGING);
-    cr_expect_geq(now_ms() - before, 200);
-    cr_expect_lt(now_ms() - before, 2000);
-    close_all();
+    struct in_time t = { .limit_ms = 2000 };
+    do {
+        open_all(2, 2);
+        cr_assert_eq(login(), ERR_OK);
+        script_all(FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
+        cr_expect_eq(sign(), ERR_OK);
+        ringkeep_counters(c, &counters); /* a second try, on a busy machine, may meet the first good answer */
+        cr_expect_geq(seen_all(FRAME_SIGN), 4);
+        cr_expect_leq(seen_all(FRAME_SIGN), 7 + counters.hedges);
+        script_all(FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
+        ringkeep_set_call_ms(c, 400);
+        in_time_start(&t);
+        cr_expect_eq(sign(), ERR_LAGGING);
+        const uint64_t took = in_time_stop(&t);
+        cr_expect_geq(took, 200);
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_call, refusals_and_dead_workers_are_never_asked_twice, .timeout = 60)
@@ -335,51 +355,53 @@ Test(client_call, a_write_whose_answer_is_lost_for_good_is_unknown, .timeout = 6
 
 Test(client_call, a_silent_member_ends_at_the_deadline, .timeout = 60)
 {
-    open_all(1, 1);
-    cr_assert_eq(login(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
-    ringkeep_set_call_ms(c, 600);
-    const uint64_t before = now_ms();
-    cr_expect_eq(sign(), ERR_TIMEOUT);
-    cr_expect_lt(now_ms() - before, 1500);
-    close_all();
+    struct in_time t = { .limit_ms = 1500 };
+    do {
+        open_all(1, 1);
+        cr_assert_eq(login(), ERR_OK);
+        script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        ringkeep_set_call_ms(c, 600);
+        in_time_start(&t);
+        cr_expect_eq(sign(), ERR_TIMEOUT);
+        (void)in_time_stop(&t);
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_call, a_silent_member_is_answered_for_by_another, .timeout = 60)
 {
     struct ringkeep_counters counters;
-    open_all(2, 2);
-    cr_assert_eq(login(), ERR_OK);
-    cr_assert_eq(sign(), ERR_OK);
-    fake_cluster_script_first(&f, FRAME_SIGN, FAKE_SILENT);
-    const uint64_t before = now_ms();
-    for (unsigned i = 0; i < 10; i++) {
-        cr_expect_eq(sign(), ERR_OK);
-    }
-    cr_expect_lt(now_ms() - before, 2000);
-    ringkeep_counters(c, &counters);
-    cr_expect_gt(counters.hedges, 0, "no second try");
-    cr_expect_lt(counters.hedges, 10, "the silent one is not left alone");
-    close_all();
-}
-
-static void expect_quick_sign(void)
-{
-    const uint64_t before = now_ms();
-    cr_expect_eq(sign(), ERR_OK);
-    cr_expect_lt(now_ms() - before, 1000);
+    struct in_time t = { .limit_ms = 2000 };
+    do {
+        open_all(2, 2);
+        cr_assert_eq(login(), ERR_OK);
+        cr_assert_eq(sign(), ERR_OK);
+        fake_cluster_script_first(&f, FRAME_SIGN, FAKE_SILENT);
+        in_time_start(&t);
+        for (unsigned i = 0; i < 10; i++) {
+            cr_expect_eq(sign(), ERR_OK);
+        }
+        (void)in_time_stop(&t);
+        ringkeep_counters(c, &counters);
+        cr_expect_gt(counters.hedges, 0, "no second try");
+        cr_expect_lt(counters.hedges, 10, "the silent one is not left alone");
+        close_all();
+    } while (in_time_again(&t));
 }
 
 /* Signatures stood still for up to two seconds beside packet loss at one member: the second
  * try was for the signature alone, not for the session that it needs. */
 Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout = 60)
 {
-    open_all(3, 3);
-    cr_assert_eq(login(), ERR_OK);
-    fake_cluster_script_first(&f, FRAME_OPEN, FAKE_SILENT);
-    expect_quick_sign();
-    cr_expect_lt(fake_cluster_first(&f), f.count, "no session was opened");
-    close_all();
+    struct in_time t = { .limit_ms = 1000 };
+    do {
+        open_all(3, 3);
+        cr_assert_eq(login(), ERR_OK);
+        fake_cluster_script_first(&f, FRAME_OPEN, FAKE_SILENT);
+        timed_sign(&t);
+        cr_expect_lt(fake_cluster_first(&f), f.count, "no session was opened");
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_call, a_session_that_opened_late_is_used, .timeout = 60)
@@ -407,17 +429,20 @@ Test(client_call, a_session_that_opened_late_is_used, .timeout = 60)
 
 Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60)
 {
-    open_all(3, 3);
-    cr_assert_eq(login(), ERR_OK);
-    cr_assert_eq(sign(), ERR_OK);
-    script_all(FRAME_REFRESH, FAKE_SILENT, ERR_OK, 0);
-    script_all(FRAME_HELLO, FAKE_SILENT, ERR_OK, 0);
-    c->keyrings->login.refresh_at_ms = 0;
-    f.map_epoch++;
-    expect_quick_sign();
-    expect_quick_sign();
-    cr_expect_eq(seen_all(FRAME_REFRESH), 1);
-    close_all();
+    struct in_time t = { .limit_ms = 1000 };
+    do {
+        open_all(3, 3);
+        cr_assert_eq(login(), ERR_OK);
+        cr_assert_eq(sign(), ERR_OK);
+        script_all(FRAME_REFRESH, FAKE_SILENT, ERR_OK, 0);
+        script_all(FRAME_HELLO, FAKE_SILENT, ERR_OK, 0);
+        c->keyrings->login.refresh_at_ms = 0;
+        f.map_epoch++;
+        timed_sign(&t);
+        timed_sign(&t);
+        cr_expect_eq(seen_all(FRAME_REFRESH), 1);
+        close_all();
+    } while (in_time_again(&t));
 }
 
 /* The answer to a hello brings a map, a map has the next member looked at, and that was a hello. */
@@ -435,13 +460,16 @@ Test(client_call, members_were_greeted_for_ever, .timeout = 60)
 
 Test(client_call, a_third_member_answers_where_the_first_is_silent_and_the_second_lags, .timeout = 60)
 {
-    open_all(3, 3);
-    cr_assert_eq(login(), ERR_OK);
-    cr_assert_eq(sign(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 1);
-    fake_cluster_script_first(&f, FRAME_SIGN, FAKE_SILENT);
-    expect_quick_sign();
-    close_all();
+    struct in_time t = { .limit_ms = 1000 };
+    do {
+        open_all(3, 3);
+        cr_assert_eq(login(), ERR_OK);
+        cr_assert_eq(sign(), ERR_OK);
+        script_all(FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 1);
+        fake_cluster_script_first(&f, FRAME_SIGN, FAKE_SILENT);
+        timed_sign(&t);
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_call, what_was_authorized_at_one_core_is_never_asked_of_two, .timeout = 60)

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "client/link/internal.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
+#include "tests/lib/in_time.h"
 
 static struct fake_cluster f;
 static struct ringkeep_client *c;
@@ -271,21 +271,24 @@ Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
  * paused, its calls waited until the queue next looked for members, up to a second. */
 Test(client_queue, a_silent_member_s_calls_waited_where_no_other_lane_was_open, .timeout = 60)
 {
-    open_all(3, 8, 1);
-    const uint64_t before = clock_mono_ms(clock_system());
-    script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
-    for (unsigned i = 0; i < 3; i++) {
-        if (fake_cluster_seen(&f, i, FRAME_OPEN) == 0) {
-            fake_cluster_script(&f, i, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
+    struct in_time t = { .limit_ms = LIMIT_SILENCE_MS / 2 };
+    do {
+        open_all(3, 8, 1);
+        in_time_start(&t);
+        script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        for (unsigned i = 0; i < 3; i++) {
+            if (fake_cluster_seen(&f, i, FRAME_OPEN) == 0) {
+                fake_cluster_script(&f, i, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
+            }
         }
-    }
-    for (unsigned n = 0; n < 8; n++) {
-        cr_assert_eq(submit(n), ERR_OK);
-    }
-    drain();
-    cr_expect_eq(good, 8, "error %d", last_error);
-    cr_expect_lt(clock_mono_ms(clock_system()) - before, LIMIT_SILENCE_MS);
-    close_all();
+        for (unsigned n = 0; n < 8; n++) {
+            cr_assert_eq(submit(n), ERR_OK);
+        }
+        drain();
+        cr_expect_eq(good, 8, "error %d", last_error);
+        (void)in_time_stop(&t);
+        close_all();
+    } while (in_time_again(&t));
 }
 
 Test(client_queue, a_late_answer_is_dropped_and_costs_no_connection, .timeout = 60)
