@@ -80,6 +80,14 @@ static unsigned seen_all(unsigned type)
     return sum;
 }
 
+/* Ten seconds at most. A member may read a request after the call has ended at another. */
+static void await_seen(unsigned type)
+{
+    for (unsigned i = 0; i < 10000 && seen_all(type) == 0; i++) {
+        (void)usleep(1000);
+    }
+}
+
 /* -- the usual ------------------------------------------------------------------------ */
 
 Test(client_call, a_login_serves_every_member, .timeout = 60)
@@ -442,6 +450,7 @@ Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60
         f.map_epoch++;
         timed_sign(&t);
         timed_sign(&t);
+        await_seen(FRAME_REFRESH);
         cr_expect_eq(seen_all(FRAME_REFRESH), 1);
         close_all();
     } while (in_time_again(&t));

@@ -109,6 +109,16 @@ static unsigned seen_all(unsigned type)
     return n;
 }
 
+/* Where the queue opened its session. A few calls all go there, unless that member was late. */
+static unsigned first_choice(void)
+{
+    unsigned member = 0;
+    while (member + 1 < f.count && fake_cluster_seen(&f, member, FRAME_OPEN) == 0) {
+        member++;
+    }
+    return member;
+}
+
 static bool all_have_signed(void)
 {
     bool all = true;
@@ -118,33 +128,69 @@ static bool all_have_signed(void)
     return all;
 }
 
-Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
+static uint64_t second_tries(void)
+{
+    struct ringkeep_counters counters;
+    ringkeep_counters(c, &counters);
+    return counters.hedges;
+}
+
+/* Returns how many rounds it took. */
+static unsigned sign_until_all_have(void)
 {
     unsigned rounds = 0;
-    open_all(3, 64, 0);
     do { /* by who is least busy: one that is slow to begin with gets none */
         sign_all();
         rounds++;
     } while (!all_have_signed() && rounds < 100);
-    cr_expect_eq(good, CALLS * rounds);
     cr_expect(all_have_signed(), "calls are spread");
-    cr_expect_lt(seen_all(FRAME_OPEN), 10, "a session is a lane's, not a call's");
+    return rounds;
+}
+
+Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
+{
+    struct ringkeep_counters counters;
+    open_all(3, 64, 0);
+    const unsigned rounds = sign_until_all_have();
+    cr_expect_eq(good, CALLS * rounds);
+    ringkeep_counters(c, &counters); /* a call that moves on may leave a session that was slow to open */
+    cr_expect_lt(seen_all(FRAME_OPEN), 10 + counters.hedges + counters.failovers, "a session is a lane's, not a call's");
     close_all();
 }
 
-Test(client_queue, one_member_where_one_was_asked_for, .timeout = 60)
+/* Signs all. True where one member got every request but the second tries. */
+static bool one_signs_all(void)
 {
-    struct ringkeep_counters counters;
-    unsigned most = 0;
-    open_all(3, 16, 1);
+    unsigned before[FAKE_MEMBERS] = { 0 }, sum = 0, most = 0;
+    const uint64_t earlier = second_tries();
+    for (unsigned i = 0; i < f.count; i++) {
+        before[i] = fake_cluster_seen(&f, i, FRAME_SIGN);
+    }
+    good = 0;
     sign_all();
     cr_expect_eq(good, CALLS);
-    for (unsigned i = 0; i < 3; i++) {
-        const unsigned seen = fake_cluster_seen(&f, i, FRAME_SIGN);
+    for (unsigned i = 0; i < f.count; i++) {
+        const unsigned seen = fake_cluster_seen(&f, i, FRAME_SIGN) - before[i];
+        sum += seen;
         most = seen > most ? seen : most;
     }
-    ringkeep_counters(c, &counters); /* others are asked where that one is late */
-    cr_expect_leq(seen_all(FRAME_SIGN) - most, counters.hedges + counters.failovers);
+    return sum - most <= second_tries() - earlier;
+}
+
+/* Calls move away from a late member, and one member may get a whole round by chance. So the
+ * test asks for a few rounds in a row, out of many. */
+Test(client_queue, one_member_where_one_was_asked_for, .timeout = 60)
+{
+    const unsigned wanted = 4;
+    unsigned in_a_row = 0;
+    open_all(3, 64, 0);
+    (void)sign_until_all_have(); /* each is ready to take calls */
+    ringkeep_queue_close(q);
+    cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, 64, 1, &q), ERR_OK);
+    for (unsigned rounds = 0; rounds < 60 && in_a_row < wanted; rounds++) {
+        in_a_row = one_signs_all() ? in_a_row + 1 : 0;
+    }
+    cr_expect_eq(in_a_row, wanted, "calls were spread");
     close_all();
 }
 
@@ -195,7 +241,7 @@ Test(client_queue, a_member_that_breaks_costs_no_call, .timeout = 120)
                                               FAKE_TOO_LONG, FAKE_TRUNCATED, FAKE_TWICE, FAKE_WRONG_TYPE };
     for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
         open_all(3, 64, 0);
-        fake_cluster_script(&f, 0, FRAME_SIGN, faults[i], ERR_OK, 1);
+        fake_cluster_script(&f, first_choice(), FRAME_SIGN, faults[i], ERR_OK, 1);
         sign_all();
         cr_expect_eq(ended, CALLS);
         cr_expect_eq(good, CALLS, "fault %u: %u good, %u wrong, error %d", i, good, wrong, last_error);
@@ -206,7 +252,7 @@ Test(client_queue, a_member_that_breaks_costs_no_call, .timeout = 120)
 Test(client_queue, what_one_member_cannot_answer_another_does, .timeout = 60)
 {
     open_all(2, 16, 0);
-    fake_cluster_script(&f, 0, FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 0);
+    fake_cluster_script(&f, first_choice(), FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 0);
     for (unsigned n = 0; n < 8; n++) {
         cr_assert_eq(submit(n), ERR_OK);
     }
@@ -227,16 +273,14 @@ Test(client_queue, a_session_that_is_gone_is_opened_again, .timeout = 60)
 
 Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
 {
-    open_all(2, 32, 0);
+    open_all(2, 128, 0); /* more than one member gets at once */
     fake_cluster_stop(&f, 0);
     sign_all();
     cr_expect_eq(good, CALLS);
     fake_cluster_start(&f, 0);
     const unsigned before = fake_cluster_seen(&f, 0, FRAME_SIGN);
     for (unsigned i = 0; i < 60 && fake_cluster_seen(&f, 0, FRAME_SIGN) == before; i++) {
-        cr_assert_eq(submit(0), ERR_OK);
-        cr_assert_eq(submit(1), ERR_OK);
-        drain();
+        sign_all();
         (void)ringkeep_queue_poll(q, 0);
         const struct timespec t = { 0, 100000000 };
         (void)nanosleep(&t, NULL);
@@ -247,24 +291,24 @@ Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
 
 /* -- members that keep silent ------------------------------------------------------------ */
 
-static uint64_t second_tries(void)
-{
-    struct ringkeep_counters counters;
-    ringkeep_counters(c, &counters);
-    return counters.hedges;
-}
-
 Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
 {
-    open_all(3, 30, 0);
-    fake_cluster_script(&f, 0, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
-    for (unsigned n = 0; n < 30; n++) {
-        cr_assert_eq(submit(n), ERR_OK);
+    bool asked = false;
+    for (unsigned tries = 0; tries < 20 && !asked; tries++) {
+        open_all(3, 30, 0);
+        const unsigned silent = first_choice();
+        const uint64_t earlier = second_tries();
+        fake_cluster_script(&f, silent, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        for (unsigned n = 0; n < 30; n++) {
+            cr_assert_eq(submit(n), ERR_OK);
+        }
+        drain();
+        cr_expect_eq(good, 30, "error %d", last_error);
+        asked = fake_cluster_seen(&f, silent, FRAME_SIGN) > 0;
+        cr_expect(!asked || second_tries() > earlier, "no second try");
+        close_all();
     }
-    drain();
-    cr_expect_eq(good, 30, "error %d", last_error);
-    cr_expect_gt(second_tries(), 0);
-    close_all();
+    cr_expect(asked, "the silent member was never asked");
 }
 
 /* A queue of a client whose group has one active member had one lane: when that member was
@@ -294,8 +338,9 @@ Test(client_queue, a_silent_member_s_calls_waited_where_no_other_lane_was_open, 
 Test(client_queue, a_late_answer_is_dropped_and_costs_no_connection, .timeout = 60)
 {
     open_all(2, 8, 0);
-    const unsigned ended_before = f.member[0].connections - f.member[0].open;
-    fake_cluster_script(&f, 0, FRAME_SIGN, FAKE_SLOW, ERR_OK, 1);
+    const struct fake_member *slow = &f.member[first_choice()];
+    const unsigned ended_before = slow->connections - slow->open;
+    fake_cluster_script(&f, slow->number, FRAME_SIGN, FAKE_SLOW, ERR_OK, 1);
     for (unsigned round = 0; round < 30; round++) {
         for (unsigned n = 0; n < 8; n++) {
             cr_assert_eq(submit(n), ERR_OK);
@@ -306,7 +351,7 @@ Test(client_queue, a_late_answer_is_dropped_and_costs_no_connection, .timeout = 
     }
     cr_expect_eq(good, 8 * 30);
     cr_expect_eq(wrong, 0);
-    cr_expect_eq(f.member[0].connections - f.member[0].open, ended_before);
+    cr_expect_eq(slow->connections - slow->open, ended_before);
     close_all();
 }
 

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -637,6 +638,8 @@ void fake_cluster_start(struct fake_cluster *c, unsigned member)
     }
     m->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)setsockopt(m->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    /* As a real member. An answer that waits for an acknowledgement would cost a second try. */
+    (void)setsockopt(m->listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     int rc = bind(m->listener, (struct sockaddr *)&a, sizeof(a));
     assert(rc == 0);
     rc = listen(m->listener, 64);
