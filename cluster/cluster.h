@@ -90,7 +90,8 @@ enum err cluster_propose(struct cluster *c, struct bytes command, unsigned timeo
 /* Index confirmed by the leader after this call began (powers behind a quorum). */
 enum err cluster_barrier(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg) MUST_USE;
 /* The same for readers: no write to the log, one question to the leader for all that ask in one
- * turn of the loop (docs/design/consistency.md 1). */
+ * turn of the loop (docs/design/consistency.md 1). A question ends with ERR_NO_QUORUM after
+ * LIMIT_REQUEST_MS, also where timeout_ms is longer. */
 enum err cluster_read_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg) MUST_USE;
 enum err cluster_wait_visible(struct cluster *c, uint64_t index, unsigned timeout_ms, replica_index_cb cb, void *arg) MUST_USE;
 

@@ -22,11 +22,6 @@ const char *__tsan_default_suppressions(void)
     return "race:start_connecting\nrace:dial\nrace:on_connection\n";
 }
 
-static bool answered(void *arg)
-{
-    return ((struct cluster_kit_answer *)arg)->calls > 0;
-}
-
 static bool has_three_voters(void *arg)
 {
     return cluster_kit_all_know(arg, 3);
@@ -35,14 +30,6 @@ static bool has_three_voters(void *arg)
 static bool has_leader(void *arg)
 {
     return cluster_kit_leader(arg) < CLUSTER_KIT_MEMBERS;
-}
-
-static void on_index(void *arg, enum err e, uint64_t index)
-{
-    struct cluster_kit_answer *a = arg;
-    a->calls++;
-    a->error = e;
-    a->index = index;
 }
 
 /* All that callers may look at, as administrators and signatures do. */
@@ -66,20 +53,46 @@ static void look(const struct cluster_kit_member *m)
     cluster_inherit(m->cluster);
 }
 
+static void must_succeed(const char *what, unsigned i, struct cluster_kit_answer *a)
+{
+    const bool came = cluster_kit_until(&k, cluster_kit_answered, a, 40000);
+    if (!came || a->error != ERR_OK) {
+        printf("not ok %s %u at member %u: %s\n", what, i, i % 3, came ? err_name(a->error) : "no answer");
+        exit(1);
+    }
+}
+
+static void begin_read(unsigned i)
+{
+    reads[i] = (struct cluster_kit_answer){ 0 };
+    const enum err e = cluster_read_index(k.member[i % 3].cluster, 30000, cluster_kit_on_index, &reads[i]);
+    assert(e == ERR_OK);
+}
+
+/* A read ends after LIMIT_REQUEST_MS, and an election may last longer. A client would ask again. */
+static void await_read(unsigned i)
+{
+    for (unsigned tries = 0; tries < 6; tries++) {
+        if (!cluster_kit_until(&k, cluster_kit_answered, &reads[i], 40000) || reads[i].error != ERR_NO_QUORUM) {
+            return;
+        }
+        begin_read(i);
+    }
+}
+
 static void write_and_read(unsigned first, unsigned count)
 {
     for (unsigned i = first; i < first + count; i++) {
         struct cluster_kit_member *m = &k.member[i % 3];
         cluster_kit_write(&k, i % 3, i, true, 30000, &writes[i]);
-        const enum err e = cluster_read_index(m->cluster, 30000, on_index, &reads[i]);
-        assert(e == ERR_OK);
+        begin_read(i);
         look(m);
         cluster_kit_step(&k);
     }
     for (unsigned i = first; i < first + count; i++) {
-        bool came = cluster_kit_until(&k, answered, &writes[i], 40000);
-        came = came && cluster_kit_until(&k, answered, &reads[i], 40000);
-        assert(came && writes[i].error == ERR_OK && reads[i].error == ERR_OK);
+        must_succeed("write", i, &writes[i]);
+        await_read(i);
+        must_succeed("read", i, &reads[i]);
     }
 }
 
