@@ -191,12 +191,23 @@ static bool load(const char *path)
     return list != NULL && list(&f) == CKR_OK;
 }
 
+/* Valgrind translates all of TLS during the first call. On a busy machine that outlasts the call's
+ * deadline, so a call that reached no member is made again. */
+static CK_RV list_slots(CK_SLOT_ID *all, CK_ULONG *count)
+{
+    CK_RV rv = CKR_DEVICE_ERROR;
+    for (unsigned tries = 0; tries < 4 && rv == CKR_DEVICE_ERROR; tries++) {
+        rv = f->C_GetSlotList(CK_TRUE, all, count);
+    }
+    return rv;
+}
+
 static bool find_slot(const char *label)
 {
     CK_SLOT_ID all[64];
     CK_ULONG count = 64;
     CK_TOKEN_INFO info;
-    CK_RV rv = f->C_GetSlotList(CK_TRUE, all, &count);
+    const CK_RV rv = list_slots(all, &count);
     for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
         if (f->C_GetTokenInfo(all[i], &info) == CKR_OK &&
             memcmp(info.label, label, strlen(label)) == 0 && info.label[strlen(label)] == ' ') {
