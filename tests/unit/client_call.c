@@ -64,30 +64,6 @@ static void timed_sign(struct in_time *t)
     (void)in_time_stop(t);
 }
 
-static void script_all(unsigned type, enum fake_fault fault, enum err e, unsigned times)
-{
-    for (unsigned i = 0; i < f.count; i++) {
-        fake_cluster_script(&f, i, type, fault, e, times);
-    }
-}
-
-static unsigned seen_all(unsigned type)
-{
-    unsigned sum = 0;
-    for (unsigned i = 0; i < f.count; i++) {
-        sum += fake_cluster_seen(&f, i, type);
-    }
-    return sum;
-}
-
-/* Ten seconds at most. A member may read a request after the call has ended at another. */
-static void await_seen(unsigned type)
-{
-    for (unsigned i = 0; i < 10000 && seen_all(type) == 0; i++) {
-        (void)usleep(1000);
-    }
-}
-
 /* -- the usual ------------------------------------------------------------------------ */
 
 Test(client_call, a_login_serves_every_member, .timeout = 60)
@@ -287,12 +263,12 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
     do {
         open_all(2, 2);
         cr_assert_eq(login(), ERR_OK);
-        script_all(FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
         cr_expect_eq(sign(), ERR_OK);
         ringkeep_counters(c, &counters); /* a second try, on a busy machine, may meet the first good answer */
-        cr_expect_geq(seen_all(FRAME_SIGN), 4);
-        cr_expect_leq(seen_all(FRAME_SIGN), 7 + counters.hedges);
-        script_all(FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
+        cr_expect_geq(fake_cluster_seen_all(&f, FRAME_SIGN), 4);
+        cr_expect_leq(fake_cluster_seen_all(&f, FRAME_SIGN), 7 + counters.hedges);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
         ringkeep_set_call_ms(c, 400);
         in_time_start(&t);
         cr_expect_eq(sign(), ERR_LAGGING);
@@ -309,9 +285,9 @@ static void expect_asked(unsigned members, enum err e, unsigned times)
     for (unsigned tries = 0; tries < 10 && seen > times; tries++) {
         open_all(members, members);
         cr_assert_eq(login(), ERR_OK);
-        script_all(FRAME_SIGN, FAKE_ERROR, e, 0);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, e, 0);
         cr_expect_eq(sign(), (int)e);
-        seen = seen_all(FRAME_SIGN);
+        seen = fake_cluster_seen_all(&f, FRAME_SIGN);
         close_all();
     }
     cr_expect_eq(seen, times, "%s: %u requests", err_name(e), seen);
@@ -339,7 +315,7 @@ Test(client_call, a_write_is_retried_as_the_same_write, .timeout = 60)
     for (unsigned i = 0; i < 2; i++) {
         f.request_count = f.write_count = 0;
         const uint64_t index = f.index;
-        script_all(FRAME_GENERATE, lost[i], ERR_UNKNOWN_OUTCOME, 1);
+        fake_cluster_script_all(&f, FRAME_GENERATE, lost[i], ERR_UNKNOWN_OUTCOME, 1);
         cr_expect_eq(generate(true), ERR_OK, "%s", ringkeep_last_text());
         cr_expect_geq(f.request_count, 2);
         cr_expect_eq(f.write_count, 1, "one object, whatever was lost");
@@ -356,7 +332,7 @@ Test(client_call, a_write_whose_answer_is_lost_for_good_is_unknown, .timeout = 6
 {
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
-    script_all(FRAME_GENERATE, FAKE_DO_CLOSE, ERR_OK, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_DO_CLOSE, ERR_OK, 0);
     ringkeep_set_call_ms(c, 400);
     cr_expect_eq(generate(true), ERR_UNKNOWN_OUTCOME);
     cr_expect_eq(f.write_count, 1);
@@ -369,7 +345,7 @@ Test(client_call, a_silent_member_ends_at_the_deadline, .timeout = 60)
     do {
         open_all(1, 1);
         cr_assert_eq(login(), ERR_OK);
-        script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
         ringkeep_set_call_ms(c, 600);
         in_time_start(&t);
         cr_expect_eq(sign(), ERR_TIMEOUT);
@@ -444,14 +420,14 @@ Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60
         open_all(3, 3);
         cr_assert_eq(login(), ERR_OK);
         cr_assert_eq(sign(), ERR_OK);
-        script_all(FRAME_REFRESH, FAKE_SILENT, ERR_OK, 0);
-        script_all(FRAME_HELLO, FAKE_SILENT, ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_REFRESH, FAKE_SILENT, ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_HELLO, FAKE_SILENT, ERR_OK, 0);
         c->keyrings->login.refresh_at_ms = 0;
         f.map_epoch++;
         timed_sign(&t);
         timed_sign(&t);
-        await_seen(FRAME_REFRESH);
-        cr_expect_eq(seen_all(FRAME_REFRESH), 1);
+        cr_expect(fake_cluster_await_seen(&f, FRAME_REFRESH));
+        cr_expect_eq(fake_cluster_seen_all(&f, FRAME_REFRESH), 1);
         close_all();
     } while (in_time_again(&t));
 }
@@ -465,7 +441,7 @@ Test(client_call, members_were_greeted_for_ever, .timeout = 60)
         cr_assert_eq(sign(), ERR_OK);
         (void)usleep(2000); /* a second connection is made meanwhile */
     }
-    cr_expect_leq(seen_all(FRAME_HELLO), 6);
+    cr_expect_leq(fake_cluster_seen_all(&f, FRAME_HELLO), 6);
     close_all();
 }
 
@@ -476,7 +452,7 @@ Test(client_call, a_third_member_answers_where_the_first_is_silent_and_the_secon
         open_all(3, 3);
         cr_assert_eq(login(), ERR_OK);
         cr_assert_eq(sign(), ERR_OK);
-        script_all(FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 1);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 1);
         fake_cluster_script_first(&f, FRAME_SIGN, FAKE_SILENT);
         timed_sign(&t);
         close_all();
@@ -492,12 +468,12 @@ Test(client_call, what_was_authorized_at_one_core_is_never_asked_of_two, .timeou
     size_t size = sizeof(out);
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_SILENT, ERR_OK, 1);
     ringkeep_set_call_ms(c, 500);
     cr_expect_eq(ringkeep_operate(c, f.keyring_id, RINGKEEP_SIGN, &key, 1, NULL, 0, "data", 4, NULL, 0, out, &size), ERR_TIMEOUT);
     ringkeep_counters(c, &counters);
     cr_expect_eq(counters.hedges, 0);
-    cr_expect_eq(seen_all(FRAME_SIGN), 1);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_SIGN), 1);
     close_all();
 }
 
@@ -608,14 +584,14 @@ Test(client_call, hostile_answers_are_clean_errors, .timeout = 60)
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
     for (unsigned i = 0; i < sizeof(hostile) / sizeof(hostile[0]); i++) {
-        script_all(FRAME_SIGN, hostile[i], ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_SIGN, hostile[i], ERR_OK, 0);
         cr_expect_eq(sign(), ERR_PROTOCOL, "fault %d: %s", (int)hostile[i], ringkeep_last_text());
-        script_all(FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
         cr_expect_eq(sign(), ERR_OK);
         fake_cluster_script(&f, 0, FRAME_SIGN, hostile[i], ERR_OK, 0); /* one liar among two */
         cr_expect_eq(sign(), ERR_OK);
         cr_expect_eq(sign(), ERR_OK);
-        script_all(FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
     }
     close_all();
 }
@@ -625,7 +601,7 @@ Test(client_call, an_answer_that_comes_twice_ends_the_connection_and_counts_once
     struct ringkeep_counters counters;
     open_all(1, 1);
     cr_assert_eq(login(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_TWICE, ERR_OK, 3);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_TWICE, ERR_OK, 3);
     for (unsigned i = 0; i < 4; i++) {
         cr_expect_eq(sign(), ERR_OK, "%s", ringkeep_last_text());
     }
@@ -641,7 +617,7 @@ Test(client_call, hostile_greetings_are_clean_errors, .timeout = 60)
     ringkeep_set_call_ms(c, 300);
     for (unsigned i = 0; i < sizeof(hostile) / sizeof(hostile[0]); i++) {
         uint8_t out[4];
-        script_all(FRAME_HELLO, hostile[i], ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_HELLO, hostile[i], ERR_OK, 0);
         const int e = ringkeep_random(c, out, 4);
         cr_expect(e == ERR_PROTOCOL || e == ERR_UNREACHABLE || e == ERR_TIMEOUT, "fault %d: %d", (int)hostile[i], e);
     }
@@ -662,7 +638,7 @@ Test(client_call, a_truncated_answer_fails_over, .timeout = 60)
 {
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_TRUNCATED, ERR_OK, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_TRUNCATED, ERR_OK, 1);
     cr_expect_eq(sign(), ERR_OK);
     close_all();
 }
@@ -671,7 +647,7 @@ Test(client_call, an_unknown_error_number_is_a_protocol_error, .timeout = 60)
 {
     open_all(1, 1);
     cr_assert_eq(login(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_ERROR, (enum err)12345, 0);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, (enum err)12345, 0);
     cr_expect_eq(sign(), ERR_PROTOCOL);
     close_all();
 }
@@ -683,7 +659,7 @@ Test(client_call, a_forgotten_session_is_opened_again, .timeout = 60)
     open_all(1, 1);
     cr_assert_eq(login(), ERR_OK);
     cr_assert_eq(sign(), ERR_OK);
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
     cr_expect_eq(sign(), ERR_OK);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 2);
     close_all();
@@ -694,10 +670,10 @@ Test(client_call, a_refused_ticket_is_dropped, .timeout = 60)
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
     f.ticket_good = false;
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_TICKET_EXPIRED, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_TICKET_EXPIRED, 1);
     cr_expect_eq(sign(), ERR_LOGIN_REQUIRED);
     cr_expect_not(ringkeep_logged_in(c, f.keyring_id));
-    script_all(FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
     cr_expect_eq(login(), ERR_OK);
     cr_expect_eq(sign(), ERR_OK);
     close_all();
@@ -746,10 +722,10 @@ Test(client_call, another_history_is_taken_once, .timeout = 60)
     cr_expect_eq(c->index, 100);
     f.incarnation[0] ^= 1;
     f.index = 5;
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_INCARNATION, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_INCARNATION, 1);
     cr_expect_eq(sign(), ERR_OK);
     cr_expect_eq(c->index, 5);
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_INCARNATION, 0);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_INCARNATION, 0);
     cr_expect_eq(sign(), ERR_INCARNATION);
     close_all();
 }

@@ -45,22 +45,13 @@ static int change(const char *from, const char *to)
     return ringkeep_change_password(c, f.keyring_id, RINGKEEP_ROLE_KRCO, from, strlen(from), to, strlen(to), 0);
 }
 
-static unsigned seen_all(unsigned type)
-{
-    unsigned sum = 0;
-    for (unsigned i = 0; i < f.count; i++) {
-        sum += fake_cluster_seen(&f, i, type);
-    }
-    return sum;
-}
-
 /* -- passwords ----------------------------------------------------------------------- */
 
 Test(client_login, a_wrong_password_is_tried_once, .timeout = 60)
 {
     open_all(3);
     cr_expect_eq(login_with("wrong horse"), ERR_PIN_INCORRECT);
-    cr_expect_eq(seen_all(FRAME_LOGIN), 1);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 1);
     cr_expect_not(ringkeep_logged_in(c, f.keyring_id));
     cr_expect_eq(login_with(""), ERR_PIN_LENGTH);
     close_all();
@@ -121,7 +112,7 @@ Test(client_login, a_new_login_key_needs_two_signers, .timeout = 60)
     open_all(3);
     fake_cluster_rotate(&f);
     cr_assert_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
-    cr_expect_geq(seen_all(FRAME_CHALLENGE), 2);
+    cr_expect_geq(fake_cluster_seen_all(&f, FRAME_CHALLENGE), 2);
     struct envelope_pinned pins;
     cr_assert_eq(client_pins_load(fake_cluster_path(&f, "login.state"), &pins), ERR_OK);
     cr_expect_eq(pins.lk_version, f.lk_version);
@@ -137,7 +128,7 @@ Test(client_login, one_signer_alone_cannot_bring_a_new_login_key, .timeout = 60)
     fake_cluster_stop(&f, 2);
     ringkeep_set_call_ms(c, 1000);
     cr_expect_eq(login_with(f.password), ERR_IDENTITY);
-    cr_expect_eq(seen_all(FRAME_LOGIN), 0, "no password leaves for a key that is not trusted");
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 0, "no password leaves for a key that is not trusted");
     close_all();
 }
 
@@ -183,7 +174,7 @@ Test(client_login, a_stranger_s_login_key_gets_no_password, .timeout = 60)
     fake_cluster_rotate(&f);
     random_fill(random_system(), f.member[0].id_private, 32); /* another ID signs */
     cr_expect_eq(login_with(f.password), ERR_IDENTITY);
-    cr_expect_eq(seen_all(FRAME_LOGIN), 0);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 0);
     close_all();
 }
 
@@ -196,7 +187,7 @@ Test(client_login, without_pins_there_is_no_login, .timeout = 60)
     fake_cluster_pin(&f, 1);
     (void)chmod(fake_cluster_path(&f, "login.state"), 0666);
     cr_expect_eq(login_with(f.password), ERR_CONFIG);
-    cr_expect_eq(seen_all(FRAME_LOGIN), 0);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 0);
     close_all();
 }
 
@@ -217,7 +208,7 @@ Test(client_login, an_answer_that_does_not_fit_is_asked_for_once_more, .timeout 
     open_all(1);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_TAMPER, ERR_OK, 1);
     cr_expect_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
-    cr_expect_eq(seen_all(FRAME_LOGIN), 2);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 2);
     close_all();
 }
 
@@ -304,9 +295,9 @@ Test(client_find, pages_are_read_once_and_again_when_changed, .timeout = 60)
     add_objects(40, false);
     add_objects(3, true);
     cr_expect_eq(find(), 40);
-    cr_expect_eq(seen_all(FRAME_FIND), 3);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_FIND), 3);
     cr_expect_eq(find(), 40);
-    cr_expect_eq(seen_all(FRAME_FIND), 4, "one question: unchanged");
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_FIND), 4, "one question: unchanged");
     cr_assert_eq(login_with(f.password), ERR_OK);
     cr_expect_eq(find(), 43, "the cache of the public is not that of the login");
     add_objects(1, true);

@@ -93,22 +93,6 @@ static void sign_all(void)
     drain();
 }
 
-static void script_all(unsigned type, enum fake_fault fault, enum err e, unsigned times)
-{
-    for (unsigned i = 0; i < f.count; i++) {
-        fake_cluster_script(&f, i, type, fault, e, times);
-    }
-}
-
-static unsigned seen_all(unsigned type)
-{
-    unsigned n = 0;
-    for (unsigned i = 0; i < f.count; i++) {
-        n += fake_cluster_seen(&f, i, type);
-    }
-    return n;
-}
-
 /* Where the queue opened its session. A few calls all go there, unless that member was late. */
 static unsigned first_choice(void)
 {
@@ -154,7 +138,7 @@ Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
     const unsigned rounds = sign_until_all_have();
     cr_expect_eq(good, CALLS * rounds);
     ringkeep_counters(c, &counters); /* a call that moves on may leave a session that was slow to open */
-    cr_expect_lt(seen_all(FRAME_OPEN), 10 + counters.hedges + counters.failovers, "a session is a lane's, not a call's");
+    cr_expect_lt(fake_cluster_seen_all(&f, FRAME_OPEN), 10 + counters.hedges + counters.failovers, "a session is a lane's, not a call's");
     close_all();
 }
 
@@ -227,7 +211,7 @@ Test(client_queue, wrong_arguments_take_no_place, .timeout = 60)
 Test(client_queue, refusals_come_back_and_are_not_asked_twice, .timeout = 60)
 {
     open_all(1, 4, 0);
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_KEY_USAGE, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_KEY_USAGE, 1);
     cr_expect_eq(submit(0), ERR_OK);
     drain();
     cr_expect_eq(last_error, ERR_KEY_USAGE);
@@ -264,7 +248,7 @@ Test(client_queue, what_one_member_cannot_answer_another_does, .timeout = 60)
 Test(client_queue, a_session_that_is_gone_is_opened_again, .timeout = 60)
 {
     open_all(1, 8, 0);
-    script_all(FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
     sign_all();
     cr_expect_eq(good, CALLS);
     cr_expect_geq(fake_cluster_seen(&f, 0, FRAME_OPEN), 2);
@@ -319,7 +303,7 @@ Test(client_queue, a_silent_member_s_calls_waited_where_no_other_lane_was_open, 
     do {
         open_all(3, 8, 1);
         in_time_start(&t);
-        script_all(FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
         for (unsigned i = 0; i < 3; i++) {
             if (fake_cluster_seen(&f, i, FRAME_OPEN) == 0) {
                 fake_cluster_script(&f, i, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
@@ -501,7 +485,7 @@ Test(client_queue, a_write_that_is_redone_is_the_same_write, .timeout = 60)
     for (unsigned i = 0; i < 2; i++) {
         open_all(2, 8, 0);
         made = 0;
-        script_all(FRAME_GENERATE, lost[i], ERR_UNKNOWN_OUTCOME, 1);
+        fake_cluster_script_all(&f, FRAME_GENERATE, lost[i], ERR_UNKNOWN_OUTCOME, 1);
         cr_assert_eq(generate(), ERR_OK);
         drain();
         cr_expect_eq(made, 1, "error %d", last_error);
@@ -520,7 +504,7 @@ Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
 {
     open_all(3, 8, 0);
     made = 0;
-    script_all(FRAME_GENERATE, FAKE_ERROR, ERR_NO_QUORUM, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_ERROR, ERR_NO_QUORUM, 0);
     cr_assert_eq(generate(), ERR_OK);
     for (unsigned n = 0; n < 20; n++) {
         const unsigned before = good;
@@ -531,7 +515,7 @@ Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
         }
     }
     cr_expect_eq(ringkeep_queue_pending(q), 1);
-    script_all(FRAME_GENERATE, FAKE_NONE, ERR_OK, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_NONE, ERR_OK, 0);
     drain();
     cr_expect_eq(made, 1, "error %d", last_error);
     cr_expect_eq(f.write_count, 1);
@@ -541,7 +525,7 @@ Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
 Test(client_queue, a_write_without_an_answer_is_in_doubt, .timeout = 60)
 {
     open_all(1, 8, 0);
-    script_all(FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
     ringkeep_set_call_ms(c, 500);
     cr_assert_eq(generate(), ERR_OK);
     drain();
@@ -554,7 +538,7 @@ Test(client_queue, a_write_without_an_answer_is_in_doubt, .timeout = 60)
 Test(client_queue, a_session_key_was_cut_off_after_five_seconds, .timeout = 60)
 {
     open_all(1, 8, 0);
-    script_all(FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
     ringkeep_set_call_ms(c, LIMIT_REQUEST_MS + 500);
     cr_assert_eq(generate_as(false), ERR_OK);
     drain();

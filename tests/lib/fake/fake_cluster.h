@@ -109,9 +109,14 @@ void fake_cluster_stop(struct fake_cluster *c, unsigned member);  /* as kill -9 
 void fake_cluster_cut(struct fake_cluster *c, unsigned member);
 void fake_cluster_start(struct fake_cluster *c, unsigned member); /* at its old address */
 void fake_cluster_script(struct fake_cluster *c, unsigned member, unsigned type, enum fake_fault fault, enum err error, unsigned times);
+void fake_cluster_script_all(struct fake_cluster *c, unsigned type, enum fake_fault fault, enum err error, unsigned times);
 void fake_cluster_script_first(struct fake_cluster *c, unsigned type, enum fake_fault fault);
 unsigned fake_cluster_first(struct fake_cluster *c);
 unsigned fake_cluster_seen(struct fake_cluster *c, unsigned member, unsigned type);
+unsigned fake_cluster_seen_all(struct fake_cluster *c, unsigned type);
+/* Until some member has read a request of the type; false after ten seconds. A member may read
+ * one after its call has ended at another. */
+bool fake_cluster_await_seen(struct fake_cluster *c, unsigned type);
 /* Until the member has sent so many answers of the type; false after ten seconds. */
 bool fake_cluster_await(struct fake_cluster *c, unsigned member, unsigned type, unsigned answers);
 const char *fake_cluster_path(struct fake_cluster *c, const char *name);

@@ -11,6 +11,13 @@ void fake_cluster_script(struct fake_cluster *c, unsigned member, unsigned type,
     (void)pthread_mutex_unlock(&c->mutex);
 }
 
+void fake_cluster_script_all(struct fake_cluster *c, unsigned type, enum fake_fault fault, enum err error, unsigned times)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        fake_cluster_script(c, i, type, fault, error, times);
+    }
+}
+
 void fake_cluster_script_first(struct fake_cluster *c, unsigned type, enum fake_fault fault)
 {
     (void)pthread_mutex_lock(&c->mutex);
@@ -43,4 +50,24 @@ unsigned fake_cluster_seen(struct fake_cluster *c, unsigned member, unsigned typ
     const unsigned seen = c->member[member].seen[type];
     (void)pthread_mutex_unlock(&c->mutex);
     return seen;
+}
+
+unsigned fake_cluster_seen_all(struct fake_cluster *c, unsigned type)
+{
+    unsigned sum = 0;
+    for (unsigned i = 0; i < c->count; i++) {
+        sum += fake_cluster_seen(c, i, type);
+    }
+    return sum;
+}
+
+bool fake_cluster_await_seen(struct fake_cluster *c, unsigned type)
+{
+    for (unsigned i = 0; i < 10000; i++) {
+        if (fake_cluster_seen_all(c, type) > 0) {
+            return true;
+        }
+        (void)usleep(1000);
+    }
+    return false;
 }
