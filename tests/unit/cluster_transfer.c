@@ -331,10 +331,11 @@ static bool is_renewed(void *arg)
     return !store_is_damaged(a->k->member[a->i].store) && has_client(arg);
 }
 
-static void rot_client(struct cluster_kit *k, unsigned i, unsigned number)
+/* Only once the member shows the last client that was written, so that no write undoes it. */
+static void rot_client(struct cluster_kit *k, unsigned i, unsigned number, unsigned last)
 {
     uint8_t hash[32];
-    struct at at = { .k = k, .i = i, .number = number };
+    struct at at = { .k = k, .i = i, .number = last };
     cr_assert(cluster_kit_until(k, has_client, &at, 20000));
     cr_assert(cluster_kit_until(k, was_walked, &at, 20000)); /* the next walk is minutes away */
     cluster_kit_client_hash(number, hash);
@@ -362,7 +363,7 @@ Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_sound_state
         const unsigned leader = cluster_kit_leader(&k);
         struct at bad = { .k = &k, .i = i == 0 ? (leader + 1) % 3 : leader };
         struct cluster_kit_member *m = &k.member[bad.i];
-        rot_client(&k, bad.i, 2);
+        rot_client(&k, bad.i, 2, 3);
         m->may_end = true;
         (void)cluster_kit_must_write(&k, (bad.i + 1) % 3, 2);
         cr_assert(cluster_kit_until(&k, has_ended, &bad, 20000));
@@ -383,7 +384,7 @@ Test(cluster_transfer, a_command_that_nobody_can_apply_costs_no_state)
     cluster_kit_must_be_three(&k);
     must_write(&k, 0, 1, 3);
     for (unsigned i = 0; i < 3; i++) {
-        rot_client(&k, i, 2);
+        rot_client(&k, i, 2, 3);
     }
     cluster_kit_write(&k, 0, 2, true, 1000, &a);
     for (unsigned i = 0; i < 3; i++) {
