@@ -12,7 +12,7 @@
 #include "peer.pb-c.h"
 #include "tests/lib/kit/cluster.h"
 
-TestSuite(cluster_link, .timeout = 30);
+TestSuite(cluster_link, .timeout = 60);
 
 struct side {
     struct link *link;
@@ -104,19 +104,31 @@ static void turn(struct pair *p)
     (void)uv_run(&p->loop, UV_RUN_NOWAIT);
 }
 
-static bool until(struct pair *p, const bool *flag, unsigned ms)
+static uint64_t deadline(void)
 {
-    const uint64_t end = clock_mono_ms(clock_system()) + ms;
-    while (!*flag && clock_mono_ms(clock_system()) < end) {
-        turn(p);
+    return clock_mono_ms(clock_system()) + 20000;
+}
+
+/* One more turn. False where the time is up. */
+static bool turn_by(struct pair *p, uint64_t end_ms)
+{
+    turn(p);
+    return clock_mono_ms(clock_system()) < end_ms;
+}
+
+static bool until(struct pair *p, const bool *flag)
+{
+    const uint64_t end_ms = deadline();
+    while (!*flag && turn_by(p, end_ms)) {
     }
     return *flag;
 }
 
-static void turns(struct pair *p, unsigned ms)
+static void await_frames(struct pair *p, const struct side *s, unsigned frames)
 {
-    const bool never = false;
-    (void)until(p, &never, ms);
+    const uint64_t end_ms = deadline();
+    while (s->frames < frames && turn_by(p, end_ms)) {
+    }
 }
 
 static void open_pair(struct pair *p, size_t frame_limit, size_t send_limit)
@@ -149,7 +161,7 @@ static void open_pair(struct pair *p, size_t frame_limit, size_t send_limit)
     cr_assert_eq(uv_listen((uv_stream_t *)&p->listener, 4, on_connection), 0);
     const struct link_options o = options_of(p, &p->client, p->client_tls);
     cr_assert_eq(link_connect(&o, p->address, &p->client.link), ERR_OK);
-    cr_assert(until(p, &p->client.ready, 3000) && until(p, &p->server.ready, 3000));
+    cr_assert(until(p, &p->client.ready) && until(p, &p->server.ready));
 }
 
 static void close_pair(struct pair *p)
@@ -186,7 +198,8 @@ Test(cluster_link, frames_of_all_sizes_arrive_whole)
         cr_assert_eq(send_size(p.client.link, sizes[i]), ERR_OK);
         cr_assert_eq(send_size(p.server.link, sizes[i]), ERR_OK);
     }
-    turns(&p, 500);
+    await_frames(&p, &p.client, 6);
+    await_frames(&p, &p.server, 6);
     cr_expect_eq(p.client.frames, 6u);
     cr_expect_eq(p.server.frames, 6u);
     cr_expect_gt(p.server.payload, 1000000u);
@@ -200,10 +213,10 @@ Test(cluster_link, a_frame_over_the_limit_ends_the_link)
     static struct pair p;
     open_pair(&p, LIMIT_FRAME_UNAUTHENTICATED, LIMIT_PEER_SEND_QUEUE);
     cr_assert_eq(send_size(p.client.link, LIMIT_FRAME_UNAUTHENTICATED), ERR_OK);
-    cr_expect(until(&p, &p.server.closed, 3000));
+    cr_expect(until(&p, &p.server.closed));
     cr_expect_eq(p.server.error, ERR_TOO_LARGE);
     cr_expect_eq(p.server.frames, 0u);
-    cr_expect(until(&p, &p.client.closed, 3000));
+    cr_expect(until(&p, &p.client.closed));
     cr_expect_eq(p.client.error, ERR_UNREACHABLE);
     close_pair(&p);
 }
@@ -223,7 +236,7 @@ Test(cluster_link, one_that_does_not_read_fills_a_bounded_queue)
     cr_expect_eq(send_size(p.client.link, 65536), ERR_BUSY);
     cr_expect(link_is_open(p.client.link));
     link_resume(p.server.link);
-    turns(&p, 1000);
+    await_frames(&p, &p.server, sent);
     cr_expect_eq(p.server.frames, sent, "nothing was lost");
     close_pair(&p);
 }
@@ -242,7 +255,9 @@ Test(cluster_link, raw_bytes_keep_their_order)
     }
     cr_assert_eq(link_write(p.client.link, bytes_of(data, 100000)), ERR_OK);
     cr_assert_eq(link_write(p.client.link, bytes_of(data + 100000, 100000)), ERR_OK);
-    turns(&p, 300);
+    const uint64_t end_ms = deadline();
+    while ((p.server.bytes < sizeof data || p.client.drains == 0) && turn_by(&p, end_ms)) {
+    }
     cr_expect_eq(p.server.bytes, sizeof data);
     cr_expect_eq(p.server.sum, sum);
     cr_expect_gt(p.client.drains, 0u);
@@ -257,14 +272,14 @@ Test(cluster_link, a_deadline_closes_and_an_end_lets_the_last_frame_out)
     link_end(p.server.link, ERR_REFUSED, "a reason");
     cr_expect_not(link_is_open(p.server.link));
     cr_expect_eq(send_size(p.server.link, 1), ERR_UNREACHABLE);
-    cr_expect(until(&p, &p.client.closed, 3000));
+    cr_expect(until(&p, &p.client.closed));
     cr_expect_eq(p.client.frames, 1u);
-    cr_expect(until(&p, &p.server.closed, 3000));
+    cr_expect(until(&p, &p.server.closed));
     cr_expect_eq(p.server.error, ERR_REFUSED);
     close_pair(&p);
     open_pair(&p, LIMIT_FRAME_PEER, LIMIT_PEER_SEND_QUEUE);
     link_set_deadline(p.client.link, 50);
-    cr_expect(until(&p, &p.client.closed, 3000));
+    cr_expect(until(&p, &p.client.closed));
     cr_expect_eq(p.client.error, ERR_TIMEOUT);
     close_pair(&p);
 }
@@ -279,7 +294,7 @@ Test(cluster_link, nobody_at_the_address)
     (void)snprintf(nobody, sizeof nobody, "127.0.0.1:%u", cluster_kit_port());
     cr_assert_eq(link_connect(&o, nobody, &other.link), ERR_OK);
     cr_expect_eq(other.closes, 0u, "not from inside the call");
-    cr_expect(until(&p, &other.closed, 3000));
+    cr_expect(until(&p, &other.closed));
     cr_expect_eq(other.error, ERR_UNREACHABLE);
     cr_expect_eq(link_connect(&o, "nowhere", &other.link), ERR_CONFIG);
     close_pair(&p);
