@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conformance MODULE LABEL PIN_FILE [GROUP..]: all groups in order, or those named after
- * the set-up. Exit 1 where a line says "not ok". */
+ * the set-up. Exit 1 where a line says "not ok". Under valgrind, set CONFORMANCE_SLOW_START. */
 #include <dlfcn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/conformance/conformance.h"
@@ -192,11 +193,12 @@ static bool load(const char *path)
 }
 
 /* Valgrind translates all of TLS during the first call. On a busy machine that outlasts the call's
- * deadline, so a call that reached no member is made again. */
+ * deadline, which the module reports as CKR_DEVICE_ERROR. So a slow start has more tries. */
 static CK_RV list_slots(CK_SLOT_ID *all, CK_ULONG *count)
 {
+    const unsigned allowed = getenv("CONFORMANCE_SLOW_START") != NULL ? 4 : 1;
     CK_RV rv = CKR_DEVICE_ERROR;
-    for (unsigned tries = 0; tries < 4 && rv == CKR_DEVICE_ERROR; tries++) {
+    for (unsigned tries = 0; tries < allowed && rv == CKR_DEVICE_ERROR; tries++) {
         rv = f->C_GetSlotList(CK_TRUE, all, count);
     }
     return rv;

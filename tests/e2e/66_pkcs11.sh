@@ -18,7 +18,7 @@ valgrind_finds_nothing() {
     "${checked[@]}" --leak-check=full --errors-for-leak-kinds=definite "${driver[@]}" objects digests operations recover stress logins finalize &&
         "${checked[@]}" --leak-check=no "${driver[@]}" fork
 }
-checked=(valgrind -q --error-exitcode=66)
+checked=(env CONFORMANCE_SLOW_START=1 valgrind -q --error-exitcode=66)
 driver=("$BUILD/tests/conformance/conformance" "$module" demo "$(pin demo)")
 if [[ $BUILD == */asan ]]; then
     skip "valgrind" "this is built with AddressSanitizer"

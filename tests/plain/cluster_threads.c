@@ -53,12 +53,21 @@ static void look(const struct cluster_kit_member *m)
     cluster_inherit(m->cluster);
 }
 
+static void must(bool good, const char *what)
+{
+    printf("%s %s\n", good ? "ok" : "not ok", what);
+    if (!good) {
+        exit(1);
+    }
+}
+
 static void must_succeed(const char *what, unsigned i, struct cluster_kit_answer *a)
 {
     const bool came = cluster_kit_until(&k, cluster_kit_answered, a, 40000);
     if (!came || a->error != ERR_OK) {
-        printf("not ok %s %u at member %u: %s\n", what, i, i % 3, came ? err_name(a->error) : "no answer");
-        exit(1);
+        char text[96];
+        (void)snprintf(text, sizeof text, "%s %u at member %u: %s", what, i, i % 3, came ? err_name(a->error) : "no answer");
+        must(false, text);
     }
 }
 
@@ -94,15 +103,6 @@ static void write_and_read(unsigned first, unsigned count)
         await_read(i);
         must_succeed("read", i, &reads[i]);
     }
-}
-
-static void must(bool good, const char *what)
-{
-    if (!good) {
-        printf("not ok %s\n", what);
-        exit(1);
-    }
-    printf("ok %s\n", what);
 }
 
 int main(void)

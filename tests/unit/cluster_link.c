@@ -10,14 +10,17 @@
 #include "base/clock.h"
 #include "cluster/link/link.h"
 #include "peer.pb-c.h"
+#include "tests/lib/in_time.h"
 #include "tests/lib/kit/cluster.h"
 
 TestSuite(cluster_link, .timeout = 60);
 
+enum { PLAIN_ID = 1, MARK_ID };
+
 struct side {
     struct link *link;
     struct pair *pair;
-    bool ready, closed;
+    bool ready, marked, closed;
     unsigned frames, drains, closes;
     size_t bytes;
     uint64_t sum;
@@ -44,6 +47,10 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
 {
     struct side *s = arg;
     (void)l;
+    if (f->request == MARK_ID) {
+        s->marked = true;
+        return;
+    }
     s->frames++;
     s->payload = f->payload.size;
 }
@@ -124,11 +131,15 @@ static bool until(struct pair *p, const bool *flag)
     return *flag;
 }
 
-static void await_frames(struct pair *p, const struct side *s, unsigned frames)
+/* A mark follows the expected frames, so one too many is counted as well. */
+static void await_frames(struct pair *p, struct side *from, struct side *to, unsigned frames)
 {
+    const Ringkeep__PeerPropose mark = RINGKEEP__PEER_PROPOSE__INIT;
     const uint64_t end_ms = deadline();
-    while (s->frames < frames && turn_by(p, end_ms)) {
+    while (to->frames < frames && turn_by(p, end_ms)) {
     }
+    cr_assert_eq(link_send(from->link, FRAME_PEER_PROPOSE, MARK_ID, &mark), ERR_OK);
+    cr_assert(until(p, &to->marked));
 }
 
 static void open_pair(struct pair *p, size_t frame_limit, size_t send_limit)
@@ -186,7 +197,7 @@ static enum err send_size(struct link *l, size_t size)
     Ringkeep__PeerPropose m = RINGKEEP__PEER_PROPOSE__INIT;
     m.command.data = data;
     m.command.len = size;
-    return link_send(l, FRAME_PEER_PROPOSE, 1, &m);
+    return link_send(l, FRAME_PEER_PROPOSE, PLAIN_ID, &m);
 }
 
 Test(cluster_link, frames_of_all_sizes_arrive_whole)
@@ -198,8 +209,8 @@ Test(cluster_link, frames_of_all_sizes_arrive_whole)
         cr_assert_eq(send_size(p.client.link, sizes[i]), ERR_OK);
         cr_assert_eq(send_size(p.server.link, sizes[i]), ERR_OK);
     }
-    await_frames(&p, &p.client, 6);
-    await_frames(&p, &p.server, 6);
+    await_frames(&p, &p.server, &p.client, 6);
+    await_frames(&p, &p.client, &p.server, 6);
     cr_expect_eq(p.client.frames, 6u);
     cr_expect_eq(p.server.frames, 6u);
     cr_expect_gt(p.server.payload, 1000000u);
@@ -236,7 +247,7 @@ Test(cluster_link, one_that_does_not_read_fills_a_bounded_queue)
     cr_expect_eq(send_size(p.client.link, 65536), ERR_BUSY);
     cr_expect(link_is_open(p.client.link));
     link_resume(p.server.link);
-    await_frames(&p, &p.server, sent);
+    await_frames(&p, &p.client, &p.server, sent);
     cr_expect_eq(p.server.frames, sent, "nothing was lost");
     close_pair(&p);
 }
@@ -264,7 +275,7 @@ Test(cluster_link, raw_bytes_keep_their_order)
     close_pair(&p);
 }
 
-Test(cluster_link, a_deadline_closes_and_an_end_lets_the_last_frame_out)
+Test(cluster_link, an_end_lets_the_last_frame_out)
 {
     static struct pair p;
     open_pair(&p, LIMIT_FRAME_PEER, LIMIT_PEER_SEND_QUEUE);
@@ -277,11 +288,21 @@ Test(cluster_link, a_deadline_closes_and_an_end_lets_the_last_frame_out)
     cr_expect(until(&p, &p.server.closed));
     cr_expect_eq(p.server.error, ERR_REFUSED);
     close_pair(&p);
-    open_pair(&p, LIMIT_FRAME_PEER, LIMIT_PEER_SEND_QUEUE);
-    link_set_deadline(p.client.link, 50);
-    cr_expect(until(&p, &p.client.closed));
-    cr_expect_eq(p.client.error, ERR_TIMEOUT);
-    close_pair(&p);
+}
+
+Test(cluster_link, a_deadline_closes)
+{
+    static struct pair p;
+    struct in_time t = { .limit_ms = 1000 };
+    do {
+        open_pair(&p, LIMIT_FRAME_PEER, LIMIT_PEER_SEND_QUEUE);
+        in_time_start(&t);
+        link_set_deadline(p.client.link, 50);
+        cr_assert(until(&p, &p.client.closed));
+        (void)in_time_stop(&t);
+        cr_expect_eq(p.client.error, ERR_TIMEOUT);
+        close_pair(&p);
+    } while (in_time_again(&t));
 }
 
 Test(cluster_link, nobody_at_the_address)

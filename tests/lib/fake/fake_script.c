@@ -33,15 +33,20 @@ unsigned fake_cluster_first(struct fake_cluster *c)
     return member;
 }
 
+/* Sleeps a millisecond. False once that has made ten seconds. */
+static bool nap(unsigned *naps)
+{
+    (void)usleep(1000);
+    return ++*naps < 10000;
+}
+
 bool fake_cluster_await(struct fake_cluster *c, unsigned member, unsigned type, unsigned answers)
 {
-    for (unsigned i = 0; i < 10000; i++) {
-        if (__atomic_load_n(&c->member[member].answered[type], __ATOMIC_ACQUIRE) >= answers) {
-            return true;
-        }
-        (void)usleep(1000);
+    const unsigned *answered = &c->member[member].answered[type];
+    unsigned naps = 0;
+    while (__atomic_load_n(answered, __ATOMIC_ACQUIRE) < answers && nap(&naps)) {
     }
-    return false;
+    return __atomic_load_n(answered, __ATOMIC_ACQUIRE) >= answers;
 }
 
 unsigned fake_cluster_seen(struct fake_cluster *c, unsigned member, unsigned type)
@@ -63,11 +68,8 @@ unsigned fake_cluster_seen_all(struct fake_cluster *c, unsigned type)
 
 bool fake_cluster_await_seen(struct fake_cluster *c, unsigned type)
 {
-    for (unsigned i = 0; i < 10000; i++) {
-        if (fake_cluster_seen_all(c, type) > 0) {
-            return true;
-        }
-        (void)usleep(1000);
+    unsigned naps = 0;
+    while (fake_cluster_seen_all(c, type) == 0 && nap(&naps)) {
     }
-    return false;
+    return fake_cluster_seen_all(c, type) > 0;
 }
