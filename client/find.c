@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
 #include "client/route.h"
 #include "client/link/session.h"
-#include "client/link/text.h"
 #include "client/link/internal.h"
 
 #define MINOR_OF_CHANGES 1u /* from this version on a member takes Find.changes_after */

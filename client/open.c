@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
+#include "client/base/text.h"
 #include "client/batch.h"
 #include "client/link/pool.h"
 #include "client/route.h"
-#include "client/link/text.h"
 #include "client/link/internal.h"
 
 /* ringkeep.h says these numbers to programs. */

@@ -6,11 +6,11 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
 #include "client/login.h"
 #include "client/ops.h"
-#include "client/link/pb.h"
 #include "client/route.h"
-#include "client/link/text.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 

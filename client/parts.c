@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "client/base/pb.h"
 #include "client/ops.h"
-#include "client/link/pb.h"
 #include "client/route.h"
 #include "client/link/internal.h"
 #include "proto/key/mechanism.h"

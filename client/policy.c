@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
 #include "client/ops.h"
-#include "client/link/pb.h"
 #include "client/route.h"
-#include "client/link/text.h"
 #include "client/link/internal.h"
 #include "proto/policy.h"
 

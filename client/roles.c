@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
+#include "client/base/pb.h"
 #include "client/login.h"
-#include "client/link/pb.h"
 #include "client/route.h"
 #include "client/link/session.h"
 #include "client/link/internal.h"

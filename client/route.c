@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "client/base/pb.h"
 #include "client/link/call.h"
-#include "client/link/pb.h"
 #include "client/link/internal.h"
 
 /* -- one cluster ------------------------------------------------------------------------ */

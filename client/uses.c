@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "client/base/pb.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
-#include "client/link/pb.h"
 #include "client/route.h"
 
 static enum err take(const struct Ringkeep__Reply *reply, ringkeep_use_count_cb cb, void *arg)

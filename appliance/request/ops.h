@@ -25,16 +25,16 @@ void op_role_remove(struct request *r);
 void op_roles(struct request *r);
 void op_init_token(struct request *r);
 void op_trust(struct request *r);
-/* appliance/request/find.c */
+/* appliance/object/find.c */
 void op_find(struct request *r);
-/* appliance/request/operate.c: sign, verify, encrypt, decrypt */
+/* appliance/object/operate.c: sign, verify, encrypt, decrypt */
 void op_operate(struct request *r);
 void op_wrap(struct request *r);
 void op_reveal(struct request *r);
-/* appliance/request/part.c */
+/* appliance/object/part.c */
 void op_part(struct request *r);
 void op_digest(struct request *r);
-/* appliance/request/key.c */
+/* appliance/object/key.c */
 void op_generate(struct request *r);
 void op_import(struct request *r);
 void op_create_public(struct request *r);
@@ -43,16 +43,16 @@ void op_derive(struct request *r);
 void op_encapsulate(struct request *r);
 void op_decapsulate(struct request *r);
 void op_copy(struct request *r);
-/* appliance/request/authorize.c */
+/* appliance/object/authorize.c */
 void op_key_authorize(struct request *r);
 void op_key_release(struct request *r);
-/* appliance/request/uses.c */
+/* appliance/object/uses.c */
 void op_uses(struct request *r);
 void op_audit_note(struct request *r);
 /* appliance/request/policy.c */
 void op_policy_list(struct request *r);
 void op_policy_set(struct request *r);
-/* appliance/request/change.c */
+/* appliance/object/change.c */
 void op_set_attributes(struct request *r);
 void op_destroy(struct request *r);
 void op_key_assign(struct request *r);

@@ -6,8 +6,8 @@
  * ones. Loop thread. */
 #include <string.h>
 
+#include "appliance/object/create.h"
 #include "appliance/state/new_record.h"
-#include "appliance/request/create.h"
 #include "appliance/request/strict.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"

@@ -6,9 +6,9 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
+#include "client/base/text.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"
-#include "client/link/text.h"
 #include "client/link/tries.h"
 
 #define PAUSE_FIRST_MS 25u

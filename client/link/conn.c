@@ -20,7 +20,7 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/link/text.h"
+#include "client/base/text.h"
 
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");
 

@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/mux.h"
-#include "client/link/pb.h"
 #include "client/link/pool.h"
-#include "client/link/text.h"
 
 static void fill(struct ringkeep_client *c, Ringkeep__Hello *hello)
 {

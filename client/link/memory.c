@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/link/text.h"
+#include "client/base/text.h"
 
 static const char head[] = "# members of the cluster, as last told; written by libringkeep\n";
 

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "client.pb-c.h"
+#include "client/base/text.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
-#include "client/link/text.h"
 
 #define TURN_EVENTS 64
 #define TURN_MS 250u   /* the reader looks around at least so often */

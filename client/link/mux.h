@@ -7,7 +7,7 @@
 #ifndef RINGKEEP_CLIENT_MUX_H
 #define RINGKEEP_CLIENT_MUX_H
 
-#include "client/link/bell.h"
+#include "client/base/bell.h"
 #include "client/link/conn.h"
 
 struct ringkeep_client;

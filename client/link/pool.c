@@ -8,9 +8,9 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
 #include "client/link/memory.h"
-#include "client/link/pb.h"
-#include "client/link/text.h"
 
 #define ASIDE_FIRST_MS 200u
 #define ASIDE_LAST_MS 5000u

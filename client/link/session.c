@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/link/tries.h"
 
 #define REFRESH_AGAIN_MS 60000u /* after one that failed */

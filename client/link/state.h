@@ -9,7 +9,7 @@
 
 #include <pthread.h>
 
-#include "client/link/budget.h"
+#include "client/base/budget.h"
 #include "client/link/catalogue.h"
 #include "client/config.h"
 #include "client/link/mux.h"

@@ -6,10 +6,10 @@
 
 #include "base/log.h"
 #include "client.pb-c.h"
+#include "client/base/text.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"
-#include "client/link/text.h"
 #include "proto/frame.h"
 
 #define MAP_AGAIN_MS 250u

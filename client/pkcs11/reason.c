@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/link/text.h"
+#include "client/base/text.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define VALUE 200u

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/link/text.h"
+#include "client/base/text.h"
 #include "proto/key/mechanism.h"
 
 #define LINE 1536u

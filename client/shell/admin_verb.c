@@ -5,7 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/parts.h"
 
 #define ARGUMENTS (SHELL_ARGUMENTS + 4)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/parts.h"
 #include "proto/envelope_purpose.h"
 #include "proto/role.h"

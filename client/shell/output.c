@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "admin.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/parts.h"
 #include "client/shell/words.h"
 #include "proto/answer_json.h"

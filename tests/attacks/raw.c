@@ -7,8 +7,8 @@
 #include "base/crypt/crypt.h"
 #include "base/random.h"
 #include "client.pb-c.h"
+#include "client/base/pb.h"
 #include "client/login.h"
-#include "client/link/pb.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 

@@ -38,7 +38,7 @@ appliance/task
 appliance/state
 appliance/people
 appliance/door
-appliance/request
+appliance/request appliance/object
 appliance/duty
 appliance/admin appliance/account appliance/backup
 appliance/watch
@@ -46,6 +46,7 @@ appliance/rest
 appliance/web
 appliance/snmp
 appliance
+client/base
 client/link
 client
 client/pkcs11 client/pkcs11/object client/pkcs11/operation

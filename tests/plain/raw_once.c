@@ -19,7 +19,7 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/link/state.h"
 #include "client/ringkeep.h"
 #include "proto/key/template.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/p11_fake.h"
 

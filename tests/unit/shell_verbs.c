@@ -11,7 +11,7 @@
 
 #include "base/crypt/x509.h"
 #include "client.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/key/template.h"
 #include "client/shell/verb/client_setup.h"
 #include "client/shell/verb/setup.h"

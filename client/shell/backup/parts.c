@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 
 #include <admin.pb-c.h>
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/backup/smk.h"
 #include "client/shell/words.h"
 

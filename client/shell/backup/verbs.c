@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 
 #include <admin.pb-c.h>
 

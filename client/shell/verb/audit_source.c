@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/parts.h"
 
 #define PIECE 65536u

@@ -12,7 +12,7 @@
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/random.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/shell/parts.h"
 #include "client/shell/verb/policy_text.h"
 #include "proto/role.h"

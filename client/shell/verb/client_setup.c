@@ -13,9 +13,9 @@
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
+#include "client/base/pb.h"
 #include "client/config.h"
 #include "client/link/memory.h"
-#include "client/link/pb.h"
 #include "client/link/pins.h"
 #include "client/shell/verb/client_setup.h"
 

@@ -8,9 +8,9 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
 #include "client/link/conn.h"
-#include "client/link/pb.h"
-#include "client/link/text.h"
 
 #define SKEW_WARN_S 5u /* as at a join */
 #define SKEW_FAIL_S 30u

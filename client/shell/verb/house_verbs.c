@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "proto/backup/house.h"
 
 #include <admin.pb-c.h>

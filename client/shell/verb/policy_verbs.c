@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "client/ringkeep.h"
 #include "client/shell/verb/policy_text.h"
 #include "client/shell/tries.h"

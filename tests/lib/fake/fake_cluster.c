@@ -24,8 +24,8 @@
 #include "base/crypt/tls.h"
 #include "admin.pb-c.h"
 #include "client.pb-c.h"
+#include "client/base/pb.h"
 #include "peer.pb-c.h"
-#include "client/link/pb.h"
 #include "client/link/pins.h"
 
 /* -- certificates ------------------------------------------------------------------- */

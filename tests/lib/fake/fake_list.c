@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "client.pb-c.h"
-#include "client/link/pb.h"
+#include "client/base/pb.h"
 #include "tests/lib/fake/fake_cluster.h"
 
 void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *room)

@@ -2,8 +2,8 @@
 /* What ends every request that makes or changes stored objects: propose, answer with
  * the objects as they are stored; where they may not be what this request made (a
  * retry, a change), wait until this member sees them. Loop thread. */
-#ifndef RINGKEEP_APPLIANCE_REQUEST_CREATE_H
-#define RINGKEEP_APPLIANCE_REQUEST_CREATE_H
+#ifndef RINGKEEP_APPLIANCE_OBJECT_CREATE_H
+#define RINGKEEP_APPLIANCE_OBJECT_CREATE_H
 
 #include "appliance/request/ops.h"
 

@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <string.h>
 
-#include "appliance/request/create.h"
+#include "appliance/object/create.h"
+#include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
-#include "appliance/request/ref.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"

@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "appliance/request/create.h"
-#include "appliance/request/ref.h"
+#include "appliance/object/create.h"
+#include "appliance/object/ref.h"
 #include "proto/envelope.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parts of multi-part operations: one call of the core each, nothing is kept here. What a
  * client gets is sealed by a core, so it may show it to any member. Loop thread. */
-#include "appliance/request/ref.h"
+#include "appliance/object/ref.h"
 
 #include <client.pb-c.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Token buckets (client/link/budget.h). */
-#include "client/link/budget.h"
+/* Token buckets (client/base/budget.h). */
+#include "client/base/budget.h"
 
 #include "base/limits.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A condition variable does not tell whether anybody sleeps there, and would be signalled in vain. */
-#include "client/link/bell.h"
+#include "client/base/bell.h"
 
 #include <linux/futex.h>
 #include <stdlib.h>

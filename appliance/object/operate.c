@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "appliance/request/ref.h"
+#include "appliance/object/ref.h"
 #include "keyring/store/query.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"

@@ -2,7 +2,7 @@
 /* The common end of generate, import, create and change. A retried request may have
  * made another key at another member: the store knows the first outcome, the blob
  * made for the retry is dropped, and the answer is read from the stored one. */
-#include "appliance/request/create.h"
+#include "appliance/object/create.h"
 
 #include <assert.h>
 #include <string.h>

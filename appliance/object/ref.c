@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys that requests name (appliance/request/ref.h). */
-#include "appliance/request/ref.h"
+/* Keys that requests name (appliance/object/ref.h). */
+#include "appliance/object/ref.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
  * thread. */
 #include <string.h>
 
-#include "appliance/request/ref.h"
+#include "appliance/object/ref.h"
 #include "proto/envelope.h"
 
 #include <client.pb-c.h>

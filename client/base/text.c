@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Thread-local text of the last failure, and debug lines. The library does not
  * log: only RINGKEEP_DEBUG makes it speak, in one write a line. */
-#include "client/link/text.h"
+#include "client/base/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
