@@ -234,6 +234,7 @@
 
 /* Times, milliseconds */
 #define LIMIT_CONNECT_MS 2000u
+#define LIMIT_FORK_WAIT_MS 30000u /* a program's fork waits for the library's calls of OpenSSL */
 #define LIMIT_REQUEST_MS 5000u
 #define LIMIT_SILENCE_MS 1000u /* what a client sent and a member's machine does not acknowledge */
 #define LIMIT_CALL_MS 20000u

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fork in a program with threads: the handlers take every client's lock first, so
  * that the child finds their tables whole and can free them without a byte sent
- * on a socket it shares with its parent. The list of open clients and the pool of
+ * on a socket it shares with its parent. Then they wait for those who call OpenSSL
+ * without that lock. The list of open clients, OpenSSL's gate and the pool of
  * secrets are the only mutable state of the library besides its clients. */
 #include "client/batch.h"
 
 #include <pthread.h>
 #include <stdlib.h>
+
+#include "base/crypt/gate.h"
 
 static pthread_mutex_t open_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t watch_once = PTHREAD_ONCE_INIT;
@@ -18,10 +21,11 @@ static void on_fork_begin(void)
     for (struct ringkeep_client *c = open_clients; c != NULL; c = c->next_open) {
         client_lock(c);
     }
+    crypt_gate_close();
     secret_fork_begin();
 }
 
-static void on_fork_end(void)
+static void unlock_all(void)
 {
     secret_fork_end();
     for (struct ringkeep_client *c = open_clients; c != NULL; c = c->next_open) {
@@ -30,9 +34,22 @@ static void on_fork_end(void)
     (void)pthread_mutex_unlock(&open_mutex);
 }
 
+static void on_fork_end_in_parent(void)
+{
+    crypt_gate_open();
+    unlock_all();
+}
+
+static void on_fork_end_in_child(void)
+{
+    crypt_gate_open_in_child();
+    unlock_all();
+}
+
 static void watch_forks(void)
 {
-    (void)pthread_atfork(on_fork_begin, on_fork_end, on_fork_end);
+    crypt_gate_watch();
+    (void)pthread_atfork(on_fork_begin, on_fork_end_in_parent, on_fork_end_in_child);
 }
 
 void client_fork_watch(struct ringkeep_client *c)

@@ -11,8 +11,11 @@
 
 #include <openssl/err.h>
 
+#include "base/crypt/gate.h"
+
 void *crypt_ossl_mark(void)
 {
+    crypt_gate_enter();
     ERR_STATE *queue = ERR_peek_error() == 0 ? NULL : ERR_get_state();
     ERR_STATE *kept = queue == NULL ? NULL : malloc(sizeof(*kept));
     if (kept != NULL) { /* without memory the old errors go with ours */
@@ -22,7 +25,7 @@ void *crypt_ossl_mark(void)
     return kept;
 }
 
-void crypt_ossl_unmark(void **mark)
+static void put_back(void **mark)
 {
     if (ERR_peek_error() != 0) {
         ERR_clear_error();
@@ -38,4 +41,10 @@ void crypt_ossl_unmark(void **mark)
     }
     memcpy(queue, *mark, sizeof(*queue));
     free(*mark);
+}
+
+void crypt_ossl_unmark(void **mark)
+{
+    put_back(mark);
+    crypt_gate_leave();
 }

@@ -14,7 +14,8 @@ struct ossl_lib_ctx_st *crypt_ossl_library(void);
 const struct evp_md_st *crypt_ossl_sha256(void);
 
 /* Between the two the thread's error queue is ours and empty at first; then it is again what the
- * host program left in it: CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark(); */
+ * host program left in it. A fork waits for the second (gate.h).
+ * CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark(); */
 void *crypt_ossl_mark(void);
 void crypt_ossl_unmark(void **mark);
 #define CRYPT_ERRORS_SCOPED __attribute__((cleanup(crypt_ossl_unmark))) __attribute__((unused)) void

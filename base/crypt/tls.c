@@ -203,6 +203,7 @@ enum err tls_context_open(const struct tls_options *options, struct tls_context 
 void tls_context_close(struct tls_context *c)
 {
     if (c != NULL) {
+        CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
         SSL_CTX_free(c->ssl_ctx);
         free(c);
     }
@@ -291,6 +292,7 @@ struct tls_session *tls_conn_session(struct tls_conn *c)
 
 void tls_session_drop(struct tls_session *s)
 {
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     SSL_SESSION_free((SSL_SESSION *)s);
 }
 

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -171,6 +172,9 @@ static void fork_among_threads(void)
             _exit(child());
         }
         bad += pid < 0 || waitpid(pid, &status, 0) != pid || status != 0;
+        if (status != 0) {
+            printf("# child %d ended with status 0x%x\n", i, (unsigned)status);
+        }
     }
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(threads[i], NULL);

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A count of the threads inside, and a mutex at which others wait during a fork. A read-write lock
+ * would not do: it knows its writer by the thread's id, which is another in the child. */
+#include "base/crypt/gate.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/limits.h"
+
+#define LOOK_US 100u
+
+static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
+static atomic_bool watched, closed;
+static atomic_uint inside;
+static _Thread_local unsigned depth; /* counted entries of this thread */
+
+void crypt_gate_watch(void)
+{
+    watched = true;
+}
+
+/* Counts first and looks then; closing does it the other way round. So one sees the other. */
+static void come_in(void)
+{
+    inside++;
+    while (closed) {
+        inside--;
+        (void)pthread_mutex_lock(&forking);
+        (void)pthread_mutex_unlock(&forking);
+        inside++;
+    }
+}
+
+void crypt_gate_enter(void)
+{
+    if (atomic_load_explicit(&watched, memory_order_relaxed) && depth++ == 0) {
+        come_in();
+    }
+}
+
+void crypt_gate_leave(void)
+{
+    if (depth > 0 && --depth == 0) {
+        inside--;
+    }
+}
+
+static unsigned own_count(void)
+{
+    return depth > 0 ? 1u : 0u;
+}
+
+void crypt_gate_close(void)
+{
+    (void)pthread_mutex_lock(&forking);
+    closed = true;
+    const uint64_t end_ms = clock_mono_ms(clock_system()) + LIMIT_FORK_WAIT_MS;
+    while (inside > own_count() && clock_mono_ms(clock_system()) < end_ms) {
+        (void)usleep(LOOK_US);
+    }
+}
+
+void crypt_gate_open(void)
+{
+    closed = false;
+    (void)pthread_mutex_unlock(&forking);
+}
+
+/* A thread of the parent may have been counted for the moment in which it found the gate closed. */
+void crypt_gate_open_in_child(void)
+{
+    inside = own_count();
+    crypt_gate_open();
+}
