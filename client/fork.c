@@ -52,9 +52,13 @@ static void watch_forks(void)
     (void)pthread_atfork(on_fork_begin, on_fork_end_in_parent, on_fork_end_in_child);
 }
 
-void client_fork_watch(struct ringkeep_client *c)
+void client_fork_init(void)
 {
     (void)pthread_once(&watch_once, watch_forks);
+}
+
+void client_fork_watch(struct ringkeep_client *c)
+{
     (void)pthread_mutex_lock(&open_mutex);
     c->next_open = open_clients;
     open_clients = c;

@@ -150,6 +150,7 @@ int ringkeep_open(const char *path, struct ringkeep_client **out, const char **t
         (void)snprintf(open_text, sizeof(open_text), "no usable OpenSSL");
         return ERR_NOMEM;
     }
+    client_fork_init();
     return (int)open_all(path, out);
 }
 

@@ -138,6 +138,7 @@ void client_cut_history(struct ringkeep_client *c);
 void client_state_free(struct ringkeep_client *c);
 
 /* -- fork ----------------------------------------------------------------------- */
+void client_fork_init(void); /* before a client is opened: that calls OpenSSL already */
 void client_fork_watch(struct ringkeep_client *c);
 void client_fork_unwatch(struct ringkeep_client *c);
 

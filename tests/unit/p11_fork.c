@@ -37,11 +37,9 @@ __attribute__((visibility("default"))) int pthread_rwlock_unlock(pthread_rwlock_
 static CK_RV connect_and_work(void)
 {
     CK_BYTE data[32] = { 1 };
-    CK_ULONG slots = 1, size = sizeof(data);
+    CK_ULONG size = sizeof(data);
     CK_MECHANISM sha = { CKM_SHA256, NULL, 0 };
-    CK_RV rv = p.f->C_GetSlotList(CK_TRUE, &p.slot, &slots);
-    rv = rv == CKR_OK ? p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &p.session) : rv;
-    rv = rv == CKR_OK ? p11_fake_login(&p, p.session) : rv;
+    CK_RV rv = p11_fake_connect(&p);
     rv = rv == CKR_OK ? p.f->C_DigestInit(p.session, &sha) : rv;
     return rv == CKR_OK ? p.f->C_Digest(p.session, data, sizeof(data), data, &size) : rv;
 }

@@ -47,12 +47,10 @@ static int spy_init(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *in, con
 static void use_all_of_it(void)
 {
     CK_BYTE data[32] = { 1 }, out[64];
-    CK_ULONG size = sizeof(out), slots = 1;
+    CK_ULONG size = sizeof(out);
     CK_MECHANISM sha = { CKM_SHA256, NULL, 0 }, sha3 = { CKM_SHA3_256, NULL, 0 }, ecdsa = { CKM_ECDSA, NULL, 0 };
     cr_assert_eq(p.f->C_Initialize(NULL), CKR_OK);
-    cr_assert_eq(p.f->C_GetSlotList(CK_TRUE, &p.slot, &slots), CKR_OK);
-    cr_assert_eq(p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &p.session), CKR_OK);
-    cr_assert_eq(p11_fake_login(&p, p.session), CKR_OK);
+    cr_assert_eq(p11_fake_connect(&p), CKR_OK);
     cr_expect_eq(p.f->C_DigestInit(p.session, &sha), CKR_OK);
     cr_expect_eq(p.f->C_Digest(p.session, data, sizeof(data), out, &size), CKR_OK);
     cr_expect_eq(p.f->C_DigestInit(p.session, &sha3), CKR_OK);

@@ -30,9 +30,18 @@ CK_RV p11_fake_login(const struct p11_fake *p, CK_SESSION_HANDLE session)
     return p->f->C_Login(session, CKU_USER, (CK_BYTE *)(uintptr_t)password, strlen(password));
 }
 
-void p11_fake_open(struct p11_fake *p, struct bytes attributes, unsigned count)
+CK_RV p11_fake_connect(struct p11_fake *p)
 {
     CK_ULONG slots = 1;
+    CK_RV rv = p->f->C_GetSlotList(CK_TRUE, &p->slot, &slots);
+    if (rv == CKR_OK) {
+        rv = p->f->C_OpenSession(p->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &p->session);
+    }
+    return rv == CKR_OK ? p11_fake_login(p, p->session) : rv;
+}
+
+void p11_fake_open(struct p11_fake *p, struct bytes attributes, unsigned count)
+{
     memset(p, 0, sizeof(*p));
     fake_cluster_open(&p->cluster, 1, 1);
     describe_key(&p->list);
@@ -45,10 +54,7 @@ void p11_fake_open(struct p11_fake *p, struct bytes attributes, unsigned count)
     }
     good(setenv("RINGKEEP_CONF", fake_cluster_path(&p->cluster, "ringkeep.conf"), 1) == 0);
     good(C_GetFunctionList(&p->f) == CKR_OK && p->f->C_Initialize(NULL) == CKR_OK);
-    good(p->f->C_GetSlotList(CK_TRUE, &p->slot, &slots) == CKR_OK);
-    good(p->f->C_OpenSession(p->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
-                             &p->session) == CKR_OK);
-    good(p11_fake_login(p, p->session) == CKR_OK);
+    good(p11_fake_connect(p) == CKR_OK);
 }
 
 void p11_fake_close(struct p11_fake *p)

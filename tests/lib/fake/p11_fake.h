@@ -19,6 +19,8 @@ struct p11_fake {
  * attributes are `attributes`, or those of an EC key that signs where it has no size. */
 void p11_fake_open(struct p11_fake *p, struct bytes attributes, unsigned count);
 void p11_fake_close(struct p11_fake *p);
+/* After C_Initialize: finds the slot, opens the session and logs it in. */
+CK_RV p11_fake_connect(struct p11_fake *p);
 CK_RV p11_fake_login(const struct p11_fake *p, CK_SESSION_HANDLE session);
 
 #endif
