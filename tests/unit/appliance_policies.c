@@ -201,8 +201,8 @@ Test(duties, tell_the_core_of_a_record_that_another_member_changed, .timeout = 6
     change_elsewhere(k, 4);
     cr_expect(told(k, before));
     k->answer[CORE_RECORD_SEEN] = ERR_OK;
+    before = k->calls[CORE_RECORD_SEEN]; /* first: a round of their own timer may come at any spin */
     kit_spin(k);
-    before = k->calls[CORE_RECORD_SEEN];
     duties_run(k->a.duties);
     cr_expect(told(k, before), "again, where the core did not take it");
     for (unsigned i = 0; i < 10; i++) {

@@ -78,6 +78,8 @@ Test(cluster_version, it_rises_with_the_last_member_and_not_before)
     for (unsigned i = 0; i < 3; i++) {
         struct expected x = { &k, i, i, NEXT };
         cr_expect(cluster_kit_until(&k, has_version, &x, 20000), "at m%u", i);
+    }
+    for (unsigned i = 0; i < 3; i++) { /* the leader judges, and its store may be the last to show it */
         cr_expect_eq(try_next(&k, i), ERR_OK);
     }
     cluster_kit_close(&k);

@@ -213,6 +213,23 @@ static unsigned submit_pair(uint64_t bits)
     return slot;
 }
 
+/* The next reply. A worker asks for the keys of a login anew after LIMIT_KEY_CHECK_MS. */
+static unsigned complete_with_keys(void)
+{
+    static struct asked question;
+    unsigned slot = 0;
+    for (unsigned waited = 0; ring_complete(door, &slot, &reply_bytes) != ERR_OK; waited++) {
+        struct pollfd p = { .fd = keeper, .events = POLLIN };
+        cr_assert_lt(waited, 120000, "no reply");
+        if (poll(&p, 1, 2) == 1) {
+            keeper_receive(&question);
+            give_keys(&question);
+        }
+    }
+    cr_assert_eq(core_reply_decode(buf_bytes(&reply_bytes), &reply), ERR_OK);
+    return slot;
+}
+
 /* Of 8,192 bits: the others are answered long before, a second one is told so at once,
  * and the worker that is stopped gives it up. */
 Test(hsm_loop, a_long_key_holds_up_nobody)
@@ -227,30 +244,15 @@ Test(hsm_loop, a_long_key_holds_up_nobody)
         cr_assert_eq(reply.error, ERR_OK);
     }
     const unsigned second = submit_pair(4096);
-    cr_expect_eq(complete(), second);
+    cr_expect_eq(complete_with_keys(), second);
     cr_expect_eq(reply.error, ERR_BUSY);
 }
 
 /* The pair of 4,096 bits is made on the thread, sealed and answered in its slot. */
 Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
 {
-    static struct asked question;
-    unsigned slot = 0, waited = 0;
     const unsigned pair = submit_pair(4096);
-    for (;;) {
-        struct pollfd p = { .fd = keeper, .events = POLLIN };
-        if (poll(&p, 1, 20) == 1) { /* asked again after a second */
-            keeper_receive(&question);
-            give_keys(&question);
-        }
-        enum err e = ring_complete(door, &slot, &reply_bytes);
-        if (e == ERR_OK) {
-            break;
-        }
-        cr_assert_lt(waited++, 12000, "no reply");
-    }
-    cr_assert_eq(core_reply_decode(buf_bytes(&reply_bytes), &reply), ERR_OK);
-    cr_expect_eq(slot, pair);
+    cr_expect_eq(complete_with_keys(), pair);
     cr_assert_eq(reply.error, ERR_OK, "%s", err_name(reply.error));
     cr_expect_gt(reply.section[1].size, 2048);
 }

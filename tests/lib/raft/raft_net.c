@@ -19,7 +19,7 @@
 
 #define GIB_4 ((size_t)1 << 32) /* TSan has no room for 1 TiB */
 
-enum { ELECTION_MS = 200, HEARTBEAT_MS = 40, PATIENCE_MS = 20000, QUIET_MS = 30 };
+enum { ELECTION_MS = 200, HEARTBEAT_MS = 40, PATIENCE_MS = 20000, QUIET_MS = 30, STEP_MOST_NS = 10000000 };
 
 struct raft_net_job {
     struct raft_net_job *next;
@@ -248,10 +248,20 @@ static void on_fetch(void *arg, uint64_t source, const struct replica_manifest *
     node->manifest = *m;
 }
 
+static uint64_t real_ns(void)
+{
+    return clock_system()->mono_ns(clock_system()->impl);
+}
+
+/* While the one thread stands still, so does the members' time: else a busy machine would depose
+ * their leader. */
 static uint64_t mono_ns(void *impl)
 {
-    (void)impl;
-    return clock_system()->mono_ns(clock_system()->impl);
+    struct raft_net *n = impl;
+    const uint64_t real = real_ns(), passed = real - n->looked_ns;
+    n->looked_ns = real;
+    n->now_ns += passed < STEP_MOST_NS ? passed : STEP_MOST_NS;
+    return n->now_ns;
 }
 
 static uint64_t wall_s(void *impl)
@@ -673,6 +683,7 @@ void raft_net_prepare(struct raft_net *n, unsigned count, bool threads)
     assert(count <= RAFT_NET_NODES);
     (void)signal(SIGPIPE, SIG_IGN);
     *n = (struct raft_net){ .count = count, .threads = threads, .wall_s = 1700000000 };
+    n->now_ns = n->looked_ns = real_ns();
     n->clock = (struct clock){ mono_ns, mono_ns, wall_s, n };
     (void)snprintf(n->dir, sizeof(n->dir), "/tmp/ringkeep-net-XXXXXX");
     char *made = mkdtemp(n->dir);

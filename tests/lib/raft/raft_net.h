@@ -54,7 +54,7 @@ struct raft_net {
     unsigned threshold, trailing; /* of snapshots; 0: the usual */
     size_t log_bytes;             /* that each log may hold; 0: the usual */
     size_t map_size;              /* of each store; 0: 4 GiB */
-    unsigned election_ms;         /* 0: as short as an idle machine allows */
+    unsigned election_ms;         /* 0: a short one */
     enum err bootstrap;           /* what the next bootstrap must answer */
     void (*use_heap)(void);       /* a heap of the test's for libraft; a bootstrap puts its own back */
     struct raft_net_node nodes[RAFT_NET_NODES];
@@ -67,7 +67,8 @@ struct raft_net {
     struct raft_net_term *terms; /* questions for a term, answered a turn later */
     bool hold_terms;             /* their answers are kept back */
     unsigned terms_asked;
-    struct clock clock;
+    struct clock clock; /* of all members and all waits; only the stepping thread reads it */
+    uint64_t now_ns, looked_ns; /* what it said last, and the machine's time then */
     uint64_t wall_s; /* what all members take for the time of day */
 };
 
