@@ -530,13 +530,16 @@ static void send_open(struct cluster_kit *k, struct wire *w)
     cr_assert_eq(wire_send_frame(w, FRAME_TRANSFER_OPEN, &open), ERR_OK);
 }
 
+/* The source turns it away while transfers that are ending still hold all its places. */
 static struct wire *member_wire(struct cluster_kit *k)
 {
     uint8_t hash[X509_SPKI_HASH];
     struct wire *w = NULL;
-    const int fd = dial(k, 0);
-    cr_assert_eq(wire_open(fd, k->member[1].cluster->tls_peer_client, &never_stop, hash, &w),
-                 ERR_OK);
+    enum err e = ERR_UNREACHABLE;
+    for (unsigned tries = 0; tries < 50 && e != ERR_OK; tries++) {
+        e = wire_open(dial(k, 0), k->member[1].cluster->tls_peer_client, &never_stop, hash, &w);
+    }
+    cr_assert_eq(e, ERR_OK, "%s", err_name(e));
     return w;
 }
 
