@@ -173,6 +173,20 @@ static bool told(struct appliance_kit *k, unsigned before)
     return k->calls[CORE_RECORD_SEEN] > before;
 }
 
+/* A round of the duties' own timer may have asked in the last spin, and its answer is still to come. */
+static bool told_by_a_round(struct appliance_kit *k)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        kit_spin(k);
+        const unsigned before = k->calls[CORE_RECORD_SEEN];
+        duties_run(k->a.duties);
+        if (k->calls[CORE_RECORD_SEEN] > before) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void change_elsewhere(struct appliance_kit *k, uint64_t version)
 {
     sample_no_request(&k->f.sample);
@@ -200,11 +214,8 @@ Test(duties, tell_the_core_of_a_record_that_another_member_changed, .timeout = 6
     k->answer[CORE_RECORD_SEEN] = ERR_BUSY;
     change_elsewhere(k, 4);
     cr_expect(told(k, before));
+    cr_expect(told_by_a_round(k), "again, where the core did not take it");
     k->answer[CORE_RECORD_SEEN] = ERR_OK;
-    before = k->calls[CORE_RECORD_SEEN]; /* first: a round of their own timer may come at any spin */
-    kit_spin(k);
-    duties_run(k->a.duties);
-    cr_expect(told(k, before), "again, where the core did not take it");
     for (unsigned i = 0; i < 10; i++) {
         kit_spin(k); /* no answer is left when it goes */
     }

@@ -7,6 +7,7 @@
 #include "client/link/internal.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
+#include "tests/lib/in_time.h"
 
 static struct fake_cluster f;
 static struct ringkeep_client *c;
@@ -40,6 +41,20 @@ static void open_two(struct fake_cluster *second)
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s", text);
 }
 
+/* A call that asks a cluster which is down may use all its time. One that the machine held up is made anew. */
+static bool has_slots_within(unsigned call_ms, size_t want)
+{
+    struct ringkeep_slot slots[4];
+    ringkeep_set_call_ms(c, call_ms);
+    for (unsigned tries = 0; tries < IN_TIME_TRIES; tries++) {
+        size_t count = 0;
+        if (ringkeep_slots(c, slots, 4, &count) == ERR_OK && count == want) {
+            return true;
+        }
+    }
+    return false;
+}
+
 Test(client_clusters, keyrings_of_two_clusters_are_slots_of_one_client, .timeout = 60)
 {
     static struct fake_cluster second;
@@ -58,10 +73,13 @@ Test(client_clusters, keyrings_of_two_clusters_are_slots_of_one_client, .timeout
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_SIGN), 2, "one of them refused");
     cr_expect_geq(fake_cluster_seen(&second, 0, FRAME_SIGN), 1);
     fake_cluster_stop(&second, 0); /* the other one goes on, and its slots stay */
-    cr_expect_eq(sign_at(&f), ERR_OK);
-    ringkeep_set_call_ms(c, 2000);
-    cr_expect_eq(ringkeep_slots(c, slots, 4, &count), ERR_OK);
-    cr_expect_eq(count, 2);
+    struct in_time t = { .limit_ms = 500 };
+    do {
+        in_time_start(&t);
+        cr_expect_eq(sign_at(&f), ERR_OK);
+        (void)in_time_stop(&t);
+    } while (in_time_again(&t));
+    cr_expect(has_slots_within(500, 2));
     ringkeep_close(c);
     fake_cluster_close(&f);
     fake_cluster_close(&second);

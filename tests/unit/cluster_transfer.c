@@ -536,7 +536,7 @@ static struct wire *member_wire(struct cluster_kit *k)
     uint8_t hash[X509_SPKI_HASH];
     struct wire *w = NULL;
     enum err e = ERR_UNREACHABLE;
-    for (unsigned tries = 0; tries < 50 && e != ERR_OK; tries++) {
+    for (unsigned tries = 0; tries < 50 && e == ERR_UNREACHABLE; tries++) {
         e = wire_open(dial(k, 0), k->member[1].cluster->tls_peer_client, &never_stop, hash, &w);
     }
     cr_assert_eq(e, ERR_OK, "%s", err_name(e));

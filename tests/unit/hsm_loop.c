@@ -87,20 +87,34 @@ static unsigned submit(unsigned verb, uint64_t number)
     return slot;
 }
 
-static unsigned complete(void)
+#define SOON_MS 3000u
+#define LONG_KEY_MS 240000u
+
+/* The next reply. Each call of `wait` takes a millisecond. */
+static unsigned complete_within(unsigned ms, void (*wait)(void))
 {
     unsigned slot = 0;
-    for (unsigned i = 0; i < 3000; i++) {
+    for (unsigned i = 0; i < ms; i++) {
         enum err e = ring_complete(door, &slot, &reply_bytes);
         if (e == ERR_OK) {
             cr_assert_eq(core_reply_decode(buf_bytes(&reply_bytes), &reply), ERR_OK);
             return slot;
         }
         cr_assert_eq(e, ERR_NOTFOUND);
-        (void)usleep(1000);
+        wait();
     }
     cr_assert_fail("no reply");
     return 0;
+}
+
+static void nap(void)
+{
+    (void)usleep(1000);
+}
+
+static unsigned complete(void)
+{
+    return complete_within(SOON_MS, nap);
 }
 
 struct asked {
@@ -213,21 +227,15 @@ static unsigned submit_pair(uint64_t bits)
     return slot;
 }
 
-/* The next reply. A worker asks for the keys of a login anew after LIMIT_KEY_CHECK_MS. */
-static unsigned complete_with_keys(void)
+/* A worker asks for the keys of a login anew after LIMIT_KEY_CHECK_MS. */
+static void serve_keys(void)
 {
     static struct asked question;
-    unsigned slot = 0;
-    for (unsigned waited = 0; ring_complete(door, &slot, &reply_bytes) != ERR_OK; waited++) {
-        struct pollfd p = { .fd = keeper, .events = POLLIN };
-        cr_assert_lt(waited, 120000, "no reply");
-        if (poll(&p, 1, 2) == 1) {
-            keeper_receive(&question);
-            give_keys(&question);
-        }
+    struct pollfd p = { .fd = keeper, .events = POLLIN };
+    if (poll(&p, 1, 1) == 1) {
+        keeper_receive(&question);
+        give_keys(&question);
     }
-    cr_assert_eq(core_reply_decode(buf_bytes(&reply_bytes), &reply), ERR_OK);
-    return slot;
 }
 
 /* Of 8,192 bits: the others are answered long before, a second one is told so at once,
@@ -244,7 +252,7 @@ Test(hsm_loop, a_long_key_holds_up_nobody)
         cr_assert_eq(reply.error, ERR_OK);
     }
     const unsigned second = submit_pair(4096);
-    cr_expect_eq(complete_with_keys(), second);
+    cr_expect_eq(complete_within(SOON_MS, serve_keys), second);
     cr_expect_eq(reply.error, ERR_BUSY);
 }
 
@@ -252,7 +260,7 @@ Test(hsm_loop, a_long_key_holds_up_nobody)
 Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
 {
     const unsigned pair = submit_pair(4096);
-    cr_expect_eq(complete_with_keys(), pair);
+    cr_expect_eq(complete_within(LONG_KEY_MS, serve_keys), pair);
     cr_assert_eq(reply.error, ERR_OK, "%s", err_name(reply.error));
     cr_expect_gt(reply.section[1].size, 2048);
 }
