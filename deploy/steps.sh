@@ -28,10 +28,27 @@ keep_size() {
     MEMBERS=$have
 }
 
+# ask_patiently DONE MEMBER VERB...: the core hashes passwords, and on a busy machine its answer may come
+# too late (exit 3). Then it is asked again, three times in all, unless `DONE MEMBER` says that it is done.
+ask_patiently() {
+    local is_done=$1 try code
+    shift
+    for try in 1 2 3; do
+        admin "$@" && return 0
+        code=$?
+        [ "$code" -eq 3 ] || break
+        ! "$is_done" "$1" || return 0
+        [ "$try" -eq 3 ] || say "no answer in time: asking again" >&2
+    done
+    return "$code"
+}
+has_a_core() { [[ $(member_field "$1" state) =~ ^(initialised|sealed|authorized)$ ]]; }
+has_joined() { [[ $(member_field "$1" state) =~ ^(sealed|authorized)$ ]]; }
+
 # A run that was cut off may have done it. CORE_POLICIES: a template for every core.
 init_core() {
     [ "$(member_field "$1" state)" != uninitialised ] ||
-        admin "$1" init "$1" --so-pin-file "$(pin "so-$1")" ${CORE_POLICIES:+--policy-template "$CORE_POLICIES"} >/dev/null
+        ask_patiently has_a_core "$1" init "$1" --so-pin-file "$(pin "so-$1")" ${CORE_POLICIES:+--policy-template "$CORE_POLICIES"} >/dev/null
 }
 
 make_cluster() {
@@ -45,8 +62,10 @@ make_cluster() {
 join_member() { # join_member m4 [INVITED BY]
     say "joining $1"
     init_core "$1"
-    (umask 077; admin "${2:-m1}" --json member invite --po-pin-file "$(pin po)" | python3 -c 'import json,sys; print(json.load(sys.stdin)["token"])' >"$DIR/secrets/token.$1")
-    admin "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$(pin "so-$1")" --domain-pin-file "$(pin domain)" >/dev/null
+    (umask 077; ask_patiently false "${2:-m1}" --json member invite --po-pin-file "$(pin po)" | tail -n 1 |
+        python3 -c 'import json,sys; print(json.load(sys.stdin)["token"])' >"$DIR/secrets/token.$1")
+    ask_patiently has_joined "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$(pin "so-$1")" \
+        --domain-pin-file "$(pin domain)" >/dev/null
     rm -f "$DIR/secrets/token.$1"
     wait_for 30 "$1 to be authorized" member_is "$1" authorized
 }

@@ -98,12 +98,24 @@ t "m1 is stopped" stop_member m1
 rm -rf "$DIR/m1" && mv "$DIR/m1.wiped" "$DIR/m1"
 
 # -- the lost ones join anew ---------------------------------------------------------------
+# The first `member join` ends as one without an answer in time: m1's was not done, m2's was.
+joins_though_late() ( # MEMBER
+    joins=0
+    eval "real_$(declare -f admin)"
+    # shellcheck disable=SC2317 # join_member calls it
+    admin() {
+        [ "$2 ${3:-}" = "member join" ] && [ $((++joins)) -eq 1 ] || { real_admin "$@"; return; }
+        [ "$1" = m1 ] || real_admin "$@"
+        return 3
+    }
+    join_member "$1" m3 && [[ $1/$joins =~ ^(m1/2|m2/1)$ ]]
+)
 for m in m1 m2; do
     t "$m is deleted" wait_ok 60 "deleted" po m3 member delete "$m"
     start_member "$m"
     t "$m comes back empty" wait_ok 40 "initialised" member_is "$m" initialised
     t "its core is zeroized" admin "$m" hsm zeroize zeroize --so-pin-file "$(pin "so-$m")"
-    t "$m joins under a new id" join_member "$m" m3
+    t "$m joins under a new id, though an answer is late" joins_though_late "$m"
 done
 t "digests agree" digests_agree
 t "keys of before are there" has_key before
