@@ -28,8 +28,21 @@ keep_size() {
     MEMBERS=$have
 }
 
+# The step of its set-up that a member needs next: init, join or none. Nothing if it does not say.
+next_step() {
+    case $(member_field "$1" state) in
+        "" | "core does not answer") ;;
+        uninitialised) echo init ;;
+        initialised) echo join ;;
+        *) echo none ;;
+    esac
+}
+has_a_core() { [[ $(next_step "$1") =~ ^(join|none)$ ]]; }
+has_joined() { [ "$(next_step "$1")" = none ]; }
+
 # ask_patiently DONE MEMBER VERB...: the core hashes passwords, and on a busy machine its answer may come
-# too late (exit 3). Then it is asked again, three times in all, unless `DONE MEMBER` says that it is done.
+# too late. Without an answer (exit 3) it is asked again, three times in all, unless `DONE MEMBER` says
+# that it is done.
 ask_patiently() {
     local is_done=$1 try code
     shift
@@ -38,16 +51,14 @@ ask_patiently() {
         code=$?
         [ "$code" -eq 3 ] || break
         ! "$is_done" "$1" || return 0
-        [ "$try" -eq 3 ] || say "no answer in time: asking again" >&2
+        [ "$try" -eq 3 ] || say "asking $1 again" >&2
     done
     return "$code"
 }
-has_a_core() { [[ $(member_field "$1" state) =~ ^(initialised|sealed|authorized)$ ]]; }
-has_joined() { [[ $(member_field "$1" state) =~ ^(sealed|authorized)$ ]]; }
 
 # A run that was cut off may have done it. CORE_POLICIES: a template for every core.
 init_core() {
-    [ "$(member_field "$1" state)" != uninitialised ] ||
+    [ "$(next_step "$1")" != init ] ||
         ask_patiently has_a_core "$1" init "$1" --so-pin-file "$(pin "so-$1")" ${CORE_POLICIES:+--policy-template "$CORE_POLICIES"} >/dev/null
 }
 
@@ -118,13 +129,12 @@ authorize_left() {
 
 # The members m1 .. run and have their secrets: the cluster, its client, its keyring.
 serve() {
-    local m state
+    local m
     for m in $(members); do wait_for 20 "the admin door of $m" admin "$m" --json status; done
     for m in $(members); do
-        state=$(member_field "$m" state)
-        case $m/$state in
-            m1/uninitialised | m1/initialised) make_cluster ;;
-            */uninitialised | */initialised) join_member "$m" ;;
+        case $m/$(next_step "$m") in
+            m1/init | m1/join) make_cluster ;;
+            */init | */join) join_member "$m" ;;
         esac
     done
     authorize_one
