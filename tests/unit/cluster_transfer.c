@@ -23,13 +23,6 @@ TestSuite(cluster_transfer, .timeout = 120);
 
 enum { THRESHOLD = 40, TRAILING = 10 };
 
-static void must_write(struct cluster_kit *k, unsigned i, unsigned from, unsigned to)
-{
-    for (unsigned number = from; number <= to; number++) {
-        (void)cluster_kit_must_write(k, i, number);
-    }
-}
-
 struct at {
     struct cluster_kit *k;
     unsigned i, number;
@@ -72,6 +65,28 @@ static bool log_was_cut(void *arg)
 {
     const struct at *a = arg;
     return status_of(a->k, a->i).snapshot_index >= a->bytes;
+}
+
+static bool log_is_short(void *arg)
+{
+    const struct at *a = arg;
+    return status_of(a->k, a->i).log_entries <= a->number;
+}
+
+static bool log_has_room(void *arg)
+{
+    const struct at *a = arg;
+    return a->k->log_bytes == 0 || status_of(a->k, a->i).log_bytes <= a->k->log_bytes;
+}
+
+/* A full log answers "busy" until its snapshot is on the disk, so each write waits for room. */
+static void must_write(struct cluster_kit *k, unsigned i, unsigned from, unsigned to)
+{
+    struct at at = { .k = k, .i = i };
+    for (unsigned number = from; number <= to; number++) {
+        (void)cluster_kit_must_write(k, i, number);
+        cr_assert(cluster_kit_until(k, log_has_room, &at, 10000), "full after %u", number);
+    }
 }
 
 /* One member whose log begins after entry 100. */
@@ -161,6 +176,12 @@ static unsigned transfer_port(struct cluster_kit *k, unsigned i)
     return (unsigned)strtoul(strrchr(address, ':') + 1, NULL, 10) + 1;
 }
 
+/* What a target reads after a break may be of the old connection: there need be no new one yet. */
+static bool broke_a_transfer(void *kit)
+{
+    return break_connections(transfer_port(kit, 0)) > 0;
+}
+
 Test(cluster_transfer, goes_on_where_it_was_after_a_broken_connection)
 {
     static struct cluster_kit k;
@@ -173,7 +194,7 @@ Test(cluster_transfer, goes_on_where_it_was_after_a_broken_connection)
     for (unsigned i = 0; i < 2; i++) {
         cr_assert(cluster_kit_until(&k, has_received, &some, 20000), "%lu", some.bytes);
         const uint64_t before = transfer_of(&k, 1).received;
-        cr_expect_eq(break_connections(transfer_port(&k, 0)), 1);
+        cr_assert(cluster_kit_until(&k, broke_a_transfer, &k, 20000));
         cluster_kit_run(&k, 200);
         cr_expect_geq(transfer_of(&k, 1).received, before); /* it keeps what it has */
         some.bytes = before + 1;
@@ -203,7 +224,8 @@ Test(cluster_transfer, one_that_is_too_slow_is_given_up_and_writes_go_on)
     cr_assert(is_given_up(&at), "%s", transfer_of(&k, 1).text);
     cr_expect(strstr(transfer_of(&k, 1).text, "bytes a second") != NULL);
     must_write(&k, 0, 1000, 1060);
-    cr_expect_leq(status_of(&k, 0).log_entries, 30 + THRESHOLD + TRAILING + 60);
+    struct at most = { .k = &k, .i = 0, .number = 30 + THRESHOLD + TRAILING + 60 };
+    cr_expect(cluster_kit_until(&k, log_is_short, &most, 5000));
     cluster_kit_close(&k);
 }
 

@@ -84,6 +84,20 @@ static uint64_t last_of(struct raft_net *n)
     return raft_net_status(n, raft_net_leader(n)).last_index;
 }
 
+static bool leader_has_newer(struct raft_net *n, void *index)
+{
+    return raft_net_status(n, raft_net_leader(n)).snapshot_index > *(uint64_t *)index;
+}
+
+/* Objects from..to. Returns when all that run have cut away what came before them, which takes a
+ * snapshot on the disk: who lacks them can then only fetch the state. */
+static void create_and_cut(struct raft_net *n, uint32_t from, uint32_t to)
+{
+    uint64_t beyond = last_of(n) + THRESHOLD + TRAILING;
+    create_some(n, from, to);
+    cr_assert(raft_net_until(n, 20000, all_have, &beyond));
+}
+
 /* The log that each member keeps, the largest. */
 static uint64_t longest_log(struct raft_net *n)
 {
@@ -136,9 +150,9 @@ Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
     create_some(&n, 1, 20);
     n.nodes[late].hold = true;
     create_some(&n, 21, 150);
-    const uint64_t snapshot = raft_net_status(&n, late).snapshot_index;
+    uint64_t snapshot = raft_net_status(&n, late).snapshot_index;
     cr_expect_leq(snapshot, raft_net_status(&n, late).visible_index);
-    cr_expect_gt(raft_net_status(&n, leader).snapshot_index, snapshot);
+    cr_expect(raft_net_until(&n, 20000, leader_has_newer, &snapshot));
     raft_net_kill(&n, late);
     raft_net_start(&n, late, false); /* would not start with a hole */
     create_some(&n, 151, 160);
@@ -164,7 +178,7 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
     const unsigned away = (raft_net_leader(&n) + 1) % 3;
     create_some(&n, 1, 10);
     raft_net_kill(&n, away);
-    create_some(&n, 11, 200);
+    create_and_cut(&n, 11, 200);
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     const uint64_t before = raft_net_status(&n, away).log_entries;
@@ -187,7 +201,7 @@ Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
     const unsigned away = (raft_net_leader(&n) + 1) % 3;
     raft_net_kill(&n, away);
-    create_some(&n, 1, 200);
+    create_and_cut(&n, 1, 200);
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
@@ -213,7 +227,7 @@ Test(raft_snapshots, a_new_member_gets_the_state_and_not_the_log)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
-    create_some(&n, 1, 300);
+    create_and_cut(&n, 1, 300);
     n.count = 4;
     raft_net_join(&n, 3);
     create_some(&n, 301, 320);
@@ -230,7 +244,7 @@ Test(raft_snapshots, a_source_that_cannot_be_reached_is_tried_again)
     const unsigned leader = raft_net_leader(&n);
     const unsigned away = (leader + 1) % 3;
     raft_net_kill(&n, away);
-    create_some(&n, 1, 200);
+    create_and_cut(&n, 1, 200);
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
@@ -346,11 +360,11 @@ Test(raft_snapshots, a_lease_does_not_hold_the_log_beyond_three_quarters_of_its_
     n.log_bytes = 1024u * 1024u;
     raft_net_open_prepared(&n, 3);
     lease(&n, LIMIT_LEASE_S, 100000);
-    const uint64_t from = last_of(&n);
+    uint64_t from = last_of(&n);
     create_large(&n, 1, 60, 8192);
     cr_expect_leq(raft_net_status(&n, 0).snapshot_index, from, "below, it holds");
     create_large(&n, 61, 200, 8192);
-    cr_expect_gt(raft_net_status(&n, 0).snapshot_index, from);
+    cr_expect(leader_has_newer(&n, &from));
     cr_expect(raft_net_until(&n, 3000, all_within_bytes, NULL));
     raft_net_close(&n);
 }
@@ -400,7 +414,7 @@ Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
     const unsigned away = (raft_net_leader(&n) + 1) % 3;
     raft_net_kill(&n, away);
-    create_some(&n, 1, 200);
+    create_and_cut(&n, 1, 200);
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);

@@ -17,6 +17,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
+#include "tests/lib/raft/pool.h"
 
 #define SO "so-password"
 #define PO "po-password"
@@ -435,6 +436,7 @@ void cluster_kit_down(struct cluster_kit *k, unsigned i)
         (void)uv_run(m->loop, UV_RUN_NOWAIT);
         (void)usleep(1000);
     }
+    pool_wait();
     m->up = false;
     executor_thread_close(m->applier);
     core_port_close(m->port);

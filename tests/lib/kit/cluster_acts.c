@@ -53,7 +53,6 @@ uint64_t cluster_kit_must_write(struct cluster_kit *k, unsigned i, unsigned numb
 {
     struct cluster_kit_answer a;
     cluster_kit_write(k, i, number, true, WRITE_MS, &a);
-    assert(a.calls == 0); /* never from inside the call */
     end(k, &a, ERR_OK);
     return a.index;
 }

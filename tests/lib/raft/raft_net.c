@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "raft-glue/inside.h"
+#include "tests/lib/raft/pool.h"
 #include "tests/lib/raft/raft_sample.h"
 
 #define GIB_4 ((size_t)1 << 32) /* TSan has no room for 1 TiB */
@@ -428,6 +429,7 @@ static void lay_down(struct raft_net *n, struct raft_net_node *node)
     }
     bury(node->loop);
     bury(node->replica);
+    pool_wait();
     nap_ms(QUIET_MS); /* a write that the kernel has may still land */
     store_close(node->store);
     node->store = NULL;
@@ -748,7 +750,7 @@ void raft_net_open_small(struct raft_net *n, unsigned count, unsigned threshold,
 
 void raft_net_close(struct raft_net *n)
 {
-    char command[2 * STORE_PATH + 64u];
+    char command[STORE_PATH + 8u];
     for (unsigned i = 0; i < n->count; i++) {
         if (n->nodes[i].up) {
             raft_net_kill(n, i);
@@ -766,8 +768,7 @@ void raft_net_close(struct raft_net *n)
         free(n->terms);
         n->terms = next;
     }
-    /* libraft's threads may still make a file that the first round does not see. */
-    (void)snprintf(command, sizeof(command), "rm -rf %s 2>/dev/null || { sleep 1; rm -rf %s; }", n->dir, n->dir);
+    (void)snprintf(command, sizeof(command), "rm -rf %s", n->dir);
     const int rc = system(command);
     assert(rc == 0);
 }

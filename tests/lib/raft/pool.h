@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* libraft is never closed: it ends with its process. A member that a test stops may therefore
+ * still have a snapshot or a segment under way in libuv's pool of threads. */
+#ifndef RINGKEEP_TESTS_POOL_H
+#define RINGKEEP_TESTS_POOL_H
+
+/* Returns when the pool has done all that it was given before. The folder of a member whose loop
+ * turns no more may then be opened anew, or removed. */
+void pool_wait(void);
+
+#endif
