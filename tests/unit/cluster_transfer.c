@@ -134,6 +134,9 @@ Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
     cluster_member_id(k.member[2].cluster, id);
     cluster_kit_down(&k, 2);
     must_write(&k, 0, 1, 200);
+    struct at cut = { .k = &k, .i = 0, .bytes = 100 };
+    cr_assert(cluster_kit_until(&k, log_was_cut, &cut, 20000));
+    cluster_kit_run(&k, 1500); /* heartbeats push older entries out of libraft's queue for it */
     cluster_kit_up(&k, 2);
     struct at there = { .k = &k, .i = 2, .number = 200 };
     cr_assert(cluster_kit_until(&k, has_client, &there, 20000));

@@ -18,6 +18,13 @@ TestSuite(log_check, .timeout = 120);
 
 enum { OBJECTS = 60, THRESHOLD = 25, TRAILING = 10 };
 
+/* A manifest's cluster is judged by that of the other. */
+static bool has_two_snapshots(struct raft_net *n, void *arg)
+{
+    (void)arg;
+    return raft_net_status(n, 0).snapshot_index >= 2 * THRESHOLD;
+}
+
 /* The log of a member that was killed; n stays open for its folder. */
 static void make_log(struct raft_net *n, char path[160])
 {
@@ -26,6 +33,7 @@ static void make_log(struct raft_net *n, char path[160])
     for (uint32_t k = 1; k <= OBJECTS; k++) {
         raft_net_create(n, k, 100, &a);
     }
+    cr_assert(raft_net_until(n, 20000, has_two_snapshots, NULL));
     raft_net_run(n, 200);
     raft_net_kill(n, 0);
     (void)snprintf(path, 160, "%s/raft", n->nodes[0].dir);

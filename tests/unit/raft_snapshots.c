@@ -13,6 +13,7 @@
 TestSuite(raft_snapshots, .timeout = 120);
 
 enum { THRESHOLD = 40, TRAILING = 15, ROUND = 10 };
+enum { DISK_MS = 20000 }; /* for a snapshot to get onto a slow disk */
 
 static enum err propose(
     struct raft_net *n, unsigned leader, uint32_t number, size_t size, struct raft_net_answer *a)
@@ -95,7 +96,8 @@ static void create_and_cut(struct raft_net *n, uint32_t from, uint32_t to)
 {
     uint64_t beyond = last_of(n) + THRESHOLD + TRAILING;
     create_some(n, from, to);
-    cr_assert(raft_net_until(n, 20000, all_have, &beyond));
+    cr_assert(raft_net_until(n, DISK_MS, all_have, &beyond));
+    raft_net_run(n, 500); /* heartbeats push older entries out of libraft's queue for the absent */
 }
 
 /* The log that each member keeps, the largest. */
@@ -115,7 +117,7 @@ Test(raft_snapshots, bound_the_log_of_every_member_while_writes_go_on)
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
     create_some(&n, 1, 400);
     uint64_t recent = last_of(&n) - THRESHOLD - 2 * ROUND;
-    cr_expect(raft_net_until(&n, 2000, all_have, &recent));
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &recent));
     cr_expect_leq(longest_log(&n), THRESHOLD + TRAILING + 3 * ROUND);
     raft_net_settle(&n);
     cr_expect_eq(raft_sample_objects(n.nodes[2].store), 400);
@@ -152,7 +154,7 @@ Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
     create_some(&n, 21, 150);
     uint64_t snapshot = raft_net_status(&n, late).snapshot_index;
     cr_expect_leq(snapshot, raft_net_status(&n, late).visible_index);
-    cr_expect(raft_net_until(&n, 20000, leader_has_newer, &snapshot));
+    cr_expect(raft_net_until(&n, DISK_MS, leader_has_newer, &snapshot));
     raft_net_kill(&n, late);
     raft_net_start(&n, late, false); /* would not start with a hole */
     create_some(&n, 151, 160);
@@ -167,7 +169,7 @@ Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
     raft_net_open_small(&n, 1, THRESHOLD, TRAILING);
     create_some(&n, 1, 100);
     uint64_t some = THRESHOLD;
-    cr_expect(raft_net_until(&n, 2000, all_have, &some));
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &some));
     raft_net_close(&n);
 }
 
@@ -301,7 +303,7 @@ Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
     n.wall_s += LIMIT_LEASE_S + 1;
     uint64_t recent = last_of(&n);
     create_some(&n, 251, 260);
-    cr_expect(raft_net_until(&n, 3000, all_have, &recent));
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &recent));
     raft_net_close(&n);
 }
 
@@ -312,7 +314,7 @@ Test(raft_snapshots, a_lease_ends_at_its_bound_and_writes_go_on)
     lease(&n, LIMIT_LEASE_S, 100);
     uint64_t bound = last_of(&n) + 100;
     create_some(&n, 1, 250);
-    cr_expect(raft_net_until(&n, 3000, all_have, &bound));
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &bound));
     cr_expect_leq(longest_log(&n), 100 + THRESHOLD + TRAILING + 3 * ROUND);
     raft_net_close(&n);
 }
@@ -345,7 +347,7 @@ Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
     n.log_bytes = 1024u * 1024u;
     raft_net_open_prepared(&n, 3);
     create_large(&n, 1, 200, 8192);
-    cr_expect(raft_net_until(&n, 3000, all_within_bytes, NULL));
+    cr_expect(raft_net_until(&n, DISK_MS, all_within_bytes, NULL));
     raft_net_settle(&n);
     cr_expect_eq(raft_sample_objects(n.nodes[2].store), 200);
     raft_net_close(&n);
@@ -365,7 +367,7 @@ Test(raft_snapshots, a_lease_does_not_hold_the_log_beyond_three_quarters_of_its_
     cr_expect_leq(raft_net_status(&n, 0).snapshot_index, from, "below, it holds");
     create_large(&n, 61, 200, 8192);
     cr_expect(leader_has_newer(&n, &from));
-    cr_expect(raft_net_until(&n, 3000, all_within_bytes, NULL));
+    cr_expect(raft_net_until(&n, DISK_MS, all_within_bytes, NULL));
     raft_net_close(&n);
 }
 

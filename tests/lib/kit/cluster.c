@@ -436,7 +436,7 @@ void cluster_kit_down(struct cluster_kit *k, unsigned i)
         (void)uv_run(m->loop, UV_RUN_NOWAIT);
         (void)usleep(1000);
     }
-    pool_wait();
+    pool_wait(m->own);
     m->up = false;
     executor_thread_close(m->applier);
     core_port_close(m->port);

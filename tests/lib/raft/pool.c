@@ -4,9 +4,15 @@
 
 #include <assert.h>
 #include <stdlib.h>
-#include <uv.h>
 
 enum { USUAL_THREADS = 4, MOST_THREADS = 1024 }; /* as libuv has them */
+
+/* Stays with the dead loop. A loop of its own would take descriptors, which TSan reports as a race
+ * with the members that go on. */
+struct meeting {
+    uv_barrier_t all;
+    uv_work_t work[];
+};
 
 static unsigned count_threads(void)
 {
@@ -21,22 +27,16 @@ static void meet(uv_work_t *work)
 }
 
 /* The pool takes work in its order. Once all its threads meet, none has anything older. */
-void pool_wait(void)
+void pool_wait(uv_loop_t *dead)
 {
     const unsigned threads = count_threads();
-    uv_work_t *work = calloc(threads, sizeof *work);
-    uv_barrier_t all;
-    uv_loop_t loop;
-    int failed = uv_loop_init(&loop);
-    failed |= uv_barrier_init(&all, threads);
-    assert(work != NULL && failed == 0);
+    struct meeting *m = calloc(1, sizeof *m + threads * sizeof m->work[0]);
+    assert(m != NULL);
+    int failed = uv_barrier_init(&m->all, threads + 1);
     for (unsigned i = 0; i < threads; i++) {
-        work[i].data = &all;
-        failed |= uv_queue_work(&loop, &work[i], meet, NULL);
+        m->work[i].data = &m->all;
+        failed |= uv_queue_work(dead, &m->work[i], meet, NULL);
     }
     assert(failed == 0);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&loop);
-    uv_barrier_destroy(&all);
-    free(work);
+    (void)uv_barrier_wait(&m->all);
 }

@@ -4,8 +4,10 @@
 #ifndef RINGKEEP_TESTS_POOL_H
 #define RINGKEEP_TESTS_POOL_H
 
-/* Returns when the pool has done all that it was given before. The folder of a member whose loop
- * turns no more may then be opened anew, or removed. */
-void pool_wait(void);
+#include <uv.h>
+
+/* Returns when the pool has done all that it was given before. `dead` is the member's loop, which
+ * never turns again and is never freed. Its folder may then be opened anew, or removed. */
+void pool_wait(uv_loop_t *dead);
 
 #endif

@@ -429,7 +429,7 @@ static void lay_down(struct raft_net *n, struct raft_net_node *node)
     }
     bury(node->loop);
     bury(node->replica);
-    pool_wait();
+    pool_wait(node->loop);
     nap_ms(QUIET_MS); /* a write that the kernel has may still land */
     store_close(node->store);
     node->store = NULL;
