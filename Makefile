@@ -157,6 +157,7 @@ soak:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) tests-build
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/soak.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/70_compose.sh
 export WRITES RACES SEEDS
 asan:
 	@deploy/install.sh build run test

@@ -31,7 +31,7 @@ need_compose() {
 
 compose() { # its output only where it fails
     local said
-    said=$(timeout 180 "${compose_command[@]}" -p "$PROJECT" -f "$repo/deploy/compose.yaml" "$@" 2>&1 </dev/null) || {
+    said=$(timeout $((180 * ${WAIT_FACTOR:-1})) "${compose_command[@]}" -p "$PROJECT" -f "$repo/deploy/compose.yaml" "$@" 2>&1 </dev/null) || {
         printf '%s\n' "$said" | tail -n 15 >&2
         fail "${compose_command[*]} $1"
     }
