@@ -66,7 +66,7 @@ t "and the programs of a member" refused_text 1 'the member of the drill does no
 # -- files that are not right ---------------------------------------------------------------------------
 size=$(stat -c %s "$file")
 head -c $((size - 300)) "$file" >"$DIR/cut"
-cp "$file" "$DIR/edited" && printf 'X' | dd of="$DIR/edited" bs=1 seek=$((size / 2)) conv=notrunc status=none
+cp "$file" "$DIR/edited" && flip_byte "$DIR/edited" $((size / 2))
 { cat "$file"; echo; } >"$DIR/longer"
 t "one that is cut off" refused_text 1 'it is cut off' admin m1 backup verify "$DIR/cut"
 t "one that was edited" refused_text 1 'changed since it was made' admin m1 backup verify "$DIR/edited"

@@ -31,7 +31,7 @@ cp "$DIR/signature" "$DIR/before"
 t "the other cluster asks for a keyring" there admin m1 keyring request --out "$request"
 words=$(there admin m1 --json keyring request --out "$DIR/second" | json 'd["core"]')
 export_to() { admin m1 keyring export demo --to "$1" --out "$file" --core "$2" --co-pin-file "$(pin co)"; }
-cp "$request" "$DIR/edited" && printf 'X' | dd of="$DIR/edited" bs=1 seek=140 conv=notrunc status=none
+cp "$request" "$DIR/edited" && flip_byte "$DIR/edited" 140
 t "a request that was edited" refused_text 1 'it was changed since it was made' export_to "$DIR/edited" "$words"
 t "another file" refused_text 1 'it is no request of' export_to "$pin" "$words"
 t "another core than the CO was told of" refused_text 4 'and not that of --core: nothing was done' export_to "$request" lusab-babad
@@ -64,7 +64,7 @@ t "there the CO lends his, too" there admin m1 co lend root --out "$DIR/power-th
 import() { there admin m1 keyring import "$1" --core "$here_words" --co-pin-file "$DIR/power-there" "${@:2}"; }
 size=$(stat -c %s "$file")
 head -c $((size - 300)) "$file" >"$DIR/cut"
-cp "$file" "$DIR/edited" && printf 'X' | dd of="$DIR/edited" bs=1 seek=$((size / 2)) conv=notrunc status=none
+cp "$file" "$DIR/edited" && flip_byte "$DIR/edited" $((size / 2))
 t "a file that is cut off" refused_text 1 'it is cut off' import "$DIR/cut"
 t "one that was edited" refused_text 1 'changed since it was made' import "$DIR/edited"
 t "a label that is taken" refused_text 6 'give --label' import "$file"

@@ -75,7 +75,7 @@ start_member m1
 leads() { [ "$(leader)" = m1 ]; }
 t "it leads" wait_ok 60 "a leader" leads
 
-cp "$one" "$safe/edited" && printf 'X' | dd of="$safe/edited" bs=1 seek=300 conv=notrunc status=none
+cp "$one" "$safe/edited" && flip_byte "$safe/edited" 300
 head -c 500 "$one" >"$safe/cut"
 t "a file that was edited" refused_text 1 'was changed since' restore "$safe/edited"
 t "one that is cut off" refused_text 1 'or it is cut off' restore "$safe/cut"

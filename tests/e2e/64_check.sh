@@ -93,10 +93,10 @@ breaks "$first" rot
 t "a byte in a sealed part: the digest" checks 1 'the digest of the rows is not the kept one'
 rm -rf "${DIR:?}/$first" && cp -a "$DIR/kept" "$DIR/$first"
 newest=$(find "$DIR/$first/raft" -name 'open-*' -size +0 | sort -V | head -n 1)
-printf '\377' | dd of="$newest" bs=1 seek=2000 conv=notrunc status=none
+flip_byte "$newest" 2000
 t "a byte in the log: the segment" checks 1 "raft: $(basename "$newest")"
 rm -rf "${DIR:?}/$first" && cp -a "$DIR/kept" "$DIR/$first"
-printf 'X' | dd of="$DIR/$first/core/state.0" bs=1 seek=1 conv=notrunc status=none
+flip_byte "$DIR/$first/core/state.0" 1
 t "a byte in the core's state" checks 1 'core: state.0'
 rm -rf "${DIR:?}/$first" && mv "$DIR/kept" "$DIR/$first"
 t "nothing was changed by looking" checks 0 sound

@@ -47,6 +47,12 @@ trap e2e_end EXIT
 up() { MEMBERS=${MEMBERS:-3} "$here/deploy/up.sh"; }
 hex() { od -An -v -tx1 | tr -d ' \n'; }
 unhex() { python3 -c 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdin.read()))'; }
+# flip_byte FILE OFFSET: inverts it. A fixed value would change nothing in one sealed file of 256.
+flip_byte() {
+    local old
+    old=$(od -An -tu1 -j "$2" -N 1 "$1") || return
+    printf '%02x' $((old ^ 255)) | unhex | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
 client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
