@@ -20,7 +20,8 @@ restore() { admin m1 smk restore "${1:-$one}" --so-pin-file "$(pin so-m1)" --dom
 # -- to a Backup HSM --------------------------------------------------------------------------------------
 t "status says that nothing could bring the SMK back" refused_text 0 'none: if every core loses' admin m1 status
 t "the SMK goes to a Backup HSM" refused_text 0 "the domain secret and the CO's present password open it" backup "$one" --label monday
-t "a second implementation reads it" python3 "$here/tests/lib/smk_backup.py" "$one" "$(pin domain)" "$(pin co)"
+heir_of() { python3 "$here/tests/lib/smk_backup.py" "$1" "$(pin domain)" "$(pin co)"; }
+t "a second implementation reads it" heir_of "$one"
 t "never over another one" refused_text 6 'is there: choose another name' backup "$one"
 has() { [ "$("$BUILD/ringkeep" --json smk list "$1" | json "' '.join(r['slot'] + '=' + r['label'] for r in d['rows'])")" = "$2" ]; }
 t "which lists it" has "$safe" "one=monday"
@@ -50,6 +51,9 @@ t "nor does anything else" refused_text 2 'this key is for a Backup HSM' "$BUILD
 
 # Its login tells the program by which key the next core will be named.
 t "a program signs" sign
+heir=$(heir_of "$DIR/far/two")
+heard() { sign && has_pinned "$heir"; }
+t "and hears of the newest backup" wait_ok 20 "the client to pin its heir" heard
 
 mkdir "$DIR/full"
 for i in {1..100}; do cp "$one" "$DIR/full/$i"; done

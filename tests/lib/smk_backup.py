@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A backup of an SMK read by a second implementation of docs/design/crypto-spec.md 11.
 
-smk_backup.py FILE DOMAIN CO   opens it with the files of both secrets and checks all that the page says
+smk_backup.py FILE DOMAIN CO   opens it with the files of both secrets, checks all that the page says,
+                               and prints the public key of its heir
 smk_backup.py --vector         writes one with keys that are known (tests/vectors/smk-backup.txt)"""
 import hashlib
 import struct
@@ -64,7 +65,7 @@ def read(data: bytes, domain: bytes, password: bytes) -> None:
     smk_set = keys(head, bytes(32), cuk)[1].decrypt(bytes(12), plain[128:], head)
     assert hk(smk_set[8:40], b"", "id", b"", 16) == head[24:40], "the SMK is that of the head"
     assert smk_set[72:136] == bytes(64), "neither ticket nor login key"
-    print("all as the specification says")
+    print(public(Ed25519PrivateKey.from_private_bytes(smk_set[144:])).hex())
 
 
 def vector() -> bytes:
