@@ -3,7 +3,6 @@
 MODE ?= dev
 MEMBERS ?= 3
 DIR ?= run
-OBJECTS ?= 896000
 BUILD := build/$(MODE)
 GEN := build/gen
 SHELL := /bin/bash
