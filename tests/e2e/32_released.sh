@@ -42,7 +42,7 @@ use() { # MODULE: what was made then opens, by each key
 }
 # `make backup-test`: all is lost then, and restored into another core.
 # Its clients trust what a recovery key signed once they logged in beside it.
-heard() { client key list demo --pin-file "$(pin demo)" && [ "$DIR/client/login.state" -nt "$DIR/shares" ]; }
+heard() { client key list demo --pin-file "$(pin demo)" && has_pinned_recovery_key; }
 restored() {
     local file=$DIR/all.rkbackup
     admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" && wait_for 20 "the client to hear of the recovery key" heard &&

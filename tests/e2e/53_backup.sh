@@ -26,7 +26,7 @@ printf 'a PIN for bob\n' >"$DIR/pin.bob" && chmod 600 "$DIR/pin.bob"
 t "a recovery key is made in three shares" refused_text 0 'give each share to its holder' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "another key takes no folder with shares" refused_text 6 'name a new folder with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "a program signs" sign demo first
-heard() { sign demo first && has_pinned fefefefefefefefe; } # so begins the id of a recovery key
+heard() { sign demo first && has_pinned_recovery_key; }
 t "and hears of the recovery key" wait_ok 20 "the client to pin it" heard
 cp "$DIR/signature" "$DIR/before"
 ln -s one.rkbackup "$DIR/newest"

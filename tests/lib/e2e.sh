@@ -57,6 +57,7 @@ client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
 # has_pinned HEX: the client trusts a list of members with these bytes. A login takes a new list once two
 # cores sign it, and a core hears of one in its member's next round.
 has_pinned() { hex <"$DIR/client/login.state" | grep -q "${1:?}"; }
+has_pinned_recovery_key() { has_pinned fefefefefefefefe; } # so begins its id
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
 make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
