@@ -31,7 +31,7 @@ struct lease {
     uint64_t until_ms;                /* given back then at the latest; 0: not served yet */
     bool asking, first;
 };
-/* ERR_BUSY; else granted comes, from the loop. */
+/* After ERR_OK granted comes: from the loop, or at once where too many proposals wait. */
 enum err lease_take(struct cluster *c,
                     const struct directory_row *target,
                     const struct lease_callbacks *callbacks,

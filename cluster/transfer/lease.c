@@ -2,7 +2,8 @@
 /* A source keeps the log for its target (docs/design/consistency.md 21): a replicated lease,
  * renewed while the state is on its way and until the target's log has come near ours, given
  * back then, or once the target has been silent for as long as a lease lasts. Where it may not
- * be renewed any more the transfer is given up and writes go on. Loop thread. */
+ * be renewed any more the transfer is given up and writes go on. Where nobody decides on it, the
+ * transfer begins without it. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"
@@ -44,6 +45,45 @@ static void tell_spent(const struct lease *l)
     }
 }
 
+/* No majority has answered, or so much waits for one that the lease was not even proposed. A state
+ * that is in doubt stays here: its copy would count as a second voice for it. */
+static bool may_go_without(const struct lease *l, enum err e)
+{
+    return (e == ERR_NO_QUORUM || e == ERR_UNKNOWN_OUTCOME || e == ERR_BUSY) &&
+           !l->c->health->compare.doubt;
+}
+
+/* The target may fetch a state at `index` or later. */
+static void grant(struct lease *l, uint64_t index)
+{
+    l->first = false;
+    l->from_index = l->from_index == 0 ? index : l->from_index;
+    l->on.granted(l->on.arg, ERR_OK, index);
+}
+
+/* The majority may need this very target, which takes no entry before it has the state. A log that
+ * commits nothing is not cut, and the ticks go on asking for the lease. */
+static void go_without(struct lease *l)
+{
+    struct replica_status s;
+    cluster_raft_status(l->c, &s);
+    log_info("transfer: no majority has taken the lease yet; the state is given without it");
+    grant(l, s.visible_index);
+}
+
+static void answer_first(struct lease *l, enum err e, const struct outcome *o)
+{
+    const enum err refusal = e == ERR_OK ? o->error : e;
+    if (refusal == ERR_OK) {
+        grant(l, o->index);
+    } else if (may_go_without(l, e)) {
+        go_without(l);
+    } else {
+        drop(l);
+        l->on.granted(l->on.arg, refusal, 0);
+    }
+}
+
 static void on_outcome(void *arg, enum err e, const struct outcome *o)
 {
     struct lease *l = arg;
@@ -52,18 +92,12 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
     l->asking = false;
     l->renew_ms = cluster_now_ms(c) + (refusal == ERR_OK ? lease_s(c) * 1000 / 3 : RETRY_MS);
     l->until_index = refusal == ERR_OK ? o->number : l->until_index;
-    if (!c->stopped && l->raft_id != 0) {
-        const bool first = l->first;
-        if ((first && refusal != ERR_OK) || refusal == ERR_FULL) {
-            drop(l);
-        }
-        l->first = false;
-        if (first) {
-            l->from_index = refusal == ERR_OK && l->from_index == 0 ? o->index : l->from_index;
-            l->on.granted(l->on.arg, refusal, e == ERR_OK ? o->index : 0);
-        } else if (refusal == ERR_FULL) {
-            tell_spent(l);
-        }
+    const bool wanted = !c->stopped && l->raft_id != 0;
+    if (wanted && l->first) {
+        answer_first(l, e, o);
+    } else if (wanted && refusal == ERR_FULL) {
+        drop(l);
+        tell_spent(l);
     }
     cluster_release(c);
 }
@@ -116,11 +150,14 @@ enum err lease_take(struct cluster *c,
     l->on = *callbacks;
     l->first = true;
     const enum err e = ask(l);
-    if (e != ERR_OK) {
+    if (e != ERR_OK && !may_go_without(l, e)) {
         drop(l);
         return e;
     }
     *out = l;
+    if (e != ERR_OK) {
+        go_without(l);
+    }
     return ERR_OK;
 }
 

@@ -118,25 +118,28 @@ Test(cluster_transfer, a_member_joins_behind_a_cut_log)
     cluster_kit_close(&k);
 }
 
+/* Three members. Member 2 is down, and the others have cut from their logs what it lacks. */
+static void leave_one_behind(struct cluster_kit *k, uint8_t id[ID_SIZE])
+{
+    cluster_kit_open(k);
+    k->snapshot_threshold = THRESHOLD;
+    k->snapshot_trailing = TRAILING;
+    cluster_kit_must_be_three(k);
+    cluster_member_id(k->member[2].cluster, id);
+    cluster_kit_down(k, 2);
+    must_write(k, 0, 1, 200);
+    for (unsigned i = 0; i < 2; i++) {
+        struct at cut = { .k = k, .i = i, .bytes = 100 };
+        cr_assert(cluster_kit_until(k, log_was_cut, &cut, 20000));
+    }
+    cluster_kit_run(k, 1500); /* heartbeats push older entries out of libraft's queue for it */
+}
+
 Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
 {
     static struct cluster_kit k;
     uint8_t id[ID_SIZE], back[ID_SIZE];
-    cluster_kit_open(&k);
-    k.snapshot_threshold = THRESHOLD;
-    k.snapshot_trailing = TRAILING;
-    cluster_kit_up(&k, 0);
-    cluster_kit_must_create(&k, 0);
-    for (unsigned i = 1; i < 3; i++) {
-        cluster_kit_up(&k, i);
-        cluster_kit_must_join(&k, i, 0);
-    }
-    cluster_member_id(k.member[2].cluster, id);
-    cluster_kit_down(&k, 2);
-    must_write(&k, 0, 1, 200);
-    struct at cut = { .k = &k, .i = 0, .bytes = 100 };
-    cr_assert(cluster_kit_until(&k, log_was_cut, &cut, 20000));
-    cluster_kit_run(&k, 1500); /* heartbeats push older entries out of libraft's queue for it */
+    leave_one_behind(&k, id);
     cluster_kit_up(&k, 2);
     struct at there = { .k = &k, .i = 2, .number = 200 };
     cr_assert(cluster_kit_until(&k, has_client, &there, 20000));
@@ -147,6 +150,84 @@ Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
     cluster_kit_up(&k, 2);
     cluster_member_id(k.member[2].cluster, back);
     cr_expect_eq(memcmp(id, back, ID_SIZE), 0);
+    cluster_kit_close(&k);
+}
+
+/* Member 1 is gone, so nothing is committed before member 2 has the state: no lease either. */
+static void must_make_a_majority_again(struct cluster_kit *k)
+{
+    struct at there = { .k = k, .i = 2, .number = 200 };
+    cluster_kit_up(k, 2);
+    cr_assert(cluster_kit_until(k, has_client, &there, 40000), "%s", transfer_of(k, 2).text);
+    must_write(k, 2, 201, 400);
+    struct at cut = { .k = k, .i = 0, .bytes = 300 };
+    cr_expect(cluster_kit_until(k, log_was_cut, &cut, 20000), "the log is kept for nobody");
+    cr_expect(cluster_kit_until(k, cluster_kit_digests_equal, k, 20000));
+    cr_expect_eq(status_of(k, 2).fetches, 1);
+}
+
+Test(cluster_transfer, one_that_the_majority_needs_gets_the_state)
+{
+    static struct cluster_kit k;
+    uint8_t id[ID_SIZE];
+    leave_one_behind(&k, id);
+    cluster_kit_down(&k, 1);
+    must_make_a_majority_again(&k);
+    cluster_kit_close(&k);
+}
+
+Test(cluster_transfer, one_that_the_majority_needs_gets_it_from_a_source_that_began_anew)
+{
+    static struct cluster_kit k;
+    uint8_t id[ID_SIZE];
+    leave_one_behind(&k, id);
+    cluster_kit_down(&k, 1);
+    cluster_kit_down(&k, 0);
+    cluster_kit_up(&k, 0);
+    must_make_a_majority_again(&k);
+    cluster_kit_close(&k);
+}
+
+static void fill_queue(struct cluster *c)
+{
+    static struct cluster_kit_answer waiting;
+    enum err e = ERR_OK;
+    while (e == ERR_OK) {
+        e = forward_barrier(c, 100000, cluster_kit_on_index, &waiting);
+    }
+    cr_assert_eq(e, ERR_BUSY);
+}
+
+Test(cluster_transfer, one_that_the_majority_needs_gets_it_from_a_source_whose_queue_is_full)
+{
+    static struct cluster_kit k;
+    uint8_t id[ID_SIZE];
+    leave_one_behind(&k, id);
+    cluster_kit_down(&k, 1);
+    fill_queue(k.member[0].cluster);
+    must_make_a_majority_again(&k);
+    cluster_kit_close(&k);
+}
+
+Test(cluster_transfer, a_state_in_doubt_is_not_given_without_a_lease)
+{
+    static struct cluster_kit k;
+    struct cluster_kit_answer granted = { 0 };
+    const struct lease_callbacks on = { cluster_kit_on_index, NULL, &granted };
+    const struct directory_row target = { .raft_id = 7 };
+    struct lease *l = NULL;
+    cluster_kit_open(&k);
+    cluster_kit_up(&k, 0);
+    cluster_kit_must_create(&k, 0);
+    struct cluster *c = k.member[0].cluster;
+    fill_queue(c);
+    c->health->compare.doubt = true;
+    cr_expect_eq(lease_take(c, &target, &on, &l), ERR_BUSY);
+    cr_expect_eq(granted.calls, 0u);
+    c->health->compare.doubt = false;
+    cr_expect_eq(lease_take(c, &target, &on, &l), ERR_OK);
+    cr_expect_eq(granted.calls, 1u);
+    cr_expect_eq(granted.error, ERR_OK);
     cluster_kit_close(&k);
 }
 
