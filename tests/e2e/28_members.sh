@@ -71,6 +71,7 @@ move() {
 t "a member gets new addresses in its configuration" move
 now_at() { [ "$(field_of "$second" "$moved" address)" = "$(sed -n 's/^client = //p' "$DIR/$moved/ringkeepd.conf")" ] && [ "$(field_of "$second" "$moved" alive)" = yes ]; }
 t "the others know where it is" wait_ok 30 "the new address" now_at
+clients_at "$moved"
 at_new() { "$BUILD/ringkeep" --config "$(at "$moved")" key list demo --pin-file "$(pin demo)"; }
 t "a client is served there" wait_ok 30 "served" at_new
 

@@ -14,7 +14,7 @@ registered() {
 }
 t "a second client may use the keyring" registered
 
-# -- its programs: one at each member, logged in -----------------------------------------------
+# -- its programs, logged in: each draws its members, whichever its file names ------------------
 declare -A to_program from_program
 program_at() { # program_at MEMBER: its ends are in the two arrays; not within t
     local conf=$THIEF/at-$1.conf from to
@@ -44,13 +44,13 @@ resume() { # resume PATTERN: each port's line fits
 }
 for m in m1 m2 m3; do
     program_at "$m"
-    t "its program logs in at $m" heard "$m" '^ready'
+    t "its program whose file names $m logs in" heard "$m" '^ready'
     t "it signs" asked "$m" '^ok'
 done
 coproc resumed { python3 "$here/tests/e2e/resumed.py" "$THIEF" "$(port_of m1)" "$(port_of m2)" "$(port_of m3)" 2>&1; }
 # shellcheck disable=SC2154
 exec 7<&"${resumed[0]}" 8>&"${resumed[1]}"
-t "it has a TLS session with each member" has_sessions
+t "it has a connection and a TLS session with each member" has_sessions
 t "and resumes it" resume '^[0-9]+ resumed 0$'
 
 # -- one member is cut off -------------------------------------------------------------------------
@@ -66,10 +66,14 @@ tomorrow() { # 24 hours where the keyring says nothing (policy 53)
     end=$(date -u -d "$(said m3 stops | cut -d' ' -f1)" +%s) && [ $((end - $(date +%s))) -gt 80000 ] && [ $((end - $(date +%s))) -le 86400 ]
 }
 t "it stops a day from now at the latest" tomorrow
-closed_at() { grep -h 'revoked: its connection is closed' "$DIR/$1"/log/*.log; }
+closed_at() {
+    local line=
+    port_of "$1" >&8 && read -r -t 90 line <&7 && is "$line" closed &&
+        wait_ok 10 "a line of the log" grep -h 'revoked: its connection is closed' "$DIR/$1"/log/*.log
+}
 for m in m1 m2; do
-    t "$m closed its connections" wait_ok 10 "a line of the log" closed_at "$m"
-    t "it signs no more at $m" asked "$m" '^error 52 '
+    t "$m closed its connections" closed_at "$m"
+    t "the program whose file names $m signs no more" asked "$m" '^error 52 '
 done
 
 # What the reply said: m3 alone knows nothing of it.

@@ -6,16 +6,9 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 ROUNDS=${ROUNDS:-200}
 t "a cluster of three is up" up
-client_of() { # client_of MEMBER: one that prefers it
-    admin m1 affinity create "at-$1" --po-pin-file "$(pin po)" &&
-        admin m1 affinity add "at-$1" "$1" --po-pin-file "$(pin po)" &&
-        admin m1 client register "at-$1" --out "$DIR/at-$1" --affinity "at-$1" --po-pin-file "$(pin po)" &&
-        admin m1 keyring assign demo "at-$1" --po-pin-file "$(pin po)"
-}
-t "a client that stays at m1" client_of m1
-t "a client that stays at m2" client_of m2
+clients_at m1 m2
 rounds() {
-    "$BUILD/tests/plain/seen_elsewhere" "$DIR/at-m1/ringkeep.conf" "$DIR/at-m2/ringkeep.conf" demo "$(pin demo)" \
+    "$BUILD/tests/plain/seen_elsewhere" "$(at m1)" "$(at m2)" demo "$(pin demo)" \
         "$ROUNDS" "$DIR/block" >"$DIR/seen" || { cat "$DIR/seen"; return 1; }
 }
 t "keys are made at one member and used at another" rounds

@@ -20,6 +20,7 @@ if openssl list -kem-algorithms 2>/dev/null | grep -q ML-KEM-768; then
     t "the longest signature arrives whole" keys SLH-DSA-SHA2-256f
     t "a slow one is waited for" keys SLH-DSA-SHAKE-128s
     id=$(keys ML-DSA-65 | awk '{ print $3 }')
+    clients_at m2
     restarts() { stop_member m2 && start_member m2 && wait_ok 60 "m2 back" member_is m2 authorized; }
     t "a member is started anew" restarts
     t "its keys are used there, too" "$BUILD/tests/plain/pqc_client" "$(at m2)" demo "$(pin demo)" "$id"

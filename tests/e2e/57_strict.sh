@@ -12,6 +12,7 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 # shellcheck source=tests/lib/races.sh
 . "$here/tests/lib/races.sh"
 t "a cluster of three is up" up
+clients_at m1 m2 m3
 
 listed() { client --json key list demo "$@" --pin-file "$(pin demo)" | json "len(d.get('rows', []))"; }
 

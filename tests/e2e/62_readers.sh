@@ -13,7 +13,7 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
 
 po() { admin "$@" --po-pin-file "$(pin po)"; }
-at_member() { local conf; conf=$(at "$1") && "$BUILD/ringkeep" --config "$conf" "${@:2}" --pin-file "$(pin demo)"; }
+at_member() { "$BUILD/ringkeep" --config "$(at "$1")" "${@:2}" --pin-file "$(pin demo)"; }
 
 # -- a fourth is a standby, a reader is none ---------------------------------------------
 write_conf m4 4
@@ -25,6 +25,7 @@ t "a fifth joins as a reader" begin_join m5 --reader
 t "it serves" wait_ok 60 "m5" member_is m5 authorized
 t "it is a reader" wait_ok 60 "votes" votes m1 "m5 reader" "m4 standby"
 t "its own list says so" wait_ok 60 "votes" votes m5 "m5 reader" "m4 standby" "m1 voter"
+clients_at m1 m2 m3 m4 m5
 t "a key is made at the reader" at_member m5 key generate demo --type ec:P-256 --label there
 sign() { echo text >"$DIR/text"; at_member "$1" sign demo there --mechanism ECDSA_SHA256 --in "$DIR/text" --out "$DIR/signature"; }
 t "it signs with it" wait_ok 20 "a signature" sign m5
@@ -87,6 +88,7 @@ t "with the voters it writes again" wait_ok 90 "a write" serves m5 return
 
 # -- in wrong hands ---------------------------------------------------------------------------
 t "a voter that came back has inherited the SMK" wait_ok 60 "authorized" member_is "$one" authorized
+t "a client logs in under the present login keys" wait_ok 30 "a login" serves "$one" inheritance
 before=$(member_field "$one" login_key_version)
 t "the reader, which answers, is removed for cause" po "$one" member remove m5 --for-cause
 gone_from() { ! admin "$1" --json member list | grep -q '"m5"'; }

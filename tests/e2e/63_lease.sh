@@ -11,6 +11,7 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 # shellcheck source=tests/lib/races.sh
 . "$here/tests/lib/races.sh"
 t "a cluster of three is up" up
+clients_at m1 m2 m3
 
 krso_ok() { krso "$@" >/dev/null; }
 
@@ -23,7 +24,7 @@ done
 program "$(at m1)"
 t "a program logs in at m1" ready
 t "it signs" asked sign '^ok'
-# Of all members: the client learns the others and goes on at another where one is slow.
+# Of all members: the client goes on at another where its own is slow.
 all_renewals() { for m in m1 m2 m3; do member_field "$m" lease_renewals; done; }
 mapfile -t before < <(all_renewals)
 many() { asked "signs 4" '^ok signs [0-9]+' | tee "$DIR/many"; }

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Resumed TLS sessions at the client doors, before and after something happened.
+"""Open connections and resumed TLS sessions at the client doors, before and after something happened.
 
 resumed.py CLIENT_DIR PORT..: says hello at each port with this client's certificate and
-keeps the TLS session; prints "ready"; for each line of input resumes every session and
-prints "PORT resumed|whole ERROR" a port, with the hello's answer (base/err.h, or "closed"),
-then "done".
+keeps the connection and its TLS session; prints "ready"; then answers each line of input.
+  again   resumes every session and prints "PORT resumed|whole ERROR" a port, with the hello's
+          answer (base/err.h, or "closed"), then "done"
+  PORT    waits a minute for the end of the connection that it kept: "closed" or "open"
 """
 import socket
 import ssl
@@ -21,25 +22,48 @@ context.verify_mode = ssl.CERT_NONE
 context.load_cert_chain(f"{DIR}/client.crt", f"{DIR}/client.key")
 
 
-def hello(port, session):
-    """Was the session resumed, the answer's error, the newest session."""
-    with socket.create_connection(("127.0.0.1", port), 10) as plain:
-        with context.wrap_socket(plain, session=session) as sock:
-            sock.settimeout(10)
-            sock.sendall(HELLO)
-            try:
-                data = sock.recv(65536)
-            except (ssl.SSLError, ConnectionError):
-                data = b""
-            # The payload begins with field 1, the error.
-            error = data[17] if len(data) > 17 and data[16] == 0x08 else "closed"
-            return sock.session_reused, error, sock.session
+def connect(port, session):
+    return context.wrap_socket(socket.create_connection(("127.0.0.1", port), 10), session=session)
 
 
-sessions = {port: hello(port, None)[2] for port in PORTS}
-print("ready", flush=True)
-for _ in sys.stdin:
+def receive(sock):
+    """Empty where the other side has closed."""
+    try:
+        return sock.recv(65536)
+    except (ssl.SSLError, ConnectionError):
+        return b""
+
+
+def hello(sock):
+    """The answer's error."""
+    sock.sendall(HELLO)
+    data = receive(sock)
+    # The payload begins with field 1, the error.
+    return data[17] if len(data) > 17 and data[16] == 0x08 else "closed"
+
+
+def resume_all():
     for port in PORTS:
-        reused, error, _session = hello(port, sessions[port])
-        print(port, "resumed" if reused else "whole", error)
-    print("done", flush=True)
+        with connect(port, sessions[port]) as sock:
+            print(port, "resumed" if sock.session_reused else "whole", hello(sock))
+    return "done"
+
+
+def await_end(sock):
+    sock.settimeout(60)
+    try:
+        while receive(sock):
+            pass
+    except TimeoutError:
+        return "open"
+    return "closed"
+
+
+kept, sessions = {}, {}
+for door in PORTS:
+    kept[door] = connect(door, None)
+    hello(kept[door])
+    sessions[door] = kept[door].session
+print("ready", flush=True)
+for line in sys.stdin:
+    print(resume_all() if line.strip() == "again" else await_end(kept[int(line)]), flush=True)

@@ -63,10 +63,20 @@ krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
 make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 json() { python3 -c 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }
-at() { # a client's configuration that names one member alone
-    local conf=$DIR/client/at-$1.conf
-    { grep -v '^ *member *=' "$DIR/client/ringkeep.conf"; echo "member = $(member_field "$1" address)"; } >"$conf"
-    echo "$conf"
+# A client draws its members from the map, whichever its file names. One with an affinity group of one
+# member stays there while that member answers.
+at() { echo "$DIR/at-$1/ringkeep.conf"; }
+client_at() { # client_at MEMBER: registers the client whose file `at MEMBER` names
+    local name=at-$1 po=(--po-pin-file "$(pin po)")
+    admin "$1" affinity create "$name" "${po[@]}" && admin "$1" affinity add "$name" "$1" "${po[@]}" &&
+        admin "$1" client register "$name" --out "$DIR/$name" --affinity "$name" "${po[@]}" &&
+        admin "$1" keyring assign demo "$name" "${po[@]}" &&
+        sed -i '/^ *member *=/d' "$(at "$1")" && # another member may not have heard of it yet
+        echo "member = $(member_field "$1" address)" >>"$(at "$1")"
+}
+clients_at() { # clients_at MEMBER...; not within t
+    local m
+    for m; do t "a client that stays at $m" client_at "$m"; done
 }
 
 # -- keys made while something happens: no creation may fail -----------------------------------
