@@ -4,11 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-struct row {
-    const char *verb;
-    bool looks;
-    const char *takes, *gives, *rows;
-};
 struct field {
     const char *meaning;
     enum answer_type type;
@@ -17,26 +12,14 @@ struct field {
 
 #define LOOKS true
 #define ACTS false
-static const struct row rows[] = {
-#define ANSWER(verb, does, takes, gives, rows) { verb, does, takes, gives, rows },
-#define FIELD(meaning, type, text)
-#include "proto/table/answer.def"
-#undef ANSWER
-#undef FIELD
+static const struct answer_verb verbs[] = {
+#define ADMIN(verb, handler, state, may, logins, help, does, takes, gives, rows)                   \
+    { verb, logins, help, does, takes, gives, rows },
+#include "proto/table/admin.def"
 };
 static const struct field fields[] = {
-#define ANSWER(verb, does, takes, gives, rows)
 #define FIELD(meaning, type, text) { #meaning, ANSWER_##type, text },
-#include "proto/table/answer.def"
-#undef ANSWER
-#undef FIELD
-};
-static const struct {
-    const char *verb, *logins, *help;
-} verbs[] = {
-#define ADMIN(verb, handler, state, may, logins, help) { verb, logins, help },
 #include "proto/table/admin.def"
-#undef ADMIN
 };
 
 static const struct {
@@ -52,20 +35,7 @@ bool answer_verb(size_t n, struct answer_verb *out)
     if (n >= COUNT(verbs)) {
         return false;
     }
-    *out = (struct answer_verb){ .verb = verbs[n].verb,
-                                 .logins = verbs[n].logins,
-                                 .help = verbs[n].help,
-                                 .takes = "",
-                                 .gives = "",
-                                 .rows = "" };
-    for (size_t i = 0; i < COUNT(rows); i++) {
-        if (strcmp(rows[i].verb, out->verb) == 0) {
-            out->looks = rows[i].looks;
-            out->takes = rows[i].takes;
-            out->gives = rows[i].gives;
-            out->rows = rows[i].rows;
-        }
-    }
+    *out = verbs[n];
     return true;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the administrative verbs take and answer: the tables admin.def and answer.def together, for
- * the REST door, the command line, and the pages that are made of them. Any thread. */
+/* What the administrative verbs of admin.def take and answer: for the REST door, the command line,
+ * and the pages that are made of them. Any thread. */
 #ifndef RINGKEEP_PROTO_ANSWER_H
 #define RINGKEEP_PROTO_ANSWER_H
 
@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 
-/* Types of answer.def. */
+/* Types of the FIELD rows. */
 enum answer_type {
     ANSWER_TEXT,
     ANSWER_NUMBER,

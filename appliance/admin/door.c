@@ -30,10 +30,9 @@ enum needs {
 };
 
 static const struct admin_row rows[] = {
-#define ADMIN(verb_, handler_, state_, may_, logins_, help_)                                       \
+#define ADMIN(verb_, handler_, state_, may_, logins_, help_, ...)                                  \
     { verb_, handler_, (enum core_state)NEEDS_##state_, ACCESS_##may_, logins_, help_ },
 #include "proto/table/admin.def"
-#undef ADMIN
 };
 
 /* Somebody whom another thread lets in. */

@@ -4,8 +4,7 @@
 #define RINGKEEP_APPLIANCE_ADMIN_HANDLERS_H
 
 struct admin_request;
-#define ADMIN(verb, handler, state, may, logins, help) void handler(struct admin_request *r);
+#define ADMIN(verb, handler, ...) void handler(struct admin_request *r);
 #include "proto/table/admin.def"
-#undef ADMIN
 
 #endif

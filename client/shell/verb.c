@@ -13,9 +13,8 @@ static const struct shell_verb local_verbs[] = {
 };
 
 static const struct shell_verb admin_verbs[] = {
-#define ADMIN(verb, handler, state, may, logins, help) { (verb), (logins), (help), NULL },
+#define ADMIN(verb, handler, state, may, logins, help, ...) { (verb), (logins), (help), NULL },
 #include "proto/table/admin.def"
-#undef ADMIN
 };
 
 #define LOCAL_COUNT (sizeof(local_verbs) / sizeof(local_verbs[0]))

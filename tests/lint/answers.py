@@ -1,35 +1,33 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""proto/table/answer.def says what the verbs answer: each verb of admin.def has its row there, each
-field that a handler answers is in it, and none that no handler does."""
+"""proto/table/admin.def says what the verbs answer: each field that a handler answers is in it, and
+none that no handler does."""
 import re
 import subprocess
 import sys
 from pathlib import Path
 
-VERBS, ANSWERS = Path("proto/table/admin.def"), Path("proto/table/answer.def")
+TABLE = Path("proto/table/admin.def")
 TEXT = r'"((?:[^"\\]|\\.)*)"'
-verbs = dict(re.findall(rf'^ADMIN\({TEXT}, (?:\w+, )+{TEXT}', VERBS.read_text(encoding="utf-8"), re.M))
-rows = re.findall(rf'^ANSWER\({TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', ANSWERS.read_text(encoding="utf-8"), re.M)
-fields = re.findall(rf'^FIELD\((\w+), (\w+), {TEXT}\)$', ANSWERS.read_text(encoding="utf-8"), re.M)
+table = re.sub(r",\n +", ", ", TABLE.read_text(encoding="utf-8"))
+rows = re.findall(rf'^ADMIN\({TEXT}, (?:\w+, )+{TEXT}, {TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', table, re.M)
+fields = re.findall(rf'^FIELD\((\w+), (\w+), {TEXT}\)$', table, re.M)
 sources = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "appliance/*.c"], capture_output=True, text=True, check=True).stdout.split()
 found = []
 
 
 def say(text: str) -> None:
-    found.append(f"{ANSWERS}: {text}")
+    found.append(f"{TABLE}: {text}")
 
 
-for verb in verbs.keys() - {r[0] for r in rows}:
-    say(f"no ANSWER row for '{verb}' of {VERBS}")
-for verb, does, *_ in rows:
-    if verb not in verbs:
-        say(f"'{verb}' is no verb of {VERBS}")
-    elif does == "LOOKS" and verbs[verb] != "":
+for verb in set(re.findall(rf'^ADMIN\({TEXT}', table, re.M)) - {r[0] for r in rows}:
+    say(f"'{verb}' does not have the columns that the head of the table names")
+for verb, logins, _, does, *_ in rows:
+    if does == "LOOKS" and logins != "":
         say(f"'{verb}' wants passwords, which a GET has no place for: ACTS")
 
 names, meanings = set(), set()
-for _, _, takes, gives, of_rows in rows:
+for *_, takes, gives, of_rows in rows:
     for word in f"{takes} {gives} {of_rows}".split():
         meanings.add(word.split("=")[-1])
     names |= {word.split("=")[0] for word in f"{gives} {of_rows}".split()}

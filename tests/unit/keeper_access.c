@@ -407,12 +407,11 @@ static char *make_tables(void)
         fprintf(out, " %s |", account_role_name((enum account_role)role));
     }
     fprintf(out, " passwords that it takes |\n|---|---|---|---|---|---|\n");
-#define ADMIN(verb, handler, state, may, logins, help) \
+#define ADMIN(verb, handler, state, may, logins, ...) \
     fprintf(out, "| %s |", (verb));               \
     put_accounts(out, ACCESS_##may);              \
     fprintf(out, " %s |\n", (logins)[0] == '\0' ? "none" : (logins));
 #include "proto/table/admin.def"
-#undef ADMIN
     (void)fclose(out);
     return text;
 }
