@@ -115,6 +115,13 @@ enum err_class { ERR_CLASS_CALLER, ERR_CLASS_RETRY, ERR_CLASS_LOGIN, ERR_CLASS_F
 
 #define MUST_USE __attribute__((warn_unused_result))
 
+/* The function frees its first argument. `make lint` then finds a caller that still uses it. */
+#ifdef __clang_analyzer__
+#define FREES_FIRST __attribute__((ownership_takes(malloc, 1)))
+#else
+#define FREES_FIRST
+#endif
+
 /* Text of an error, lower case, no full stop; "unknown error" for a number
  * that is not in the table. Static storage. */
 const char *err_text(enum err e);

@@ -138,6 +138,7 @@ void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state
     r->state_drop = drop;
     if (r->state == NULL) {
         admin_fail(r, ERR_NOMEM, NULL);
+        return NULL;
     }
     return r->state;
 }

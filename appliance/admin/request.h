@@ -43,9 +43,9 @@ struct admin_request {
 
 /* The frame's payload, not yet looked at. Holds the connection. */
 void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame);
-void admin_done(struct admin_request *r);
+void admin_done(struct admin_request *r) FREES_FIRST;
 /* text: what to do; NULL: appliance_advice. */
-void admin_fail(struct admin_request *r, enum err e, const char *text);
+void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
 /* What e means for this verb; NULL: what it says in general (appliance/admin/words.c). */
 const char *admin_words(const char *verb, enum err e);
 /* The same for a lent power. */

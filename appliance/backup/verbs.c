@@ -22,8 +22,9 @@ static bool is_there(struct admin_request *r)
 {
     if (r->a->backups == NULL) {
         admin_fail(r, ERR_UNSUPPORTED, NULL);
+        return false;
     }
-    return r->a->backups != NULL;
+    return true;
 }
 
 /* A number in an argument; UINT64_MAX: none. */

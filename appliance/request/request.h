@@ -54,10 +54,10 @@ struct request {
 
 /* `reply` is an unpacked Ringkeep__Reply *; error, index, incarnation and map_epoch
  * are filled in here. */
-void request_reply(struct request *r, void *reply);
-void request_fail(struct request *r, enum err e);
+void request_reply(struct request *r, void *reply) FREES_FIRST;
+void request_fail(struct request *r, enum err e) FREES_FIRST;
 /* A request_core_cb: the core's first section is the reply's data. */
-void request_reply_data(struct request *r, enum err e, const struct core_reply *core);
+void request_reply_data(struct request *r, enum err e, const struct core_reply *core) FREES_FIRST;
 
 void request_core(struct request *r, const struct core_request *q, request_core_cb cb);
 void request_propose(struct request *r,

@@ -31,8 +31,9 @@ unjudged() {
     { [ "${#sources[@]}" -eq 0 ] || "$2"; } && echo "$now" >"$passed"
 }
 # How far the analyzer follows the paths of one function (clang's own bound is 225,000): a few
-# files take most of its time. `make test` looks less deep than `make lint`.
-nodes=(-Xclang -analyzer-config -Xclang "max-nodes=${NODES:-225000}")
+# files take most of its time. `make test` looks less deep than `make lint`. "Optimistic" has it
+# heed FREES_FIRST of base/err.h.
+nodes=(-Xclang -analyzer-config -Xclang "max-nodes=${NODES:-225000},unix.DynamicMemoryModeling:Optimistic=true")
 # Many files a process: to load clang takes it as long as to read a file. tests/.clang-tidy has
 # the checks for tests.
 clang_tidy() {
