@@ -165,8 +165,17 @@ static int on_password(char *out, int capacity, int writes, void *arg)
     return (int)a->size;
 }
 
+/* Loaded once and kept: after a provider was loaded by name, this one does not come by itself. */
+static bool keep_default_provider(void)
+{
+    static OSSL_PROVIDER *kept;
+    if (kept == NULL) {
+        kept = OSSL_PROVIDER_load(NULL, "default");
+    }
+    return kept != NULL;
+}
+
 struct reader {
-    OSSL_PROVIDER *usual; /* stays: once loaded by name it does not come back by itself */
     OSSL_PROVIDER *legacy;
     UI_METHOD *ui;
     BIO *bio;
@@ -186,11 +195,13 @@ static void reader_close(struct reader *r)
 
 static enum err reader_open(struct reader *r, struct bytes file, struct asking *a)
 {
-    r->usual = OSSL_PROVIDER_load(NULL, "default");
+    if (!keep_default_provider()) {
+        return ERR_CRYPTO;
+    }
     r->legacy = OSSL_PROVIDER_load(NULL, "legacy");
     r->ui = UI_UTIL_wrap_read_pem_callback(on_password, 0);
     r->bio = BIO_new_mem_buf(file.data, (int)file.size);
-    if (r->usual == NULL || r->ui == NULL || r->bio == NULL) {
+    if (r->ui == NULL || r->bio == NULL) {
         return ERR_CRYPTO;
     }
     r->store = OSSL_STORE_attach(r->bio, "file", NULL, NULL, r->ui, a, NULL, NULL, NULL);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keys and certificates in the files that people have: PEM (several blocks, encrypted in
  * the old way or as PKCS#8), DER, PKCS#12, OpenSSH's own. What a private key is made of
- * lies in secrets; what OpenSSL needs meanwhile, see x509_keyfile_guard. */
+ * lies in secrets; what OpenSSL needs meanwhile, see x509_keyfile_guard. One thread. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_KEYFILE_H
 #define RINGKEEP_BASE_CRYPT_X509_KEYFILE_H
 

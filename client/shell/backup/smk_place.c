@@ -144,6 +144,8 @@ enum err shell_smk_serve(struct shell *s)
     }
     TRY(serve(s, verb, name, &out));
     (void)fwrite(OK, 1, OK_SIZE, s->out);
-    (void)fwrite(out.data, 1, out.size, s->out);
+    if (out.size > 0) {
+        (void)fwrite(out.data, 1, out.size, s->out);
+    }
     return fflush(s->out) == 0 ? ERR_OK : ERR_IO;
 }
