@@ -4,7 +4,7 @@
 # they are looked for: no daemon, launcher, client or file has one, nor the wire, nor a
 # worker once it rests, nor what a client, a daemon or a worker leaves that crashes. Looked for
 # are the keys and what AES makes of them. 60_canary has the search's own twins for passwords
-# and the SMK; here a planted key is found too. Not searched: backups, which there are not yet.
+# and the SMK; here a planted key is found too. Backups are searched by 60_canary.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh
@@ -112,8 +112,8 @@ no_core() { [ -z "$(cores)" ]; }
 t "it leaves no core file" no_core
 alive() { kill -0 "$user" 2>/dev/null; }
 t "the keys are still in use" alive
-# One more client, which crashes with keys in use; its dump, if any, has none.
-(cd "$DIR/crash" && exec "$BUILD/tests/plain/canary_keys" use "$conf" canary "$(pin canary)" 600 "$DIR/never") >"$DIR/second" &
+# One more client, which crashes with keys in use; its dump, if any, has none. ASan lets it crash.
+(cd "$DIR/crash" && ASAN_OPTIONS=${ASAN_OPTIONS:-}:handle_segv=0 exec "$BUILD/tests/plain/canary_keys" use "$conf" canary "$(pin canary)" 600 "$DIR/never") >"$DIR/second" &
 second=$!
 wait_ok 60 "each key to be used" grep -qx 'in use' "$DIR/second"
 t "a client crashes" kill -SEGV "$second"

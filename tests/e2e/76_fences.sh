@@ -17,7 +17,8 @@ fails_without() { # fails_without FENCE SUITE PATTERN
         run "$2" "$3" || { tail -n 20 "$log"; return 1; }
         whole[$2/$3]=1
     fi
-    ! RINGKEEP_WITHOUT=$1 run "$2" "$3"
+    # What ASan finds without the fence is the failure that is asked for, and no report of this script.
+    ! ASAN_OPTIONS=detect_leaks=0 RINGKEEP_WITHOUT=$1 run "$2" "$3"
 }
 
 while read -r fence tests; do

@@ -181,12 +181,15 @@ int main(int argc, char **argv)
     faults_in_lanes("no_faulty_rsa_signature_comes_out_of_a_lane", &blob[1], CKM_SHA256_RSA_PKCS, runs);
     broken_keys(blob, runs);
     worker_kit_drop(blob, 2);
+    worker_kit_drop(a, 2);
     worker_kit_ec_pair(&kit, SEAL_CURVE_ED25519, blob, a);
     faults("no_faulty_ed25519_signature_comes_out", &blob[1], CKM_EDDSA, none, 4000);
     worker_kit_drop(blob, 2);
+    worker_kit_drop(a, 2);
     worker_kit_ec_pair(&kit, SEAL_CURVE_ED448, blob, a);
     faults("no_faulty_ed448_signature_comes_out", &blob[1], CKM_EDDSA, none, 1000);
     worker_kit_drop(blob, 2);
+    worker_kit_drop(a, 2);
     worker_kit_ec_pair(&kit, SEAL_CURVE_P256, blob, a);
     faults("no_faulty_ecdsa_signature_comes_out_where_the_policy_checks", &blob[1],
            CKM_ECDSA_SHA256, none, 4000);

@@ -137,5 +137,6 @@ int main(int argc, char **argv)
         }
         found = search(where, data, size) || found;
     }
+    free(data);
     return found ? 1 : 0;
 }

@@ -67,7 +67,8 @@ Test(p11_guest, the_module_asked_a_provider_of_the_program)
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     cr_assert_eq(p.f->C_Finalize(NULL), CKR_OK);
     cr_assert_eq(OSSL_PROVIDER_add_builtin(NULL, "spy", spy_init), 1);
-    cr_assert_not_null(OSSL_PROVIDER_load(NULL, "spy"));
+    OSSL_PROVIDER *spy = OSSL_PROVIDER_load(NULL, "spy");
+    cr_assert_not_null(spy);
     asked = 0;
     use_all_of_it();
     cr_expect_eq(asked, 0, "%u times", asked);
@@ -83,6 +84,7 @@ Test(p11_guest, the_module_asked_a_provider_of_the_program)
     p11_fake_close(&p);
     EVP_MD_free(EVP_MD_fetch(NULL, "SHA2-256", "provider=spy"));
     cr_expect_gt(asked, 0, "the program itself does ask it");
+    cr_expect_eq(OSSL_PROVIDER_unload(spy), 1);
 }
 
 /* -- errors of the program ------------------------------------------------------------ */

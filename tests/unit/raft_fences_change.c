@@ -66,7 +66,9 @@ Test(raft_fences_change, b22_an_only_voter_begins_a_term_of_its_own)
     raft_configuration_init(&c);
     cr_assert_eq(raft_configuration_add(&c, ME, "one", RAFT_VOTER), 0);
     cr_assert_eq(raft_configuration_add(&c, OTHER, "two", RAFT_STANDBY), 0);
+    raft_free(s.entries[0].buf.base);
     cr_assert_eq(raft_configuration_encode(&c, &s.entries[0].buf), 0);
+    raft_configuration_close(&c);
     prepare();
     cr_assert_eq(raft_start(&s.raft), 0);
     fences_started(&s.fences);

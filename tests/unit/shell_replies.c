@@ -320,7 +320,7 @@ static void write_files(void)
         { "large", 0600, 2000, "x" },
         { "utf16", 0644, 8, "\xff\xfe{\0\"\0\n" },
         { "huge", 0600, 140000, "x" },
-        { "template", 0600, 59, "33 = 1\n[other]\n[hsm]\n33\n33 = x\nnone = 1\n33 = 1\n33 = 2\n" },
+        { "template", 0600, 54, "33 = 1\n[other]\n[hsm]\n33\n33 = x\nnone = 1\n33 = 1\n33 = 2\n" },
         { "bad/client.key", 0600, 5, "text\n" },
         { "member/ringkeepd.conf", 0644, 62, "[member]\nname = m1\nclient = 127.0.0.1:1792\n[log]\nlevel = info\n" },
         { "member/core/mtk", 0600, 5, "text\n" },

@@ -17,6 +17,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
+#include "tests/lib/raft/graveyard.h"
 #include "tests/lib/raft/pool.h"
 
 #define SO "so-password"
@@ -436,6 +437,7 @@ void cluster_kit_down(struct cluster_kit *k, unsigned i)
         (void)uv_run(m->loop, UV_RUN_NOWAIT);
         (void)usleep(1000);
     }
+    graveyard_keep(m->cluster); /* with its loops */
     pool_wait(m->own);
     m->up = false;
     executor_thread_close(m->applier);

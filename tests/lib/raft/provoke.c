@@ -75,6 +75,9 @@ static enum end run_once(const struct fault *f, bool without)
     if (child == 0) {
         const struct rlimit none = { 0, 0 };
         (void)setrlimit(RLIMIT_CORE, &none);
+        if (without) {
+            (void)signal(SIGSEGV, SIG_DFL); /* ASan would make a report of the crash that is meant */
+        }
         if (getenv("PROVOKE_LOG") == NULL) {
             (void)!freopen("/dev/null", "w", stderr);
         }

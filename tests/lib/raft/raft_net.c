@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "raft-glue/inside.h"
+#include "tests/lib/raft/graveyard.h"
 #include "tests/lib/raft/pool.h"
 #include "tests/lib/raft/raft_sample.h"
 
@@ -36,16 +37,6 @@ struct raft_net_dial {
     replica_connected_cb cb;
     void *arg;
 };
-
-/* What killed members leave behind stays reachable, so that it is no leak. */
-static void *graveyard[1024];
-static unsigned graves;
-
-static void bury(void *what)
-{
-    assert(graves < sizeof(graveyard) / sizeof(graveyard[0]));
-    graveyard[graves++] = what;
-}
 
 static void nap_ms(unsigned ms)
 {
@@ -427,8 +418,8 @@ static void lay_down(struct raft_net *n, struct raft_net_node *node)
             break_streams(n, node->number, j);
         }
     }
-    bury(node->loop);
-    bury(node->replica);
+    graveyard_keep(node->loop);
+    graveyard_keep(node->replica);
     pool_wait(node->loop);
     nap_ms(QUIET_MS); /* a write that the kernel has may still land */
     store_close(node->store);
