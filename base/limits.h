@@ -285,7 +285,7 @@
 
 /* Watching (docs/watching.md) */
 #define LIMIT_WEB_CONNECTIONS 64u
-#define LIMIT_WEB_MS 10000u       /* from a connection, or an answer, to the end of the next answer */
+#define LIMIT_WEB_MS 10000u       /* from a connection to the end of its answer */
 #define LIMIT_WEB_HEAD 4096u      /* bytes of a request's headers */
 #define LIMIT_METRICS 16777216u   /* bytes of an answer */
 #define LIMIT_METRICS_MS 250u     /* who asks sooner gets the last answer again */

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* HTTP by libwebsockets. A connection has LIMIT_WEB_MS for a request and its answer, and
- * LIMIT_REST_MS more while the member works on one. */
+ * LIMIT_REST_MS more while the member works on one.
+ *
+ * Each answer ends its connection. Where a second request with a body has come with the first, the
+ * library takes its head for the body and loops for ever, and it does not say which requests came so. */
 #include "appliance/web/talk.h"
 
 #include <errno.h>
@@ -59,19 +62,13 @@ static int hang_up(const struct place *p)
 
 /* -- answers ------------------------------------------------------------------------------- */
 
-static int finish(struct lws *wsi, struct place *p)
+/* The library closes once all is sent. */
+static int finish(struct place *p)
 {
-    const bool last = p->last;
     web_text_release(p->answer.text);
     buf_drop(&p->body);
     p->answer = (struct web_answer){ 0 };
-    p->begun = p->bare = p->last = p->asks = false;
-    p->sent = 0;
-    if (last || lws_http_transaction_completed(wsi) != 0) {
-        return -1;
-    }
-    lws_set_timer_usecs(wsi, (lws_usec_t)LIMIT_WEB_MS * 1000);
-    return 0;
+    return -1;
 }
 
 static int send_more(struct web_door *d, struct lws *wsi, struct place *p)
@@ -88,17 +85,18 @@ static int send_more(struct web_door *d, struct lws *wsi, struct place *p)
     }
     p->sent += size;
     if (size == left) {
-        return finish(wsi, p);
+        return finish(p);
     }
     (void)lws_callback_on_writable(wsi);
     return 0;
 }
 
-/* Of every answer: what a browser may do with it, which is little. */
+/* Of every answer: that it is the last, and what a browser may do with it, which is little. */
 static const struct {
     const char *name, *value;
 } rules[] = {
     { "cache-control:", "no-store" },
+    { "connection:", "close" },
     { "content-security-policy:",
       "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
       "base-uri 'none'; form-action 'none'; frame-ancestors 'none'" },
@@ -128,7 +126,7 @@ static int send_answer(struct web_door *d, struct lws *wsi, struct place *p)
     if (!send_head(d, wsi, &p->answer)) {
         return -1;
     }
-    return p->bare ? finish(wsi, p) : send_more(d, wsi, p);
+    return p->bare ? finish(p) : send_more(d, wsi, p);
 }
 
 static int on_writable(struct web_door *d, struct lws *wsi, struct place *p)
@@ -308,7 +306,6 @@ static void take_head(struct lws *wsi, const char *path, struct head *h)
     h->body_size = strtoull(h->length, NULL, 10);
 }
 
-/* A body that is not read ends the connection. */
 static int answer_page(struct web_door *d, struct lws *wsi, struct place *p, const struct head *h, bool known)
 {
     const struct web_request q = {
@@ -327,7 +324,6 @@ static int refuse_body(struct web_door *d, struct lws *wsi, struct place *p, uns
     struct rest_answer a = { 0 };
     rest_refuse(ERR_TOO_LARGE, text, &a);
     a.status = status;
-    p->last = true;
     return keep_answer(p, &a) ? send_answer(d, wsi, p) : -1;
 }
 
@@ -351,7 +347,6 @@ static int take_request(struct web_door *d, struct lws *wsi, struct place *p, co
 static int refuse(struct web_door *d, struct lws *wsi, struct place *p, const struct head *h, struct rest_answer *a)
 {
     const bool comes = !h->reads && h->body_size > 0 && h->body_size <= LIMIT_REST_BODY;
-    p->last = h->has_body && !comes;
     if (!keep_answer(p, a)) {
         return -1;
     }
@@ -374,7 +369,6 @@ static int on_rest(struct web_door *d, struct lws *wsi, struct place *p, const s
             return answer_page(d, wsi, p, h, true);
         }
     } else if (rest_meet(d->w->rest, &r, &p->visit, &a)) {
-        p->last = h->reads && h->has_body;
         return take_request(d, wsi, p, h);
     }
     return refuse(d, wsi, p, h, &a);
@@ -383,12 +377,12 @@ static int on_rest(struct web_door *d, struct lws *wsi, struct place *p, const s
 static int on_request(struct web_door *d, struct lws *wsi, struct place *p, const char *path)
 {
     struct head h = { 0 };
-    if (p->answer.text != NULL || p->asks || p->wait != NULL) {
-        return -1; /* it did not wait for its answer */
+    if (p->heard) {
+        return -1;
     }
+    p->heard = true;
     take_head(wsi, path, &h);
     p->bare = h.method == LWSHUMETH_HEAD;
-    p->last = !h.reads || h.has_body;
     const int out = p->site == WEB_REST ? on_rest(d, wsi, p, &h) : answer_page(d, wsi, p, &h, false);
     bytes_wipe(&h, sizeof h);
     return out;

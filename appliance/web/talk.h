@@ -21,9 +21,10 @@ struct place {
     /* An address; of IPv6 the network, since whoever has one has all of it. */
     uint8_t from[TALK_FROM];
     enum web_site site;
+    bool heard; /* its one request has come */
     /* The answer; .text NULL: there is none yet. */
     struct web_answer answer;
-    bool begun, bare, last; /* its head is sent; has no body; ends the connection */
+    bool begun, bare; /* its head is sent; has no body */
     size_t sent;
     /* REST: between the head of a request and its answer. */
     bool asks;

@@ -5,6 +5,7 @@
 rest.py PORT FOLDER ADMIN MONITOR: FOLDER has the client's files with ca.crt; then the tokens of two accounts.
 Where Debian's openapi-specification is installed, the document is checked against its schema.
 """
+import concurrent.futures
 import http.client
 import json
 import ssl
@@ -132,18 +133,19 @@ def certificate():
     say(status == 200 and answer["account"] == "cert" and answer["origin"] == "https 127.0.0.1", "a certificate proves its account", answer)
 
 
+def ask_until_held(statuses):
+    context = trust()
+    for _ in range(1000):
+        if 429 not in statuses:
+            statuses.add(ask("GET", "/api/v1/whoami", token=MONITOR, context=context)[0])
+
+
 def shares():
-    """One account that asks without end is held up, and another one is not."""
-    c = http.client.HTTPSConnection("127.0.0.1", int(PORT), timeout=PATIENCE, context=trust())
+    """One account that asks without end is held up, and another one is not. Four ask at once, to be too fast
+    on a busy machine as well."""
     statuses = set()
-    for _ in range(2000):
-        c.request("GET", "/api/v1/whoami", headers={"Authorization": "Bearer " + MONITOR})
-        answer = c.getresponse()
-        answer.read()
-        statuses.add(answer.status)
-        if answer.status == 429:
-            break
-    c.close()
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(ask_until_held, [statuses] * 4))
     say(statuses == {200, 429}, "who asks without end is told to wait", statuses)
     say(ask("GET", "/api/v1/whoami")[0] == 200, "others are answered meanwhile")
 

@@ -95,13 +95,24 @@ def scrape():
     return good
 
 
-def scrape_once():
+def exchange(data):
+    """All that is answered until the door closes."""
     seen = b""
     with connect("127.0.0.1") as s:
-        s.sendall(get(b"/metrics", TOKEN + b"Connection: close\r\n"))
+        s.sendall(data)
         while more := s.recv(65536):
             seen += more
-    head, _, body = seen.partition(b"\r\n\r\n")
+    return seen
+
+
+def first_alone(second):
+    """Of two requests in one piece the first is answered, and says that the connection ends."""
+    seen = exchange(get(b"/live") + second)
+    return seen.count(b"HTTP/1.1 ") == 1 and b"\r\nconnection: close\r\n" in seen
+
+
+def scrape_once():
+    head, _, body = exchange(get(b"/metrics", TOKEN + b"Connection: close\r\n")).partition(b"\r\n\r\n")
     if head.startswith(b"HTTP/1.1 429 "):
         return None
     length = [int(line.split(b":")[1]) for line in head.split(b"\r\n") if line.lower().startswith(b"content-length:")]
@@ -151,6 +162,8 @@ def main():
             say(status.result() == 0 or status.result() >= 400, f"{name}: {status.result() or 'let go'}")
         for name, done in slow.items():
             say(done.result(), f"who sends a {name} byte by byte is let go")
+    say(first_alone(BAD["POST"]), "a POST right behind a request is not taken")
+    say(first_alone(get(b"/api/openapi.json", b"Content-Length: 3\r\n") + b"abc"), "nor a GET with a body")
     say(scrape(), "metrics are read after that")
     held = many(1000)
     say(all(scrape() for _ in range(20)), "metrics are read beside a thousand half requests")

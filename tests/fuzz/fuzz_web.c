@@ -180,6 +180,8 @@ static void seed_rest(void)
     seed_at(WEB_REST, "rest-post", "POST /api/v1/member/promote" HEAD JSON "Content-Length: 15\r\n\r\n{\"member\":\"m2\"}");
     seed_at(WEB_REST, "rest-refused", "POST /api/v1/member/promote HTTP/1.1\r\nHost: m1\r\nContent-Length: 2\r\n\r\n{}");
     seed_at(WEB_REST, "rest-chunks", "POST /api/v1/cluster/inherit" HEAD JSON "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n");
+    seed_at(WEB_REST, "rest-then-post", "GET /live" HEAD "\r\nPOST /nothing" HEAD "Content-Length: 2\r\n\r\n{}");
+    seed_at(WEB_REST, "rest-then-body", "GET /" HEAD "\r\nGET /api/openapi.json" HEAD "Content-Length: 3\r\n\r\na");
     seed_at(WEB_REST, "rest-two", "GET /api/v1/status" HEAD "\r\nHEAD /api/v1/member/list" HEAD "\r\n");
 }
 
