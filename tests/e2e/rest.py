@@ -135,7 +135,7 @@ def certificate():
 
 def ask_until_held(statuses):
     context = trust()
-    for _ in range(1000):
+    for _ in range(500):
         if 429 not in statuses:
             statuses.add(ask("GET", "/api/v1/whoami", token=MONITOR, context=context)[0])
 
