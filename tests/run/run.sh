@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds and runs every test of MODE (dev, asan) and counts them. Last line:
-# N passed, N failed, N skipped. ONLY=pattern runs the programs and scripts whose
-# name fits the pattern, LANES=n so many at once (tests/run/lanes.sh).
+# N passed, N failed, N skipped. ONLY=a,b builds and runs only the tests whose
+# name contains a or b. LANES=n runs n tests at once (tests/run/lanes.sh).
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 MODE=${MODE:-dev}
@@ -20,16 +20,9 @@ deadline_factor=${DEADLINE_FACTOR:-1}
 # shellcheck source=tests/run/lanes.sh
 . tests/run/lanes.sh
 
-echo "building the tests ($MODE)"
-if ! make -s -j"$(nproc)" MODE="$MODE" tests-build >"$out/build.log" 2>&1; then
-    tail -n 40 "$out/build.log"
-    echo "error: the build failed"
-    echo "0 passed, 1 failed, 0 skipped"
-    exit 1
-fi
-
 # Debian's own tools before others of their names: some scripts start python3 a thousand
 # times, and that of a version manager takes ten times as long to begin.
+build_path=$PATH
 PATH=/usr/bin:$PATH
 
 # -- one test, in a process of its own: NAME.log, and NAME.result with its counts ---------
@@ -133,10 +126,25 @@ names() {
     {
         printf '%s\n' "${first[@]}"
         for name in tests/e2e/*.sh tests/unit/*.c tests/plain/*.run; do basename "$name" | sed 's/\.[a-z]*$//'; done
-    } | awk -v only="$ONLY" -v asked="${asked[*]}" '!seen[$0]++ && (only == "" ? index(asked, $0) == 0 : index($0, only))'
+    } | awk -v only="${ONLY//,/|}" -v asked=" ${asked[*]} " '!seen[$0]++ && (only == "" ? index(asked, " " $0 " ") == 0 : $0 ~ only)'
 }
 
 mapfile -t all < <(names)
+if [ "${#all[@]}" -eq 0 ]; then
+    echo "error: no test's name contains '$ONLY'"
+    exit 2
+fi
+
+echo "building the tests ($MODE)"
+targets=(tests-build)
+[ -z "$ONLY" ] || mapfile -t targets < <(tests/run/needs.py "$BUILD" "${all[@]}")
+if ! PATH=$build_path make -s -j"$(nproc)" MODE="$MODE" "${targets[@]}" >"$out/build.log" 2>&1; then
+    tail -n 40 "$out/build.log"
+    echo "error: the build failed"
+    echo "0 passed, 1 failed, 0 skipped"
+    exit 1
+fi
+
 lanes_open
 for name in "${all[@]}"; do
     is_one_of "$name" "${alone[@]}" || lanes_run "$(kind_of "$name")" "$name"
