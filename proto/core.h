@@ -31,7 +31,7 @@ enum core_verb {
 #include "proto/table/core.def"
 #undef VERB
 };
-#define CORE_VERB_NUMBERS 128u /* all are below */
+#define CORE_VERB_NUMBERS 192u /* all are below */
 
 /* States of a core. */
 enum core_state { CORE_UNINITIALISED = 0, CORE_INITIALISED = 1, CORE_MEMBER = 2, CORE_AUTHORIZED = 3 };

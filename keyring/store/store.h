@@ -21,7 +21,7 @@ struct store_view; /* a reader's snapshot */
 #define STORE_FORMAT 1u
 /* The highest version of commands that this build knows (proto/table/command.proto). */
 #ifndef COMMAND_VERSION /* tests build a next release */
-#define COMMAND_VERSION 4u
+#define COMMAND_VERSION 5u
 #endif
 
 /* Opens or makes the store under `dir` (a folder that exists). ERR_VERSION: a

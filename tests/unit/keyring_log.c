@@ -238,6 +238,9 @@ ENTRY(restored, RECOVERED(sample_keyring_restore(o, s, 9, "ninth", 3)))
 ENTRY(smk_older, RECOVERED(sample_smk_restored(o, s, 5, 6, 1)))
 ENTRY(smk_restored, RECOVERED(sample_smk_restored(o, s, 90, 6, 1)))
 
+/* Version 5. */
+ENTRY(raise_5, RECOVERED(sample_cluster_raise(o, s, 5, 90)))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,   reset,       reader,      last_voter, north,  south,      rename_south, add_first,
     add_third, add_removed, leave_third, prefer,     client, drop_south, login,        no_login,
@@ -249,6 +252,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     audit_head,  audit_on,    audit_forked, audit_anew,
     no_restore,  stage_some,  stage_more, too_few, restored,
     smk_older, smk_restored,
+    raise_5,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 
