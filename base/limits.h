@@ -37,6 +37,7 @@
 #define LIMIT_LEND_S 604800u         /* an officer lends his power for a week at most */
 #define LIMIT_PEOPLE_FILE 12582912u  /* accounts with their SSH keys, as a machine's users */
 #define LIMIT_SHELL_LINE 4096u
+#define LIMIT_PREVIEW 2048u /* bytes of the text that answers a dry run */
 #define LIMIT_ENDING_DAYS 30u        /* before its end a certificate is spoken of */
 #define LIMIT_OBJECTS_PER_COMMAND 2u
 

@@ -10,11 +10,9 @@ struct field {
     const char *text;
 };
 
-#define LOOKS true
-#define ACTS false
 static const struct answer_verb verbs[] = {
-#define ADMIN(verb, handler, state, may, logins, help, does, takes, gives, rows)                   \
-    { verb, logins, help, does, takes, gives, rows },
+#define ADMIN(verb, handler, state, may, logins, help, arguments, example, does, ...)              \
+    { verb, logins, help, arguments, ANSWER_##does == ANSWER_LOOKS, __VA_ARGS__ },
 #include "proto/table/admin.def"
 };
 static const struct field fields[] = {
@@ -90,9 +88,9 @@ bool answer_next(const char **list, struct answer_name *out)
     return true;
 }
 
-enum err answer_argument(const char **help, struct answer_name *out)
+enum err answer_argument(const char **list, struct answer_name *out)
 {
-    const char *at = strpbrk(*help, "<[");
+    const char *at = strpbrk(*list, "<[");
     if (at == NULL) {
         return ERR_NOTFOUND;
     }
@@ -108,14 +106,14 @@ enum err answer_argument(const char **help, struct answer_name *out)
         *again = '\0';
         out->repeats = true;
     }
-    *help = end + 1;
+    *list = end + 1;
     return ERR_OK;
 }
 
 bool answer_takes(const struct answer_verb *v, const char *name, struct answer_name *out)
 {
-    const char *help = v->help, *takes = v->takes;
-    while (answer_argument(&help, out) == ERR_OK) {
+    const char *list = v->arguments, *takes = v->takes;
+    while (answer_argument(&list, out) == ERR_OK) {
         if (strcmp(out->name, name) == 0) {
             return true;
         }
@@ -149,12 +147,4 @@ bool answer_purpose(const char **logins, char out[LIMIT_NAME])
     out[size] = '\0';
     *logins = word + strcspn(word, " ");
     return true;
-}
-
-void answer_summary(const char *help, char *out, size_t size)
-{
-    const char *list = strstr(help, ": <"), *option = strstr(help, ": [");
-    const char *end = list != NULL ? list : option;
-    const size_t whole = end == NULL ? strlen(help) : (size_t)(end - help);
-    (void)snprintf(out, size, "%.*s", (int)whole, help);
 }

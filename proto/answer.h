@@ -33,9 +33,15 @@ struct answer_name {
     bool needed, repeats; /* "[client ..]": as often as one likes */
 };
 
+/* The column `does` of admin.def. */
+enum answer_effect { ANSWER_LOOKS, ANSWER_ACTS, ANSWER_DESTROYS };
+/* The command line sends a dry run with this before the command's name, so that a member of an
+ * earlier release, which would ignore the argument dry_run and act, refuses it. */
+#define ANSWER_DRY_RUN "dry-run "
+
 struct answer_verb {
-    const char *verb, *logins, *help; /* as in admin.def */
-    bool looks;                       /* and changes nothing */
+    const char *verb, *logins, *help, *arguments; /* as in admin.def */
+    bool looks;                                   /* and changes nothing */
     const char *takes, *gives, *rows;
 };
 
@@ -46,17 +52,15 @@ bool answer_find(const char *words, char between, struct answer_verb *out);
 
 /* The next of a list of names; *list moves on, from its begin to its end. */
 bool answer_next(const char **list, struct answer_name *out);
-/* Likewise, of the arguments in < > and [ ] of a help. ERR_MALFORMED: the help is broken;
+/* Likewise, of the column `arguments`. ERR_MALFORMED: it is broken;
  * ERR_NOTFOUND: there are no more. */
-enum err answer_argument(const char **help, struct answer_name *out) MUST_USE;
-/* What the verb takes by this name, in the help or beside it. */
+enum err answer_argument(const char **list, struct answer_name *out) MUST_USE;
+/* What the verb takes by this name, as a positional or a named argument. */
 bool answer_takes(const struct answer_verb *v, const char *name, struct answer_name *out);
 /* Fields that come several times stand in a list, too: its name, or NULL. */
 const char *answer_list(const char *name);
 
 /* Purpose of the next password in `logins`; false: there are no more. */
 bool answer_purpose(const char **logins, char out[LIMIT_NAME]);
-/* A verb's help without its arguments. */
-void answer_summary(const char *help, char *out, size_t size);
 
 #endif

@@ -198,7 +198,7 @@ static json_t *of_login(const Ringkeep__AdminEnvelope *e)
 
 json_t *answer_json_request(const struct Ringkeep__AdminRequest *request)
 {
-    struct answer_verb v = { .help = "", .takes = "" };
+    struct answer_verb v = { .arguments = "", .takes = "" };
     json_t *object = json_object();
     (void)answer_find(request->verb, ' ', &v);
     for (size_t i = 0; i < request->n_arguments; i++) {

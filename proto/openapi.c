@@ -6,7 +6,6 @@
 
 #include "proto/answer.h"
 
-#define SUMMARY 1024u
 
 /* -- types ----------------------------------------------------------------------------------- */
 
@@ -100,9 +99,9 @@ typedef void each_name(json_t *into, const struct answer_name *n);
 
 static void each_argument(const struct answer_verb *v, json_t *into, each_name *each)
 {
-    const char *help = v->help, *takes = v->takes;
+    const char *list = v->arguments, *takes = v->takes;
     struct answer_name n;
-    while (answer_argument(&help, &n) == ERR_OK) {
+    while (answer_argument(&list, &n) == ERR_OK) {
         each(into, &n);
     }
     while (answer_next(&takes, &n)) {
@@ -128,7 +127,7 @@ static void add_property(json_t *schema, const struct answer_name *n)
 /* The passwords by their purposes, in the words of the table. */
 static void add_logins(json_t *schema, const char *logins)
 {
-    char purpose[LIMIT_NAME], text[SUMMARY] = "passwords, sealed by 'ringkeep seal':";
+    char purpose[LIMIT_NAME], text[256] = "passwords, sealed by 'ringkeep seal':";
     if (logins[0] == '\0') {
         return;
     }
@@ -163,8 +162,8 @@ static void replace(char *text, char from, char to)
 
 static json_t *of_verb(const struct answer_verb *v)
 {
-    char summary[SUMMARY], id[LIMIT_NAME], group[LIMIT_NAME];
-    answer_summary(v->help, summary, sizeof summary);
+    char id[LIMIT_NAME], group[LIMIT_NAME];
+    const char *summary = v->help;
     (void)snprintf(id, sizeof id, "%s", v->verb);
     (void)snprintf(group, sizeof group, "%.*s", (int)strcspn(v->verb, " "), v->verb);
     replace(id, ' ', '_');

@@ -8,6 +8,7 @@
 
 #include "appliance/account/access.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "appliance/admin/request.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
@@ -118,6 +119,15 @@ void admin_account_delete(struct admin_request *r)
 {
     if (is_name(r, "account")) {
         PO(delete_account);
+    }
+}
+
+void admin_account_delete_preview(struct admin_request *r)
+{
+    ROW_SCOPED Ringkeep__AccountRow *row = NULL;
+    if (find_account(r, &row)) {
+        admin_preview(r, "delete account %s (role %s) and its %zu keys and tokens",
+                      admin_argument(r, "account"), row->role, row->n_keys);
     }
 }
 
@@ -249,6 +259,7 @@ static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, con
 
 static void remove_key(struct admin_request *r)
 {
+    char id[ACCOUNT_KEY_TEXT];
     Ringkeep__AccountKeyDelete m = RINGKEEP__ACCOUNT_KEY_DELETE__INIT;
     ROW_SCOPED Ringkeep__AccountRow *row = NULL;
     if (!find_account(r, &row)) {
@@ -257,6 +268,12 @@ static void remove_key(struct admin_request *r)
     const Ringkeep__AccountKey *key = find_key(row, admin_argument(r, "id"));
     if (key == NULL) {
         admin_fail(r, ERR_NOTFOUND, "no key's id begins so, or several do: see ringkeep account keys");
+        return;
+    }
+    if (r->dry_run) {
+        admin_preview(r, "remove %s from account %s",
+                      account_key_text((enum account_proof)key->kind, key->id.data, id),
+                      admin_argument(r, "account"));
         return;
     }
     m.name = wire_text(admin_argument(r, "account"));
@@ -269,9 +286,16 @@ void admin_account_remove_key(struct admin_request *r)
     const char *id = admin_argument(r, "id");
     if (id == NULL || id[0] == '\0') {
         admin_fail(r, ERR_USAGE, "name the key by its id, or how that begins: see ringkeep account keys");
+    } else if (r->dry_run) {
+        remove_key(r);
     } else if (is_name(r, "account")) {
         PO(remove_key);
     }
+}
+
+void admin_account_remove_key_preview(struct admin_request *r)
+{
+    admin_account_remove_key(r);
 }
 
 /* -- roles ------------------------------------------------------------------------------------ */
@@ -349,4 +373,27 @@ void admin_account_delete_role(struct admin_request *r)
     if (is_name(r, "role")) {
         PO(delete_role);
     }
+}
+
+static enum err refuse_holder(void *role, struct bytes key, const Ringkeep__AccountRow *row)
+{
+    (void)key;
+    return strcmp(row->role, role) == 0 ? ERR_REFUSED : ERR_OK;
+}
+
+void admin_account_delete_role_preview(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__AccountRoleRow *row = NULL;
+    const char *role = admin_argument(r, "role");
+    if (!is_name(r, "role") || !admin_view(r, &view, NULL)) {
+        return;
+    }
+    enum err e = query_each_account(view, bytes_of(NULL, 0), refuse_holder, wire_text(role));
+    e = e == ERR_OK ? query_account_role(view, role, &row) : e;
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return;
+    }
+    admin_preview(r, "delete the custom role %s", role);
 }

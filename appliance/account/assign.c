@@ -169,6 +169,8 @@ void admin_keyring_assign(struct admin_request *r)
     }
     if (clients == NULL) {
         admin_act(r, "po", ROLE_PO, assign_one);
+    } else if (admin_argument(r, "client") != NULL) {
+        admin_fail(r, ERR_USAGE, "give either 'client' or 'clients', not both");
     } else if (!take_names(r, m, clients)) {
         admin_fail(r, ERR_USAGE, "clients: names of clients, a line each, 1000 at a time");
     } else {

@@ -7,6 +7,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rows.h"
 
@@ -126,6 +127,38 @@ VERB(affinity_delete, delete_group)
 VERB(affinity_add, add)
 VERB(affinity_remove, remove_member)
 VERB(client_affinity, prefer)
+
+/* -- dry runs ------------------------------------------------------------------------------ */
+
+void admin_affinity_delete_preview(struct admin_request *r)
+{
+    uint64_t affinity = 0;
+    if (find_group(r, &affinity)) {
+        admin_preview(r, "delete affinity group %s; its clients would prefer no member",
+                      admin_argument(r, "group"));
+    }
+}
+
+void admin_affinity_remove_preview(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__AffinityRow *group = NULL;
+    struct cluster_member member;
+    uint64_t affinity = 0;
+    if (!find_group(r, &affinity) || !admin_find_member(r, &member) ||
+        !admin_view(r, &view, NULL)) {
+        return;
+    }
+    const enum err e = query_affinity(view, affinity, &group);
+    for (size_t i = 0; e == ERR_OK && i < group->n_members; i++) {
+        const struct bytes id = wire_bytes(group->members[i]->member_id);
+        if (bytes_equal(id, bytes_of(member.member_id, ID_SIZE))) {
+            admin_preview(r, "remove member %s from affinity group %s", member.name, group->name);
+            return;
+        }
+    }
+    admin_fail(r, e == ERR_OK ? ERR_NOTFOUND : e, NULL);
+}
 
 /* -- list --------------------------------------------------------------------------------- */
 

@@ -10,6 +10,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "appliance/state/catalogue.h"
 #include "keyring/store/command.h"
 
@@ -195,6 +196,24 @@ void admin_keyring_delete(struct admin_request *r)
         return;
     }
     admin_act(r, "co", ROLE_CO, propose_delete);
+}
+
+void admin_keyring_delete_preview(struct admin_request *r)
+{
+    struct deletion d = { .days = 0 };
+    if (!find_doomed(r, &d)) {
+        return;
+    }
+    const char *name = admin_argument(r, "keyring");
+    const unsigned long long objects = d.objects;
+    if (!has_word(r, DELETE_WORD) && !has_word(r, DESTROY_WORD)) {
+        ask_for_word(r, &d);
+    } else if (d.days == 0) {
+        admin_preview(r, "destroy keyring %s and its %llu objects permanently", name, objects);
+    } else {
+        admin_preview(r, "delete keyring %s and its %llu objects; it can be recovered for %u days",
+                      name, objects, d.days);
+    }
 }
 
 /* -- undelete ------------------------------------------------------------------------------------ */

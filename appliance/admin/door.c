@@ -29,9 +29,12 @@ enum needs {
     NEEDS_AUTHORIZED = CORE_AUTHORIZED
 };
 
+#define LOOKS(handler) true, NULL
+#define ACTS(handler) false, NULL
+#define DESTROYS(handler) false, handler##_preview
 static const struct admin_row rows[] = {
-#define ADMIN(verb_, handler_, state_, may_, logins_, help_, ...)                                  \
-    { verb_, handler_, (enum core_state)NEEDS_##state_, ACCESS_##may_, logins_, help_ },
+#define ADMIN(verb, handler, state, may, logins, help, arguments, example, does, ...)              \
+    { verb, handler, (enum core_state)NEEDS_##state, ACCESS_##may, logins, help, does(handler) },
 #include "proto/table/admin.def"
 };
 

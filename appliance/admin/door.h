@@ -18,6 +18,8 @@ struct admin_row {
     enum core_state state;
     unsigned may; /* built-in roles (appliance/account/access.h) */
     const char *logins, *help;
+    bool looks;                               /* it changes nothing */
+    void (*preview)(struct admin_request *r); /* the dry run of one that destroys, or NULL */
 };
 const struct admin_row *admin_door_rows(size_t *count);
 const struct admin_row *admin_door_find(const char *verb); /* NULL: no such verb */

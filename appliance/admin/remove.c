@@ -7,6 +7,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "appliance/admin/request.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
@@ -172,24 +173,43 @@ static const char *objection(const struct admin_request *r, const struct removal
                : "another member is joining or leaving: try again when ringkeep member list shows no joining one";
 }
 
-static void begin(struct admin_request *r, bool orderly)
+/* NULL: the request has ended. */
+static const struct removal *find_removal(struct admin_request *r, bool orderly)
 {
     struct removal *m = admin_state(r, sizeof *m, drop_removal);
     enum err e = ERR_OK;
     if (m == NULL) {
-        return;
+        return NULL;
     }
     m->for_cause = orderly && admin_argument(r, "for_cause") != NULL;
     m->orderly = orderly && !m->for_cause;
     if (!admin_find_member(r, &m->member)) {
-        return;
+        return NULL;
     }
     const char *why = objection(r, m, &e);
     if (why != NULL) {
         admin_fail(r, e, why);
-        return;
+        return NULL;
     }
-    admin_act(r, "po", ROLE_PO, make_roster);
+    return m;
+}
+
+static void begin(struct admin_request *r, bool orderly)
+{
+    if (find_removal(r, orderly) != NULL) {
+        admin_act(r, "po", ROLE_PO, make_roster);
+    }
+}
+
+static void preview(struct admin_request *r, bool orderly)
+{
+    const struct removal *m = find_removal(r, orderly);
+    if (m != NULL) {
+        admin_preview(r, "remove member %s from the cluster; %s", m->member.name,
+                      m->orderly     ? "its core would erase its keys"
+                      : m->for_cause ? "its core would keep the SMK, and every login would end"
+                                     : "its core would keep the SMK");
+    }
 }
 
 void admin_member_remove(struct admin_request *r)
@@ -197,7 +217,17 @@ void admin_member_remove(struct admin_request *r)
     begin(r, true);
 }
 
+void admin_member_remove_preview(struct admin_request *r)
+{
+    preview(r, true);
+}
+
 void admin_member_delete(struct admin_request *r)
 {
     begin(r, false);
+}
+
+void admin_member_delete_preview(struct admin_request *r)
+{
+    preview(r, false);
 }

@@ -15,6 +15,7 @@
 #include "appliance/state/counts.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
+#include "proto/answer.h"
 #include "proto/envelope.h"
 #include "proto/lent.h"
 
@@ -72,6 +73,9 @@ static void log_act(const struct admin_request *r, const char *class_name, enum 
     char who[LIMIT_ACCOUNT + sizeof r->who->origin + 2], what[512];
     (void)snprintf(who, sizeof who, "%s %s", r->who->account, r->who->origin);
     (void)snprintf(what, sizeof what, "%s", r->row == NULL ? "a request that cannot be read" : r->row->verb);
+    if (r->dry_run) {
+        (void)snprintf(what + strlen(what), sizeof what - strlen(what), " (dry run)");
+    }
     for (size_t i = 0; i < sizeof objects / sizeof objects[0] && r->row != NULL; i++) {
         const char *object = admin_argument(r, objects[i]);
         const size_t at = strlen(what);
@@ -151,7 +155,13 @@ static enum err open_request(struct admin_request *r, const struct frame *frame)
     TRY(message_unpack(&ringkeep__admin_request__descriptor, frame->payload, &r->arena, &message));
     const Ringkeep__AdminRequest *m = message;
     r->message = message;
-    r->row = admin_door_find(m->verb);
+    const size_t prefix = strlen(ANSWER_DRY_RUN);
+    const bool prefixed = strncmp(m->verb, ANSWER_DRY_RUN, prefix) == 0;
+    r->row = admin_door_find(m->verb + (prefixed ? prefix : 0));
+    r->dry_run = prefixed || admin_argument(r, "dry_run") != NULL;
+    if (prefixed && r->row != NULL && r->row->preview == NULL) {
+        r->row = NULL;
+    }
     if (r->row == NULL) {
         return ERR_UNSUPPORTED;
     }
@@ -180,9 +190,29 @@ static void note_origin(struct admin_request *r)
     memcpy(o->account, r->who->account, strlen(r->who->account)); /* zeros behind */
 }
 
+/* A command that changes something must not ignore an argument. */
+static enum err check_arguments(const struct admin_request *r, char *text, size_t text_size)
+{
+    const Ringkeep__AdminRequest *m = r->message;
+    struct answer_verb v;
+    struct answer_name name;
+    if (r->row->looks || !answer_find(r->row->verb, ' ', &v)) {
+        return ERR_OK;
+    }
+    for (size_t i = 0; i < m->n_arguments; i++) {
+        if (!answer_takes(&v, m->arguments[i]->name, &name)) {
+            (void)snprintf(text, text_size, "%s has no argument '%.64s' at this member", v.verb,
+                           m->arguments[i]->name);
+            return ERR_USAGE;
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err check_right(struct admin_request *r, char *text, size_t text_size)
 {
     TRY(access_check(r->a->store, r->who, r->row, text, text_size));
+    TRY(check_arguments(r, text, text_size));
     return appliance_state_check(r->a, r->row->state);
 }
 
@@ -215,7 +245,11 @@ void admin_request_begin(struct appliance *a, struct server_conn *conn, const st
         admin_fail(r, e, text[0] != '\0' ? text : NULL);
         return;
     }
-    r->row->handler(r);
+    if (r->dry_run && r->row->preview != NULL) {
+        admin_look(r, r->row->preview);
+    } else {
+        r->row->handler(r);
+    }
 }
 
 /* -- arguments ------------------------------------------------------------------------- */

@@ -32,6 +32,7 @@ struct admin_request {
     uint64_t handle;     /* core handle of the login; 0: none */
     unsigned role;       /* whose password the core compares; 0: none */
     bool lent;           /* the login is by a power that the officer lent */
+    bool dry_run;        /* it only reports what it would do */
     bool failed_memory;  /* a field did not fit into memory: the end fails */
     void *state;
     void (*state_drop)(void *state);

@@ -10,6 +10,7 @@
 
 #include "appliance/account/access.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "appliance/admin/request.h"
 #include "appliance/backup/inside.h"
 #include "keyring/store/rows.h"
@@ -327,6 +328,16 @@ void admin_backup_delete(struct admin_request *r)
     struct errand *x = begin_at_file(r);
     if (x != NULL) {
         run_errand(x, run_delete, on_deleted);
+    }
+}
+
+void admin_backup_delete_preview(struct admin_request *r)
+{
+    const struct errand *x = begin_at_file(r);
+    if (x != NULL && access(x->path, F_OK) != 0) {
+        admin_fail(r, ERR_NOTFOUND, "no such backup: ringkeep backup list");
+    } else if (x != NULL) {
+        admin_preview(r, "delete the backup %s", x->path);
     }
 }
 

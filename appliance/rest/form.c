@@ -192,11 +192,15 @@ static enum err add_login(struct form *f, const json_t *login)
     if (n == ENVELOPES || purpose == NULL) {
         return wrong(f, "each of 'logins' needs purpose, challenge and envelope, or purpose and lent: see 'ringkeep seal'");
     }
+    const bool lent = json_object_get(login, "lent") != NULL;
+    if (json_object_size(login) > (lent ? 2u : 3u)) {
+        return wrong(f, "each of 'logins' has only purpose, challenge and envelope, or purpose and lent");
+    }
     f->envelope[n] = (Ringkeep__AdminEnvelope)RINGKEEP__ADMIN_ENVELOPE__INIT;
     f->envelope[n].purpose = wire_text(purpose);
     f->envelopes[n] = &f->envelope[n];
     f->request.n_envelopes++;
-    if (json_object_get(login, "lent") != NULL) {
+    if (lent) {
         return take_lent(f, json_string_value(json_object_get(login, "lent")), &f->envelope[n].envelope);
     }
     TRY(take_hex(f, "challenge", json_string_value(json_object_get(login, "challenge")),
@@ -221,10 +225,10 @@ static enum err add_logins(struct form *f, const json_t *logins)
 /* What the verb takes, for who named something else. */
 static enum err unknown(struct form *f, const char *name)
 {
-    const char *help = f->verb->help, *takes = f->verb->takes;
+    const char *list = f->verb->arguments, *takes = f->verb->takes;
     struct answer_name n;
     char all[256] = "";
-    while (answer_argument(&help, &n) == ERR_OK || answer_next(&takes, &n)) {
+    while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
         const size_t used = strlen(all);
         (void)snprintf(all + used, sizeof all - used, "%s%s", used == 0 ? "" : ", ", n.name);
     }
@@ -234,9 +238,9 @@ static enum err unknown(struct form *f, const char *name)
 
 static enum err check_needed(struct form *f)
 {
-    const char *help = f->verb->help;
+    const char *list = f->verb->arguments;
     struct answer_name n;
-    while (answer_argument(&help, &n) == ERR_OK) {
+    while (answer_argument(&list, &n) == ERR_OK) {
         bool has = !n.needed;
         for (size_t i = 0; i < f->request.n_arguments && !has; i++) {
             has = strcmp(f->argument[i].name, n.name) == 0;

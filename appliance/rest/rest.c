@@ -131,6 +131,9 @@ bool rest_meet(struct rest *r, const struct rest_head *h, struct rest_visit *v, 
     if (v->verb.looks ? !h->gets : !h->posts) {
         return refuse(405, ERR_UNSUPPORTED, v->verb.looks ? "this path takes GET" : "this path takes POST", out);
     }
+    if (h->posts && h->query) {
+        return refuse(400, ERR_USAGE, "a POST takes its arguments in the body, not in the URL", out);
+    }
     /* A page of another site can make a browser send other types without asking. */
     if (h->posts && !h->json) {
         return refuse(415, ERR_UNSUPPORTED, "the body must be JSON, with the header 'Content-Type: application/json'", out);

@@ -20,6 +20,7 @@ void rest_close(struct rest *r); /* NULL is fine */
 struct rest_head {
     bool gets, posts; /* its method; neither: another one */
     bool json;        /* the body says that it is JSON */
+    bool query;       /* its URL has parameters */
     const char *path;
     const char *authorization; /* "": none */
     const uint8_t *spki;       /* SHA-256 of the public key that its certificate proved; NULL: none */

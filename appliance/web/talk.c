@@ -360,6 +360,7 @@ static int on_rest(struct web_door *d, struct lws *wsi, struct place *p, const s
     struct rest_head r = { .gets = h->reads,
                            .posts = h->method == LWSHUMETH_POST,
                            .json = strncasecmp(h->type, TYPE, sizeof TYPE - 1) == 0,
+                           .query = lws_hdr_total_length(wsi, WSI_TOKEN_HTTP_URI_ARGS) > 0,
                            .path = h->path,
                            .authorization = h->authorization,
                            .spki = take_spki(d, wsi, spki) ? spki : NULL };

@@ -8,7 +8,7 @@
 #include "client/base/pb.h"
 #include "client/shell/parts.h"
 
-#define ARGUMENTS (SHELL_ARGUMENTS + 4)
+#define ARGUMENTS (SHELL_ARGUMENTS + SHELL_EXTRAS + 1)
 
 struct sealed {
     struct verb_login login[SHELL_LOGINS];
@@ -136,14 +136,31 @@ static enum err fill_arguments(struct shell *s, const struct shell_ask *ask, str
     return ERR_OK;
 }
 
+static void add_dry_run(struct line *l)
+{
+    l->message[l->count] = (Ringkeep__AdminArgument)RINGKEEP__ADMIN_ARGUMENT__INIT;
+    l->message[l->count].name = borrow("dry_run");
+    l->message[l->count].text = borrow("yes");
+    l->pointer[l->count] = &l->message[l->count];
+    l->count++;
+}
+
 enum err admin_verb_ask(struct shell *s, const struct shell_ask *ask, struct shell_reply *r)
 {
     SEALED_SCOPED x = { .count = 0 };
     struct line l = { .count = 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    const bool dry_run = s->options.dry_run && ask->verb->effect == ANSWER_DESTROYS;
+    char name[LIMIT_NAME];
     TRY(fill_arguments(s, ask, &l));
-    TRY(seal_all(s, ask, &x));
-    request.verb = borrow(ask->verb->name);
+    if (dry_run) { /* it needs no password */
+        add_dry_run(&l);
+    } else {
+        TRY(seal_all(s, ask, &x));
+    }
+    (void)snprintf(name, sizeof(name), "%s%s", dry_run && !s->seals ? ANSWER_DRY_RUN : "",
+                   ask->verb->name);
+    request.verb = name;
     request.n_arguments = l.count;
     request.arguments = l.pointer;
     request.n_envelopes = x.count;

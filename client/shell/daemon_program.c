@@ -54,8 +54,9 @@ enum err shell_check(struct shell *s)
 
 enum err shell_cluster_recover(struct shell *s)
 {
+    /* Without the confirmation code it only reports, which is the dry run. */
+    const bool confirms = s->argument_count > 1 && !s->options.dry_run;
     char *const argv[] = { word("ringkeepd"), word("--config"), word(s->argument[0]),
-                           word("--recover"), s->argument_count > 1 ? word(s->argument[1]) : NULL,
-                           NULL };
+                           word("--recover"), confirms ? word(s->argument[1]) : NULL, NULL };
     return become(s, argv);
 }

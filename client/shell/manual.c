@@ -6,21 +6,6 @@
 #include "client/shell/parts.h"
 #include "proto/answer.h"
 
-struct option_row {
-    const char *name, *help;
-    bool valued;
-};
-static const struct option_row option_rows[] = {
-#define OPTION(name, field, help) { name, help, true },
-#define LIST(name, field, help) { name, help, true },
-#define FLAG(name, field, help) { name, help, false },
-#include "client/shell/options.def"
-#undef OPTION
-#undef LIST
-#undef FLAG
-};
-#define OPTION_ROWS (sizeof(option_rows) / sizeof(option_rows[0]))
-
 /* For people, and not the daemon's row behind a local verb. */
 static bool is_shown(size_t n)
 {
@@ -68,9 +53,7 @@ static void put_verb(struct shell *s, const struct shell_verb *v)
         (void)fputs(argument[i].optional ? "]" : "\\fB", s->out);
     }
     (void)fputc('\n', s->out);
-    char help[1024];
-    answer_summary(v->help, help, sizeof(help));
-    put(s, help);
+    put(s, v->help);
     (void)fputs(".\n", s->out);
     for (size_t i = 0; i < logins; i++) {
         (void)fprintf(s->out, "%s", i == 0 ? "Passwords: " : "");
@@ -97,11 +80,11 @@ static enum err write_page(struct shell *s)
         }
     }
     (void)fputs(".SH OPTIONS\n", s->out);
-    for (size_t i = 0; i < OPTION_ROWS; i++) {
-        const char *help = option_rows[i].help,
-                   *text = option_rows[i].valued ? strstr(help, "  ") : NULL;
+    for (size_t i = 0; option_at(i) != NULL; i++) {
+        const char *help = option_at(i)->help,
+                   *text = option_at(i)->valued ? strstr(help, "  ") : NULL;
         (void)fputs(".TP\n.B \\-\\-", s->out);
-        put(s, option_rows[i].name);
+        put(s, option_at(i)->name);
         (void)fprintf(s->out, " \\fI%.*s\\fR\n", text == NULL ? 0 : (int)(text - help), help);
         put(s, text == NULL ? help : text + 2);
         (void)fputs(".\n", s->out);
@@ -185,16 +168,16 @@ static enum err write_completion(struct shell *s)
                 "at place=0 first=''\n"
                 "    local valued=' ",
                 s->out);
-    for (size_t i = 0; i < OPTION_ROWS; i++) {
-        (void)fprintf(s->out, option_rows[i].valued ? "--%s " : "", option_rows[i].name);
+    for (size_t i = 0; option_at(i) != NULL; i++) {
+        (void)fprintf(s->out, option_at(i)->valued ? "--%s " : "", option_at(i)->name);
     }
     (void)fputs("'\n    COMPREPLY=()\n"
                 "    if [[ $valued == *\" $prev \"* || $prev == --*pin-file ]]; then\n"
                 "        compopt -o default\n        return\n    fi\n"
                 "    if [[ $cur == -* ]]; then\n        mapfile -t COMPREPLY < <(compgen -W '",
                 s->out);
-    for (size_t i = 0; i < OPTION_ROWS; i++) {
-        (void)fprintf(s->out, "%s--%s", i == 0 ? "" : " ", option_rows[i].name);
+    for (size_t i = 0; option_at(i) != NULL; i++) {
+        (void)fprintf(s->out, "%s--%s", i == 0 ? "" : " ", option_at(i)->name);
     }
     put_sources(s);
     (void)fputs(

@@ -26,10 +26,10 @@ static void put_path(struct shell *s, const struct answer_verb *v)
 
 static void put_taken(struct shell *s, const struct answer_verb *v)
 {
-    const char *help = v->help, *takes = v->takes, *logins = v->logins, *comma = "";
+    const char *list = v->arguments, *takes = v->takes, *logins = v->logins, *comma = "";
     struct answer_name n;
     char purpose[LIMIT_NAME];
-    while (answer_argument(&help, &n) == ERR_OK || answer_next(&takes, &n)) {
+    while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
         (void)fprintf(s->out, n.needed ? "%s**%s**" : "%s%s", comma, n.name);
         comma = ", ";
     }

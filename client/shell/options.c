@@ -9,18 +9,16 @@
 
 enum {
     OPTION_FIRST = 1000,
-#define OPTION(name, field, help) OPTION_##field,
-#define FLAG(name, field, help) OPTION_##field,
-#define LIST(name, field, help) OPTION_##field,
+#define OPTION(name, field, scope, help) OPTION_##field,
+#define FLAG(name, field, scope, help) OPTION_##field,
+#define LIST(name, field, scope, help) OPTION_##field,
 #include "client/shell/options.def"
-#undef OPTION
-#undef FLAG
-#undef LIST
+    OPTION_END,
     OPTION_SOURCE = 2000 /* + 2 * purpose, + 1 for -fd */
 };
 
 #define NAME_SIZE 40u
-#define PLAIN_COUNT 48u
+#define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
 #define TABLE_SIZE (PLAIN_COUNT + 2 * SHELL_SOURCES + 1)
 
 struct table {
@@ -77,13 +75,10 @@ static void add_purposes(struct table *t)
 static void make_table(struct table *t)
 {
     memset(t, 0, sizeof(*t));
-#define OPTION(name, field, help) add(t, name, true, OPTION_##field);
-#define FLAG(name, field, help) add(t, name, false, OPTION_##field);
-#define LIST(name, field, help) add(t, name, true, OPTION_##field);
+#define OPTION(name, field, scope, help) add(t, name, true, OPTION_##field);
+#define FLAG(name, field, scope, help) add(t, name, false, OPTION_##field);
+#define LIST(name, field, scope, help) add(t, name, true, OPTION_##field);
 #include "client/shell/options.def"
-#undef OPTION
-#undef FLAG
-#undef LIST
     add_purposes(t);
 }
 
@@ -132,6 +127,16 @@ static enum err add_to(struct shell *s, const char *name, const char *list[SHELL
     return ERR_OK;
 }
 
+/* The last value wins, as released scripts may expect. */
+static enum err set_value(struct shell *s, const char *name, const char **field)
+{
+    if (*field != NULL && strcmp(*field, optarg) != 0) {
+        (void)fprintf(s->err, "ringkeep: warning: --%s is given twice; the last one counts\n", name);
+    }
+    *field = optarg;
+    return ERR_OK;
+}
+
 static enum err take_option(struct shell *s, const struct table *t, int option)
 {
     struct shell_options *o = &s->options;
@@ -139,16 +144,13 @@ static enum err take_option(struct shell *s, const struct table *t, int option)
         return add_source(s, t, (unsigned)(option - OPTION_SOURCE), optarg);
     }
     switch (option) {
-#define OPTION(name, field, help) \
-    case OPTION_##field: o->field = optarg; return ERR_OK;
-#define FLAG(name, field, help) \
+#define OPTION(name, field, scope, help) \
+    case OPTION_##field: return set_value(s, name, &o->field);
+#define FLAG(name, field, scope, help) \
     case OPTION_##field: o->field = true; return ERR_OK;
-#define LIST(name, field, help) \
+#define LIST(name, field, scope, help) \
     case OPTION_##field: return add_to(s, name, o->field, &o->field##_count);
 #include "client/shell/options.def"
-#undef OPTION
-#undef FLAG
-#undef LIST
         default: return ERR_USAGE;
     }
 }
@@ -157,17 +159,10 @@ static enum err take_option(struct shell *s, const struct table *t, int option)
  * there, starts a program or asks somebody else. */
 static bool is_confined(int option)
 {
-    static const int free_ones[] = { OPTION_policy,    OPTION_value,    OPTION_confirm,  OPTION_dry_run,
-                                     OPTION_for_cause, OPTION_reader,   OPTION_check,    OPTION_verbose,
-                                     OPTION_affinity,  OPTION_count,    OPTION_identity, OPTION_end_sessions,
-                                     OPTION_json,      OPTION_help,     OPTION_version,  OPTION_lasting,
-                                     OPTION_ending };
-    for (size_t i = 0; i < sizeof(free_ones) / sizeof(free_ones[0]); i++) {
-        if (option == free_ones[i]) {
-            return false;
-        }
+    if (option < OPTION_SOURCE) {
+        return !option_at((size_t)(option - OPTION_FIRST - 1))->remote;
     }
-    return option < OPTION_SOURCE || (option - OPTION_SOURCE) % 2 == 0; /* passwords by descriptor */
+    return (option - OPTION_SOURCE) % 2 == 0; /* passwords by descriptor */
 }
 
 static enum err take_options(struct shell *s, const struct table *t, int argc, char **argv)
@@ -290,5 +285,9 @@ enum err options_parse(struct shell *s, int argc, char **argv)
     for (size_t i = used; i < words; i++) {
         s->argument[s->argument_count++] = rest[i];
     }
-    return s->options.help ? ERR_OK : options_count(s);
+    if (s->options.help) {
+        return ERR_OK;
+    }
+    TRY(options_count(s));
+    return s->verb->run == shell_seal ? ERR_OK : options_check(s); /* seal checks its command's */
 }

@@ -3,6 +3,7 @@
  * a member is shown with its control characters replaced. */
 #include <assert.h>
 #include <jansson.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -43,6 +44,24 @@ void output_json(struct shell *s, json_t *object)
 void output_failure(struct shell *s, enum err e)
 {
     output_json(s, answer_json_failure(e, shell_said()));
+}
+
+enum err output_preview(struct shell *s, const char *format, ...)
+{
+    char text[LIMIT_PREVIEW];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    output_clean(text);
+    if (s->options.json) {
+        json_t *object = json_pack("{sb}", "ok", 1);
+        (void)json_object_set_new(object, "would", json_string(text));
+        output_json(s, object);
+    } else {
+        (void)fprintf(s->out, "would %s\nnothing was changed (dry run)\n", text);
+    }
+    return ERR_OK;
 }
 
 /* -- tables ---------------------------------------------------------------------------- */
@@ -198,6 +217,10 @@ enum err output_reply(struct shell *s, const struct shell_reply *r)
     if (s->options.json) {
         output_json(s, answer_json(s->verb->name, reply));
         return ERR_OK;
+    }
+    const Ringkeep__AdminField *would = admin_door_field(r, "would");
+    if (would != NULL && would->text != NULL) {
+        return output_preview(s, "%s", would->text);
     }
     show_fields(s, reply);
     if (reply->n_rows > 0) {

@@ -135,6 +135,7 @@ enum err challenge_seal(struct shell *s,
                         uint8_t out[ENVELOPE_PIN]) MUST_USE;
 
 /* -- a verb of the daemon (admin_verb.c) ------------------------------------------------ */
+#define SHELL_EXTRAS 8u
 struct shell_extra {
     const char *name; /* of an argument beside those of the line */
     struct bytes data;
@@ -144,7 +145,7 @@ struct shell_ask {
     const struct shell_verb *verb;
     const char *const *argument; /* texts in the order of the help */
     size_t argument_count;
-    struct shell_extra extra[4];
+    struct shell_extra extra[SHELL_EXTRAS];
     size_t extra_count;
     const uint8_t *keyring_id;               /* for logins of a keyring role */
     unsigned set_role;                       /* instead of that of the verb's set; 0: as it stands */
@@ -173,6 +174,9 @@ enum err arrival_follow(struct shell *s, struct shell_reply *r) MUST_USE;
 
 /* -- output (output.c) -------------------------------------------------------------------- */
 enum err output_reply(struct shell *s, const struct shell_reply *r) MUST_USE;
+/* The answer of a dry run that the command line does itself: what the command would do. */
+enum err output_preview(struct shell *s, const char *format, ...) MUST_USE
+    __attribute__((format(printf, 2, 3)));
 /* With --json where nothing else was printed: {"ok":false,...}. */
 void output_failure(struct shell *s, enum err e);
 struct json_t;

@@ -30,7 +30,13 @@ static void help_verb(struct shell *s, const struct shell_verb *v)
 {
     struct verb_login login[SHELL_LOGINS];
     size_t count = 0;
-    (void)fprintf(s->out, "ringkeep %s: %s\n", v->name, v->help);
+    (void)fprintf(s->out, "Usage: ringkeep %s%s%s [options]\n\n%s.\n\nExample: ringkeep %s\n\n",
+                  v->name, v->arguments[0] == '\0' ? "" : " ", v->arguments, v->help, v->example);
+    for (size_t n = 0; option_at(n) != NULL; n++) {
+        if (option_is_own(v, option_at(n)->name)) {
+            (void)fprintf(s->out, "  --%s %s\n", option_at(n)->name, option_at(n)->help);
+        }
+    }
     if (verb_logins(v, login, &count) != ERR_OK) {
         return;
     }
@@ -65,13 +71,9 @@ static void help_all(struct shell *s)
         }
     }
     (void)fprintf(s->out, "\nOptions\n");
-#define OPTION(name, field, help) (void)fprintf(s->out, "  --%-16s %s\n", name, help);
-#define FLAG(name, field, help) (void)fprintf(s->out, "  --%-16s %s\n", name, help);
-#define LIST(name, field, help) (void)fprintf(s->out, "  --%-16s %s\n", name, help);
-#include "client/shell/options.def"
-#undef OPTION
-#undef FLAG
-#undef LIST
+    for (size_t n = 0; option_at(n) != NULL; n++) {
+        (void)fprintf(s->out, "  --%-16s %s\n", option_at(n)->name, option_at(n)->help);
+    }
     (void)fprintf(s->out,
                   "  --PURPOSE-pin-file FILE, --PURPOSE-pin-fd N\n"
                   "                     a password of the verb (see 'ringkeep help VERB'); FILE is 0600\n\n"

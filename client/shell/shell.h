@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "proto/answer.h"
 
 #define SHELL_ARGUMENTS 16u
 #define SHELL_SOURCES 16u
@@ -20,10 +21,14 @@ struct shell;
 typedef enum err (*shell_verb_cb)(struct shell *s);
 
 struct shell_verb {
-    const char *name;   /* one or two words */
-    const char *logins; /* "purpose:role:act" .. of admin.def, or "" */
-    const char *help;   /* empty: not for people */
-    shell_verb_cb run;  /* NULL: asked of the daemon as it stands */
+    const char *name;      /* one or two words */
+    const char *logins;    /* "purpose:role:act" .. of admin.def, or "" */
+    const char *help;      /* empty: not for people */
+    const char *arguments; /* "<keyring> [label]" */
+    const char *example;
+    const char *options; /* its own, as local.def lists them */
+    enum answer_effect effect;
+    shell_verb_cb run; /* NULL: asked of the daemon as it stands */
 };
 /* Row n of both tables, NULL past the end; local verbs first. */
 const struct shell_verb *verb_at(size_t n);
@@ -40,7 +45,7 @@ struct verb_login {
 /* Logins of a row; ERR_MALFORMED would be a mistake in admin.def. */
 enum err verb_logins(const struct shell_verb *v, struct verb_login out[SHELL_LOGINS], size_t *count)
     MUST_USE;
-/* Names in < > and [ ] of the help, in order. */
+/* Its positional arguments, in order. */
 struct verb_argument {
     char name[LIMIT_NAME];
     bool optional, repeats; /* "[client ..]" */
@@ -56,21 +61,12 @@ struct shell_source {
     int fd;           /* -1 */
 };
 struct shell_options {
-    const char *socket, *via, *config, *pins, *out, *in, *domain_out, *type, *label, *id, *mechanism, *signature, *identity, *role;
-    const char *value, *keyring, *confirm, *policy_template, *key_secret_file, *new_key_secret_file, *affinity, *count, *passwords;
-    const char *member, *lasting, *ending, *clients;
-    const char *dir, *address, *cluster, *mtk, *invites; /* of setup */
-    const char *challenges; /* of seal */
-    const char *heads;
-    const char *to, *core; /* of keyring export and import */
-    const char *policy[SHELL_LIST];
-    size_t policy_count;
-    bool dry_run, verbose, linearizable, reader, for_cause, check;
-    const char *share[SHELL_LIST], *share_pin[SHELL_LIST];
-    size_t share_count, share_pin_count;
-    bool with_destroyed;
-    bool raw;
-    bool json, help, version, end_sessions;
+#define OPTION(name, field, scope, help) const char *field;
+#define FLAG(name, field, scope, help) bool field;
+#define LIST(name, field, scope, help)                                                             \
+    const char *field[SHELL_LIST];                                                                 \
+    size_t field##_count;
+#include "client/shell/options.def"
     struct shell_source source[SHELL_SOURCES];
     size_t source_count;
 };
@@ -101,6 +97,20 @@ enum err options_unknown(struct shell *s, const char *const *words, size_t count
 bool options_is_host(const char *text);
 /* Has the verb the arguments that it needs, and no more? ERR_USAGE. */
 enum err options_count(struct shell *s) MUST_USE;
+/* -- which options a command takes (option_scope.c) ---------------------------------- */
+struct option_row {
+    const char *name, *help;
+    bool valued; /* it takes a value */
+    bool common; /* every command accepts it */
+    bool remote; /* allowed in an account's SSH shell */
+};
+/* Row n of options.def, NULL past the end. */
+const struct option_row *option_at(size_t n);
+/* Whether the command declares this option as its own. */
+bool option_is_own(const struct shell_verb *v, const char *name);
+/* Refuses each option that s->verb would ignore (ERR_USAGE), or only warns if it just reads. */
+enum err options_check(struct shell *s) MUST_USE;
+
 const struct shell_source *options_source(const struct shell_options *o, const char *purpose);
 
 /* -- running (run.c) ------------------------------------------------------------------ */

@@ -6,24 +6,41 @@
 #include "client/shell/shell.h"
 #include "proto/answer.h"
 
-static const struct shell_verb local_verbs[] = {
-#define LOCAL(verb, handler, logins, help) { (verb), (logins), (help), handler },
+/* Not const: the first look completes the WRAP rows. */
+static struct shell_verb local_verbs[] = {
+#define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
+    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
+#define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
 #include "client/shell/local.def"
 #undef LOCAL
+#undef WRAP
 };
 
 static const struct shell_verb admin_verbs[] = {
-#define ADMIN(verb, handler, state, may, logins, help, ...) { (verb), (logins), (help), NULL },
+#define ADMIN(verb, handler, state, may, logins, help, arguments, example, does, ...)              \
+    { (verb), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
 #include "proto/table/admin.def"
 };
 
 #define LOCAL_COUNT (sizeof(local_verbs) / sizeof(local_verbs[0]))
 #define ADMIN_COUNT (sizeof(admin_verbs) / sizeof(admin_verbs[0]))
 
+static const struct shell_verb *complete(struct shell_verb *v)
+{
+    const struct shell_verb *row = v->help == NULL ? verb_admin(v->name) : NULL;
+    if (row != NULL) {
+        const struct shell_verb wrap = *v;
+        *v = *row;
+        v->options = wrap.options;
+        v->run = wrap.run;
+    }
+    return v;
+}
+
 const struct shell_verb *verb_at(size_t n)
 {
     if (n < LOCAL_COUNT) {
-        return &local_verbs[n];
+        return complete(&local_verbs[n]);
     }
     return n - LOCAL_COUNT < ADMIN_COUNT ? &admin_verbs[n - LOCAL_COUNT] : NULL;
 }
@@ -112,18 +129,13 @@ enum err verb_logins(const struct shell_verb *v, struct verb_login out[SHELL_LOG
 
 enum err verb_arguments(const struct shell_verb *v, struct verb_argument out[SHELL_ARGUMENTS], size_t *count)
 {
-    const char *help = v->help;
+    const char *list = v->arguments;
     struct answer_name name;
     enum err e = ERR_OK;
     *count = 0;
-    while ((e = answer_argument(&help, &name)) == ERR_OK) {
+    while ((e = answer_argument(&list, &name)) == ERR_OK) {
         if (*count == SHELL_ARGUMENTS) {
             return ERR_MALFORMED;
-        }
-        char *again = strstr(name.name, " ..");
-        out[*count].repeats = again != NULL;
-        if (again != NULL) {
-            *again = '\0';
         }
         memcpy(out[*count].name, name.name, sizeof(name.name));
         out[*count].repeats = name.repeats;

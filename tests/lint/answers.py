@@ -9,8 +9,8 @@ from pathlib import Path
 
 TABLE = Path("proto/table/admin.def")
 TEXT = r'"((?:[^"\\]|\\.)*)"'
-table = re.sub(r",\n +", ", ", TABLE.read_text(encoding="utf-8"))
-rows = re.findall(rf'^ADMIN\({TEXT}, (?:\w+, )+{TEXT}, {TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', table, re.M)
+table = re.sub(r",\n +", ", ", re.sub(r'"\n +"', "", TABLE.read_text(encoding="utf-8")))
+rows = re.findall(rf'^ADMIN\({TEXT}, (?:\w+, )+{TEXT}, {TEXT}, {TEXT}, {TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', table, re.M)
 fields = re.findall(rf'^FIELD\((\w+), (\w+), {TEXT}\)$', table, re.M)
 sources = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "appliance/*.c"], capture_output=True, text=True, check=True).stdout.split()
 found = []
@@ -22,7 +22,9 @@ def say(text: str) -> None:
 
 for verb in set(re.findall(rf'^ADMIN\({TEXT}', table, re.M)) - {r[0] for r in rows}:
     say(f"'{verb}' does not have the columns that the head of the table names")
-for verb, logins, _, does, *_ in rows:
+for verb, logins, _, _, _, does, takes, gives, _ in rows:
+    if does == "DESTROYS" and not ("dry_run" in takes.split() and "would" in gives.split()):
+        say(f"'{verb}' has a dry run: it takes dry_run and gives would")
     if does == "LOOKS" and logins != "":
         say(f"'{verb}' wants passwords, which a GET has no place for: ACTS")
 

@@ -18,7 +18,7 @@ TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 SAYS = {"shell_say": 2, "fault": 1, "doctor_find": 5, "fprintf": 1}
 REFUSES = {"admin_fail": 2, "begin_zeroize": 2}
 LEAST = 10  # letters by which a row names a message
-NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|log_\w+)\("
+NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("
 
 
 class Message(NamedTuple):

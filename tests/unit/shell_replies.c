@@ -57,7 +57,7 @@ static unsigned count_of(const char *word)
 /* -- lists ------------------------------------------------------------------------------------- */
 
 /* As every member answers that has ever been released: by ADMIN_ROWS, after a key in hex. */
-static void answer_list(const Ringkeep__AdminRequest *request, struct reply *r)
+static void reply_with_list(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     unsigned from = 0;
     const bool keyrings = strcmp(request->verb, "keyring list") == 0;
@@ -80,7 +80,7 @@ Test(replies, lists_of_more_than_512_rows_come_whole)
 {
     static const char *const verbs[] = { "keyring list", "client list" };
     char line[64], last[40];
-    open_member(answer_list);
+    open_member(reply_with_list);
     (void)snprintf(last, sizeof last, "%032x", ROWS - 1);
     for (unsigned i = 0; i < 2; i++) {
         member.asked = 0;

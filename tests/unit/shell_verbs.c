@@ -148,12 +148,12 @@ Test(shell_table, broken_rows_are_told, .timeout = 60)
     struct verb_argument argument[SHELL_ARGUMENTS];
     size_t count = 0;
     for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++) {
-        const struct shell_verb v = { "x", broken[i], "", NULL };
+        const struct shell_verb v = { .name = "x", .logins = broken[i] };
         cr_expect_eq(verb_logins(&v, login, &count), ERR_MALFORMED, "%s", broken[i]);
     }
-    const struct shell_verb open = { "x", "", "do: <label", NULL };
+    const struct shell_verb open = { .name = "x", .arguments = "<label" };
     cr_expect_eq(verb_arguments(&open, argument, &count), ERR_MALFORMED);
-    const struct shell_verb good = { "x", "", "do: <a> <b> [c]", NULL };
+    const struct shell_verb good = { .name = "x", .arguments = "<a> <b> [c]" };
     cr_expect_eq(verb_arguments(&good, argument, &count), ERR_OK);
     cr_expect_eq(count, 3);
     cr_expect_str_eq(argument[1].name, "b");

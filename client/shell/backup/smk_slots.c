@@ -84,6 +84,9 @@ enum err smk_slots_delete(struct shell *s, const char *folder, const char *name)
     TRY(smk_slots_list(s, folder, &all));
     for (size_t at = 0; at < all.size; at += SMK_SLOT) {
         if (strncmp((const char *)all.data + at, name, LIMIT_SMK_NAME) == 0) {
+            if (s->options.dry_run) {
+                return output_preview(s, "delete the SMK backup %s", path);
+            }
             return unlink(path) == 0 ? ERR_OK : shell_say(s, ERR_REFUSED, "%s: %s", path, strerror(errno));
         }
     }

@@ -135,6 +135,9 @@ enum err shell_zeroize(struct shell *s)
     struct shell_verb looks = *verb_admin(s->verb->name);
     const struct shell_ask ask = { .verb = &looks };
     looks.logins = "";
+    if (s->options.dry_run) {
+        return admin_verb_run(s);
+    }
     if (s->argument_count == 0 || (!s->seals && isatty(fileno(s->err)) == 1)) {
         const enum err e = admin_verb_ask(s, &ask, &r);
         if (s->argument_count == 0 || e != ERR_CONFIRM) {

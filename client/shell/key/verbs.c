@@ -123,16 +123,22 @@ static int name_object(const json_t *row, char *out, size_t size)
                     json_string_value(json_object_get(row, "object")), label);
 }
 
+#define NAMES 1024u
+static const char *name_objects(const json_t *rows, char list[NAMES])
+{
+    size_t used = 0;
+    for (size_t i = 0; i < json_array_size(rows) && used < NAMES - 2; i++) {
+        used += (size_t)snprintf(list + used, NAMES - used, "%s", i == 0 ? "" : ", ");
+        used += (size_t)name_object(json_array_get(rows, i), list + used, NAMES - used);
+    }
+    return list;
+}
+
 static enum err say_several(struct shell *s, const json_t *rows)
 {
-    char list[1024] = "";
-    size_t used = 0;
-    for (size_t i = 0; i < json_array_size(rows) && used < sizeof(list) - 2; i++) {
-        used += (size_t)snprintf(list + used, sizeof(list) - used, "%s", i == 0 ? "" : ", ");
-        used += (size_t)name_object(json_array_get(rows, i), list + used, sizeof(list) - used);
-    }
+    char list[NAMES] = "";
     return shell_say(s, ERR_USAGE, "'%s' stands for several keys, and nothing was destroyed: give the object id of one: %s",
-                     s->argument[1], list);
+                     s->argument[1], name_objects(rows, list));
 }
 
 static enum err destroy_one(struct shell *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE], const uint8_t object_id[ID_SIZE], const json_t *row)
@@ -158,6 +164,10 @@ static enum err destroy_all(struct shell *s, struct ringkeep_client *c, const ui
     TRY(key_match_find(s, c, id, m));
     if (!is_one_key(m->rows)) {
         return say_several(s, m->rows);
+    }
+    if (s->options.dry_run) {
+        char list[NAMES] = "";
+        return output_preview(s, "destroy %s", name_objects(m->rows, list));
     }
     for (size_t i = 0; i < m->count; i++) {
         TRY(destroy_one(s, c, id, m->found[i], json_array_get(m->rows, i)));

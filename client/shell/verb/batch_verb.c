@@ -255,8 +255,8 @@ static enum err prepare(struct batch *b)
     if (s->options.identity != NULL && strcmp(s->options.identity, "dual") == 0) {
         b->set.role = ROLE_KRSO; /* who makes the KRCO */
     }
-    if (s->options.policy_template != NULL) {
-        TRY(policy_text_template(s, s->options.policy_template, POLICY_OF_KEYRING, &changes));
+    TRY(policy_text_given(s, POLICY_OF_KEYRING, &changes));
+    if (changes.count > 0) {
         TRY(policy_verbs_fit(s, &changes));
         b->template = bytes_of(b->policies, policy_change_encode(&changes, b->policies));
     }

@@ -10,7 +10,10 @@ enum err shell_lend(struct shell *s)
     struct shell_ask ask = { .verb = verb_admin(s->verb->name),
                              .argument = s->argument,
                              .argument_count = s->argument_count };
-    if (s->options.lasting != NULL && s->argument_count < 2) {
+    if (s->options.lasting != NULL && s->argument_count > 1) {
+        return shell_say(s, ERR_USAGE, "the duration is given twice: as an argument and by --for");
+    }
+    if (s->options.lasting != NULL) {
         ask.extra[0] = (struct shell_extra){ "for", { NULL, 0 }, s->options.lasting };
         ask.extra_count = 1;
     }

@@ -268,3 +268,20 @@ enum err policy_text_export(const struct policy_set *hsm, const struct policy_se
     TRY(export_section(POLICY_OF_HSM, "[hsm]\n", hsm, out));
     return keyring == NULL ? ERR_OK : export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
 }
+
+enum err policy_text_given(struct shell *s, enum policy_scope scope, struct policy_changes *out)
+{
+    struct policy_changes template = { .count = 0 };
+    out->count = 0;
+    if (s->options.policy_count > 0) {
+        TRY(policy_text_options(s, scope, out));
+    }
+    if (s->options.policy_template != NULL) {
+        TRY(policy_text_template(s, s->options.policy_template, scope, &template));
+    }
+    for (unsigned i = 0; i < template.count; i++) {
+        const enum err e = policy_change_add(out, template.row[i].number, template.row[i].value);
+        TRY(e == ERR_EXISTS ? ERR_OK : e);
+    }
+    return ERR_OK;
+}

@@ -14,6 +14,10 @@ enum err policy_text_template(struct shell *s,
                               const char *path,
                               enum policy_scope scope,
                               struct policy_changes *out) MUST_USE;
+/* The policies of --policy-template, with those of --policy on top. With neither option,
+ * out->count is 0. */
+enum err policy_text_given(struct shell *s, enum policy_scope scope, struct policy_changes *out)
+    MUST_USE;
 /* "[hsm]" and its lines, number = value  # name; keyring NULL: not that section. */
 enum err policy_text_export(const struct policy_set *hsm,
                             const struct policy_set *keyring,

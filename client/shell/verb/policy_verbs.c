@@ -401,7 +401,7 @@ enum err shell_policy_set(struct shell *s)
 {
     struct setting x = { .scope = s->options.keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING };
     if (s->options.policy_template != NULL) {
-        TRY(policy_text_template(s, s->options.policy_template, x.scope, &x.changes));
+        TRY(policy_text_given(s, x.scope, &x.changes));
     } else {
         TRY(policy_text_options(s, x.scope, &x.changes));
     }

@@ -82,6 +82,23 @@ enum err shell_role_set(struct shell *s)
     return ERR_OK;
 }
 
+static enum err preview_remove(struct shell *s,
+                               struct ringkeep_client *c,
+                               const uint8_t id[ID_SIZE],
+                               unsigned role)
+{
+    struct ringkeep_role row[ROLE_ROWS];
+    size_t count = 0;
+    const enum err e = (enum err)ringkeep_roles(c, id, row, ROLE_ROWS, &count);
+    for (size_t i = 0; e == ERR_OK && i < count && i < ROLE_ROWS; i++) {
+        if (row[i].role == role) {
+            return output_preview(s, "remove the role %s of keyring %s and end all its sessions",
+                                  role_name(role), s->argument[0]);
+        }
+    }
+    return client_use_fail(s, e == ERR_OK ? ERR_NOTFOUND : e, "role remove");
+}
+
 enum err shell_role_remove(struct shell *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -90,6 +107,9 @@ enum err shell_role_remove(struct shell *s)
     TRY(take_role(s, ROLE_LCO, &role));
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[0], id));
+    if (s->options.dry_run) {
+        return preview_remove(s, c, id, role);
+    }
     TRY(login_above(s, c, id, role));
     const enum err e = (enum err)ringkeep_remove_role(c, id, role);
     if (e != ERR_OK) {

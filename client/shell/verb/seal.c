@@ -33,6 +33,7 @@ enum err shell_seal(struct shell *s)
     memmove(inner.argument, s->argument + used, inner.argument_count * sizeof(s->argument[0]));
     TRY(options_count(&inner));
     inner.seals = true;
+    TRY(options_check(&inner));
     const enum err e = inner.verb->run == NULL ? admin_verb_run(&inner) : inner.verb->run(&inner);
     return inner.sealed ? ERR_OK : e;
 }

@@ -147,6 +147,20 @@ static enum err make_member(struct setup *x)
     return tell(x);
 }
 
+/* Some options apply only to a new cluster, and one only to a member that joins. */
+static enum err check_options(const struct setup *x)
+{
+    const struct shell_options *o = &x->s->options;
+    if (x->token == NULL && o->reader) {
+        return shell_say(x->s, ERR_USAGE, "setup: --reader is for a member that joins by a token");
+    }
+    if (x->token != NULL && (o->invites != NULL || o->domain_out != NULL)) {
+        return shell_say(x->s, ERR_USAGE,
+                         "setup: --invites and --domain-out are for a new cluster, not for a join");
+    }
+    return ERR_OK;
+}
+
 enum err shell_setup(struct shell *s)
 {
     struct setup x = { .s = s };
@@ -155,6 +169,7 @@ enum err shell_setup(struct shell *s)
             : shell_say(s, ERR_USAGE,
                         "setup writes files of this machine: run it there, without --via"));
     TRY(setup_ask(&x));
+    TRY(check_options(&x));
     TRY(setup_place(&x));
     const enum err e = make_member(&x);
     setup_passwords_wipe(s);

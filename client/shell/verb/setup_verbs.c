@@ -22,18 +22,15 @@ static struct shell_ask ask_of(const struct shell *s)
     return ask;
 }
 
-/* --policy-template, and --policy of a core: what it begins with. */
+/* The policies that a core or a keyring begins with. */
 static enum err add_template(struct shell *s,
                              enum policy_scope scope,
                              uint8_t out[LIMIT_POLICY_CHANGES],
                              struct shell_ask *ask)
 {
     struct policy_changes changes;
-    if (s->options.policy_template != NULL) {
-        TRY(policy_text_template(s, s->options.policy_template, scope, &changes));
-    } else if (s->options.policy_count > 0 && scope == POLICY_OF_HSM) {
-        TRY(policy_text_options(s, scope, &changes));
-    } else {
+    TRY(policy_text_given(s, scope, &changes));
+    if (changes.count == 0) {
         return ERR_OK;
     }
     TRY(scope == POLICY_OF_KEYRING ? policy_verbs_fit(s, &changes) : ERR_OK);

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The answer of a dry run, and the previews that need nothing from their command's own file. */
+#include "appliance/admin/preview.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/admin/find.h"
+#include "appliance/admin/handlers.h"
+#include "appliance/backup/backup.h"
+
+#include <command.pb-c.h>
+
+void admin_preview(struct admin_request *r, const char *format, ...)
+{
+    char text[LIMIT_PREVIEW];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    admin_text(r, "would", text);
+    admin_done(r);
+}
+
+/* -- clients ---------------------------------------------------------------------------------- */
+
+static enum err count_assignment(void *arg, struct bytes key, const Ringkeep__AssignmentRow *row)
+{
+    (void)key;
+    (void)row;
+    ++*(unsigned *)arg;
+    return ERR_OK;
+}
+
+void admin_client_revoke_preview(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t client[32];
+    unsigned count = 0;
+    if (!admin_view(r, &view, NULL) || !admin_find_client(r, view, client)) {
+        return;
+    }
+    const enum err e =
+        query_each_assignment(view, bytes_of(client, sizeof client), count_assignment, &count);
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return;
+    }
+    admin_preview(r, "revoke client %s permanently; keyrings assigned to it: %u",
+                  admin_argument(r, "client"), count);
+}
+
+void admin_keyring_unassign_preview(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t client[32], keyring[ID_SIZE];
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, keyring) ||
+        !admin_find_client(r, view, client)) {
+        return;
+    }
+    const enum err e = query_assigned(view, client, keyring);
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return;
+    }
+    admin_preview(r, "stop client %s from using keyring %s", admin_argument(r, "client"),
+                  admin_argument(r, "keyring"));
+}
+
+/* -- the core --------------------------------------------------------------------------------- */
+
+static void preview_erasure(struct admin_request *r, const char *what)
+{
+    char fate[256];
+    backups_smk_fate(r->a, fate, sizeof fate);
+    admin_preview(r, "erase %s of this core%s%s", what, fate[0] == '\0' ? "" : ". ", fate);
+}
+
+void admin_hsm_zeroize_preview(struct admin_request *r)
+{
+    preview_erasure(r, "the SMK, the roles and the identity");
+}
+
+void admin_hsm_factory_reset_preview(struct admin_request *r)
+{
+    preview_erasure(r, "the SMK, the roles, the identity and the policies");
+}

@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Every destructive command has a dry run that changes nothing, on the command line, in the shell and
+# over REST. No option or field is ignored silently, and `keyring create` obeys --policy.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+MEMBERS=2 t "two members are up" up
+po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)") demo=(--pin-file "$(pin demo)")
+URL=https://127.0.0.1:$((8443 + BASE))/api/v1
+(umask 077 && echo the-first-password >"$DIR/first")
+fill() {
+    printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
+    stop_member m1 && start_member m1 && wait_ok 60 "m1" member_is m1 authorized && mkdir "$DIR/safe" &&
+        client key generate demo --type ec:P-256 --label k --id 01 "${demo[@]}" &&
+        client role set demo cu "${demo[@]}" --new-pin-file "$DIR/first" &&
+        admin m1 affinity create north "${po[@]}" && admin m1 affinity add north m1 "${po[@]}" &&
+        admin m1 account define-role viewer status "${po[@]}" && admin m1 account create rita admin "${po[@]}" &&
+        admin m1 --json account add-token rita "${po[@]}" >"$DIR/token" &&
+        admin m1 smk backup "$DIR/safe/one" "${po[@]}" &&
+        admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}" && admin m1 backup create
+}
+t "the cluster has something of every kind" fill
+state() {
+    local list
+    for list in "keyring list" "client list" "keyring clients demo" "affinity list" "account list" "account roles" "backup list" \
+        "smk list $DIR/safe" "hsm roles"; do
+        # shellcheck disable=SC2086
+        admin m1 $list
+    done
+    admin m1 --json member list | json '[r["name"] for r in d["rows"]]'
+    client role list demo && client key list demo "${demo[@]}"
+}
+state >"$DIR/before" 2>&1
+would() { # would PATTERN COMMAND...: no password is given
+    refused_text 0 "^would .*$1" "${@:2}" --dry-run </dev/null
+}
+t "keyring delete" would "recovered for 7 days" admin m1 keyring delete demo delete
+t "keyring delete destroy" would "demo and its 2 objects permanently" admin m1 keyring delete demo destroy "${co[@]}"
+t "keyring unassign" would "demo-client from using keyring demo" admin m1 keyring unassign demo demo-client
+t "client revoke" would "demo-client permanently" admin m1 client revoke demo-client "${po[@]}"
+t "member remove" would "m2 .*erase its keys" admin m1 member remove m2 "${po[@]}"
+t "member remove --for-cause" would "m2 .*keep the SMK" admin m1 member remove m2 --for-cause
+t "member delete fails as the command would" refused_text 1 "it answers" admin m1 member delete m2 --dry-run
+t "affinity delete" would north admin m1 affinity delete north
+t "affinity remove" would "m1 from affinity group north" admin m1 affinity remove north m1
+t "affinity remove of a member that is not in the group" refused 5 admin m1 affinity remove north m2 --dry-run
+t "account delete" would "account rita" admin m1 account delete rita
+t "account remove-key" would "from account rita" admin m1 account remove-key rita "$(json 'd["id"]' <"$DIR/token")"
+t "account delete-role" would viewer admin m1 account delete-role viewer
+t "backup delete" would "delete the backup" admin m1 backup delete "$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')"
+t "hsm zeroize" would "the SMK" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+t "hsm factory-reset" would "the policies" admin m1 hsm factory-reset
+t "smk delete" would "safe/one" admin m1 smk delete "$DIR/safe/one"
+t "key destroy" would "private key" client key destroy demo 01 "${demo[@]}"
+t "role remove" would "role cu" client role remove demo cu "${demo[@]}"
+t "a keyring that does not exist" refused 5 admin m1 keyring delete nope destroy --dry-run
+in_shell() { admin m1 shell <<<"$1"; }
+t "a dry run in the shell" refused_text 0 "^would destroy" in_shell "keyring delete demo destroy --dry-run --co-pin-file $(pin co)"
+
+t "a command without a dry run refuses it" refused_text 2 "has no option --dry-run" admin m1 affinity create south --dry-run "${po[@]}"
+t "also in the shell" refused_text 2 "has no option --label" in_shell "affinity create south --label x --po-pin-file $(pin po)"
+t "and when it is sealed for REST" refused_text 2 "has no option --dry-run" admin m1 seal affinity create south --dry-run "${po[@]}"
+t "a command that only reads warns" refused_text 0 "warning: keyring list ignores the option --label" admin m1 keyring list --label x
+
+post() { # post PATH BODY
+    curl -s --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$DIR/token")" \
+        -H 'Content-Type: application/json' --data-binary "$2" -w '%{http_code}\n' "$URL/$1" | tr -d '\n'
+}
+sealed() { admin m1 seal keyring delete demo destroy "${co[@]}" | json "json.dumps({**d, $1})"; }
+t "a dry run over REST" refused_text 0 '"would": "destroy.*200$' post keyring/delete "$(sealed '"dry_run": True')"
+t "a misspelt field is refused" refused_text 0 "does not take 'dryrun'.*400$" post keyring/delete "$(sealed '"dryrun": True')"
+t "so is one in the URL" refused_text 0 'not in the URL.*400$' post 'keyring/delete?dry_run=true' "$(sealed '')"
+t "and a second way to name clients" refused_text 0 "either 'client' or 'clients'.*400$" \
+    post keyring/assign '{"keyring": "demo", "client": "a", "clients": "b"}'
+unchanged() { state 2>&1 | diff "$DIR/before" -; }
+t "nothing has changed" unchanged
+
+create() { admin m1 keyring create "$@" "${co[@]}" --password-pin-file "$DIR/first"; }
+has() { is "$(admin m1 --json policy list "$1" | json "[r['value'] for r in d['rows'] if r['name'] == '$2'][0]")" "$3"; }
+obeys() { create one --policy strict=2 && has one strict 2; }
+t "keyring create obeys --policy" obeys
+obeys_many() { create many --count 2 --policy strict=2 && has many-2 strict 2; }
+t "also with --count" obeys_many
+printf '[keyring]\n52 = 1\n53 = 9\n' >"$DIR/template"
+overrides() { create both --policy-template "$DIR/template" --policy strict=2 && has both strict 2 && has both max_stale 9; }
+t "--policy overrides a template" overrides
+e2e_finish
