@@ -24,9 +24,6 @@ struct lane_rsa {
     uint64_t half[5][LANES_RSA_WORDS / 2]; /* p, q, dp, dq, qi */
     uint8_t in[LANES_RSA_BYTES], out[LANES_RSA_BYTES], back[LANES_RSA_BYTES];
 };
-struct lane_x25519 {
-    uint8_t private[32], public[32], out[64];
-};
 
 enum lane_step { LANE_ALONE, LANE_OPEN, LANE_NOTED, LANE_KNOWN };
 struct lane {
@@ -40,7 +37,6 @@ struct lane {
     union {
         struct lane_ec ec;
         struct lane_rsa rsa;
-        struct lane_x25519 x25519;
     } of;
 };
 
@@ -99,10 +95,5 @@ void lanes_ec_pair(struct lanes *all, struct lane *const lane[LANES]);
 bool lane_rsa_note(struct lane *l, const struct lane_question *q);
 void lanes_rsa_sign(struct lanes *all, struct lane *const lane[LANES]);
 void lanes_rsa_recover(struct lanes *all, struct lane *const lane[LANES]);
-
-bool lane_x25519_note(struct lane *l, const struct lane_question *q);
-void lanes_x25519_agree(struct lanes *all, struct lane *const lane[LANES]);
-enum err lanes_x25519_draw(struct lane *const lane[LANES]) MUST_USE;
-void lanes_x25519_pair(struct lanes *all, struct lane *const lane[LANES]);
 
 #endif

@@ -27,6 +27,9 @@
             lane_rsa_note, NULL, lanes_rsa_recover                                                 \
     }
 
+/* Curve25519 is left to OpenSSL. crypto-mb 2021.12 computes wrong X25519 secrets for some peer
+ * keys (u = p - 17) and accepts the low-order point p - 1. Its Ed25519 accepts signatures whose
+ * second half is not below the order, and Debian's build of it computes wrong ones. */
 static const struct lanes_kind kinds[] = {
     CURVE(P256, 3, 4, 3),
     CURVE(P384, 2, 2, 2),
@@ -34,10 +37,6 @@ static const struct lanes_kind kinds[] = {
     MODULUS(2048),
     MODULUS(3072),
     MODULUS(4096),
-    { "X25519 pair", LANES_PAIR, SEAL_KEY_MONTGOMERY, SEAL_CURVE_X25519, 2, 0, lane_x25519_note,
-      lanes_x25519_draw, lanes_x25519_pair },
-    { "X25519 agreement", LANES_AGREE, SEAL_KEY_MONTGOMERY, SEAL_CURVE_X25519, 2, 0,
-      lane_x25519_note, NULL, lanes_x25519_agree },
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 _Static_assert(KINDS == LANES_KINDS && KINDS <= 32, "a bit each");

@@ -59,7 +59,7 @@ bool lane_result(const struct lane *l, enum lanes_op op, struct bytes *out);
 /* Known answers at the edges of each kind; one that fails is not used from then on, and the log
  * says so. `spoiled`: one whose answer is made wrong first, for tests; LANES_KINDS: none. Gives how
  * many failed. */
-#define LANES_KINDS 20u
+#define LANES_KINDS 18u
 unsigned lanes_selftest(struct lanes *l, unsigned spoiled);
 
 #endif

@@ -30,8 +30,6 @@ static const struct {
     { "mbx_RSA_private_crt_Method", AT(rsa_private_method) },
     { "mbx_RSA_pub65537_Method", AT(rsa_public_method) },
     { "mbx_RSA_Method_BufSize", AT(rsa_scratch) },
-    { "mbx_x25519_mb8", AT(x25519_agree) },
-    { "mbx_x25519_public_key_mb8", AT(x25519_public) },
 };
 
 /* A pointer to a function from one to data: ISO C has no cast for it. */

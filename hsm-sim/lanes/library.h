@@ -32,8 +32,6 @@ struct lanes_library {
     const struct lanes_method *(*rsa_private_method)(int bits);
     const struct lanes_method *(*rsa_public_method)(int bits); /* exponent 65537 */
     int (*rsa_scratch)(const struct lanes_method *method);
-    uint32_t (*x25519_agree)(lanes_data_out shared, lanes_data private, lanes_data public);
-    uint32_t (*x25519_public)(lanes_data_out public, lanes_data private);
 };
 static inline bool lanes_status_good(uint32_t status, unsigned lane)
 {

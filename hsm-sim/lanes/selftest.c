@@ -103,10 +103,6 @@ static void set_drawn(struct lane *l, unsigned i)
     const struct lanes_kind *k = l->kind;
     uint8_t edge[LANES_EC_BYTES];
     const size_t n = private_size(k);
-    if (k->type != SEAL_KEY_EC) {
-        put_edge(i, n, l->of.x25519.out);
-        return;
-    }
     uint64_t *number = k->op == LANES_PAIR ? l->of.ec.scalar : l->of.ec.nonce;
     put_edge(k->op == LANES_PAIR ? i : 3 * i + 1, n, edge);
     lanes_words(bytes_of(edge, n), number);
@@ -184,8 +180,6 @@ static const char *const answers[LANES_KINDS] = {
     "b96c23cff53c1d08a89b5d4f3ecd1ec869b0767524a225beb066b63d373154d1", /* verification */
     "c476792613466220147f2b0314fc14b6df5beceab5377b03243326131d6a75dd", /* RSA-4096 signature */
     "1be99966d4f21442f7810e3d3efabde3b0178e3b093e61dd504bc5db371869d5", /* verification */
-    "c76d60a9828e09066e068f6a90852f66a1541ba9a1f94901b500e5e848a7d77a", /* X25519 pair */
-    "3b901cd6a1b44314d9ed2fc0dd22626a5a408fce75c70355b194d963ca6c4a9b", /* agreement */
 };
 
 static bool passes(struct lanes *all,

@@ -24,15 +24,12 @@ struct gather {
  * key is shows once it is opened. */
 static unsigned family_of(const struct core_request *r)
 {
-    static const uint64_t pairs[] = { CKM_EC_KEY_PAIR_GEN, CKM_EC_MONTGOMERY_KEY_PAIR_GEN };
     const struct mech_row *row = mech_find(r->mechanism);
     if (!core_deaths_may_repeat(r)) {
         return 0; /* it is run twice */
     }
-    for (unsigned i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        if (r->verb == CORE_GENERATE_PAIR && r->mechanism == pairs[i]) {
-            return CORE_GENERATE_PAIR << 8 | (i + 1);
-        }
+    if (r->verb == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
+        return CORE_GENERATE_PAIR << 8 | 1;
     }
     const bool by_row = r->verb == CORE_SIGN || r->verb == CORE_VERIFY || r->verb == CORE_DERIVE;
     if (!by_row || row == NULL ||

@@ -247,43 +247,6 @@ Test(hsm_lanes, new_pairs_belong_together)
     }
 }
 
-Test(hsm_lanes, x25519_agrees_with_openssl)
-{
-    static uint8_t material[LANES][64];
-    static struct key_info key[LANES];
-    const struct key_info kind = { .type = SEAL_KEY_MONTGOMERY, .bits = SEAL_CURVE_X25519 };
-    struct lane_question q[LANES];
-    for (unsigned i = 0; i < LANES; i++) {
-        q[i] = (struct lane_question){ .op = LANES_PAIR, .key = &kind };
-    }
-    ask(q, LANES);
-    for (unsigned i = 0; i < LANES; i++) {
-        uint8_t public[32];
-        cr_assert_eq(fastkey_ecx_public(m.ecx, SEAL_CURVE_X25519, bytes_of(out[i], 32), public),
-                     ERR_OK);
-        cr_expect(bytes_equal(bytes_of(public, 32), bytes_of(out[i] + 32, 32)));
-        memcpy(material[i], out[i], 64);
-        key[i] = kind;
-        key[i].class = SEAL_CLASS_PRIVATE;
-        key[i].material = bytes_of(material[i], 64);
-    }
-    for (unsigned i = 0; i < LANES; i++) {
-        q[i] = (struct lane_question){ LANES_AGREE, &key[i],
-                                       bytes_of(material[(i + 1) % LANES] + 32, 32), none, false };
-    }
-    static const uint8_t zero[32];
-    q[5].input = bytes_of(zero, 32); /* of small order */
-    ask(q, LANES);
-    for (unsigned i = 0; i < LANES; i++) {
-        uint8_t z[32];
-        const enum err e =
-            fastkey_ecx_derive(m.ecx, SEAL_CURVE_X25519, key[i].material, q[i].input, z);
-        cr_expect_eq(e, i == 5 ? ERR_ATTRIBUTE : ERR_OK);
-        cr_expect_eq(error[i], i == 5 ? ERR_NOTFOUND : ERR_OK);
-        cr_expect(i == 5 || bytes_equal(bytes_of(z, 32), bytes_of(out[i], 32)));
-    }
-}
-
 /* -- RSA --------------------------------------------------------------------------------------- */
 
 static bool goes_on(void *arg)

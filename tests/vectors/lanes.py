@@ -93,34 +93,7 @@ def rsa(bits, below):
     answer("verification", data)
 
 
-# -- RFC 7748 --------------------------------------------------------------------------------
-P = 2**255 - 19
-
-
-def clamp(b):
-    return (int.from_bytes(b, "little") & (2**254 - 8)) | 2**254
-
-
-def x25519(private, public):
-    k, x1 = clamp(private), int.from_bytes(public, "little") % 2**255
-    x2, z2, x3, z3 = 1, 0, x1, 1
-    for t in range(254, -1, -1):
-        if k >> t & 1:
-            x2, z2, x3, z3 = x3, z3, x2, z2
-        a, b, c, d = x2 + z2, x2 - z2, x3 + z3, x3 - z3
-        e = a * a - b * b
-        x3, z3 = (d * a + c * b) ** 2 % P, x1 * (d * a - c * b) ** 2 % P
-        x2, z2 = a * a * b * b % P, e * (a * a + 121665 * e) % P
-        if k >> t & 1:
-            x2, z2, x3, z3 = x3, z3, x2, z2
-    return (x2 * pow(z2, -1, P) % P).to_bytes(32, "little")
-
-
 for curve in CURVES:
     curve.answers()
 for bits, below in ((2048, (105, 179)), (3072, (3453, 4977)), (4096, (1557, 2543))):
     rsa(bits, below)
-seeds = [edge(i, 32) for i in range(LANES)]
-points = [x25519(s, (9).to_bytes(32, "little")) for s in seeds]
-answer("X25519 pair", [s + q for s, q in zip(seeds, points)])
-answer("agreement", [x25519(seeds[i % 7], points[(i + 1) % LANES]) for i in range(LANES)])
