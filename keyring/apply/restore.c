@@ -96,42 +96,33 @@ static enum err take_shelf(struct apply *a, struct bytes key, struct bytes value
 static enum err take_plain(
     struct apply *a, enum store_table table, struct bytes key, struct bytes value, bool write)
 {
-    if (table != STORE_DESTROYED) {
+    if (rows_are_messages(table)) {
         ROW_SCOPED ProtobufCMessage *row = NULL;
         TRY(rows_unpack(table, value, &row));
     }
     return write ? store_txn_put(a->t, table, key, value) : ERR_OK;
 }
 
-#define NAME 0xffu /* a key that is a text */
-static const struct {
-    size_t key;
-    enum store_table table;
-    enum err (*take)(struct apply *a, struct bytes key, struct bytes value, bool write);
-} takers[] = {
-    [EXPORT_CLIENT] = { 32, STORE_CLIENTS, take_client },
-    [EXPORT_ASSIGNMENT] = { 32 + ID_SIZE, STORE_ASSIGNMENTS, NULL },
-    [EXPORT_LOGIN] = { ID_SIZE + 1, STORE_LOGINS, NULL },
-    [EXPORT_AFFINITY] = { 8, STORE_AFFINITY, NULL },
-    [EXPORT_DESTROYED] = { 8 + 2 * (size_t)ID_SIZE, STORE_DESTROYED, NULL },
-    [EXPORT_OBJECT] = { 2 * (size_t)ID_SIZE, STORE_OBJECTS, take_object },
-    [EXPORT_SHELF] = { ID_SIZE, STORE_SHELF, take_shelf },
-    [EXPORT_ACCOUNT_ROLE] = { NAME, STORE_ACCOUNT_ROLES, NULL },
-    [EXPORT_ACCOUNT] = { NAME, STORE_ACCOUNTS, NULL },
-    [EXPORT_KEYRING] = { ID_SIZE, STORE_KEYRINGS, take_keyring },
+/* Tables whose rows need more than being stored: a check, or rows derived from them. */
+typedef enum err (*taker)(struct apply *a, struct bytes key, struct bytes value, bool write);
+static const taker takers[STORE_TABLES] = {
+    [STORE_CLIENTS] = take_client,
+    [STORE_OBJECTS] = take_object,
+    [STORE_SHELF] = take_shelf,
+    [STORE_KEYRINGS] = take_keyring,
 };
 
 /* Looked at, or written. What cannot be unpacked was never a row of ours: no member's trouble. */
 static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
 {
     const struct bytes key = apply_bytes(r->key), value = apply_bytes(r->value);
-    const size_t wanted = r->table < sizeof(takers) / sizeof(takers[0]) ? takers[r->table].key : 0;
-    if (wanted == 0 || (wanted == NAME ? key.size == 0 || key.size > LIMIT_ACCOUNT : wanted != key.size)) {
+    const struct export_kind *kind = export_kind_of(r->table);
+    if (kind == NULL || kind->table == STORE_CLUSTER || key.size < kind->key_min ||
+        key.size > kind->key_max) {
         return ERR_MALFORMED;
     }
-    const enum err e = takers[r->table].take != NULL
-                           ? takers[r->table].take(a, key, value, write)
-                           : take_plain(a, takers[r->table].table, key, value, write);
+    const enum err e = takers[kind->table] != NULL ? takers[kind->table](a, key, value, write)
+                                                   : take_plain(a, kind->table, key, value, write);
     return !write && (e == ERR_CORRUPT || e == ERR_VERSION) ? ERR_MALFORMED : e;
 }
 

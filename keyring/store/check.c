@@ -390,7 +390,11 @@ static enum err check_row(struct walk *w,
     if (store_table_replicated(table)) {
         digest_sum_add(w->digest, store_table_name(table), key, value);
     }
-    return checks[table] == NULL ? ERR_OK : checks[table](w, key, value);
+    if (checks[table] != NULL) {
+        return checks[table](w, key, value);
+    }
+    ROW_SCOPED ProtobufCMessage *row = NULL;
+    return rows_are_messages(table) ? rows_unpack(table, value, &row) : ERR_OK;
 }
 
 static enum err check_table(struct walk *w, enum store_table table)

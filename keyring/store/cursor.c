@@ -9,30 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The names lie in data.mdb and in the digest: never changed. */
-static const char *const table_names[STORE_TABLES] = {
-    [STORE_META] = "meta",
-    [STORE_CLUSTER] = "cluster",
-    [STORE_MEMBERS] = "members",
-    [STORE_KEYRINGS] = "keyrings",
-    [STORE_LABELS] = "labels",
-    [STORE_OBJECTS] = "objects",
-    [STORE_HANDLES] = "handles",
-    [STORE_CLIENTS] = "clients",
-    [STORE_ASSIGNMENTS] = "assignments",
-    [STORE_INVITES] = "invites",
-    [STORE_OUTCOMES] = "outcomes",
-    [STORE_OUTCOME_ORDER] = "outcome_order",
-    [STORE_LOGINS] = "logins",
-    [STORE_DOOMED] = "doomed",
-    [STORE_NAMES] = "names",
-    [STORE_LEASES] = "leases",
-    [STORE_AFFINITY] = "affinity",
-    [STORE_SHELF] = "shelf",
-    [STORE_ACCOUNTS] = "accounts",
-    [STORE_ACCOUNT_ROLES] = "account_roles",
-    [STORE_CHANGES] = "changes",
-    [STORE_DESTROYED] = "destroyed",
+static const struct {
+    const char *name;
+    bool in_digest;
+} tables[STORE_TABLES] = {
+#define RECORDS(id, name, ...) [STORE_##id] = { name, true },
+#define RAW(id, name, backup, digest) [STORE_##id] = { name, digest },
+#include "keyring/store/tables.def"
 };
 
 static uint8_t empty_key[1] = { 0 };
@@ -50,12 +33,12 @@ struct store_cursor {
 const char *store_table_name(enum store_table table)
 {
     assert(table < STORE_TABLES);
-    return table_names[table];
+    return tables[table].name;
 }
 
 bool store_table_replicated(enum store_table table)
 {
-    return table != STORE_META && table != STORE_OUTCOME_ORDER && table != STORE_CHANGES;
+    return tables[table].in_digest;
 }
 
 static MDB_val value_in(struct bytes b)

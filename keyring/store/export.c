@@ -25,34 +25,37 @@ static enum err give(const struct walk *w, unsigned table, struct bytes key, con
     return w->cb(w->arg, table, key, buf_bytes(&packed));
 }
 
-static enum err each_plain(const struct walk *w,
-                           enum store_table table,
-                           unsigned number,
-                           struct bytes prefix)
+static const struct export_kind kinds[] = {
+#define BACKUP(kind, number, min, max) [number] = { .key_min = (min), .key_max = (max), IN_TABLE
+#define IN_TABLE(id) .table = (id) },
+#define NO_BACKUP(id)
+#define RECORDS(id, name, backup, ...) backup(STORE_##id)
+#define RAW(id, name, backup, digest) backup(STORE_##id)
+#include "keyring/store/tables.def"
+};
+#define KINDS (sizeof kinds / sizeof kinds[0])
+
+const struct export_kind *export_kind_of(unsigned number)
 {
-    STORE_CURSOR_SCOPED *cursor = NULL;
-    struct bytes key, value;
-    enum err e = store_cursor_open(w->v, table, prefix, bytes_of(NULL, 0), &cursor);
-    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        TRY(w->cb(w->arg, number, key, value));
-    }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    return number < KINDS && kinds[number].table != STORE_META ? &kinds[number] : NULL;
 }
 
 /* -- rows that are cleaned ------------------------------------------------------------------- */
 
-static enum err give_login(void *arg, struct bytes key, const Ringkeep__LoginRow *old)
+static enum err give_login(struct walk *w, struct bytes key, const void *message)
 {
+    const Ringkeep__LoginRow *old = message;
     Ringkeep__LoginRow row = *old;
     row.n_pending = 0;
-    return row.failed == 0 && !row.has_wait_until_s ? ERR_OK : give(arg, EXPORT_LOGIN, key, &row);
+    return row.failed == 0 && !row.has_wait_until_s ? ERR_OK : give(w, EXPORT_LOGIN, key, &row);
 }
 
-static enum err give_affinity(void *arg, struct bytes key, const Ringkeep__AffinityRow *old)
+static enum err give_affinity(struct walk *w, struct bytes key, const void *message)
 {
+    const Ringkeep__AffinityRow *old = message;
     Ringkeep__AffinityRow row = *old;
     row.n_members = 0;
-    return give(arg, EXPORT_AFFINITY, key, &row);
+    return give(w, EXPORT_AFFINITY, key, &row);
 }
 
 /* Objects whose keyring is gone wait for the sweep. */
@@ -69,46 +72,69 @@ static enum err find_keyring(struct walk *w, struct bytes object_key)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err give_object(void *arg, struct bytes key, const Ringkeep__ObjectRow *old)
+static enum err give_object(struct walk *w, struct bytes key, const void *message)
 {
-    struct walk *w = arg;
+    const Ringkeep__ObjectRow *old = message;
     Ringkeep__ObjectRow row = *old;
     row.pending = NULL;
     TRY(find_keyring(w, key));
     return w->there ? give(w, EXPORT_OBJECT, key, &row) : ERR_OK;
 }
 
-static enum err give_shelf(void *arg, struct bytes key, const Ringkeep__ShelfRow *old)
+static enum err give_shelf(struct walk *w, struct bytes key, const void *message)
 {
+    const Ringkeep__ShelfRow *old = message;
     Ringkeep__ShelfRow row = *old;
     Ringkeep__KeyringRow keyring = *old->keyring;
     keyring.changed_index = 0;
     row.keyring = &keyring;
-    return give(arg, EXPORT_SHELF, key, &row);
+    return give(w, EXPORT_SHELF, key, &row);
 }
 
-static enum err give_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *old)
+static enum err give_keyring(struct walk *w, struct bytes key, const void *message)
 {
+    const Ringkeep__KeyringRow *old = message;
     Ringkeep__KeyringRow row = *old;
     row.changed_index = 0;
-    return give(arg, EXPORT_KEYRING, key, &row);
+    return give(w, EXPORT_KEYRING, key, &row);
+}
+
+/* The rows of all other tables are exported as they are stored. */
+static enum err (*const filters[KINDS])(struct walk *w, struct bytes key, const void *message) = {
+    [EXPORT_LOGIN] = give_login, [EXPORT_AFFINITY] = give_affinity, [EXPORT_OBJECT] = give_object,
+    [EXPORT_SHELF] = give_shelf, [EXPORT_KEYRING] = give_keyring,
+};
+
+static enum err export_row(struct walk *w, unsigned number, struct bytes key, struct bytes value)
+{
+    ROW_SCOPED ProtobufCMessage *row = NULL;
+    if (filters[number] == NULL) {
+        return w->cb(w->arg, number, key, value);
+    }
+    TRY(rows_unpack(kinds[number].table, value, &row));
+    return filters[number](w, key, row);
+}
+
+static enum err export_table(struct walk *w, unsigned number, struct bytes prefix)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    struct bytes key, value;
+    enum err e = store_cursor_open(w->v, kinds[number].table, prefix, bytes_of(NULL, 0), &cursor);
+    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        TRY(export_row(w, number, key, value));
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 enum err export_rows(const struct store_view *v, export_cb cb, void *arg)
 {
     struct walk w = { .v = v, .cb = cb, .arg = arg };
-    const struct bytes all = bytes_of(NULL, 0);
-    TRY(each_plain(&w, STORE_CLUSTER, EXPORT_CLUSTER, all));
-    TRY(each_plain(&w, STORE_CLIENTS, EXPORT_CLIENT, all));
-    TRY(each_plain(&w, STORE_ASSIGNMENTS, EXPORT_ASSIGNMENT, all));
-    TRY(query_each_login(v, all, give_login, &w));
-    TRY(query_each_affinity(v, all, give_affinity, &w));
-    TRY(each_plain(&w, STORE_DESTROYED, EXPORT_DESTROYED, all));
-    TRY(query_each_object(v, all, give_object, &w));
-    TRY(query_each_shelf(v, all, give_shelf, &w));
-    TRY(each_plain(&w, STORE_ACCOUNT_ROLES, EXPORT_ACCOUNT_ROLE, all));
-    TRY(each_plain(&w, STORE_ACCOUNTS, EXPORT_ACCOUNT, all));
-    return query_each_keyring(v, all, give_keyring, &w);
+    for (unsigned number = 0; number < KINDS; number++) {
+        if (export_kind_of(number) != NULL) {
+            TRY(export_table(&w, number, bytes_of(NULL, 0)));
+        }
+    }
+    return ERR_OK;
 }
 
 enum err export_keyring(const struct store_view *v,
@@ -121,5 +147,5 @@ enum err export_keyring(const struct store_view *v,
     const struct bytes id = bytes_of(keyring_id, ID_SIZE);
     TRY(query_keyring(v, keyring_id, &row));
     TRY(give_keyring(&w, id, row));
-    return query_each_object(v, id, give_object, &w);
+    return export_table(&w, EXPORT_OBJECT, id);
 }

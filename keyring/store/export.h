@@ -6,21 +6,24 @@
 
 #include "keyring/store/store.h"
 
-/* In this order; within a table by key. Keyrings come last: without its row nobody sees an object.
- * The numbers stand in files. Keys are those of the store's tables. */
+/* The table numbers of a backup file, from tables.def. A file lists its tables in ascending order,
+ * and the rows of each by key. Keys are those of the store. */
 enum export_table {
-    EXPORT_CLUSTER = 1,
-    EXPORT_CLIENT = 2,
-    EXPORT_ASSIGNMENT = 3,
-    EXPORT_LOGIN = 4,
-    EXPORT_AFFINITY = 5,
-    EXPORT_DESTROYED = 6,
-    EXPORT_OBJECT = 7,
-    EXPORT_SHELF = 8,
-    EXPORT_ACCOUNT_ROLE = 9,
-    EXPORT_ACCOUNT = 10,
-    EXPORT_KEYRING = 11
+#define BACKUP(kind, number, min, max) EXPORT_##kind = (number),
+#define NO_BACKUP
+#define RECORDS(id, name, backup, ...) backup
+#define RAW(id, name, backup, digest) backup
+#include "keyring/store/tables.def"
+#undef BACKUP
+#undef NO_BACKUP
 };
+
+struct export_kind {
+    enum store_table table;
+    size_t key_min, key_max;
+};
+/* NULL: no table has this number. */
+const struct export_kind *export_kind_of(unsigned number);
 
 /* Another result than ERR_OK ends it and is given back. key and value are borrowed. */
 typedef enum err (*export_cb)(void *arg, unsigned table, struct bytes key, struct bytes value);

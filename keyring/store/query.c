@@ -262,21 +262,22 @@ static enum err next_row(struct store_cursor *c,
     return rows_unpack(table, value, out);
 }
 
-#define EACH(table, word, type)                                                                    \
+#define RECORDS(id, name, backup, word, type)                                                      \
     enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
                                query_each_##word##_cb cb, void *arg)                               \
     {                                                                                              \
         STORE_CURSOR_SCOPED *c = NULL;                                                             \
         struct bytes key;                                                                          \
-        enum err e = open_rows(v, table, prefix, &c);                                              \
+        enum err e = open_rows(v, STORE_##id, prefix, &c);                                         \
         while (e == ERR_OK) {                                                                      \
-            ROW_SCOPED struct type *row = NULL;                                                    \
-            e = next_row(c, table, &key, &row);                                                    \
+            ROW_SCOPED Ringkeep__##type *row = NULL;                                               \
+            e = next_row(c, STORE_##id, &key, &row);                                               \
             e = e == ERR_OK ? cb(arg, key, row) : e;                                               \
         }                                                                                          \
         return e == ERR_NOTFOUND ? ERR_OK : e;                                                     \
     }
-ROW_TABLES(EACH)
+#define RAW(...)
+#include "keyring/store/tables.def"
 
 static enum err hand_object(const struct store_view *v,
                             const uint8_t keyring_id[ID_SIZE],

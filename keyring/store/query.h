@@ -80,12 +80,13 @@ enum err query_account_role(const struct store_view *v,
  * prefix. With a keyring's prefix the objects of a deleted keyring are left out; without one
  * they may appear for a while. cb returns ERR_OK to go on, ERR_NOTFOUND to stop early without
  * error. */
-#define QUERY_EACH(table, word, type)                                                              \
+#define RECORDS(id, name, backup, word, type)                                                      \
     typedef enum err (*query_each_##word##_cb)(void *arg, struct bytes key,                        \
-                                               const struct type *row);                            \
+                                               const struct Ringkeep__##type *row);                \
     enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
                                query_each_##word##_cb cb, void *arg) MUST_USE;
-ROW_TABLES(QUERY_EACH)
+#define RAW(...)
+#include "keyring/store/tables.def"
 /* Objects of a keyring by ascending handle above after_handle, at most `limit`. */
 typedef enum err (*query_object_cb)(void *arg,
                                     const uint8_t object_id[ID_SIZE],

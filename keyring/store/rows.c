@@ -9,8 +9,17 @@
 #include "command.pb-c.h"
 #include "proto/frame.h"
 
-#define ROW_TYPE(table, word, type) [table] = &ringkeep__##word##_row__descriptor,
-static const ProtobufCMessageDescriptor *const row_types[STORE_TABLES] = { ROW_TABLES(ROW_TYPE) };
+static const ProtobufCMessageDescriptor *const row_types[STORE_TABLES] = {
+#define RECORDS(id, name, backup, word, type) [STORE_##id] = &ringkeep__##word##_row__descriptor,
+#define RAW(...)
+#include "keyring/store/tables.def"
+};
+
+bool rows_are_messages(enum store_table table)
+{
+    assert(table < STORE_TABLES);
+    return row_types[table] != NULL;
+}
 
 void rows_drop(void *message)
 {
@@ -49,12 +58,13 @@ static enum err get(const struct store_view *v, enum store_table table, struct b
     return rows_unpack(table, value, out);
 }
 
-#define GET(table, word, type)                                                                     \
-    enum err rows_get_##word(const struct store_view *v, struct bytes key, struct type **out)      \
+#define RECORDS(id, name, backup, word, type)                                                      \
+    enum err rows_get_##word(const struct store_view *v, struct bytes key, Ringkeep__##type **out) \
     {                                                                                              \
-        return get(v, table, key, out);                                                            \
+        return get(v, STORE_##id, key, out);                                                       \
     }
-ROW_TABLES(GET)
+#define RAW(...)
+#include "keyring/store/tables.def"
 
 enum err rows_put(struct store_txn *t,
                   enum store_table table,

@@ -7,23 +7,8 @@
 
 #include "keyring/store/store.h"
 
-/* Each table whose rows are messages, its word in the names of functions made from this
- * list (rows_get_keyring, query_each_keyring), and its row's type. */
-#define ROW_TABLES(X)                                                                              \
-    X(STORE_CLUSTER, cluster, Ringkeep__ClusterRow)                                                \
-    X(STORE_MEMBERS, member, Ringkeep__MemberRow)                                                  \
-    X(STORE_KEYRINGS, keyring, Ringkeep__KeyringRow)                                               \
-    X(STORE_OBJECTS, object, Ringkeep__ObjectRow)                                                  \
-    X(STORE_CLIENTS, client, Ringkeep__ClientRow)                                                  \
-    X(STORE_ASSIGNMENTS, assignment, Ringkeep__AssignmentRow)                                      \
-    X(STORE_INVITES, invite, Ringkeep__InviteRow)                                                  \
-    X(STORE_OUTCOMES, outcome, Ringkeep__OutcomeRow)                                               \
-    X(STORE_LOGINS, login, Ringkeep__LoginRow)                                                     \
-    X(STORE_LEASES, lease, Ringkeep__LeaseRow)                                                     \
-    X(STORE_AFFINITY, affinity, Ringkeep__AffinityRow)                                             \
-    X(STORE_SHELF, shelf, Ringkeep__ShelfRow)                                                       \
-    X(STORE_ACCOUNTS, account, Ringkeep__AccountRow)                                               \
-    X(STORE_ACCOUNT_ROLES, account_role, Ringkeep__AccountRoleRow)
+/* Whether the table's values are messages (RECORDS in tables.def). */
+bool rows_are_messages(enum store_table table);
 
 /* For pointers to row messages: ROW_SCOPED Ringkeep__KeyringRow *row = NULL; */
 #define ROW_SCOPED __attribute__((cleanup(rows_scope)))
@@ -34,11 +19,12 @@ void rows_drop(void *message); /* NULL is fine; wipes nothing: sealed data */
  * caller casts); set on success to a heap message. */
 enum err rows_unpack(enum store_table table, struct bytes value, void *out) MUST_USE;
 /* *out is a heap message. ERR_NOTFOUND. */
-#define ROWS_GET(table, word, type)                                                                \
-    struct type;                                                                                   \
-    enum err rows_get_##word(const struct store_view *v, struct bytes key, struct type **out)      \
-        MUST_USE;
-ROW_TABLES(ROWS_GET)
+#define RECORDS(id, name, backup, word, type)                                                      \
+    struct Ringkeep__##type;                                                                       \
+    enum err rows_get_##word(const struct store_view *v, struct bytes key,                         \
+                             struct Ringkeep__##type **out) MUST_USE;
+#define RAW(...)
+#include "keyring/store/tables.def"
 enum err rows_put(struct store_txn *t,
                   enum store_table table,
                   struct bytes key,

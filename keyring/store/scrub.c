@@ -49,29 +49,22 @@ static enum err check_cluster(struct bytes key, const void *message)
                : ERR_CORRUPT;
 }
 
-/* What the rows of a table are; NULL: bytes of another table, or none. */
-static const struct {
-    bool message;
-    enum err (*check)(struct bytes key, const void *message);
-} kinds[STORE_TABLES] = {
-    [STORE_CLUSTER] = { true, check_cluster },   [STORE_MEMBERS] = { true, NULL },
-    [STORE_KEYRINGS] = { true, check_keyring },  [STORE_OBJECTS] = { true, check_object },
-    [STORE_CLIENTS] = { true, NULL },            [STORE_ASSIGNMENTS] = { true, NULL },
-    [STORE_INVITES] = { true, NULL },            [STORE_OUTCOMES] = { true, NULL },
-    [STORE_LOGINS] = { true, NULL },             [STORE_LEASES] = { true, NULL },
-    [STORE_SHELF] = { true, NULL },
-    [STORE_ACCOUNTS] = { true, NULL },           [STORE_ACCOUNT_ROLES] = { true, NULL },
+/* Every message must unpack. These tables also have a check of its content. */
+static enum err (*const content_checks[STORE_TABLES])(struct bytes key, const void *message) = {
+    [STORE_CLUSTER] = check_cluster,
+    [STORE_KEYRINGS] = check_keyring,
+    [STORE_OBJECTS] = check_object,
 };
 
 enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes value)
 {
     ProtobufCMessage *row = NULL;
-    if (!kinds[table].message) {
+    if (!rows_are_messages(table)) {
         return ERR_OK;
     }
     enum err e = rows_unpack(table, value, (void **)&row);
-    if (e == ERR_OK && kinds[table].check != NULL) {
-        e = kinds[table].check(key, row);
+    if (e == ERR_OK && content_checks[table] != NULL) {
+        e = content_checks[table](key, row);
     }
     if (row != NULL) {
         protobuf_c_message_free_unpacked(row, NULL);

@@ -121,31 +121,11 @@ struct store_mark {
 };
 unsigned store_view_marks(const struct store_view *v, struct store_mark out[LIMIT_MARKS]);
 
-/* The tables. Keys: ids are 16 bytes; an object's key is keyring || object.
- * Values are the packed *Row messages of proto/table/command.proto. */
+/* The tables; tables.def describes their keys and values. */
 enum store_table {
-    STORE_META,          /* not replicated: applied index, format, highest seen per peer */
-    STORE_CLUSTER,       /* key "": ClusterRow */
-    STORE_MEMBERS,       /* member id: MemberRow */
-    STORE_KEYRINGS,      /* keyring id: KeyringRow */
-    STORE_LABELS,        /* label: keyring id */
-    STORE_OBJECTS,       /* keyring || object: ObjectRow */
-    STORE_HANDLES,       /* keyring || handle u64 big-endian: object id */
-    STORE_CLIENTS,       /* SPKI hash 32: ClientRow */
-    STORE_ASSIGNMENTS,   /* SPKI hash || keyring: AssignmentRow */
-    STORE_INVITES,       /* invite id: InviteRow */
-    STORE_OUTCOMES,      /* request id: OutcomeRow */
-    STORE_OUTCOME_ORDER, /* index u64 big-endian || request id: empty (dropping by index) */
-    STORE_LOGINS,        /* keyring || role u8: LoginRow */
-    STORE_DOOMED,        /* keyring id: empty. Deleted; its objects go a few per command */
-    STORE_NAMES,         /* name of a client that is not revoked: SPKI hash */
-    STORE_LEASES,        /* member id: LeaseRow */
-    STORE_AFFINITY,      /* number u64 big-endian: AffinityRow */
-    STORE_SHELF,         /* keyring id: ShelfRow. Deleted, and can be taken back */
-    STORE_ACCOUNTS,      /* name: AccountRow */
-    STORE_ACCOUNT_ROLES, /* name: AccountRoleRow */
-    STORE_CHANGES,       /* changes.h; not replicated */
-    STORE_DESTROYED,     /* stamp u64 big-endian || keyring || object (zero: all of it then): empty */
+#define RECORDS(id, ...) STORE_##id,
+#define RAW(id, ...) STORE_##id,
+#include "keyring/store/tables.def"
     STORE_TABLES
 };
 
@@ -180,8 +160,7 @@ void store_cursor_close(struct store_cursor *c);
 uint64_t store_count(const struct store_view *v, enum store_table table);
 const char *store_table_name(enum store_table table);
 
-/* Writes inside apply. They keep the digest (all tables but STORE_META, STORE_CHANGES and
- * the two outcome tables' order index). */
+/* Writes inside apply. They keep the digest of the tables that tables.def marks for it. */
 enum err store_txn_get(const struct store_txn *t,
                        enum store_table table,
                        struct bytes key,
