@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # What users of each release have (tests/vectors/release-*, by tests/run/record_release.sh):
-# their data open and their keys work, through their own PKCS#11 module and through this one.
+# their data open and their keys work, through their own PKCS#11 module and through this one. From
+# 4db5461 on also accounts, a deleted keyring, backups, an export, the audit log and the command line.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
@@ -9,10 +10,14 @@ command -v pkcs11-tool >/dev/null || { skip "released data" "no pkcs11-tool"; e2
 
 lay() { # RELEASE: its cluster's folders, as its administrator has them
     tar -C "$DIR" -xJf "$1/data.tar.xz" && xz -dc "$1/module.so.xz" >"$DIR/module-then.so" || return 1
+    [ ! -e "$1/ringkeep.xz" ] || { xz -dc "$1/ringkeep.xz" >"$DIR/ringkeep-then" && chmod +x "$DIR/ringkeep-then"; } || return 1
     chmod 711 "$DIR"
-    [ "$(id -u)" -ne 0 ] || {
-        chown -R ringkeep: "$DIR"/m1/{store,raft,tls} && chown -R ringkeep-core: "$DIR/m1/core"
-    }
+    local member
+    for member in "$DIR/m1" "$DIR/other/m1"; do
+        [ "$(id -u)" -eq 0 ] && [ -d "$member" ] || continue
+        find "$member" -mindepth 1 -maxdepth 1 -type d ! -name core ! -name log -exec chown -R ringkeep: {} + &&
+            chown -R ringkeep-core: "$member/core" || return 1
+    done
 }
 # Certificates of clients end after 825 days: then this client comes with another one.
 in_date() {
@@ -59,11 +64,79 @@ same_objects() {
 }
 sound() { "$BUILD/ringkeep" check "$DIR/m1"; }
 
+# -- from 4db5461 on -----------------------------------------------------------------------------
+made=$DIR/made-with po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)")
+shares=(--share "$made/shares/share-1.txt" --share "$made/shares/share-3.txt")
+other() { DIR=$DIR/other "$@"; }
+end_both() {
+    local code=$?
+    other "$here/deploy/down.sh" >/dev/null 2>&1
+    (exit "$code")
+    e2e_end
+}
+trap end_both EXIT
+signs_as_then() { # signs_as_then KEYRING PIN-FILE
+    client sign "$1" 01 --mechanism SHA256_RSA_PKCS --in "$made/data" --out "$DIR/sig" --pin-file "$2" && cmp "$DIR/sig" "$made/rsa.sig"
+}
+accounts() {
+    is "$(admin m1 --json account list | json '[(r["account"], r["role"], r["ssh_keys"], r["tokens"]) for r in d["rows"]]')" \
+        "[('alice', 'operator', 1, 0), ('robot', 'keyrings', 0, 1)]" &&
+        curl -sf --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$made/token.json")" \
+            "https://127.0.0.1:$((8443 + BASE))/api/v1/keyring/list" | grep '"demo"'
+}
+old() { "$DIR/ringkeep-then" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" --config "$DIR/client/ringkeep.conf" "$@"; }
+old_command_line() {
+    old status && old keyring list | grep demo && old keyring create by-old "${co[@]}" --password-pin-file "$(pin demo)" &&
+        old keyring assign by-old demo-client "${po[@]}" && old keyring delete by-old destroy "${co[@]}" &&
+        old key generate demo --type ec:P-256 --label by-old --id 0a --pin-file "$(pin demo)" &&
+        old sign demo by-old --in "$made/data" --out "$DIR/sig" --pin-file "$(pin demo)" &&
+        client verify demo by-old --in "$made/data" --signature "$DIR/sig" --pin-file "$(pin demo)" &&
+        old key destroy demo 0a --pin-file "$(pin demo)" && old member invite "${po[@]}" && old audit verify &&
+        old backup create --out "$DIR/by-old.rkbackup" && admin m1 backup verify "$DIR/by-old.rkbackup"
+}
+audit_files() {
+    admin m1 audit verify --in "$made/audit.log" --heads "$made/heads.json" && admin m1 audit verify --in "$made/proof" --heads "$made/heads.json"
+}
+audit_goes_on() { admin m1 audit verify && admin m1 audit search note=released | grep released; }
+import_keyring() {
+    other start_member m1
+    other wait_for 30 "the other member" member_is m1 sealed && other admin m1 cluster authorize --co-pin-file "$(other pin co)" &&
+        other admin m1 keyring import "$made/demo.rkkeyring" --label moved --core "$(cat "$made/core")" --co-pin-file "$(other pin co)" &&
+        other admin m1 keyring assign moved demo-client --po-pin-file "$(other pin po)" &&
+        other signs_as_then moved "$(pin demo)" && other stop_member m1
+}
+new_core() { rm -f "$DIR/secrets/cores" && admin m1 init m1 --so-pin-file "$(pin so-m1)"; }
+restore_smk() {
+    admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)" && new_core &&
+        admin m1 smk restore "$made/backup-hsm/one" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)" "${co[@]}" &&
+        wait_for 30 "a signature" signs_as_then demo "$(pin demo)"
+}
+restore_backup() {
+    stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,audit,backup,log,ctl,run.pid}
+    start_member m1
+    wait_for 30 "the member" admin m1 --json status && new_core &&
+        admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" &&
+        wait_for 30 "the member" member_is m1 authorized && rm -rf "$DIR/client" &&
+        admin m1 client register later --out "$DIR/client" "${po[@]}" && admin m1 keyring assign demo later "${po[@]}" &&
+        signs_as_then demo "$(pin demo)" && same_objects
+}
+since_4db5461() {
+    t "$1: accounts keep their roles, keys and tokens" accounts
+    t "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
+    t "$1: its command line works with this member" old_command_line
+    t "$1: its audit export and proof verify" audit_files
+    t "$1: its audit log continues" wait_ok 30 "a verified log" audit_goes_on
+    t "$1: its keyring export is imported" import_keyring
+    t "$1: its SMK backup restores the master key" restore_smk
+    t "$1: its backup and shares restore the cluster" restore_backup
+}
+
 for release in "$here"/tests/vectors/release-*; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*
     t "$name: its folders are laid" lay "$release"
     t "$name: check finds them sound" sound
+    printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     start_member m1
     t "$name: this release opens them, sealed as they were" wait_for 30 "the member" member_is m1 sealed
     t "$name: the Crypto Officer's password opens the cluster" admin m1 cluster authorize --co-pin-file "$(pin co)"
@@ -71,6 +144,7 @@ for release in "$here"/tests/vectors/release-*; do
     t "$name: every object is there" same_objects
     t "$name: programs go on with the module of then" use "$DIR/module-then.so"
     t "$name: and with this one" use "$BUILD/libringkeep-pkcs11.so"
+    [ ! -e "$DIR/ringkeep-then" ] || since_4db5461 "$name"
     [ -z "${WITH_BACKUP:-}" ] || t "$name: a backup brings all of it back" restored "$BUILD/libringkeep-pkcs11.so"
     t "$name: the member stops in order" stop_member m1
     t "$name: and its folders are sound" sound

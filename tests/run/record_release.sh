@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Records what users of a release have, for tests/e2e/32_released.sh: the folders of a
-# cluster of one member with keys of every kind, what was made with them, and the PKCS#11
-# module. Run it in a checkout of that release, built by `make programs`, with the folder to
+# cluster of one member with keys of every kind, what was made with them, accounts, backups,
+# a keyring export with the cluster that requested it, an audit log, the PKCS#11 module and the command
+# line. Run it in a checkout of that release, built by `make programs`, with the folder to
 # write as its argument. Passwords and keys in there open nothing else.
 set -euo pipefail
 out=$(realpath -m "$1")
@@ -11,6 +12,7 @@ work=$(mktemp -d)
 export MEMBERS=1 DIR=$work/run BASE=4000 BUILD=$repo/build/dev
 end() {
     "$repo/deploy/down.sh" >/dev/null 2>&1 || true
+    DIR=$DIR/other "$repo/deploy/down.sh" >/dev/null 2>&1 || true
     rm -rf "$work"
 }
 trap end EXIT
@@ -25,6 +27,9 @@ rk() { "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/
 key() { "$BUILD/ringkeep" key generate demo --pin-file "$DIR/secrets/demo.pin" --type "$1" --label "$2" --id "$3"; }
 user() { pkcs11-tool --module "$module" --token-label demo --login --pin env:PIN "$@"; }
 
+(umask 077 && echo password-of-the-auditor >"$DIR/secrets/auditor.pin")
+rk auditor init --auditor-pin-file "$DIR/secrets/auditor.pin"
+rk audit classes access,manage,keymanage,first,external,failure,success --auditor-pin-file "$DIR/secrets/auditor.pin"
 key rsa:2048 rsa 01
 key ec:P-256 ec 02
 key ec:Ed25519 ed 03
@@ -54,10 +59,39 @@ rk keyring create third "${co[@]}" --password-pin-file "$work/first"
 rk keyring delete third delete "${co[@]}"
 "$BUILD/ringkeep" key list demo --pin-file "$DIR/secrets/demo.pin" | awk '{print $1}' | sort >"$made/objects"
 
+# Accounts: a key, a token, a custom role and a delegation.
+ssh-keygen -q -t ed25519 -N '' -C alice -f "$work/alice"
+rk account define-role keyrings keyring,status "${po[@]}"
+rk account create alice operator "${po[@]}"
+rk account add-key alice "$(cat "$work/alice.pub")" "${po[@]}"
+rk account create robot keyrings "${po[@]}"
+rk --json account add-token robot 3650 "${po[@]}" >"$made/token.json"
+
+# The files that users keep outside the cluster.
+rk backup key 2 alice,bob,carol --out "$made/shares" "${po[@]}"
+mkdir "$made/backup-hsm"
+rk smk backup "$made/backup-hsm/one" --label released "${po[@]}"
+sleep 3 # until the core has signed the membership list with these two
+"$BUILD/ringkeep" policy set --keyring demo --pin-file "$DIR/secrets/demo.pin" --policy private_cloning=1 --policy secret_cloning=1
+rk backup create --out "$made/all.rkbackup"
+DIR=$DIR/other BASE=$((BASE + 50)) "$repo/deploy/up.sh"
+core_of() { "$BUILD/ringkeep" --socket "$1/m1/ctl/admin.sock" --json keyring request --out "$2" | python3 -c 'import json, sys; print(json.load(sys.stdin)["core"])'; }
+rk keyring export demo --to "$work/request" --core "$(core_of "$DIR/other" "$work/request")" --out "$made/demo.rkkeyring" "${co[@]}"
+core_of "$DIR" "$work/unused" >"$made/core"
+rk audit note released
+sleep 3 # until the note is exported
+rk audit export --out "$made/audit.log"
+rk --json audit heads >"$made/heads.json"
+rk audit prove 3 --out "$made/proof"
+date +%s >"$made/time"
+
 "$repo/deploy/down.sh"
-rm -rf "$DIR"/m1/log "$DIR"/m1/ctl "$DIR/m1/start.log"
+DIR=$DIR/other "$repo/deploy/down.sh"
+rm -rf "$DIR"/{.,other}/m1/{ctl,start.log} "$DIR"/{.,other}/m1/log/*.log
 mkdir -p "$out"
 tar -C "$DIR" --sparse --owner=0 --group=0 -cf - . | xz -9e >"$out/data.tar.xz"
 strip -o "$work/module.so" "$module"
 xz -9e <"$work/module.so" >"$out/module.so.xz"
+strip -o "$work/ringkeep" "$BUILD/ringkeep"
+xz -9e <"$work/ringkeep" >"$out/ringkeep.xz"
 ls -l "$out"

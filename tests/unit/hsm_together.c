@@ -90,6 +90,25 @@ static bool verifies(uint64_t mechanism,
     return said.error == ERR_OK;
 }
 
+/* crypto-mb gives a wrong secret for the peer key p - 17, and accepts the low-order point p - 1. */
+Test(hsm_together, x25519_is_not_batched)
+{
+    static const uint8_t material[64] = { 8 };
+    const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
+                                  .type = SEAL_KEY_MONTGOMERY,
+                                  .bits = SEAL_CURVE_X25519,
+                                  .material = bytes_of(material, sizeof material) };
+    const struct lane_question questions[] = {
+        { .op = LANES_AGREE, .key = &key, .input = bytes_of(digest, 32) },
+        { .op = LANES_PAIR, .key = &key },
+    };
+    for (unsigned i = 0; i < 2; i++) {
+        lane_begin(lanes_at(lanes, 0));
+        cr_expect_eq(lane_do(lanes_at(lanes, 0), &questions[i], out[0]), ERR_NOTFOUND);
+        lane_end(lanes_at(lanes, 0));
+    }
+}
+
 Test(hsm_together, one_bad_request_spoils_no_other)
 {
     static uint8_t junk[400] = { 1 };

@@ -611,6 +611,10 @@ Test(kat_ec, x_points_of_small_order_are_refused)
         cr_expect_eq(derive(&key, bytes_of(point, n - 1), &out), ERR_MECHANISM_PARAM);
         cr_expect_eq(derive(&key, bytes_of(point, n + 1), &out), ERR_MECHANISM_PARAM);
         cr_expect_eq(derive(&key, bytes_of(material + n, n), &out), ERR_OK);
+        memset(point, 0xff, n);
+        point[0] = n == 32 ? 0xec : 0xfe;
+        point[n == 32 ? 31 : 28] = n == 32 ? 0x7f : 0xfe;
+        cr_expect_eq(derive(&key, bytes_of(point, n), &out), ERR_MECHANISM_PARAM, "p - 1");
     }
 }
 
