@@ -4,6 +4,9 @@
 #include "appliance/check.h"
 
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <netdb.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,23 +14,31 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "appliance/task/settings.h"
+#include "appliance/web/web.h"
+#include "base/file.h"
+#include "base/syserr.h"
 #include "keyring/store/scan.h"
 #include "raft-glue/log_check.h"
 #include "sks/smk/smk.h"
 
-enum { SOUND = 0, DAMAGED = 1, UNREADABLE = 3, ABSENT = 5, TEXT = 256, PATH = 600 };
+enum { SOUND = 0, DAMAGED = 1, INVALID = 2, UNREADABLE = 3, ABSENT = 5, TEXT = 640, PATH = 600 };
+
+/* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
+#define SERVICE_FOLDER "/var/lib/ringkeep"
 
 struct report {
     bool json;
     bool first;    /* no field was written yet */
     unsigned damages;
-    int worst; /* UNREADABLE or ABSENT, else SOUND */
+    int worst; /* INVALID, UNREADABLE or ABSENT, else SOUND */
     char troubles[64][TEXT];
     unsigned trouble_count;
 };
 
 struct store_result {
     enum err error;
+    char cause[SYSERR_TEXT];
     struct store_scan scan;
 };
 
@@ -145,6 +156,7 @@ static bool scan_apart(const char *dir, struct store_result *out)
     const pid_t pid = fork();
     if (pid == 0) {
         out->error = store_scan(dir, &out->scan);
+        (void)snprintf(out->cause, sizeof out->cause, "%s", syserr_text(out->error));
         const bool told = write(fd[1], out, sizeof *out) == (ssize_t)sizeof *out;
         _exit(told ? 0 : 1);
     }
@@ -159,11 +171,9 @@ static bool scan_apart(const char *dir, struct store_result *out)
     return pid > 0 && waitpid(pid, &status, 0) == pid && got == sizeof *out;
 }
 
-static void check_store(struct report *r, const char *dir)
+static void check_store(struct report *r, const char *path)
 {
     static struct store_result s;
-    char path[PATH];
-    (void)snprintf(path, sizeof path, "%s/store", dir);
     if (!scan_apart(path, &s)) {
         damage(r, "store: its pages lead nowhere: the reader ended");
     } else if (s.error == ERR_NOTFOUND) {
@@ -171,7 +181,7 @@ static void check_store(struct report *r, const char *dir)
     } else if (s.error == ERR_CORRUPT || s.error == ERR_VERSION) {
         damage(r, "store: cannot be opened: %s", err_text(s.error));
     } else if (s.error != ERR_OK) {
-        unreadable(r, UNREADABLE, "store: cannot be opened: %s", err_text(s.error));
+        unreadable(r, UNREADABLE, "store: cannot be opened: %s", s.cause);
     } else if (s.scan.in_use) {
         unreadable(r, UNREADABLE, "store: a process has it open: stop the member first");
     } else {
@@ -181,13 +191,11 @@ static void check_store(struct report *r, const char *dir)
 
 /* -- the log ----------------------------------------------------------------------------------- */
 
-static void check_log(struct report *r, const char *dir)
+static void check_log(struct report *r, const char *path)
 {
     static struct log_check c;
-    char path[PATH];
-    (void)snprintf(path, sizeof path, "%s/raft", dir);
     if (log_check(path, &c) != ERR_OK) {
-        unreadable(r, ABSENT, "raft: %s cannot be read", path);
+        unreadable(r, ABSENT, "raft: %s", syserr_text(ERR_IO));
         return;
     }
     number(r, "term", c.term);
@@ -244,13 +252,111 @@ static void check_core(struct report *r, const char *dir)
     }
 }
 
+/* -- the configuration -------------------------------------------------------------------------- */
+
+bool check_is_world_writable(const char *path)
+{
+    struct stat s;
+    return stat(path, &s) == 0 && (s.st_mode & S_IWOTH) != 0 &&
+           !(S_ISDIR(s.st_mode) && (s.st_mode & S_ISVTX) != 0);
+}
+
+/* Makes a path from the configuration relative to dir, where the daemon would run. */
+static void resolve(const char *dir, char path[SETTINGS_PATH])
+{
+    char whole[SETTINGS_PATH];
+    if (path[0] != '\0' && path[0] != '/' &&
+        snprintf(whole, sizeof whole, "%s/%s", dir, path) < (int)sizeof whole) {
+        memcpy(path, whole, sizeof whole);
+    }
+}
+
+/* Only a warning: the file may be meant for another machine. The port is not tried, because the
+ * running member has it. */
+static void check_address(struct report *r, const char *address)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    struct addrinfo *found = NULL;
+    const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
+    if (settings_address(address, host, sizeof host, &port) != ERR_OK ||
+        getaddrinfo(host, NULL, &hints, &found) != 0) {
+        return;
+    }
+    FD_SCOPED fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || bind(fd, found->ai_addr, found->ai_addrlen) != 0) {
+        unreadable(r, SOUND, "warning: %s", syserr_text(syserr("listen at %s", address)));
+    }
+    freeaddrinfo(found);
+}
+
+/* What the daemon checks when it starts. *s is unchanged if the file cannot be parsed. */
+static void check_settings(struct report *r, const char *dir, const char *file, struct settings *s)
+{
+    char text[512] = "";
+    enum err e = settings_read(file, s, text, sizeof text);
+    if (e == ERR_OK) {
+        resolve(dir, s->store);
+        resolve(dir, s->raft);
+        resolve(dir, s->tls);
+        resolve(dir, s->watch_token);
+        e = web_check(s, text, sizeof text);
+    }
+    const char *const paths[] = { file, s->store, s->raft, s->tls };
+    for (size_t i = 0; e == ERR_OK && i < sizeof paths / sizeof paths[0]; i++) {
+        if (check_is_world_writable(paths[i])) {
+            (void)snprintf(text, sizeof text, "%.400s: " CHECK_WRITABLE, paths[i]);
+            e = ERR_CONFIG;
+        }
+    }
+    field(r, "configuration", e == ERR_OK ? "valid" : "not valid");
+    if (e != ERR_OK) {
+        unreadable(r, INVALID, "configuration: %s", text);
+    }
+}
+
+static void check_file(struct report *r, const char *file, const struct stat *st)
+{
+    static struct settings s;
+    char dir[PATH_MAX];
+    struct stat service;
+    const bool of_service = stat(SERVICE_FOLDER "/ringkeepd.conf", &service) == 0 &&
+                            service.st_dev == st->st_dev && service.st_ino == st->st_ino;
+    (void)snprintf(dir, sizeof dir, "%s", file);
+    check_settings(r, of_service ? SERVICE_FOLDER : dirname(dir), file, &s);
+    const char *const addresses[] = { s.bind_client, s.bind_peer, s.bind_admin, s.watch_listen,
+                                      s.rest_listen };
+    for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
+        check_address(r, addresses[i]);
+    }
+}
+
+/* A copy of a member's data may come without a configuration. */
+static void check_folder(struct report *r, const char *dir)
+{
+    static struct settings s = { .store = "store", .raft = "raft" };
+    char file[PATH_MAX];
+    resolve(dir, s.store);
+    resolve(dir, s.raft);
+    (void)snprintf(file, sizeof file, "%s/ringkeepd.conf", dir);
+    if (access(file, F_OK) == 0) {
+        check_settings(r, dir, file, &s);
+    }
+    check_store(r, s.store);
+    check_log(r, s.raft);
+    check_core(r, dir);
+}
+
 /* -- all --------------------------------------------------------------------------------------------- */
 
 static int end(struct report *r)
 {
     const int code = r->damages > 0 ? DAMAGED : r->worst;
     number(r, "damages", r->damages);
-    field(r, "result", code == SOUND ? "sound" : code == DAMAGED ? "DAMAGED" : "not checked");
+    field(r, "result", code == SOUND     ? "sound"
+                       : code == DAMAGED ? "DAMAGED"
+                       : code == INVALID ? "INVALID"
+                                         : "not checked");
     if (r->json) {
         (void)fprintf(stdout, ",\"troubles\":[");
     }
@@ -271,18 +377,18 @@ static int end(struct report *r)
     return fflush(stdout) == 0 ? code : UNREADABLE;
 }
 
-int check_main(const char *dir, bool json)
+int check_main(const char *path, bool json)
 {
     static struct report r;
     struct stat st;
     r.json = json;
     r.first = true;
-    if (stat(dir, &st) != 0 || !S_ISDIR(st.st_mode)) {
-        unreadable(&r, ABSENT, "%s is no folder", dir);
-        return end(&r);
+    if (stat(path, &st) != 0) {
+        unreadable(&r, ABSENT, "%s", syserr_text(syserr("access %s", path)));
+    } else if (S_ISDIR(st.st_mode)) {
+        check_folder(&r, path);
+    } else {
+        check_file(&r, path, &st);
     }
-    check_store(&r, dir);
-    check_log(&r, dir);
-    check_core(&r, dir);
     return end(&r);
 }

@@ -16,6 +16,7 @@
 
 #include "base/crypt/digest.h"
 #include "base/random.h"
+#include "base/syserr.h"
 #include "keyring/store/store.h"
 #include "cluster/cluster.h"
 #include "raft-glue/recover.h"
@@ -212,8 +213,10 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
     if (runs(s, NULL)) {
         give_up(REFUSED, "this member runs: stop it first");
     }
-    if (store_open(s->store, &store) != ERR_OK) {
-        give_up(FAILED, "the store cannot be opened");
+    const enum err opened = store_open(s->store, &store);
+    if (opened != ERR_OK) {
+        (void)snprintf(text, sizeof text, "the store cannot be opened: %s", syserr_text(opened));
+        give_up(FAILED, text);
     }
     if (cluster_look(store, s->raft, &remains, text, sizeof text) != ERR_OK) {
         give_up(REFUSED, text);

@@ -3,6 +3,7 @@
  * are for, when these are opened. */
 #include "appliance/reload.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "appliance/web/web.h"
@@ -46,6 +47,7 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
     enum err e = settings_read(path, &next, text, sizeof text);
     e = e == ERR_OK ? web_check(&next, text, sizeof text) : e;
     if (e != ERR_OK) {
+        (void)snprintf(a->reload_error, sizeof a->reload_error, "%s", text);
         log_error("configuration: %s; all stays as it was", text);
         return;
     }

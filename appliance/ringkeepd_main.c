@@ -4,12 +4,13 @@
  * another, on a thread of its own, is the member among its peers (cluster/outside.h); one
  * thread applies.
  *
- * With --check DIR [--json] it checks the folders of a member that does not run
- * (check.h) and ends.
+ * With --check PATH [--json] it checks a configuration file, or the folders of a member that
+ * does not run (check.h), and ends.
  *
  * Exit: 0 orderly stop (SIGTERM, SIGINT), 2 configuration or usage, 75 restart me,
  * 78 do not restart me (the sentence before says what to do). */
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +22,7 @@
 
 #include "appliance/admin/door.h"
 #include "appliance/backup/backup.h"
+#include "appliance/heartbeat.h"
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"
@@ -35,8 +37,10 @@
 #include "appliance/web/web.h"
 #include "base/crypt/crypt.h"
 #include "base/executor_thread.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
+#include "base/syserr.h"
 
 #define EXIT_CONFIG 2
 #define EXIT_RESTART 75
@@ -55,6 +59,7 @@ struct daemon {
     struct executor_thread *applier;
     uv_signal_t term, interrupt, hangup;
     uv_timer_t leave;
+    struct heartbeat heartbeat;
     uint64_t leave_until_ms;
     bool stopping;
 };
@@ -77,12 +82,18 @@ static void stay_down(void *arg, const char *reason)
     _exit(EXIT_STAY_DOWN);
 }
 
+/* A failed system call explains itself, but its path may be relative. */
 static int fail(int code, const char *what, enum err e, const char *text)
 {
-    if (text != NULL && text[0] != '\0') {
-        log_error("%s: %s (%s)", what, text, err_text(e));
+    char here[PATH_MAX];
+    const char *cause = syserr_text(e);
+    if (cause != err_text(e)) {
+        log_error("%s: %s (running as user %u in %s)", what, cause, (unsigned)geteuid(),
+                  getcwd(here, sizeof here) != NULL ? here : ".");
+    } else if (text != NULL && text[0] != '\0') {
+        log_error("%s: %s (%s)", what, text, cause);
     } else {
-        log_error("%s: %s", what, err_text(e));
+        log_error("%s: %s", what, cause);
     }
     return code;
 }
@@ -135,16 +146,9 @@ static void on_stop(uv_signal_t *handle, int number)
     }
 }
 
-/* Whoever writes the configuration, or a folder, decides what this member is. Where nobody
- * can replace what is another's (the sticky bit of /tmp), all may write to the folder. */
 static int check_writers(const char *path)
 {
-    struct stat s;
-    if (stat(path, &s) != 0 || (s.st_mode & S_IWOTH) == 0 ||
-        (S_ISDIR(s.st_mode) && (s.st_mode & S_ISVTX) != 0)) {
-        return 0; /* what is not there is said where it is read */
-    }
-    return fail(EXIT_CONFIG, path, ERR_CONFIG, "everybody may write to it: chmod o-w");
+    return check_is_world_writable(path) ? fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE) : 0;
 }
 
 /* The process is in the file's folder. */
@@ -153,8 +157,14 @@ static void on_hangup(uv_signal_t *handle, int number)
     struct daemon *d = handle->data;
     const char *slash = strrchr(d->config, '/'), *file = slash == NULL ? d->config : slash + 1;
     (void)number;
-    if (!d->stopping && check_writers(file) == 0) {
+    if (d->stopping) {
+        return;
+    }
+    d->a.reload_error[0] = '\0';
+    if (check_writers(file) == 0) {
         reload_settings(&d->a, &d->settings, file);
+    } else {
+        (void)snprintf(d->a.reload_error, sizeof d->a.reload_error, "%s: " CHECK_WRITABLE, file);
     }
 }
 
@@ -227,7 +237,7 @@ static int check_key(const char *path)
     if (!S_ISREG(s.st_mode)) {
         return fail(EXIT_CONFIG, path, ERR_CONFIG, "the key must be a file, not a link");
     }
-    return (s.st_mode & (S_IRWXG | S_IRWXO)) == 0
+    return file_is_private(&s)
                ? 0
                : fail(EXIT_CONFIG, path, ERR_CONFIG, "others can read this key: chmod 600");
 }
@@ -255,7 +265,7 @@ static int read_settings(struct daemon *d)
     memcpy(folder, d->config, size);
     folder[size] = '\0';
     return chdir(folder) == 0 ? check_writers(".")
-                              : fail(EXIT_CONFIG, folder, ERR_IO, strerror(errno));
+                              : fail(EXIT_CONFIG, "configuration", syserr("enter %s", folder), NULL);
 }
 
 static int make_folders(const struct settings *s)
@@ -263,7 +273,7 @@ static int make_folders(const struct settings *s)
     const char *const folders[] = { s->store, s->raft, s->tls };
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
         if (mkdir(folders[i], 0700) != 0 && errno != EEXIST) {
-            return fail(EXIT_CONFIG, folders[i], ERR_IO, "the folder cannot be made");
+            return fail(EXIT_CONFIG, "start", syserr("create %s", folders[i]), NULL);
         }
         const int open = check_writers(folders[i]);
         if (open != 0) {
@@ -452,14 +462,15 @@ static int start(struct daemon *d, uv_loop_t *loop)
     d->a.find_at = cluster_find_at;
     d->a.restart = fatal;
     if (uv_loop_init(loop) != 0 || uv_loop_init(&d->consensus) != 0) {
-        return fail(EXIT_RESTART, "event loop", ERR_IO, NULL);
+        return fail(EXIT_RESTART, "start", syserr("create an event loop"), NULL);
     }
     int code = open_store(d);
     code = code != 0 ? code : make_identity(d);
     if (code != 0) {
         return code;
     }
-    e = open_parts(d);
+    e = heartbeat_start(&d->heartbeat, loop, &d->consensus);
+    e = e == ERR_OK ? open_parts(d) : e;
     if (e != ERR_OK) {
         return fail(code_of(e), "start", e, NULL);
     }

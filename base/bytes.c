@@ -21,6 +21,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
+
 #define READ_CHUNK 16384u
 #define BLOCK_MIN_SHIFT 6u
 #define BLOCK_MAX_SHIFT 17u
@@ -127,7 +129,7 @@ enum err buf_read(struct buf *b, int fd, size_t limit)
             return ERR_OK;
         }
         if (n < 0 && errno != EINTR) {
-            return ERR_IO;
+            return syserr("read descriptor %d", fd);
         }
         b->size += n > 0 ? (size_t)n : 0;
         if (b->size > limit) {

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -148,6 +149,32 @@ static enum err set_key(struct reader *r, size_t index, const char *value)
     }
 }
 
+/* Whether the value is the path of something that exists, relative to the configuration. */
+static bool names_a_file(const struct reader *r, const char *value)
+{
+    char path[PATH_MAX];
+    const char *slash = strrchr(r->path, '/');
+    const int folder = value[0] == '/' || slash == NULL ? 0 : (int)(slash - r->path) + 1;
+    const int n = snprintf(path, sizeof(path), "%.*s%s", folder, r->path, value);
+    return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;
+}
+
+/* Without quotes and a `;` comment. Earlier releases kept single quotes and such comments, and may
+ * have created a data directory of that name: a path that exists is left as it is. */
+static const char *plain_value(const struct reader *r, char *value)
+{
+    if (strpbrk(value, ";'") != NULL && names_a_file(r, value)) {
+        return value;
+    }
+    value = text_cut_semicolon(value);
+    const size_t size = strlen(value);
+    if (size >= 2 && value[0] == '\'' && value[size - 1] == '\'') {
+        value[size - 1] = '\0';
+        return value + 1;
+    }
+    return text_unquote(value);
+}
+
 static enum err read_pair(struct reader *r, char *text)
 {
     char *equals = strchr(text, '=');
@@ -156,7 +183,7 @@ static enum err read_pair(struct reader *r, char *text)
     }
     *equals = '\0';
     const char *key = text_trim(text);
-    const char *value = text_unquote(text_trim(equals + 1));
+    const char *value = plain_value(r, text_trim(equals + 1));
     if (*key == '\0') {
         return refuse(r, "a value without a key");
     }
@@ -202,10 +229,10 @@ static enum err read_one(struct reader *r, char *line, size_t size)
     }
     cut_comment(line);
     char *text = text_trim(line);
-    if (*text == '\0') {
+    if (*text == '\0' || *text == ';') {
         return ERR_OK;
     }
-    return *text == '[' ? read_section(r, text) : read_pair(r, text);
+    return *text == '[' ? read_section(r, text_cut_semicolon(text)) : read_pair(r, text);
 }
 
 static enum err read_lines(struct reader *r, struct buf *text)

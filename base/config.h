@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `key = value` under `[section]`, `#` comments (at the start of a line or after
+/* `key = value` under `[section]`, `#` and `;` comments (at the start of a line or after
  * a blank): one parser for the daemon and the client. The letters of keys and sections
- * may have any case, a value may stand in double quotes, and the file may be saved in any
+ * may have any case, a value may stand in quotes, and the file may be saved in any
  * way that base/text.h knows. The reader names the keys
  * it knows; any other key, a key twice or a line that is no such line is an
  * error with its line number. */

@@ -4,6 +4,8 @@
 
 #include <stddef.h>
 
+#include "base/syserr.h"
+
 struct row {
     const char *name;
     const char *text;
@@ -52,5 +54,8 @@ bool err_is_refusal(enum err e)
 
 enum err err_from_wire(unsigned number)
 {
+    if (number == ERR_IO) {
+        syserr_clear();
+    }
     return row_of((enum err)number) != NULL ? (enum err)number : ERR_PROTOCOL;
 }

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
+
 void file_close(const int *fd)
 {
     const int why = errno;
@@ -16,6 +18,12 @@ void file_close(const int *fd)
         (void)close(*fd);
     }
     errno = why;
+}
+
+bool file_is_private(const struct stat *st)
+{
+    const mode_t allowed = st->st_uid == 0 ? S_IRGRP : 0;
+    return (st->st_mode & (S_IRWXG | S_IRWXO) & ~allowed) == 0;
 }
 
 enum err file_read(int fd, void *out, size_t size, size_t *got)
@@ -27,7 +35,7 @@ enum err file_read(int fd, void *out, size_t size, size_t *got)
             return ERR_OK;
         }
         if (n < 0 && errno != EINTR) {
-            return ERR_IO;
+            return syserr("read descriptor %d", fd);
         }
         *got += n > 0 ? (size_t)n : 0;
     }
@@ -39,7 +47,7 @@ enum err file_write(int fd, struct bytes data)
     while (data.size > 0) {
         const ssize_t n = write(fd, data.data, data.size);
         if (n < 0 && errno != EINTR) {
-            return ERR_IO;
+            return syserr("write to descriptor %d", fd);
         }
         data = n > 0 ? bytes_of(data.data + n, data.size - (size_t)n) : data;
     }
@@ -51,7 +59,7 @@ enum err file_write(int fd, struct bytes data)
 enum err file_sync_folder(const char *folder)
 {
     FD_SCOPED fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd >= 0 && fsync(fd) == 0 ? ERR_OK : ERR_IO;
+    return fd >= 0 && fsync(fd) == 0 ? ERR_OK : syserr("sync the directory %s", folder);
 }
 
 enum err file_sync_name(const char *path)
@@ -88,8 +96,7 @@ enum err file_replace(const char *path, struct bytes data, mode_t mode)
     if (write_fresh(fresh, data, mode) != ERR_OK || rename(fresh, path) != 0) {
         const int why = errno;
         (void)unlink(fresh);
-        errno = why;
-        return ERR_IO;
+        return syserr_code(why, "write %s", path);
     }
     return file_sync_name(path);
 }

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/syserr.h"
+
 /* One at a time: a letter may lead to mailbox_empty and the close. */
 static struct letter *take(struct mailbox *m)
 {
@@ -48,7 +50,7 @@ enum err mailbox_open(struct mailbox *m, uv_loop_t *loop)
     *m = (struct mailbox){ .closed = NULL };
     m->end = &m->first;
     if (uv_async_init(loop, &m->async, on_async) != 0) {
-        return ERR_IO;
+        return syserr("create an event descriptor");
     }
     m->async.data = m;
     pthread_mutex_init(&m->lock, NULL);

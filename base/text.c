@@ -151,6 +151,19 @@ char *text_trim(char *text)
     return text;
 }
 
+char *text_cut_semicolon(char *text)
+{
+    char *closing = *text == '"' || *text == '\'' ? strchr(text + 1, *text) : NULL;
+    for (char *at = closing == NULL ? text : closing + 1; *at != '\0'; at++) {
+        const bool first = at == text || at - 1 == closing;
+        if (*at == ';' && (first || text_is_blank(at[-1]) || text_is_blank(at[1]) || at[1] == 0)) {
+            *at = '\0';
+            break;
+        }
+    }
+    return text_trim(text);
+}
+
 char *text_unquote(char *value)
 {
     const size_t size = strlen(value);

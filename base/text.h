@@ -19,6 +19,9 @@ static inline bool text_is_blank(char c)
 /* Cuts blanks at both ends, in place; also those that do not break a line, which come with
  * text copied from a page. */
 char *text_trim(char *text);
+/* Cuts a comment that begins with a semicolon, as INI files have them: one that is outside the
+ * leading quotes, and first, last or beside a blank. In place; returns the text trimmed. */
+char *text_cut_semicolon(char *text);
 /* Without the double quotes around it, if it has them; in place. */
 char *text_unquote(char *text);
 

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/random.h"
+#include "base/syserr.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/base/text.h"
@@ -39,7 +40,7 @@ static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
     client_unlock(c);
     if (!have) {
         client_text_set("%s: %s; register this client again", c->config.state,
-                        e == ERR_REFUSED ? "is another user's, or others may write it" : err_text(e));
+                        e == ERR_REFUSED ? "is another user's, or others may write it" : syserr_text(e));
         return ERR_CONFIG;
     }
     return ERR_OK;
@@ -64,7 +65,7 @@ static void set_pins(struct ringkeep_client *c,
     }
     client_unlock(c);
     if (news && client_pins_save(c->config.state, p) != ERR_OK) {
-        client_debug("%s: cannot be written", c->config.state);
+        client_debug("%s: cannot be written: %s", c->config.state, syserr_text(ERR_IO));
     }
 }
 

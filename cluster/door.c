@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "peer.pb-c.h"
 
 #define BACKLOG 64
@@ -274,10 +275,11 @@ enum err door_open(struct door *d, struct cluster *c, bool join, const char *add
     d->tcp.data = d;
     d->open = true;
     cluster_hold(c);
-    if (uv_tcp_bind(&d->tcp, (const struct sockaddr *)&at, 0) != 0 ||
-        uv_listen((uv_stream_t *)&d->tcp, BACKLOG, on_connection) != 0) {
+    int code = uv_tcp_bind(&d->tcp, (const struct sockaddr *)&at, 0);
+    code = code != 0 ? code : uv_listen((uv_stream_t *)&d->tcp, BACKLOG, on_connection);
+    if (code != 0) {
         door_close(d);
-        return ERR_IO;
+        return syserr_code(code, "listen at %s", address);
     }
     return ERR_OK;
 }

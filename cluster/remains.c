@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/syserr.h"
 #include "cluster/cluster.h"
 #include "cluster/join/inside.h"
 #include "raft-glue/recover.h"
@@ -118,7 +119,8 @@ enum err cluster_recover(struct store *store,
     memcpy(self.incarnation, incarnation, ID_SIZE);
     e = renew_mark(raft_dir, incarnation);
     e = e == ERR_OK ? facts_save(store, &self, bytes_of(NULL, 0)) : e;
-    (void)snprintf(text, text_size, "store: what this member is could not be saved");
+    (void)snprintf(text, text_size, "store: what this member is could not be saved: %s",
+                   syserr_text(e));
     if (e == ERR_OK) {
         e = recover_alone(raft_dir, self.raft_id, row->peer_address, text, text_size);
     }

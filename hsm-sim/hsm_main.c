@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "hsm-sim/boundary/sandbox.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/keeper/process.h"
@@ -63,7 +64,7 @@ static int run_worker(const char *lanes)
     }
     enum err e = worker_loop_open(clock_system(), ring, 3, &running);
     if (e != ERR_OK) {
-        log_error("the worker does not start: %s", err_text(e));
+        log_error("the worker does not start: %s", syserr_text(e));
         return HSM_RESTART;
     }
     if (strcmp(lanes, "no") != 0) {

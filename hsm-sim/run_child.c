@@ -22,7 +22,7 @@
 
 #include "base/limits.h"
 
-#define FDS_MAX (3u * LIMIT_WORKERS)
+#define FDS_MAX (3u * LIMIT_WORKERS + 1u) /* rings and the heartbeat */
 #define FD_PARK (3 + (int)FDS_MAX) /* where descriptors wait while they are sorted: above all places */
 #define EXIT_CONFIG 2
 

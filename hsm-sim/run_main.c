@@ -3,6 +3,7 @@
  * under its own uid with an empty environment and only the descriptors it needs,
  * and starts again what died. Sees no key and no client. One thread; children
  * are ended by the pids kept here alone. Lives in mN, which only it may write. */
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -27,7 +28,7 @@
 #define LIFE_MS 30000u
 #define CORE_STOP_MS 3000u
 #define DAEMON_STOP_MS 15000u
-#define MAX_FDS (3u * LIMIT_WORKERS)
+#define MAX_FDS (3u * LIMIT_WORKERS + 1u)
 #define TICK_MS 100
 
 struct child {
@@ -48,7 +49,7 @@ static struct {
     FILE *log_file;
     bool managed; /* by a service manager, which is told */
     int end;      /* exit code */
-    struct run_ready ready;
+    struct run_heartbeat heartbeat;
 } run;
 
 static uint64_t now_ms(void)
@@ -115,6 +116,9 @@ static unsigned choose_fds(unsigned index, int *fds)
         memcpy(&fds[count], index == KEEPER ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
         count += each;
     }
+    if (index != KEEPER && run.managed) {
+        fds[count++] = run.heartbeat.pipe[1];
+    }
     return count;
 }
 
@@ -137,6 +141,9 @@ static void start(unsigned index)
     if (index == KEEPER && run.setup.mtk[0] != 0) {
         environment[environment[0] != NULL] = run.setup.mtk;
     }
+    if (!c->core && run.managed) {
+        environment[environment[0] != NULL] = run.heartbeat.variable;
+    }
     const struct run_child child = {
         .name = c->name,
         .bin_fd = run.setup.bin_fd[c->core],
@@ -155,6 +162,9 @@ static void start(unsigned index)
     (void)snprintf(number, sizeof number, "%u",
                    index != KEEPER && c->core ? index - 1 : run.setup.workers);
     pid_t pid = run_child_start(&child);
+    if (pid < 0) {
+        say(strerror(errno), c->name, errno);
+    }
     c->born_ms = now_ms();
     c->pid = pid > 0 ? pid : 0;
     c->due_ms = c->born_ms + BACKOFF_MAX_MS; /* counts only where fork failed */
@@ -233,8 +243,8 @@ static bool on_exit_of(unsigned index, int status)
     bool daemon = index == run.count - 1;
     c->pid = 0;
     say(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
-    if (daemon) {
-        run_ready_forget(&run.ready);
+    if (daemon && run.managed) {
+        run_heartbeat_reset(&run.heartbeat);
     }
     if (daemon && code == 0) {
         return true;
@@ -352,7 +362,7 @@ static int watch_signals(void)
 static void tell_ready(void)
 {
     bool whole = true;
-    if (!run.managed || !run_ready_look(&run.ready, &run.setup)) {
+    if (!run.managed || !run_heartbeat_poll(&run.heartbeat)) {
         return;
     }
     for (unsigned i = 0; i < run.count; i++) {
@@ -374,7 +384,6 @@ static void live(void)
         got = next_signal(signals);
     } while (got != SIGTERM && got != SIGINT && !reap());
     run_notify("STOPPING=1");
-    run_ready_forget(&run.ready);
     say("stopping, daemon first, by", "signal", got);
     for (unsigned i = run.count; i-- > 0;) {
         end(&run.child[i]);
@@ -402,6 +411,9 @@ int main(int argc, char **argv)
     run.log_file = fdopen(run_setup_log(&run.setup, "run"), "a");
     make_rings();
     make_pairs();
+    if (run.managed) {
+        run_heartbeat_open(&run.heartbeat, 3 + 3 * (int)run.setup.workers);
+    }
     run_setup_write_pid();
     say(run.setup.isolated ? "core isolated" : "core NOT isolated: no users of their own",
         "workers", (int)run.setup.workers);

@@ -1,25 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Datagrams to the service manager, and the question whether the daemon serves. */
+/* Datagrams to the service manager, and the daemon's heartbeat. */
 #include "hsm-sim/run_notify.h"
 
-#include <grp.h>
-#include <poll.h>
-#include <signal.h>
+#include <fcntl.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/text.h"
-
-#define ANSWER_MS 2000
+#define HEARTBEAT_MIN_MS 20u
+#define HEARTBEAT_MAX_MS 500u
+#define RESTART_USEC "300000000" /* TimeoutStartSec of the unit */
 
 static struct sockaddr_un manager;
 static socklen_t manager_size;
+static uint64_t watchdog_ms; /* 0: the manager has no watchdog on this process */
 
 /* A path, or "@name" of the abstract ones. */
 static socklen_t fill_address(const char *path, struct sockaddr_un *out)
@@ -40,6 +39,10 @@ bool run_notify_open(void)
 {
     const char *path = getenv("NOTIFY_SOCKET");
     manager_size = path == NULL ? 0 : fill_address(path, &manager);
+    const char *usec = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
+    if (usec != NULL && (pid == NULL || strtol(pid, NULL, 10) == getpid())) {
+        watchdog_ms = strtoull(usec, NULL, 10) / 1000;
+    }
     (void)unsetenv("NOTIFY_SOCKET");
     return manager_size > 0;
 }
@@ -58,80 +61,51 @@ void run_notify(const char *state)
     }
 }
 
-/* -- does the daemon serve? ---------------------------------------------------------------- */
+/* -- the daemon's heartbeat ------------------------------------------------------------------ */
 
-/* [paths] socket of ringkeepd.conf, or what the daemon takes without it. The daemon judges the
- * file; of it all, this wants one line. */
-static void find_socket(const struct run_setup *s, char *out, size_t size)
+/* A quarter of the watchdog's time, so that one late heartbeat does no harm. */
+static unsigned interval_ms(void)
 {
-    char line[1024], value[1024];
-    FILE *f = fopen("ringkeepd.conf", "re");
-    (void)snprintf(out, size, "%s", s->isolated ? "ctl/admin.sock" : "admin.sock");
-    while (f != NULL && fgets(line, sizeof line, f) != NULL) {
-        if (sscanf(line, " socket = \"%1023[^\"]", value) == 1 ||
-            sscanf(line, " socket = %1023[^#\r\n]", value) == 1) {
-            (void)snprintf(out, size, "%s", text_trim(value));
-        }
+    const uint64_t quarter = watchdog_ms / 4;
+    if (watchdog_ms == 0 || quarter > HEARTBEAT_MAX_MS) {
+        return HEARTBEAT_MAX_MS;
     }
-    if (f != NULL) {
-        (void)fclose(f);
-    }
+    return quarter < HEARTBEAT_MIN_MS ? HEARTBEAT_MIN_MS : (unsigned)quarter;
 }
 
-/* A socket takes connections before anybody looks at them. Only who runs its loop closes one
- * whose other side has ended. */
-static bool answers(const char *path)
+void run_heartbeat_open(struct run_heartbeat *h, int daemon_fd)
 {
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-    char byte = 0;
-    if (strlen(path) >= sizeof address.sun_path) {
+    if (pipe2(h->pipe, O_CLOEXEC | O_NONBLOCK) != 0) {
+        run_setup_refuse("cannot make", "a pipe for the heartbeat");
+    }
+    (void)snprintf(h->variable, sizeof h->variable, "RINGKEEP_HEARTBEAT=%d:%u", daemon_fd,
+                   interval_ms());
+}
+
+static bool drain(const struct run_heartbeat *h)
+{
+    char beats[4096];
+    return read(h->pipe[0], beats, sizeof beats) > 0;
+}
+
+bool run_heartbeat_poll(struct run_heartbeat *h)
+{
+    if (!drain(h)) {
         return false;
     }
-    memcpy(address.sun_path, path, strlen(path) + 1);
-    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    struct pollfd end = { fd, POLLIN, 0 };
-    return fd >= 0 && connect(fd, (const struct sockaddr *)&address, sizeof address) == 0 &&
-           shutdown(fd, SHUT_WR) == 0 && poll(&end, 1, ANSWER_MS) == 1 && read(fd, &byte, 1) == 0;
+    const bool first = !h->serves;
+    h->serves = h->has_served = true;
+    if (watchdog_ms != 0) {
+        run_notify("WATCHDOG=1");
+    }
+    return first;
 }
 
-/* As the daemon's user: the socket's folder is closed to a launcher without root's rights. */
-__attribute__((noreturn)) static void ask(const struct run_setup *s)
+void run_heartbeat_reset(struct run_heartbeat *h)
 {
-    char path[1024];
-    if (s->isolated &&
-        (setgroups(0, NULL) != 0 || setgid(s->gid[0]) != 0 || setuid(s->uid[0]) != 0)) {
-        _exit(1);
+    (void)drain(h);
+    h->serves = false;
+    if (h->has_served && watchdog_ms != 0) {
+        run_notify("EXTEND_TIMEOUT_USEC=" RESTART_USEC);
     }
-    find_socket(s, path, sizeof path);
-    _exit(answers(path) ? 0 : 1);
-}
-
-bool run_ready_look(struct run_ready *r, const struct run_setup *s)
-{
-    int status = 0;
-    if (r->serves) {
-        return false;
-    }
-    if (r->asks > 0) {
-        if (waitpid(r->asks, &status, WNOHANG) == 0) {
-            return false;
-        }
-        r->asks = 0;
-        r->serves = WIFEXITED(status) && WEXITSTATUS(status) == 0;
-        return r->serves;
-    }
-    r->asks = fork();
-    if (r->asks == 0) {
-        ask(s);
-    }
-    return false;
-}
-
-void run_ready_forget(struct run_ready *r)
-{
-    if (r->asks > 0) {
-        (void)kill(r->asks, SIGKILL);
-        (void)waitpid(r->asks, NULL, 0);
-    }
-    *r = (struct run_ready){ 0, false };
 }

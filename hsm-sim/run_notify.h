@@ -14,15 +14,20 @@ bool run_notify_open(void);
 /* "READY=1", "STATUS=..", lines of it. */
 void run_notify(const char *state);
 
-/* -- does the daemon serve? ---------------------------------------------------------------- */
+/* -- the daemon's heartbeat (appliance/heartbeat.h), only under a manager --------------------- */
 
-struct run_ready {
-    pid_t asks; /* a child that says hello to the admin socket; 0: none */
-    bool serves;
+struct run_heartbeat {
+    int pipe[2];       /* the launcher's end, the daemon's end */
+    char variable[48]; /* for the daemon's environment */
+    bool serves;       /* the present daemon has sent a heartbeat */
+    bool has_served;   /* any daemon has */
 };
-/* Looks at the child that asks, or starts one. True once, when the daemon has answered. */
-bool run_ready_look(struct run_ready *r, const struct run_setup *s);
-/* The daemon has ended: ask anew. */
-void run_ready_forget(struct run_ready *r);
+/* daemon_fd: the number that pipe[1] will have in the daemon. */
+void run_heartbeat_open(struct run_heartbeat *h, int daemon_fd);
+/* Feeds the manager's watchdog if a heartbeat has arrived. True for a daemon's first one. */
+bool run_heartbeat_poll(struct run_heartbeat *h);
+/* The daemon has ended. Its successor gets the time of a start before the watchdog fires: a
+ * restart of the whole service would also seal the core. */
+void run_heartbeat_reset(struct run_heartbeat *h);
 
 #endif

@@ -71,9 +71,11 @@ int run_setup_log_try(const struct run_setup *s, const char *name)
 
 int run_setup_log(const struct run_setup *s, const char *name)
 {
+    char which[sizeof s->log + 64];
+    (void)snprintf(which, sizeof which, "%s in %s", name, s->log);
     const int fd = run_setup_log_try(s, name);
     if (fd < 0) {
-        run_setup_refuse("cannot use the log file of", name);
+        run_setup_refuse("cannot use the log file of", which);
     }
     return fd;
 }

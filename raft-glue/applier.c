@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "base/syserr.h"
 
 struct item {
     struct item *next;
@@ -76,9 +77,9 @@ struct applier {
 
 static _Noreturn void die(struct applier *a, const char *what, uint64_t index, enum err e)
 {
-    char reason[160];
+    char reason[SYSERR_TEXT + 128];
     (void)snprintf(reason, sizeof(reason), "applier: %s at index %llu: %s", what,
-                   (unsigned long long)index, err_text(e));
+                   (unsigned long long)index, syserr_text(e));
     (e == ERR_VERSION ? a->options.outdated : a->options.fatal)(a->options.arg, reason);
     abort();
 }

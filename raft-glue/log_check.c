@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
 #include "raft-glue/fences/manifest.h"
 #include "raft-glue/fences/payload.h"
 
@@ -332,7 +333,7 @@ enum err log_check(const char *dir, struct log_check *out)
             (void)closedir(d);
         }
         free(r.segment);
-        return ERR_IO;
+        return syserr("read the directory %s", dir);
     }
     const struct dirent *entry = NULL;
     while ((entry = readdir(d)) != NULL) {

@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "base/syserr.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "raft-glue/fences/bootstrap.h"
@@ -288,6 +289,7 @@ static enum err open_raft(struct replica *r)
     fsm_init(r);
     if (raft_init(&r->raft, io, &r->fsm, o->raft_id, r->address) != 0) {
         log_error("raft: %s: %s", o->raft_dir, raft_errmsg(&r->raft));
+        (void)syserr_code(0, "open %s: %s", r->raft_dir, raft_errmsg(&r->raft));
         if (o->io == NULL) {
             raft_uv_close(io);
         }
@@ -399,7 +401,7 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
 {
     enum err e = open_applier(r);
     if (e != ERR_OK) {
-        (void)snprintf(text, text_size, "store: %s", err_text(e));
+        (void)snprintf(text, text_size, "store: %s", syserr_text(e));
         return e;
     }
     const int rc = raft_start(&r->raft);

@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 
 struct dial {
     struct transport *transport;
@@ -104,7 +105,7 @@ enum err transport_open_io(struct transport *t,
 {
     if (raft_uv_init(io, t->loop, raft_dir, &t->raft) != 0) {
         log_error("raft: %s: %s", raft_dir, io->errmsg);
-        return ERR_IO;
+        return syserr_code(0, "open %s: %s", raft_dir, io->errmsg);
     }
     raft_uv_set_auto_recovery(io, false);
     raft_uv_set_connect_retry_delay(io, retry_ms);

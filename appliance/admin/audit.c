@@ -11,6 +11,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
 #include "appliance/duty/export.h"
+#include "base/syserr.h"
 #include "keyring/store/query.h"
 #include "proto/audit/audit.h"
 #include "sks/blob.h"
@@ -198,7 +199,7 @@ void admin_audit_read(struct admin_request *r)
         (void)close(fd);
     }
     if (size < 0) {
-        admin_fail(r, ERR_IO, "a file of the audit log cannot be read");
+        admin_fail(r, syserr("read %s", path), NULL);
         return;
     }
     admin_text(r, "file", size > 0 ? name : next);

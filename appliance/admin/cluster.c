@@ -6,6 +6,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preflight.h"
 #include "appliance/request/client_door.h"
 #include "appliance/task/core_port.h"
 #include "appliance/duty/duties.h"
@@ -21,7 +22,7 @@
 #define FINGERPRINT_KEY 8u
 
 /* Six words of SHA-256(ID), and the first bytes of ID: what people compare. */
-static void put_fingerprint(struct admin_request *r)
+void admin_put_fingerprint(struct admin_request *r)
 {
     uint8_t hash[DIGEST_SIZE];
     char words[ENVELOPE_WORDS_TEXT(FINGERPRINT)];
@@ -102,7 +103,7 @@ static void init_done(struct admin_request *r)
     const struct core_status *s = core_port_status(r->a->port);
     const struct core_request q = { .verb = CORE_POLICIES };
     admin_hex(r, "core", bytes_of(s->core_id, sizeof s->core_id));
-    put_fingerprint(r);
+    admin_put_fingerprint(r);
     admin_core(r, &q, "reading the policies in the core", on_first_policies);
 }
 
@@ -173,7 +174,7 @@ static void created(struct admin_request *r)
     admin_hex(r, "cluster_id", bytes_of(c->cluster_id, ID_SIZE));
     admin_hex(r, "domain_id", bytes_of(c->domain_id, ID_SIZE));
     admin_hex(r, "member_id", bytes_of(c->member_id, ID_SIZE));
-    put_fingerprint(r);
+    admin_put_fingerprint(r);
     const bool open = r->a->clients != NULL && client_door_listening(r->a->clients);
     admin_text(r, "client_door", open ? "open" : "not open yet: see ringkeep status");
     admin_core(r, &q, "reading the policies in the core", on_policies);
@@ -280,6 +281,9 @@ static void create_checked(struct admin_request *r)
         admin_fail(r, ERR_WRONG_STATE, half_made());
         return;
     }
+    if (!admin_preflight(r, r->a->settings->disk_floor)) {
+        return;
+    }
     memcpy(c->member_id, s->core_id, ID_SIZE);
     admin_login(r, "so", ROLE_HSM_SO, create_logged_in);
 }
@@ -303,7 +307,7 @@ static void authorized(struct admin_request *r)
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const bool is = core->authorized(core->impl);
     admin_text(r, "state", is ? "authorized" : "sealed");
-    put_fingerprint(r);
+    admin_put_fingerprint(r);
     if (is && r->a->duties != NULL) {
         duties_run(r->a->duties);
     }

@@ -18,6 +18,7 @@
 #include "appliance/people/notes.h"
 #include "appliance/state/accounts.h"
 #include "base/log.h"
+#include "base/syserr.h"
 
 #include <admin.pb-c.h>
 
@@ -289,8 +290,10 @@ static enum err listen_local(struct admin_door *d, const char *path)
         (void)chmod(folder, (st.st_mode & 07777) | S_IXGRP | S_IXOTH);
     }
     people_beside(path, PEOPLE_SOCKET, other);
-    if (server_listen_local(d->accounts, other) != ERR_OK) {
-        log_warn("admin door: accounts have no socket here: %s is too long, or cannot be made", other);
+    const enum err e = server_listen_local(d->accounts, other);
+    if (e != ERR_OK) {
+        log_warn("admin door: accounts have no socket here: %s: %s", other,
+                 e == ERR_CONFIG ? "the path is too long" : syserr_text(e));
     }
     return ERR_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preflight.h"
 #include "appliance/task/core_port.h"
 #include "appliance/duty/duties.h"
 #include "base/log.h"
@@ -233,6 +234,9 @@ static void join_checked(struct admin_request *r)
         admin_fail(r, ERR_WRONG_STATE,
                    "this member belongs to a cluster already: to use it in another, remove it from "
                    "this one first (ringkeep member remove)");
+        return;
+    }
+    if (!admin_preflight(r, 0)) { /* the transfer checks the space that it needs */
         return;
     }
     memcpy(j->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);

@@ -8,12 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "appliance/account/access.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "keyring/store/query.h"
 #include "proto/answer.h"
 #include "proto/envelope.h"
@@ -91,9 +93,24 @@ static bool is_question(const struct admin_row *row)
     return row->logins[0] == '\0';
 }
 
+/* A system call's cause, if there is one, and ERR_FULL for a full disk. The core returns ERR_IO
+ * without a cause, so its disk is examined here. */
+static const char *explain_io(enum err *e)
+{
+    struct statvfs st;
+    if (statvfs("core", &st) == 0 && st.f_bavail == 0 && syserr_classify(*e) == ERR_IO) {
+        (void)syserr_code(ENOSPC, "write to the directory core");
+    }
+    *e = syserr_classify(*e);
+    const char *cause = syserr_text(ERR_IO);
+    return cause == err_text(ERR_IO) ? NULL : cause;
+}
+
 void admin_fail(struct admin_request *r, enum err e, const char *text)
 {
     char sentence[256];
+    const char *cause = e == ERR_IO ? explain_io(&e) : NULL;
+    text = cause != NULL && (text == NULL || e == ERR_FULL) ? cause : text;
     text = text != NULL ? text : admin_words(r->row->verb, e);
     const char *advice = text != NULL ? text : appliance_advice(e);
     assert(e != ERR_OK);

@@ -59,6 +59,8 @@ void admin_number(struct admin_request *r, const char *name, uint64_t number);
 void admin_data(struct admin_request *r, const char *name, struct bytes data);
 void admin_hex(struct admin_request *r, const char *name, struct bytes data); /* as text */
 void admin_row_begin(struct admin_request *r);
+/* The fields fingerprint and fingerprint_hex of this member's core. */
+void admin_put_fingerprint(struct admin_request *r);
 void admin_row_end(struct admin_request *r); /* fields go to the reply again */
 size_t admin_row_count(const struct admin_request *r);
 

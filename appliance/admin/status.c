@@ -484,6 +484,9 @@ static void put_core(struct admin_request *r)
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
     admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : "elsewhere");
     admin_hex(r, "core", bytes_of(s->core_id, ID_SIZE));
+    if (s->state != CORE_UNINITIALISED) {
+        admin_put_fingerprint(r);
+    }
     admin_number(r, "roster_version", s->roster_version);
     admin_number(r, "login_key_version", s->lk_version);
     admin_number(r, "handles", s->handles);
@@ -591,6 +594,17 @@ static void put_store(struct admin_request *r)
     put_scrub(r);
 }
 
+static void put_reload(struct admin_request *r)
+{
+    char text[sizeof r->a->reload_error + 16];
+    if (r->a->reload_error[0] != '\0') {
+        (void)snprintf(text, sizeof text, "failed: %s", r->a->reload_error);
+        admin_text(r, "reload", text);
+        admin_text(r, "next", "the last reload failed, and a restart may fail too: correct "
+                              "ringkeepd.conf, verify it with ringkeep check, and reload");
+    }
+}
+
 static void put_all(struct admin_request *r)
 {
     struct tally t = { .voters = 1, .alive = 1 };
@@ -608,6 +622,7 @@ static void put_all(struct admin_request *r)
     }
     admin_audit_put(r);
     put_counters(r);
+    put_reload(r);
     put_next(r, &t);
     admin_done(r);
 }

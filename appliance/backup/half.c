@@ -13,7 +13,6 @@
  * Libraft cannot be closed (docs/fences.md, B16), and what it has open cannot be removed. So the daemon
  * ends, is started again, and removes the half before it opens anything. The same happens where it was
  * killed. Loop thread. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -24,12 +23,14 @@
 #include "appliance/task/core_port.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "keyring/store/folder.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
+#include "raft-glue/log_names.h"
 
 #define LEAVE_MS 1000u /* whoever asked hears why before */
 #define MARK_TEXT (2u * ID_SIZE + 1u)
@@ -60,44 +61,26 @@ static enum err move(const struct settings *s, enum half from, enum half to)
     char old[BACKUP_PATH], new[BACKUP_PATH];
     path_of(s, names[from], old);
     path_of(s, names[to], new);
-    return rename(old, new) == 0 ? file_sync_folder(s->store) : ERR_IO;
+    return rename(old, new) == 0 ? file_sync_folder(s->store) : syserr("rename %s", old);
 }
 
 static enum err drop(const struct settings *s, enum half mark)
 {
     char path[BACKUP_PATH];
     path_of(s, names[mark], path);
-    return unlink(path) == 0 ? file_sync_folder(s->store) : ERR_IO;
+    return unlink(path) == 0 ? file_sync_folder(s->store) : syserr("remove %s", path);
 }
 
 /* -- a restore --------------------------------------------------------------------------------- */
-
-/* ERR_NOTFOUND: it has none, or cannot be read. */
-static enum err first_entry(const char *folder, char out[256])
-{
-    DIR *d = opendir(folder);
-    const struct dirent *entry = NULL;
-    enum err e = ERR_NOTFOUND;
-    while (d != NULL && e != ERR_OK && (entry = readdir(d)) != NULL) {
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
-            (void)snprintf(out, 256, "%s", entry->d_name);
-            e = ERR_OK;
-        }
-    }
-    if (d != NULL) {
-        (void)closedir(d);
-    }
-    return e;
-}
 
 static enum err check_empty(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    char name[256];
+    char name[LOG_NAME_SIZE];
     TRY(store_view_open(a->store, &view));
     const enum err e = query_cluster(view, &row);
-    const bool empty = e == ERR_NOTFOUND && store_view_index(view) == 0 && first_entry(a->settings->raft, name) == ERR_NOTFOUND;
+    const bool empty = e == ERR_NOTFOUND && store_view_index(view) == 0 && log_find_file(a->settings->raft, name) != ERR_OK;
     return empty ? ERR_OK : ERR_EXISTS;
 }
 
@@ -194,7 +177,7 @@ static enum err read_mark(const struct settings *s, uint8_t incarnation[ID_SIZE]
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     const ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
     (void)(fd < 0 ? 0 : close(fd));
-    return n < 0 ? ERR_IO : hex_to(text, incarnation, ID_SIZE);
+    return n < 0 ? syserr("read %s", path) : hex_to(text, incarnation, ID_SIZE);
 }
 
 /* ERR_NOTFOUND: the data are of another history than the mark. A store without a cluster's row has
@@ -225,14 +208,14 @@ static enum err check_mark(const struct settings *s)
     return e;
 }
 
-/* The log's folder was empty when the mark was written: all in it came with the restore. */
+/* The log's folder was empty when the mark was written: our files in it came with the restore. */
 static enum err empty_log(const struct settings *s)
 {
-    char name[256], path[SETTINGS_PATH + sizeof name];
-    while (first_entry(s->raft, name) == ERR_OK) {
+    char name[LOG_NAME_SIZE], path[SETTINGS_PATH + sizeof name];
+    while (log_find_file(s->raft, name) == ERR_OK) {
         (void)snprintf(path, sizeof path, "%s/%s", s->raft, name);
         if (remove(path) != 0) {
-            return ERR_IO;
+            return syserr("remove %s", path);
         }
     }
     return file_sync_folder(s->raft);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/syserr.h"
 #include "keyring/store/export.h"
 #include "keyring/store/query.h"
 
@@ -82,12 +83,17 @@ static enum err say(struct make *m, enum err e, const char *text)
     return e;
 }
 
+static enum err fail_writing(struct make *m)
+{
+    return syserr_is_full(errno)
+               ? say(m, ERR_FULL, "the disk of the backups is full: make room there")
+               : say(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
+}
+
 static enum err put(struct make *m, struct bytes data)
 {
     if (file_write(m->fd, data) != ERR_OK) {
-        return errno == ENOSPC || errno == EDQUOT
-                   ? say(m, ERR_FULL, "the disk of the backups is full: make room there")
-                   : say(m, ERR_REFUSED, strerror(errno));
+        return fail_writing(m);
     }
     digest_add(m->hash, data);
     return ERR_OK;
@@ -147,7 +153,7 @@ static enum err write_all(struct make *m)
     (void)unlink(m->part); /* of a process that ended in the middle of one */
     m->fd = open(m->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (m->fd < 0) {
-        return say(m, ERR_REFUSED, "the folder of the backups cannot be written to");
+        return fail_writing(m);
     }
     TRY(put(m, buf_bytes(&m->front)));
     TRY(m->head.house ? export_keyring(m->view, m->keyring_id, take_row, m) : export_rows(m->view, take_row, m));
@@ -180,7 +186,7 @@ static enum err complete(struct make *m)
     backup_name_of(&m->head, name);
     backup_path(s, name, whole);
     if (fsync(m->fd) != 0 || rename(m->part, whole) != 0) {
-        return say(m, ERR_REFUSED, strerror(errno));
+        return fail_writing(m);
     }
     (void)!file_sync_folder(s->backup_folder);
     if (s->backup_every_h != 0 && !m->head.house) {

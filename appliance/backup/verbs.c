@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Administrative verbs about backups: the recovery key, making and listing, and the way of a file to
  * and from this member, in pieces. Loop thread. */
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include "appliance/admin/preview.h"
 #include "appliance/admin/request.h"
 #include "appliance/backup/inside.h"
+#include "base/syserr.h"
 #include "keyring/store/rows.h"
 
 #include <command.pb-c.h>
@@ -348,11 +350,14 @@ static enum err take_piece(const char *path, uint64_t offset, struct bytes data)
     struct stat st = { 0 };
     const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | (offset == 0 ? O_TRUNC : 0), 0600);
     if (fd < 0 || fstat(fd, &st) != 0 || (uint64_t)st.st_size != offset) {
+        (void)syserr_code(fd < 0 ? errno : ESPIPE, "write the uploaded backup to %s", path);
         (void)(fd < 0 ? 0 : close(fd));
         return ERR_REFUSED;
     }
+    errno = ENOSPC; /* a short write sets none */
     const bool fits = pwrite(fd, data.data, data.size, (off_t)offset) == (ssize_t)data.size;
     if (close(fd) != 0 || !fits) {
+        (void)syserr("write the uploaded backup to %s", path);
         (void)unlink(path);
         return ERR_FULL;
     }
@@ -369,7 +374,7 @@ static void run_put(void *arg)
         return;
     }
     x->error = take_piece(x->path, x->offset, x->data);
-    (void)snprintf(x->text, sizeof x->text, "the backup cannot be taken: has its folder's disk room?");
+    (void)snprintf(x->text, sizeof x->text, "%s", syserr_text(ERR_IO));
 }
 
 static void on_put(void *arg)

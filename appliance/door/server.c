@@ -13,6 +13,7 @@
 #include "appliance/task/settings.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/syserr.h"
 
 /* -- end of life ---------------------------------------------------------------- */
 
@@ -281,15 +282,16 @@ static void on_failed_closed(uv_handle_t *handle)
     on_handle_closed(handle);
 }
 
-static enum err listening(struct server *s, int bound)
+static enum err listening(struct server *s, int bound, const char *address)
 {
     s->listener.handle.data = s;
     s->handles++;
     s->listening = true;
     const int backlog = 511;
-    if (bound != 0 || uv_listen(&s->listener.stream, backlog, on_connection) != 0) {
+    const int code = bound != 0 ? bound : uv_listen(&s->listener.stream, backlog, on_connection);
+    if (code != 0) {
         uv_close(&s->listener.handle, on_failed_closed);
-        return ERR_IO;
+        return syserr_code(code, "listen at %s", address);
     }
     return ERR_OK;
 }
@@ -314,7 +316,7 @@ enum err server_listen_tcp(struct server *s, const char *address)
     if (uv_tcp_init(s->o.loop, &s->listener.tcp) != 0) {
         return ERR_IO;
     }
-    return listening(s, uv_tcp_bind(&s->listener.tcp, &to.any, 0));
+    return listening(s, uv_tcp_bind(&s->listener.tcp, &to.any, 0), address);
 }
 
 enum err server_listen_local(struct server *s, const char *path)
@@ -337,9 +339,9 @@ enum err server_listen_local(struct server *s, const char *path)
     const mode_t before = umask(0177);
     const int bound = uv_pipe_bind(&s->listener.pipe, path);
     (void)umask(before);
-    TRY(listening(s, bound));
+    TRY(listening(s, bound, path));
     memcpy(s->path, path, strlen(path) + 1); /* fits: checked above */
-    return chmod(path, mode) == 0 ? ERR_OK : ERR_IO;
+    return chmod(path, mode) == 0 ? ERR_OK : syserr("set the mode of %s", path);
 }
 
 void server_drop_all(struct server *s)

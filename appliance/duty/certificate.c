@@ -10,6 +10,7 @@
 #include "appliance/request/client_door.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
+#include "base/syserr.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -30,7 +31,7 @@ static void finish(struct certificate *c, enum err e)
     c->asking = false;
     c->cb = NULL;
     if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO && e != ERR_BUSY) { /* the door says those */
-        log_warn("server certificate: %s", err_text(e));
+        log_warn("server certificate: %s", syserr_text(e));
     }
     if (cb != NULL) {
         cb(c->arg, e);

@@ -18,6 +18,7 @@
 #include "appliance/task/task.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/syserr.h"
 
 #define PIECES ((size_t)1024 * 1024) /* written and synced at once */
 #define ENDING ".log"
@@ -34,6 +35,7 @@ struct audit_export {
     struct buf text;
     uv_work_t work;
     enum err written;
+    int write_errno;
 };
 
 /* -- files ------------------------------------------------------------------------------------- */
@@ -45,8 +47,9 @@ static int by_name(const void *a, const void *b)
 
 static bool is_export(const char *name)
 {
-    const size_t size = strlen(name), end = sizeof ENDING - 1;
-    return size > end && strcmp(name + size - end, ENDING) == 0 && strchr(name, '-') != NULL;
+    int size = 0; /* the date and the position, as begin_file writes them; others are not ours */
+    (void)sscanf(name, "%*[0-9]T%*[0-9]Z-%*[0-9]%n", &size);
+    return size > 0 && strcmp(name + size, ENDING) == 0;
 }
 
 enum err audit_export_list(const char *folder, char ***names, size_t *count)
@@ -99,7 +102,7 @@ static enum err begin_file(struct audit_export *x, uint64_t at)
     }
     x->fd = open(x->facts.file, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0640);
     if (x->fd < 0) {
-        return ERR_IO;
+        return syserr("create %s", x->facts.file);
     }
     (void)!file_sync_folder(folder);
     x->begins = at;
@@ -160,7 +163,7 @@ static void next_piece(struct audit_export *x);
 static void end_round(struct audit_export *x, enum err e)
 {
     if (e != ERR_OK && e != x->facts.trouble) {
-        log_error("the audit log is not written to %s: %s (%s)", x->a->settings->audit, err_text(e), strerror(errno));
+        log_error("the audit log is not written to %s: %s", x->a->settings->audit, syserr_text(e));
     }
     x->facts.trouble = e;
     x->busy = false;
@@ -211,6 +214,7 @@ static void write_text(uv_work_t *work)
     if (x->written == ERR_OK && fdatasync(x->fd) != 0) {
         x->written = ERR_IO;
     }
+    x->write_errno = errno;
 }
 
 static void on_written(uv_work_t *work, int status)
@@ -218,7 +222,7 @@ static void on_written(uv_work_t *work, int status)
     struct audit_export *x = work->data;
     if (status != 0 || x->written != ERR_OK) {
         x->started = false; /* what is there of it is looked at anew */
-        end_round(x, ERR_IO);
+        end_round(x, syserr_code(status != 0 ? status : x->write_errno, "write %s", x->facts.file));
         return;
     }
     x->facts.position += x->text.size;
@@ -319,8 +323,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     warn(x, before);
     x->started = x->started && f->position <= f->core.to; /* else it lost its log's file */
     e = x->started ? ERR_OK : start(x);
-    errno = e == ERR_OK && !has_room(x) ? ENOSPC : errno;
-    e = e == ERR_OK && !has_room(x) ? ERR_IO : e;
+    e = e == ERR_OK && !has_room(x) ? syserr_code(ENOSPC, "keep [raft] disk_floor free") : e;
     if (e != ERR_OK) {
         end_round(x, e);
     } else if (is_due(x) && ask(x, CORE_AUDIT_MARK, 0, on_marked)) {

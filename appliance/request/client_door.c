@@ -14,6 +14,7 @@
 #include "appliance/request/searches.h"
 #include "appliance/request/security.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -170,8 +171,7 @@ static enum err listen_once_more(struct client_door *d)
     const char *address = d->a->settings->bind_client;
     const enum err e = server_listen_tcp(d->server, address);
     if (e == ERR_IO && !d->complained) {
-        log_error("client door: cannot listen at %s: another program may have the port; trying on",
-                  address);
+        log_error("client door: %s; trying on", syserr_text(e));
         d->complained = true;
     }
     d->listening = e == ERR_OK;

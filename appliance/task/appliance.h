@@ -58,6 +58,7 @@ struct appliance {
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
     /* A restore of the whole cluster has not come to its end: this member serves nobody. */
     bool restoring;
+    char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */
     /* The process ends for this reason, and is started again. NULL in tests. */
     void (*restart)(void *arg, const char *reason);
     uint8_t run[APPLIANCE_RUN]; /* of this process; its login attempts' ids begin so */

@@ -15,6 +15,7 @@
 #include "appliance/web/talk.h"
 #include "base/crypt/tls.h"
 #include "base/log.h"
+#include "base/syserr.h"
 
 #define OWN_FILES 8u /* the library's, and the listeners */
 #define BACKLOG 64
@@ -200,13 +201,14 @@ enum err web_listen(const char *address, int *out)
     }
     const int fd = socket(to.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
-        return ERR_IO;
+        return syserr("create a socket for %s", address);
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(fd, &to.any, to.any.sa_family == AF_INET ? sizeof to.in : sizeof to.in6) != 0 ||
         listen(fd, BACKLOG) != 0) {
+        const enum err e = syserr("listen at %s", address);
         (void)close(fd);
-        return ERR_IO;
+        return e;
     }
     *out = fd;
     return ERR_OK;

@@ -9,11 +9,15 @@
 #include <unistd.h>
 
 #include "appliance/web/inside.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "base/text.h"
 
 #define TEXT "text/plain; charset=utf-8"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
 #define BEARER "Bearer "
 #define TOKEN_MOST 512u
+#define TOKEN_FILE ((size_t)4 * TOKEN_MOST)
 
 struct web_text *web_text_hold(struct web_text *t)
 {
@@ -55,23 +59,24 @@ static enum err say(struct web_answer *out, unsigned status, const char *text)
 
 enum err web_token(const struct settings *s, struct secret *out)
 {
-    uint8_t text[TOKEN_MOST];
+    BUF_SCOPED text = { 0 };
+    const char *why = "";
     struct stat st;
-    const int fd = open(s->watch_token, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return ERR_NOTFOUND;
+    FD_SCOPED fd = open(s->watch_token, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 || fstat(fd, &st) != 0) {
+        return syserr("open %s", s->watch_token);
     }
-    const bool closed =
-        fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & (S_IRWXG | S_IRWXO)) == 0;
-    ssize_t size = closed ? read(fd, text, sizeof text) : -1;
-    (void)close(fd);
-    while (size > 0 &&
-           (text[size - 1] == '\n' || text[size - 1] == '\r' || text[size - 1] == ' ')) {
-        size--;
+    if (!S_ISREG(st.st_mode) || !file_is_private(&st)) {
+        return ERR_CONFIG;
     }
-    const enum err e = size <= 0 ? ERR_CONFIG : secret_copy(out, bytes_of(text, (size_t)size));
-    bytes_wipe(text, sizeof text);
-    return e;
+    enum err e = buf_read(&text, fd, TOKEN_FILE);
+    e = e == ERR_IO ? syserr("read %s", s->watch_token) : e;
+    TRY(e == ERR_OK ? text_clean(&text, TOKEN_FILE, &why) : e);
+    while (text.size > 0 && strchr("\r\n \t", text.data[text.size - 1]) != NULL) {
+        text.size--;
+    }
+    return text.size == 0 || text.size > TOKEN_MOST ? ERR_CONFIG
+                                                    : secret_copy(out, buf_bytes(&text));
 }
 
 /* The file is read each time, so that another token needs no restart. */

@@ -10,6 +10,7 @@
 #include "appliance/rest/rest.h"
 #include "appliance/web/inside.h"
 #include "base/log.h"
+#include "base/syserr.h"
 
 #define NICE 10 /* a tenth of the weight of the threads that serve clients */
 #define AGAIN_S 1
@@ -77,10 +78,10 @@ bool web_ready(struct web *w, enum web_site site)
     if (w->listener[site] >= 0) {
         return true;
     }
-    if (web_listen(address, &w->listener[site]) != ERR_OK) {
+    const enum err e = web_listen(address, &w->listener[site]);
+    if (e != ERR_OK) {
         if (is_to_say(w, site)) {
-            log_error("%s: cannot listen at %s: another program may have the port; trying on",
-                      names[site], address);
+            log_error("%s: %s; trying on", names[site], syserr_text(e));
         }
         return false;
     }
@@ -145,6 +146,10 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
 {
     SECRET_SCOPED token = { 0 };
     const enum err e = s->watch_token[0] == '\0' ? ERR_OK : web_token(s, &token);
+    if (e == ERR_IO) {
+        (void)snprintf(text, text_size, "[watch] token: %s", syserr_text(e));
+        return ERR_CONFIG;
+    }
     if (e != ERR_OK) {
         (void)snprintf(
             text, text_size,

@@ -26,6 +26,7 @@
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 #include "base/file.h"
+#include "base/syserr.h"
 
 #define FILE_LIMIT 65536u
 /* Pinned by key hash, so the dates say nothing: the last is RFC 5280's "never". */
@@ -49,11 +50,13 @@ static enum err read_file(const char *path, struct secret *out)
     SECRET_SCOPED whole = { 0 };
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : ERR_IO;
+        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
     }
     TRY(secret_alloc(&whole, FILE_LIMIT + 1));
     size_t size = 0;
-    TRY(file_read(fd, whole.data, whole.size, &size));
+    if (file_read(fd, whole.data, whole.size, &size) != ERR_OK) {
+        return syserr("read %s", path);
+    }
     if (size > FILE_LIMIT) {
         return ERR_TOO_LARGE;
     }

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
 #include "client/base/text.h"
 
 static const char head[] = "# members of the cluster, as last told; written by libringkeep\n";
@@ -51,10 +52,11 @@ void client_memory_save(const char *path, char (*addresses)[LIMIT_ADDRESS], size
     const int n = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     const int fd = n > 0 && (size_t)n < sizeof(temporary) ? mkostemp(temporary, O_CLOEXEC) : -1;
     if (fd < 0) {
+        client_debug("%s", syserr_text(syserr("write %s", path)));
         return;
     }
     if (!write_lines(fd, addresses, count) || chmod(temporary, S_IRUSR | S_IWUSR) != 0 || rename(temporary, path) != 0) {
-        client_debug("%s cannot be written", path);
+        client_debug("%s", syserr_text(syserr("write %s", path)));
         (void)unlink(temporary);
     }
 }

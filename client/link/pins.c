@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/syserr.h"
 
 static const uint8_t pins_head[8] = { 'R', 'K', 'L', 'S', 1, 0, 0, 0 };
 
@@ -59,7 +60,7 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
     struct stat info;
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : ERR_IO;
+        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
     }
     enum err e = fstat(fd, &info) == 0 ? ERR_OK : ERR_IO;
     if (e == ERR_OK &&
@@ -69,6 +70,7 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
     if (e == ERR_OK) {
         e = file_read(fd, content, sizeof(content), &size);
     }
+    e = e == ERR_IO ? syserr("read %s", path) : e;
     (void)close(fd);
     TRY(e);
     return client_pins_decode(bytes_of(content, size), out);
@@ -105,13 +107,14 @@ enum err client_pins_save(const char *path, const struct envelope_pinned *p)
     }
     const int fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0) {
-        return ERR_IO;
+        return syserr("write %s", path);
     }
     enum err e = write_new(fd, bytes_of(content, client_pins_encode(p, content)));
     if (e == ERR_OK && rename(temporary, path) != 0) {
         e = ERR_IO;
     }
     if (e != ERR_OK) {
+        e = syserr("write %s", path);
         (void)unlink(temporary);
     }
     return e;

@@ -29,6 +29,10 @@ enum err password_get(struct shell *s, const char *purpose, const char *what, bo
 /* The rules for a file: regular, nobody but its owner may read it, and the owner
  * is the caller or root. One trailing newline is dropped. */
 enum err password_read_file(struct shell *s, const char *path, struct shell_password *out) MUST_USE;
+/* At the end of a command: after a wrong password, names a likely mistake in its file. */
+void password_hint(struct shell *s, enum err e);
+/* For a secret that is used byte for byte: warns of anything in its file that nobody would type. */
+void password_warn_exact(struct shell *s, const char *path, const struct shell_password *p);
 /* "HSM SO password", .. of a login of admin.def. */
 const char *password_name(const struct verb_login *login);
 
@@ -214,6 +218,8 @@ enum err shell_file_write(struct shell *s, const char *path, struct bytes conten
 /* Where a file of this name is replaced: for a link that is what it leads to. *into: -1, or, for a
  * device, a pipe, standard output or /dev/fd/N, a descriptor to write into; the caller closes it. */
 enum err shell_file_target(struct shell *s, const char *path, char target[SHELL_PATH], int *into) MUST_USE;
+/* The absolute path of another Ringkeep program: beside this one, in libexec, or on PATH. */
+enum err shell_find_program(struct shell *s, const char *name, char out[SHELL_PATH]) MUST_USE;
 enum err shell_file_folder(struct shell *s, const char *path) MUST_USE; /* makes it, 0700 */
 
 #endif

@@ -2,6 +2,7 @@
 /* Passwords: from a file, a descriptor or the terminal, never from an argument or
  * the environment. Kept in one struct that is wiped on every way out. */
 #include <bsd/readpassphrase.h>
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -9,7 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
+#include "base/text.h"
 #include "client/shell/parts.h"
+#include "proto/envelope.h"
 #include "proto/password.h"
 
 void password_wipe(struct shell_password *p)
@@ -28,6 +32,58 @@ const char *password_name(const struct verb_login *login)
         case 5: return "KRSO password";
         default: return "keyring password";
     }
+}
+
+/* -- likely mistakes in a file ---------------------------------------------------------- */
+
+/* Blanks and quotes are valid in a password, so they are reported and never removed. */
+static const char *find_oddity(struct bytes given)
+{
+    uint8_t text[LIMIT_PASSWORD] = { 0 };
+    const size_t size = password_text(given, text);
+    const size_t last = size == 0 ? 0 : size - 1;
+    const char *found = NULL;
+    if (memchr(text, '\n', size) != NULL) {
+        found = "has more than one line";
+    } else if (text_is_blank((char)text[last]) ||
+               (size > 1 && memcmp(text + size - 2, "\xc2\xa0", 2) == 0)) {
+        found = "ends with a blank";
+    } else if (text_is_blank((char)text[0])) {
+        found = "begins with a blank";
+    } else if (size > 1 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'')) {
+        found = "is enclosed in quotes";
+    }
+    bytes_wipe(text, sizeof(text));
+    return found;
+}
+
+static void tell_oddity(struct shell *s, const char *name, const char *oddity)
+{
+    if (oddity != NULL && !s->quiet) {
+        (void)fprintf(s->err, "ringkeep: note: %s %s, which counts as part of the password\n", name,
+                      oddity);
+    }
+}
+
+/* Of this command's password files, the last one with an oddity. */
+static struct {
+    char name[256];
+    const char *oddity;
+} suspect;
+
+void password_hint(struct shell *s, enum err e)
+{
+    tell_oddity(s, suspect.name, e == ERR_PIN_INCORRECT ? suspect.oddity : NULL);
+    suspect.oddity = NULL;
+}
+
+void password_warn_exact(struct shell *s, const char *path, const struct shell_password *p)
+{
+    PASSWORD_SCOPED text = { .size = 0 };
+    const struct bytes given = bytes_of(p->data, p->size);
+    const bool plain = password_text(given, text.data) == p->size;
+    tell_oddity(s, path,
+                plain ? find_oddity(given) : "has a byte-order mark, a CR or an empty line");
 }
 
 /* -- files and descriptors ---------------------------------------------------------- */
@@ -75,6 +131,11 @@ static enum err read_fd(struct shell *s, int fd, const char *name, struct shell_
     if (out->size == 0) {
         return shell_say(s, ERR_PIN_LENGTH, "%s: a password has 1 to %u bytes", name, LIMIT_PASSWORD);
     }
+    const char *oddity = find_oddity(bytes_of(out->data, out->size));
+    if (oddity != NULL) {
+        (void)snprintf(suspect.name, sizeof(suspect.name), "%s", name);
+        suspect.oddity = oddity;
+    }
     return ERR_OK;
 }
 
@@ -86,8 +147,9 @@ static enum err check_file(struct shell *s, int fd, const char *path)
                          "%s: not a regular file: a pipe or terminal is given by --..pin-fd N",
                          path);
     }
-    if ((info.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
-        return shell_say(s, ERR_USAGE, "%s: others may read it; chmod 0600 it", path);
+    if (!file_is_private(&info)) {
+        return shell_say(s, ERR_USAGE, "%s: others may read it; chmod 0600 it (a file of root may be 0640)",
+                         path);
     }
     if (info.st_uid != geteuid() && info.st_uid != 0) {
         return shell_say(s, ERR_USAGE,
@@ -154,6 +216,39 @@ static enum err take_text(struct shell *s, const char *what, struct shell_passwo
                : shell_say(s, ERR_REFUSED, "the %s has a control character or another one that nobody sees: type it anew", what);
 }
 
+/* A generated domain secret is words that people copy by hand. If the text is such words, in any
+ * letter case and with any blanks, hyphens or line breaks between them, it becomes the generated
+ * form. Any other text is a secret of the user's own choice and stays as it is. Double quotes
+ * keep the words exactly as written, for a cluster that was created with them in that form. */
+static void normalize_domain(struct shell_password *p)
+{
+    PASSWORD_SCOPED text = { .size = 0 };
+    char words[ENVELOPE_DOMAIN_TEXT + 1] = "";
+    uint8_t value[ENVELOPE_DOMAIN_SECRET];
+    size_t used = 0;
+    text.size = password_text(bytes_of(p->data, p->size), text.data);
+    const size_t quote = text.size > 2 && text.data[0] == '"' && text.data[text.size - 1] == '"';
+    for (size_t i = quote; i < text.size - quote && used < ENVELOPE_DOMAIN_TEXT; i++) {
+        const uint8_t c = text.data[i];
+        if (c == '-' || c == 0xc2 || c == 0xa0 || isspace(c)) { /* c2 a0: a no-break space */
+            continue;
+        }
+        if (used % 6 == 5) {
+            words[used++] = '-';
+        }
+        if (used < ENVELOPE_DOMAIN_TEXT) {
+            words[used++] = (char)tolower(c);
+        }
+    }
+    if (used == ENVELOPE_DOMAIN_TEXT - 1 &&
+        envelope_words_parse(words, value, sizeof(value)) == ERR_OK) {
+        p->size = quote ? text.size - 2 : used;
+        memcpy(p->data, quote ? (const void *)(text.data + 1) : words, p->size);
+    }
+    bytes_wipe(words, sizeof(words));
+    bytes_wipe(value, sizeof(value));
+}
+
 enum err password_get(struct shell *s,
                       const char *purpose,
                       const char *what,
@@ -179,7 +274,14 @@ enum err password_get(struct shell *s,
     if (memchr(out->data, 0, out->size) != NULL) {
         return shell_say(s, ERR_USAGE, "the %s holds zero bytes: is its file UTF-16 without a mark? Save it as UTF-8", what);
     }
-    TRY(is_new || strcmp(purpose, "domain") == 0 ? take_text(s, what, out) : ERR_OK);
+    const bool domain = strcmp(purpose, "domain") == 0;
+    if (domain) {
+        normalize_domain(out);
+    }
+    TRY(is_new || domain ? take_text(s, what, out) : ERR_OK);
+    if ((is_new || domain) && source != NULL && source->file != NULL) {
+        tell_oddity(s, source->file, find_oddity(bytes_of(out->data, out->size)));
+    }
     if (is_new && out->size < LIMIT_PASSWORD_MIN) {
         return shell_say(s, ERR_PIN_LENGTH, "a new %s has at least %u bytes", what, LIMIT_PASSWORD_MIN);
     }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From the command line to an exit code. */
+#include <errno.h>
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/syserr.h"
 #include "client/shell/parts.h"
 
 static char said[1024];
@@ -10,6 +12,7 @@ static char said[1024];
 enum err shell_say(struct shell *s, enum err e, const char *format, ...)
 {
     va_list arguments;
+    e = e == ERR_IO && syserr_is_full(errno) ? ERR_FULL : e; /* no internal error */
     if (s->quiet) {
         return e;
     }
@@ -122,14 +125,14 @@ int shell_run(struct shell *s, int argc, char **argv)
         e = run_verb(s);
     }
     if (e != ERR_OK && said[0] == '\0') {
-        (void)shell_say(s, e, "%s", err_text(e));
+        e = shell_say(s, e, "%s", syserr_text(e));
     }
+    password_hint(s, e);
     if (e != ERR_OK && s->options.json) {
         output_failure(s, e);
     }
     if ((fflush(s->out) != 0 || ferror(s->out) != 0) && e == ERR_OK) {
-        e = shell_say(s, ERR_IO,
-                      "standard output cannot be written: is its disk full, or its reader gone?");
+        e = shell_say(s, ERR_IO, "standard output cannot be written: %s", strerror(errno));
     }
     if (e == ERR_OK && s->code != 0) {
         return s->code;

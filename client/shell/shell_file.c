@@ -36,7 +36,11 @@ enum err shell_file_text(struct shell *s, const char *path, size_t limit, struct
 {
     const char *why = "";
     TRY(shell_file_read(s, path, limit, out));
-    const enum err e = text_clean(out, limit, &why);
+    enum err e = text_clean(out, limit, &why);
+    if (e == ERR_OK && memchr(out->data, 0, out->size) != NULL) { /* the rest would be ignored */
+        why = "contains a zero byte: save it as plain text in UTF-8";
+        e = ERR_DATA_INVALID;
+    }
     return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, e == ERR_DATA_INVALID ? why : err_text(e));
 }
 

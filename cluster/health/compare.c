@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/health/inside.h"
 
 #define RENEW_LOOK_MS 500u
@@ -131,7 +132,7 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
     }
     const enum err e = store_mark_damaged(c->o.store, now_s, why);
     if (e != ERR_OK) {
-        log_error("the state's mark cannot be written: %s", err_text(e));
+        log_error("the state's mark cannot be written: %s", syserr_text(e));
     }
     if (c->o.stay_down != NULL && (e != ERR_OK || now_s < before_s + LIMIT_RENEW_AGAIN_S)) {
         (void)snprintf(text, sizeof text,
@@ -263,6 +264,6 @@ void compare_tick(struct cluster *c, uint64_t now_ms)
     const enum err e =
         p != NULL ? replica_renew(c->replica, p->row.raft_id, c->self.cluster_id) : ERR_BUSY;
     if (e != ERR_OK && e != ERR_BUSY) {
-        log_warn("the damaged state cannot be replaced: %s", err_text(e));
+        log_warn("the damaged state cannot be replaced: %s", syserr_text(e));
     }
 }

@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/health/inside.h"
 
 #define WATCH_MS 500u
@@ -96,7 +97,7 @@ static enum err find_room(const struct cluster *c, uint64_t *left, const char **
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
         struct statvfs st;
         if (statvfs(dirs[i], &st) != 0) {
-            return ERR_IO;
+            return syserr("read the free space of %s", dirs[i]);
         }
         const uint64_t has = (uint64_t)st.f_bavail * st.f_frsize;
         *dir = has < *left ? dirs[i] : *dir;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/syserr.h"
 #include "cluster/join/inside.h"
 
 static void path_of(const char *raft_dir, const char *name, char out[CLUSTER_PATH + 16])
@@ -42,5 +43,5 @@ enum err renew_done(const char *raft_dir)
 {
     char path[CLUSTER_PATH + 16];
     path_of(raft_dir, "renew", path);
-    return unlink(path) == 0 || errno == ENOENT ? file_sync_name(path) : ERR_IO;
+    return unlink(path) == 0 || errno == ENOENT ? file_sync_name(path) : syserr("remove %s", path);
 }

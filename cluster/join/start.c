@@ -1,28 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Raft begins in this member: for the first time, on an empty directory, or again. Loop thread. */
-#include <dirent.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/join/inside.h"
+#include "raft-glue/log_names.h"
 
 enum err start_is_fresh(struct cluster *c)
 {
-    DIR *dir = opendir(c->raft_dir);
-    const struct dirent *entry = NULL;
-    bool fresh = true;
-    if (dir == NULL) {
-        return ERR_IO;
+    char name[LOG_NAME_SIZE];
+    const enum err e = log_find_file(c->raft_dir, name);
+    if (e == ERR_OK) {
+        log_error("%s holds a log already (%s): empty the data directories first", c->raft_dir,
+                  name);
     }
-    while ((entry = readdir(dir)) != NULL) {
-        fresh = fresh && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0);
+    if (e == ERR_IO) {
+        return e;
     }
-    (void)closedir(dir);
-    if (!fresh) {
-        log_error("%s holds a log already: empty the data directories first", c->raft_dir);
-    }
-    return fresh && !c->has_facts ? ERR_OK : ERR_EXISTS;
+    return e == ERR_NOTFOUND && !c->has_facts ? ERR_OK : ERR_EXISTS;
 }
 
 /* -- what the replica tells -------------------------------------------------------------- */
@@ -100,7 +97,7 @@ enum err start_replica(
 {
     struct replica *r = NULL;
     enum err e = open_replica(c, &r);
-    (void)snprintf(text, text_size, "raft: %s: cannot be opened", c->raft_dir);
+    (void)snprintf(text, text_size, "raft: %s: cannot be opened: %s", c->raft_dir, syserr_text(e));
     if (e == ERR_OK && first) {
         e = replica_bootstrap(r);
         (void)snprintf(text, text_size, "raft: %s: holds a log already: empty the data directories",
@@ -108,7 +105,8 @@ enum err start_replica(
     }
     if (e == ERR_OK && save) {
         e = facts_save(c->o.store, &c->self, seeds);
-        (void)snprintf(text, text_size, "store: what this member is could not be saved");
+        (void)snprintf(text, text_size, "store: what this member is could not be saved: %s",
+                       syserr_text(e));
     }
     if (e != ERR_OK) {
         c->replica = r; /* not closed: B16 in docs/fences.md */

@@ -16,6 +16,7 @@
 #include "base/crypt/digest.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/link/inside.h"
 
 enum { HEAD = 8 + 8 + ID_SIZE + ID_SIZE + 8 + 8, BODY = RECALL_SLOT - DIGEST_SIZE };
@@ -27,6 +28,7 @@ struct job {
     struct cluster *c;
     uint64_t sequence;
     enum err e;
+    int code; /* errno, if e is ERR_IO */
     uint8_t slot[RECALL_SLOT];
 };
 
@@ -109,12 +111,13 @@ static enum err write_slot(const char *path, uint64_t sequence, const uint8_t sl
     const bool fresh = access(path, F_OK) != 0;
     const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return ERR_IO;
+        return syserr("open %s", path);
     }
-    bool good = !fresh || posix_fallocate(fd, 0, 2 * (off_t)RECALL_SLOT) == 0;
+    errno = fresh ? posix_fallocate(fd, 0, 2 * (off_t)RECALL_SLOT) : 0;
+    bool good = errno == 0;
     good = good && pwrite(fd, slot, RECALL_SLOT, at) == (ssize_t)RECALL_SLOT && fdatasync(fd) == 0;
     (void)close(fd);
-    return !good ? ERR_IO : fresh ? file_sync_name(path) : ERR_OK;
+    return !good ? syserr("write %s", path) : fresh ? file_sync_name(path) : ERR_OK;
 }
 
 /* The applier may come to its job after the loop has written newer ones: the slot is theirs. */
@@ -135,6 +138,7 @@ static void on_work(void *arg)
 {
     struct job *j = arg;
     j->e = write_locked(j->c, j->sequence, j->slot);
+    j->code = errno;
 }
 
 static void on_done(void *arg)
@@ -143,9 +147,9 @@ static void on_done(void *arg)
     struct cluster *c = j->c;
     c->recall.writing = false;
     if (j->e != ERR_OK && !c->stopped) {
-        log_warn("%s: cannot be written: after a restart this member may take an old disk of "
+        log_warn("%s: cannot be written (%s): after a restart this member may take an old disk of "
                  "another for a good one",
-                 c->recall.path);
+                 c->recall.path, strerror(j->code));
     }
     free(j);
     cluster_release(c);
@@ -187,6 +191,7 @@ void recall_keep(void *cluster, struct bytes past, bool now)
     k->waiting = 0;
     fill(c, k->sequence, past, slot);
     if (write_locked(c, k->sequence, slot) != ERR_OK) {
+        log_error("%s", syserr_text(ERR_IO));
         c->o.fatal(c->o.arg, "what this member is known to have had cannot be written");
     }
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/syserr.h"
 #include "cluster/link/link.h"
 #include "proto/stream.h"
 
@@ -46,7 +47,7 @@ static enum err wait_for(int fd, short what, const _Atomic bool *stop, unsigned 
             return ERR_OK;
         }
         if (n < 0 && errno != EINTR) {
-            return ERR_IO;
+            return syserr("wait for the transfer connection");
         }
     }
     return ERR_TIMEOUT;
@@ -73,7 +74,7 @@ static enum err make_socket(const char *address, struct sockaddr_storage *at, in
 {
     TRY(link_parse_address(address, at));
     *fd = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    return *fd >= 0 ? ERR_OK : ERR_IO;
+    return *fd >= 0 ? ERR_OK : syserr("create a socket for %s", address);
 }
 
 static socklen_t size_of(const struct sockaddr_storage *at)
@@ -130,8 +131,9 @@ enum err wire_listen(const char *address, int *fd)
     TRY(make_socket(address, &at, &made));
     (void)setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     if (bind(made, (const struct sockaddr *)&at, size_of(&at)) != 0 || listen(made, BACKLOG) != 0) {
+        const enum err e = syserr("listen at %s", address);
         (void)close(made);
-        return ERR_IO;
+        return e;
     }
     *fd = made;
     return ERR_OK;

@@ -3,8 +3,10 @@
  * for a read index as a use of a strict keyring does, and knows from then on that it had all
  * that was committed before. The date is kept in a file, so that a restart does not make an old
  * state new. A cluster of one voter confirms to itself. Loop thread. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "cluster/log/inside.h"
@@ -25,8 +27,9 @@ static void keep(struct cluster *c)
     bool good = f != NULL && fprintf(f, "%llu\n", (unsigned long long)c->log->contact.wall_s) > 0;
     good = f != NULL && fclose(f) == 0 && good;
     if (!good || rename(fresh, path) != 0) {
-        log_warn("%s cannot be written: after a restart this member may hold its state for older",
-                 path);
+        log_warn("%s cannot be written (%s): after a restart this member may hold its state for "
+                 "older",
+                 path, strerror(errno));
     }
 }
 

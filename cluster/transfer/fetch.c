@@ -13,6 +13,7 @@
 
 #include "base/executor_thread.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/link/wire.h"
 #include "cluster/transfer/inside.h"
 #include "peer.pb-c.h"
@@ -76,11 +77,12 @@ static enum err open_file(struct fetch *f, uint64_t size)
     if (e != ERR_OK) {
         return says(f, e,
                     e == ERR_FULL ? "this member's disk has no room for the state"
-                                  : "no folder for the state");
+                                  : syserr_text(e));
     }
     f->fd = open(store_stage_path(f->staged), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     f->sha = digest_begin();
-    return f->fd >= 0 ? ERR_OK : says(f, ERR_IO, "no file for the state");
+    return f->fd >= 0 ? ERR_OK
+                      : says(f, ERR_IO, syserr_text(syserr("create %s", store_stage_path(f->staged))));
 }
 
 static enum err write_piece(struct fetch *f, struct bytes data)
@@ -89,7 +91,7 @@ static enum err write_piece(struct fetch *f, struct bytes data)
     while (data.size > 0) {
         const ssize_t n = write(f->fd, data.data, data.size);
         if (n <= 0) {
-            return says(f, ERR_IO, "the state could not be written");
+            return says(f, ERR_IO, syserr_text(syserr("write %s", store_stage_path(f->staged))));
         }
         atomic_fetch_add(&f->received, (uint64_t)n);
         data = bytes_of(data.data + n, data.size - (size_t)n);

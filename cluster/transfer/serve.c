@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
 #include "peer.pb-c.h"
 
 #define STOP_SLICE_MS 100
@@ -66,7 +67,7 @@ static enum err hash_file(struct serve *s, const char *path)
     if (fd >= 0) {
         (void)close(fd);
     }
-    return n == 0 ? ERR_OK : ERR_IO;
+    return n == 0 ? ERR_OK : syserr("read %s", path);
 }
 
 void serve_drop_copy(struct serve *s)
@@ -151,7 +152,8 @@ static enum err stream(struct serve *s, int fd, uint64_t offset)
     enum err e = piece != NULL ? ERR_OK : ERR_NOMEM;
     while (e == ERR_OK && offset < s->copy.size) {
         const ssize_t n = pread(fd, piece, piece_size(s), (off_t)offset);
-        e = n > 0 ? send_piece(s, TRANSFER_DATA, bytes_of(piece, (size_t)n)) : ERR_IO;
+        e = n > 0 ? send_piece(s, TRANSFER_DATA, bytes_of(piece, (size_t)n))
+                  : syserr("read %s", s->copy.path);
         offset += n > 0 ? (uint64_t)n : 0;
         atomic_store(&s->sent, offset);
         keep_rate(s, since, offset - first);
@@ -166,7 +168,7 @@ static enum err send_rest(struct serve *s, uint64_t offset)
     uint8_t answer = 0;
     const int fd = open(s->copy.path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return ERR_IO;
+        return syserr("open %s", s->copy.path);
     }
     const enum err e = stream(s, fd, offset);
     (void)close(fd);

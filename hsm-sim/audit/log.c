@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/crypt/digest.h"
+#include "base/syserr.h"
 #include "hsm-sim/audit/slot.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* text of one */
@@ -38,7 +39,7 @@ static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t a
     while (size > 0) {
         const ssize_t n = writes ? pwrite(fd, data, size, (off_t)at) : pread(fd, data, size, (off_t)at);
         if (n == 0 || (n < 0 && errno != EINTR)) {
-            return ERR_IO;
+            return syserr_code(n == 0 ? ENODATA : errno, "%s core/audit", writes ? "write" : "read");
         }
         const size_t done = n > 0 ? (size_t)n : 0;
         data += done;
@@ -59,7 +60,7 @@ static enum err move_text(const struct audit_log *l, bool writes, uint8_t *data,
 
 static enum err sync_file(const struct audit_log *l)
 {
-    return fdatasync(l->fd) == 0 ? ERR_OK : ERR_IO;
+    return fdatasync(l->fd) == 0 ? ERR_OK : syserr("sync core/audit");
 }
 
 /* Slots go in turn: the one that is overwritten is the older. */
@@ -120,8 +121,10 @@ static enum err load(struct audit_log *l)
 static enum err take_room(struct audit_log *l, size_t size)
 {
     l->size = size;
-    if (ftruncate(l->fd, 0) != 0 || posix_fallocate(l->fd, 0, (off_t)(AUDIT_SLOTS + size)) != 0) {
-        return ERR_IO;
+    const off_t whole = (off_t)(AUDIT_SLOTS + size);
+    const int code = ftruncate(l->fd, 0) != 0 ? errno : posix_fallocate(l->fd, 0, whole);
+    if (code != 0) {
+        return syserr_code(code, "allocate core/audit");
     }
     return ERR_OK;
 }
@@ -142,7 +145,7 @@ static enum err open_file(struct audit_log *l, size_t size)
 {
     struct stat st;
     if (fstat(l->fd, &st) != 0) {
-        return ERR_IO;
+        return syserr("access core/audit");
     }
     if (st.st_size <= (off_t)AUDIT_SLOTS) {
         return take_room(l, size);
@@ -169,7 +172,7 @@ enum err audit_log_check(int fd, const uint8_t mtk[32])
     struct audit_log *l = NULL;
     struct stat st;
     if (fstat(fd, &st) != 0) {
-        return ERR_IO;
+        return syserr("access core/audit");
     }
     if (st.st_size <= (off_t)AUDIT_SLOTS) {
         return ERR_OK;

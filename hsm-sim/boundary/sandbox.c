@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
+#include "base/syserr.h"
 
 #ifdef RINGKEEP_ASAN
 #define SANITIZED true
@@ -171,7 +172,7 @@ static void advise_mappings(void)
 enum err sandbox_begin(int first_free_fd)
 {
     if (close_range((unsigned)first_free_fd, ~0u, 0) != 0) {
-        return ERR_IO;
+        return syserr("close inherited descriptors");
     }
     end_dumps();
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {

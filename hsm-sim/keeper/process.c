@@ -23,6 +23,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/syserr.h"
 #include "hsm-sim/audit/log.h"
 #include "hsm-sim/boundary/sandbox.h"
 #include "hsm-sim/exit.h"
@@ -72,10 +73,10 @@ static bool state_exists(const struct files *f)
            st[0].st_size > 0 || st[1].st_size > 0;
 }
 
-static enum err write_key(int fd, const struct secret *mtk)
+static enum err write_key(int fd, const char *path, const struct secret *mtk)
 {
-    if (write(fd, mtk->data, mtk->size) != (ssize_t)mtk->size || fsync(fd) != 0) {
-        return ERR_IO;
+    if (file_write(fd, secret_bytes(mtk)) != ERR_OK || fsync(fd) != 0) {
+        return syserr("write %s", path);
     }
     return ERR_OK;
 }
@@ -95,11 +96,11 @@ static int make_key(struct files *f, const char *path, bool prepared)
         return say(HSM_NO_RESTART, strerror(errno), path);
     }
     enum err e = crypt_random(f->mtk.data, f->mtk.size);
-    e = e == ERR_OK ? write_key(fd, &f->mtk) : e;
+    e = e == ERR_OK ? write_key(fd, path, &f->mtk) : e;
     (void)close(fd);
     if (e != ERR_OK) {
         (void)!(prepared ? truncate(path, 0) : unlink(path));
-        return say(HSM_NO_RESTART, "the master tamper key could not be written", path);
+        return say(HSM_NO_RESTART, "the master tamper key could not be written", syserr_text(e));
     }
     (void)!file_sync_folder("core"); /* the name outlives a crash as the state does */
     return HSM_STOP;
@@ -114,7 +115,7 @@ static int read_key(struct files *f, int fd, const char *path)
     if (!whole || bytes_all_zero(secret_bytes(&f->mtk))) {
         return say(HSM_NO_RESTART, "not a master tamper key: 32 bytes are needed", path);
     }
-    if (fstat(fd, &st) == 0 && (st.st_mode & 077) != 0) {
+    if (fstat(fd, &st) == 0 && !file_is_private(&st)) {
         log_warn("the master tamper key can be read by others: chmod 600 %s", path);
     }
     return HSM_STOP;
@@ -335,7 +336,7 @@ static int open_keeper(struct loop *l, struct files *f, bool isolated)
                    "its own",
                    "");
     }
-    return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "the core does not start", err_text(e));
+    return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "the core does not start", syserr_text(e));
 }
 
 static int start(struct loop *l, struct files *f, unsigned workers, bool isolated)

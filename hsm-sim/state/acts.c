@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/log.h"
+#include "base/syserr.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
@@ -55,6 +57,7 @@ static enum err broken(struct keeper *k, enum err e)
 {
     if (e != ERR_OK) {
         k->broken = true;
+        log_error("%s", syserr_text(e));
         keeper_note(k, "audit", "the audit log could not be written", e);
     }
     return e;

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/log.h"
+#include "base/syserr.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/time.h"
 
@@ -28,6 +30,7 @@ enum err keeper_store(struct keeper *k)
     k->stored_latest_s = k->state.latest_s;
     if (e != ERR_OK) {
         k->broken = true;
+        log_error("%s", syserr_text(e));
         keeper_note(k, "state", "the core's state could not be written", e);
     }
     return e;

@@ -25,6 +25,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
+
 #define BODY_MAX ((size_t)1024 * 1024)
 #define BODY_FIXED 16384u /* all but the lists; room() asserts it */
 #define FLOOR_SIZE 140u
@@ -432,7 +434,7 @@ static enum err read_file(int fd, struct buf *out)
         TRY(buf_reserve(out, 65536, SMK_SLOT_MAX, &at));
         got = pread(fd, at, 65536, (off_t)out->size);
         if (got < 0 && errno != EINTR) {
-            return ERR_IO;
+            return syserr("read core/state.*");
         }
         out->size += got > 0 ? (size_t)got : 0;
     } while (got != 0);
@@ -445,11 +447,12 @@ static enum err write_file(int fd, struct bytes data)
     while (done < data.size) {
         ssize_t n = pwrite(fd, data.data + done, data.size - done, (off_t)done);
         if (n < 0 && errno != EINTR) {
-            return ERR_IO;
+            return syserr("write core/state.*");
         }
         done += n > 0 ? (size_t)n : 0;
     }
-    return ftruncate(fd, (off_t)data.size) == 0 && fdatasync(fd) == 0 ? ERR_OK : ERR_IO;
+    const bool good = ftruncate(fd, (off_t)data.size) == 0 && fdatasync(fd) == 0;
+    return good ? ERR_OK : syserr("write core/state.*");
 }
 
 /* Opens one slot file; *empty where there is nothing in it. */

@@ -12,6 +12,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/syserr.h"
 #include "hsm-sim/mechanism/fastkey.h"
 
 #define STACK ((size_t)512 * 1024)
@@ -157,7 +158,7 @@ static enum err open_parts(struct worker_maker *m)
 {
     m->event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (m->event < 0) {
-        return ERR_IO;
+        return syserr("create an event descriptor");
     }
     TRY(secret_alloc(&m->key, FASTKEY_RSA_MATERIAL));
     return start(m);

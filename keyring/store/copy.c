@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 
 const char store_copied_key[] = "local.copied";
 static const char local_prefix[] = "local.";
@@ -45,7 +46,7 @@ static enum err write_copy(struct store_env *v, const char *path)
 {
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return ERR_IO;
+        return syserr("create %s", path);
     }
     int code = mdb_env_copyfd2(v->env, fd, MDB_CP_COMPACT);
     if (code != MDB_SUCCESS && code != ENOSPC) {
@@ -54,7 +55,7 @@ static enum err write_copy(struct store_env *v, const char *path)
         code = copy_plain(v, fd);
     }
     const enum err e = code == ENOSPC ? ERR_FULL : store_err(code);
-    return close(fd) == 0 ? e : ERR_IO;
+    return close(fd) == 0 ? e : syserr("write %s", path);
 }
 
 /* A file as it is, read only: no lock file beside it. */
@@ -88,7 +89,7 @@ static enum err read_view(struct store_env *v, struct store_copy *c)
     c->index = store_view_index(view);
     store_view_digest(view, c->digest);
     if (stat(c->path, &st) != 0) {
-        return ERR_IO;
+        return syserr("access %s", c->path);
     }
     c->size = (uint64_t)st.st_size;
     return ERR_OK;
@@ -119,7 +120,7 @@ enum err store_copy_make(struct store *s, struct store_copy *out)
     const int n =
         snprintf(c.path, sizeof(c.path), "%s/copy.%u", s->dir, atomic_fetch_add(&counter, 1u));
     if (n < 0 || n >= (int)sizeof(c.path)) {
-        return ERR_IO;
+        return syserr_code(ENAMETOOLONG, "use %s", s->dir);
     }
     struct store_env *v = store_env_use(s);
     enum err e = write_copy(v, c.path);
@@ -194,11 +195,11 @@ static enum err sync_file(const char *path)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return ERR_IO;
+        return syserr("open %s", path);
     }
     const int result = fsync(fd);
     (void)close(fd);
-    return result == 0 ? ERR_OK : ERR_IO;
+    return result == 0 ? ERR_OK : syserr("sync %s", path);
 }
 
 enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)

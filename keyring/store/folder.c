@@ -15,6 +15,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/syserr.h"
 
 #define FIRST_NUMBER 1u
 #define COPY_PREFIX "copy."
@@ -22,7 +23,7 @@
 static enum err path_of(char *out, const char *dir, const char *name)
 {
     const int n = snprintf(out, STORE_PATH, "%s/%s", dir, name);
-    return n > 0 && n < (int)STORE_PATH ? ERR_OK : ERR_IO;
+    return n > 0 && n < (int)STORE_PATH ? ERR_OK : syserr_code(ENAMETOOLONG, "use %s", dir);
 }
 
 enum err store_folder_path(const char *dir, unsigned number, const char *name, char *out)
@@ -56,25 +57,21 @@ enum err store_folder_current(const char *dir, unsigned *out)
     TRY(path_of(path, dir, "CURRENT"));
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : ERR_IO;
+        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
     }
     const ssize_t n = read(fd, text, sizeof(text) - 1);
     (void)close(fd);
     if (n < 0) {
-        return ERR_IO;
+        return syserr("read %s", path);
     }
     return parse_number(text, "\n", out) ? ERR_OK : ERR_CORRUPT;
 }
 
 static enum err write_durably(const char *path, const char *text)
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return ERR_IO;
-    }
-    const size_t size = strlen(text);
-    const bool good = write(fd, text, size) == (ssize_t)size && fsync(fd) == 0;
-    return close(fd) == 0 && good ? ERR_OK : ERR_IO;
+    FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool good = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
+    return good ? ERR_OK : syserr("write %s", path);
 }
 
 /* A crash leaves the old CURRENT or the new one, whole. */
@@ -143,15 +140,15 @@ static enum err move_first_layout(const char *dir, bool *out)
     TRY(store_folder_path(dir, FIRST_NUMBER, "data.mdb", moved));
     *out = stat(old, &st) == 0;
     if (!*out) {
-        return errno == ENOENT ? ERR_OK : ERR_IO;
+        return errno == ENOENT ? ERR_OK : syserr("access %s", old);
     }
     TRY(store_folder_make(dir, FIRST_NUMBER));
     if (link(old, moved) != 0) {
-        return ERR_IO;
+        return syserr("link %s to %s", old, moved);
     }
     TRY(store_folder_name(dir, FIRST_NUMBER));
     (void)unlink(lock);
-    return unlink(old) == 0 ? ERR_OK : ERR_IO;
+    return unlink(old) == 0 ? ERR_OK : syserr("remove %s", old);
 }
 
 enum err store_folder_begin(const char *dir, unsigned *number, bool *named)
@@ -168,7 +165,7 @@ enum err store_folder_begin(const char *dir, unsigned *number, bool *named)
         return ERR_OK;
     }
     TRY(store_folder_path(dir, FIRST_NUMBER, NULL, path));
-    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : ERR_IO;
+    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : syserr("create %s", path);
 }
 
 enum err store_folder_make(const char *dir, unsigned number)
@@ -176,7 +173,7 @@ enum err store_folder_make(const char *dir, unsigned number)
     char path[STORE_PATH];
     TRY(store_folder_path(dir, number, NULL, path));
     store_folder_remove(dir, number);
-    return mkdir(path, 0700) == 0 ? ERR_OK : ERR_IO;
+    return mkdir(path, 0700) == 0 ? ERR_OK : syserr("create %s", path);
 }
 
 /* -- the end of one --------------------------------------------------------------------- */
@@ -192,11 +189,18 @@ void store_folder_remove(const char *dir, unsigned number)
     }
 }
 
+static bool is_copy(const char *name)
+{
+    const size_t prefix = strlen(COPY_PREFIX);
+    return strncmp(name, COPY_PREFIX, prefix) == 0 && name[prefix] != '\0' &&
+           name[prefix + strspn(name + prefix, "0123456789")] == '\0';
+}
+
 static void sweep_one(const char *dir, const char *name, unsigned keep)
 {
     char path[STORE_PATH];
     unsigned number = 0;
-    if (strncmp(name, COPY_PREFIX, strlen(COPY_PREFIX)) == 0) {
+    if (is_copy(name)) {
         if (path_of(path, dir, name) == ERR_OK) {
             (void)unlink(path);
         }
@@ -210,7 +214,7 @@ enum err store_folder_sweep(const char *dir, unsigned keep)
     DIR *d = opendir(dir);
     const struct dirent *entry = NULL;
     if (d == NULL) {
-        return ERR_IO;
+        return syserr("read the directory %s", dir);
     }
     while ((entry = readdir(d)) != NULL) {
         sweep_one(dir, entry->d_name, keep);
@@ -224,14 +228,14 @@ enum err store_folder_clear(const char *dir)
     char path[STORE_PATH];
     TRY(store_folder_sweep(dir, 0)); /* no folder has this number */
     TRY(path_of(path, dir, "CURRENT"));
-    return unlink(path) == 0 || errno == ENOENT ? file_sync_folder(dir) : ERR_IO;
+    return unlink(path) == 0 || errno == ENOENT ? file_sync_folder(dir) : syserr("remove %s", path);
 }
 
 enum err store_folder_room(const char *dir, uint64_t size)
 {
     struct statvfs st;
     if (statvfs(dir, &st) != 0) {
-        return ERR_IO;
+        return syserr("read the free space of %s", dir);
     }
     const uint64_t have = (uint64_t)st.f_bavail * st.f_frsize;
     return have >= LIMIT_DISK_FLOOR && have - LIMIT_DISK_FLOOR >= size ? ERR_OK : ERR_FULL;

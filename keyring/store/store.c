@@ -18,6 +18,7 @@
 
 #include "base/limits.h"
 #include "base/mutant.h"
+#include "base/syserr.h"
 #include "keyring/store/query.h"
 #include "keyring/store/folder.h"
 
@@ -54,7 +55,9 @@ enum err store_err(int code)
             return codes[i].error;
         }
     }
-    return ERR_IO; /* a full map or disk, too: this member's own trouble */
+    /* A full map or disk, too: this member's own trouble. LMDB's own codes are negative. */
+    return code > 0 ? syserr_code(code, "access the store")
+                    : syserr_code(0, "access the store: %s", mdb_strerror(code));
 }
 
 static enum err open_tables(struct store_env *v, MDB_txn *txn)
@@ -170,7 +173,9 @@ static enum err open_env(struct store_env *v, const char *path, const struct sto
     TRY(store_err(mdb_env_set_mapsize(v->env, map)));
     TRY(store_err(mdb_env_set_maxreaders(v->env, READERS_MAX)));
     TRY(store_err(mdb_env_set_maxdbs(v->env, STORE_TABLES)));
-    TRY(store_err(mdb_env_open(v->env, path, flags, 0600)));
+    const int code = mdb_env_open(v->env, path, flags, 0600);
+    const enum err e = store_err(code);
+    TRY(e == ERR_IO && code > 0 ? syserr_code(code, "open the store in %s", path) : e);
     assert(mdb_env_get_maxkeysize(v->env) >= (int)STORE_KEY_MAX);
     TRY(store_err(mdb_reader_check(v->env, &dead)));
     return open_first(v);

@@ -26,6 +26,15 @@ static struct fences *of(struct raft_io *io)
     return (struct fences *)(void *)io;
 }
 
+void fences_die_of_disk(struct fences *f, const char *what, int status)
+{
+    char reason[RAFT_ERRMSG_BUF_SIZE + 128];
+    const char *detail = ((const struct raft_io *)(const void *)f)->errmsg;
+    (void)snprintf(reason, sizeof(reason), "%s: %s", what,
+                   detail[0] != '\0' ? detail : raft_strerror(status));
+    fences_die(f, reason);
+}
+
 /* -- load ------------------------------------------------------------------------- */
 
 static void free_entries(struct raft_entry *entries, size_t count)
@@ -125,7 +134,7 @@ int fences_set_term(struct raft_io *io, raft_term term)
         fences_die(f, "raft: the term would go back");
     }
     if (!mutant(term_forgotten) && f->inner.set_term(io, term) != 0) {
-        fences_die(f, "raft: the term could not be written");
+        fences_die_of_disk(f, "raft: the term could not be written", RAFT_IOERR);
     }
     if (term > f->vote_term) {
         f->vote_term = term;
@@ -142,7 +151,7 @@ int fences_set_vote(struct raft_io *io, raft_id id)
         fences_die(f, "raft: a second vote in one term");
     }
     if (!mutant(vote_forgotten) && f->inner.set_vote(io, id) != 0) {
-        fences_die(f, "raft: the vote could not be written");
+        fences_die_of_disk(f, "raft: the vote could not be written", RAFT_IOERR);
     }
     f->voted_for = id;
     return 0;
@@ -209,7 +218,7 @@ static void unlink_append(struct fences *f, struct fences_append *a)
 static void check_written(struct fences *f, int status)
 {
     if (status != 0 && fences_act(f, FENCE_APPEND_ERROR)) {
-        fences_die(f, "raft: a write to the log failed");
+        fences_die_of_disk(f, "raft: a write to the log failed", status);
     }
 }
 
@@ -272,7 +281,7 @@ int fences_append(struct raft_io *io,
     f->appends_end = &a->next;
     /* A failed submission may leave the request queued all the same (B7). */
     if (f->inner.append(io, &a->req, entries, count, on_appended) != 0) {
-        fences_die(f, "raft: a write to the log could not be submitted");
+        fences_die_of_disk(f, "raft: a write to the log could not be submitted", RAFT_IOERR);
     }
     return 0;
 }

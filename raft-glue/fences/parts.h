@@ -7,6 +7,8 @@
 
 /* fences.c */
 _Noreturn void fences_die(struct fences *f, const char *reason);
+/* The same, with what libraft says about the failed write. */
+_Noreturn void fences_die_of_disk(struct fences *f, const char *what, int status);
 /* What follows each event. */
 void fences_finish(struct fences *f);
 uint64_t fences_now_ms(const struct fences *f);

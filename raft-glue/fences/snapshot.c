@@ -13,7 +13,7 @@
 static void check_put(struct fences *f, int status)
 {
     if (status != 0 && fences_act(f, FENCE_INSTALL_ERROR)) {
-        fences_die(f, "raft: a snapshot could not be written");
+        fences_die_of_disk(f, "raft: a snapshot could not be written", status);
     }
 }
 

@@ -36,7 +36,7 @@ t "a second one stays in the member's folder" admin m1 backup create
 listed() { [ "$(admin m1 --json backup list | json 'len(d["rows"])')" -eq 1 ]; }
 t "which lists it" listed
 to_full() { admin m1 backup create --out - >/dev/full; }
-t "what cannot be written is said" refused_text 70 'the backup cannot be written' to_full
+t "what cannot be written is said" refused_text 1 'the backup cannot be written: No space left on device' to_full
 t "it is whole" admin m1 backup verify "$file"
 t "a second implementation reads it" python3 "$here/tests/lib/backup.py" "$file" "$shares/share-1.txt" "$shares/share-3.txt"
 

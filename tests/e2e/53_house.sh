@@ -53,6 +53,8 @@ t "a person is shown the core's words, and says no" refused_text 1 "${words%% *}
 t "nothing was done" no_file
 t "or yes, and the keyring is exported" asked yes
 left() { ! find "$1/m1/backup" -type f | grep .; }
+own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-words" --core "$words" --co-pin-file "$(pin co)" | grep -E "^fingerprint +$(member_field m1 fingerprint) "; }
+t "an export shows this core's fingerprint" own_words
 t "nothing of it stays with the member" left "$DIR"
 t "the CO lends his power" admin m1 co lend root --out "$DIR/power" --co-pin-file "$(pin co)"
 t "it exports no keyring" refused_text 1 "officer's own password" admin m1 keyring export demo --to "$request" --core "$words" --out "$DIR/lent" --co-pin-file "$DIR/power"
@@ -71,6 +73,8 @@ t "a label that is taken" refused_text 6 'give --label' import "$file"
 t "the cluster that it comes from does not take it" refused_text 1 'sealed to the core' admin m1 keyring import "$file" --co-pin-file "$(pin co)"
 t "the keyring is imported" import "$file" --label moved
 t "once" refused_text 6 'taken once' import "$file" --label again
+own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-words" --core "$words" --co-pin-file "$(pin co)" | grep -E "^fingerprint +$(member_field m1 fingerprint) "; }
+t "an export shows this core's fingerprint" own_words
 t "nothing of it stays with the member there" left "$NEW"
 t "it is given to a client" there admin m1 keyring assign moved demo-client --po-pin-file "$(there pin po)"
 t "whose program signs by the same password" there sign moved first "$pin"

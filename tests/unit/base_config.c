@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/config.h"
@@ -164,4 +165,37 @@ Test(config, a_missing_file_is_told_apart, .timeout = 20)
     cr_expect_eq(config_read("/nowhere/x.conf", NULL, 0, error, sizeof(error)), ERR_NOTFOUND);
     cr_expect_not_null(strstr(error, "/nowhere/x.conf"));
     cr_expect_eq(config_read("/", NULL, 0, error, sizeof(error)), ERR_CONFIG);
+}
+
+Test(config, semicolon_comments_and_single_quotes, .timeout = 20)
+{
+    static const struct {
+        const char *line, *name;
+    } rows[] = {
+        { "name = m1 ; first", "m1" },       { "name = m1; first", "m1" },
+        { "name = m1;", "m1" },              { "name = 'm1' ;x", "m1" },
+        { "name = \"a ; b\" ; c", "a ; b" }, { "name = a;b", "a;b" },
+        { "name = it's", "it's" },
+    };
+    char text[128];
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct target t = { 0 };
+        (void)snprintf(text, sizeof(text), "; a = b\n[member] ; c\n%s\n", rows[i].line);
+        cr_expect_eq(read_text(&t, text), ERR_OK, "%s", error);
+        cr_expect_str_eq(t.name, rows[i].name);
+    }
+    expect_error("[member]\nname = ; none\n", 2, "has no value");
+}
+
+/* An earlier release took the comment for a part of the path, and stored data there. */
+Test(config, an_existing_path_keeps_its_semicolon, .timeout = 20)
+{
+    struct target t = { 0 };
+    char folder[sizeof(path) + 8], text[128];
+    (void)snprintf(folder, sizeof(folder), "%s ; old", path);
+    (void)snprintf(text, sizeof(text), "[cluster]\npeer = %s\n", folder + strlen("/tmp/"));
+    cr_assert_eq(mkdir(folder, 0700), 0);
+    cr_expect_eq(read_text(&t, text), ERR_OK, "%s", error);
+    cr_expect_str_eq(t.peers[0], folder + strlen("/tmp/"));
+    cr_expect_eq(rmdir(folder), 0);
 }

@@ -311,6 +311,9 @@ static void write_files(void)
     } files[] = {
         { "pin", 0600, 13, "a password 1\n" },
         { "open", 0644, 13, "a password 1\n" },
+        { "no_policy", 0644, 14, "; none\n[hsm]\n\n" },
+        { "keyring_policy", 0644, 21, "[keyring]\n33 = 1 ; x\n" },
+        { "zero_byte", 0644, 14, "[hsm]\n\00015 = 1\n" },
         { "short", 0600, 3, "ab\n" },
         { "tab", 0600, 11, "a\tpassword\n" },
         { "empty", 0600, 0, "" },
@@ -470,7 +473,7 @@ Test(replies, what_its_surroundings_lack_is_named)
     cr_assert_eq(unsetenv("HOME"), 0);
     expect_error("cluster authorize --co-pin-file @/pin", 2, "no home folder: give --pins FILE");
     cr_assert(full != NULL && err != NULL);
-    cr_expect_eq(shell_main(2, argv, full, err), 70);
+    cr_expect_eq(shell_main(2, argv, full, err), 1);
     read_back(err, err_said, sizeof err_said);
     cr_expect_not_null(strstr(err_said, "standard output cannot be written"), "%s", err_said);
     (void)fclose(full);

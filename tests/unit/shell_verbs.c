@@ -222,6 +222,34 @@ static enum err read_password(const char *name, struct shell_password *p)
     return e;
 }
 
+#define DOMAIN "babab-dadad-fafaf-gagag-hihih-jojoj-kukuk-lalal"
+
+Test(shell_password, a_generated_domain_secret_is_taken_as_people_copy_it, .init = make_folder,
+     .fini = remove_folder, .timeout = 60)
+{
+    static const struct {
+        const char *file, *secret;
+    } rows[] = {
+        { DOMAIN "\n", DOMAIN },
+        { "\xef\xbb\xbf    " DOMAIN " \r\n \r\n", DOMAIN },
+        { "BABAB DADAD FAFAF GAGAG\nhihih - jojoj\tKukuk\xc2\xa0lalal", DOMAIN },
+        { "\"BABAB dadad fafaf gagag hihih jojoj kukuk lalal\"",
+          "BABAB dadad fafaf gagag hihih jojoj kukuk lalal" },
+        { "A Secret Of My Own ", "A Secret Of My Own " },
+        { DOMAIN " B", DOMAIN " B" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct shell s = quiet_shell();
+        struct shell_password p;
+        write_file("domain", rows[i].file, 0600);
+        s.options.source[s.options.source_count++] =
+            (struct shell_source){ "domain", in_folder("domain"), -1 };
+        cr_assert_eq(password_get(&s, "domain", "domain secret", false, &p), ERR_OK, "row %zu", i);
+        cr_expect(bytes_equal(bytes_of(p.data, p.size), bytes_of_text(rows[i].secret)), "row %zu", i);
+        end_shell(&s);
+    }
+}
+
 Test(shell_password, files_are_for_their_owner_alone, .init = make_folder, .fini = remove_folder, .timeout = 60)
 {
     struct shell_password p;

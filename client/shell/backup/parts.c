@@ -195,7 +195,7 @@ static enum err look(struct shell *s, const char *path, struct backup_looked *ou
     enum err e = crypt_init();
     e = e == ERR_OK ? look_at(fd, out, &why) : e;
     (void)close(fd);
-    return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, why != NULL ? why : err_text(e));
+    return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, e == ERR_IO ? strerror(errno) : why != NULL ? why : err_text(e));
 }
 
 enum err backup_look(struct shell *s, const char *path, struct backup_looked *out)

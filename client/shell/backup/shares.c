@@ -39,6 +39,7 @@ static enum err read_pins(struct shell *s, struct given *g)
 {
     for (size_t i = 0; i < s->options.share_pin_count && i < LIMIT_SHARES; i++) {
         TRY(password_read_file(s, s->options.share_pin[i], &g->pin[i]));
+        password_warn_exact(s, s->options.share_pin[i], &g->pin[i]);
     }
     return ERR_OK;
 }
@@ -282,6 +283,7 @@ static enum err take_pin(struct shell *s, size_t i, struct backup_share *share)
     (void)snprintf(name, sizeof(name), "PIN of share %u", share->x);
     TRY(i < s->options.share_pin_count ? password_read_file(s, s->options.share_pin[i], &pin)
                                        : password_get(s, "", name, false, &pin));
+    password_warn_exact(s, name, &pin);
     return backup_share_turn(share, bytes_of(pin.data, pin.size));
 }
 

@@ -45,7 +45,7 @@ static enum err each_of_file(struct shell *s, const char *path, piece_cb cb, voi
 static int is_log(const struct dirent *entry)
 {
     const size_t size = strlen(entry->d_name);
-    return size > 4 && strcmp(entry->d_name + size - 4, ".log") == 0;
+    return size > 4 && strcmp(entry->d_name + size - 4, ".log") == 0 && entry->d_name[0] != '.';
 }
 
 static enum err each_of_folder(struct shell *s, const char *folder, piece_cb cb, void *arg)

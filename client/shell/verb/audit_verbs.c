@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The audit log for auditors: copied, checked, searched, and a record of it proved. Checking needs no
  * core: the keys of the cores and the heads that members keep are enough. */
+#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,13 +22,13 @@ enum err shell_audit_export(struct shell *s)
     const char *path = s->options.out;
     FILE *out = path == NULL ? s->out : fopen(path, "wxe");
     if (out == NULL) {
-        return shell_say(s, ERR_EXISTS, "%s: cannot be made, or is there already", path);
+        return shell_say(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(errno));
     }
     enum err e = audit_source_copy(s, write_piece, out);
     if (path != NULL && fclose(out) != 0) {
         e = ERR_IO;
     }
-    return e == ERR_IO ? shell_say(s, e, "%s: cannot be written: is its disk full?", path == NULL ? "standard output" : path) : e;
+    return e == ERR_IO ? shell_say(s, e, "%s: %s", path == NULL ? "standard output" : path, strerror(errno)) : e;
 }
 
 /* -- verify ---------------------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
+#include "base/file.h"
 #include "base/random.h"
 #include "client/base/pb.h"
 #include "client/shell/parts.h"
@@ -98,7 +99,7 @@ static enum err read_lines(struct batch *b)
     BUF_SCOPED text = { 0 };
     struct stat info;
     const char *path = b->s->options.passwords;
-    if (stat(path, &info) == 0 && (info.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    if (stat(path, &info) == 0 && !file_is_private(&info)) {
         return shell_say(b->s, ERR_USAGE, "%s: others may read it; chmod 0600 it", path);
     }
     enum err e = shell_file_text(b->s, path, FILE_LIMIT, &text);

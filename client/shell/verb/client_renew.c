@@ -3,6 +3,7 @@
  * configuration names. */
 #include "base/clock.h"
 #include "base/crypt/x509.h"
+#include "base/syserr.h"
 #include "client/link/state.h"
 #include "client/shell/parts.h"
 #include "client/shell/words.h"
@@ -24,7 +25,8 @@ static enum err renew_one(struct shell *s, struct ringkeep_client *c)
     }
     e = x509_cert_write(path, bytes_of(der, size));
     if (e != ERR_OK) {
-        return shell_say(s, e, "%s cannot be written: run this as its owner", path);
+        return shell_say(s, e, "%s cannot be written: run this as its owner, where it is writable (%s)",
+                         path, syserr_text(e));
     }
     const uint64_t now_s = clock_wall_s(clock_system());
     TRY(x509_cert_remaining_s(bytes_of(der, size), now_s, &left_s));

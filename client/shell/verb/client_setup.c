@@ -13,6 +13,7 @@
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
+#include "base/syserr.h"
 #include "client/base/pb.h"
 #include "client/config.h"
 #include "client/link/memory.h"
@@ -58,7 +59,8 @@ static enum err say_file(struct shell *s, const char *path, enum err e)
         return shell_say(s, ERR_USAGE, "%s belongs to user %u and you may not read it: run this as that user, or name another folder",
                          path, (unsigned)info.st_uid);
     }
-    return shell_say(s, e, "%s: cannot be written: is the folder yours, and has its disk room?", path);
+    e = syserr_classify(e);
+    return shell_say(s, e, "%s", syserr_text(ERR_IO));
 }
 
 /* P-256 key and its SubjectPublicKeyInfo; keeps a key that is there. */
@@ -117,7 +119,7 @@ static enum err write_certificate(struct shell *s, const struct shell_reply *r, 
         return admin_door_lacks(s, field);
     }
     const enum err e = x509_cert_write(path, client_pb_bytes(f->data));
-    return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, err_text(e));
+    return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, syserr_text(e));
 }
 
 static enum err write_pins(struct shell *s, const struct shell_challenge *c, const char *path)

@@ -4,6 +4,7 @@
  * no password and changes nothing. */
 #include "client/shell/verb/doctor.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,8 @@
 
 #include "base/clock.h"
 #include "base/crypt/x509.h"
+#include "base/file.h"
+#include "base/syserr.h"
 #include "client/link/pins.h"
 #include "client/link/internal.h"
 #include "proto/role.h"
@@ -62,7 +65,7 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
 {
     FILE *f = fopen(path, "re");
     if (f == NULL) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "correct the path in the configuration, or register this client again", "%s cannot be read", path);
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "correct the path in the configuration, or register this client again", "%s cannot be read: %s", path, strerror(errno));
         return false;
     }
     (void)fclose(f);
@@ -72,7 +75,7 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
 static void check_key_mode(struct doctor *d)
 {
     struct stat info;
-    if (stat(d->config.key, &info) == 0 && (info.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    if (stat(d->config.key, &info) == 0 && !file_is_private(&info)) {
         doctor_find(d, DOCTOR_WARN, ERR_OK, "key", "chmod 600 it; who can read it is this client", "%s can be used by others (mode %03o)", d->config.key, (unsigned)info.st_mode & 0777u);
     }
 }
@@ -141,7 +144,7 @@ static void check_pins(struct doctor *d)
     if (e == ERR_NOTFOUND) {
         doctor_find(d, DOCTOR_WARN, ERR_OK, "login key", "copy login.state from the registration: without it the first login believes two members", "%s is not there", d->config.state);
     } else if (e != ERR_OK) {
-        doctor_find(d, DOCTOR_FAIL, e, "login key", "copy login.state from the registration; it must be writable by its owner alone", "%s: %s", d->config.state, err_text(e));
+        doctor_find(d, DOCTOR_FAIL, e, "login key", "copy login.state from the registration; it must be writable by its owner alone", "%s: %s", d->config.state, syserr_text(e));
     }
 }
 
@@ -158,6 +161,7 @@ static bool check_files(struct doctor *d)
     good = check_certificate(d, &own, c->certificate);
     good = check_certificate(d, &authority, c->ca) && good;
     check_pins(d);
+    doctor_storage(d);
     return good && check_pair(d);
 }
 

@@ -34,5 +34,7 @@ void doctor_find(struct doctor *d, enum doctor_grade grade, enum err e, const ch
     __attribute__((format(printf, 6, 7)));
 /* Asks each member, those of the file and those of the map. True: one answered. */
 bool doctor_members(struct doctor *d);
+/* Warns of the files that the client cannot save (doctor_storage.c). */
+void doctor_storage(struct doctor *d);
 
 #endif

@@ -108,11 +108,15 @@ static enum err export_keyring(struct shell *s, struct backup_line *l, const str
 {
     REPLY_SCOPED r = { 0 };
     struct backup_says a;
-    char path[BACKUP_OUT] = "", core[WORDS_CORE];
+    CHALLENGE_SCOPED own = { 0 };
+    char path[BACKUP_OUT] = "", core[WORDS_CORE], fingerprint[WORDS_CORE];
+    TRY(challenge_get(s, &own));
+    words_core(own.core.id_pub, fingerprint);
     TRY(admin_door_ask_at(s, fd, &l->m, &r));
     TRY(backup_follow(s, fd, &r));
     TRY(backup_take_out(s, fd, backup_field(&r, "backup"), path));
     if (path[0] == '\0') {
+        (void)fprintf(s->err, "fingerprint  %s\n", fingerprint);
         return ERR_OK;
     }
     words_core(q->id_pub, core);
@@ -121,7 +125,8 @@ static enum err export_keyring(struct shell *s, struct backup_line *l, const str
     backup_says_text(&a, "file", path);
     backup_says_text(&a, "cluster", q->label);
     backup_says_text(&a, "core", core);
-    backup_says_text(&a, "next", "there, at the member that made the request: ringkeep keyring import FILE");
+    backup_says_text(&a, "fingerprint", fingerprint);
+    backup_says_text(&a, "next", "tell the other cluster's CO this fingerprint; there, at the member that made the request: ringkeep keyring import FILE");
     return backup_says_show(s, &a);
 }
 

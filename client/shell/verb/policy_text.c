@@ -148,6 +148,7 @@ struct template_reader {
     enum policy_scope scope, section;
     bool in_section;
     unsigned line, faults;
+    unsigned settings, own_settings; /* in all sections; in that of `scope` */
     struct policy_changes *out;
 };
 
@@ -212,12 +213,14 @@ static void take_line(struct template_reader *t, char *text)
 {
     t->line++;
     text[strcspn(text, "#")] = '\0';
-    text = text_trim(text);
+    text = text_cut_semicolon(text);
     if (text[0] == '[') {
         take_header(t, text);
     } else if (text[0] != '\0' && !t->in_section) {
         fault(t, text, "stands before [hsm] or [keyring]");
     } else if (text[0] != '\0') {
+        t->settings++;
+        t->own_settings += t->section == t->scope ? 1 : 0;
         take_setting(t, text);
     }
 }
@@ -234,6 +237,17 @@ enum err policy_text_template(struct shell *s,
     char *rest = (char *)file.data;
     while (rest != NULL) {
         take_line(&t, strsep(&rest, "\n"));
+    }
+    const char *section = scope == POLICY_OF_HSM ? "[hsm]" : "[keyring]";
+    if (t.faults == 0 && t.settings == 0) {
+        return shell_say(s, ERR_POLICY,
+                         "%s: the template sets no policy: add settings under %s, or omit the "
+                         "option to get the defaults",
+                         path, section);
+    }
+    if (t.faults == 0 && t.own_settings == 0) {
+        (void)fprintf(s->err, "ringkeep: note: %s has no settings under %s: the defaults apply\n",
+                      path, section);
     }
     return t.faults == 0
                ? ERR_OK

@@ -8,7 +8,10 @@
 
 #include "admin.pb-c.h"
 #include "base/clock.h"
+#include "base/syserr.h"
+#include "client/shell/backup/backup.h"
 #include "client/shell/verb/setup.h"
+#include "client/shell/words.h"
 
 #define WAIT_MS 30000u
 #define SILENT "core does not answer" /* a state of status */
@@ -28,7 +31,7 @@ static enum err run_verb(struct shell *s,
     inner.argument_count = 1;
     inner.out = fopen("/dev/null", "we");
     if (inner.out == NULL) {
-        return ERR_IO;
+        return syserr("open /dev/null");
     }
     setup_passwords_rewind(s);
     const enum err e = inner.verb->run(&inner);
@@ -94,11 +97,17 @@ static enum err invite_all(struct setup *x, json_t *tokens)
 
 static enum err tell(struct setup *x)
 {
+    CHALLENGE_SCOPED own = { 0 };
+    char fingerprint[WORDS_CORE];
+    TRY(challenge_get(x->s, &own));
+    words_core(own.core.id_pub, fingerprint);
     json_t *tokens = json_array();
     if (!x->s->options.json) {
-        (void)fprintf(x->s->out, "%s is %s\n", x->name,
-                      x->token != NULL ? "a member of the cluster"
-                                       : "the first member of its cluster");
+        (void)fprintf(x->s->out, "%s is %s\nfingerprint  %s\n", x->name,
+                      x->token != NULL                ? "a member of the cluster"
+                      : x->s->options.restore != NULL ? "the first member of the restored cluster"
+                                                      : "the first member of its cluster",
+                      fingerprint);
     }
     const enum err e = invite_all(x, tokens);
     if (e != ERR_OK || !x->s->options.json) {
@@ -108,6 +117,8 @@ static enum err tell(struct setup *x)
     json_t *object = json_object();
     (void)json_object_set_new(object, "ok", json_true());
     (void)json_object_set_new(object, "name", json_string(x->name));
+    const size_t words = strcspn(fingerprint, " "); /* the same field as in status */
+    (void)json_object_set_new(object, "fingerprint", json_stringn(fingerprint, words));
     (void)json_object_set_new(object, "tokens", tokens);
     output_json(x->s, object);
     return ERR_OK;
@@ -122,8 +133,37 @@ static enum err take_passwords(struct setup *x, bool new_core)
     if (x->token != NULL) {
         return setup_password(x->s, "domain", "domain secret", false);
     }
-    TRY(setup_password(x->s, "po", "PO (cluster SO) password", true));
-    return setup_password(x->s, "co", "CO password", true);
+    const bool is_new = x->s->options.restore == NULL; /* a backup has its officers' passwords */
+    if (is_new || x->invites > 0) {
+        TRY(setup_password(x->s, "po", "PO (cluster SO) password", is_new));
+    }
+    return setup_password(x->s, "co", "CO password", is_new);
+}
+
+static enum err enter_cluster(struct setup *x)
+{
+    struct shell *s = x->s;
+    if (s->options.restore != NULL) {
+        return run_verb(s, "backup", "restore", s->options.restore);
+    }
+    return x->token != NULL ? run_verb(s, "member", "join", x->token)
+                            : run_verb(s, "cluster", "create", x->cluster);
+}
+
+/* Before anything is written. Standard input can be read only once, by the restore itself. */
+static enum err check_restore(struct shell *s)
+{
+    struct backup_looked b;
+    const struct shell_options *o = &s->options;
+    if (o->restore == NULL) {
+        return ERR_OK;
+    }
+    if (s->argument_count > 1 || o->cluster != NULL || o->keyring != NULL) {
+        return shell_say(s, ERR_USAGE,
+                         "--restore brings back a whole cluster: omit the token, --cluster and "
+                         "--keyring");
+    }
+    return strcmp(o->restore, "-") == 0 ? ERR_OK : backup_look(s, o->restore, &b);
 }
 
 static enum err make_member(struct setup *x)
@@ -141,8 +181,7 @@ static enum err make_member(struct setup *x)
     TRY(setup_fits(x));
     TRY(take_passwords(x, new_core));
     TRY(new_core ? run_verb(s, "init", NULL, x->name) : ERR_OK);
-    TRY(x->token != NULL ? run_verb(s, "member", "join", x->token)
-                         : run_verb(s, "cluster", "create", x->cluster));
+    TRY(enter_cluster(x));
     TRY(wait_state(s, "authorized", false, state));
     return tell(x);
 }
@@ -168,6 +207,7 @@ enum err shell_setup(struct shell *s)
             ? ERR_OK
             : shell_say(s, ERR_USAGE,
                         "setup writes files of this machine: run it there, without --via"));
+    TRY(check_restore(s));
     TRY(setup_ask(&x));
     TRY(check_options(&x));
     TRY(setup_place(&x));

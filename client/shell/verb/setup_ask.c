@@ -216,8 +216,8 @@ enum err setup_ask(struct setup *x)
     TRY(ask(s, &name, x->name, sizeof(x->name)));
     TRY(check_text(s, "name", x->name));
     TRY(ask_address(x));
-    TRY(ask_token(x));
-    if (x->token == NULL) {
+    TRY(s->options.restore == NULL ? ask_token(x) : ERR_OK);
+    if (x->token == NULL && s->options.restore == NULL) {
         TRY(ask(s, &cluster, x->cluster, sizeof(x->cluster)));
         TRY(check_text(s, "cluster's name", x->cluster));
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A member's place on this machine: its configuration, its key on another medium, its service. */
 #include <errno.h>
+#include <libgen.h>
 #include <poll.h>
 #include <pwd.h>
 #include <spawn.h>
@@ -209,13 +210,41 @@ static void choose_socket(struct setup *x)
     x->s->options.socket = path;
 }
 
+/* One word of a shell command, quoted if it has to be. */
+static void put_word(FILE *out, const char *before, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:@,";
+    const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
+    (void)fprintf(out, "%s%s", before, quote);
+    for (; *word != '\0'; word++) {
+        (void)(*word == '\'' ? fputs("'\\''", out) : fputc(*word, out));
+    }
+    (void)fputs(quote, out);
+}
+
+/* With absolute paths, so that it works in any directory and with any PATH. */
+static enum err print_start_command(struct setup *x)
+{
+    char launcher[PATH_MAX], dir[PATH_MAX];
+    FILE *out = x->s->err;
+    TRY(shell_find_program(x->s, "ringkeep-run", launcher));
+    (void)fprintf(out, "ringkeep: no service manager starts this member. Run this in another "
+                       "terminal, or from your init system; waiting ..\n");
+    put_word(out, "  ", launcher);
+    put_word(out, " --dir ", realpath(folder(x), dir) != NULL ? dir : folder(x));
+    put_word(out, " --bin ", dirname(launcher));
+    if (x->mtk[0] != '\0') {
+        put_word(out, " --mtk ", x->mtk);
+    }
+    (void)fputc('\n', out);
+    (void)fflush(out);
+    return ERR_OK;
+}
+
 static enum err start_by_hand(struct setup *x)
 {
-    (void)fprintf(x->s->err,
-                  "ringkeep: no service manager starts this member. Start it by\n"
-                  "  ringkeep-run --dir %s --bin FOLDER%s%s\nwhere FOLDER holds ringkeep-run "
-                  "itself; waiting ..\n",
-                  folder(x), x->mtk[0] == '\0' ? "" : " --mtk ", x->mtk);
+    TRY(print_start_command(x));
     const uint64_t end = clock_mono_ms(clock_system()) + START_MS;
     for (choose_socket(x); !answers(x->s); choose_socket(x)) {
         if (clock_mono_ms(clock_system()) >= end) {

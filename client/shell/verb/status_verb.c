@@ -13,6 +13,7 @@ static const struct {
     { "state", "authorized", "this member is" },
     { "self_test", "passed", "the core's self-test" },
     { "client_door", "open", "the door for clients is" },
+    { "reload", "", "the last reload of the configuration" }, /* present only after a failure */
 };
 
 /* Of each member's row. */

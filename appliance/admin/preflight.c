@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Directory checks before cluster create and member join; see preflight.h. */
+#include "appliance/admin/preflight.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/syserr.h"
+#include "raft-glue/log_names.h"
+
+static enum err check_writable(const char *dir, uint64_t free_bytes)
+{
+    struct statvfs st;
+    if (access(dir, R_OK | W_OK | X_OK) != 0 || statvfs(dir, &st) != 0) {
+        return syserr("write to the directory %s as user %u", dir, (unsigned)geteuid());
+    }
+    if ((uint64_t)st.f_bavail * st.f_frsize < free_bytes) {
+        return syserr_code(ENOSPC, "keep %llu bytes ([raft] disk_floor) free in %s",
+                           (unsigned long long)free_bytes, dir);
+    }
+    return ERR_OK;
+}
+
+bool admin_preflight(struct admin_request *r, uint64_t free_bytes)
+{
+    const struct settings *s = r->a->settings;
+    char name[LOG_NAME_SIZE], text[SETTINGS_PATH + LOG_NAME_SIZE + 128];
+    if (s->raft[0] == '\0') {
+        return true; /* a unit test's member, which has no log on disk */
+    }
+    enum err e = check_writable(s->raft, free_bytes);
+    e = e == ERR_OK ? check_writable(s->store, free_bytes) : e;
+    e = e == ERR_OK ? log_find_file(s->raft, name) : e;
+    if (e == ERR_OK) {
+        (void)snprintf(text, sizeof text,
+                       "%s/%s belongs to an earlier Raft log: move that log away, then try again",
+                       s->raft, name);
+        admin_fail(r, ERR_EXISTS, text);
+    } else if (e != ERR_NOTFOUND) {
+        /* Not ERR_IO, after which a caller cannot tell whether the cluster exists. */
+        const enum err refusal = syserr_classify(e) == ERR_FULL ? ERR_FULL : ERR_REFUSED;
+        admin_fail(r, refusal, syserr_text(e));
+    }
+    return e == ERR_NOTFOUND;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells Ringkeep's files in the log directory from foreign ones, such as the lost+found of a
+ * mount point. Foreign files are ignored and never removed. Any thread. */
+#ifndef RINGKEEP_RAFT_GLUE_LOG_NAMES_H
+#define RINGKEEP_RAFT_GLUE_LOG_NAMES_H
+
+#include "base/err.h"
+
+#define LOG_NAME_SIZE 256u
+
+/* The name of one of our files in dir. ERR_NOTFOUND: it has none. ERR_IO. */
+enum err log_find_file(const char *dir, char name[LOG_NAME_SIZE]) MUST_USE;
+
+#endif
