@@ -125,6 +125,16 @@
 #define LIMIT_FIND_SCAN 2048u        /* rows looked at in one turn of the loop, */
 #define LIMIT_SEARCH_TURN_US 100u    /* and time of it, for all searches */
 #define LIMIT_SEARCHES_WAITING 4096u /* of one client, for their turn; of each of n that wait, an n-th */
+#define LIMIT_SEARCH_VALUE 1024u     /* bytes of a label or id that the search index is asked for */
+#define LIMIT_SEARCH_TEMPLATE 2304u  /* a class, a label and an id of that size */
+#define LIMIT_SEARCH_BACKLOG 64u     /* with more untagged objects, a search lists the keyring */
+#define LIMIT_SEARCH_LOCAL 1024u     /* objects that the PKCS#11 module compares one by one */
+#define LIMIT_RESEAL_BATCH 256u      /* objects in one command of the resealer */
+#define LIMIT_RESEAL_SCAN 1024u      /* handles that one batch examines */
+#define LIMIT_RESEAL_IN_FLIGHT 16u   /* calls of the resealer in the core */
+#define LIMIT_RESEAL_RETRY_MS 1000u  /* pause after a batch that failed */
+#define LIMIT_RESEAL_CHECK_MS 60000u /* between two checks of a fully indexed keyring */
+#define LIMIT_LIST_BUFFERED 1024u    /* rows that `key list --json` holds before it streams */
 #define LIMIT_CATALOGUE_IDLE_S 900u
 
 /* Snapshots and moving the state (docs/design/consistency.md 5, 21) */

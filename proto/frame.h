@@ -10,9 +10,10 @@
 #define FRAME_HEAD 16u /* with the length */
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
-/* What a member's hello says that it takes. 1: Find.changes_after; 2: Encapsulate, Decapsulate.
+/* What a member's hello says that it takes. 1: Find.changes_after; 2: Encapsulate, Decapsulate;
+ * 3: the filters of Find.
  * And a client's: 2: ERR_ALGORITHM, ERR_ABILITY. */
-#define PROTOCOL_MINOR 2u
+#define PROTOCOL_MINOR 3u
 
 enum frame_type {
 #define FRAME(number, name, message) FRAME_##name = (number),

@@ -138,6 +138,9 @@ typedef enum err (*worker_handler)(struct worker *w,
 #undef DECLARE_INTERNAL
 #undef DECLARE_WORKER
 
+/* hsm-sim/worker/tags.c: adds the search tags to the answer of a verb that sealed stored objects. */
+enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
+
 /* hsm-sim/worker/whole.c: ENCRYPT or DECRYPT of more data than one request carries. */
 enum err worker_whole(struct worker *w,
                       const struct core_request *r,

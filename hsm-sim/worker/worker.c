@@ -186,6 +186,7 @@ void worker_answer(struct worker *w,
     if (handler != NULL && row != NULL) {
         e = w->unfit ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
         e = e == ERR_OK ? handler(w, request, &a) : e;
+        e = e == ERR_OK ? worker_tags_add(w, request, &a) : e;
     }
     if (ERR_peek_error() != 0) {
         ERR_clear_error();

@@ -9,6 +9,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
+#include "keyring/store/tags.h"
 #include "sks/blob.h"
 
 /* The keyring's row, where its objects may be written. */
@@ -49,6 +50,11 @@ static enum err check_key(const Ringkeep__KeyringRow *keyring, const struct blob
     return other && !mutant(foreign_key) ? ERR_TICKET_EXPIRED : ERR_OK;
 }
 
+static enum err check_tags(bool present, ProtobufCBinaryData tags)
+{
+    return !present || apply_sized(tags, SEARCH_TAGS) ? ERR_OK : ERR_MALFORMED;
+}
+
 static struct rows_key object_key(ProtobufCBinaryData keyring_id, ProtobufCBinaryData object_id)
 {
     return rows_key_pair(apply_bytes(keyring_id), apply_bytes(object_id));
@@ -75,6 +81,7 @@ static enum err check_fresh(struct apply *a,
     struct blob_header h;
     TRY(check_blob(object->blob, keyring->keyring_id, object->object_id, &h));
     TRY(check_key(keyring, &h));
+    TRY(check_tags(object->has_tags, object->tags));
     if (h.generation != 1) {
         return ERR_REFUSED;
     }
@@ -141,6 +148,10 @@ static enum err write_object(struct apply *a,
     row.handle = handle;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key), apply_bytes(object->object_id)));
+    if (object->has_tags) {
+        TRY(tags_put(a->t, keyring_id.data, handle, apply_bytes(object->tags)));
+        TRY(tags_advance(a->t, keyring_id.data, LIMIT_OBJECTS_PER_COMMAND));
+    }
     return note_change(a, keyring_id, object->object_id, handle, h.generation, h.kind != BLOB_PUBLIC);
 }
 
@@ -179,6 +190,7 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     TRY(writable(a, update->keyring_id, &keyring));
     TRY(check_blob(update->blob, update->keyring_id, update->object_id, &fresh));
     TRY(check_key(keyring, &fresh));
+    TRY(check_tags(update->has_tags, update->tags));
     const struct rows_key key = object_key(update->keyring_id, update->object_id);
     TRY(load_object(a, &key, &old, &stored));
     if (fresh.generation != update->generation ||
@@ -190,6 +202,9 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     row.blob = update->blob;
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
+    TRY(update->has_tags
+            ? tags_put(a->t, update->keyring_id.data, old->handle, apply_bytes(update->tags))
+            : tags_invalidate(a->t, update->keyring_id.data, old->handle));
     TRY(note_change(a, update->keyring_id, update->object_id, old->handle, fresh.generation, fresh.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count, 0);
 }
@@ -217,7 +232,56 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = old->handle;
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
+    TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
     TRY(apply_restore_note(a, apply_bytes(destroy->keyring_id), apply_bytes(destroy->object_id)));
     TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0, h.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count - (mutant(count_kept) ? 0 : 1), 0);
+}
+
+/* -- the resealer's batches ------------------------------------------------------------------ */
+
+static enum err check_reseal(const Ringkeep__ObjectsReseal *reseal)
+{
+    if (!apply_sized(reseal->keyring_id, ID_SIZE) || reseal->n_objects > LIMIT_RESEAL_BATCH) {
+        return ERR_MALFORMED;
+    }
+    for (size_t i = 0; i < reseal->n_objects; i++) {
+        if (!apply_sized(reseal->objects[i]->object_id, ID_SIZE)) {
+            return ERR_MALFORMED;
+        }
+        TRY(check_tags(reseal->objects[i]->has_tags, reseal->objects[i]->tags));
+    }
+    return ERR_OK;
+}
+
+/* Skips an object that was changed or destroyed since the resealer read it. */
+static enum err reseal_object(struct apply *a,
+                              ProtobufCBinaryData keyring_id,
+                              const Ringkeep__ResealedObject *object)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    struct blob_header h;
+    const struct rows_key key = object_key(keyring_id, object->object_id);
+    const enum err e = load_object(a, &key, &row, &h);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    if (row->handle != object->handle || h.generation != object->generation) {
+        return ERR_OK;
+    }
+    a->out->number++;
+    return tags_put(a->t, keyring_id.data, row->handle,
+                    object->has_tags ? apply_bytes(object->tags) : bytes_of(NULL, 0));
+}
+
+/* No attribute changes, so the keyring's changed_index stays and clients' caches remain valid. */
+enum err apply_objects_reseal(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__ObjectsReseal *reseal = c->objects_reseal;
+    TRY(check_reseal(reseal));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(reseal->keyring_id)));
+    for (size_t i = 0; i < reseal->n_objects; i++) {
+        TRY(reseal_object(a, reseal->keyring_id, reseal->objects[i]));
+    }
+    return tags_advance(a->t, reseal->keyring_id.data, LIMIT_RESEAL_SCAN);
 }

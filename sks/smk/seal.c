@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/crypt/digest.h"
 #include "sks/smk/smk.h"
 #include "sks/wipe.h"
 
@@ -51,8 +52,11 @@ enum err seal_ring_add(struct seal_ring *r,
     if (r->count >= SEAL_RING_KEYS) {
         return ERR_FULL;
     }
+    struct seal_key *k = &r->key[r->count];
+    const struct bytes none = bytes_of(NULL, 0);
+    TRY(crypt_hk(bytes_of(key, CRYPT_KEY), none, "index", none, k->index_key, CRYPT_KEY));
     TRY(xaes_open(key, &x));
-    struct seal_key *k = &r->key[r->count++];
+    r->count++;
     k->role = (uint8_t)role;
     memcpy(k->smk_id, smk_id, ID_SIZE);
     k->retired = retired;
@@ -86,6 +90,20 @@ enum err seal_ring_find(const struct seal_ring *r,
         }
     }
     return ERR_WRONG_KEY;
+}
+
+enum err seal_tag(const struct seal_key *key,
+                  uint32_t type,
+                  struct bytes value,
+                  uint8_t out[SEAL_TAG])
+{
+    uint8_t message[4 + DIGEST_SIZE], mac[DIGEST_SIZE];
+    put_u32(message, type);
+    digest_sha256(&value, 1, message + 4);
+    TRY(crypt_hmac_sha256(bytes_of(key->index_key, CRYPT_KEY), bytes_of(message, sizeof message),
+                          mac));
+    memcpy(out, mac, SEAL_TAG);
+    return ERR_OK;
 }
 
 static enum err find_sealer(const struct seal_ring *r, unsigned kind, const struct seal_key **out)

@@ -126,6 +126,7 @@ struct seal_key {
     uint8_t smk_id[ID_SIZE];
     uint64_t retired;  /* 0: the primary SMK; else time of the rollover that retired it */
     struct xaes *xaes; /* owned by the ring */
+    uint8_t index_key[CRYPT_KEY]; /* derived from the key, for seal_tag */
 };
 /* The keys of one keyring (or of the cluster's SYS objects). Of one role the
  * first row with retired 0 seals; all open. */
@@ -150,6 +151,13 @@ void seal_ring_drop(struct seal_ring *r); /* wipes and closes all; {0} is fine *
 enum err seal_ring_find(const struct seal_ring *r,
                         const struct blob_header *h,
                         const struct seal_key **out) MUST_USE;
+
+/* The search tag of an attribute's value, for objects sealed under this key. */
+#define SEAL_TAG 16u
+enum err seal_tag(const struct seal_key *key,
+                  uint32_t type,
+                  struct bytes value,
+                  uint8_t out[SEAL_TAG]) MUST_USE;
 
 /* Where the blob came from: kinds 1, 4, 5 only from the store; kind 2 from a
  * client whose ticket has family == bind, under a share only until 12 h after

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tags for the search index (proto/key/search.h). An object's tags are keyed by the key that
+ * seals it, so a session can compute only the tags of objects that it can open. */
+#include <string.h>
+
+#include "hsm-sim/worker/state.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
+
+_Static_assert(SEARCH_TAG == SEAL_TAG && SEARCH_KEYS == SEAL_RING_KEYS, "one size on both sides");
+_Static_assert(SEARCH_TAGS_SECTION < CORE_SECTIONS, "a section of the reply");
+
+static enum err tags_of(const struct seal_key *key, struct bytes attributes, uint8_t *out)
+{
+    memset(out, 0, SEARCH_TAGS);
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        const struct bytes value = search_value(attributes, i);
+        if (value.size > 0) {
+            TRY(seal_tag(key, search_type(i), value, out + (size_t)i * SEARCH_TAG));
+        }
+    }
+    return ERR_OK;
+}
+
+/* How many objects the verb's answer begins with: their blobs, then their attributes. */
+static unsigned objects_in_answer(unsigned verb)
+{
+    switch (verb) {
+        case CORE_GENERATE_PAIR: return 2;
+        case CORE_GENERATE_KEY:
+        case CORE_IMPORT:
+        case CORE_CREATE_PUBLIC:
+        case CORE_SET_ATTRIBUTES:
+        case CORE_UNWRAP:
+        case CORE_DERIVE:
+        case CORE_DECAPSULATE:
+        case CORE_COPY:
+        case CORE_KEY_AUTH: return 1;
+        default: return 0;
+    }
+}
+
+enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    uint8_t tags[LIMIT_OBJECTS_PER_COMMAND][SEARCH_TAGS];
+    const unsigned count = objects_in_answer(r->verb);
+    if (count == 0 || a->sections != 2 * count) {
+        return ERR_OK;
+    }
+    const struct session_keys *keys = worker_keys_known(w, r->handle);
+    for (unsigned i = 0; i < count; i++) {
+        struct blob_header h;
+        const struct seal_key *key = NULL;
+        if (keys == NULL || blob_parse(a->reply->section[i], &h) != ERR_OK ||
+            (h.kind != BLOB_TOKEN && h.kind != BLOB_PUBLIC)) {
+            return ERR_OK; /* session objects are not indexed */
+        }
+        TRY(seal_ring_find(&keys->ring, &h, &key));
+        TRY(tags_of(key, a->reply->section[count + i], tags[i]));
+    }
+    while (a->sections < SEARCH_TAGS_SECTION) {
+        answer_add(a, 0);
+    }
+    return answer_copy(a, bytes_of(tags, count * SEARCH_TAGS));
+}
+
+enum err worker_object_tags(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    uint8_t tags[SEARCH_TAGS];
+    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A));
+    TRY(tags_of(use.opened.key, use.opened.a, tags));
+    return answer_copy(a, bytes_of(tags, sizeof tags));
+}
+
+/* A KRSO may hold the keyring's key, but must not be able to guess private labels with it. */
+static bool may_search(const struct session_keys *keys, const struct seal_key *key)
+{
+    return key->role == SEAL_PUBLIC_KEY || keys->facts.role != ROLE_KRSO;
+}
+
+enum err worker_search_tags(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    struct session_keys *keys = NULL;
+    TRY(worker_keys_get(w, r->handle, &keys));
+    TRY(template_check(r->section[0]));
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
+        const struct bytes value = search_value(r->section[0], i);
+        size_t count = 0;
+        for (unsigned k = 0; k < keys->ring.count && value.size > 0; k++) {
+            if (may_search(keys, &keys->ring.key[k])) {
+                TRY(seal_tag(&keys->ring.key[k], search_type(i), value, tags[count++]));
+            }
+        }
+        TRY(answer_copy(a, bytes_of(tags, count * SEARCH_TAG)));
+    }
+    return ERR_OK;
+}

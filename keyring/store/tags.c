@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The search index (tags.h). Writes on the applier's thread, reads from any view. */
+#include "keyring/store/tags.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "keyring/store/rows.h"
+
+#define NO_HANDLE UINT64_MAX
+#define HEAD (ID_SIZE + 1u) /* keyring and kind of row */
+
+enum row_kind { ROW_CURSOR = 'c', ROW_OBJECT = 'o', ROW_TAG = 't', ROW_UNREADABLE = 'u' };
+
+static const struct bytes empty;
+
+/* -- keys ------------------------------------------------------------------------------------ */
+
+/* tag: NULL but for ROW_TAG. */
+static struct rows_key prefix_of(const uint8_t *keyring_id, enum row_kind kind, const uint8_t *tag)
+{
+    struct rows_key key = { .size = HEAD };
+    memcpy(key.data, keyring_id, ID_SIZE);
+    key.data[ID_SIZE] = (uint8_t)kind;
+    if (tag != NULL) {
+        memcpy(key.data + HEAD, tag, SEARCH_TAG);
+        key.size += SEARCH_TAG;
+    }
+    return key;
+}
+
+static struct rows_key key_of(const uint8_t *keyring_id,
+                              enum row_kind kind,
+                              const uint8_t *tag,
+                              uint64_t handle)
+{
+    const struct rows_key prefix = prefix_of(keyring_id, kind, tag);
+    return rows_key_number(rows_key_bytes(&prefix), handle);
+}
+
+/* The rows through which a search reaches an object with these tags. Returns their number. */
+static unsigned entries_of(const uint8_t *keyring_id,
+                           uint64_t handle,
+                           struct bytes tags,
+                           struct rows_key out[SEARCH_ATTRIBUTES])
+{
+    unsigned count = 0;
+    if (tags.size == 0) {
+        out[count++] = key_of(keyring_id, ROW_UNREADABLE, NULL, handle);
+    }
+    for (size_t at = 0; at < tags.size; at += SEARCH_TAG) {
+        if (!bytes_all_zero(bytes_of(tags.data + at, SEARCH_TAG))) {
+            out[count++] = key_of(keyring_id, ROW_TAG, tags.data + at, handle);
+        }
+    }
+    return count;
+}
+
+static enum err get_tags(const struct store_view *v,
+                         const uint8_t *keyring_id,
+                         uint64_t handle,
+                         struct bytes *out)
+{
+    const struct rows_key key = key_of(keyring_id, ROW_OBJECT, NULL, handle);
+    TRY(store_get(v, STORE_TAGS, rows_key_bytes(&key), out));
+    return out->size == 0 || out->size == SEARCH_TAGS ? ERR_OK : ERR_CORRUPT;
+}
+
+/* -- the cursor ------------------------------------------------------------------------------ */
+
+enum err tags_cursor(const struct store_view *v, const uint8_t keyring_id[ID_SIZE], uint64_t *out)
+{
+    const struct rows_key key = prefix_of(keyring_id, ROW_CURSOR, NULL);
+    struct bytes value;
+    *out = 0;
+    const enum err e = store_get(v, STORE_TAGS, rows_key_bytes(&key), &value);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    if (value.size != 8) {
+        return ERR_CORRUPT;
+    }
+    *out = rows_get_be64(value.data);
+    return ERR_OK;
+}
+
+static enum err put_cursor(struct store_txn *t, const uint8_t *keyring_id, uint64_t handle)
+{
+    const struct rows_key key = prefix_of(keyring_id, ROW_CURSOR, NULL);
+    uint8_t value[8];
+    rows_put_be64(value, handle);
+    return store_txn_put(t, STORE_TAGS, rows_key_bytes(&key), bytes_of(value, sizeof value));
+}
+
+enum err tags_each_pending(const struct store_view *v,
+                           const uint8_t keyring_id[ID_SIZE],
+                           unsigned most,
+                           tags_pending_cb cb,
+                           void *arg)
+{
+    STORE_CURSOR_SCOPED *c = NULL;
+    const struct bytes keyring = bytes_of(keyring_id, ID_SIZE);
+    struct bytes key, object_id, tags;
+    uint64_t cursor = 0;
+    TRY(tags_cursor(v, keyring_id, &cursor));
+    const struct rows_key from = rows_key_number(keyring, cursor + 1);
+    enum err e = store_cursor_open(v, STORE_HANDLES, keyring, rows_key_bytes(&from), &c);
+    for (unsigned i = 0; i < most && e == ERR_OK; i++) {
+        e = store_cursor_next(c, &key, &object_id);
+        if (e != ERR_OK) {
+            break;
+        }
+        if (key.size != ID_SIZE + 8 || object_id.size != ID_SIZE) {
+            return ERR_CORRUPT;
+        }
+        const uint64_t handle = rows_get_be64(key.data + ID_SIZE);
+        e = get_tags(v, keyring_id, handle, &tags);
+        if (e == ERR_OK || e == ERR_NOTFOUND) {
+            e = cb(arg, object_id.data, handle, e == ERR_OK);
+        }
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+static enum err count_one(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, bool tagged)
+{
+    (void)object_id, (void)handle, (void)tagged;
+    ++*(unsigned *)arg;
+    return ERR_OK;
+}
+
+enum err tags_backlog(const struct store_view *v,
+                      const uint8_t keyring_id[ID_SIZE],
+                      unsigned most,
+                      unsigned *out)
+{
+    *out = 0;
+    return tags_each_pending(v, keyring_id, most, count_one, out);
+}
+
+static enum err pass_one(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, bool tagged)
+{
+    (void)object_id;
+    if (!tagged) {
+        return ERR_NOTFOUND;
+    }
+    *(uint64_t *)arg = handle;
+    return ERR_OK;
+}
+
+enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], unsigned most)
+{
+    uint64_t passed = 0;
+    TRY(tags_each_pending(store_txn_view(t), keyring_id, most, pass_one, &passed));
+    return passed == 0 ? ERR_OK : put_cursor(t, keyring_id, passed);
+}
+
+/* -- one object ------------------------------------------------------------------------------ */
+
+enum err tags_remove(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
+{
+    struct rows_key rows[TAGS_ROWS];
+    struct bytes tags;
+    enum err e = get_tags(store_txn_view(t), keyring_id, handle, &tags);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    unsigned count = entries_of(keyring_id, handle, tags, rows);
+    rows[count++] = key_of(keyring_id, ROW_OBJECT, NULL, handle);
+    for (unsigned i = 0; i < count; i++) {
+        e = store_txn_delete(t, STORE_TAGS, rows_key_bytes(&rows[i]));
+        if (e != ERR_OK && e != ERR_NOTFOUND) { /* two equal tags share one row */
+            return e;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err tags_put(struct store_txn *t,
+                  const uint8_t keyring_id[ID_SIZE],
+                  uint64_t handle,
+                  struct bytes tags)
+{
+    struct rows_key entries[SEARCH_ATTRIBUTES];
+    const struct rows_key key = key_of(keyring_id, ROW_OBJECT, NULL, handle);
+    assert(tags.size == 0 || tags.size == SEARCH_TAGS);
+    TRY(tags_remove(t, keyring_id, handle));
+    const unsigned count = entries_of(keyring_id, handle, tags, entries);
+    for (unsigned i = 0; i < count; i++) {
+        TRY(store_txn_put(t, STORE_TAGS, rows_key_bytes(&entries[i]), empty));
+    }
+    return store_txn_put(t, STORE_TAGS, rows_key_bytes(&key), tags);
+}
+
+enum err tags_invalidate(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
+{
+    uint64_t cursor = 0;
+    TRY(tags_remove(t, keyring_id, handle));
+    TRY(tags_cursor(store_txn_view(t), keyring_id, &cursor));
+    return handle > 0 && cursor >= handle ? put_cursor(t, keyring_id, handle - 1) : ERR_OK;
+}
+
+/* -- searching ------------------------------------------------------------------------------- */
+
+/* Lowers *least to the first handle from `from` on among the rows prefix || handle. */
+static enum err lower_to_first(const struct store_view *v,
+                               enum store_table table,
+                               struct bytes prefix,
+                               uint64_t from,
+                               uint64_t *least)
+{
+    const struct rows_key start = rows_key_number(prefix, from);
+    struct bytes key, value;
+    const enum err e = store_seek(v, table, prefix, rows_key_bytes(&start), &key, &value);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    if (key.size != start.size) {
+        return ERR_CORRUPT;
+    }
+    const uint64_t handle = rows_get_be64(key.data + prefix.size);
+    *least = handle < *least ? handle : *least;
+    return ERR_OK;
+}
+
+/* The first object from `from` on whose tags cannot be relied on. */
+static enum err first_unindexed(const struct store_view *v,
+                                const uint8_t *keyring_id,
+                                uint64_t from,
+                                uint64_t *out)
+{
+    const struct rows_key unreadable = prefix_of(keyring_id, ROW_UNREADABLE, NULL);
+    uint64_t cursor = 0;
+    *out = NO_HANDLE;
+    TRY(tags_cursor(v, keyring_id, &cursor));
+    TRY(lower_to_first(v, STORE_TAGS, rows_key_bytes(&unreadable), from, out));
+    return lower_to_first(v, STORE_HANDLES, bytes_of(keyring_id, ID_SIZE),
+                          cursor < from ? from : cursor + 1, out);
+}
+
+/* One round of a leapfrog join: each attribute skips to where the one before it stands, so the
+ * rarest value decides the cost. No match lies below *at; *agreed: *at is one. */
+static enum err leapfrog(const struct store_view *v,
+                         const uint8_t *keyring_id,
+                         const struct tags_query *q,
+                         uint64_t *at,
+                         bool *agreed)
+{
+    bool first = true;
+    *agreed = true;
+    for (unsigned i = SEARCH_ATTRIBUTES; i-- > 0 && *at != NO_HANDLE;) { /* the class last */
+        uint64_t next = NO_HANDLE;
+        if (q->count[i] == 0) {
+            continue;
+        }
+        for (unsigned k = 0; k < q->count[i]; k++) {
+            const struct rows_key prefix = prefix_of(keyring_id, ROW_TAG, q->tag[i][k]);
+            TRY(lower_to_first(v, STORE_TAGS, rows_key_bytes(&prefix), *at, &next));
+        }
+        *agreed = *agreed && (first || next == *at);
+        *at = next;
+        first = false;
+    }
+    return first ? ERR_USAGE : ERR_OK;
+}
+
+enum err tags_next(const struct store_view *v,
+                   const uint8_t keyring_id[ID_SIZE],
+                   const struct tags_query *q,
+                   uint64_t after,
+                   struct tags_step *out)
+{
+    uint64_t at = after + 1, unindexed = NO_HANDLE;
+    bool agreed = false;
+    if (after >= NO_HANDLE - 1) {
+        return ERR_NOTFOUND;
+    }
+    TRY(first_unindexed(v, keyring_id, at, &unindexed));
+    TRY(leapfrog(v, keyring_id, q, &at, &agreed));
+    if (at == NO_HANDLE && unindexed == NO_HANDLE) {
+        return ERR_NOTFOUND;
+    }
+    if (unindexed <= at) {
+        *out = (struct tags_step){ unindexed, true };
+    } else {
+        *out = (struct tags_step){ agreed ? at : at - 1, agreed };
+    }
+    return ERR_OK;
+}
+
+/* -- checks ---------------------------------------------------------------------------------- */
+
+static enum err required(enum err e)
+{
+    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+}
+
+enum err tags_check_row(const struct store_view *v, struct bytes key, struct bytes value)
+{
+    struct rows_key entries[SEARCH_ATTRIBUTES];
+    struct bytes tags;
+    if (key.size == HEAD && key.data[ID_SIZE] == ROW_CURSOR) {
+        return value.size == 8 ? ERR_OK : ERR_CORRUPT;
+    }
+    if (key.size < HEAD + 8) {
+        return ERR_CORRUPT;
+    }
+    const uint64_t handle = rows_get_be64(key.data + key.size - 8);
+    TRY(required(get_tags(v, key.data, handle, &tags)));
+    const unsigned count = entries_of(key.data, handle, tags, entries);
+    if (key.size == HEAD + 8 && key.data[ID_SIZE] == ROW_OBJECT) {
+        const struct rows_key object = rows_key_number(bytes_of(key.data, ID_SIZE), handle);
+        for (unsigned i = 0; i < count; i++) {
+            TRY(required(rows_exist(v, STORE_TAGS, rows_key_bytes(&entries[i]))));
+        }
+        return required(rows_exist(v, STORE_HANDLES, rows_key_bytes(&object)));
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (bytes_equal(key, rows_key_bytes(&entries[i]))) {
+            return ERR_OK;
+        }
+    }
+    return ERR_CORRUPT;
+}
+
+enum err tags_check_object(const struct store_view *v,
+                           const uint8_t keyring_id[ID_SIZE],
+                           uint64_t handle)
+{
+    struct bytes tags;
+    uint64_t cursor = 0;
+    TRY(tags_cursor(v, keyring_id, &cursor));
+    return handle > cursor ? ERR_OK : required(get_tags(v, keyring_id, handle, &tags));
+}

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The search index: which objects of a keyring carry which tags (proto/key/search.h).
+ *
+ * Rows of STORE_TAGS; handles are u64 big-endian:
+ *   keyring || 'c'                   the cursor: every object up to this handle has an 'o' row
+ *   keyring || 'o' || handle         the object's tags; empty if no core could open it
+ *   keyring || 't' || tag || handle  empty
+ *   keyring || 'u' || handle         empty: an object that no core could open
+ *
+ * Objects above the cursor and those with a 'u' row are candidates in every search, so a search
+ * misses nothing while the index is incomplete. The index is replicated, but is no part of a
+ * backup or an export: the resealer rebuilds it (appliance/duty/resealer.h). */
+#ifndef RINGKEEP_KEYRING_STORE_TAGS_H
+#define RINGKEEP_KEYRING_STORE_TAGS_H
+
+#include "keyring/store/store.h"
+#include "proto/key/search.h"
+
+#define COMMAND_WITH_TAGS 5u                /* the command version that brought the index */
+#define TAGS_ROWS (1u + SEARCH_ATTRIBUTES) /* of one object, at most */
+
+/* -- writer: in the command's own transaction ------------------------------------------- */
+/* tags: SEARCH_TAGS bytes, or empty for an object that could not be opened. */
+enum err tags_put(struct store_txn *t,
+                  const uint8_t keyring_id[ID_SIZE],
+                  uint64_t handle,
+                  struct bytes tags) MUST_USE;
+/* For an object that is destroyed. Writes nothing if it has no tags. */
+enum err tags_remove(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
+    MUST_USE;
+/* For an object whose tags are no longer known: the cursor moves back below it. */
+enum err tags_invalidate(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
+    MUST_USE;
+/* Moves the cursor over at most `most` tagged objects. */
+enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], unsigned most)
+    MUST_USE;
+
+/* -- readers ------------------------------------------------------------------------------ */
+enum err tags_cursor(const struct store_view *v, const uint8_t keyring_id[ID_SIZE], uint64_t *out)
+    MUST_USE;
+/* The first `most` objects above the cursor, by handle. cb: ERR_NOTFOUND stops without error. */
+typedef enum err (*tags_pending_cb)(void *arg,
+                                    const uint8_t object_id[ID_SIZE],
+                                    uint64_t handle,
+                                    bool tagged);
+enum err tags_each_pending(const struct store_view *v,
+                           const uint8_t keyring_id[ID_SIZE],
+                           unsigned most,
+                           tags_pending_cb cb,
+                           void *arg) MUST_USE;
+/* Counts them, up to `most`. */
+enum err tags_backlog(const struct store_view *v,
+                      const uint8_t keyring_id[ID_SIZE],
+                      unsigned most,
+                      unsigned *out) MUST_USE;
+
+/* An object matches if, for each attribute with a count above 0, it carries one of the tags. */
+struct tags_query {
+    uint8_t tag[SEARCH_ATTRIBUTES][SEARCH_KEYS][SEARCH_TAG];
+    unsigned count[SEARCH_ATTRIBUTES];
+};
+struct tags_step {
+    uint64_t handle; /* above `after`; no candidate lies between the two */
+    bool candidate;  /* false: it is none either, and the search goes on after it */
+};
+/* One step of a search, at a bounded cost. ERR_NOTFOUND: no candidate is left. */
+enum err tags_next(const struct store_view *v,
+                   const uint8_t keyring_id[ID_SIZE],
+                   const struct tags_query *q,
+                   uint64_t after,
+                   struct tags_step *out) MUST_USE;
+
+/* For store_check. ERR_CORRUPT: the row disagrees with the other rows or with the objects. */
+enum err tags_check_row(const struct store_view *v, struct bytes key, struct bytes value) MUST_USE;
+/* ERR_CORRUPT: the cursor has passed this object, and it is not in the index. */
+enum err tags_check_object(const struct store_view *v,
+                           const uint8_t keyring_id[ID_SIZE],
+                           uint64_t handle) MUST_USE;
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The attributes of the search index (search.h). */
+#include "proto/key/search.h"
+
+#include <assert.h>
+#include <p11-kit/pkcs11.h>
+
+#include "base/limits.h"
+#include "proto/key/template.h"
+
+uint32_t search_type(unsigned attribute)
+{
+    static const uint32_t types[SEARCH_ATTRIBUTES] = {
+        [SEARCH_CLASS] = CKA_CLASS,
+        [SEARCH_LABEL] = CKA_LABEL,
+        [SEARCH_ID] = CKA_ID,
+    };
+    assert(attribute < SEARCH_ATTRIBUTES);
+    return types[attribute];
+}
+
+struct bytes search_value(struct bytes list, unsigned attribute)
+{
+    struct bytes value = { NULL, 0 };
+    return template_get(list, search_type(attribute), &value) == ERR_OK ? value : bytes_of(NULL, 0);
+}
+
+enum err search_template(struct bytes list, struct buf *out)
+{
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        const struct bytes value = search_value(list, i);
+        const size_t most = i == SEARCH_CLASS ? sizeof(uint64_t) : LIMIT_SEARCH_VALUE;
+        if (value.size > 0 && value.size <= most) {
+            TRY(template_put(out, search_type(i), value));
+        }
+    }
+    return ERR_OK;
+}
