@@ -26,23 +26,11 @@ struct finding {
     uint64_t until; /* the changes are there up to this index */
 };
 
-static struct ringkeep_object object_of(const Ringkeep__ObjectInfo *from)
-{
-    struct ringkeep_object o = { .handle = from->handle, .is_private = from->is_private };
-    memcpy(o.object_id, from->object_id.data, ID_SIZE);
-    o.attributes = from->attributes.data;
-    o.attributes_size = from->attributes.len;
-    return o;
-}
-
 static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
 {
     for (size_t i = 0; i < reply->n_objects; i++) {
-        const Ringkeep__ObjectInfo *from = reply->objects[i];
-        if (from->object_id.len != ID_SIZE || from->attributes.len > LIMIT_BLOB) {
-            return ERR_PROTOCOL;
-        }
-        const struct ringkeep_object o = object_of(from);
+        struct ringkeep_object o;
+        TRY(client_catalogue_object(reply->objects[i], &o));
         TRY(f->by_change ? client_changes_put(&f->changes, &o) : client_catalogue_add(f->fresh, &o));
     }
     return ERR_OK;

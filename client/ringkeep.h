@@ -281,6 +281,28 @@ RINGKEEP_API int ringkeep_find(struct ringkeep_client *c,
                                const uint8_t keyring_id[16],
                                ringkeep_object_cb cb,
                                void *arg);
+/* The same for the objects that have every attribute of the template (ringkeep_put). With a
+ * CKA_LABEL or CKA_ID in it the member uses its index, and the cost does not depend on the size of
+ * the keyring. A member without an index of the keyring is asked for all objects. */
+RINGKEEP_API int ringkeep_find_matching(struct ringkeep_client *c,
+                                        const uint8_t keyring_id[16],
+                                        const void *template_tlv,
+                                        size_t template_size,
+                                        ringkeep_object_cb cb,
+                                        void *arg);
+/* The same for the object with this object id; cb is not called if there is none. */
+RINGKEEP_API int ringkeep_find_object(struct ringkeep_client *c,
+                                      const uint8_t keyring_id[16],
+                                      const uint8_t object_id[16],
+                                      ringkeep_object_cb cb,
+                                      void *arg);
+/* ringkeep_find without the cache, in constant memory: cb gets the objects by ascending handle as
+ * they arrive, so it may have been called when an error is returned. */
+RINGKEEP_API int ringkeep_list(struct ringkeep_client *c,
+                               const uint8_t keyring_id[16],
+                               bool linearizable,
+                               ringkeep_object_cb cb,
+                               void *arg);
 
 /* Templates are what ringkeep_put makes. token=false makes session objects: their blobs
  * come to cb. cb is called for each object made (the public one of a pair last). */

@@ -12,6 +12,7 @@
 #include "appliance/state/new_record.h"
 #include "appliance/state/tries.h"
 #include "keyring/store/query.h"
+#include "keyring/store/tags.h"
 #include "proto/policy.h"
 #include "sks/blob.h"
 
@@ -201,6 +202,21 @@ static void put_hindrance(struct admin_request *r, const Ringkeep__KeyringRow *r
     admin_text(r, "logins", text[0] == '\0' ? "taken" : text);
 }
 
+/* An upper bound, from the handles above the index's cursor: counting them would cost too much. */
+static void put_unindexed(struct admin_request *r, const Ringkeep__KeyringRow *row)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint64_t cursor = 0, count = row->object_count;
+    unsigned backlog = 0;
+    if (store_view_open(r->a->store, &view) == ERR_OK &&
+        tags_cursor(view, row->keyring_id.data, &cursor) == ERR_OK &&
+        tags_backlog(view, row->keyring_id.data, 1, &backlog) == ERR_OK) {
+        const uint64_t above = backlog == 0 ? 0 : row->next_handle - 1 - cursor;
+        count = above < count ? above : count;
+    }
+    admin_number(r, "unindexed", count);
+}
+
 /* Keyrings and deleted ones in one order, that of their ids, so that a list goes on at an id. */
 struct listing {
     struct admin_request *r;
@@ -220,6 +236,7 @@ static void put_keyring(struct admin_request *r, struct bytes key, const Ringkee
     admin_text(r, "state", state);
     admin_text(r, "strict", strict_text(row->strict));
     put_hindrance(r, row);
+    put_unindexed(r, row);
     admin_row_end(r);
 }
 

@@ -10,6 +10,7 @@
 
 #include "appliance/duty/export.h"
 #include "appliance/duty/heads.h"
+#include "appliance/duty/resealer.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/people/notes.h"
 #include "appliance/request/client_door.h"
@@ -450,6 +451,7 @@ static void as_member(struct duties *d)
         sessions_each_keyring(d->a->sessions, tell_record, d);
         ask_what_is_due(d);
         audit_heads_round(d->heads, view);
+        resealer_round(d->a->resealer);
     }
     if (d->rounds % EXPIRE_ROUNDS == 0) {
         expire(d);
@@ -546,7 +548,10 @@ static void on_timer(uv_timer_t *timer)
 enum err duties_open(struct appliance *a, struct duties **out)
 {
     struct duties *d = calloc(1, sizeof *d);
-    if (d == NULL || audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &d->heads) != ERR_OK) {
+    if (d == NULL || resealer_open(a, &a->resealer) != ERR_OK ||
+        audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &d->heads) != ERR_OK) {
+        resealer_close(a->resealer);
+        a->resealer = NULL;
         audit_export_close(a->audit);
         free(d);
         return ERR_NOMEM;
@@ -582,6 +587,8 @@ void duties_close(struct duties *d)
     if (d != NULL && !d->closing) {
         d->closing = true;
         audit_heads_close(d->heads);
+        resealer_close(d->a->resealer);
+        d->a->resealer = NULL;
         audit_export_close(d->a->audit);
         d->a->audit = NULL;
         d->certificate.closed = on_certificate_closed;

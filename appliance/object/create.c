@@ -10,6 +10,7 @@
 #include "appliance/request/strict.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/query.h"
+#include "keyring/store/tags.h"
 #include "proto/key/pqc.h"
 #include "sks/attributes.h"
 #include "sks/blob.h"
@@ -79,6 +80,7 @@ enum err op_create_origin(struct request *r,
 
 enum err op_create_take(struct create_op *op, const struct core_reply *core)
 {
+    const struct bytes tags = core->section[SEARCH_TAGS_SECTION];
     for (unsigned i = 0; i < op->count; i++) {
         struct create_object *o = &op->object[i];
         /* A pair comes public first; here and in the answer the private key is first. */
@@ -88,8 +90,17 @@ enum err op_create_take(struct create_op *op, const struct core_reply *core)
         op->needs |= needs_of(core->section[op->count + at]);
         o->generation = 1;
         o->is_private = o->blob.size < BLOB_HEADER || o->blob.data[4] != BLOB_PUBLIC;
+        o->has_tags = tags.size == op->count * SEARCH_TAGS;
+        if (o->has_tags) {
+            memcpy(o->tags, tags.data + at * SEARCH_TAGS, SEARCH_TAGS);
+        }
     }
     return ERR_OK;
+}
+
+bool op_create_tagged(const struct request *r, const struct create_object *o)
+{
+    return o->has_tags && cluster_version(r->a->cluster) >= COMMAND_WITH_TAGS;
 }
 
 /* -- answers ------------------------------------------------------------------------- */
@@ -265,6 +276,8 @@ void op_create_propose(struct request *r)
         ringkeep__new_object__init(&rows[i]);
         rows[i].object_id = wire_array(op->object[i].object_id, ID_SIZE);
         rows[i].blob = wire_data(buf_bytes(&op->object[i].blob));
+        rows[i].has_tags = op_create_tagged(r, &op->object[i]);
+        rows[i].tags = wire_array(op->object[i].tags, SEARCH_TAGS);
         pointers[i] = &rows[i];
     }
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);

@@ -6,6 +6,7 @@
 #define RINGKEEP_APPLIANCE_OBJECT_CREATE_H
 
 #include "appliance/request/ops.h"
+#include "proto/key/search.h"
 
 struct create_object {
     uint8_t object_id[ID_SIZE];
@@ -13,6 +14,8 @@ struct create_object {
     struct buf attributes;
     uint64_t handle, generation;
     bool is_private;
+    bool has_tags;
+    uint8_t tags[SEARCH_TAGS];
 };
 struct create_op { /* the request's state */
     unsigned count;
@@ -42,6 +45,8 @@ bool op_create_find(const struct request *r, const struct command_origin *origin
 enum err op_create_able(struct request *r, unsigned needs) MUST_USE;
 /* Takes blobs and attributes out of a core reply: count blobs, then attributes. */
 enum err op_create_take(struct create_op *op, const struct core_reply *core) MUST_USE;
+/* Whether the object's tags may go into a command: all members must know the field. */
+bool op_create_tagged(const struct request *r, const struct create_object *o);
 /* ObjectsCreate of op->object[]. */
 void op_create_propose(struct request *r);
 /* Outcome of a proposal of these objects. */

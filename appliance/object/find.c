@@ -2,14 +2,16 @@
 /* FIND: one page of a keyring's objects by ascending handle, or of what changed since an index,
  * by index. Which objects there are comes from views of the store, a piece at a time
  * (searches.h); their attributes from the catalogue, or from the core with up to
- * LIMIT_FIND_IN_FLIGHT calls at once. Private rows only for a session with a ticket. Loop
- * thread. */
+ * LIMIT_FIND_IN_FLIGHT calls at once. A filter (filter.h) narrows the page to its candidates.
+ * Private rows only for a session with a ticket. Loop thread. */
 #include <assert.h>
 #include <limits.h>
 #include <p11-kit/pkcs11.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/duty/resealer.h"
+#include "appliance/object/filter.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/request/ops.h"
 #include "appliance/request/searches.h"
@@ -54,6 +56,8 @@ struct find_op {
     struct search search;
     uint64_t record_version;
     struct buf trusted; /* ids of the keys that the KRSO trusts */
+    struct find_filter filter;
+    uint64_t changed_index; /* of the keyring, when the search began */
 };
 struct asked {
     struct request *r;
@@ -191,6 +195,8 @@ static void answer(struct request *r)
     reply.changes_until = op->last;
     reply.n_gone = op->gone_count;
     reply.gone = op->gone;
+    reply.has_changed_index = op->filter.kind != FILTER_NONE;
+    reply.changed_index = op->changed_index;
     r->index = op->index;
     request_reply(r, &reply);
 }
@@ -220,6 +226,9 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
     TRY(shorten(&row->attributes));
     attributes = buf_bytes(&row->attributes);
     row->known = true;
+    if (((const Ringkeep__Find *)r->message)->uncached) {
+        return ERR_OK;
+    }
     /* A catalogue that is full or out of memory only costs the next find time. */
     const enum err cached = catalogue_put(r->a->catalogue,
                                           r->session.keyring_id,
@@ -442,6 +451,25 @@ static enum err look_at_changes(struct request *r, const struct store_view *view
     return e;
 }
 
+/* The filter's candidates above op->last. */
+static enum err look_at_candidates(struct request *r, const struct store_view *view)
+{
+    struct find_op *op = r->state;
+    const uint8_t *keyring_id = r->session.keyring_id;
+    struct tags_step step;
+    while (!op->full && !op->paused) {
+        TRY(find_filter_next(&op->filter, view, keyring_id, op->last, &step));
+        TRY(step.candidate
+                ? query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r)
+                : ERR_OK);
+        if (!op->full && op->last < step.handle) {
+            op->last = step.handle;
+            TRY(count_row(r));
+        }
+    }
+    return ERR_OK;
+}
+
 static void look_again(struct request *r);
 
 static void on_turn(void *arg)
@@ -477,7 +505,9 @@ static void look(struct request *r, const struct store_view *view)
         op->by_change = false;
         op->last = 0;
     }
-    if (!op->by_change) {
+    if (op->filter.kind != FILTER_NONE) {
+        e = look_at_candidates(r, view);
+    } else if (!op->by_change) {
         e = query_objects_by_handle(view, r->session.keyring_id, op->last, UINT_MAX, take_row, r);
     }
     if (e != ERR_OK && e != ERR_NOTFOUND) {
@@ -516,6 +546,17 @@ static void ask_again(struct request *r)
     ask_trusted(r, row);
 }
 
+static void on_tags(struct request *r, enum err e, const struct core_reply *core)
+{
+    struct find_op *op = r->state;
+    e = e == ERR_OK ? find_filter_take_tags(&op->filter, core) : e;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    wait_for_turn(r);
+}
+
 static void on_trusted(struct request *r, enum err e, const struct core_reply *core)
 {
     struct find_op *op = r->state;
@@ -530,7 +571,14 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
         request_fail(r, e);
         return;
     }
-    wait_for_turn(r);
+    if (op->filter.kind != FILTER_TEMPLATE) {
+        wait_for_turn(r);
+        return;
+    }
+    const struct core_request q = { .verb = CORE_SEARCH_TAGS,
+                                    .handle = r->session.handle,
+                                    .section = { op->filter.value } };
+    request_core(r, &q, on_tags);
 }
 
 /* Nothing new since the client looked: neither objects nor which keys are trusted. */
@@ -540,13 +588,15 @@ static bool is_known(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
            (!m->has_known_record || m->known_record == row->version);
 }
 
-static void begin(struct request *r, const Ringkeep__KeyringRow *row)
+static void begin(struct request *r, const Ringkeep__KeyringRow *row, const struct find_filter *f)
 {
     const Ringkeep__Find *m = r->message;
     struct find_op *op = request_state(r, sizeof *op, drop_find);
     if (op == NULL) {
         return;
     }
+    op->filter = *f;
+    op->changed_index = row->changed_index;
     op->last = m->has_after_handle ? m->after_handle : 0;
     /* Which keys are trusted is no change of theirs: then all are looked at again. */
     if (m->has_changes_after && m->has_known_record && m->known_record == row->version) {
@@ -569,17 +619,28 @@ static void ask_trusted(struct request *r, const Ringkeep__KeyringRow *row)
 void op_find(struct request *r)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    struct find_filter filter = { .kind = FILTER_NONE };
+    bool indexed = true;
+    enum err e = find_filter_parse(r, &filter);
+    e = e == ERR_OK ? query_keyring(r->view, r->session.keyring_id, &row) : e;
+    if (e == ERR_OK && filter.kind == FILTER_TEMPLATE) {
+        e = find_filter_indexed(r, &indexed);
+    }
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
     }
     if (is_known(r->message, row)) {
-        Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
         reply.has_unchanged = 1;
         reply.unchanged = 1;
         request_reply(r, &reply);
+        return;
+    }
+    resealer_wake(r->a->resealer, r->view, r->session.keyring_id);
+    if (indexed) {
+        begin(r, row, &filter);
     } else {
-        begin(r, row);
+        request_reply(r, &reply); /* without changed_index: the client lists the keyring */
     }
 }

@@ -11,7 +11,9 @@
 #define BUCKETS 1024u
 
 struct node {
-    struct session_keyring keyring;
+    struct session_keyring keyring; /* first: sessions_user_handle */
+    uint64_t *users;                /* core handles of users' sessions, oldest first; owned */
+    unsigned user_count, user_capacity;
     struct node *next;
 };
 struct sessions {
@@ -37,36 +39,83 @@ struct session_keyring *sessions_keyring(struct sessions *s, const uint8_t keyri
     return *at == NULL ? NULL : &(*at)->keyring;
 }
 
-static enum err enter(struct sessions *s, const uint8_t keyring_id[ID_SIZE], bool login)
+uint64_t sessions_user_handle(const struct session_keyring *k)
 {
-    struct node **at = find(s, keyring_id);
+    const struct node *n = (const struct node *)k;
+    return n->user_count == 0 ? 0 : n->users[n->user_count - 1];
+}
+
+static enum err add_user(struct node *n, uint64_t handle)
+{
+    if (n->user_count == n->user_capacity) {
+        const unsigned capacity = n->user_capacity == 0 ? 4 : n->user_capacity * 2;
+        uint64_t *users = realloc(n->users, capacity * sizeof *users);
+        if (users == NULL) {
+            return ERR_NOMEM;
+        }
+        n->users = users;
+        n->user_capacity = capacity;
+    }
+    n->users[n->user_count++] = handle;
+    return ERR_OK;
+}
+
+static void remove_user(struct node *n, uint64_t handle)
+{
+    for (unsigned i = n->user_count; i-- > 0;) {
+        if (n->users[i] == handle) {
+            memmove(&n->users[i], &n->users[i + 1], (--n->user_count - i) * sizeof *n->users);
+            return;
+        }
+    }
+}
+
+static void drop_node(struct node **at)
+{
+    struct node *n = *at;
+    *at = n->next;
+    free(n->users);
+    free(n);
+}
+
+static enum err enter(struct sessions *s, const struct session *row)
+{
+    struct node **at = find(s, row->keyring_id);
     if (*at == NULL) {
         *at = calloc(1, sizeof **at);
         if (*at == NULL) {
             return ERR_NOMEM;
         }
-        memcpy((*at)->keyring.keyring_id, keyring_id, ID_SIZE);
+        memcpy((*at)->keyring.keyring_id, row->keyring_id, ID_SIZE);
+    }
+    if (session_sees_private(row) && add_user(*at, row->handle) != ERR_OK) {
+        if ((*at)->keyring.sessions == 0) {
+            drop_node(at);
+        }
+        return ERR_NOMEM;
     }
     (*at)->keyring.sessions++;
-    (*at)->keyring.logins += login ? 1 : 0;
+    (*at)->keyring.logins += row->login ? 1 : 0;
     s->count++;
     return ERR_OK;
 }
 
-static void leave(struct sessions *s, const uint8_t keyring_id[ID_SIZE], bool login)
+static void leave(struct sessions *s, const struct session *row)
 {
-    struct node **at = find(s, keyring_id);
+    struct node **at = find(s, row->keyring_id);
     struct node *n = *at;
-    assert(n != NULL && n->keyring.sessions > 0 && (!login || n->keyring.logins > 0));
+    assert(n != NULL && n->keyring.sessions > 0 && (!row->login || n->keyring.logins > 0));
     n->keyring.sessions--;
-    n->keyring.logins -= login ? 1 : 0;
+    n->keyring.logins -= row->login ? 1 : 0;
     s->count--;
-    if (n->keyring.sessions == 0 || (login && n->keyring.logins == 0)) {
-        catalogue_drop_keyring(s->catalogue, keyring_id);
+    if (session_sees_private(row)) {
+        remove_user(n, row->handle);
+    }
+    if (n->keyring.sessions == 0 || (row->login && n->keyring.logins == 0)) {
+        catalogue_drop_keyring(s->catalogue, row->keyring_id);
     }
     if (n->keyring.sessions == 0) {
-        *at = n->next;
-        free(n);
+        drop_node(at);
     }
 }
 
@@ -93,9 +142,7 @@ void sessions_close(struct sessions *s)
     }
     for (unsigned i = 0; i < BUCKETS; i++) {
         while (s->bucket[i] != NULL) {
-            struct node *n = s->bucket[i];
-            s->bucket[i] = n->next;
-            free(n);
+            drop_node(&s->bucket[i]);
         }
     }
     free(s);
@@ -149,22 +196,19 @@ enum err sessions_add(struct sessions *s,
                       unsigned role,
                       uint64_t *id)
 {
+    struct session row = { .handle = handle, .login = role != ROLE_PUBLIC, .role = role };
+    memcpy(row.keyring_id, keyring_id, ID_SIZE);
     enum err e = make_room(table);
     if (e == ERR_OK) {
-        e = enter(s, keyring_id, role != ROLE_PUBLIC);
+        e = enter(s, &row);
     }
     if (e != ERR_OK) {
         close_handle(s, table->share, handle);
         return e;
     }
-    struct session *row = &table->rows[table->count++];
-    memset(row, 0, sizeof *row);
-    row->id = random_u64(s->random) | 1;
-    row->handle = handle;
-    memcpy(row->keyring_id, keyring_id, ID_SIZE);
-    row->login = role != ROLE_PUBLIC;
-    row->role = role;
-    *id = row->id;
+    row.id = random_u64(s->random) | 1;
+    table->rows[table->count++] = row;
+    *id = row.id;
     return ERR_OK;
 }
 
@@ -185,7 +229,7 @@ void sessions_end(struct sessions *s, struct session_table *table, uint64_t id)
         if (row.id == id) {
             table->rows[i] = table->rows[--table->count];
             close_handle(s, table->share, row.handle);
-            leave(s, row.keyring_id, row.login);
+            leave(s, &row);
             return;
         }
     }

@@ -59,10 +59,13 @@ struct session_keyring {
     unsigned sessions, logins;
     uint64_t seen;
     struct sure sure;
+    uint64_t reseal_ms; /* when the resealer is to look at it next */
 };
 typedef void (*sessions_keyring_cb)(void *arg, struct session_keyring *k);
 /* NULL: no session of it. */
 struct session_keyring *sessions_keyring(struct sessions *s, const uint8_t keyring_id[ID_SIZE]);
+/* The core handle of its newest session that can open private objects; 0: there is none. */
+uint64_t sessions_user_handle(const struct session_keyring *k);
 void sessions_each_keyring(struct sessions *s, sessions_keyring_cb cb, void *arg);
 
 #endif

@@ -26,6 +26,7 @@ struct client_door;
 struct admin_door;
 struct duties;
 struct audit_export;
+struct resealer;
 struct counts;
 struct uses;
 struct web;
@@ -50,6 +51,7 @@ struct appliance {
     struct admin_door *admins;
     struct duties *duties; /* NULL in most tests */
     struct audit_export *audit; /* of the duties; the same */
+    struct resealer *resealer;  /* the same */
     struct counts *counts; /* NULL: nobody watches */
     struct uses *uses;     /* NULL in most tests */
     struct web *web;             /* the same */

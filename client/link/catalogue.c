@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client.pb-c.h"
 #include "client/link/internal.h"
 
 #define PAGE_ROWS 64u
@@ -40,6 +41,19 @@ static struct ringkeep_object object_of(const struct client_page *p, size_t row)
     o.attributes = r->size == 0 ? NULL : p->attributes.data + r->at;
     o.attributes_size = r->size;
     return o;
+}
+
+enum err client_catalogue_object(const Ringkeep__ObjectInfo *from, struct ringkeep_object *out)
+{
+    if (from->object_id.len != ID_SIZE || from->attributes.len > LIMIT_BLOB) {
+        return ERR_PROTOCOL;
+    }
+    *out = (struct ringkeep_object){ .handle = from->handle,
+                                     .is_private = from->is_private,
+                                     .attributes = from->attributes.data,
+                                     .attributes_size = from->attributes.len };
+    memcpy(out->object_id, from->object_id.data, ID_SIZE);
+    return ERR_OK;
 }
 
 /* -- life ---------------------------------------------------------------------------------- */

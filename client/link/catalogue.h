@@ -15,6 +15,7 @@ struct client_catalogue {
     uint64_t serial; /* of the login it was seen with; 0 public */
     uint64_t index;  /* "unchanged since" */
     uint64_t record; /* version of the keyring's record; 0: not said */
+    uint64_t changed; /* of ringkeep_look_up: the last index that changed the keyring */
     uint8_t incarnation[ID_SIZE]; /* that the index belongs to */
     struct client_page **pages;
     size_t page_count, page_capacity;
@@ -33,6 +34,11 @@ struct client_catalogue *client_catalogue_share(struct client_catalogue *k);
 /* While it is built. Handles ascend: ERR_PROTOCOL else; ERR_TOO_LARGE past
  * LIMIT_OBJECTS_PER_KEYRING and LIMIT_CLIENT_CATALOGUE. */
 enum err client_catalogue_add(struct client_catalogue *k, const struct ringkeep_object *o) MUST_USE;
+
+/* An object of a reply, borrowed from it. ERR_PROTOCOL. */
+struct Ringkeep__ObjectInfo;
+enum err client_catalogue_object(const struct Ringkeep__ObjectInfo *from,
+                                 struct ringkeep_object *out) MUST_USE;
 
 /* What changed since a catalogue, as it comes: later ones count. Starts as {0}. */
 struct client_change;

@@ -58,6 +58,19 @@ int ringkeep_uses(struct ringkeep_client *c,
 struct client_catalogue;
 int ringkeep_look(struct ringkeep_client *c, const uint8_t keyring_id[16], struct client_catalogue **out);
 void ringkeep_look_end(struct client_catalogue *k);
+/* One of the three. */
+struct ringkeep_filter {
+    const void *attributes; /* a template; only its class, label and id count */
+    size_t attributes_size;
+    const uint8_t *object_id;
+    uint64_t handle;
+};
+/* ringkeep_look for every object that passes the filter, and possibly a few others. ERR_UNSUPPORTED:
+ * the index cannot answer this, and ringkeep_look has to. */
+int ringkeep_look_up(struct ringkeep_client *c,
+                     const uint8_t keyring_id[16],
+                     const struct ringkeep_filter *filter,
+                     struct client_catalogue **out);
 /* What `now` has that `before` (NULL: nothing) had not or otherwise, until `changed` says false, and
  * what it has no more. Costs what changed, not what there is. */
 struct ringkeep_news {

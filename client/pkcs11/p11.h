@@ -65,6 +65,9 @@ struct p11_slot {
     struct client_catalogue *shown;
     uint64_t refreshes, refreshed; /* the latest that began, that ended */
     unsigned refreshing;
+    /* Without `shown` the table holds only what look-ups brought. The keyring's state at the latest
+     * one; an object last seen before `outdated` is read again when it is used. */
+    uint64_t changed_index, record_version, outdated;
     bool some_gone, some_made; /* of the objects, that the end of a refresh looks at */
     unsigned sessions, rw_sessions;
     bool told;    /* in the cluster's latest list */
@@ -220,6 +223,13 @@ void p11_objects_free(struct p11_slot *slot); /* all, profiles too */
 void p11_objects_end_session(struct p11_slot *slot, CK_SESSION_HANDLE session);
 /* Without the lock: asks the cluster for the slot's objects. */
 CK_RV p11_objects_refresh(struct p11_session *s);
+/* Makes the table current for the objects that pass the filter. *found (for ringkeep_look_end) has
+ * every token object that does; NULL: the whole table is current, and any of it may. */
+CK_RV p11_objects_look_up(struct p11_session *s,
+                          const struct ringkeep_filter *filter,
+                          struct client_catalogue **found);
+/* With the lock: the first place in the table with a profile or session object. */
+size_t p11_objects_first_local(const struct p11_slot *slot);
 /* Without the lock: copies the object's attributes (and blob, id). Refreshes once
  * where the handle is not known. */
 CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_object *copy);

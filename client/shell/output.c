@@ -35,10 +35,23 @@ void output_clean(char *text)
 
 void output_json(struct shell *s, json_t *object)
 {
-    if (object != NULL && json_dumpf(object, s->out, JSON_ENSURE_ASCII) == 0) {
-        (void)fputc('\n', s->out);
+    const size_t flags = JSON_ENSURE_ASCII | (s->rows_open ? JSON_EMBED : 0);
+    if (object != NULL) {
+        (void)fputs(s->rows_open ? "], " : "", s->out);
+        if (json_dumpf(object, s->out, flags) == 0) {
+            (void)fputs(s->rows_open ? "}\n" : "\n", s->out);
+        }
     }
+    s->rows_open = false;
     json_decref(object);
+}
+
+void output_json_rows(struct shell *s, json_t *rows)
+{
+    (void)fputs(s->rows_open ? ", " : "{\"rows\": [", s->out);
+    (void)json_dumpf(rows, s->out, JSON_ENSURE_ASCII | JSON_EMBED);
+    (void)json_array_clear(rows);
+    s->rows_open = true;
 }
 
 void output_failure(struct shell *s, enum err e)

@@ -186,6 +186,9 @@ void output_failure(struct shell *s, enum err e);
 struct json_t;
 /* Prints and drops it. */
 void output_json(struct shell *s, struct json_t *object);
+/* Prints the array's rows ahead of the answer, as its member "rows", and empties the array. The
+ * next output_json, of a success or a failure, completes the object. */
+void output_json_rows(struct shell *s, struct json_t *rows);
 /* A table: cells row by row, NULL for none; the first row is the head. */
 void output_table(struct shell *s, const char *const *cells, size_t columns, size_t rows);
 /* Control characters replaced; in place. */

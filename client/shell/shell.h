@@ -78,6 +78,7 @@ struct shell {
     const char *argument[SHELL_ARGUMENTS];
     size_t argument_count;
     FILE *out, *err;
+    bool rows_open; /* output_json_rows has begun a JSON object, which output_json ends */
     bool trouble; /* done, and what was found is bad: SHELL_TROUBLE */
     bool seals, sealed;  /* a request is to be printed instead of being sent; it was */
     unsigned challenges; /* used of --challenges */

@@ -11,6 +11,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/changes.h"
 #include "proto/role.h"
+#include "keyring/store/tags.h"
 #include "sks/blob.h"
 
 #define SWEEP_ROWS 32u
@@ -301,7 +302,7 @@ static enum err check_reset(const struct apply *a,
     return old->object_count <= LIMIT_RESET_OBJECTS ? ERR_OK : ERR_TOO_LARGE;
 }
 
-/* Objects and their handles. */
+/* Objects, their handles and their tags. */
 static enum err forget_objects(struct apply *a, struct bytes keyring_id)
 {
     const struct rows_key id = rows_key_pair(keyring_id, bytes_of(NULL, 0));
@@ -311,7 +312,9 @@ static enum err forget_objects(struct apply *a, struct bytes keyring_id)
     if (e != ERR_NOTFOUND || f != ERR_NOTFOUND) {
         return e == ERR_OK || f == ERR_OK ? ERR_CORRUPT : e != ERR_NOTFOUND ? e : f;
     }
-    return ERR_OK;
+    unsigned tags = LIMIT_RESET_OBJECTS * TAGS_ROWS + 2; /* the cursor's row, and one more */
+    const enum err g = sweep_table(a, STORE_TAGS, rows_key_bytes(&id), &tags);
+    return g == ERR_NOTFOUND ? ERR_OK : g == ERR_OK ? ERR_CORRUPT : g;
 }
 
 static enum err rename_keyring(struct apply *a,
@@ -387,7 +390,7 @@ static enum err find_doomed(const struct apply *a, struct rows_key *out)
 
 enum err apply_keyrings_sweep(struct apply *a)
 {
-    static const enum store_table tables[] = { STORE_OBJECTS, STORE_HANDLES };
+    static const enum store_table tables[] = { STORE_OBJECTS, STORE_HANDLES, STORE_TAGS };
     struct rows_key id;
     unsigned budget = SWEEP_ROWS;
     TRY(changes_sweep(a->t)); /* by a measure of its own: the others' steps are the same on every member */

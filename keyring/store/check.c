@@ -10,6 +10,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/rows.h"
+#include "keyring/store/tags.h"
 #include "proto/account.h"
 #include "sks/blob.h"
 
@@ -245,6 +246,8 @@ static enum err check_object(struct walk *w, struct bytes key, struct bytes valu
     }
     const struct rows_key handle = rows_key_number(bytes_of(key.data, ID_SIZE), row->handle);
     TRY(need_index(w, STORE_HANDLES, rows_key_bytes(&handle), object_id));
+    const enum err e = tags_check_object(w->v, key.data, row->handle);
+    TRY(e == ERR_CORRUPT ? trouble_at(w, STORE_OBJECTS, key, "is missing from the index") : e);
     return row->handle < w->next_handle
                ? ERR_OK
                : trouble_at(w, STORE_OBJECTS, key, "the handle was not given yet");
@@ -267,6 +270,15 @@ static enum err check_handle(struct walk *w, struct bytes key, struct bytes valu
     return row->handle == rows_get_be64(key.data + ID_SIZE)
                ? ERR_OK
                : trouble_at(w, STORE_HANDLES, key, "the object has another handle");
+}
+
+static enum err check_tag(struct walk *w, struct bytes key, struct bytes value)
+{
+    if (key.size > ID_SIZE && rows_exist(w->v, STORE_DOOMED, bytes_of(key.data, ID_SIZE)) == ERR_OK) {
+        return ERR_OK;
+    }
+    const enum err e = tags_check_row(w->v, key, value);
+    return e == ERR_CORRUPT ? trouble_at(w, STORE_TAGS, key, "does not match an object's tags") : e;
 }
 
 static enum err check_client(struct walk *w, struct bytes key, struct bytes value)
@@ -373,6 +385,7 @@ static const row_cb checks[STORE_TABLES] = {
     [STORE_CLUSTER] = check_cluster,        [STORE_MEMBERS] = check_member,
     [STORE_KEYRINGS] = check_keyring,       [STORE_LABELS] = check_label,
     [STORE_OBJECTS] = check_object,         [STORE_HANDLES] = check_handle,
+    [STORE_TAGS] = check_tag,
     [STORE_CLIENTS] = check_client,         [STORE_NAMES] = check_name,
     [STORE_ASSIGNMENTS] = check_assignment, [STORE_LOGINS] = check_login,
     [STORE_OUTCOMES] = check_outcome,       [STORE_AFFINITY] = check_affinity,

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/link/catalogue.h"
 #include "client/pkcs11/object/rule.h"
+#include "proto/key/search.h"
 #include "proto/key/template.h"
 
 /* -- helpers ---------------------------------------------------------------- */
@@ -334,53 +336,103 @@ CK_RV p11_SetAttributeValue(CK_SESSION_HANDLE session,
 
 /* -- search ----------------------------------------------------------------- */
 
-static bool matches(const struct p11_object *o, const CK_ATTRIBUTE *attributes, CK_ULONG count)
+struct search {
+    struct p11_slot *slot;
+    const CK_ATTRIBUTE *attributes;
+    CK_ULONG count;
+    CK_OBJECT_HANDLE *found;
+    size_t found_count;
+};
+
+static void add_if_matching(struct search *q, const struct p11_object *o)
 {
-    for (CK_ULONG i = 0; i < count; i++) {
-        if (!p11_attr_match(buf_bytes(&o->attributes), &attributes[i])) {
-            return false;
+    if (o == NULL || o->gone || (o->is_private && !q->slot->logged_in)) {
+        return;
+    }
+    for (CK_ULONG i = 0; i < q->count; i++) {
+        if (!p11_attr_match(buf_bytes(&o->attributes), &q->attributes[i])) {
+            return;
         }
+    }
+    q->found[q->found_count++] = o->handle;
+}
+
+static bool on_candidate(void *arg, const struct ringkeep_object *object)
+{
+    struct search *q = arg;
+    if (object->handle < P11_PROFILE_OBJECT) {
+        add_if_matching(q, p11_object_find(q->slot, (CK_OBJECT_HANDLE)object->handle));
     }
     return true;
 }
 
-/* With the lock. */
-static CK_RV collect(struct p11_session *s, const CK_ATTRIBUTE *attributes, CK_ULONG count)
+/* With the lock. candidates: among the token objects; NULL: all of the table. */
+static CK_RV collect(struct p11_session *s,
+                     struct search *q,
+                     const struct client_catalogue *candidates)
 {
-    struct p11_slot *slot = s->slot;
-    CK_OBJECT_HANDLE *found = calloc(slot->count + 1, sizeof(*found));
-    if (found == NULL) {
+    const struct p11_slot *slot = s->slot;
+    const size_t first = candidates == NULL ? 0 : p11_objects_first_local(slot);
+    const size_t most = slot->count - first + (candidates == NULL ? 0 : candidates->count);
+    q->found = calloc(most + 1, sizeof(*q->found));
+    if (q->found == NULL) {
         return CKR_HOST_MEMORY;
     }
-    s->found_count = 0;
-    for (size_t i = 0; i < slot->count; i++) {
-        const struct p11_object *o = &slot->objects[i];
-        if ((!o->is_private || slot->logged_in) && matches(o, attributes, count)) {
-            found[s->found_count++] = o->handle;
-        }
+    if (candidates != NULL) {
+        client_catalogue_each(candidates, on_candidate, q);
+    }
+    for (size_t i = first; i < slot->count; i++) {
+        add_if_matching(q, &slot->objects[i]);
     }
     free(s->found);
-    s->found = found;
+    s->found = q->found;
+    s->found_count = q->found_count;
     s->found_next = 0;
     s->finding = true;
     return CKR_OK;
 }
 
+/* The indexed attributes of the template. An invalid one is left out: it matches nothing later. */
+static enum err filter_of(const struct search *q, struct buf *out)
+{
+    const CK_ULONG class_number = class_of(q->attributes, q->count);
+    if (class_number != CK_UNAVAILABLE_INFORMATION) {
+        TRY(template_put_u64(out, CKA_CLASS, class_number));
+    }
+    for (unsigned i = SEARCH_LABEL; i < SEARCH_ATTRIBUTES; i++) {
+        const CK_ATTRIBUTE *a = p11_attr_find(q->attributes, q->count, search_type(i));
+        if (a != NULL && a->pValue != NULL && a->ulValueLen <= LIMIT_SEARCH_VALUE) {
+            TRY(template_put(out, search_type(i), bytes_of(a->pValue, a->ulValueLen)));
+        }
+    }
+    return ERR_OK;
+}
+
+static CK_RV search(struct p11_session *s, struct search *q)
+{
+    BUF_SCOPED indexed = { 0 };
+    struct client_catalogue *candidates = NULL;
+    CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
+    const struct ringkeep_filter filter = { .attributes = indexed.data,
+                                            .attributes_size = indexed.size };
+    rv = rv == CKR_OK ? p11_objects_look_up(s, &filter, &candidates) : rv;
+    if (rv == CKR_OK) {
+        p11_lock();
+        rv = collect(s, q, candidates);
+        p11_unlock();
+    }
+    ringkeep_look_end(candidates);
+    return rv;
+}
+
 CK_RV p11_FindObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR attributes, CK_ULONG count)
 {
     P11_ENTER(s, session);
-    CK_RV rv = CKR_OK;
+    struct search q = { .slot = s->slot, .attributes = attributes, .count = count };
     if (attributes == NULL && count > 0) {
-        rv = CKR_ARGUMENTS_BAD;
-    } else {
-        rv = s->finding ? CKR_OPERATION_ACTIVE : p11_objects_refresh(s);
+        return CKR_ARGUMENTS_BAD;
     }
-    if (rv == CKR_OK) {
-        p11_lock();
-        rv = collect(s, attributes, count);
-        p11_unlock();
-    }
-    return rv;
+    return s->finding ? CKR_OPERATION_ACTIVE : search(s, &q);
 }
 
 CK_RV p11_FindObjects(CK_SESSION_HANDLE session,

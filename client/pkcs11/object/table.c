@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The slot's table of objects: attributes are answered from here, and the cluster
- * is asked when a search begins or a handle is not known. */
+ * is asked when a search begins or a handle is not known. The table holds what look-ups through
+ * the member's index brought, until a search needs the whole keyring; then it mirrors that. */
 #include "client/pkcs11/p11.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/link/catalogue.h"
 #include "client/link/internal.h"
 #include "proto/key/template.h"
 
@@ -32,6 +34,11 @@ struct p11_object *p11_object_find(struct p11_slot *slot, CK_OBJECT_HANDLE handl
     const size_t at = lower_bound(slot, handle);
     struct p11_object *o = at < slot->count ? &slot->objects[at] : NULL;
     return o != NULL && o->handle == handle && !o->gone ? o : NULL;
+}
+
+size_t p11_objects_first_local(const struct p11_slot *slot)
+{
+    return lower_bound(slot, P11_PROFILE_OBJECT);
 }
 
 static void clear_object(struct p11_object *o)
@@ -278,36 +285,108 @@ static void take_answer(struct refresh *r, struct client_catalogue **now)
     ringkeep_look_end(before);
 }
 
+/* Both with the lock. */
+static struct refresh begin_refresh(struct p11_slot *slot)
+{
+    slot->refreshing++;
+    return (struct refresh){ .slot = slot, .number = ++slot->refreshes };
+}
+
+static void end_refresh(struct p11_slot *slot)
+{
+    if (--slot->refreshing == 0 && slot->some_gone) {
+        drop_where(slot, 0, is_gone, 0);
+        slot->some_gone = false;
+    }
+}
+
 CK_RV p11_objects_refresh(struct p11_session *s)
 {
-    struct refresh r = { .slot = s->slot };
     struct client_catalogue *now = NULL;
     p11_lock();
-    r.number = ++s->slot->refreshes;
-    s->slot->refreshing++;
+    struct refresh r = begin_refresh(s->slot);
     p11_unlock();
     const int error = ringkeep_look(p11_client(), s->slot->info.keyring_id, &now);
     p11_lock();
-    s->slot->refreshing--;
     if (error == 0 && r.number > s->slot->refreshed) {
         take_answer(&r, &now);
     }
-    if (s->slot->refreshing == 0 && s->slot->some_gone) {
-        drop_where(s->slot, 0, is_gone, 0);
-        s->slot->some_gone = false;
-    }
+    end_refresh(s->slot);
     p11_unlock();
     ringkeep_look_end(now);
     return error != 0 ? p11_session_rv(s, error) : r.rv;
 }
 
-static bool copy_object(struct p11_slot *slot, CK_OBJECT_HANDLE handle, struct p11_object *copy)
+/* -- look-ups ----------------------------------------------------------------- */
+
+static bool on_found(void *arg, const struct ringkeep_object *object)
+{
+    struct refresh *r = arg;
+    if (object->handle < P11_PROFILE_OBJECT) {
+        r->rv = store(r->slot, (CK_OBJECT_HANDLE)object->handle, object, 0, r->number);
+    }
+    return r->rv == CKR_OK;
+}
+
+/* A look-up says nothing about the other objects. If the keyring has changed they count as
+ * outdated, so that a program sees after any search what it would after a full refresh. */
+static void take_found(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
+{
+    struct p11_slot *slot = r->slot;
+    if (found->changed != slot->changed_index || found->record != slot->record_version) {
+        slot->changed_index = found->changed;
+        slot->record_version = found->record;
+        slot->outdated = r->number > slot->outdated ? r->number : slot->outdated;
+    }
+    slot->some_made = true; /* they are in no full answer yet */
+    client_catalogue_each(found, on_found, r);
+    const struct p11_object *o = p11_object_find(slot, (CK_OBJECT_HANDLE)handle);
+    if (r->rv == CKR_OK && o != NULL && o->seen < r->number) {
+        on_gone(r, handle);
+    }
+}
+
+CK_RV p11_objects_look_up(struct p11_session *s,
+                          const struct ringkeep_filter *filter,
+                          struct client_catalogue **found)
+{
+    struct p11_slot *slot = s->slot;
+    *found = NULL;
+    p11_lock();
+    /* A mirror is cheap to keep current. The index only saves comparing a large one. */
+    const bool ask = slot->shown == NULL || (filter->handle == 0 && slot->count > LIMIT_SEARCH_LOCAL);
+    struct refresh r = begin_refresh(slot);
+    p11_unlock();
+    const int error = ask ? ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found)
+                          : (int)ERR_UNSUPPORTED;
+    p11_lock();
+    const bool partial = error == 0 && slot->shown == NULL && r.number > slot->refreshed;
+    if (partial) {
+        take_found(&r, *found, filter->handle);
+    }
+    end_refresh(slot);
+    p11_unlock();
+    if (error != 0 && error != (int)ERR_UNSUPPORTED) {
+        return p11_session_rv(s, error);
+    }
+    return partial ? r.rv : p11_objects_refresh(s);
+}
+
+static bool is_outdated(const struct p11_slot *slot, const struct p11_object *o)
+{
+    return slot->shown == NULL && o->handle < P11_PROFILE_OBJECT && o->seen < slot->outdated;
+}
+
+static bool copy_object(struct p11_slot *slot,
+                        CK_OBJECT_HANDLE handle,
+                        bool just_read,
+                        struct p11_object *copy)
 {
     p11_lock();
     const struct p11_object *o = p11_object_find(slot, handle);
     const bool visible = o != NULL && (!o->is_private || slot->logged_in);
     bool done = false;
-    if (visible) {
+    if (visible && (just_read || !is_outdated(slot, o))) {
         *copy = *o;
         memset(&copy->attributes, 0, sizeof(copy->attributes));
         memset(&copy->blob, 0, sizeof(copy->blob));
@@ -320,18 +399,21 @@ static bool copy_object(struct p11_slot *slot, CK_OBJECT_HANDLE handle, struct p
 
 CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_object *copy)
 {
-    if (copy_object(s->slot, handle, copy)) {
+    const struct ringkeep_filter filter = { .handle = handle };
+    struct client_catalogue *found = NULL;
+    if (copy_object(s->slot, handle, false, copy)) {
         return CKR_OK;
     }
     p11_object_copy_drop(copy);
     if (handle >= P11_PROFILE_OBJECT || handle == 0) {
         return CKR_OBJECT_HANDLE_INVALID;
     }
-    CK_RV rv = p11_objects_refresh(s);
+    const CK_RV rv = p11_objects_look_up(s, &filter, &found);
+    ringkeep_look_end(found);
     if (rv != CKR_OK) {
         return rv;
     }
-    return copy_object(s->slot, handle, copy) ? CKR_OK : CKR_OBJECT_HANDLE_INVALID;
+    return copy_object(s->slot, handle, true, copy) ? CKR_OK : CKR_OBJECT_HANDLE_INVALID;
 }
 
 void p11_object_copy_drop(struct p11_object *copy)

@@ -110,7 +110,7 @@ static enum err give(struct shell *s, struct bytes pem)
 enum err shell_cert_sign(struct shell *s)
 {
     CLIENT_SCOPED *c = NULL;
-    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY }, .labels = true };
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY } };
     BUF_SCOPED file = { 0 };
     BUF_SCOPED draft = { 0 };
     BUF_SCOPED body = { 0 };
@@ -123,11 +123,7 @@ enum err shell_cert_sign(struct shell *s)
     }
     TRY(shell_file_read(s, s->options.in, X509_SIGN_FILE, &file));
     TRY(key_use_keyring(s, &c, keyring_id));
-    TRY(key_match_find(s, c, keyring_id, &m));
-    if (m.count > 1) {
-        return shell_say(s, ERR_USAGE, "'%s' names several keys: give an object id",
-                         s->argument[1]);
-    }
+    TRY(key_match_one(s, c, keyring_id, &m));
     if (!find_way(buf_bytes(&m.attributes), &way)) {
         return shell_say(s, ERR_KEY_TYPE, "'%s' is no key that signs certificates", s->argument[1]);
     }

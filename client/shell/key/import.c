@@ -318,12 +318,28 @@ static bool on_present(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
+/* Marks the planned objects that the keyring has already. */
+static enum err find_present(struct import *im, struct ringkeep_client *c, const uint8_t *keyring_id)
+{
+    for (size_t i = 0; i < im->count; i++) {
+        BUF_SCOPED wanted = { 0 };
+        struct bytes id = { NULL, 0 };
+        if (template_get(buf_bytes(&im->object[i].list), CKA_ID, &id) != ERR_OK) {
+            continue;
+        }
+        TRY(template_put_u64(&wanted, CKA_CLASS, im->object[i].class));
+        TRY(template_put(&wanted, CKA_ID, id));
+        TRY((enum err)ringkeep_find_matching(c, keyring_id, wanted.data, wanted.size, on_present, im));
+    }
+    return ERR_OK;
+}
+
 static enum err check_present(struct import *im, struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
 {
     char hex[129] = "";
     struct bytes id = { NULL, 0 };
     size_t fresh = 0;
-    const enum err e = (enum err)ringkeep_find(c, keyring_id, on_present, im);
+    const enum err e = find_present(im, c, keyring_id);
     if (e != ERR_OK) {
         return client_use_fail(im->s, e, "find");
     }
@@ -445,13 +461,10 @@ enum err shell_key_public(struct shell *s)
 {
     CLIENT_SCOPED *c = NULL;
     BUF_SCOPED pem = { 0 };
-    KEY_MATCH_SCOPED m = { .class = { CKO_PUBLIC_KEY, CKO_PUBLIC_KEY }, .labels = true };
+    KEY_MATCH_SCOPED m = { .class = { CKO_PUBLIC_KEY, CKO_PUBLIC_KEY } };
     uint8_t keyring_id[ID_SIZE];
     TRY(key_use_keyring(s, &c, keyring_id));
-    TRY(key_match_find(s, c, keyring_id, &m));
-    if (m.count > 1) {
-        return shell_say(s, ERR_USAGE, "'%s' names several keys: give an object id", s->argument[1]);
-    }
+    TRY(key_match_one(s, c, keyring_id, &m));
     const enum err e = public_pem(buf_bytes(&m.attributes), &pem);
     if (e != ERR_OK) {
         return shell_say(s, e, "'%s' is no public key: 'ringkeep key list' shows which are",

@@ -4,7 +4,10 @@
 
 #include <string.h>
 
+#include <p11-kit/pkcs11.h>
+
 #include "client/link/internal.h"
+#include "client/shell/key/match.h"
 #include "client/shell/parts.h"
 #include "proto/password.h"
 #include "proto/role.h"
@@ -35,15 +38,22 @@ void key_owner_release(struct ringkeep_client *c, const uint8_t keyring_id[ID_SI
     }
 }
 
-/* Opens, finds the keyring, logs in; object: of the second argument. */
-static enum err begin(struct shell *s, struct ringkeep_client **c, uint8_t keyring_id[ID_SIZE], uint8_t object_id[ID_SIZE])
+/* Opens, finds the keyring, logs in, and finds the key: a secret key, or one of this class. */
+static enum err begin(struct shell *s,
+                      uint64_t class,
+                      struct ringkeep_client **c,
+                      uint8_t keyring_id[ID_SIZE],
+                      uint8_t object_id[ID_SIZE])
 {
-    if (hex_to(s->argument[1], object_id, ID_SIZE) != ERR_OK) {
-        return shell_say(s, ERR_USAGE, "'%s' is no object id: 'ringkeep key list' shows them", s->argument[1]);
+    KEY_MATCH_SCOPED m = { .class = { class, CKO_SECRET_KEY }, .unlisted = true };
+    TRY(key_use_keyring(s, c, keyring_id));
+    const enum err e = key_match_one(s, *c, keyring_id, &m);
+    if (e == ERR_NOTFOUND && ringkeep_login_role(*c, keyring_id) == ROLE_KRSO) {
+        (void)fprintf(s->err, "ringkeep: the KRSO finds only public objects by label or CKA_ID: "
+                              "name any other key by its object id\n");
     }
-    TRY(client_use_open(s, c));
-    TRY(client_use_keyring(s, *c, s->argument[0], keyring_id));
-    return client_use_login(s, *c, keyring_id);
+    memcpy(object_id, m.found[0], ID_SIZE);
+    return e;
 }
 
 static enum err end(struct shell *s, enum err e, const char *what)
@@ -73,7 +83,7 @@ enum err shell_key_assign(struct shell *s)
         return shell_say(s, ERR_USAGE, "--new-key-secret-file FILE holds the key's new data; with --key-secret-file "
                                        "alone the key goes back to the pool");
     }
-    TRY(begin(s, &c, keyring_id, object_id));
+    TRY(begin(s, CKO_PRIVATE_KEY, &c, keyring_id, object_id));
     TRY(key_owner_authorize(s, c, keyring_id, &k));
     const enum err e = (enum err)ringkeep_key_assign(c, keyring_id, &k.key, fresh.data, fresh.size);
     key_owner_release(c, keyring_id, &k);
@@ -89,7 +99,7 @@ enum err shell_key_authorize(struct shell *s)
     if (s->options.key_secret_file == NULL) {
         return shell_say(s, ERR_USAGE, "--key-secret-file FILE holds the key's data");
     }
-    TRY(begin(s, &c, keyring_id, object_id));
+    TRY(begin(s, CKO_PRIVATE_KEY, &c, keyring_id, object_id));
     TRY(key_owner_authorize(s, c, keyring_id, &k));
     key_owner_release(c, keyring_id, &k);
     return end(s, ERR_OK, "key authorize");
@@ -102,7 +112,7 @@ static enum err trust(struct shell *s, bool trusted, const char *what)
     if (s->options.role == NULL) {
         s->options.role = "krso";
     }
-    TRY(begin(s, &c, keyring_id, object_id));
+    TRY(begin(s, CKO_PUBLIC_KEY, &c, keyring_id, object_id));
     return end(s, (enum err)ringkeep_trust(c, keyring_id, object_id, trusted), what);
 }
 

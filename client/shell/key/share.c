@@ -29,12 +29,8 @@ static enum err find_one(struct shell *s,
                          uint8_t keyring_id[ID_SIZE],
                          struct key_match *m)
 {
-    m->labels = true;
     TRY(key_use_keyring(s, c, keyring_id));
-    TRY(key_match_find(s, *c, keyring_id, m));
-    return m->count == 1 ? ERR_OK
-                         : shell_say(s, ERR_USAGE, "'%s' names several keys: give an object id",
-                                     s->argument[1]);
+    return key_match_one(s, *c, keyring_id, m);
 }
 
 static enum err end_with(struct shell *s, struct key_listing *l, enum err e, const char *what)

@@ -141,10 +141,8 @@ static enum err read_input(struct shell *s, struct use *u)
 
 static enum err find_key(struct shell *s, struct ringkeep_client **c, struct use *u)
 {
-    u->match.labels = true;
     TRY(key_use_keyring(s, c, u->keyring_id));
-    TRY(key_match_find(s, *c, u->keyring_id, &u->match));
-    return u->match.count == 1 ? ERR_OK : shell_say(s, ERR_USAGE, "'%s' names several keys: give an object id", s->argument[1]);
+    return key_match_one(s, *c, u->keyring_id, &u->match);
 }
 
 /* Without --mechanism the key must be known before the file is read. */

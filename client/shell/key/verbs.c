@@ -67,12 +67,12 @@ enum err shell_key_list(struct shell *s)
     CLIENT_SCOPED *c = NULL;
     KEY_USES_SCOPED uses = { 0 };
     uint8_t id[ID_SIZE];
-    struct key_listing l = { .s = s, .uses = &uses };
+    struct key_listing l = { .s = s, .uses = &uses, .streams = true };
     TRY(key_use_keyring(s, &c, id));
     TRY(s->options.verbose ? key_uses_ask(s, c, id, &uses) : ERR_OK);
     l.rows = s->options.json ? json_array() : NULL;
-    const enum err e = (enum err)(s->options.linearizable ? ringkeep_find_linearizable : ringkeep_find)(
-        c, id, key_listing_object, &l);
+    const enum err e =
+        (enum err)ringkeep_list(c, id, s->options.linearizable, key_listing_object, &l);
     key_listing_end(&l, e == ERR_OK);
     return e == ERR_OK ? e : client_use_fail(s, e, "key list");
 }
@@ -105,40 +105,33 @@ static size_t count_class(const json_t *rows, const char *class)
     return count;
 }
 
-/* A pair or a secret key, with its certificates. Short ids repeat easily: then the others may be
- * keys that nobody means. */
+static bool share_their_id(const json_t *rows)
+{
+    const json_t *first = json_object_get(json_array_get(rows, 0), "id");
+    for (size_t i = 1; i < json_array_size(rows); i++) {
+        if (!json_equal(first, json_object_get(json_array_get(rows, i), "id"))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the others
+ * may be objects that nobody means. Without a CKA_ID, only the halves of a pair belong together. */
 static bool is_one_key(const json_t *rows)
 {
-    const size_t secret = count_class(rows, "secret key");
-    return secret + count_class(rows, "private key") <= 1 && secret + count_class(rows, "public key") <= 1 &&
-           json_array_size(rows) < KEY_MATCHES;
-}
-
-/* "private key 4d1f.. 'web'" */
-static int name_object(const json_t *row, char *out, size_t size)
-{
-    const char *label = json_string_value(json_object_get(row, "label"));
-    const bool named = label != NULL && label[0] != '\0';
-    return snprintf(out, size, named ? "%s %s '%s'" : "%s %s", json_string_value(json_object_get(row, "class")),
-                    json_string_value(json_object_get(row, "object")), label);
-}
-
-#define NAMES 1024u
-static const char *name_objects(const json_t *rows, char list[NAMES])
-{
-    size_t used = 0;
-    for (size_t i = 0; i < json_array_size(rows) && used < NAMES - 2; i++) {
-        used += (size_t)snprintf(list + used, NAMES - used, "%s", i == 0 ? "" : ", ");
-        used += (size_t)name_object(json_array_get(rows, i), list + used, NAMES - used);
-    }
-    return list;
+    const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");
+    const size_t private = count_class(rows, "private key"), public = count_class(rows, "public key");
+    const bool has_id = json_string_length(json_object_get(json_array_get(rows, 0), "id")) > 0;
+    return secret + private <= 1 && secret + public <= 1 && count < KEY_MATCHES &&
+           share_their_id(rows) && (has_id || count == 1 || count == private + public);
 }
 
 static enum err say_several(struct shell *s, const json_t *rows)
 {
-    char list[NAMES] = "";
+    char list[KEY_NAMES];
     return shell_say(s, ERR_USAGE, "'%s' stands for several keys, and nothing was destroyed: give the object id of one: %s",
-                     s->argument[1], name_objects(rows, list));
+                     s->argument[1], key_match_names(rows, list));
 }
 
 static enum err destroy_one(struct shell *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE], const uint8_t object_id[ID_SIZE], const json_t *row)
@@ -153,7 +146,7 @@ static enum err destroy_one(struct shell *s, struct ringkeep_client *c, const ui
     if (e != ERR_OK) {
         return client_use_fail(s, e, "key destroy");
     }
-    (void)name_object(row, name, sizeof(name));
+    (void)key_match_name(row, name, sizeof(name));
     (void)fprintf(s->err, "ringkeep: destroyed %s\n", name); /* scripts expect "ok" alone in the output */
     return ERR_OK;
 }
@@ -166,8 +159,8 @@ static enum err destroy_all(struct shell *s, struct ringkeep_client *c, const ui
         return say_several(s, m->rows);
     }
     if (s->options.dry_run) {
-        char list[NAMES] = "";
-        return output_preview(s, "destroy %s", name_objects(m->rows, list));
+        char list[KEY_NAMES];
+        return output_preview(s, "destroy %s", key_match_names(m->rows, list));
     }
     for (size_t i = 0; i < m->count; i++) {
         TRY(destroy_one(s, c, id, m->found[i], json_array_get(m->rows, i)));

@@ -68,7 +68,7 @@ struct appliance_kit {
     uint64_t now_ms; /* of the clock */
     struct clock clock;
     /* the core's script */
-    unsigned calls[128];
+    unsigned calls[CORE_VERB_NUMBERS];
     uint8_t role; /* of every login; 0: KRCO */
     bool resets; /* HSM policy 15 */
     uint64_t policy_number; /* what POLICY_KEYRING says besides: CORE_DESTROYS .. */
@@ -76,7 +76,7 @@ struct appliance_kit {
     enum err renew_fails; /* what it says */
     uint64_t login_number; /* of the last LOGIN_CORE or PASSWORD */
     uint64_t challenge_number; /* of the last CHALLENGE: for whom */
-    enum err answer[128]; /* instead of doing the verb, unless ERR_OK */
+    enum err answer[CORE_VERB_NUMBERS]; /* instead of doing the verb, unless ERR_OK */
     unsigned full; /* this verb is not taken: ERR_BUSY at once */
     unsigned right_first; /* so many LOGINs are right before that */
     uint64_t next_handle;
@@ -368,7 +368,7 @@ static void kit_run_core(struct kit_job *job)
 {
     struct kit_made made = { 0 };
     struct core_reply reply = { 0 };
-    assert(job->verb < 128);
+    assert(job->verb < CORE_VERB_NUMBERS);
     reply.error = kit_now->answer[job->verb];
     if (job->verb == CORE_LOGIN && kit_now->right_first > 0) {
         kit_now->right_first--;

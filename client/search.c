@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Searches that keep no copy of the keyring: look-ups through a member's index, and listing page
+ * by page. Each page is a call of its own, so any member may serve the next one. Where there is no
+ * index, a look-up falls back to the cached list of client/find.c. */
+#include <string.h>
+
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
+#include "client/link/internal.h"
+#include "client/link/session.h"
+#include "client/route.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
+
+#define MINOR_OF_FILTERS 3u /* from this version on a member takes Find's filters */
+
+/* -- pages ----------------------------------------------------------------------------------- */
+
+struct pager {
+    const uint8_t *keyring_id;
+    const struct ringkeep_filter *filter; /* NULL: all objects */
+    bool linearizable;
+    struct client_catalogue *into; /* gets the next page */
+    uint64_t last;                 /* handle; 0: no page yet */
+    bool more;
+    uint64_t serial; /* of the login, and the incarnation, that the first page was read under */
+    uint8_t incarnation[ID_SIZE];
+    enum err verdict; /* ends the search; another member is not asked because of it */
+};
+
+static void fill_request(const struct pager *p, bool new_member, Ringkeep__Find *m)
+{
+    const struct ringkeep_filter *f = p->filter;
+    m->has_after_handle = p->last != 0;
+    m->after_handle = p->last;
+    m->has_linearizable = m->linearizable = p->last == 0 && p->linearizable;
+    if (f == NULL) {
+        m->has_uncached = m->uncached = new_member;
+    } else if (f->object_id != NULL) {
+        m->has_object_id = 1;
+        m->object_id = client_pb_of(f->object_id, ID_SIZE);
+    } else if (f->handle != 0) {
+        m->has_handle = 1;
+        m->handle = f->handle;
+    } else {
+        m->has_template_ = 1;
+        m->template_ = client_pb_of(f->attributes, f->attributes_size);
+    }
+}
+
+/* Pages belong together only under one login and one history of the cluster. */
+static enum err judge_page(struct pager *p, const struct client_request *r)
+{
+    const Ringkeep__Reply *reply = r->reply;
+    uint8_t incarnation[ID_SIZE] = { 0 };
+    if (p->filter != NULL && !reply->has_changed_index) {
+        return ERR_UNSUPPORTED;
+    }
+    if (reply->has_incarnation && reply->incarnation.len == ID_SIZE) {
+        memcpy(incarnation, reply->incarnation.data, ID_SIZE);
+    }
+    if (p->last == 0) {
+        p->serial = r->serial;
+        memcpy(p->incarnation, incarnation, ID_SIZE);
+        p->into->changed = reply->changed_index;
+        p->into->record = reply->record_version;
+    }
+    return p->serial != r->serial                              ? ERR_LOGIN_REQUIRED
+           : memcmp(p->incarnation, incarnation, ID_SIZE) != 0 ? ERR_INCARNATION
+                                                               : ERR_OK;
+}
+
+/* Checked as a whole before any of it is taken, since another member may have to send it again. */
+static bool is_valid_page(const struct pager *p, const Ringkeep__Reply *reply)
+{
+    struct ringkeep_object o = { .handle = p->last };
+    for (size_t i = 0; i < reply->n_objects; i++) {
+        const uint64_t before = o.handle;
+        if (client_catalogue_object(reply->objects[i], &o) != ERR_OK || o.handle <= before) {
+            return false;
+        }
+    }
+    return !reply->unchanged && !reply->has_changes_until && (!reply->more || reply->n_objects > 0);
+}
+
+static enum err take_page(struct pager *p, const Ringkeep__Reply *reply)
+{
+    for (size_t i = 0; i < reply->n_objects; i++) {
+        struct ringkeep_object o;
+        TRY(client_catalogue_object(reply->objects[i], &o));
+        TRY(client_catalogue_add(p->into, &o));
+        p->last = o.handle;
+    }
+    p->more = reply->more;
+    return ERR_OK;
+}
+
+static enum err attempt_page(struct client_call *call, void *arg)
+{
+    struct pager *p = arg;
+    Ringkeep__Find m = RINGKEEP__FIND__INIT;
+    struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m) };
+    const bool new_member = call->first.conn->minor >= MINOR_OF_FILTERS;
+    if (p->filter != NULL && !new_member) {
+        p->verdict = ERR_UNSUPPORTED;
+        return ERR_OK;
+    }
+    fill_request(p, new_member, &m);
+    enum err e = client_call_ask(call, &r);
+    if (e == ERR_OK && !is_valid_page(p, r.reply)) {
+        client_text_set("a member's list of objects breaks the protocol");
+        client_call_break(call);
+        e = ERR_PROTOCOL;
+    }
+    if (e == ERR_OK) {
+        p->verdict = judge_page(p, &r);
+        p->verdict = p->verdict == ERR_OK ? take_page(p, r.reply) : p->verdict;
+    }
+    message_drop(&r.arena);
+    return e;
+}
+
+static enum err read_page(struct ringkeep_client *c, struct pager *p)
+{
+    struct client_request r = { .attempt = attempt_page, .arg = p, .request_ms = LIMIT_REQUEST_MS };
+    if (p->into == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(client_call_run(client_route(c, p->keyring_id), &r));
+    return p->verdict;
+}
+
+/* -- listing --------------------------------------------------------------------------------- */
+
+struct visitor {
+    ringkeep_object_cb cb;
+    void *arg;
+    bool stopped;
+    struct ringkeep_filter wanted; /* all zero: every object */
+};
+
+/* An absent attribute equals an empty one. */
+static bool has_all(struct bytes attributes, struct bytes wanted)
+{
+    struct template_entry entry;
+    size_t at = 0;
+    while (template_next(wanted, &at, &entry) == ERR_OK) {
+        struct bytes value = { NULL, 0 };
+        const bool present = template_get(attributes, entry.type, &value) == ERR_OK;
+        if (present ? !bytes_equal(value, entry.value) : entry.value.size > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool visit(void *arg, const struct ringkeep_object *o)
+{
+    struct visitor *v = arg;
+    const struct ringkeep_filter *f = &v->wanted;
+    if ((f->object_id == NULL || memcmp(f->object_id, o->object_id, ID_SIZE) == 0) &&
+        has_all(bytes_of(o->attributes, o->attributes_size),
+                bytes_of(f->attributes, f->attributes_size))) {
+        v->stopped = !v->cb(v->arg, o);
+    }
+    return !v->stopped;
+}
+
+int ringkeep_list(struct ringkeep_client *c,
+                  const uint8_t keyring_id[16],
+                  bool linearizable,
+                  ringkeep_object_cb cb,
+                  void *arg)
+{
+    struct pager p = { .keyring_id = keyring_id, .linearizable = linearizable, .more = true };
+    struct visitor v = { .cb = cb, .arg = arg };
+    enum err e = ERR_OK;
+    while (e == ERR_OK && p.more && !v.stopped) {
+        p.into = client_catalogue_make();
+        e = read_page(c, &p);
+        if (e == ERR_OK) {
+            client_catalogue_each(p.into, visit, &v);
+        }
+        client_catalogue_drop(p.into);
+    }
+    return (int)e;
+}
+
+/* -- look-ups -------------------------------------------------------------------------------- */
+
+/* ERR_UNSUPPORTED also if more than `most` objects pass. */
+static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t most)
+{
+    do {
+        const enum err e = read_page(c, p);
+        if (e != ERR_OK) {
+            /* The cached list knows how to start over under another login or history. */
+            const bool moved = p->verdict == ERR_LOGIN_REQUIRED || p->verdict == ERR_INCARNATION;
+            return moved ? ERR_UNSUPPORTED : e;
+        }
+    } while (p->more && p->into->count < most);
+    return p->more ? ERR_UNSUPPORTED : ERR_OK;
+}
+
+int ringkeep_look_up(struct ringkeep_client *c,
+                     const uint8_t keyring_id[16],
+                     const struct ringkeep_filter *filter,
+                     struct client_catalogue **out)
+{
+    BUF_SCOPED indexed = { 0 };
+    struct ringkeep_filter sent = *filter;
+    size_t most = LIMIT_OBJECTS_PER_KEYRING;
+    if (filter->object_id == NULL && filter->handle == 0) {
+        enum err e = search_template(bytes_of(sent.attributes, sent.attributes_size), &indexed);
+        e = e == ERR_OK && indexed.size == 0 ? ERR_UNSUPPORTED : e;
+        if (e != ERR_OK) {
+            return (int)e;
+        }
+        sent.attributes = indexed.data;
+        sent.attributes_size = indexed.size;
+        /* A large class is cheaper from the cached list when it is searched for again. */
+        if (search_value(buf_bytes(&indexed), SEARCH_LABEL).size == 0 &&
+            search_value(buf_bytes(&indexed), SEARCH_ID).size == 0) {
+            most = LIMIT_SEARCH_LOCAL;
+        }
+    }
+    struct pager p = { .keyring_id = keyring_id, .filter = &sent, .into = client_catalogue_make() };
+    const enum err e = read_matches(c, &p, most);
+    *out = e == ERR_OK ? client_catalogue_share(p.into) : NULL;
+    client_catalogue_drop(p.into);
+    return (int)e;
+}
+
+static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
+{
+    struct client_catalogue *found = NULL;
+    int error = ringkeep_look_up(c, keyring_id, &v->wanted, &found);
+    if (error == (int)ERR_UNSUPPORTED) {
+        error = ringkeep_look(c, keyring_id, &found);
+    }
+    if (error == 0) {
+        client_catalogue_each(found, visit, v);
+    }
+    client_catalogue_drop(found);
+    return error;
+}
+
+int ringkeep_find_matching(struct ringkeep_client *c,
+                           const uint8_t keyring_id[16],
+                           const void *template_tlv,
+                           size_t template_size,
+                           ringkeep_object_cb cb,
+                           void *arg)
+{
+    struct visitor v = { .cb = cb, .arg = arg };
+    if ((template_tlv == NULL && template_size > 0) ||
+        template_check(bytes_of(template_tlv, template_size)) != ERR_OK) {
+        return (int)ERR_TEMPLATE;
+    }
+    v.wanted.attributes = template_tlv;
+    v.wanted.attributes_size = template_size;
+    return visit_matches(c, keyring_id, &v);
+}
+
+int ringkeep_find_object(struct ringkeep_client *c,
+                         const uint8_t keyring_id[16],
+                         const uint8_t object_id[16],
+                         ringkeep_object_cb cb,
+                         void *arg)
+{
+    struct visitor v = { .cb = cb, .arg = arg, .wanted = { .object_id = object_id } };
+    return object_id == NULL ? (int)ERR_USAGE : visit_matches(c, keyring_id, &v);
+}
