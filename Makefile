@@ -80,6 +80,7 @@ help:
 	@echo "make lint                       include rules, words, function length, clang-tidy, cppcheck"
 	@echo "make bench-quick                speed of a cluster of its own, as ratios to openssl and the disk"
 	@echo "make bench-audit                what the audit log costs of signatures a second"
+	@echo "make bench-index [OBJECTS=1000000]  a look-up among so many objects, and key list, as ratios to two objects"
 	@echo "make join-scale OBJECTS=896000   a fourth member joins so many objects while keys are made"
 	@echo "make backup-scale OBJECTS=896000  a backup of so many objects while keys are made, and the way back"
 	@echo "make compose-bench              clients in containers on clusters of one to four, a member killed half-way"
@@ -204,6 +205,11 @@ bench-audit:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench
 	@bench/audit.sh
 .PHONY: bench-audit
+bench-index:
+	@deploy/install.sh build run bench
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/plain/store_filler $(BUILD)/tests/plain/index_client
+	@OBJECTS=$(OBJECTS) bench/index_scale.sh
+.PHONY: bench-index
 # PAGE= writes no page.
 compose-bench:
 	@deploy/compose/need_engine.sh

@@ -330,5 +330,5 @@ enum err tags_check_object(const struct store_view *v,
     struct bytes tags;
     uint64_t cursor = 0;
     TRY(tags_cursor(v, keyring_id, &cursor));
-    return handle > cursor ? ERR_OK : required(get_tags(v, keyring_id, handle, &tags));
+    return handle > cursor || cursor == 0 ? ERR_OK : required(get_tags(v, keyring_id, handle, &tags));
 }

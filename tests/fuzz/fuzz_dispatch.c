@@ -113,6 +113,7 @@ static void start(void)
                                             .handlers = { on_ready, on_frame, on_close, on_free,
                                                           NULL, NULL } };
     kit_start(&kit);
+    kit.version = COMMAND_VERSION;
     sample_client_put(&kit.f.command, &kit.f.sample, 2, "second");
     kit_apply(&kit);
     sample_assign(&kit.f.command, &kit.f.sample, 1, 2);
@@ -380,7 +381,7 @@ static void act(struct fuzz_input *in, unsigned who, unsigned what)
     switch (what) {
         case ACT_CORE_ERROR: {
             const unsigned verb = rows[fuzz_u8(in) % verbs].verb;
-            kit.answer[verb % 128] = err_from_wire(fuzz_u8(in) % ERR_COUNT);
+            kit.answer[verb % CORE_VERB_NUMBERS] = err_from_wire(fuzz_u8(in) % ERR_COUNT);
             break;
         }
         case ACT_CORE_WAITS: kit.hold_core = true; break;
@@ -450,6 +451,24 @@ static void step(struct buf *out, unsigned who, unsigned what, unsigned choice)
     put(out, choices, count);
 }
 
+/* A search takes one filter at a time. */
+static void seed_filter(const char *filter)
+{
+    BUF_SCOPED out = { 0 };
+    const ProtobufCMessageDescriptor *m = descriptors[FRAME_FIND];
+    const uint8_t head[2] = { 0, FRAME_FIND };
+    char name[32];
+    step(&out, 0, FRAME_OPEN, CHOICE_GOOD);
+    step(&out, 0, FRAME_GENERATE, CHOICE_GOOD);
+    put(&out, head, sizeof head);
+    for (unsigned i = 0; i < m->n_fields; i++) {
+        const uint8_t choice = strcmp(m->fields[i].name, filter) == 0 ? CHOICE_GOOD : CHOICE_ABSENT;
+        put(&out, &choice, 1);
+    }
+    (void)snprintf(name, sizeof name, "FIND_%s", filter);
+    fuzz_seed(name, buf_bytes(&out));
+}
+
 void fuzz_seeds(void)
 {
     BUF_SCOPED all = { 0 };
@@ -472,5 +491,8 @@ void fuzz_seeds(void)
         fuzz_seed(frame_name(type), buf_bytes(&out));
         step(&all, type % CLIENTS, type, CHOICE_GOOD);
     }
+    seed_filter("template");
+    seed_filter("object_id");
+    seed_filter("handle");
     fuzz_seed("ALL", buf_bytes(&all));
 }

@@ -8,6 +8,7 @@
 
 #include "command.pb-c.h"
 #include "proto/audit/audit.h"
+#include "proto/key/search.h"
 #include "sks/blob.h"
 
 #define STAMP 1700000000u
@@ -540,6 +541,8 @@ void sample_objects_create(
         seal_under(s, blobs[i]);
         objects[i].object_id = binary(object_ids[i], ID_SIZE);
         objects[i].blob = binary_of(blobs[i]);
+        objects[i].has_tags = s->tags != NULL;
+        objects[i].tags = binary(s->tags, SEARCH_TAGS);
         list[i] = &objects[i];
     }
     create.keyring_id = binary(id, ID_SIZE);
@@ -562,7 +565,32 @@ void sample_object_update(
     update.object_id = binary(object_id, ID_SIZE);
     update.blob = binary_of(&blob);
     update.generation = generation;
+    update.has_tags = s->tags != NULL;
+    update.tags = binary(s->tags, SEARCH_TAGS);
     PACK(OBJECT_UPDATE, &update);
+}
+
+void sample_objects_reseal(struct buf *out,
+                           struct sample *s,
+                           unsigned keyring,
+                           unsigned object,
+                           uint64_t handle,
+                           uint64_t generation)
+{
+    Ringkeep__ObjectsReseal reseal = RINGKEEP__OBJECTS_RESEAL__INIT;
+    Ringkeep__ResealedObject row = RINGKEEP__RESEALED_OBJECT__INIT, *list = &row;
+    uint8_t id[ID_SIZE], object_id[ID_SIZE];
+    sample_id(id, 'K', keyring);
+    sample_id(object_id, 'O', object);
+    row.object_id = binary(object_id, ID_SIZE);
+    row.handle = handle;
+    row.generation = generation;
+    row.has_tags = s->tags != NULL;
+    row.tags = binary(s->tags, SEARCH_TAGS);
+    reseal.keyring_id = binary(id, ID_SIZE);
+    reseal.n_objects = object != 0;
+    reseal.objects = &list;
+    PACK(OBJECTS_RESEAL, &reseal);
 }
 
 void sample_object_destroy(struct buf *out, struct sample *s, unsigned keyring, unsigned object)

@@ -15,6 +15,7 @@ struct sample {
     void (*edit)(void *verb_message);
     unsigned key; /* the keyring's, of blobs and records; 0: the first, and records do not say it */
     uint32_t knows; /* of a joiner, the highest command version; 0: not said */
+    const uint8_t *tags; /* SEARCH_TAGS bytes, for objects that are made or changed; NULL: none */
 };
 /* The incarnation of sample_init, no request id, a fixed stamp. */
 void sample_begin(struct sample *s);
@@ -90,6 +91,13 @@ void sample_objects_create(
 void sample_object_update(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t generation);
 void sample_object_destroy(struct buf *out, struct sample *s, unsigned keyring, unsigned object);
+/* Of one object, with s->tags; of none if object is 0. */
+void sample_objects_reseal(struct buf *out,
+                           struct sample *s,
+                           unsigned keyring,
+                           unsigned object,
+                           uint64_t handle,
+                           uint64_t generation);
 void sample_keyring_reset(struct buf *out,
                           struct sample *s,
                           unsigned keyring,

@@ -25,13 +25,13 @@ end_member() {
     return 1
 }
 
-# fill_members KEYRING COUNT: all members are stopped, get the same objects, and run again.
+# fill_members KEYRING COUNT [--indexed]: all members are stopped, get the same objects, and run again.
 fill_members() {
     local m owner
     for m in $(members); do end_member "$m" || return 1; done
     for m in $(members); do
         owner=$(stat -c %u:%g "$DIR/$m/store/CURRENT")
-        "$BUILD/tests/plain/store_filler" "$DIR/$m/store" "$1" "$2" 2>"$DIR/fill.log" || { tail -c 300 "$DIR/fill.log"; return 1; }
+        "$BUILD/tests/plain/store_filler" "${@:3}" "$DIR/$m/store" "$1" "$2" 2>"$DIR/fill.log" || { tail -c 300 "$DIR/fill.log"; return 1; }
         chown -R "$owner" "$DIR/$m/store"
     done
     for m in $(members); do run_member "$m"; done

@@ -4,7 +4,8 @@
  * with equal digests) leaves equal stores; the log knows nothing of it. The blobs
  * have valid clear headers and filler inside: no core can open them.
  *
- * store_filler STORE_DIR KEYRING_LABEL COUNT [BLOB_SIZE] */
+ * store_filler [--indexed] STORE_DIR KEYRING_LABEL COUNT [BLOB_SIZE]
+ * --indexed: with search tags, as of one class and with a label and an id each. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rows.h"
+#include "keyring/store/tags.h"
 #include "sks/blob.h"
 
 enum { GROUP = 20000, FIRST_BYTE = 0xf1 };
@@ -19,6 +21,7 @@ enum { GROUP = 20000, FIRST_BYTE = 0xf1 };
 static uint8_t keyring_id[ID_SIZE], kk_id[ID_SIZE];
 static uint8_t blob[LIMIT_BLOB];
 static size_t blob_size;
+static uint64_t tag_step; /* spreads the tags evenly among those of real objects; 0: no tags */
 
 static void must(enum err e, const char *what)
 {
@@ -59,6 +62,18 @@ static void make_blob(const uint8_t object_id[ID_SIZE])
     blob_header_write(&h, blob);
 }
 
+static void put_tags(struct store_txn *t, uint64_t number, uint64_t handle)
+{
+    uint8_t tags[SEARCH_ATTRIBUTES][SEARCH_TAG];
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        memset(tags[i], (int)(FIRST_BYTE + i), SEARCH_TAG);
+        if (i != SEARCH_CLASS) {
+            rows_put_be64(tags[i], number * tag_step);
+        }
+    }
+    must(tags_put(t, keyring_id, handle, bytes_of(tags, sizeof tags)), "tags");
+}
+
 static void put_object(struct store_txn *t, uint64_t number, uint64_t handle)
 {
     uint8_t id[ID_SIZE];
@@ -74,6 +89,9 @@ static void put_object(struct store_txn *t, uint64_t number, uint64_t handle)
     must(rows_put(t, STORE_OBJECTS, rows_key_bytes(&key), &row), "an object");
     must(store_txn_put(t, STORE_HANDLES, rows_key_bytes(&by_handle), bytes_of(id, ID_SIZE)),
          "a handle");
+    if (tag_step != 0) {
+        put_tags(t, number, handle);
+    }
 }
 
 /* Objects from..to of the keyring, in one transaction. */
@@ -92,6 +110,7 @@ static void put_group(struct store *s, uint64_t from, uint64_t to)
         put_object(t, n, row.next_handle++);
         row.object_count++;
     }
+    must(tag_step == 0 ? ERR_OK : tags_advance(t, keyring_id, GROUP), "the index");
     must(rows_put(t, STORE_KEYRINGS, keyring, &row), "the keyring");
     must(store_commit(&t), "a commit");
 }
@@ -100,11 +119,15 @@ int main(int argc, char **argv)
 {
     struct store *s = NULL;
     struct store_view *v = NULL;
+    const bool indexed = argc > 1 && strcmp(argv[1], "--indexed") == 0;
+    argc -= indexed;
+    argv += indexed;
     if (argc < 4) {
-        (void)fprintf(stderr, "usage: store_filler STORE_DIR KEYRING_LABEL COUNT [BLOB_SIZE]\n");
+        (void)fprintf(stderr, "usage: store_filler [--indexed] STORE_DIR KEYRING COUNT [SIZE]\n");
         return 2;
     }
     const uint64_t count = strtoull(argv[3], NULL, 10);
+    tag_step = indexed && count > 0 ? UINT64_MAX / count : 0;
     blob_size = argc > 4 ? strtoull(argv[4], NULL, 10) : 655;
     if (blob_size < BLOB_OVERHEAD + BLOB_K_MIN || blob_size > LIMIT_BLOB) {
         return 2;

@@ -241,6 +241,95 @@ Test(op_find, who_has_no_ticket_hears_of_no_private_change, .timeout = 60)
     cr_expect_eq(reply->changes_until, k->f.index);
 }
 
+/* -- filters ------------------------------------------------------------------------------ */
+
+/* As the kit's core tags a label that ends with this letter. */
+static void create_labelled(struct appliance_kit *k, unsigned first, unsigned count, char letter)
+{
+    uint8_t tags[SEARCH_TAGS] = { 0 };
+    memset(tags + (size_t)SEARCH_LABEL * SEARCH_TAG, letter, SEARCH_TAG);
+    k->f.sample.tags = tags;
+    create(k, first, count);
+    k->f.sample.tags = NULL;
+}
+
+static const Ringkeep__Reply *ask_label(struct appliance_kit *k, Ringkeep__Find find, const char *label)
+{
+    BUF_SCOPED list = { 0 };
+    cr_assert_eq(template_put(&list, search_type(SEARCH_LABEL), bytes_of_text(label)), ERR_OK);
+    find.has_template_ = 1;
+    find.template_ = kit_data(list.data, list.size);
+    return kit_ask(k, FRAME_FIND, &find);
+}
+
+Test(op_find, a_label_opens_and_caches_only_its_objects, .timeout = 60)
+{
+    KIT;
+    k->version = 5;
+    create_labelled(k, 1, 100, 'a');
+    create_labelled(k, 101, 2, 'b');
+    create_labelled(k, 103, 100, 'c');
+    Ringkeep__Find find = find_of(open_session(k, true));
+    const Ringkeep__Reply *reply = ask_label(k, find, "b");
+    cr_assert(reply->has_changed_index);
+    cr_assert_eq(reply->n_objects, 2);
+    cr_expect_eq(reply->objects[0]->handle, 101);
+    cr_expect_not(reply->more);
+    cr_expect_eq(k->calls[CORE_ATTRIBUTES], 2);
+    cr_expect_eq(catalogue_count(k->a.catalogue), 2);
+    cr_expect_eq(ask_label(k, find, "x")->n_objects, 0);
+    cr_expect_eq(ask_label(k, find_of(open_session(k, false)), "b")->n_objects, 0, "they are private");
+    reply = ask_label(k, find, "c");
+    cr_assert(reply->more);
+    find.has_after_handle = 1;
+    find.after_handle = reply->objects[LIMIT_FIND_ROWS - 1]->handle;
+    reply = ask_label(k, find, "c");
+    cr_expect_eq(reply->n_objects, 100 - LIMIT_FIND_ROWS);
+    cr_expect_not(reply->more);
+}
+
+Test(op_find, without_an_index_the_client_is_told_to_list, .timeout = 60)
+{
+    KIT;
+    create(k, 1, LIMIT_SEARCH_BACKLOG);
+    const Ringkeep__Find find = find_of(open_session(k, true));
+    k->version = 4;
+    cr_expect_not(ask_label(k, find, "a")->has_changed_index);
+    k->version = 5;
+    cr_expect_eq(ask_label(k, find, "a")->n_objects, LIMIT_SEARCH_BACKLOG, "any of them may match");
+    create(k, LIMIT_SEARCH_BACKLOG + 1, 1);
+    const Ringkeep__Reply *reply = ask_label(k, find, "a");
+    cr_expect_eq(reply->error, ERR_OK);
+    cr_expect_not(reply->has_changed_index);
+}
+
+Test(op_find, one_object_by_handle_or_object_id_needs_no_index, .timeout = 60)
+{
+    KIT;
+    uint8_t id[ID_SIZE];
+    create(k, 1, 100);
+    destroy(k, 50);
+    Ringkeep__Find find = find_of(open_session(k, true));
+    find.has_handle = find.has_uncached = find.uncached = 1;
+    for (find.handle = 49; find.handle <= 51; find.handle++) {
+        const Ringkeep__Reply *reply = kit_ask(k, FRAME_FIND, &find);
+        cr_assert_eq(reply->n_objects, find.handle == 50 ? 0 : 1);
+        cr_expect(find.handle == 50 || reply->objects[0]->handle == find.handle);
+    }
+    cr_expect_eq(catalogue_count(k->a.catalogue), 0);
+    sample_id(id, 'O', 7);
+    find.has_object_id = 1;
+    find.object_id = kit_data(id, ID_SIZE);
+    cr_expect_eq(kit_ask(k, FRAME_FIND, &find)->error, ERR_MALFORMED, "two filters");
+    find.has_handle = 0;
+    const Ringkeep__Reply *reply = kit_ask(k, FRAME_FIND, &find);
+    cr_assert_eq(reply->n_objects, 1);
+    cr_expect_eq(reply->objects[0]->handle, 7);
+    find.object_id.len = 3;
+    cr_expect_eq(kit_ask(k, FRAME_FIND, &find)->error, ERR_MALFORMED);
+    cr_expect_eq(ask_label(k, find_of(find.session), "")->error, ERR_MALFORMED, "nothing to look for");
+}
+
 /* Each look at the clock costs 20 us. */
 static uint64_t slow_clock(void *impl)
 {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/core.h"
+#include "proto/key/search.h"
 #include "hsm-sim/object/rules.h"
 #include "tests/lib/kit/worker.h"
 #include "tests/unit/hsm_templates.h"
@@ -586,6 +587,48 @@ Test(hsm_objects, keeper_verbs_and_unknown_ones_are_not_the_workers)
         cr_expect_eq(e == ERR_PROTOCOL, row == NULL || row->runs != CORE_RUNS_WORKER, "verb %u",
                      verb);
     }
+}
+
+/* -- search tags ---------------------------------------------------------------------- */
+
+/* Does a search of this session for the label name this tag? */
+static bool label_has_tag(uint64_t handle, const char *label, const uint8_t *tag)
+{
+    BUF_SCOPED t = { 0 };
+    cr_assert_eq(template_put(&t, CKA_LABEL, bytes_of_text(label)), ERR_OK);
+    worker_kit_request(&kit, CORE_SEARCH_TAGS, handle);
+    kit.request.section[0] = buf_bytes(&t);
+    cr_assert_eq(worker_kit_answer(&kit), ERR_OK);
+    const struct bytes tags = kit.reply.section[SEARCH_LABEL];
+    return memmem(tags.data, tags.size, tag, SEARCH_TAG) != NULL;
+}
+
+Test(hsm_objects, only_a_session_that_opens_an_object_can_compute_its_tags)
+{
+    BUF_SCOPED t = { 0 };
+    BUF_SCOPED public = { 0 };
+    cr_assert_eq(template_put(&t, CKA_LABEL, bytes_of_text("web")), ERR_OK);
+    cr_assert_eq(template_put(&t, CKA_ID, bytes_of_text("web")), ERR_OK);
+    cr_assert_eq(template_put(&public, CKA_LABEL, bytes_of_text("web")), ERR_OK);
+    cr_assert_eq(template_put(&public, CKA_EC_PARAMS, worker_kit_curve(SEAL_CURVE_P256)), ERR_OK);
+    cr_assert_eq(worker_kit_pair(&kit, CKM_EC_KEY_PAIR_GEN, &public, &t, blob, a), ERR_OK);
+    BUF_SCOPED made = worker_kit_take(&kit, SEARCH_TAGS_SECTION);
+    cr_assert_eq(made.size, 2 * SEARCH_TAGS);
+    for (unsigned i = 0; i < 2; i++) {
+        worker_kit_request(&kit, CORE_OBJECT_TAGS, KIT_USER);
+        kit.request.section[0] = buf_bytes(&blob[i]);
+        cr_assert_eq(worker_kit_answer(&kit), ERR_OK);
+        cr_expect(bytes_equal(kit.reply.section[0], bytes_of(made.data + i * SEARCH_TAGS, SEARCH_TAGS)));
+    }
+    const uint8_t *shown = made.data + (size_t)SEARCH_LABEL * SEARCH_TAG, *hidden = shown + SEARCH_TAGS;
+    cr_expect_arr_neq(shown, hidden, SEARCH_TAG, "a public label must not reveal a private one");
+    cr_expect_arr_neq(hidden, hidden + SEARCH_TAG, SEARCH_TAG, "nor an id a label");
+    cr_expect(bytes_all_zero(bytes_of(shown + SEARCH_TAG, SEARCH_TAG)), "the public key has no id");
+    cr_expect(label_has_tag(KIT_USER, "web", shown) && label_has_tag(KIT_USER, "web", hidden));
+    cr_expect_not(label_has_tag(KIT_USER, "www", hidden));
+    cr_expect(label_has_tag(KIT_PUBLIC, "web", shown));
+    cr_expect_not(label_has_tag(KIT_PUBLIC, "web", hidden));
+    cr_expect_not(label_has_tag(KIT_SECURITY_OFFICER, "web", hidden));
 }
 
 /* -- what a drill asks ---------------------------------------------------------------- */

@@ -217,6 +217,8 @@ static const struct good {
     { CORE_GENERATE_PAIR, CKM_EC_KEY_PAIR_GEN, BLOB_TOKEN, { AT(curve), AT(derives), TEXT, TEXT }, 0, AT(agree[0]), AT(agree[1]) },
     { CORE_ATTRIBUTES, 0, 0, { AT(pair[0]) }, 0, 0, 0 },
     { CORE_OPEN_CHECK, 0, 0, { AT(pair[0]) }, 0, 0, 0 },
+    { CORE_OBJECT_TAGS, 0, 0, { AT(pair[0]) }, 0, 0, 0 },
+    { CORE_SEARCH_TAGS, 0, 0, { AT(curve) }, 0, 0, 0 },
     { CORE_SIGN, CKM_ECDSA_SHA256, 0, { AT(pair[1]), 0, TEXT }, 0, AT(signature), 0 },
     { CORE_VERIFY, CKM_ECDSA_SHA256, 0, { AT(pair[0]), 0, TEXT, AT(signature) }, 0, 0, 0 },
     { CORE_ENCRYPT, CKM_AES_CBC, 0, { AT(secret), TEXT, TEXT }, ROLES_USERS, 0, 0 },

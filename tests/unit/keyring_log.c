@@ -240,6 +240,14 @@ ENTRY(smk_restored, RECOVERED(sample_smk_restored(o, s, 90, 6, 1)))
 
 /* Version 5. */
 ENTRY(raise_5, RECOVERED(sample_cluster_raise(o, s, 5, 90)))
+#define TAGGED(call) (s->tags = (const uint8_t *)"class...........label...........id..............", (call))
+ENTRY(index_untagged, RECOVERED(sample_objects_create(o, s, 9, 50, 2)))
+ENTRY(index_create, RECOVERED(TAGGED(sample_objects_create(o, s, 9, 52, 2))))
+ENTRY(index_reseal, RECOVERED(TAGGED(sample_objects_reseal(o, s, 9, 1, 1, 1))))
+ENTRY(index_unreadable, RECOVERED(sample_objects_reseal(o, s, 9, 2, 2, 1)))
+ENTRY(index_update, RECOVERED(TAGGED(sample_object_update(o, s, 9, 50, 2))))
+ENTRY(index_update_untagged, RECOVERED(sample_object_update(o, s, 9, 1, 2)))
+ENTRY(index_destroy, RECOVERED(sample_object_destroy(o, s, 9, 52)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,   reset,       reader,      last_voter, north,  south,      rename_south, add_first,
@@ -253,6 +261,8 @@ static void (*const more[])(struct buf *, struct sample *) = {
     no_restore,  stage_some,  stage_more, too_few, restored,
     smk_older, smk_restored,
     raise_5,
+    index_untagged, index_create, index_reseal, index_unreadable, index_update,
+    index_update_untagged, index_destroy,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

@@ -29,6 +29,7 @@
 #include "proto/envelope.h"
 #include "proto/frame.h"
 #include "proto/policy.h"
+#include "proto/key/search.h"
 #include "proto/key/template.h"
 #include "sks/blob.h"
 #include "tests/lib/keyring_fixture.h"
@@ -88,6 +89,7 @@ struct appliance_kit {
     bool hold_core; /* answers nothing until it is false again */
     /* the cluster's script */
     unsigned proposals;
+    uint32_t version;       /* of the cluster; 0: 1 */
     enum err propose_error; /* on the way, unless ERR_OK */
     unsigned refusals;      /* so many proposals end with propose_error */
     bool lose_answer;       /* applied, but the answer is propose_error */
@@ -294,6 +296,17 @@ static void kit_make_policies(struct kit_made *m)
     m->data[0].size = POLICY_VALUES;
 }
 
+/* Under one key; a tag is its value's last byte, repeated. */
+static void kit_make_tags(struct bytes list, struct kit_made *m)
+{
+    for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        const struct bytes value = search_value(list, i);
+        if (value.size > 0) {
+            kit_filler(&m->data[i], SEARCH_TAG, value.data[value.size - 1]);
+        }
+    }
+}
+
 static void kit_make(struct kit_job *job, struct kit_made *m)
 {
     if (kit_make_blob(job, m)) {
@@ -357,6 +370,7 @@ static void kit_make(struct kit_job *job, struct kit_made *m)
         case CORE_ENCRYPT:
         case CORE_DECRYPT: kit_filler(&m->data[0], 64, 0x51); break;
         case CORE_POLICIES: kit_make_policies(m); break;
+        case CORE_SEARCH_TAGS: kit_make_tags(buf_bytes(&job->section[0]), m); break;
         case CORE_RANDOM: kit_filler(&m->data[0], job->number, 0xad); break;
         case CORE_BEACON:
         case CORE_LOGIN_KEY: kit_filler(&m->data[0], 128, 0xbe); break;

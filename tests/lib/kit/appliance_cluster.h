@@ -205,7 +205,7 @@ enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
 uint32_t cluster_version(const struct cluster *c)
 {
     (void)c;
-    return 1;
+    return kit_now->version != 0 ? kit_now->version : 1;
 }
 
 uint64_t cluster_map_epoch(const struct cluster *c)
