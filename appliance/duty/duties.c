@@ -548,10 +548,9 @@ static void on_timer(uv_timer_t *timer)
 enum err duties_open(struct appliance *a, struct duties **out)
 {
     struct duties *d = calloc(1, sizeof *d);
-    if (d == NULL || resealer_open(a, &a->resealer) != ERR_OK ||
+    if (d == NULL || resealer_open(a) != ERR_OK ||
         audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &d->heads) != ERR_OK) {
-        resealer_close(a->resealer);
-        a->resealer = NULL;
+        resealer_close(a);
         audit_export_close(a->audit);
         free(d);
         return ERR_NOMEM;
@@ -587,8 +586,7 @@ void duties_close(struct duties *d)
     if (d != NULL && !d->closing) {
         d->closing = true;
         audit_heads_close(d->heads);
-        resealer_close(d->a->resealer);
-        d->a->resealer = NULL;
+        resealer_close(d->a);
         audit_export_close(d->a->audit);
         d->a->audit = NULL;
         d->certificate.closed = on_certificate_closed;

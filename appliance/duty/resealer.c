@@ -224,7 +224,7 @@ static void begin_batch(struct resealer *s,
 
 static bool may_begin(const struct resealer *s)
 {
-    return s != NULL && !s->busy && cluster_version(s->a->cluster) >= COMMAND_WITH_TAGS;
+    return !s->busy && cluster_version(s->a->cluster) >= COMMAND_WITH_TAGS;
 }
 
 struct choice {
@@ -260,9 +260,9 @@ void resealer_round(struct resealer *s)
     }
 }
 
-void resealer_wake(struct resealer *s,
-                   const struct store_view *view,
-                   const uint8_t keyring_id[ID_SIZE])
+/* A client searches this keyring: starts at once if it has untagged objects, because the login may
+ * not last until the next round. */
+static void wake(struct resealer *s, const struct store_view *view, const uint8_t *keyring_id)
 {
     if (!may_begin(s)) {
         return;
@@ -278,22 +278,24 @@ void resealer_wake(struct resealer *s,
     }
 }
 
-enum err resealer_open(struct appliance *a, struct resealer **out)
+enum err resealer_open(struct appliance *a)
 {
-    struct resealer *s = calloc(1, sizeof *s);
-    if (s == NULL) {
+    a->resealer = calloc(1, sizeof *a->resealer);
+    if (a->resealer == NULL) {
         return ERR_NOMEM;
     }
-    s->a = a;
-    *out = s;
+    a->resealer->a = a;
+    a->wake_resealer = wake;
     return ERR_OK;
 }
 
-void resealer_close(struct resealer *s)
+void resealer_close(struct appliance *a)
 {
-    if (s != NULL && s->busy) {
-        s->closing = true;
+    if (a->resealer != NULL && a->resealer->busy) {
+        a->resealer->closing = true;
     } else {
-        free(s);
+        free(a->resealer);
     }
+    a->resealer = NULL;
+    a->wake_resealer = NULL;
 }

@@ -12,16 +12,11 @@
 
 #include "appliance/task/appliance.h"
 
-struct resealer;
-enum err resealer_open(struct appliance *a, struct resealer **out) MUST_USE;
-/* Frees itself once the batch under way has ended. NULL is fine. */
-void resealer_close(struct resealer *s);
+/* Sets a->resealer and a->wake_resealer. */
+enum err resealer_open(struct appliance *a) MUST_USE;
+/* Clears them. The resealer frees itself once the batch under way has ended. */
+void resealer_close(struct appliance *a);
 /* Starts a batch if one is due. Of an authorized member, each second. */
 void resealer_round(struct resealer *s);
-/* A client searches this keyring: starts at once if it has untagged objects, because the login
- * may not last until the next round. NULL is fine. */
-void resealer_wake(struct resealer *s,
-                   const struct store_view *view,
-                   const uint8_t keyring_id[ID_SIZE]);
 
 #endif

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/duty/resealer.h"
 #include "appliance/object/filter.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/request/ops.h"
@@ -637,7 +636,9 @@ void op_find(struct request *r)
         request_reply(r, &reply);
         return;
     }
-    resealer_wake(r->a->resealer, r->view, r->session.keyring_id);
+    if (r->a->wake_resealer != NULL) {
+        r->a->wake_resealer(r->a->resealer, r->view, r->session.keyring_id);
+    }
     if (indexed) {
         begin(r, row, &filter);
     } else {

@@ -52,6 +52,8 @@ struct appliance {
     struct duties *duties; /* NULL in most tests */
     struct audit_export *audit; /* of the duties; the same */
     struct resealer *resealer;  /* the same */
+    /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
+    void (*wake_resealer)(struct resealer *s, const struct store_view *v, const uint8_t *keyring_id);
     struct counts *counts; /* NULL: nobody watches */
     struct uses *uses;     /* NULL in most tests */
     struct web *web;             /* the same */

@@ -78,6 +78,8 @@ t "key assign takes a label" user key assign demo label-of-key-100 --new-key-sec
 t "key authorize takes an id, also in capitals" user key authorize demo 69642D313030 --key-secret-file "$DIR/owner"
 t "key trust takes the label of a public key" user key trust demo label-of-key-101
 t "key distrust, too" user key distrust demo label-of-key-101
+t "the KRSO is told why it finds no private object" refused_text 5 'the KRSO finds only public objects by label or CKA_ID' \
+    user key trust demo nothing-public
 t "key destroy refuses a label of several keys" refused_text 2 'nothing was destroyed' user key destroy demo label-of-many
 t "a key whose label is the id of another" user key generate demo --type aes:256 --label 69642d313032
 t "is not destroyed by that name" refused_text 2 'nothing was destroyed' user key destroy demo 69642d313032

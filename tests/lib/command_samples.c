@@ -570,29 +570,6 @@ void sample_object_update(
     PACK(OBJECT_UPDATE, &update);
 }
 
-void sample_objects_reseal(struct buf *out,
-                           struct sample *s,
-                           unsigned keyring,
-                           unsigned object,
-                           uint64_t handle,
-                           uint64_t generation)
-{
-    Ringkeep__ObjectsReseal reseal = RINGKEEP__OBJECTS_RESEAL__INIT;
-    Ringkeep__ResealedObject row = RINGKEEP__RESEALED_OBJECT__INIT, *list = &row;
-    uint8_t id[ID_SIZE], object_id[ID_SIZE];
-    sample_id(id, 'K', keyring);
-    sample_id(object_id, 'O', object);
-    row.object_id = binary(object_id, ID_SIZE);
-    row.handle = handle;
-    row.generation = generation;
-    row.has_tags = s->tags != NULL;
-    row.tags = binary(s->tags, SEARCH_TAGS);
-    reseal.keyring_id = binary(id, ID_SIZE);
-    reseal.n_objects = object != 0;
-    reseal.objects = &list;
-    PACK(OBJECTS_RESEAL, &reseal);
-}
-
 void sample_object_destroy(struct buf *out, struct sample *s, unsigned keyring, unsigned object)
 {
     Ringkeep__ObjectDestroy destroy = RINGKEEP__OBJECT_DESTROY__INIT;
