@@ -28,6 +28,7 @@
 #include "appliance/check.h"
 #include "appliance/request/client_door.h"
 #include "appliance/task/core_port.h"
+#include "appliance/duty/audit_query.h"
 #include "appliance/duty/duties.h"
 #include "appliance/state/logins.h"
 #include "appliance/recover.h"
@@ -392,6 +393,7 @@ static enum err open_cluster(struct daemon *d)
                                              .stay_down = stay_down,
                                              .on_authorized = on_authorized,
                                              .on_applied = on_applied,
+                                             .on_query = audit_query_serve,
                                              .arg = &d->a };
     return cluster_open(&options, &d->a.cluster);
 }

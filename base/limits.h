@@ -219,6 +219,17 @@
 #define LIMIT_AUDIT_MS 1000u    /* what a crash may lose of uses: so long are they in memory */
 #define LIMIT_AUDIT_MIB 16u     /* that a core keeps until they are exported (HSM policy 60) */
 #define LIMIT_AUDIT_MIB_MOST 1024u
+#define LIMIT_AUDIT_KEPT 128u       /* heads of removed members and of earlier logs */
+#define LIMIT_AUDIT_KEPT_CORE 8u    /* of these, for one core */
+#define LIMIT_AUDIT_FLUSH_MS 2000u  /* wait for the exported files to catch up with the core */
+#define LIMIT_AUDIT_QUERY_MS 8000u  /* wait for a member's head, or for a chunk of its log */
+#define LIMIT_AUDIT_RUNS 16384u     /* stretches of logs that a reader gets out of order */
+#define LIMIT_AUDIT_PENDING ((size_t)512 << 20)   /* bytes of lines that wait for earlier ones */
+#define LIMIT_AUDIT_DIGESTS ((size_t)2047 << 20)  /* bytes that remember one stretch's lines */
+#define LIMIT_AUDIT_ENCRYPTED ((size_t)1 << 30)   /* bytes of one encrypted export */
+#define LIMIT_AUDIT_LINKS 8u        /* consistency proofs in one proof file */
+#define LIMIT_AUDIT_UNSEALED 4096u  /* search results that wait for the seal naming their member */
+#define LIMIT_AUDIT_IDS 64u         /* ids that one name in a search may stand for */
 
 /* The ring between daemon and worker */
 #define LIMIT_RING_SMALL_SLOTS 256u

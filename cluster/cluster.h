@@ -95,6 +95,11 @@ enum err cluster_barrier(struct cluster *c, unsigned timeout_ms, replica_index_c
 enum err cluster_read_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg) MUST_USE;
 enum err cluster_wait_visible(struct cluster *c, uint64_t index, unsigned timeout_ms, replica_index_cb cb, void *arg) MUST_USE;
 
+/* Sends a query to another member's on_query. Calls cb once, unless it returns an error.
+ * cb gets ERR_UNREACHABLE if the member is silent and ERR_RELEASE if its release is too old. */
+enum err cluster_query(struct cluster *c, uint64_t raft_id, struct bytes query,
+                       unsigned timeout_ms, cluster_answer_cb cb, void *arg) MUST_USE;
+
 /* May this member use keys of a keyring of this strictness (enum policy_strict) now, in a view
  * that has everything up to `shown`: what cluster_replica_status called visible before the view
  * was opened? With strict=lease it asks for the next lease where half of the present one is

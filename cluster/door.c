@@ -4,6 +4,7 @@
  * small frames and a short life; the handshake of the cores decides. What breaks a
  * rule costs its own connection only. Loop thread. */
 #include "cluster/door.h"
+#include "cluster/query.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -98,6 +99,7 @@ static const struct rule peer_rules[] = {
     { FRAME_PEER_TERM, answer_term },
     { FRAME_PEER_STATUS, on_status },
     { FRAME_PEER_RETIRE, retire_frame },
+    { FRAME_PEER_QUERY, query_frame },
     { FRAME_CLONE_BEGIN, on_clone },
     { FRAME_CLONE_M2, on_clone },
     { FRAME_CLONE_M4, on_clone },

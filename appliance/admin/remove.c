@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/admin/audit_read.h"
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/preview.h"
@@ -151,6 +152,17 @@ static void make_roster(struct admin_request *r)
     admin_core(r, &q, "taking the member from the roster", on_roster);
 }
 
+/* The cluster keeps the last head of the member's audit log, so it should cover all records. */
+static void publish_head(struct admin_request *r)
+{
+    const struct removal *m = r->state;
+    if (m->orderly) {
+        admin_audit_refresh(r, &m->member, make_roster);
+    } else {
+        make_roster(r);
+    }
+}
+
 static const char *objection(const struct admin_request *r, const struct removal *m, enum err *e)
 {
     *e = ERR_WRONG_STATE;
@@ -197,7 +209,7 @@ static const struct removal *find_removal(struct admin_request *r, bool orderly)
 static void begin(struct admin_request *r, bool orderly)
 {
     if (find_removal(r, orderly) != NULL) {
-        admin_act(r, "po", ROLE_PO, make_roster);
+        admin_act(r, "po", ROLE_PO, publish_head);
     }
 }
 

@@ -62,7 +62,6 @@ struct duties {
     struct certificate certificate;
     struct people_notes notes;
     struct endings endings;
-    struct audit_heads *heads;
 };
 
 static uint64_t now_ms(const struct duties *d)
@@ -450,7 +449,7 @@ static void as_member(struct duties *d)
         }
         sessions_each_keyring(d->a->sessions, tell_record, d);
         ask_what_is_due(d);
-        audit_heads_round(d->heads, view);
+        audit_heads_round(d->a->heads, view);
         resealer_round(d->a->resealer);
     }
     if (d->rounds % EXPIRE_ROUNDS == 0) {
@@ -549,7 +548,7 @@ enum err duties_open(struct appliance *a, struct duties **out)
 {
     struct duties *d = calloc(1, sizeof *d);
     if (d == NULL || resealer_open(a) != ERR_OK ||
-        audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &d->heads) != ERR_OK) {
+        audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &a->heads) != ERR_OK) {
         resealer_close(a);
         audit_export_close(a->audit);
         free(d);
@@ -585,7 +584,8 @@ void duties_close(struct duties *d)
 {
     if (d != NULL && !d->closing) {
         d->closing = true;
-        audit_heads_close(d->heads);
+        audit_heads_close(d->a->heads);
+        d->a->heads = NULL;
         resealer_close(d->a);
         audit_export_close(d->a->audit);
         d->a->audit = NULL;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every ten minutes the other members get the head of this core's audit log. A core whose log does
- * not go on from the head that they have begins another one, and says so. Loop thread. */
+/* Publishes the head of this core's audit log to the other members, every ten minutes and on
+ * request. A core whose log does not go on from the head that they have begins another one, and
+ * says so. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_DUTY_HEADS_H
 #define RINGKEEP_APPLIANCE_DUTY_HEADS_H
 
@@ -12,5 +13,11 @@ enum err audit_heads_open(struct appliance *a, struct audit_heads **out) MUST_US
 void audit_heads_close(struct audit_heads *h);
 /* Of an authorized member, each second. */
 void audit_heads_round(struct audit_heads *h, const struct store_view *view);
+
+/* Publishes the head now if the log has grown, and lets the exported files catch up. Returns a
+ * ticket for audit_heads_refreshed. Requests that overlap share one run. */
+uint64_t audit_heads_refresh(struct audit_heads *h);
+/* False: not finished yet, ask again. True: *result says whether the cluster has the head. */
+bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *result);
 
 #endif

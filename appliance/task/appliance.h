@@ -26,6 +26,7 @@ struct client_door;
 struct admin_door;
 struct duties;
 struct audit_export;
+struct audit_heads;
 struct resealer;
 struct counts;
 struct uses;
@@ -51,6 +52,7 @@ struct appliance {
     struct admin_door *admins;
     struct duties *duties; /* NULL in most tests */
     struct audit_export *audit; /* of the duties; the same */
+    struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
     /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
     void (*wake_resealer)(struct resealer *s, const struct store_view *v, const uint8_t *keyring_id);

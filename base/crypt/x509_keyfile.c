@@ -290,25 +290,67 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
 
 /* -- the whole ----------------------------------------------------------------------------------- */
 
+/* DER begins with a SEQUENCE. All else is text, whatever an editor made of it. */
+static enum err clean_pem(struct bytes *file, struct buf *text)
+{
+    const char *why = "";
+    if (file->data[0] != 0x30) {
+        TRY(buf_append(text, *file, file->size));
+        if (text_clean(text, 2 * file->size, &why) == ERR_OK &&
+            has(buf_bytes(text), "-----BEGIN")) {
+            *file = buf_bytes(text);
+        }
+    }
+    return ERR_OK;
+}
+
+static void take_object(const OSSL_STORE_INFO *info, bool is_private, struct keyfile_objects *out)
+{
+    const int type = OSSL_STORE_INFO_get_type(info);
+    if (out->key == NULL && type == (is_private ? OSSL_STORE_INFO_PKEY : OSSL_STORE_INFO_PUBKEY)) {
+        out->key = is_private ? OSSL_STORE_INFO_get1_PKEY(info) : OSSL_STORE_INFO_get1_PUBKEY(info);
+    } else if (out->certificate == NULL && !is_private && type == OSSL_STORE_INFO_CERT) {
+        out->certificate = OSSL_STORE_INFO_get1_CERT(info);
+    }
+}
+
+enum err x509_keyfile_objects(struct bytes file, bool is_private, keyfile_password_cb ask,
+                              void *arg, struct keyfile_objects *out)
+{
+    BUF_SCOPED text = { 0 };
+    struct asking a = { .ask = ask, .arg = arg };
+    READER_SCOPED r = { 0 };
+    *out = (struct keyfile_objects){ NULL, NULL };
+    TRY(file.size == 0 ? ERR_DATA_INVALID : clean_pem(&file, &text));
+    TRY(reader_open(&r, file, &a));
+    while (OSSL_STORE_eof(r.store) != 1) {
+        OSSL_STORE_INFO *info = OSSL_STORE_load(r.store);
+        if (info != NULL) {
+            take_object(info, is_private, out);
+            OSSL_STORE_INFO_free(info);
+        } else if (OSSL_STORE_error(r.store) == 1) {
+            break;
+        }
+    }
+    bytes_wipe(a.password, sizeof(a.password));
+    if (out->key != NULL || out->certificate != NULL) {
+        return ERR_OK;
+    }
+    return !a.asked ? ERR_DATA_INVALID : a.error != ERR_OK ? a.error : ERR_PIN_INCORRECT;
+}
+
 enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg, struct keyfile *f)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     BUF_SCOPED text = { 0 };
     struct asking a = { .ask = ask, .arg = arg };
-    const char *why = "";
     memset(f, 0, sizeof(*f));
     TRY(crypt_init());
     if (file.size == 0) {
         (void)snprintf(f->why, sizeof(f->why), "is empty");
         return ERR_DATA_INVALID;
     }
-    /* DER begins with a SEQUENCE. All else is text, whatever an editor made of it. */
-    if (file.data[0] != 0x30) {
-        TRY(buf_append(&text, file, file.size));
-        if (text_clean(&text, 2 * file.size, &why) == ERR_OK && has(buf_bytes(&text), "-----BEGIN")) {
-            file = buf_bytes(&text);
-        }
-    }
+    TRY(clean_pem(&file, &text));
     const enum err e = has(file, "-----BEGIN OPENSSH PRIVATE KEY-----") ? keyparts_openssh(file, f)
                                                                        : read_by_openssl(file, &a, f);
     bytes_wipe(a.password, sizeof(a.password));

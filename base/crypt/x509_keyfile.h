@@ -47,6 +47,16 @@ void x509_keyfile_guard(void);
 /* ERR_DATA_INVALID: nothing of use is in it; ERR_PIN_INCORRECT; ERR_TOO_LARGE; f->why says more.
  * What the callback fails with comes back. */
 enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg, struct keyfile *f) MUST_USE;
+/* For base/crypt only: the file's first private key, or else its first certificate and first
+ * public key, as OpenSSL's objects. Either may be NULL; the caller frees both. Errors as above. */
+struct evp_pkey_st;
+struct x509_st;
+struct keyfile_objects {
+    struct evp_pkey_st *key;
+    struct x509_st *certificate;
+};
+enum err x509_keyfile_objects(struct bytes file, bool is_private, keyfile_password_cb ask,
+                              void *arg, struct keyfile_objects *out) MUST_USE;
 /* A key of ML-KEM, ML-DSA or SLH-DSA by what it is made from; name: OpenSSL's, as ML-DSA-65. */
 enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *f) MUST_USE;
 /* The key as "BEGIN PUBLIC KEY". ERR_CURVE, ERR_CRYPTO. */

@@ -210,6 +210,11 @@ enum err client_use_login(struct shell *s, struct ringkeep_client *c, const uint
 /* shell_say with the library's text. */
 enum err client_use_fail(struct shell *s, enum err e, const char *what);
 
+/* -- key files (key/import.c) ----------------------------------------------------------------- */
+enum err key_file_read(struct shell *s, const char *path, struct secret *out) MUST_USE;
+/* A keyfile_password_cb; arg is the shell. */
+enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size) MUST_USE;
+
 /* -- files (shell_file.c) ---------------------------------------------------------------------- */
 enum err shell_file_read(struct shell *s, const char *path, size_t limit, struct buf *out) MUST_USE;
 /* One that people wrote: through base/text.h, with a zero after it. */

@@ -61,8 +61,13 @@ struct cluster_options {
     void (*on_change)(void *arg);     /* role, members, map or authorization changed */
     void (*on_authorized)(void *arg); /* this member's core got the SMK by join or inheritance */
     void (*on_applied)(void *arg, uint64_t index); /* this member sees that index */
+    /* Answers another member's cluster_query at once, on the callers' loop. May be NULL. */
+    enum err (*on_query)(void *arg, struct bytes query, struct buf *answer);
     void *arg;
 };
+
+/* The answer is borrowed, and empty unless e is ERR_OK. */
+typedef void (*cluster_answer_cb)(void *arg, enum err e, struct bytes answer);
 
 /* The end of something that takes a while; text: a sentence, or NULL. */
 typedef void (*cluster_done_cb)(void *arg, enum err e, const char *text);

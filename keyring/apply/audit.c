@@ -7,8 +7,85 @@
 
 #include "keyring/apply/internal.h"
 #include "proto/audit/audit.h"
+#include "sks/blob.h"
 
 #include "command.pb-c.h"
+
+#define KEEPS_FROM 5u /* the cluster version that has ClusterRow.audit_kept */
+
+/* -- heads that no member's row holds any longer --------------------------------------------- */
+
+static void describe(const struct apply *a, const Ringkeep__MemberRow *m,
+                     const struct audit_seal *seal, struct audit_kept *out)
+{
+    const struct bytes roster = apply_bytes(a->cluster->roster);
+    struct blob_roster_header header;
+    const unsigned rows = blob_roster_parse(roster, &header) == ERR_OK ? header.count : 0;
+    memset(out, 0, sizeof *out);
+    for (unsigned i = 0; i < rows; i++) {
+        struct blob_roster_row row;
+        blob_roster_row(roster, i, &row);
+        if (memcmp(row.member_id, seal->core, ID_SIZE) == 0) {
+            memcpy(out->identity, row.id_pub, sizeof out->identity);
+        }
+    }
+    memcpy(out->core, seal->core, ID_SIZE);
+    memcpy(out->log, seal->log, ID_SIZE);
+    memcpy(out->root, seal->root, AUDIT_HASH);
+    put_u64(out->count, seal->count);
+    memcpy(out->time, seal->time, sizeof out->time);
+    memcpy(out->member, m->name, strnlen(m->name, sizeof out->member));
+}
+
+/* Returns the entry that makes room, or count if none has to. A core at its own limit gives up
+ * its own oldest head, so that it cannot push out those of others. */
+static size_t evicted(const struct audit_kept *all, size_t count, const uint8_t core[ID_SIZE])
+{
+    size_t own = 0, oldest = 0;
+    for (size_t i = count; i-- > 0;) {
+        if (memcmp(all[i].core, core, ID_SIZE) == 0) {
+            own++;
+            oldest = i;
+        }
+    }
+    return own >= LIMIT_AUDIT_KEPT_CORE ? oldest : count >= LIMIT_AUDIT_KEPT ? 0 : count;
+}
+
+static enum err keep(struct apply *a, const Ringkeep__MemberRow *m, ProtobufCBinaryData line)
+{
+    ROW_SCOPED Ringkeep__ClusterRow *now = NULL;
+    struct audit_kept all[LIMIT_AUDIT_KEPT];
+    struct audit_seal seal;
+    if (a->cluster->cluster_version < KEEPS_FROM || line.len == 0 ||
+        audit_seal_read(apply_bytes(line), &seal) != ERR_OK) {
+        return ERR_OK;
+    }
+    /* This command may have changed the row since a->cluster was read. */
+    TRY(rows_get_cluster(a->v, bytes_of(NULL, 0), &now));
+    size_t count = now->audit_kept.len / sizeof all[0];
+    count = count < LIMIT_AUDIT_KEPT ? count : LIMIT_AUDIT_KEPT;
+    if (count > 0) {
+        memcpy(all, now->audit_kept.data, count * sizeof all[0]);
+    }
+    const size_t gone = evicted(all, count, seal.core);
+    if (gone < count) {
+        count--;
+        memmove(all + gone, all + gone + 1, (count - gone) * sizeof all[0]);
+    }
+    describe(a, m, &seal, &all[count++]);
+    Ringkeep__ClusterRow row = *now;
+    row.has_audit_kept = 1;
+    row.audit_kept = apply_binary(bytes_of(all, count * sizeof all[0]));
+    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
+}
+
+enum err apply_audit_keep_removed(struct apply *a, const struct Ringkeep__MemberRow *m)
+{
+    TRY(keep(a, m, m->audit_ended));
+    return keep(a, m, m->audit_seal);
+}
+
+/* -- a member's next head ---------------------------------------------------------------------- */
 
 static bool is_of_same_log(const struct audit_seal *a, const struct audit_seal *b)
 {
@@ -56,6 +133,7 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__MemberRow row = *m;
     if (ends_another(m, &seal)) {
+        TRY(keep(a, m, m->audit_ended));
         row.has_audit_ended = 1;
         row.audit_ended = m->audit_seal;
     }

@@ -33,6 +33,8 @@ struct apply {
 
 /* A member that is no more leaves all groups. */
 enum err apply_affinity_forget(struct apply *a, struct bytes member_id) MUST_USE;
+/* Moves the audit heads of a member that is being removed into the cluster's row. */
+enum err apply_audit_keep_removed(struct apply *a, const struct Ringkeep__MemberRow *m) MUST_USE;
 /* ERR_NOTFOUND: there is no such group. 0 is none, and there. */
 enum err apply_affinity_known(struct apply *a, uint64_t affinity) MUST_USE;
 

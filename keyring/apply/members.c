@@ -167,6 +167,7 @@ static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct byt
     struct blob_roster_row row;
     if (!find_active(roster, apply_bytes(m->member_id), &row)) {
         TRY(apply_affinity_forget(a, apply_bytes(m->member_id)));
+        TRY(apply_audit_keep_removed(a, m));
         return store_txn_delete(a->t, STORE_MEMBERS, apply_bytes(m->member_id));
     }
     const struct bytes spki = bytes_of(row.spki_hash, APPLY_SPKI);

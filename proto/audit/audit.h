@@ -82,6 +82,17 @@ enum err audit_seal_read(struct bytes line, struct audit_seal *out) MUST_USE;
 enum err audit_seal_by_core(struct bytes line, const struct audit_seal *s, const uint8_t id[32]) MUST_USE;
 enum err audit_seal_by_chain(struct bytes line, const struct audit_seal *s, const uint8_t key[32]) MUST_USE;
 void audit_time_text(uint64_t seconds, char out[24]);
+/* Reads an ISO 8601 date, from a year alone to a time with its zone, and writes its first second
+ * in the form of the log. ERR_USAGE. */
+enum err audit_time_read(const char *text, char out[24]) MUST_USE;
+
+/* A head as the cluster's row stores it after its member was removed or began two more logs.
+ * Texts are padded with zeros and need not end in one. */
+struct audit_kept {
+    uint8_t core[ID_SIZE], identity[32], log[ID_SIZE], root[AUDIT_HASH], count[8];
+    char time[20], member[64];
+};
+_Static_assert(sizeof(struct audit_kept) == 188, "a stored format");
 
 /* -- checking -------------------------------------------------------------------------------- */
 /* The identity key of a core; false: nobody knows that core. */
@@ -102,6 +113,7 @@ struct audit_check {
     uint64_t at;             /* the record at which something is wrong; 0: none */
     char said[256];          /* what is wrong, a sentence without its end */
 };
+/* Without an identity callback, the cores' own signatures are not checked. */
 void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *arg);
 /* The next line, without its end. ERR_CORRUPT with `at` and `said`. Not to be called after that. */
 enum err audit_check_line(struct audit_check *c, struct bytes line) MUST_USE;
@@ -134,5 +146,19 @@ struct audit_path {
 enum err audit_path_add(struct audit_path *p, const uint8_t leaf[AUDIT_HASH], bool wanted) MUST_USE;
 /* {"path":["L..","R.."]}, for the tree as it is now. */
 size_t audit_path_text(const struct audit_path *p, char *out, size_t size);
+
+/* A consistency proof (RFC 9162, 2.1.4): the tree of `to` records extends that of `from`. */
+struct audit_consistency {
+    uint64_t from, to;
+    uint8_t from_root[AUDIT_HASH];
+    unsigned count;
+    uint8_t hash[AUDIT_PEAKS + 2][AUDIT_HASH];
+};
+/* Starts a proof at a tree that is not empty. Add the later leaves to `path`, none as wanted. */
+void audit_consistency_begin(const struct audit_tree *from, struct audit_consistency *out,
+                             struct audit_path *path);
+/* Completes a copy of what audit_consistency_begin wrote, for the larger tree that `path` has. */
+void audit_consistency_end(const struct audit_path *path, struct audit_consistency *proof);
+bool audit_consistency_holds(const struct audit_consistency *p, const uint8_t to_root[AUDIT_HASH]);
 
 #endif

@@ -111,6 +111,9 @@ static enum err stand_alone(struct audit_check *c, struct bytes line, const stru
 {
     uint8_t id[32];
     char core[2 * ID_SIZE + 1];
+    if (c->identity == NULL) {
+        return ERR_OK;
+    }
     (void)hex_from(bytes_of(s->core, ID_SIZE), core);
     if (!c->identity(c->arg, s->core, id)) {
         return say(c, s->count, "nobody here knows the core %s: give the heads of its cluster", core);

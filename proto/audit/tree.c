@@ -148,11 +148,11 @@ enum err audit_path_add(struct audit_path *p, const uint8_t leaf[AUDIT_HASH], bo
     return ERR_OK;
 }
 
-size_t audit_path_text(const struct audit_path *p, char *out, size_t size)
+/* Adds the steps from the peak that holds the record to the root. */
+static struct audit_path completed(const struct audit_path *p)
 {
     struct audit_path whole = *p;
     uint8_t rest[AUDIT_HASH];
-    char hex[2 * AUDIT_HASH + 1];
     assert(p->found);
     if (p->at + 1 < p->tree.used) {
         fold(&p->tree, p->at + 1, rest);
@@ -161,6 +161,13 @@ size_t audit_path_text(const struct audit_path *p, char *out, size_t size)
     for (unsigned i = p->at; i > 0; i--) {
         note_step(&whole, true, p->tree.node[i - 1]);
     }
+    return whole;
+}
+
+size_t audit_path_text(const struct audit_path *p, char *out, size_t size)
+{
+    const struct audit_path whole = completed(p);
+    char hex[2 * AUDIT_HASH + 1];
     size_t used = (size_t)snprintf(out, size, "{\"path\":[");
     for (unsigned i = 0; i < whole.steps && used < size; i++) {
         used += (size_t)snprintf(out + used, size - used, "%s\"%s%s\"", i == 0 ? "" : ",",
@@ -170,4 +177,64 @@ size_t audit_path_text(const struct audit_path *p, char *out, size_t size)
     used += used < size ? (size_t)snprintf(out + used, size - used, "]}") : 0;
     assert(used < size);
     return used;
+}
+
+/* -- consistency (RFC 9162, 2.1.4) ------------------------------------------------------------ */
+
+static bool is_power_of_two(uint64_t n)
+{
+    return (n & (n - 1)) == 0;
+}
+
+/* The proof is the old tree's last peak, unless that is its root, and this peak's path in the
+ * new tree. */
+void audit_consistency_begin(const struct audit_tree *from, struct audit_consistency *out,
+                             struct audit_path *path)
+{
+    assert(from->used > 0);
+    *path = (struct audit_path){ .tree = *from, .at = from->used - 1, .found = true };
+    *out = (struct audit_consistency){ .from = from->count };
+    audit_tree_root(from, out->from_root);
+    if (!is_power_of_two(from->count)) {
+        memcpy(out->hash[out->count++], from->node[path->at], AUDIT_HASH);
+    }
+}
+
+void audit_consistency_end(const struct audit_path *path, struct audit_consistency *proof)
+{
+    const struct audit_path whole = completed(path);
+    assert(path->tree.count > proof->from && whole.steps <= AUDIT_PEAKS);
+    proof->to = path->tree.count;
+    memcpy(proof->hash[proof->count], whole.hash, (size_t)whole.steps * AUDIT_HASH);
+    proof->count += whole.steps;
+}
+
+bool audit_consistency_holds(const struct audit_consistency *p, const uint8_t to_root[AUDIT_HASH])
+{
+    uint8_t older[AUDIT_HASH], newer[AUDIT_HASH];
+    if (p->from == 0 || p->from >= p->to || p->count == 0) {
+        return false;
+    }
+    uint64_t old_last = p->from - 1, new_last = p->to - 1;
+    unsigned next = is_power_of_two(p->from) ? 0 : 1;
+    memcpy(older, next == 0 ? p->from_root : p->hash[0], AUDIT_HASH);
+    memcpy(newer, older, AUDIT_HASH);
+    for (; old_last % 2 == 1; old_last /= 2) {
+        new_last /= 2;
+    }
+    for (; next < p->count && new_last > 0; next++) {
+        if (old_last % 2 == 1 || old_last == new_last) {
+            join(p->hash[next], older, older);
+            join(p->hash[next], newer, newer);
+            for (; old_last % 2 == 0 && old_last > 0; old_last /= 2) {
+                new_last /= 2;
+            }
+        } else {
+            join(newer, p->hash[next], newer);
+        }
+        old_last /= 2;
+        new_last /= 2;
+    }
+    return next == p->count && new_last == 0 && memcmp(older, p->from_root, AUDIT_HASH) == 0 &&
+           memcmp(newer, to_root, AUDIT_HASH) == 0;
 }

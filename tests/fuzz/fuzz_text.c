@@ -9,7 +9,7 @@
 
 #include "base/config.h"
 #include "base/crypt/x509.h"
-#include "proto/audit/audit.h"
+#include "proto/audit/order.h"
 #include "proto/envelope.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -70,20 +70,41 @@ static bool audit_identity(void *arg, const uint8_t core[ID_SIZE], uint8_t out[3
     return core[0] == 0 && ed25519_public(audit_key, out) == ERR_OK;
 }
 
-/* Whatever stands there is read to the first thing that is wrong. */
+static enum err audit_ordered(void *arg, const struct audit_check *run, struct bytes line)
+{
+    (void)arg, (void)run, (void)line;
+    return ERR_OK;
+}
+
+/* Whatever stands there is read to the first thing that is wrong: in order, and in any order or
+ * as a proof. */
 static void audit_log(struct bytes b)
 {
     static struct audit_check c;
-    enum err e = ERR_OK;
+    struct audit_order *o = NULL;
+    enum err e = ERR_OK, ordered = ERR_OK;
     audit_check_begin(&c, audit_identity, NULL);
-    while (b.size > 0 && e == ERR_OK) {
+    fuzz_must(audit_order_open(audit_identity, audit_ordered, NULL, &o) == ERR_OK, "memory");
+    while (b.size > 0 && (e == ERR_OK || ordered == ERR_OK)) {
         const uint8_t *end = memchr(b.data, '\n', b.size);
-        const size_t size = end == NULL ? b.size : (size_t)(end - b.data);
-        e = audit_check_line(&c, bytes_of(b.data, size));
-        b = bytes_of(b.data + size + (end != NULL), b.size - size - (end != NULL));
+        const struct bytes line = bytes_of(b.data, end == NULL ? b.size : (size_t)(end - b.data));
+        e = e == ERR_OK ? audit_check_line(&c, line) : e;
+        ordered = ordered == ERR_OK ? audit_order_line(o, line, b.size % 2 == 0) : ordered;
+        b = bytes_of(b.data + line.size + (end != NULL), b.size - line.size - (end != NULL));
     }
     e = e == ERR_OK ? audit_check_end(&c) : e;
     fuzz_must(e == ERR_OK || c.said[0] != '\0', "what is wrong is said");
+    ordered = ordered == ERR_OK ? audit_order_end(o) : ordered;
+    fuzz_must(ordered == ERR_OK || audit_order_result(o)->said[0] != '\0', "in any order, too");
+    audit_order_close(o);
+}
+
+static void audit_date(const char *text)
+{
+    char once[24], twice[24];
+    if (audit_time_read(text, once) == ERR_OK) {
+        fuzz_must(audit_time_read(once, twice) == ERR_OK && strcmp(once, twice) == 0, "a date");
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -97,6 +118,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         token(text);
     } else if (which == 1) {
         words(text);
+        audit_date(text);
     } else if (which == 2) {
         config(b);
     } else if (which == 4) {
@@ -163,4 +185,8 @@ void fuzz_seeds(void)
     fuzz_seed("config", bytes_of_text("\2[one]\ntext = a # b\nnumber = 7\n[two]\nflag = yes\nlist = x\nlist = y\n"));
     seed_certificate();
     seed_audit();
+    fuzz_seed("date", bytes_of_text("\0012026-12-01T10:15:02.5+01:00"));
+#define HASH "\"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\""
+    fuzz_seed("consistency", bytes_of_text("\4{\"consistency\":[" HASH "],\"from_root\":" HASH
+                                           ",\"from\":1,\"to\":2}\n"));
 }

@@ -57,3 +57,64 @@ Test(heads, are_of_members_and_whole, .timeout = 60)
     HEAD("log", 1, 5);
     SAY(ERR_REFUSED);
 }
+
+/* Returns how many heads the cluster's row keeps, and the one at this index. */
+static size_t kept(struct keyring_fixture *f, size_t index, struct audit_kept *out)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    cr_assert_eq(query_cluster(v, &row), ERR_OK);
+    const size_t count = row->audit_kept.len / sizeof *out;
+    if (index < count) {
+        memcpy(out, row->audit_kept.data + index * sizeof *out, sizeof *out);
+    }
+    return count;
+}
+
+static void raise_to_5(struct keyring_fixture *f)
+{
+    sample_cluster_raise(&f->command, &f->sample, 5, 3);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+Test(heads, of_a_removed_member_are_kept_from_version_5, .timeout = 60)
+{
+    for (unsigned raised = 0; raised < 2; raised++) {
+        F;
+        struct audit_kept head;
+        uint8_t id[ID_SIZE];
+        fixture_keyring(&f, 0);
+        if (raised == 1) {
+            raise_to_5(&f);
+        }
+        sample_audit_head(&f.command, &f.sample, 3, "log", 0, 5);
+        SAY(ERR_OK);
+        sample_roster_put(&f.command, &f.sample, 4, 3, 4, 0);
+        SAY(ERR_OK);
+        cr_assert_eq(kept(&f, 0, &head), raised);
+        sample_id(id, 'M', 3);
+        cr_expect(raised == 0 || (get_u64(head.count) == 5 && memcmp(head.core, id, ID_SIZE) == 0));
+    }
+}
+
+Test(heads, of_earlier_logs_are_kept_and_push_out_only_their_own, .timeout = 60)
+{
+    F;
+    struct audit_kept head;
+    char name[8];
+    fixture_keyring(&f, 0);
+    raise_to_5(&f);
+    sample_audit_head(&f.command, &f.sample, 3, "log", 0, 50);
+    SAY(ERR_OK);
+    sample_roster_put(&f.command, &f.sample, 4, 3, 4, 0);
+    SAY(ERR_OK);
+    for (unsigned i = 1; i <= LIMIT_AUDIT_KEPT_CORE + 4; i++) {
+        (void)snprintf(name, sizeof name, "%c", 'A' + i);
+        HEAD(name, 0, i);
+        SAY(ERR_OK);
+    }
+    cr_expect_eq(kept(&f, 0, &head), 1 + LIMIT_AUDIT_KEPT_CORE);
+    cr_expect_eq(get_u64(head.count), 50);
+    (void)kept(&f, 1, &head);
+    cr_expect_eq(get_u64(head.count), 3, "the member's row has the last two, and two are gone");
+}

@@ -81,6 +81,94 @@ Test(proto_audit, a_tree_goes_on_by_what_was_added_and_by_nothing_else)
     }
 }
 
+/* SUBPROOF(m, D[a:b], whole) as the RFC defines it. */
+static void subproof(unsigned m, unsigned a, unsigned b, bool whole, struct audit_consistency *out)
+{
+    unsigned k = 1;
+    if (m == b - a) {
+        if (!whole) {
+            tree_hash(a, b, out->hash[out->count++]);
+        }
+        return;
+    }
+    while (2 * k < b - a) {
+        k *= 2;
+    }
+    if (m <= k) {
+        subproof(m, a, a + k, whole, out);
+        tree_hash(a + k, b, out->hash[out->count++]);
+    } else {
+        subproof(m - k, a + k, b, false, out);
+        tree_hash(a, a + k, out->hash[out->count++]);
+    }
+}
+
+static void expect_only_this_proof(struct audit_consistency p, uint8_t root[AUDIT_HASH])
+{
+    cr_assert(audit_consistency_holds(&p, root));
+    for (unsigned i = 0; i < p.count + 2; i++) {
+        uint8_t *hash = i < p.count ? p.hash[i] : i == p.count ? p.from_root : root;
+        hash[0] ^= 1;
+        cr_assert_not(audit_consistency_holds(&p, root));
+        hash[0] ^= 1;
+    }
+    p.count++;
+    cr_assert_not(audit_consistency_holds(&p, root));
+    p.count -= 2;
+    cr_assert_not(audit_consistency_holds(&p, root));
+}
+
+Test(proto_audit, consistency_proofs_are_those_of_the_rfc)
+{
+    for (unsigned m = 1; m < 35; m++) {
+        struct audit_tree older;
+        struct audit_consistency begun;
+        struct audit_path path;
+        uint8_t hash[AUDIT_HASH];
+        fill(&older, 0, m);
+        audit_consistency_begin(&older, &begun, &path);
+        for (unsigned n = m + 1; n <= 35; n++) {
+            struct audit_consistency made = begun, known = { .count = 0 };
+            leaf_of(n - 1, hash);
+            cr_assert_eq(audit_path_add(&path, hash, false), ERR_OK);
+            audit_consistency_end(&path, &made);
+            subproof(m, 0, n, true, &known);
+            cr_assert_eq(made.count, known.count, "%u to %u", m, n);
+            cr_assert_arr_eq(made.hash, known.hash, (size_t)known.count * AUDIT_HASH);
+            tree_hash(0, n, hash);
+            expect_only_this_proof(made, hash);
+        }
+    }
+}
+
+Test(proto_audit, dates_are_read_or_refused)
+{
+    static const char *const good[][2] = {
+        { "2026", "2026-01-01T00:00:00Z" },
+        { "2026-12", "2026-12-01T00:00:00Z" },
+        { "2028-02-29", "2028-02-29T00:00:00Z" },
+        { "2026-12-01T10", "2026-12-01T10:00:00Z" },
+        { "2026-12-01 10:15", "2026-12-01T10:15:00Z" },
+        { "2026-12-01t10:15:02.5z", "2026-12-01T10:15:02Z" },
+        { "2026-12-01T00:30:00+01:00", "2026-11-30T23:30:00Z" },
+        { "2026-12-01T10:00-0530", "2026-12-01T15:30:00Z" },
+        { "1900", "1970-01-01T00:00:00Z" },
+        { "9999-12-31T23:59:59-01", "9999-12-31T23:59:59Z" },
+    };
+    static const char *const bad[] = { "", "yesterday", "26-12-01", "01.12.2026", "2026-1-1",
+                                       "2026-13", "2026-02-29", "2026-12-00", "20261201",
+                                       "2026-12-01T24", "2026-12-01T10:60", "2026-12-01T",
+                                       "2026-12-01T10+25", "2026-12-01T10:15 CET", "1796000000" };
+    char out[24];
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+        cr_assert_eq(audit_time_read(good[i][0], out), ERR_OK, "%s", good[i][0]);
+        cr_expect_str_eq(out, good[i][1]);
+    }
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        cr_expect_eq(audit_time_read(bad[i], out), ERR_USAGE, "%s", bad[i]);
+    }
+}
+
 Test(proto_audit, peaks_are_as_many_as_the_count_has_bits)
 {
     struct audit_tree t, back;

@@ -50,7 +50,7 @@ static void end_import(struct import *im)
 
 /* -- the file ----------------------------------------------------------------------------- */
 
-static enum err read_secret(struct shell *s, const char *path, struct secret *out)
+enum err key_file_read(struct shell *s, const char *path, struct secret *out)
 {
     const bool standard = strcmp(path, "-") == 0;
     const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
@@ -69,7 +69,7 @@ static enum err read_secret(struct shell *s, const char *path, struct secret *ou
     return out->size <= KEY_FILE_MAX ? ERR_OK : shell_say(s, ERR_TOO_LARGE, "%s: larger than %u bytes: no file of keys", path, KEY_FILE_MAX);
 }
 
-static enum err ask_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
+enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
 {
     struct shell *s = arg;
     PASSWORD_SCOPED p = { .size = 0 };
@@ -84,8 +84,8 @@ static enum err read_content(struct import *im)
 {
     struct shell *s = im->s;
     const char *path = s->argument[1];
-    TRY(read_secret(s, path, &im->file));
-    const enum err e = x509_keyfile_read(secret_bytes(&im->file), ask_password, s, &im->content);
+    TRY(key_file_read(s, path, &im->file));
+    const enum err e = x509_keyfile_read(secret_bytes(&im->file), key_file_password, s, &im->content);
     if (e == ERR_OK || shell_said()[0] != '\0') {
         return e;
     }
@@ -267,7 +267,7 @@ static bool from_hex(struct secret *text, size_t size)
 static enum err read_sized(struct import *im, size_t size)
 {
     struct shell *s = im->s;
-    TRY(read_secret(s, s->argument[1], &im->file));
+    TRY(key_file_read(s, s->argument[1], &im->file));
     if (im->file.size != size && !from_hex(&im->file, size)) {
         return shell_say(s, ERR_DATA_INVALID, "%s: has neither %zu bytes nor as many in hex, as --type says", s->argument[1], size);
     }

@@ -5,102 +5,290 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/file.h"
 #include "client/base/pb.h"
 #include "client/shell/parts.h"
+#include "client/shell/verb/audit_heads.h"
 
 #define PIECE 65536u
-#define HEADS_FILE 1048576u
+#define END_OF_FILE bytes_of("", 0)
 
-typedef enum err (*piece_cb)(void *arg, struct bytes piece);
+/* -- encrypted files -------------------------------------------------------------------------- */
 
-/* -- files -------------------------------------------------------------------------------- */
-
-static enum err each_of_file(struct shell *s, const char *path, piece_cb cb, void *arg)
+enum err audit_source_key(struct shell *s, const char *path, bool is_private,
+                          struct keyfile_objects *out)
 {
-    static uint8_t piece[PIECE];
-    const bool standard = strcmp(path, "-") == 0;
-    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    enum err e = fd < 0 ? shell_say(s, ERR_USAGE, "%s: %s", path, strerror(errno)) : ERR_OK;
-    ssize_t n = 1;
-    while (e == ERR_OK && n > 0) {
-        n = read(fd, piece, sizeof piece);
-        e = n < 0 && errno != EINTR ? shell_say(s, ERR_USAGE, "%s: %s", path, strerror(errno))
-            : n > 0                 ? cb(arg, bytes_of(piece, (size_t)n))
-                                    : ERR_OK;
-        n = n < 0 ? 1 : n;
+    SECRET_SCOPED file = { 0 };
+    TRY(key_file_read(s, path, &file));
+    const enum err e = cms_key_load(secret_bytes(&file), is_private, key_file_password, s, out);
+    if (e == ERR_PIN_INCORRECT) {
+        return shell_say(s, e, "%s: the password does not open this key", path);
     }
-    if (fd >= 0 && !standard) {
-        (void)close(fd);
+    if (e == ERR_DATA_INVALID || e == ERR_ALGORITHM) {
+        return shell_say(s, ERR_DATA_INVALID, "%s has no usable %s: audit exports need RSA (2048 "
+                         "bits or more) or EC on a NIST curve", path,
+                         is_private ? "private key" : "certificate or public key");
     }
     return e;
 }
 
-static int is_log(const struct dirent *entry)
+void audit_source_drop(struct audit_source *from)
 {
-    const size_t size = strlen(entry->d_name);
-    return size > 4 && strcmp(entry->d_name + size - 4, ".log") == 0 && entry->d_name[0] != '.';
+    cms_key_drop(&from->key);
 }
 
-static enum err each_of_folder(struct shell *s, const char *folder, piece_cb cb, void *arg)
+struct relay {
+    audit_chunk_cb cb;
+    void *arg;
+};
+
+static enum err pass_on(void *arg, struct bytes plain)
+{
+    const struct relay *to = arg;
+    for (size_t at = 0; at < plain.size; at += PIECE) {
+        const size_t left = plain.size - at;
+        TRY(to->cb(to->arg, bytes_of(plain.data + at, left < PIECE ? left : PIECE)));
+    }
+    return ERR_OK;
+}
+
+static enum err decrypt(struct audit_source *from, const char *path, int fd, struct bytes start,
+                        struct relay *to)
+{
+    struct shell *s = from->s;
+    const size_t most = LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* with its framing */
+    BUF_SCOPED message = { 0 };
+    if (s->options.decrypt_key == NULL) {
+        return shell_say(s, ERR_USAGE, "%s is encrypted: give the private key with --decrypt-key",
+                         path);
+    }
+    if (from->key.key == NULL) {
+        TRY(audit_source_key(s, s->options.decrypt_key, true, &from->key));
+    }
+    TRY(buf_append(&message, start, most));
+    TRY(buf_read(&message, fd, most));
+    const enum err e = cms_decrypt(&from->key, &message, pass_on, to);
+    return e != ERR_BAD_TAG ? e
+                            : shell_say(s, ERR_DATA_INVALID, "cannot decrypt %s: it is for another "
+                                        "key, or it was changed or cut", path);
+}
+
+/* -- files ------------------------------------------------------------------------------------ */
+
+static enum err copy_open_file(struct audit_source *from, const char *path, int fd,
+                               struct relay *to)
+{
+    static uint8_t piece[PIECE];
+    size_t size = PIECE;
+    for (bool first = true; size == PIECE; first = false) {
+        if (file_read(fd, piece, PIECE, &size) != ERR_OK) {
+            return shell_say(from->s, ERR_USAGE, "%s: %s", path, strerror(errno));
+        }
+        if (first && cms_is_encrypted(bytes_of(piece, size))) {
+            return decrypt(from, path, fd, bytes_of(piece, size), to);
+        }
+        TRY(pass_on(to, bytes_of(piece, size)));
+    }
+    return ERR_OK;
+}
+
+static enum err copy_file(struct audit_source *from, const char *path, struct relay *to)
+{
+    const bool standard = strcmp(path, "-") == 0;
+    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return shell_say(from->s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    const enum err e = copy_open_file(from, path, fd, to);
+    if (!standard) {
+        (void)close(fd);
+    }
+    return e == ERR_OK ? to->cb(to->arg, END_OF_FILE) : e;
+}
+
+/* -- directories ------------------------------------------------------------------------------ */
+
+static int is_log(const struct dirent *entry)
+{
+    const char *dot = strrchr(entry->d_name, '.');
+    return dot != NULL && entry->d_name[0] != '.' &&
+           (strcmp(dot, ".log") == 0 || strcmp(dot, ".cms") == 0);
+}
+
+/* File names hold the time of a clock that may have been wrong, so files are read by log and by
+ * the number of their first seal. Logs keep the order of their first file's name. */
+struct place {
+    size_t by_name, log_rank;
+    uint64_t seal;
+    uint8_t log[ID_SIZE];
+};
+
+static void read_place(const char *path, struct place *out)
+{
+    static uint8_t start[PIECE];
+    struct audit_seal seal;
+    size_t size = 0;
+    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    size = file_read(fd, start, sizeof start, &size) == ERR_OK ? size : 0;
+    (void)close(fd);
+    const uint8_t *begin = memmem(start, size, "{\"seal\":", 8);
+    const uint8_t *end = begin == NULL ? NULL : memchr(begin, '}', size - (size_t)(begin - start));
+    if (end != NULL &&
+        audit_seal_read(bytes_of(begin, (size_t)(end + 1 - begin)), &seal) == ERR_OK) {
+        out->seal = seal.number;
+        memcpy(out->log, seal.log, ID_SIZE);
+    }
+}
+
+static int by_place(const void *a, const void *b)
+{
+    const struct place *x = a, *y = b;
+    if (x->log_rank != y->log_rank) {
+        return x->log_rank < y->log_rank ? -1 : 1;
+    }
+    if (x->seal != y->seal) {
+        return x->seal < y->seal ? -1 : 1;
+    }
+    return (x->by_name > y->by_name) - (x->by_name < y->by_name);
+}
+
+static enum err copy_entries(struct audit_source *from, struct dirent *const *entry, size_t count,
+                             struct relay *to)
+{
+    char path[SHELL_PATH + 256];
+    struct place *place = calloc(count, sizeof *place);
+    enum err e = ERR_OK;
+    if (place == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < count; i++) {
+        place[i] = place[i == 0 ? 0 : i - 1]; /* a file without a seal follows the one before */
+        (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[i]->d_name);
+        read_place(path, &place[i]);
+        size_t same = i;
+        while (same > 0 && memcmp(place[same - 1].log, place[i].log, ID_SIZE) != 0) {
+            same--;
+        }
+        place[i].by_name = i;
+        place[i].log_rank = same > 0 ? place[same - 1].log_rank : i;
+    }
+    qsort(place, count, sizeof *place, by_place);
+    for (size_t i = 0; i < count && e == ERR_OK; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[place[i].by_name]->d_name);
+        e = copy_file(from, path, to);
+    }
+    free(place);
+    return e;
+}
+
+static enum err copy_directory(struct audit_source *from, struct relay *to)
 {
     struct dirent **entry = NULL;
-    char path[4096];
-    const int count = scandir(folder, &entry, is_log, alphasort);
-    enum err e = count > 0 ? ERR_OK : shell_say(s, ERR_NOTFOUND, "%s: no file of an audit log (*.log) is there", folder);
+    const int count = scandir(from->in, &entry, is_log, alphasort);
+    const enum err e = count > 0 ? copy_entries(from, entry, (size_t)count, to)
+                                 : shell_say(from->s, ERR_NOTFOUND,
+                                             "%s: no file of an audit log (*.log) is there",
+                                             from->in);
     for (int i = 0; i < count; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", folder, entry[i]->d_name);
-        e = e == ERR_OK ? each_of_file(s, path, cb, arg) : e;
         free(entry[i]);
     }
     free(entry);
     return e;
 }
 
-/* -- the member ------------------------------------------------------------------------------ */
+/* -- members ---------------------------------------------------------------------------------- */
 
-static enum err each_of_member(struct shell *s, piece_cb cb, void *arg)
+static enum err ask_chunk(struct audit_source *from, const char *file, const char *offset,
+                          struct shell_reply *r)
+{
+    struct shell_ask ask = { .verb = verb_admin("audit read") };
+    if (from->member != NULL) {
+        ask.extra[ask.extra_count++] = (struct shell_extra){ "member", { NULL, 0 }, from->member };
+    }
+    if (file[0] != '\0') {
+        ask.extra[ask.extra_count++] = (struct shell_extra){ "file", { NULL, 0 }, file };
+        ask.extra[ask.extra_count++] = (struct shell_extra){ "offset", { NULL, 0 }, offset };
+    }
+    const enum err e = admin_verb_ask(from->s, &ask, r);
+    from->unread = e != ERR_OK && e != ERR_ROLE;
+    TRY(e);
+    const Ringkeep__AdminField *name = admin_door_field(r, "member");
+    if (name != NULL && name->text != NULL) {
+        (void)snprintf(from->answered, sizeof from->answered, "%s", name->text);
+    } else if (from->member != NULL) { /* an older release ignores the argument */
+        return admin_door_lacks(from->s, "member");
+    }
+    return ERR_OK;
+}
+
+static enum err copy_member(struct audit_source *from, const struct relay *to)
 {
     char file[256] = "", offset[24] = "0";
-    for (;;) {
+    do {
         REPLY_SCOPED r = { 0 };
-        struct shell_ask ask = { .verb = verb_admin("audit read"), .extra_count = file[0] == '\0' ? 0 : 2 };
-        ask.extra[0] = (struct shell_extra){ "file", { NULL, 0 }, file };
-        ask.extra[1] = (struct shell_extra){ "offset", { NULL, 0 }, offset };
-        TRY(admin_verb_ask(s, &ask, &r));
+        TRY(ask_chunk(from, file, offset, &r));
         const Ringkeep__AdminField *next = admin_door_field(&r, "file");
         const Ringkeep__AdminField *at = admin_door_field(&r, "offset");
         const Ringkeep__AdminField *text = admin_door_field(&r, "text");
         if (next == NULL || next->text == NULL || at == NULL || text == NULL || !text->has_data) {
-            return shell_say(s, ERR_PROTOCOL, "the member's answer lacks a piece of the audit log");
+            return shell_say(from->s, ERR_PROTOCOL,
+                             "the member's answer lacks a piece of the audit log");
         }
-        TRY(text->data.len > 0 ? cb(arg, client_pb_bytes(text->data)) : ERR_OK);
-        if (next->text[0] == '\0') {
-            return ERR_OK;
-        }
+        TRY(to->cb(to->arg, text->data.len > 0 ? client_pb_bytes(text->data) : END_OF_FILE));
         (void)snprintf(file, sizeof file, "%s", next->text);
         (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->number);
-    }
+    } while (file[0] != '\0');
+    return ERR_OK;
 }
 
-enum err audit_source_copy(struct shell *s, piece_cb cb, void *arg)
+enum err audit_source_copy(struct audit_source *from, audit_chunk_cb cb, void *arg)
 {
+    struct relay to = { cb, arg };
     struct stat st;
-    const char *in = s->options.in;
-    if (in == NULL) {
-        return each_of_member(s, cb, arg);
+    from->unread = false;
+    if (from->in == NULL) {
+        return copy_member(from, &to);
     }
-    return stat(in, &st) == 0 && S_ISDIR(st.st_mode) ? each_of_folder(s, in, cb, arg)
-                                                     : each_of_file(s, in, cb, arg);
+    return stat(from->in, &st) == 0 && S_ISDIR(st.st_mode) ? copy_directory(from, &to)
+                                                           : copy_file(from, from->in, &to);
 }
 
-/* -- lines -------------------------------------------------------------------------------------- */
+enum err audit_source_members(struct audit_source *from, enum err (*cb)(void *arg), void *arg)
+{
+    AUDIT_HEADS_SCOPED *heads = NULL;
+    char silent[LIMIT_MEMBERS * (LIMIT_NAME + 2) + 1] = "";
+    size_t used = 0;
+    TRY(audit_heads_ask(from->s, false, &heads));
+    for (size_t i = 0; i < heads->count; i++) {
+        if (!audit_head_is_current(&heads->row[i])) {
+            continue;
+        }
+        from->member = heads->row[i].member;
+        from->unread = false;
+        const enum err e = cb(arg);
+        from->member = NULL;
+        TRY(from->unread ? ERR_OK : e);
+        if (from->unread && used < sizeof silent) {
+            used += (size_t)snprintf(silent + used, sizeof silent - used, "%s%s",
+                                     used == 0 ? "" : ", ", heads->row[i].member);
+        }
+    }
+    from->unread = used > 0;
+    return used == 0 ? ERR_OK
+                     : shell_say(from->s, ERR_UNREACHABLE, "the result is incomplete; these "
+                                 "members did not answer with their audit log: %s", silent);
+}
+
+/* -- lines ------------------------------------------------------------------------------------ */
 
 struct splitter {
     struct shell *s;
@@ -116,102 +304,56 @@ static enum err give_line(struct splitter *p, struct bytes line)
     while (line.size > 0 && (line.data[line.size - 1] == '\r' || line.data[line.size - 1] == ' ')) {
         line.size--;
     }
-    if (line.size >= 2 && (line.data[0] == 0xff || line.data[0] == 0xfe) && line.data[0] != line.data[1]) {
-        return shell_say(p->s, ERR_DATA_INVALID, "the audit log was saved as UTF-16: save it as UTF-8, or take the file as it was");
+    if (line.size >= 2 && line.data[0] >= 0xfe && (line.data[0] ^ line.data[1]) == 1) {
+        return shell_say(p->s, ERR_DATA_INVALID, "the audit log was saved as UTF-16: save it as "
+                                                 "UTF-8, or take the file as it was");
     }
     if (begin == NULL) {
-        return line.size == 0 ? ERR_OK : p->cb(p->arg, line);
+        return line.size == 0 ? ERR_OK : p->cb(p->arg, line, false);
     }
-    return p->cb(p->arg, bytes_of(begin, line.size - (size_t)(begin - line.data)));
+    const size_t header = (size_t)(begin - line.data);
+    return p->cb(p->arg, bytes_of(begin, line.size - header), header > 0);
 }
 
-static enum err take_piece(void *arg, struct bytes piece)
+static enum err give_rest(struct splitter *p)
 {
-    struct splitter *p = arg;
-    const uint8_t *end;
-    while (piece.size > 0 && (end = memchr(piece.data, '\n', piece.size)) != NULL) {
-        const size_t size = (size_t)(end - piece.data);
-        const struct bytes line = bytes_of(piece.data, size);
-        TRY(p->rest.size > 0 ? buf_append(&p->rest, line, PIECE) : ERR_OK);
-        TRY(give_line(p, p->rest.size > 0 ? buf_bytes(&p->rest) : line));
-        buf_clear(&p->rest);
-        piece = bytes_of(end + 1, piece.size - size - 1);
-    }
-    const enum err e = buf_append(&p->rest, piece, PIECE);
-    return e == ERR_TOO_LARGE ? shell_say(p->s, ERR_DATA_INVALID, "this is no audit log: it has a line of more than 64 KiB") : e;
-}
-
-enum err audit_source_each(struct shell *s, audit_line_cb cb, void *arg)
-{
-    struct splitter p = { s, cb, arg, { 0 } };
-    enum err e = audit_source_copy(s, take_piece, &p);
-    e = e == ERR_OK && p.rest.size > 0 ? give_line(&p, buf_bytes(&p.rest)) : e;
-    buf_drop(&p.rest);
-    return e == ERR_CANCELLED ? ERR_OK : e;
-}
-
-/* -- heads ------------------------------------------------------------------------------------------ */
-
-static void take_field(struct audit_known_head *h, const char *name, const char *text, uint64_t number)
-{
-    const struct {
-        const char *name;
-        uint8_t *to;
-        size_t size;
-    } ids[] = { { "core", h->core, ID_SIZE }, { "identity", h->identity, 32 }, { "log", h->log, ID_SIZE }, { "root", h->root, AUDIT_HASH } };
-    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++) {
-        if (strcmp(name, ids[i].name) == 0 && text != NULL && hex_to(text, ids[i].to, ids[i].size) == ERR_OK) {
-            h->has_log = h->has_log || i == 3;
-        }
-    }
-    if (strcmp(name, "member") == 0 && text != NULL) {
-        (void)snprintf(h->member, sizeof h->member, "%s", text);
-    }
-    h->count = strcmp(name, "count") == 0 ? number : h->count;
-}
-
-static struct audit_known_head *add_head(struct audit_known_heads *out)
-{
-    const size_t most = sizeof out->row / sizeof out->row[0];
-    return out->count < most ? &out->row[out->count++] : NULL;
-}
-
-static enum err heads_of_member(struct shell *s, struct audit_known_heads *out)
-{
-    REPLY_SCOPED r = { 0 };
-    const struct shell_ask ask = { .verb = verb_admin("audit heads") };
-    TRY(admin_verb_ask(s, &ask, &r));
-    for (size_t i = 0; i < r.reply->n_rows; i++) {
-        struct audit_known_head *h = add_head(out);
-        for (size_t f = 0; h != NULL && f < r.reply->rows[i]->n_fields; f++) {
-            const Ringkeep__AdminField *field = r.reply->rows[i]->fields[f];
-            take_field(h, field->name, field->text, field->number);
-        }
-    }
+    TRY(p->rest.size > 0 ? give_line(p, buf_bytes(&p->rest)) : ERR_OK);
+    buf_clear(&p->rest);
     return ERR_OK;
 }
 
-enum err audit_heads_read(struct shell *s, struct audit_known_heads *out)
+static enum err keep(struct splitter *p, struct bytes part)
 {
-    BUF_SCOPED text = { 0 };
-    const char *path = s->options.heads, *name;
-    json_t *row, *value;
-    size_t i;
-    memset(out, 0, sizeof *out);
-    if (path == NULL) {
-        return heads_of_member(s, out);
+    const enum err e = buf_append(&p->rest, part, PIECE);
+    return e != ERR_TOO_LARGE ? e
+                              : shell_say(p->s, ERR_DATA_INVALID, "this is no audit log: "
+                                          "it has a line of more than 64 KiB");
+}
+
+static enum err take_chunk(void *arg, struct bytes chunk)
+{
+    struct splitter *p = arg;
+    const uint8_t *end;
+    if (chunk.size == 0) {
+        /* A last line may lack its end; a line that is incomplete continues in the next file. */
+        const bool complete = p->rest.size > 0 && p->rest.data[p->rest.size - 1] == '}';
+        TRY(complete ? give_rest(p) : ERR_OK);
+        return p->cb(p->arg, END_OF_FILE, false);
     }
-    TRY(shell_file_text(s, path, HEADS_FILE, &text));
-    json_t *all = json_loadb((const char *)text.data, text.size, 0, NULL);
-    json_array_foreach(json_object_get(all, "rows"), i, row) {
-        struct audit_known_head *h = add_head(out);
-        json_object_foreach(row, name, value) {
-            if (h != NULL) {
-                take_field(h, name, json_string_value(value), (uint64_t)json_integer_value(value));
-            }
-        }
+    while (chunk.size > 0 && (end = memchr(chunk.data, '\n', chunk.size)) != NULL) {
+        const struct bytes line = bytes_of(chunk.data, (size_t)(end - chunk.data));
+        TRY(p->rest.size > 0 ? keep(p, line) : give_line(p, line));
+        TRY(give_rest(p));
+        chunk = bytes_of(end + 1, chunk.size - line.size - 1);
     }
-    json_decref(all);
-    return out->count > 0 ? ERR_OK
-                          : shell_say(s, ERR_DATA_INVALID, "%s: not what 'ringkeep audit heads --json' writes", path);
+    return keep(p, chunk);
+}
+
+enum err audit_source_each(struct audit_source *from, audit_line_cb cb, void *arg)
+{
+    struct splitter p = { from->s, cb, arg, { 0 } };
+    enum err e = audit_source_copy(from, take_chunk, &p);
+    e = e == ERR_OK ? give_rest(&p) : e;
+    buf_drop(&p.rest);
+    return e == ERR_CANCELLED && !from->unread ? ERR_OK : e;
 }

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Encryption of files to a public key: CMS AuthEnvelopedData (RFC 5083) with AES-256-GCM, and
+ * RSA-OAEP or ECDH for the content key. `openssl cms -decrypt -inform DER` opens them. For the
+ * command line only. One thread. */
+#ifndef RINGKEEP_BASE_CRYPT_CMS_H
+#define RINGKEEP_BASE_CRYPT_CMS_H
+
+#include <stdio.h>
+
+#include "base/crypt/x509_keyfile.h"
+
+/* Loads a private key, or a certificate or public key to encrypt to. ERR_DATA_INVALID: the file
+ * has none; ERR_ALGORITHM: it is neither RSA of 2048 bits or more nor EC; ERR_PIN_INCORRECT. */
+enum err cms_key_load(struct bytes file, bool is_private, keyfile_password_cb ask, void *arg,
+                      struct keyfile_objects *out) MUST_USE;
+void cms_key_drop(struct keyfile_objects *key);
+
+/* Encrypts as a stream, in constant memory. ERR_IO, ERR_CRYPTO. */
+struct cms_writer;
+enum err cms_writer_open(const struct keyfile_objects *to, FILE *file, struct cms_writer **out)
+    MUST_USE;
+enum err cms_writer_put(struct cms_writer *w, struct bytes plain) MUST_USE;
+/* Writes the authentication tag; without it nobody can open the file. */
+enum err cms_writer_finish(struct cms_writer *w) MUST_USE;
+void cms_writer_close(struct cms_writer *w); /* NULL is fine */
+
+/* Do these first bytes of a file announce such a message? */
+bool cms_is_encrypted(struct bytes start);
+/* Gives cb the plaintext only after all of it is authenticated. Drops `message` on the way, to
+ * halve the memory needed. ERR_BAD_TAG: the key is wrong or the message is damaged. */
+enum err cms_decrypt(const struct keyfile_objects *key, struct buf *message,
+                     enum err (*cb)(void *arg, struct bytes plain), void *arg) MUST_USE;
+
+#endif

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Carries a query from one member's daemon to another's, and the answer back (query.h). On both
+ * sides it crosses between the callers' loop and the cluster's. */
+#include "cluster/query.h"
+
+#include <stdlib.h>
+
+#include "cluster/outside.h"
+#include "peer.pb-c.h"
+
+#define QUERY_FROM 5u /* the command version whose members know PeerQuery */
+
+struct query {
+    struct letter letter;
+    struct cluster *c;
+    struct buf query, answer;
+    enum err error;
+    /* At the member that asks: */
+    uint64_t raft_id;
+    unsigned timeout_ms;
+    bool from_outside;
+    cluster_answer_cb cb;
+    void *arg;
+    /* At the member that answers: */
+    struct guest *guest;
+    uint64_t request;
+};
+
+static void query_free(struct query *q)
+{
+    buf_drop(&q->query);
+    buf_drop(&q->answer);
+    free(q);
+}
+
+static struct query *query_new(struct cluster *c, struct bytes query)
+{
+    struct query *q = calloc(1, sizeof *q);
+    if (q == NULL || buf_append(&q->query, query, LIMIT_FRAME_ADMIN) != ERR_OK) {
+        free(q);
+        return NULL;
+    }
+    q->c = c;
+    return q;
+}
+
+/* -- answering -------------------------------------------------------------------------------- */
+
+static void send_answer(struct letter *l)
+{
+    struct query *q = (struct query *)(void *)l;
+    Ringkeep__PeerReply reply = RINGKEEP__PEER_REPLY__INIT;
+    reply.error = (uint32_t)q->error;
+    reply.has_answer = q->error == ERR_OK;
+    reply.answer = (ProtobufCBinaryData){ q->answer.size, q->answer.data };
+    if (q->guest->link != NULL) {
+        cluster_reply(q->guest->link, FRAME_PEER_QUERY, q->request, &reply);
+    }
+    guest_release(q->guest);
+    query_free(q);
+}
+
+/* Runs on the callers' loop; after the stop there is no other. */
+static void serve(struct letter *l)
+{
+    struct query *q = (struct query *)(void *)l;
+    struct outside *outside = q->c->outside;
+    const struct cluster_options *o = outside != NULL ? &outside->theirs : &q->c->o;
+    q->error = o->on_query == NULL ? ERR_UNSUPPORTED
+                                   : o->on_query(o->arg, buf_bytes(&q->query), &q->answer);
+    q->letter.open = send_answer;
+    if (outside != NULL && outside->running) {
+        mailbox_put(&outside->in, &q->letter);
+    } else {
+        send_answer(&q->letter);
+    }
+}
+
+void query_frame(struct guest *g, const struct frame *f)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    void *message = NULL;
+    if (message_unpack(&ringkeep__peer_query__descriptor, f->payload, &arena, &message) != ERR_OK) {
+        link_end(g->link, ERR_MALFORMED, "a query that cannot be parsed");
+        return;
+    }
+    const Ringkeep__PeerQuery *m = message;
+    struct query *q =
+        g->holds < LIMIT_PROPOSALS ? query_new(g->c, bytes_of(m->query.data, m->query.len)) : NULL;
+    if (q == NULL) {
+        cluster_answer(g->link, f->type, f->request, ERR_BUSY, NULL);
+        return;
+    }
+    guest_hold(g);
+    q->guest = g;
+    q->request = f->request;
+    q->letter.open = serve;
+    if (g->c->outside != NULL) {
+        outside_say(g->c, &q->letter);
+    } else {
+        serve(&q->letter);
+    }
+}
+
+/* -- asking ----------------------------------------------------------------------------------- */
+
+static void deliver(struct letter *l)
+{
+    struct query *q = (struct query *)(void *)l;
+    q->cb(q->arg, q->error, buf_bytes(&q->answer));
+    query_free(q);
+}
+
+static void finish(struct query *q, enum err e)
+{
+    q->error = e;
+    q->letter.open = deliver;
+    if (q->from_outside) {
+        outside_say(q->c, &q->letter);
+    } else {
+        deliver(&q->letter);
+    }
+}
+
+static void on_reply(void *arg, enum err e, const void *reply)
+{
+    struct query *q = arg;
+    const Ringkeep__PeerReply *r = reply;
+    e = e == ERR_OK ? err_from_wire(r->error) : ERR_UNREACHABLE;
+    if (e == ERR_OK) {
+        e = buf_append(&q->answer, bytes_of(r->answer.data, r->answer.len), LIMIT_FRAME_PEER);
+    }
+    finish(q, e);
+}
+
+static enum err send_query(struct query *q)
+{
+    Ringkeep__PeerQuery m = RINGKEEP__PEER_QUERY__INIT;
+    const uint32_t knows = peer_knows(q->c, q->raft_id);
+    if (knows < QUERY_FROM) { /* an older member would close the link */
+        return knows == 0 ? ERR_UNREACHABLE : ERR_RELEASE;
+    }
+    m.query = (ProtobufCBinaryData){ q->query.size, q->query.data };
+    return peer_call(q->c, q->raft_id, FRAME_PEER_QUERY, &m, q->timeout_ms, on_reply, q);
+}
+
+static void send_from_outside(struct letter *l)
+{
+    struct query *q = (struct query *)(void *)l;
+    const enum err e = send_query(q);
+    if (e != ERR_OK) {
+        finish(q, e);
+    }
+}
+
+enum err cluster_query(struct cluster *c, uint64_t raft_id, struct bytes query,
+                       unsigned timeout_ms, cluster_answer_cb cb, void *arg)
+{
+    struct query *q = query_new(c, query);
+    if (q == NULL) {
+        return ERR_NOMEM;
+    }
+    q->raft_id = raft_id;
+    q->timeout_ms = timeout_ms;
+    q->cb = cb;
+    q->arg = arg;
+    q->from_outside = outside_asks(c);
+    if (q->from_outside) {
+        q->letter.open = send_from_outside;
+        mailbox_put(&c->outside->in, &q->letter);
+        return ERR_OK;
+    }
+    const enum err e = send_query(q);
+    if (e != ERR_OK) {
+        query_free(q);
+    }
+    return e;
+}

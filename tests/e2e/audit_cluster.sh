@@ -1,0 +1,182 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Reading the audit logs of a cluster: every log is checked against its head, in any order of files;
+# proofs; searches by name; encrypted exports; members that are down or removed.
+# FULL=1 adds a real rsyslog relay and a member of the previous command version.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+t "three members are up" up
+po=(--po-pin-file "$(pin po)")
+offline() { "$BUILD/ringkeep" --socket /nowhere "$@"; }
+by_heads() { offline audit verify --heads "$DIR/$1" --in "$DIR/$2" "${@:3}"; }
+save_heads() { admin m1 --json audit heads >"$DIR/$1"; }
+note() { admin "$1" audit note "$2"; }
+# cut FILE TEXT: prints the log up to the last seal before the record with this text
+cut_before() { awk -v w="$2" 'index($0, w) { exit } { b = b $0 "\n" } /^{"seal"/ { printf "%s", b; b = "" }' "$1"; }
+# spoil HEADS FIELD: prints heads in which the first digit of this field is another one
+spoil() { json "json.dumps(dict(rows=[dict(r, $2='01'[r['$2'][0] == '0'] + r['$2'][1:]) for r in d['rows']]))" <"$DIR/$1"; }
+
+# -- the whole cluster ------------------------------------------------------------------------------
+t "each member records a note" eval 'note m1 one && note m2 two && note m3 three'
+t "one command verifies all logs" eval "admin m2 --json audit verify --all-members --check >'$DIR/report'"
+t "each is vouched for to its end" is "$(json 'sorted(l["member"] for l in d["logs"] if l["vouched_to"] == l["last"])' <"$DIR/report")" "['m1', 'm2', 'm3']"
+t "one command searches them" is "$(admin m1 audit search --all-members class=external note=three | json 'd["member"]')" m3
+t "or one member's" is "$(admin m1 audit search member=m2 class=external what=note | json 'd["note"]')" two
+t "the heads are saved" save_heads heads
+t "one command exports them" admin m3 audit export --all-members --out "$DIR/all"
+t "the export has every member's log" by_heads heads all --all-members --check
+t "a member's records are found in it" is "$(offline audit search --in "$DIR/all" --heads "$DIR/heads" member=m2 class=external what=note | json 'd["note"]')" two
+t "another member's log is exported" admin m1 audit export m2 --out "$DIR/m2.log"
+t "which is not all logs" refused_text 1 'current log is missing' by_heads heads m2.log --all-members
+t "an unknown member is refused" refused_text 5 'is not a member: see ringkeep audit heads' admin m1 audit search member=m9
+t "so are two" refused_text 2 'give member= once' admin m1 audit search member=m1 member=m2
+
+# -- cut logs ---------------------------------------------------------------------------------------
+t "a last record" note m1 latest
+t "is exported" admin m1 audit export --out "$DIR/m1.log"
+cut_before "$DIR/m1.log" latest >"$DIR/m1.cut"
+t "cutting the last second is found" refused_text 1 'the end was cut off.*\(m1\)' admin m2 audit verify --in "$DIR/m1.cut"
+t "older heads say how far they vouch" refused_text 0 'up to record .*a cut there would not show' by_heads heads m1.log
+t "and --check fails with them" refused 8 by_heads heads m1.log --check
+t "newer heads are saved" save_heads heads2
+for first in m1.cut m2.log; do
+    rm -rf "$DIR/mixed" && mkdir "$DIR/mixed" && cp "$DIR/m1.cut" "$DIR/mixed/b.log" && cp "$DIR/m2.log" "$DIR/mixed/c.log"
+    [ "$first" = m1.cut ] || mv "$DIR/mixed/c.log" "$DIR/mixed/a.log"
+    t "a cut log is found beside another, $first first" refused_text 1 'the end was cut off.*\(m1\)' by_heads heads2 mixed
+done
+
+# -- proofs -----------------------------------------------------------------------------------------
+n=$(admin m1 audit search class=external note=one | json 'd["n"]')
+t "the log grows" note m1 later
+t "a record is proved" admin m1 audit prove "$n" --out "$DIR/proof"
+t "the newest heads are saved" save_heads heads3
+for heads in heads2 heads3; do
+    t "$heads vouch for it" by_heads "$heads" proof --check
+    spoil "$heads" root >"$DIR/wrong"
+    t "with another root they do not" refused_text 1 'know another log' by_heads wrong proof
+done
+spoil heads3 log >"$DIR/wrong"
+t "nor do heads of another log" refused_text 1 'other logs of this core' by_heads wrong proof
+t "heads of another time say so" refused_text 8 'NOT vouched for' by_heads heads proof --check
+t "the log grows again" note m1 again
+t "a member ties the proof to its newest head" admin m2 audit verify --in "$DIR/proof" --check
+t "the log is proved to extend the first heads" admin m2 audit prove consistency m1 --heads "$DIR/heads" --out "$DIR/grew"
+t "which verifies" refused_text 0 'extends the head of' by_heads heads grew --check
+sed -E '1s/\["[0-9a-f]{8}/["00000000/' "$DIR/grew" >"$DIR/grew.bad"
+t "unless a hash is changed" refused_text 1 'does not lead to the root' by_heads heads grew.bad
+t "a number is ambiguous among members" refused_text 2 'the input has the logs of several members' offline audit prove 1 --in "$DIR/all"
+t "a member must be known" refused_text 5 'the heads name no member' offline audit prove 1 m2 --in "$DIR/all"
+
+# -- files out of order -----------------------------------------------------------------------------
+(umask 077 && echo password-of-the-auditor >"$(pin auditor)")
+auditor() { admin m1 "$@" --auditor-pin-file "$(pin auditor)"; }
+has_files() { [ "$(find "$DIR/m1/audit" -name '*.log' -size +0 | wc -l)" -ge "$1" ]; }
+rotate() { auditor audit rotate && wait_ok 20 "file $1" has_files "$1" && note m1 "in file $1"; }
+t "the log has three files" eval 'auditor auditor init && rotate 2 && rotate 3 && save_heads heads4'
+mkdir "$DIR/clock"
+i=9
+for f in "$DIR"/m1/audit/*.log; do cp "$f" "$DIR/clock/$((i--)).log"; done
+t "they verify after a wrong clock" by_heads heads4 clock --check
+t "and are searched in order" eval "offline audit search --in '$DIR/clock' | cut -d, -f1 | cut -d: -f2 | sort -nc"
+t "the other logs are exported" eval "admin m1 audit export m2 >'$DIR/m2.now'"
+paste -d '\n' "$DIR"/clock/*.log "$DIR/m2.now" | sed '/^$/d; s/^/2026-12-21T10:15:02Z host ringkeep-audit /' >"$DIR/received"
+t "they verify as syslog interleaves them" by_heads heads4 received --check
+rm "$DIR/clock/8.log"
+t "a missing file is found" refused_text 1 'lines are missing' by_heads heads4 clock
+
+# -- names ------------------------------------------------------------------------------------------
+id=$(admin m1 --json keyring list | json 'd["rows"][0]["keyring"]')
+t "a client logs in" make_key k
+same_records() { local a; a=$("${@:3}" "$1") && [ -n "$a" ] && is "$a" "$("${@:3}" "$2")"; }
+t "a keyring is found by name" same_records keyring=demo "keyring=$id" admin m1 audit search --all-members result=OK
+t "also without a member" same_records keyring=demo "keyring=$id" offline audit search --in "$DIR/all" result=OK
+read -r name hash < <(admin m1 --json client list | json 'd["rows"][0]["name"] + " " + d["rows"][0]["client"]')
+t "a client is found by name" same_records "client=$name" "client=$hash" admin m1 audit search --all-members class=access
+t "dates select" eval "is \"\$(admin m1 audit search n=1 after=2001 before=2999-01-01T01:00+01:00 | wc -l) \$(admin m1 audit search after=2999 | wc -l)\" '1 0'"
+
+# -- encrypted exports ------------------------------------------------------------------------------
+cd "$DIR" || exit 1
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=auditor -keyout rsa.key -out rsa.pub 2>/dev/null
+openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out ec.key && openssl pkey -in ec.key -pubout -out ec.pub
+cp rsa.key rsa-bare.key && openssl pkey -in rsa.key -pubout -out rsa-bare.pub
+cp ec.key ec-cert.key && openssl req -x509 -key ec.key -subj /CN=auditor -out ec-cert.pub
+for k in rsa ec rsa-bare ec-cert; do
+    t "an export is encrypted to $k" offline audit export --in all --encrypt-to $k.pub --out $k.cms
+    t "it shows no record" is "$(grep -c '"class"' $k.cms)" 0
+    t "openssl opens it" eval "openssl cms -decrypt -binary -inform DER -in $k.cms -inkey $k.key | cmp - all"
+    t "it verifies with the key" by_heads heads $k.cms --decrypt-key $k.key --all-members
+done
+t "the cluster's logs are encrypted" admin m1 audit export --all-members --encrypt-to ec.pub --out now.cms
+openssl pkey -in ec.key -aes256 -passout "file:$(pin auditor)" -out locked.key
+t "and searched with a protected key" refused_text 0 '"three"' offline audit search three --in now.cms --decrypt-key locked.key --file-pin-file "$(pin auditor)"
+t "not with a wrong password" refused_text 4 'the password does not open this key' offline audit search --in now.cms --decrypt-key locked.key --file-pin-file "$(pin po)"
+t "not without a key" refused_text 2 'is encrypted: give the private key' offline audit search --in now.cms
+unreadable='it is for another key, or it was changed or cut'
+t "not with another key" refused_text 1 "$unreadable" offline audit search --in now.cms --decrypt-key rsa.key
+flip_byte now.cms 2000
+t "not after a change" refused_text 1 "$unreadable" offline audit search --in now.cms --decrypt-key ec.key
+
+# -- rsyslog ----------------------------------------------------------------------------------------
+# The shipped files, with this test's paths and a receiver on its own loopback.
+shipped() {
+    echo "global(workDirectory=\"$DIR\")"
+    sed "s|/etc/rsyslog.d/ca.crt|$DIR/ca.crt|; s|/var/lib/ringkeep|$DIR/m1|; s|target=\"[a-z.]*\" port=\"6514\"|target=\"127.0.0.1\" port=\"$((BASE + 99))\"|" \
+        "$here"/deploy/package/rsyslog/{audit,tls}.conf
+}
+relay() {
+    local pids=() code
+    cat >receiver.conf <<END
+global(defaultNetstreamDriverCAFile="$DIR/ca.crt" defaultNetstreamDriverCertFile="$DIR/ca.crt" defaultNetstreamDriverKeyFile="$DIR/ca.key")
+module(load="imtcp" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="anon")
+input(type="imtcp" address="127.0.0.1" port="$((BASE + 99))")
+if \$programname == "ringkeep-audit" then action(type="omfile" file="$DIR/relayed")
+END
+    for c in receiver both; do
+        rsyslogd -n -f "$DIR/$c.conf" -i "$DIR/$c.pid" &
+        pids+=($!)
+    done
+    wait_ok 60 "all lines arrive" by_heads heads4 relayed
+    code=$?
+    kill "${pids[@]}" && wait "${pids[@]}"
+    return "$code"
+}
+if command -v rsyslogd >/dev/null; then
+    openssl req -x509 -key ec.key -subj /CN=audit.example.com -out ca.crt && cp ec.key ca.key
+    shipped >both.conf
+    t "audit.conf and tls.conf work together" rsyslogd -N1 -f "$DIR/both.conf"
+    [ -z "${FULL:-}" ] || t "what rsyslog relays over TLS verifies" relay
+else
+    skip "audit.conf and tls.conf work together" "rsyslogd is not installed"
+fi
+
+# -- a member that is damaged, down or removed ------------------------------------------------------
+newest=$(find "$DIR/m2/audit" -name '*.log' | sort | tail -n 1)
+at=$(grep -b -o '"two"' "$newest" | head -n 1 | cut -d: -f1)
+flip_byte "$newest" $((at + 1))
+t "one member's edit is named" refused_text 1 "not every member's log verifies.*was edited \(m2\)" admin m1 audit verify --all-members
+flip_byte "$newest" $((at + 1))
+t "m2 stops" stop_member m2
+t "verify names it" refused_text 3 'did not answer with their audit log: m2$' admin m1 audit verify --all-members
+t "search says why" refused_text 3 'm2: no answer: start it, or read its files' admin m1 audit search --all-members three
+t "export does, too" refused 3 admin m1 audit export --all-members --out "$DIR/partial"
+t "and keeps the others' logs" grep -q '"three"' "$DIR/partial"
+t "its files verify, with a caveat" refused_text 0 'later records' admin m1 audit verify --in "$DIR/m2/audit"
+start_member m2
+t "m2 is back" wait_ok 60 "its log verifies" admin m1 audit verify --all-members --check
+t "m3 records a last note" note m3 farewell
+t "and is removed" wait_ok 60 "the cluster is settled" admin m1 member remove m3 "${po[@]}"
+cat "$DIR"/m3/audit/*.log >"$DIR/m3.log"
+t "its files verify" refused_text 0 '^m3, log .*vouched for by the heads' admin m1 audit verify --in "$DIR/m3.log"
+cut_before "$DIR/m3.log" farewell >"$DIR/m3.cut"
+t "a cut in them is found" refused_text 1 'the end was cut off.*\(m3\)' admin m1 audit verify --in "$DIR/m3.cut"
+t "the cluster's report lists it" refused_text 0 '^m3, .*NOT verified.*was removed' admin m1 audit verify --all-members
+mv "$DIR/m2/audit" "$DIR/m2/moved" && touch "$DIR/m2/audit"
+t "a member without files is named" refused_text 3 'm2: there is no such file of the audit log here' admin m1 audit verify --all-members
+
+if [ -n "${FULL:-}" ]; then
+    t "the cluster stops" "$here/deploy/down.sh"
+    rm -rf "${DIR:?}"/*
+    t "members of the previous command version are up" eval "BIN='$BUILD/tests/older' MEMBERS=2 up"
+    t "one of them is asked in vain" refused_text 3 'its release serves the audit log only locally' admin m1 audit verify --all-members
+    t "and verifies its own log" admin m2 audit verify
+fi
