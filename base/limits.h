@@ -300,6 +300,7 @@
 #define LIMIT_RESTORE_ROWS 196608u /* bytes of rows in one command; a row may go beyond it */
 #define LIMIT_STAGE_S 3600u       /* objects of a keyring that is restored wait so long for its row */
 #define LIMIT_DESTROYED 1000000u  /* destroyed objects that are remembered, so that no restore brings them back */
+#define LIMIT_RESTORE_NAMES 64u /* keys that one restore can name */
 #define LIMIT_SMK_SLOTS 100u       /* backups of an SMK in one Backup HSM, as in the model */
 #define LIMIT_SMK_NAME 64u        /* bytes in a slot's name */
 #define LIMIT_HOUSE_S 604800u     /* a keyring for another cluster is sealed and taken there in a week */

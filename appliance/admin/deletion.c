@@ -157,6 +157,8 @@ static void propose_delete(struct admin_request *r)
         return;
     }
     gone.keyring_id = shelve.keyring_id = end.keyring_id = wire_array(d->keyring_id, ID_SIZE);
+    gone.keep_slots = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
+    gone.has_keep_slots = end.has_keep_slots = end.keep_slots = gone.keep_slots;
     end.has_now = 1;
     end.now = 1;
     if (d->shelved) {

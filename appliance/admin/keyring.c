@@ -182,6 +182,59 @@ void admin_keyring_create(struct admin_request *r)
     admin_act(r, "co", ROLE_CO, make_record);
 }
 
+/* -- rename ----------------------------------------------------------------------------- */
+
+bool admin_keyring_is_label(const char *label)
+{
+    for (const char *at = label; at != NULL && *at != '\0'; at++) {
+        if ((unsigned char)*at < 0x20 || *at == 0x7f) {
+            return false;
+        }
+    }
+    return label != NULL && label[0] != '\0' && strlen(label) <= LIMIT_LABEL;
+}
+
+static void renamed(struct admin_request *r)
+{
+    admin_hex(r, "keyring", bytes_of(r->state, ID_SIZE));
+    admin_text(r, "label", admin_argument(r, "label"));
+    admin_text(r, "next", "change the label wherever applications name the keyring (token= in a "
+                          "PKCS#11 URI); its id, slots and open sessions are unchanged");
+    admin_done(r);
+}
+
+static void on_renamed(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, renamed);
+}
+
+static void propose_rename(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    Ringkeep__KeyringRename m = RINGKEEP__KEYRING_RENAME__INIT;
+    const char *label = admin_argument(r, "label");
+    uint8_t other[ID_SIZE];
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, r->state)) {
+        return;
+    }
+    if (admin_find_is_keyring(view, label, other) && memcmp(other, r->state, ID_SIZE) != 0) {
+        admin_fail(r, ERR_EXISTS, NULL);
+        return;
+    }
+    m.keyring_id = wire_array(r->state, ID_SIZE);
+    m.label = wire_text(label);
+    admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_RENAME, &m, "the rename", on_renamed);
+}
+
+void admin_keyring_rename(struct admin_request *r)
+{
+    if (!admin_keyring_is_label(admin_argument(r, "label"))) {
+        admin_fail(r, ERR_USAGE, "a keyring's label has 1 to 32 bytes and no control characters");
+    } else if (admin_state(r, ID_SIZE, NULL) != NULL) {
+        admin_act(r, "co", ROLE_CO, propose_rename);
+    }
+}
+
 /* -- list ------------------------------------------------------------------------------- */
 
 static const char *strict_text(uint32_t strict)

@@ -12,4 +12,7 @@ bool admin_keyring_identity(const struct admin_request *r, unsigned *identity);
 void admin_keyring_fill(
     const struct admin_request *r, uint64_t number, bool single, const char *label, void *keyring_put);
 
+/* 1 to LIMIT_LABEL bytes, none of them a control character. */
+bool admin_keyring_is_label(const char *label);
+
 #endif

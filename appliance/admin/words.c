@@ -44,6 +44,7 @@ static const struct {
     { "keyring undelete", ERR_EXISTS,
       "another keyring has this label now: give a new one (ringkeep keyring undelete <keyring> "
       "<label>)" },
+    { "keyring rename", ERR_EXISTS, "cannot rename the keyring: another keyring has this label" },
     { "keyring assign", ERR_EXISTS, "the client may use this keyring already" },
     { "keyring unassign", ERR_NOTFOUND,
       "the client does not have this keyring: nothing is to be taken away" },

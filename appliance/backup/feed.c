@@ -22,7 +22,6 @@
 #define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* then no more rows go in */
 #define BUSY_MS 50u
 #define AGAIN 400u /* times that a write is sent once more while there is no leader */
-#define SKEW_S 300u /* between the core's time in a backup and the cluster's */
 
 struct batch {
     Ringkeep__RestoredRow row[ROWS], *pointer[ROWS];
@@ -33,27 +32,19 @@ struct batch {
 
 /* -- the thread: rows into batches -------------------------------------------------------------- */
 
-static int order(const void *a, const void *b)
-{
-    return memcmp(a, b, ID_SIZE);
-}
-
-static bool is_destroyed(const struct restore *x, const uint8_t *object_id)
-{
-    return x->all_destroyed || (x->destroyed_count > 0 &&
-                                bsearch(object_id, x->destroyed, x->destroyed_count, ID_SIZE, order) != NULL);
-}
-
 static bool is_wanted(struct restore *x, const struct backup_row *row)
 {
     if (x->kind == RESTORE_CLUSTER) {
         return row->table != EXPORT_CLUSTER;
     }
+    if (row->table == EXPORT_DESTROYED) {
+        restore_destroyed_cancel(x, row->key);
+    }
     if (row->table != EXPORT_OBJECT || row->key.size != 2 * (size_t)ID_SIZE ||
-        memcmp(row->key.data, x->keyring->keyring_id.data, ID_SIZE) != 0) {
+        memcmp(row->key.data, x->source_id, ID_SIZE) != 0) {
         return false;
     }
-    const bool gone = is_destroyed(x, row->key.data + ID_SIZE);
+    const bool gone = !x->with_destroyed && restore_is_destroyed(x, row->key.data + ID_SIZE);
     x->left_out += gone ? 1 : 0;
     return !gone;
 }
@@ -80,6 +71,7 @@ static enum err fill(struct restore *x)
     struct backup_row row;
     const char *why = NULL;
     b->count = b->used = 0;
+    TRY(x->kind != RESTORE_CLUSTER && x->destroyed == NULL ? restore_destroyed_load(x) : ERR_OK);
     TRY(x->rows == NULL ? backup_rows_open(x->path, x->key.data, &x->rows, &why) : ERR_OK);
     while (b->count < ROWS && b->used < BYTES) {
         const enum err e = backup_rows_next(x->rows, &row, &why);
@@ -119,7 +111,7 @@ static void next_batch(struct restore *x)
 
 /* Rows that were written already are the same ones. BUSY: of a keyring that was deleted, objects
  * are still going, or too much waits for its turn. */
-static bool again(struct restore *x, enum err e, void (*cb)(void *))
+bool restore_again(struct restore *x, enum err e, void (*cb)(void *))
 {
     const bool lost = e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM;
     x->lost += lost ? 1 : 0;
@@ -142,7 +134,7 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
     e = e == ERR_OK ? outcome->error : e;
-    if (again(x, e, on_filled)) {
+    if (restore_again(x, e, restore_batch_ready)) {
         return;
     }
     if (e != ERR_OK) {
@@ -179,10 +171,11 @@ static enum err propose(struct restore *x)
     return task_send(t, NULL, RINGKEEP__COMMAND__VERB_KEYRING_STAGE, &m, on_written, x);
 }
 
-static void on_filled(void *arg)
+void restore_batch_ready(void *restore)
 {
-    struct restore *x = arg;
-    if (x->error == ERR_OK && x->kind != RESTORE_CLUSTER && x->batch->count == 0) {
+    struct restore *x = restore;
+    const bool nothing_to_stage = x->kind == RESTORE_KEYS || x->batch->count == 0;
+    if (x->error == ERR_OK && x->kind != RESTORE_CLUSTER && nothing_to_stage) {
         if (x->batch->last) {
             all_written(x);
         } else {
@@ -191,9 +184,32 @@ static void on_filled(void *arg)
         return;
     }
     const enum err e = x->error == ERR_OK ? propose(x) : x->error;
-    if (e != ERR_OK && !(x->error == ERR_OK && again(x, e, on_filled))) {
+    if (e != ERR_OK && !(x->error == ERR_OK && restore_again(x, e, restore_batch_ready))) {
         restore_end(x, e, x->error == ERR_OK ? write_text(x, e) : NULL);
     }
+}
+
+static void on_filled(void *arg)
+{
+    struct restore *x = arg;
+    if (x->error == ERR_OK && (x->kind == RESTORE_KEYS || x->kind == RESTORE_COPY)) {
+        restore_reseal_batch(x);
+    } else {
+        restore_batch_ready(x);
+    }
+}
+
+struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i)
+{
+    return i < x->batch->count ? &x->batch->row[i] : NULL;
+}
+
+void restore_rewind(struct restore *x)
+{
+    backup_rows_close(x->rows);
+    x->rows = NULL;
+    x->batch->last = false;
+    next_batch(x);
 }
 
 static enum err begin_feeding(struct restore *x)
@@ -350,25 +366,23 @@ void restore_cluster_begin(struct restore *x)
 
 /* -- one keyring -------------------------------------------------------------------------------------------- */
 
-bool restore_is_named(const struct restore *x, const struct Ringkeep__KeyringRow *k)
-{
-    const char *name = x->request == NULL ? NULL : admin_argument(x->request, "keyring");
-    uint8_t id[ID_SIZE];
-    if (name == NULL) {
-        return false;
-    }
-    return strcmp(name, k->label) == 0 || (strlen(name) == 2 * (size_t)ID_SIZE && hex_to(name, id, ID_SIZE) == ERR_OK &&
-                                           bytes_equal(wire_bytes(k->keyring_id), bytes_of(id, ID_SIZE)));
-}
-
 static void say_restored(struct restore *x, enum err e)
 {
-    char text[256];
-    (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s; give it to its clients: ringkeep keyring assign",
-                   x->label, x->kind == RESTORE_HOUSE ? "here" : "back", (unsigned long long)x->staged,
+    char text[256], clients[80] = "give it to its clients: ringkeep keyring assign";
+    if (x->reassigned > 0) {
+        (void)snprintf(clients, sizeof clients,
+                       "clients that have it again, in the same slots: %llu",
+                       (unsigned long long)x->reassigned);
+    }
+    (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s; %s", x->label,
+                   x->kind == RESTORE_HOUSE  ? "here"
+                   : x->kind == RESTORE_COPY ? "a new copy"
+                                             : "back",
+                   (unsigned long long)x->staged,
                    x->left_out == 0 ? ""
                    : x->kind == RESTORE_HOUSE ? "; what was destroyed in this cluster stays so"
-                                              : "; what was destroyed since stays so (--with-destroyed)");
+                                              : "; what was destroyed since stays so (--with-destroyed)",
+                   clients);
     restore_end(x, e, e == ERR_OK ? text
                       : e == ERR_EXISTS ? "another keyring has this label: give --label, or the keyring is there already"
                                         : NULL);
@@ -390,11 +404,12 @@ static void on_restored(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
     e = e == ERR_OK ? outcome->error : e;
-    if (again(x, e, restore_put_keyring) ||
+    if (restore_again(x, e, restore_put_keyring) ||
         (e == ERR_EXISTS && x->lost > 0 &&
          cluster_wait_visible(x->b->a->cluster, outcome->index, LIMIT_CALL_MS, on_found, x) == ERR_OK)) {
         return;
     }
+    x->reassigned = e == ERR_OK ? outcome->number : 0;
     say_restored(x, e);
 }
 
@@ -406,9 +421,11 @@ void restore_put_keyring(void *restore)
     row.label = x->label;
     row.object_count = x->staged;
     m.keyring = &row;
+    m.has_reassign = m.reassign = x->kind == RESTORE_KEYRING &&
+                                  cluster_version(x->b->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
     task_extend(&x->b->task, LIMIT_CALL_MS);
     const enum err e = task_send(&x->b->task, NULL, RINGKEEP__COMMAND__VERB_KEYRING_RESTORE, &m, on_restored, x);
-    if (e != ERR_OK && !again(x, e, restore_put_keyring)) {
+    if (e != ERR_OK && !restore_again(x, e, restore_put_keyring)) {
         restore_end(x, e, NULL);
     }
 }
@@ -423,7 +440,11 @@ static void all_written(struct restore *x)
         restore_house_take(x);
         return;
     }
-    if (x->kind == RESTORE_KEYRING) {
+    if (x->kind == RESTORE_KEYS) {
+        restore_reseal_end(x);
+        return;
+    }
+    if (x->kind != RESTORE_CLUSTER) {
         restore_put_keyring(x);
         return;
     }
@@ -432,34 +453,6 @@ static void all_written(struct restore *x)
     if (e != ERR_OK) {
         restore_end(x, e, NULL);
     }
-}
-
-/* What was destroyed in it since the backup, as this cluster remembers it; of a keyring that comes from
- * another cluster ever, but for what went with all of it. */
-static enum err find_destroyed(struct restore *x)
-{
-    const bool here = x->kind == RESTORE_KEYRING;
-    const uint64_t since = here && x->head.time > SKEW_S ? x->head.time - SKEW_S : 0;
-    STORE_VIEW_SCOPED *view = NULL;
-    STORE_CURSOR_SCOPED *cursor = NULL;
-    struct bytes key, value;
-    const struct rows_key from = rows_key_order(since, bytes_of(NULL, 0));
-    TRY(store_view_open(x->b->a->store, &view));
-    const uint64_t most = store_count(view, STORE_DESTROYED);
-    x->destroyed = calloc((size_t)most + 1, ID_SIZE);
-    if (x->destroyed == NULL) {
-        return ERR_NOMEM;
-    }
-    enum err e = store_cursor_open(view, STORE_DESTROYED, bytes_of(NULL, 0), rows_key_bytes(&from), &cursor);
-    while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        if (key.size != 8 + 2 * (size_t)ID_SIZE || memcmp(key.data + 8, x->keyring->keyring_id.data, ID_SIZE) != 0) {
-            continue;
-        }
-        memcpy(x->destroyed[x->destroyed_count++], key.data + 8 + ID_SIZE, ID_SIZE);
-        x->all_destroyed = x->all_destroyed || (here && bytes_all_zero(bytes_of(key.data + 8 + ID_SIZE, ID_SIZE)));
-    }
-    qsort(x->destroyed, x->destroyed_count, ID_SIZE, order);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 static enum err replace_bytes(ProtobufCBinaryData *field, struct bytes with)
@@ -480,6 +473,7 @@ enum err restore_take_record(struct restore *x, struct bytes record)
     struct blob_record_header h;
     TRY(blob_record_parse(record, BLOB_RECORD, &h));
     TRY(replace_bytes(&x->keyring->record, record));
+    TRY(replace_bytes(&x->keyring->keyring_id, bytes_of(h.owner_id, ID_SIZE)));
     x->keyring->version = h.version;
     x->keyring->epoch = h.epoch;
     return ERR_OK;
@@ -487,42 +481,14 @@ enum err restore_take_record(struct restore *x, struct bytes record)
 
 enum err restore_feed(struct restore *x, const char *label)
 {
-    TRY(admin_argument(x->request, "with_destroyed") == NULL ? find_destroyed(x) : ERR_OK);
+    x->with_destroyed =
+        x->kind == RESTORE_KEYS || admin_argument(x->request, "with_destroyed") != NULL;
+    if (x->kind != RESTORE_COPY) {
+        memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);
+    }
     TRY(begin_feeding(x));
     (void)snprintf(x->label, sizeof x->label, "%s", label);
     restore_let_go(x);
     next_batch(x);
     return ERR_OK;
-}
-
-static void on_record(struct admin_request *r, const struct core_reply *core)
-{
-    struct restore *x = restore_of(r);
-    const char *label = admin_argument(r, "label");
-    enum err e = restore_take_record(x, core->section[0]);
-    e = e == ERR_OK ? restore_feed(x, label != NULL ? label : x->keyring->label) : e;
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-    }
-}
-
-static void restore_record(struct admin_request *r)
-{
-    const struct restore *x = restore_of(r);
-    const struct core_request q = { .verb = CORE_KEYRING_RESTORE,
-                                    .handle = r->handle,
-                                    .section = { wire_bytes(x->keyring->record) } };
-    admin_core(r, &q, "restoring the keyring's record", on_record);
-}
-
-void restore_keyring_begin(struct restore *x)
-{
-    struct admin_request *r = x->request;
-    if (x->keyring == NULL) {
-        admin_fail(r, ERR_NOTFOUND, "the backup has no keyring of this label or id");
-        return;
-    }
-    sessions_close_handle(r->a->sessions, r->handle); /* the HSM SO's */
-    r->handle = 0;
-    admin_act(r, "co", ROLE_CO, restore_record);
 }

@@ -32,6 +32,7 @@ struct make {
     uint64_t size; /* at most, about */
     backup_begun_cb begun; /* NULL: nobody waits for it */
     void *asker;
+    bool unconfirmed; /* no majority confirmed that the view is current */
     enum err error;
     char text[256];
     /* the thread's */
@@ -199,6 +200,9 @@ static void run_complete(void *arg)
 {
     struct make *m = arg;
     m->error = complete(m);
+    if (m->error == ERR_OK && m->unconfirmed) {
+        (void)snprintf(m->text, sizeof m->text, "%s", BACKUP_UNCONFIRMED);
+    }
     put_away(m);
 }
 
@@ -271,6 +275,7 @@ static enum err ask_core(struct make *m)
     }
     const struct core_request q = { .verb = CORE_BACKUP_BEGIN,
                                     .number = store_view_index(m->view),
+                                    .mechanism = m->unconfirmed ? 1 : 0,
                                     .section = { wire_bytes(row->roster),
                                                  wire_bytes(row->cluster_record),
                                                  wire_bytes(row->recovery), secret_bytes(&m->key),
@@ -313,9 +318,11 @@ static void run_room(void *arg)
     m->error = backup_room(s->backup_folder, m->size, s->disk_floor, m->text, sizeof m->text);
 }
 
-static void on_room(void *arg)
+static void on_current(void *arg, enum err confirmation, uint64_t index)
 {
     struct make *m = arg;
+    (void)index;
+    m->unconfirmed = confirmation != ERR_OK;
     const enum err e = m->error == ERR_OK ? prepare(m) : m->error;
     const char *text = m->text[0] != '\0' ? m->text : err_text(e);
     if (m->begun != NULL) {
@@ -323,6 +330,28 @@ static void on_room(void *arg)
     }
     if (e != ERR_OK) {
         finish(m, e, text);
+    }
+}
+
+static void on_read_index(void *arg, enum err e, uint64_t index)
+{
+    const struct make *m = arg;
+    e = e == ERR_OK ? backup_job_stopped(m->b) : e;
+    e = e == ERR_OK ? cluster_wait_visible(m->b->a->cluster, index, LIMIT_LOOK_MS, on_current, arg)
+                    : e;
+    if (e != ERR_OK) {
+        on_current(arg, e, 0);
+    }
+}
+
+/* A member without a majority still makes its backup, which may be the last copy, but marks it. */
+static void on_room(void *arg)
+{
+    const struct make *m = arg;
+    enum err e = m->error == ERR_OK ? backup_job_stopped(m->b) : m->error;
+    e = e == ERR_OK ? cluster_read_index(m->b->a->cluster, LIMIT_LOOK_MS, on_read_index, arg) : e;
+    if (e != ERR_OK) {
+        on_current(arg, e, 0);
     }
 }
 

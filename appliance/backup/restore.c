@@ -28,6 +28,14 @@ static void drop(struct restore *x)
     }
     rows_drop(x->cluster);
     rows_drop(x->keyring);
+    for (unsigned i = 0; i < 2; i++) {
+        buf_drop(&x->consent.ticket[i]);
+        if (x->consent.handle[i] != 0) {
+            sessions_close_handle(x->b->a->sessions, x->consent.handle[i]);
+        }
+    }
+    buf_drop(&x->reseal.blob);
+    free(x->reseal.names);
     free(x->batch);
     free(x->destroyed);
     free(x);
@@ -105,16 +113,7 @@ static enum err note_row(struct restore *x, const struct backup_row *row)
     if (x->kind == RESTORE_HOUSE && x->keyring == NULL) {
         return row->table == EXPORT_KEYRING ? rows_unpack(STORE_KEYRINGS, row->value, &x->keyring) : ERR_DATA_INVALID;
     }
-    if (row->table == EXPORT_KEYRING && x->kind == RESTORE_KEYRING && x->keyring == NULL) {
-        struct Ringkeep__KeyringRow *k = NULL;
-        TRY(rows_unpack(STORE_KEYRINGS, row->value, &k));
-        if (restore_is_named(x, k)) {
-            x->keyring = k;
-        } else {
-            rows_drop(k);
-        }
-    }
-    return ERR_OK;
+    return x->kind == RESTORE_KEYRING ? restore_keyring_choose(x, row) : ERR_OK;
 }
 
 static enum err scan(struct restore *x)
@@ -263,12 +262,20 @@ static enum err read_ends(struct restore *x)
     return e;
 }
 
+/* The time of a backup made without a majority says nothing about its data. */
+static bool is_newer(const struct backup_head *a, const struct backup_head *b)
+{
+    return backup_is_unconfirmed(a) || backup_is_unconfirmed(b) ? a->index > b->index
+                                                                : a->time > b->time;
+}
+
 static void find_newer(struct restore *x)
 {
     struct backup_file *files = NULL;
     const size_t count = backup_list(x->b->a->settings, &files);
     for (size_t i = 0; i < count && x->newer[0] == '\0'; i++) {
-        if (memcmp(files[i].head.cluster_id, x->head.cluster_id, ID_SIZE) == 0 && files[i].head.time > x->head.time) {
+        if (memcmp(files[i].head.cluster_id, x->head.cluster_id, ID_SIZE) == 0 &&
+            is_newer(&files[i].head, &x->head)) {
             (void)snprintf(x->newer, sizeof x->newer, "%s", files[i].name);
         }
     }
@@ -334,7 +341,7 @@ static enum err check_keyring(struct restore *x)
                        "the backup is of another cluster, %s: its keyrings open there alone", x->head.label);
         return ERR_REFUSED;
     }
-    return ERR_OK;
+    return restore_keyring_find_live(x);
 }
 
 static enum err prepare(struct restore *x)

@@ -10,13 +10,43 @@
 
 struct Ringkeep__ClusterRow;
 struct Ringkeep__KeyringRow;
+struct Ringkeep__RestoredRow;
 
-enum restore_kind { RESTORE_LOOK, RESTORE_CLUSTER, RESTORE_KEYRING, RESTORE_HOUSE /* a keyring of another cluster */ };
+enum restore_kind {
+    RESTORE_LOOK,
+    RESTORE_CLUSTER,
+    RESTORE_KEYRING,
+    RESTORE_HOUSE, /* a keyring of another cluster */
+    /* What RESTORE_KEYRING becomes when the keyring is live: */
+    RESTORE_KEYS, /* destroyed objects return to it */
+    RESTORE_COPY  /* a new keyring gets the backup's objects */
+};
 /* What the core gave for a new beginning. */
 enum restore_part { RESTORE_DOMAIN, RESTORE_ROSTER, RESTORE_RECORD, RESTORE_HEIRS, RESTORE_PARTS };
 
 #define RESTORE_TIMES 3u /* room that store and log take, by the size of a file */
 
+/* The KRCO's login: consent.c. */
+struct restore_consent {
+    uint8_t attempt_id[ID_SIZE];
+    uint64_t start_ms;
+    enum err result;
+    bool right, not_compared;
+    struct buf ticket[2]; /* of the live keyring, and of its copy */
+    uint64_t handle[2];
+};
+
+/* Objects on their way through the core: reseal.c. */
+struct restore_reseal {
+    size_t at; /* row of the batch */
+    char *names; /* owned; separated by newlines. NULL: every destroyed object */
+    uint64_t matched; /* a bit for each name */
+    bool writing;     /* RESTORE_KEYS: the second pass; the first only checks */
+    struct buf blob;  /* resealed, until it is committed */
+    uint64_t restored;
+};
+
+struct tombstone; /* destroyed.c */
 struct batch; /* rows on their way: feed.c */
 struct restore {
     struct backups *b;
@@ -39,15 +69,22 @@ struct restore {
     /* what the file holds */
     struct Ringkeep__ClusterRow *cluster;
     struct Ringkeep__KeyringRow *keyring; /* the one that is wanted */
+    unsigned rank, rivals; /* how well it fits the name; other keyrings that fit as well */
+    bool name_is_live;     /* a live keyring has the name, and this id: */
+    uint8_t live_id[ID_SIZE];
+    uint8_t source_id[ID_SIZE]; /* of the keyring whose objects are read from the file */
     uint64_t keyrings;
+    struct restore_consent consent;
+    struct restore_reseal reseal;
     /* its rows */
     struct backup_rows *rows;
     struct batch *batch;
     uint64_t last_index, staged, left_out;
     uint64_t waiting; /* objects that the members hold for this keyring */
-    uint8_t (*destroyed)[ID_SIZE]; /* of the keyring, since the backup; sorted */
+    bool with_destroyed;
+    struct tombstone *destroyed; /* of the keyring; NULL: not read yet */
     size_t destroyed_count;
-    bool all_destroyed;
+    uint64_t reassigned; /* clients that got the keyring back */
     unsigned lost; /* writes whose outcome nobody told */
     char label[LIMIT_LABEL + 1];
     uint8_t member_id[ID_SIZE], incarnation[ID_SIZE];
@@ -64,16 +101,42 @@ void restore_end(struct restore *x, enum err e, const char *text);
 struct restore *restore_of(const struct admin_request *r);
 /* The request is answered, the job goes on. */
 void restore_let_go(struct restore *x);
-/* By its label or id, as the request's argument `keyring` says. */
-bool restore_is_named(const struct restore *x, const struct Ringkeep__KeyringRow *k);
 void restore_cluster_begin(struct restore *x);
-/* With the request still open: the CO's password makes the keyring. */
-void restore_keyring_begin(struct restore *x);
 /* The keyring's objects, as x->label. The request is answered where this is ERR_OK. */
 enum err restore_feed(struct restore *x, const char *label) MUST_USE;
 /* The keyring's row, with the record that a core has made for it. */
 enum err restore_take_record(struct restore *x, struct bytes record) MUST_USE;
 void restore_put_keyring(void *restore);
+/* Row i of the current batch; NULL behind the last. */
+struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i);
+/* The batch has been through the core: it is written, and the next one read. */
+void restore_batch_ready(void *restore);
+/* Reads the file from its beginning. */
+void restore_rewind(struct restore *x);
+/* Whether a write that failed with e is sent again, by cb. */
+bool restore_again(struct restore *x, enum err e, void (*cb)(void *));
+
+/* -- which keyring, and how it returns: keyring.c -- */
+/* Before the scan: notes the live keyring that the request names. */
+enum err restore_keyring_find_live(struct restore *x) MUST_USE;
+/* During the scan, for each row: x->keyring becomes the one that the request names. */
+enum err restore_keyring_choose(struct restore *x, const struct backup_row *row) MUST_USE;
+/* After the scan, with the request still open. */
+void restore_keyring_begin(struct restore *x);
+
+/* -- consent.c, reseal.c -- */
+/* Logs the live keyring's KRCO in, makes the copy's record if there is one, and starts feeding. */
+void restore_consent_begin(struct restore *x);
+void restore_reseal_batch(struct restore *x);
+void restore_reseal_end(struct restore *x); /* RESTORE_KEYS: the file is at its end */
+
+/* -- what this cluster remembers as destroyed: destroyed.c -- */
+enum err restore_destroyed_load(struct restore *x) MUST_USE;
+/* The file has this tombstone too, so the objects in the file are newer than it. */
+void restore_destroyed_cancel(struct restore *x, struct bytes key);
+bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE]);
+/* The stamp of the object's newest tombstone. False: it has none. */
+bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 
 /* -- of another cluster: house.c -- */
 void restore_house_begin(struct restore *x); /* the file was read, the request is open */

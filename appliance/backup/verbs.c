@@ -247,6 +247,7 @@ static void on_listed(void *arg)
         admin_number(r, "index", x->files[i].head.index);
         admin_number(r, "objects", x->files[i].end.objects);
         admin_number(r, "bytes", x->files[i].size);
+        admin_text(r, "majority", backup_is_unconfirmed(&x->files[i].head) ? "no" : "");
         admin_row_end(r);
     }
     admin_done(r);

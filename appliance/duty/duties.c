@@ -325,6 +325,7 @@ static void end_deleted(struct duties *d)
 {
     struct ended x = { .now_s = clock_wall_s(d->a->clock) };
     Ringkeep__KeyringEnd m = RINGKEEP__KEYRING_END__INIT;
+    m.has_keep_slots = m.keep_slots = cluster_version(d->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
     if (store_count(d->view, STORE_SHELF) == 0 || !leads(d) ||
         query_each_shelf(d->view, bytes_of(NULL, 0), take_ended, &x) != ERR_OK) {
         return;

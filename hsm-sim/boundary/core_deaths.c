@@ -41,6 +41,7 @@ static const uint8_t repeats[] = {
     [CORE_ENCAPSULATE] = ALWAYS,
     [CORE_DECAPSULATE] = 4,
     [CORE_COPY] = ALWAYS,
+    [CORE_RESTORE_OBJECT] = ALWAYS,
     [CORE_DESTROY_CHECK] = 1,
     [CORE_PART] = ALWAYS,
     [CORE_AUDIT_STATUS] = ALWAYS,

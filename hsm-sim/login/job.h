@@ -54,6 +54,10 @@ struct keeper_job {
     struct clone_request request;
     struct record record;
     struct record_row row;
+    struct { /* KEYRING_COPY */
+        uint8_t id[ID_SIZE], kk_id[ID_SIZE], kk[CRYPT_KEY];
+        struct record_row row[2]; /* KRSO, KRCO */
+    } copy;
     struct envelope_pin pin[3];
     struct policy_set policy;
     size_t sealed_size;

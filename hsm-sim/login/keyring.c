@@ -321,6 +321,90 @@ enum err keeper_keyring_login(struct keeper_call *call, struct keeper_out *out)
     return keeper_job_run(call, out, prepare_login);
 }
 
+/* -- KEYRING_COPY ----------------------------------------------------------- */
+
+/* Password verifiers are bound to the keyring's id, so the copy has only roles whose password was
+ * entered. A separate KRSO is locked: the KRCO must not gain control of the policies. */
+static enum err work_copy(struct keeper_job *job)
+{
+    TRY(keeper_job_compare(job));
+    TRY(crypt_random(job->copy.id, ID_SIZE));
+    TRY(crypt_random(job->copy.kk, CRYPT_KEY));
+    TRY(smk_kk_id(job->copy.kk, job->copy.id, job->copy.kk_id));
+    for (unsigned role = RECORD_KRSO; role <= RECORD_KRCO; role++) {
+        struct record_row *row = &job->copy.row[role - RECORD_KRSO];
+        *row = job->row;
+        row->role = (uint8_t)role;
+        if (role == RECORD_KRSO && job->record.identity_mode != KEEPER_IDENTITY_SINGLE) {
+            row->flags = RECORD_LOCKED | RECORD_NO_WRAP;
+            memset(row->wrap, 0, sizeof row->wrap);
+            TRY(crypt_random(row->check, sizeof row->check));
+            continue;
+        }
+        TRY(record_row_set(row, job->copy.id, job->copy.kk_id,
+                           bytes_of(job->pin[0].pin, job->pin[0].pin_size), job->copy.kk));
+    }
+    return ERR_OK;
+}
+
+/* Both tickets have one family, which no two other logins have: RESTORE_OBJECT relies on it. */
+static enum err give_copy(struct keeper_job *job, struct ticket *t, struct keeper_out *out)
+{
+    struct keeper *k = job->k;
+    struct record *r = &job->record;
+    TRY(make_ticket(job, t));
+    TRY(ticket_seal(t, k->set.tk, keeper_out_room(out, BLOB_TICKET_SIZE)));
+    memcpy(r->owner_id, job->copy.id, ID_SIZE);
+    memcpy(r->kk_id, job->copy.kk_id, ID_SIZE);
+    bytes_wipe(r->share, sizeof r->share);
+    r->share_count = r->row_count = 0;
+    r->version = 0;
+    r->epoch = t->epoch = 1;
+    if (r->identity_mode != KEEPER_IDENTITY_SINGLE) {
+        r->identity_mode = KEEPER_IDENTITY_DUAL;
+    }
+    TRY(record_row_put(r, &job->copy.row[0]));
+    TRY(record_row_put(r, &job->copy.row[1]));
+    TRY(keeper_record_give(k, r, out));
+    memcpy(t->keyring_id, job->copy.id, ID_SIZE);
+    memcpy(t->kk_id, job->copy.kk_id, ID_SIZE);
+    memcpy(t->kk, job->copy.kk, CRYPT_KEY);
+    return ticket_seal(t, k->set.tk, keeper_out_room(out, BLOB_TICKET_SIZE));
+}
+
+static enum err finish_copy(struct keeper_job *job, struct keeper_out *out)
+{
+    struct ticket t = { 0 };
+    TRY(keeper_keyring_settle(job, out));
+    const enum err e = give_copy(job, &t, out);
+    ticket_wipe(&t);
+    keeper_note(job->k, "backup", "record made for a copy of a keyring", e);
+    return e;
+}
+
+static enum err prepare_copy(struct keeper_call *call,
+                             struct keeper_out *out,
+                             struct keeper_job *job)
+{
+    const struct core_request *q = call->request;
+    TRY(keeper_section(q, 6, 8));
+    /* The envelope is bound to the client: an application's login is no consent to a copy. */
+    if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[3])) {
+        return ERR_REFUSED;
+    }
+    if (get_u64(q->section[6].data) >= call->k->state.policy.value[POLICY_HSM_KEYRINGS]) {
+        return ERR_POLICY;
+    }
+    job->work = work_copy;
+    job->finish = finish_copy;
+    return prepare(call, out, ENVELOPE_ENTER, job);
+}
+
+enum err keeper_keyring_copy(struct keeper_call *call, struct keeper_out *out)
+{
+    return keeper_job_run(call, out, prepare_copy);
+}
+
 /* -- CONTEXT ---------------------------------------------------------------- */
 
 /* The login is as it was; one use of one key is authorized. */

@@ -130,7 +130,11 @@ static enum err fill_head(struct keeper *k,
     h->index = q->number;
     memcpy(h->label, q->section[4].data, q->section[4].size);
     h->sheet_size = (uint32_t)q->section[2].size;
-    return crypt_random(h->backup_id, ID_SIZE);
+    TRY(crypt_random(h->backup_id, ID_SIZE));
+    if (q->mechanism != 0) {
+        backup_mark_unconfirmed(h);
+    }
+    return ERR_OK;
 }
 
 /* The key's row in the newest roster, and the sheet that it names. */

@@ -160,3 +160,63 @@ enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
         rows_key_pair(apply_bytes(unassign->spki_hash), apply_bytes(unassign->keyring_id));
     return store_txn_delete(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key)); /* ERR_NOTFOUND */
 }
+
+/* -- assignments of destroyed keyrings --------------------------------------------------------- */
+
+enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes keyring_id)
+{
+    ROW_SCOPED Ringkeep__AssignmentRow *now = NULL;
+    Ringkeep__FormerAssignmentRow row = RINGKEEP__FORMER_ASSIGNMENT_ROW__INIT;
+    const struct rows_key key = rows_key_pair(spki, keyring_id);
+    const struct rows_key former = rows_key_pair(keyring_id, spki);
+    enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &now);
+    if (e == ERR_NOTFOUND) {
+        e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former));
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    TRY(e);
+    if (store_count(a->v, STORE_FORMER_ASSIGNMENTS) >= LIMIT_DESTROYED) {
+        const struct bytes none = bytes_of(NULL, 0);
+        struct bytes first, value;
+        TRY(store_seek(a->v, STORE_FORMER_ASSIGNMENTS, none, none, &first, &value));
+        TRY(store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, first));
+    }
+    row.slot = now->slot;
+    return rows_put(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former), &row);
+}
+
+/* A client's slot numbers are never reused, so the old one is still free. */
+static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyring_id, uint64_t slot)
+{
+    ROW_SCOPED Ringkeep__ClientRow *client = NULL;
+    Ringkeep__Assign assign = RINGKEEP__ASSIGN__INIT;
+    Ringkeep__AssignmentRow row = RINGKEEP__ASSIGNMENT_ROW__INIT;
+    const struct rows_key key = rows_key_pair(spki, keyring_id);
+    assign.keyring_id = apply_binary(keyring_id);
+    assign.spki_hash = apply_binary(spki);
+    const enum err e = check_assign(a, &assign, &client);
+    if (e != ERR_OK || slot >= client->next_slot) {
+        return apply_is_local(e) ? e : ERR_OK; /* revoked since, or it has no free slot */
+    }
+    row.slot = slot;
+    a->out->number++;
+    return rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row);
+}
+
+enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
+{
+    for (;;) {
+        ROW_SCOPED Ringkeep__FormerAssignmentRow *row = NULL;
+        const struct bytes none = bytes_of(NULL, 0);
+        struct bytes found, value;
+        const enum err e =
+            store_seek(a->v, STORE_FORMER_ASSIGNMENTS, keyring_id, none, &found, &value);
+        if (e != ERR_OK) {
+            return e == ERR_NOTFOUND ? ERR_OK : e;
+        }
+        const struct rows_key key = rows_key_pair(found, none); /* a write moves LMDB's copy */
+        TRY(rows_unpack(STORE_FORMER_ASSIGNMENTS, value, &row));
+        TRY(store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&key)));
+        TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row->slot));
+    }
+}

@@ -44,7 +44,13 @@ uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row);
 /* May a keyring come under this label? ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
 enum err apply_keyrings_admit(const struct apply *a, const char *label) MUST_USE;
 /* The keyring is gone but for its objects, which the sweep takes away. */
-enum err apply_keyrings_doom(struct apply *a, struct bytes keyring_id) MUST_USE;
+enum err apply_keyrings_doom(struct apply *a, struct bytes keyring_id, bool keep_slots) MUST_USE;
+/* Remembers the slot in which this client has the keyring, or that it has none. */
+enum err apply_clients_remember(struct apply *a,
+                                struct bytes spki,
+                                struct bytes keyring_id) MUST_USE;
+/* Turns the remembered slots of a keyring into assignments; the outcome's number counts them. */
+enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Wrong passwords of all its roles are forgotten. */
 enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* An object is destroyed, or (zero id) all that a keyring held: remembered where there are

@@ -222,10 +222,39 @@ enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
     return e == ERR_OK ? change(a, put, old) : e;
 }
 
+/* -- rename -------------------------------------------------------------------------------- */
+
+static enum err move_label(struct apply *a, struct bytes id, const char *from, const char *to)
+{
+    if (strcmp(from, to) == 0) {
+        return ERR_OK;
+    }
+    TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(from)));
+    return store_txn_put(a->t, STORE_LABELS, bytes_of_text(to), id);
+}
+
+enum err apply_keyring_rename(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const struct bytes id = apply_bytes(c->keyring_rename->keyring_id);
+    ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
+    char *label = c->keyring_rename->label;
+    if (id.size != ID_SIZE || !apply_text(label, LIMIT_LABEL)) {
+        return ERR_MALFORMED;
+    }
+    TRY(rows_get_keyring(a->v, id, &old));
+    if (strcmp(label, old->label) != 0) {
+        TRY(check_absent(a, STORE_LABELS, bytes_of_text(label)));
+    }
+    Ringkeep__KeyringRow row = *old;
+    row.label = label;
+    TRY(move_label(a, id, old->label, label));
+    return rows_put(a->t, STORE_KEYRINGS, id, &row);
+}
+
 /* -- delete -------------------------------------------------------------------------------- */
 
 /* Assignments lie under the client: at most LIMIT_CLIENTS look-ups. */
-static enum err forget_assignments(struct apply *a, struct bytes keyring_id)
+static enum err forget_assignments(struct apply *a, struct bytes keyring_id, bool remember)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes client, value;
@@ -233,14 +262,15 @@ static enum err forget_assignments(struct apply *a, struct bytes keyring_id)
     TRY(store_cursor_open(a->v, STORE_CLIENTS, bytes_of(NULL, 0), bytes_of(NULL, 0), &cursor));
     while ((e = store_cursor_next(cursor, &client, &value)) == ERR_OK) {
         const struct rows_key key = rows_key_pair(client, keyring_id);
+        TRY(remember ? apply_clients_remember(a, client, keyring_id) : ERR_OK);
         TRY(forget(a, STORE_ASSIGNMENTS, rows_key_bytes(&key)));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-enum err apply_keyrings_doom(struct apply *a, struct bytes keyring_id)
+enum err apply_keyrings_doom(struct apply *a, struct bytes keyring_id, bool keep_slots)
 {
-    TRY(forget_assignments(a, keyring_id));
+    TRY(forget_assignments(a, keyring_id, keep_slots && a->cluster->has_recovery));
     TRY(changes_doom(a->t, keyring_id));
     return store_txn_put(a->t, STORE_DOOMED, keyring_id, bytes_of(NULL, 0));
 }
@@ -257,7 +287,7 @@ enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c
     TRY(store_txn_delete(a->t, STORE_KEYRINGS, id));
     TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(old->label)));
     TRY(apply_keyrings_clear(a, id));
-    return apply_keyrings_doom(a, id);
+    return apply_keyrings_doom(a, id, c->keyring_delete->keep_slots);
 }
 
 /* Deletes up to *budget rows under the prefix; ERR_OK while some may be left. */
@@ -317,18 +347,6 @@ static enum err forget_objects(struct apply *a, struct bytes keyring_id)
     return g == ERR_NOTFOUND ? ERR_OK : g == ERR_OK ? ERR_CORRUPT : g;
 }
 
-static enum err rename_keyring(struct apply *a,
-                               const Ringkeep__KeyringReset *reset,
-                               const char *old)
-{
-    if (strcmp(reset->label, old) == 0) {
-        return ERR_OK;
-    }
-    TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(old)));
-    return store_txn_put(a->t, STORE_LABELS, bytes_of_text(reset->label),
-                         apply_bytes(reset->keyring_id));
-}
-
 enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringReset *reset = c->keyring_reset;
@@ -367,7 +385,7 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     static const uint8_t all[ID_SIZE];
     TRY(apply_restore_note(a, id, bytes_of(all, ID_SIZE)));
     TRY(changes_cut(a->t, id, a->index));
-    TRY(rename_keyring(a, reset, old->label));
+    TRY(move_label(a, id, old->label, reset->label));
     TRY(apply_keyrings_clear(a, id));
     return rows_put(a->t, STORE_KEYRINGS, id, &row);
 }

@@ -170,6 +170,48 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
     return write_keyring(a, keyring, keyring->object_count + create->n_objects, create->n_objects);
 }
 
+/* -- restore ------------------------------------------------------------------------------- */
+
+static enum err forget_tombstone(struct apply *a, uint64_t stamp, const struct rows_key *object)
+{
+    const struct rows_key key = rows_key_order(stamp, rows_key_bytes(object));
+    const enum err e = store_txn_delete(a->t, STORE_DESTROYED, rows_key_bytes(&key));
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+static enum err set_failed(struct apply *a, const struct rows_key *key, uint32_t failed)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    TRY(rows_get_object(a->v, rows_key_bytes(key), &row));
+    row->has_failed = 1;
+    row->failed = failed;
+    return rows_put(a->t, STORE_OBJECTS, rows_key_bytes(key), row);
+}
+
+enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__ObjectRestore *m = c->object_restore;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    struct blob_header h;
+    TRY(writable(a, m->keyring_id, &keyring));
+    TRY(check_blob(m->object->blob, m->keyring_id, m->object->object_id, &h));
+    TRY(check_tags(m->object->has_tags, m->object->tags));
+    TRY(check_key(keyring, &h));
+    const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
+    const enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&key));
+    if (e != ERR_NOTFOUND) {
+        return e == ERR_OK ? ERR_EXISTS : e;
+    }
+    if (keyring->object_count >= LIMIT_OBJECTS_PER_KEYRING) {
+        return ERR_FULL;
+    }
+    a->out->number = keyring->next_handle;
+    TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
+    TRY(m->failed > 0 ? set_failed(a, &key, m->failed) : ERR_OK);
+    TRY(m->has_destroyed_s ? forget_tombstone(a, m->destroyed_s, &key) : ERR_OK);
+    return write_keyring(a, keyring, keyring->object_count + 1, 1);
+}
+
 /* -- update and destroy ---------------------------------------------------------------------- */
 
 static enum err load_object(struct apply *a,

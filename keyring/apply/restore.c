@@ -249,6 +249,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     Ringkeep__KeyringRow row = *given;
     row.order = cluster.next_order++;
     TRY(write_keyring(a, &row));
+    TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
     if (waiting > 0) {
         TRY(store_txn_delete(a->t, STORE_DOOMED, id));
     }

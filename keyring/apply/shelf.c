@@ -110,5 +110,5 @@ enum err apply_keyring_end(struct apply *a, const struct Ringkeep__Command *c)
     }
     a->out->number = shelf->keyring->object_count;
     TRY(store_txn_delete(a->t, STORE_SHELF, id));
-    return apply_keyrings_doom(a, id);
+    return apply_keyrings_doom(a, id, end->keep_slots);
 }

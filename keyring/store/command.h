@@ -10,6 +10,8 @@
 
 /* The version that brought the shelf of deleted keyrings, and policies 62 and 63. */
 #define COMMAND_WITH_SHELF 4u
+/* The first version with ObjectRestore, KeyringRename and remembered assignments. */
+#define COMMAND_WITH_KEY_RESTORE 5u
 
 /* Who asked. present: a client's (or administrator's) write, at most once by its
  * request id. Not present: the cluster's own command, of which only the incarnation

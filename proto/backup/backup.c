@@ -33,6 +33,19 @@ void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD])
     put_u32(out + 196, h->box_size);
 }
 
+static const uint8_t unconfirmed[8] = { 'N', 'O', 'Q', 'U', 'O', 'R', 'U', 'M' };
+
+void backup_mark_unconfirmed(struct backup_head *h)
+{
+    memcpy(h->backup_id + ID_SIZE - sizeof unconfirmed, unconfirmed, sizeof unconfirmed);
+}
+
+bool backup_is_unconfirmed(const struct backup_head *h)
+{
+    const uint8_t *tail = h->backup_id + ID_SIZE - sizeof unconfirmed;
+    return memcmp(tail, unconfirmed, sizeof unconfirmed) == 0;
+}
+
 /* Text of at most LIMIT_LABEL bytes with zeros behind it, and no control character in it. */
 static enum err take_text(const uint8_t *at, char out[LIMIT_LABEL + 1])
 {

@@ -27,6 +27,12 @@ struct backup_head {
 void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD]);
 /* ERR_MALFORMED: no backup, nor a keyring; ERR_UNSUPPORTED: of another release's format. */
 enum err backup_head_parse(struct bytes in, struct backup_head *out) MUST_USE;
+/* A backup made without a majority may hold a state that is older than its time. The mark is part
+ * of the backup id, so it is signed and older releases still read the file. */
+void backup_mark_unconfirmed(struct backup_head *h);
+bool backup_is_unconfirmed(const struct backup_head *h);
+#define BACKUP_UNCONFIRMED                                                                         \
+    "this backup was made without a majority of the members: its data may be older than its time"
 
 /* Who holds the shares of a recovery key, how many of them open it, and by what each is known. */
 #define BACKUP_COMMIT 16u

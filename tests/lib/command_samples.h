@@ -146,6 +146,13 @@ void sample_client_affinity(struct buf *out, struct sample *s, unsigned client, 
 /* Out of a backup: objects first .. first + count - 1 (4 at most), then their keyring, of record
  * version 70 and epoch 60. */
 void sample_keyring_stage(struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count);
+/* destroyed_s 0: no tombstone is named. */
+void sample_object_restore(
+    struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t destroyed_s);
+void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label);
+/* KeyringDelete that remembers the assignments, and KeyringRestore that gives them back. */
+void sample_keyring_retire(struct buf *out, struct sample *s, unsigned keyring);
+void sample_keyring_reassign(struct buf *out, struct sample *s, unsigned keyring, const char *label);
 void sample_keyring_restore(struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects);
 void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, unsigned object);
 /* Any verb that a test has filled in. */

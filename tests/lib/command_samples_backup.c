@@ -80,7 +80,8 @@ void sample_keyring_stage(struct buf *out, struct sample *s, unsigned keyring, u
     drop_rows(&rows);
 }
 
-void sample_keyring_restore(struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects)
+static void restore_keyring(struct buf *out, struct sample *s, unsigned keyring, const char *label,
+                            unsigned objects, bool reassign)
 {
     Ringkeep__KeyringRestore restore = RINGKEEP__KEYRING_RESTORE__INIT;
     Ringkeep__KeyringRow row = RINGKEEP__KEYRING_ROW__INIT;
@@ -98,7 +99,59 @@ void sample_keyring_restore(struct buf *out, struct sample *s, unsigned keyring,
     row.max_fail = 10;
     row.active = 1;
     restore.keyring = &row;
+    restore.has_reassign = restore.reassign = reassign;
     sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_RESTORE, &restore);
+}
+
+void sample_keyring_restore(struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects)
+{
+    restore_keyring(out, s, keyring, label, objects, false);
+}
+
+void sample_keyring_reassign(struct buf *out, struct sample *s, unsigned keyring, const char *label)
+{
+    restore_keyring(out, s, keyring, label, 0, true);
+}
+
+void sample_keyring_retire(struct buf *out, struct sample *s, unsigned keyring)
+{
+    Ringkeep__KeyringDelete m = RINGKEEP__KEYRING_DELETE__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'K', keyring);
+    m.keyring_id = binary(bytes_of(id, ID_SIZE));
+    m.has_keep_slots = m.keep_slots = 1;
+    sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_DELETE, &m);
+}
+
+void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label)
+{
+    Ringkeep__KeyringRename m = RINGKEEP__KEYRING_RENAME__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'K', keyring);
+    m.keyring_id = binary(bytes_of(id, ID_SIZE));
+    m.label = (char *)(uintptr_t)label;
+    sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_RENAME, &m);
+}
+
+void sample_object_restore(
+    struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t destroyed_s)
+{
+    Ringkeep__ObjectRestore m = RINGKEEP__OBJECT_RESTORE__INIT;
+    Ringkeep__NewObject o = RINGKEEP__NEW_OBJECT__INIT;
+    BUF_SCOPED blob = { 0 };
+    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
+    sample_id(keyring_id, 'K', keyring);
+    sample_id(object_id, 'O', object);
+    sample_blob(&blob, BLOB_TOKEN, keyring, object, 1000, 60);
+    o.object_id = binary(bytes_of(object_id, ID_SIZE));
+    o.blob = binary(buf_bytes(&blob));
+    m.keyring_id = binary(bytes_of(keyring_id, ID_SIZE));
+    m.object = &o;
+    m.has_failed = 1;
+    m.failed = 2;
+    m.has_destroyed_s = destroyed_s != 0;
+    m.destroyed_s = destroyed_s;
+    sample_verb(out, s, RINGKEEP__COMMAND__VERB_OBJECT_RESTORE, &m);
 }
 
 void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, unsigned object)

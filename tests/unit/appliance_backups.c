@@ -109,7 +109,8 @@ static void ask(struct appliance_kit *k, const char *verb)
     envelope.challenge = kit_data(filler, ID_SIZE);
     envelope.envelope = kit_data(filler, ENVELOPE_PIN);
     m.verb = (char *)(uintptr_t)verb;
-    m.n_arguments = m.n_envelopes = 1;
+    m.n_arguments = strcmp(verb, "keyring export") == 0 ? 1 : 0; /* the others take none */
+    m.n_envelopes = 1;
     m.arguments = arguments;
     m.envelopes = envelopes;
     kit_send(k, FRAME_ADMIN, &m);
@@ -248,5 +249,42 @@ Test(backups, the_schedule_waits_for_the_folder_and_no_client_does, .timeout = 6
         (void)usleep(1000);
     }
     cr_expect_str_eq(k->a.backups->what, "create");
+    close_backups(k);
+}
+
+/* -- tombstones ------------------------------------------------------------------------------ */
+
+static struct rows_key tombstone(uint64_t stamp, const uint8_t *keyring, const uint8_t *object)
+{
+    const struct rows_key id = rows_key_pair(bytes_of(keyring, ID_SIZE), bytes_of(object, ID_SIZE));
+    return rows_key_order(stamp, rows_key_bytes(&id));
+}
+
+/* A member that is cut off dates its backup long after a key was destroyed elsewhere. */
+Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_has_it)
+{
+    KIT;
+    static const uint8_t all[ID_SIZE], gone[ID_SIZE] = { 1 }, kept[ID_SIZE] = { 2 };
+    struct restore x = { .b = k->a.backups, .kind = RESTORE_KEYRING, .source_id = { 9 } };
+    struct store_txn *t = NULL;
+    const struct rows_key keys[] = { tombstone(5, x.source_id, all),
+                                     tombstone(10, x.source_id, gone),
+                                     tombstone(20, x.source_id, gone), tombstone(30, gone, kept) };
+    x.head.time = 1000000;
+    cr_assert_eq(store_begin(k->f.store, &t), ERR_OK);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        cr_assert_eq(store_txn_put(t, STORE_DESTROYED, rows_key_bytes(&keys[i]), bytes_of(NULL, 0)),
+                     ERR_OK);
+    }
+    cr_assert_eq(store_commit(&t), ERR_OK);
+    cr_assert_eq(restore_destroyed_load(&x), ERR_OK);
+    cr_expect(restore_is_destroyed(&x, kept), "the keyring was reset after the backup");
+    restore_destroyed_cancel(&x, rows_key_bytes(&keys[0]));
+    cr_expect_not(restore_is_destroyed(&x, kept), "or before it");
+    restore_destroyed_cancel(&x, rows_key_bytes(&keys[1]));
+    cr_expect(restore_is_destroyed(&x, gone), "revived, backed up, and destroyed again");
+    restore_destroyed_cancel(&x, rows_key_bytes(&keys[2]));
+    cr_expect_not(restore_is_destroyed(&x, gone));
+    free(x.destroyed);
     close_backups(k);
 }

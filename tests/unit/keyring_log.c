@@ -248,6 +248,10 @@ ENTRY(index_unreadable, RECOVERED(sample_objects_reseal(o, s, 9, 2, 2, 1)))
 ENTRY(index_update, RECOVERED(TAGGED(sample_object_update(o, s, 9, 50, 2))))
 ENTRY(index_update_untagged, RECOVERED(sample_object_update(o, s, 9, 1, 2)))
 ENTRY(index_destroy, RECOVERED(sample_object_destroy(o, s, 9, 52)))
+ENTRY(key_restored, RECOVERED(sample_object_restore(o, s, 9, 7, 0)))
+ENTRY(keyring_renamed, RECOVERED(sample_keyring_rename(o, s, 9, "nine")))
+ENTRY(keyring_retired, RECOVERED(sample_keyring_retire(o, s, 9)))
+ENTRY(keyring_reassigned, RECOVERED(sample_keyring_reassign(o, s, 9, "nine")))
 
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,   reset,       reader,      last_voter, north,  south,      rename_south, add_first,
@@ -263,6 +267,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     raise_5,
     index_untagged, index_create, index_reseal, index_unreadable, index_update,
     index_update_untagged, index_destroy,
+    key_restored, keyring_renamed, keyring_retired, keyring_reassigned,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

@@ -284,3 +284,94 @@ Test(keyring_restore, what_is_destroyed_is_remembered_once_there_may_be_backups)
     cr_expect_eq(marks(&f), 1u);
     whole(&f);
 }
+
+/* -- into a live keyring ----------------------------------------------------------------------- */
+
+static uint64_t rows_in(struct keyring_fixture *f, enum store_table table)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(f);
+    return store_count(view, table);
+}
+
+static void begin_with_recovery_key(struct keyring_fixture *f)
+{
+    fixture_keyring(f, 0);
+    f->sample.edit = with_key;
+    sample_roster_put(&f->command, &f->sample, 2, 7, 0, 0);
+    f->sample.edit = NULL;
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+Test(keyring_restore, a_destroyed_object_returns_once_and_loses_its_tombstone)
+{
+    F;
+    uint8_t keyring[ID_SIZE], object[ID_SIZE];
+    begin_with_recovery_key(&f);
+    DO(objects_create, 1, 10, 1);
+    SAY(ERR_OK);
+    const uint64_t handle = f.last.number;
+    DO(object_restore, 1, 10, 0);
+    SAY(ERR_EXISTS);
+    DO(object_destroy, 1, 10);
+    SAY(ERR_OK);
+    cr_expect_eq(marks(&f), 1u);
+    DO(object_restore, 9, 10, 0);
+    SAY(ERR_NOTFOUND);
+    DO(object_restore, 1, 10, f.sample.stamp_s);
+    SAY(ERR_OK);
+    cr_expect_eq(marks(&f), 0u);
+    whole(&f);
+    STORE_VIEW_SCOPED *view = fixture_view(&f);
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    sample_id(keyring, 'K', 1);
+    sample_id(object, 'O', 10);
+    cr_assert_eq(query_object(view, keyring, object, &row), ERR_OK);
+    cr_expect_gt(row->handle, handle, "handles are never reused");
+    cr_expect_eq(row->failed, 2);
+}
+
+static uint64_t assignments_after_restore(bool revoke)
+{
+    F;
+    begin_with_recovery_key(&f);
+    cr_assert_eq(rows_in(&f, STORE_ASSIGNMENTS), 1);
+    DO(keyring_retire, 1);
+    SAY(ERR_OK);
+    if (revoke) {
+        DO(client_revoke, 1);
+        SAY(ERR_OK);
+    }
+    DO(keyring_reassign, 1, "back");
+    SAY(ERR_OK);
+    whole(&f);
+    cr_expect_eq(rows_in(&f, STORE_FORMER_ASSIGNMENTS), 0);
+    cr_expect_eq(rows_in(&f, STORE_ASSIGNMENTS), f.last.number);
+    return f.last.number;
+}
+
+Test(keyring_restore, assignments_return_except_to_revoked_clients)
+{
+    cr_expect_eq(assignments_after_restore(false), 1);
+    cr_expect_eq(assignments_after_restore(true), 0);
+}
+
+Test(keyring_restore, a_rename_moves_the_label)
+{
+    F;
+    fixture_keyring(&f, 0);
+    DO(keyring_put, 2, "two", 1, 1);
+    SAY(ERR_OK);
+    DO(keyring_rename, 1, "two");
+    SAY(ERR_EXISTS);
+    DO(keyring_rename, 1, "a\nb");
+    SAY(ERR_MALFORMED);
+    DO(keyring_rename, 9, "nine");
+    SAY(ERR_NOTFOUND);
+    DO(keyring_rename, 1, "one");
+    SAY(ERR_OK);
+    DO(keyring_rename, 1, "first");
+    SAY(ERR_OK);
+    DO(keyring_rename, 2, "one");
+    SAY(ERR_OK);
+    whole(&f);
+}

@@ -60,6 +60,15 @@ enum err backup_send(struct shell *s, const char *path, int fd) MUST_USE;
 enum err backup_take_out(struct shell *s, int fd, const char *name, char path[BACKUP_OUT]) MUST_USE;
 /* As many as the backup wants, of --share or typed, without their PINs: x and y of each. */
 enum err backup_shares(struct shell *s, const struct backup_looked *b, struct shell_password *out) MUST_USE;
+/* What the restore of a keyring needs besides, and what the member warns of. */
+struct backup_keyring {
+    struct shell_password co, krco; /* krco: empty where the keyring's officer is not asked */
+    uint8_t id[ID_SIZE];            /* of the live keyring, for krco */
+    const char *keys;               /* --key, a line each; NULL: none */
+    char warning[256];
+};
+/* The id of the live keyring that --keyring names. */
+enum err backup_find_keyring(struct shell *s, uint8_t id[ID_SIZE]) MUST_USE;
 /* Sends the file, has the core open it, and waits for the end of what `kind` says. so: the HSM SO's
  * password, or NULL to ask for it. said: what the member says at the end. */
 struct backup_opening {
@@ -67,6 +76,7 @@ struct backup_opening {
     const struct shell_password *so, *shares;
     bool new_core;
     bool drill; /* the member is removed afterwards */
+    struct backup_keyring *keyring; /* exactly for the kind "keyring" */
 };
 enum err backup_open(struct shell *s, const struct backup_opening *o, char *said, size_t said_size) MUST_USE;
 /* Until the member's job has ended; r is its last word. */

@@ -33,7 +33,7 @@ static enum err initialise(struct shell *s, struct shell_password *so)
 
 /* -- what came back, opened ------------------------------------------------------------------------ */
 
-static enum err find_keyring(struct shell *s, uint8_t id[ID_SIZE])
+enum err backup_find_keyring(struct shell *s, uint8_t id[ID_SIZE])
 {
     REPLY_SCOPED r = { 0 };
     struct backup_line l;
@@ -50,7 +50,7 @@ static enum err ask_to_open(struct shell *s, int fd, struct result *x)
     uint8_t id[ID_SIZE];
     TRY(backup_line_begin(s, &l, "backup try"));
     if (s->options.keyring != NULL) {
-        TRY(find_keyring(s, id));
+        TRY(backup_find_keyring(s, id));
         l.new_core = true;
         l.keyring_id = id;
         backup_line_text(&l, "keyring", s->options.keyring);

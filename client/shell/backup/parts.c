@@ -247,17 +247,19 @@ enum err backup_send(struct shell *s, const char *path, int fd)
 static enum err seal_all(struct shell *s, const struct backup_opening *o, struct backup_line *l)
 {
     PASSWORD_SCOPED so = { .size = 0 };
-    PASSWORD_SCOPED co = { .size = 0 };
-    const bool keyring = strcmp(o->kind, "keyring") == 0;
+    const struct backup_keyring *k = o->keyring;
     if (o->so == NULL) {
         TRY(password_get(s, "so", "HSM SO password", false, &so));
     }
-    if (keyring) {
-        TRY(password_get(s, "co", "CO password", false, &co));
-    }
     TRY(backup_line_seal(s, l, "so", 1, false, o->so != NULL ? o->so : &so));
     TRY(backup_line_seal(s, l, "shares", 0, true, o->shares));
-    return keyring ? backup_line_seal(s, l, "co", 4, false, &co) : ERR_OK;
+    if (k == NULL) {
+        return ERR_OK;
+    }
+    backup_line_text(l, "keys", k->keys);
+    TRY(backup_line_seal(s, l, "co", 4, false, &k->co));
+    l->keyring_id = k->id;
+    return k->krco.size > 0 ? backup_line_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
 }
 
 enum err backup_open(struct shell *s, const struct backup_opening *o, char *said, size_t said_size)
@@ -277,6 +279,10 @@ enum err backup_open(struct shell *s, const struct backup_opening *o, char *said
         backup_line_text(&l, "with_destroyed", s->options.with_destroyed ? "yes" : NULL);
         backup_line_text(&l, "drill", o->drill ? "yes" : NULL);
         e = admin_door_ask_at(s, door.fd, &l.m, &r);
+    }
+    if (e == ERR_OK && o->keyring != NULL) {
+        (void)snprintf(o->keyring->warning, sizeof(o->keyring->warning), "%s",
+                       backup_field(&r, "warning"));
     }
     e = e == ERR_OK ? backup_follow(s, door.fd, &r) : e;
     (void)snprintf(said, said_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");

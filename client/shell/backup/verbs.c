@@ -122,14 +122,18 @@ static enum err create(struct shell *s, int fd)
     TRY(admin_door_ask_at(s, fd, &l.m, &r));
     TRY(backup_follow(s, fd, &r));
     const char *name = backup_field(&r, "backup");
+    const bool unconfirmed = strcmp(backup_field(&r, "text"), BACKUP_UNCONFIRMED) == 0;
     if (s->options.out != NULL) {
         TRY(backup_take_out(s, fd, name, path));
         if (path[0] == '\0') {
-            return ERR_OK;
+            return unconfirmed ? shell_say(s, ERR_OK, BACKUP_UNCONFIRMED) : ERR_OK;
         }
     }
     backup_says_begin(&a);
     backup_says_text(&a, "backup", path[0] != '\0' ? path : name);
+    if (unconfirmed) {
+        backup_says_text(&a, "warning", BACKUP_UNCONFIRMED);
+    }
     return backup_says_show(s, &a);
 }
 
@@ -186,26 +190,88 @@ enum err shell_backup_verify(struct shell *s)
     backup_says_text(&a, "signed_by", signer(s, &b.head));
     backup_says_text(&a, "opened_by", holders);
     backup_says_text(&a, "result", said[0] != '\0' ? said : "whole and unchanged");
+    if (backup_is_unconfirmed(&b.head)) {
+        backup_says_text(&a, "warning", BACKUP_UNCONFIRMED);
+    }
     return backup_says_show(s, &a);
 }
 
 /* -- restore ------------------------------------------------------------------------------------------ */
+
+static void wipe_keyring(struct backup_keyring *k)
+{
+    bytes_wipe(k, sizeof(*k));
+}
+
+static enum err join_keys(const struct shell_options *options, struct buf *out)
+{
+    for (size_t i = 0; i < options->key_count; i++) {
+        TRY(buf_append(out, bytes_of_text(options->key[i]), LIMIT_BACKUP_READ));
+        const uint8_t end = i + 1 < options->key_count ? '\n' : '\0';
+        TRY(buf_append(out, bytes_of(&end, 1), LIMIT_BACKUP_READ));
+    }
+    return ERR_OK;
+}
+
+static enum err ask_krco(struct shell *s, struct backup_keyring *k)
+{
+    char what[LIMIT_LABEL + 32];
+    (void)snprintf(what, sizeof(what), "KRCO password of keyring %.32s", s->options.keyring);
+    return password_get(s, "", what, false, &k->krco);
+}
+
+/* Only the member sees whether a live keyring of this name is the backup's. So a terminal is asked
+ * for the KRCO's password once the member has refused without it, unless --key leaves no doubt. */
+static enum err restore_keyring(struct shell *s, struct backup_opening o, char *said, size_t size)
+{
+    PASSWORD_SCOPED so = { .size = 0 };
+    BUF_SCOPED keys = { 0 };
+    const struct shell_options *options = &s->options;
+    struct shell quiet = *s;
+    quiet.quiet = true;
+    TRY(join_keys(options, &keys));
+    TRY(password_get(s, "so", "HSM SO password", false, &so));
+    TRY(password_get(s, "co", "CO password", false, &o.keyring->co));
+    o.so = &so;
+    o.keyring->keys = (const char *)keys.data;
+    const bool live = (keys.size > 0 || options->label != NULL || options->with_destroyed) &&
+                      backup_find_keyring(&quiet, o.keyring->id) == ERR_OK;
+    const bool terminal = isatty(STDIN_FILENO) == 1;
+    if (live && (options_source(options, "") != NULL || (terminal && keys.size > 0))) {
+        TRY(ask_krco(s, o.keyring));
+    }
+    const enum err e = backup_open(s, &o, said, size);
+    if (e != ERR_EXISTS || !live || !terminal || o.keyring->krco.size > 0) {
+        return e;
+    }
+    TRY(ask_krco(s, o.keyring));
+    return backup_open(s, &o, said, size);
+}
 
 enum err shell_backup_restore(struct shell *s)
 {
     PASSWORD_SCOPED shares = { .size = 0 };
     struct backup_looked b;
     struct backup_says a;
-    char said[256] = "";
+    __attribute__((cleanup(wipe_keyring))) struct backup_keyring keyring = { .keys = NULL };
+    char said[256] = "", warning[512];
     const struct backup_opening o = { .path = s->argument[0],
                                       .kind = s->options.keyring != NULL ? "keyring" : "cluster",
+                                      .keyring = s->options.keyring != NULL ? &keyring : NULL,
                                       .shares = &shares };
     TRY(backup_look(s, s->argument[0], &b));
     TRY(backup_shares(s, &b, &shares));
-    TRY(backup_open(s, &o, said, sizeof(said)));
+    TRY(o.keyring != NULL ? restore_keyring(s, o, said, sizeof(said))
+                          : backup_open(s, &o, said, sizeof(said)));
+    const bool unconfirmed = backup_is_unconfirmed(&b.head);
+    (void)snprintf(warning, sizeof(warning), "%s%s%s", unconfirmed ? BACKUP_UNCONFIRMED : "",
+                   unconfirmed && keyring.warning[0] != '\0' ? "; " : "", keyring.warning);
     backup_says_begin(&a);
     backup_says_text(&a, "cluster", b.head.label);
     backup_says_number(&a, "time", b.head.time);
     backup_says_text(&a, "result", said);
+    if (warning[0] != '\0') {
+        backup_says_text(&a, "warning", warning);
+    }
     return backup_says_show(s, &a);
 }

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses the keyring of `backup restore --keyring` in the file, and decides from what the cluster
+ * has of it how it returns: whole, from its grace period, as single keys, or as a copy. */
+#include "appliance/backup/restore.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/admin/find.h"
+#include "appliance/admin/keyring.h"
+#include "appliance/state/sessions.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+/* -- which keyring ----------------------------------------------------------------------------- */
+
+/* Ascending precedence. A label means what it meant in the backup, unless keys are to be added. */
+enum rank { RANK_NONE, RANK_RENAMED, RANK_DELETED, RANK_LABEL, RANK_EXACT };
+
+enum err restore_keyring_find_live(struct restore *x)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(x->b->a->store, &view));
+    x->name_is_live =
+        admin_find_is_keyring(view, admin_argument(x->request, "keyring"), x->live_id);
+    return ERR_OK;
+}
+
+static bool is_named_live(const struct restore *x, const Ringkeep__KeyringRow *k)
+{
+    return x->name_is_live && bytes_equal(wire_bytes(k->keyring_id), bytes_of(x->live_id, ID_SIZE));
+}
+
+static enum rank rank_of(const struct restore *x, const Ringkeep__KeyringRow *k, bool deleted)
+{
+    const char *name = admin_argument(x->request, "keyring");
+    uint8_t id[ID_SIZE];
+    if (name == NULL || k->keyring_id.len != ID_SIZE) {
+        return RANK_NONE;
+    }
+    const bool by_id = strlen(name) == 2 * (size_t)ID_SIZE && hex_to(name, id, ID_SIZE) == ERR_OK &&
+                       memcmp(k->keyring_id.data, id, ID_SIZE) == 0;
+    if (by_id || (is_named_live(x, k) && admin_argument(x->request, "keys") != NULL)) {
+        return RANK_EXACT;
+    }
+    if (strcmp(name, k->label) == 0) {
+        return deleted ? RANK_DELETED : RANK_LABEL;
+    }
+    return is_named_live(x, k) ? RANK_RENAMED : RANK_NONE;
+}
+
+enum err restore_keyring_choose(struct restore *x, const struct backup_row *row)
+{
+    ROW_SCOPED Ringkeep__ShelfRow *shelf = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
+    if (row->table == EXPORT_SHELF) {
+        TRY(rows_unpack(STORE_SHELF, row->value, &shelf));
+        k = shelf->keyring;
+        shelf->keyring = NULL;
+    } else if (row->table == EXPORT_KEYRING) {
+        TRY(rows_unpack(STORE_KEYRINGS, row->value, &k));
+    }
+    const unsigned rank = k != NULL ? rank_of(x, k, shelf != NULL) : RANK_NONE;
+    if (rank > x->rank) {
+        rows_drop(x->keyring);
+        x->keyring = k;
+        k = NULL;
+        x->rank = rank;
+        x->rivals = 0;
+    } else if (rank == x->rank && rank != RANK_NONE) {
+        char hex[2 * ID_SIZE + 1], other[2 * ID_SIZE + 1];
+        x->rivals++;
+        (void)snprintf(x->text, sizeof x->text,
+                       "several deleted keyrings in the backup have this label: give --keyring the "
+                       "id of one, such as %s or %s",
+                       hex_from(wire_bytes(x->keyring->keyring_id), hex),
+                       hex_from(wire_bytes(k->keyring_id), other));
+    }
+    return ERR_OK;
+}
+
+static const char *label_of(const struct restore *x)
+{
+    const char *label = admin_argument(x->request, "label");
+    return label != NULL ? label : x->keyring->label;
+}
+
+/* -- a keyring that was destroyed -------------------------------------------------------------- */
+
+static void on_record(struct admin_request *r, const struct core_reply *core)
+{
+    struct restore *x = restore_of(r);
+    admin_text(r, "warning",
+               "the keyring has the passwords, roles and policies of the backup: old passwords "
+               "work again and removed roles are back. Review them: ringkeep keyring roles");
+    enum err e = restore_take_record(x, core->section[0]);
+    e = e == ERR_OK ? restore_feed(x, label_of(x)) : e;
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+    }
+}
+
+static void restore_record(struct restore *x)
+{
+    const struct core_request q = { .verb = CORE_KEYRING_RESTORE,
+                                    .handle = x->request->handle,
+                                    .section = { wire_bytes(x->keyring->record) } };
+    admin_core(x->request, &q, "restoring the keyring's record", on_record);
+}
+
+/* -- a keyring in its grace period ------------------------------------------------------------- */
+
+static void undeleted(struct admin_request *r)
+{
+    struct restore *x = restore_of(r);
+    (void)snprintf(x->text, sizeof x->text,
+                   "keyring %s is back from its grace period as it was when deleted, with its "
+                   "clients; for the state of the backup, destroy it and restore again",
+                   label_of(x));
+    restore_let_go(x);
+    restore_end(x, ERR_OK, NULL);
+}
+
+static void on_undeleted(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, undeleted);
+}
+
+/* The cluster's own state of it is newer than any backup, so none of that is replaced. */
+static void undelete(struct restore *x)
+{
+    Ringkeep__KeyringReturn m = RINGKEEP__KEYRING_RETURN__INIT;
+    if (admin_argument(x->request, "with_destroyed") != NULL) {
+        restore_fail(x, ERR_EXISTS,
+                     "the keyring is in its grace period: run ringkeep keyring undelete, then "
+                     "this command again to add its destroyed keys");
+        return;
+    }
+    m.keyring_id = x->keyring->keyring_id;
+    m.label = wire_text(label_of(x));
+    admin_propose(x->request, RINGKEEP__COMMAND__VERB_KEYRING_RETURN, &m, "undeleting the keyring",
+                  on_undeleted);
+}
+
+/* -- a live keyring ---------------------------------------------------------------------------- */
+
+static enum err refuse(struct restore *x, enum err e, const char *text)
+{
+    (void)snprintf(x->text, sizeof x->text, "%s", text);
+    return e;
+}
+
+/* Its key is replaced by C_InitToken, and by a change of password while it is empty. */
+static bool has_other_key(const Ringkeep__KeyringRow *old, const Ringkeep__KeyringRow *live)
+{
+    return old->has_kk_id && live->has_kk_id && !bytes_all_zero(wire_bytes(old->kk_id)) &&
+           !bytes_equal(wire_bytes(old->kk_id), wire_bytes(live->kk_id));
+}
+
+static enum err check_live(struct restore *x, const Ringkeep__KeyringRow *live)
+{
+    struct admin_request *r = x->request;
+    struct bytes challenge, envelope;
+    char hex[2 * ID_SIZE + 1];
+    const bool copy = admin_argument(r, "label") != NULL;
+    if (!copy && admin_argument(r, "keys") == NULL && admin_argument(r, "with_destroyed") == NULL) {
+        return refuse(x, ERR_EXISTS,
+                      "the keyring is there: add destroyed keys to it with --key or "
+                      "--with-destroyed, or restore a copy with --label");
+    }
+    if (!is_named_live(x, live)) {
+        (void)snprintf(x->text, sizeof x->text,
+                       "this keyring of the backup is now labelled %s: name it by --keyring %s",
+                       live->label, hex_from(wire_bytes(live->keyring_id), hex));
+        return ERR_EXISTS;
+    }
+    if (has_other_key(x->keyring, live)) {
+        return refuse(x, ERR_REFUSED,
+                      "the keyring was reinitialized, or its password changed while it was empty, "
+                      "so it cannot open the backup's keys: destroy it, then restore it whole");
+    }
+    if (!copy && cluster_version(r->a->cluster) < COMMAND_WITH_KEY_RESTORE) {
+        return refuse(x, ERR_RELEASE,
+                      "adding keys to a live keyring needs cluster version 5: update every "
+                      "member, or restore a copy with --label");
+    }
+    if (admin_envelope(r, "password", &challenge, &envelope) != ERR_OK) {
+        return refuse(x, ERR_EXISTS,
+                      "the keyring is there, so its KRCO must consent: give that password with "
+                      "--pin-file");
+    }
+    x->kind = copy ? RESTORE_COPY : RESTORE_KEYS;
+    return ERR_OK;
+}
+
+/* -- the decision ------------------------------------------------------------------------------ */
+
+static enum err take_names(struct restore *x, const char *names)
+{
+    unsigned count = 1;
+    for (const char *at = names; *at != '\0'; at++) {
+        count += *at == '\n' ? 1 : 0;
+    }
+    if (count > LIMIT_RESTORE_NAMES || admin_argument(x->request, "label") != NULL) {
+        return refuse(x, ERR_USAGE, "--key names at most 64 keys, and cannot be used with --label");
+    }
+    x->reseal.names = strdup(names);
+    return x->reseal.names != NULL ? ERR_OK : ERR_NOMEM;
+}
+
+static enum err check_label(struct restore *x, const struct store_view *view)
+{
+    const char *label = label_of(x);
+    if (!admin_keyring_is_label(label)) {
+        return refuse(x, ERR_USAGE, "--label takes 1 to 32 bytes without control characters");
+    }
+    const enum err e = rows_exist(view, STORE_LABELS, bytes_of_text(label));
+    if (e == ERR_OK) {
+        return refuse(x, ERR_EXISTS, "another keyring has this label: give a free one by --label");
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* *next: the step that restores it. */
+static enum err decide(struct restore *x, void (**next)(struct restore *x))
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
+    const char *names = admin_argument(x->request, "keys");
+    TRY(names != NULL ? take_names(x, names) : ERR_OK);
+    TRY(store_view_open(x->b->a->store, &view));
+    enum err e = query_keyring(view, x->keyring->keyring_id.data, &live);
+    if (e == ERR_OK) {
+        *next = restore_consent_begin;
+        TRY(admin_argument(x->request, "label") != NULL ? check_label(x, view) : ERR_OK);
+        return check_live(x, live);
+    }
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (names != NULL) {
+        return refuse(x, ERR_NOTFOUND,
+                      "--key adds keys to a live keyring, and this one of the backup was deleted: "
+                      "restore it without --key first");
+    }
+    e = rows_exist(view, STORE_SHELF, wire_bytes(x->keyring->keyring_id));
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    *next = e == ERR_OK ? undelete : restore_record;
+    return check_label(x, view);
+}
+
+static void authorized(struct admin_request *r)
+{
+    struct restore *x = restore_of(r);
+    void (*next)(struct restore *x) = restore_record;
+    const enum err e = decide(x, &next);
+    if (e != ERR_OK) {
+        restore_fail(x, e, NULL);
+        return;
+    }
+    next(x);
+}
+
+void restore_keyring_begin(struct restore *x)
+{
+    struct admin_request *r = x->request;
+    if (x->keyring == NULL) {
+        admin_fail(r, ERR_NOTFOUND, "the backup has no keyring of this label or id");
+        return;
+    }
+    if (x->rivals > 0) {
+        restore_fail(x, ERR_USAGE, NULL);
+        return;
+    }
+    x->text[0] = '\0';
+    sessions_close_handle(r->a->sessions, r->handle); /* the HSM SO's */
+    r->handle = 0;
+    admin_act(r, "co", ROLE_CO, authorized);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reseals an object out of a backup for its live keyring, or for a copy of that keyring. */
+#include "hsm-sim/worker/state.h"
+
+/* Keys leave their keyring only for the copy that the same login made (KEYRING_COPY), which has the
+ * same policies and password. */
+static enum err find_copy(const struct key_use *use, uint64_t handle, struct session_keys **out)
+{
+    TRY(worker_keys_get(use->worker, handle, out));
+    TRY(worker_may_make(*out));
+    const bool same_login = bytes_equal(bytes_of((*out)->facts.family, ID_SIZE),
+                                        bytes_of(use->keys->facts.family, ID_SIZE));
+    return same_login ? ERR_OK : ERR_REFUSED;
+}
+
+enum err worker_restore_object(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    KEY_USE_SCOPED use = { 0 };
+    struct blob_header *h = &use.opened.header;
+    size_t size = 0;
+    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K));
+    TRY(worker_may_make(use.keys));
+    struct session_keys *target = use.keys;
+    /* An application's session is no consent of the officer. */
+    if (!bytes_all_zero(bytes_of(target->facts.client_spki, sizeof target->facts.client_spki)) ||
+        (h->kind != BLOB_TOKEN && h->kind != BLOB_PUBLIC)) {
+        return ERR_REFUSED;
+    }
+    TRY(r->number != 0 ? find_copy(&use, r->number, &target) : ERR_OK);
+    /* Caches know attributes by id and generation, and the object may have changed after the
+     * backup. The time is above every generation that was counted up. */
+    const uint64_t now = worker_now_s(w, use.keys);
+    h->generation = h->generation > now ? h->generation : now;
+    TRY(seal_again(&target->ring, &use.opened, a->at, a->left, &size));
+    answer_add(a, size);
+    return ERR_OK;
+}
