@@ -228,7 +228,7 @@ static void normalize_domain(struct shell_password *p)
     size_t used = 0;
     text.size = password_text(bytes_of(p->data, p->size), text.data);
     const size_t quote = text.size > 2 && text.data[0] == '"' && text.data[text.size - 1] == '"';
-    for (size_t i = quote; i < text.size - quote && used < ENVELOPE_DOMAIN_TEXT; i++) {
+    for (size_t i = quote; i < text.size - quote && used < sizeof(words) - 1; i++) {
         const uint8_t c = text.data[i];
         if (c == '-' || c == 0xc2 || c == 0xa0 || isspace(c)) { /* c2 a0: a no-break space */
             continue;
@@ -236,11 +236,11 @@ static void normalize_domain(struct shell_password *p)
         if (used % 6 == 5) {
             words[used++] = '-';
         }
-        if (used < ENVELOPE_DOMAIN_TEXT) {
+        if (used < sizeof(words) - 1) {
             words[used++] = (char)tolower(c);
         }
     }
-    if (used == ENVELOPE_DOMAIN_TEXT - 1 &&
+    if (used == sizeof(words) - 2 &&
         envelope_words_parse(words, value, sizeof(value)) == ERR_OK) {
         p->size = quote ? text.size - 2 : used;
         memcpy(p->data, quote ? (const void *)(text.data + 1) : words, p->size);
