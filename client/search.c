@@ -220,10 +220,7 @@ int ringkeep_look_up(struct ringkeep_client *c,
         sent.attributes = indexed.data;
         sent.attributes_size = indexed.size;
         /* A large class is cheaper from the cached list when it is searched for again. */
-        if (search_value(buf_bytes(&indexed), SEARCH_LABEL).size == 0 &&
-            search_value(buf_bytes(&indexed), SEARCH_ID).size == 0) {
-            most = LIMIT_SEARCH_LOCAL;
-        }
+        most = search_names_a_key(buf_bytes(&indexed)) ? most : LIMIT_SEARCH_LOCAL;
     }
     struct pager p = { .keyring_id = keyring_id, .filter = &sent, .into = client_catalogue_make() };
     const enum err e = read_matches(c, &p, most);

@@ -15,9 +15,10 @@ static enum err tags_of(const struct seal_key *key, struct bytes attributes, uin
     memset(out, 0, SEARCH_TAGS);
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
         const struct bytes value = search_value(attributes, i);
-        if (value.size > 0) {
-            TRY(seal_tag(key, search_type(i), value, out + (size_t)i * SEARCH_TAG));
+        if (value.size == 0) {
+            continue;
         }
+        TRY(seal_tag(key, search_type(i), value, out + (size_t)i * SEARCH_TAG));
     }
     return ERR_OK;
 }
@@ -79,21 +80,30 @@ static bool may_search(const struct session_keys *keys, const struct seal_key *k
     return key->role == SEAL_PUBLIC_KEY || keys->facts.role != ROLE_KRSO;
 }
 
+/* Adds one section: the value's tag under each key that the session may search with. */
+static enum err answer_tags(const struct session_keys *keys,
+                            uint32_t type,
+                            struct bytes value,
+                            struct answer *a)
+{
+    uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
+    size_t count = 0;
+    for (unsigned k = 0; k < keys->ring.count && value.size > 0; k++) {
+        if (!may_search(keys, &keys->ring.key[k])) {
+            continue;
+        }
+        TRY(seal_tag(&keys->ring.key[k], type, value, tags[count++]));
+    }
+    return answer_copy(a, bytes_of(tags, count * SEARCH_TAG));
+}
+
 enum err worker_search_tags(struct worker *w, const struct core_request *r, struct answer *a)
 {
     struct session_keys *keys = NULL;
     TRY(worker_keys_get(w, r->handle, &keys));
     TRY(template_check(r->section[0]));
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
-        uint8_t tags[SEARCH_KEYS][SEARCH_TAG];
-        const struct bytes value = search_value(r->section[0], i);
-        size_t count = 0;
-        for (unsigned k = 0; k < keys->ring.count && value.size > 0; k++) {
-            if (may_search(keys, &keys->ring.key[k])) {
-                TRY(seal_tag(&keys->ring.key[k], search_type(i), value, tags[count++]));
-            }
-        }
-        TRY(answer_copy(a, bytes_of(tags, count * SEARCH_TAG)));
+        TRY(answer_tags(keys, search_type(i), search_value(r->section[0], i), a));
     }
     return ERR_OK;
 }

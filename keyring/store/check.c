@@ -274,7 +274,8 @@ static enum err check_handle(struct walk *w, struct bytes key, struct bytes valu
 
 static enum err check_tag(struct walk *w, struct bytes key, struct bytes value)
 {
-    if (key.size > ID_SIZE && rows_exist(w->v, STORE_DOOMED, bytes_of(key.data, ID_SIZE)) == ERR_OK) {
+    const struct bytes keyring_id = bytes_of(key.data, ID_SIZE);
+    if (key.size > ID_SIZE && rows_exist(w->v, STORE_DOOMED, keyring_id) == ERR_OK) {
         return ERR_OK;
     }
     const enum err e = tags_check_row(w->v, key, value);

@@ -238,6 +238,22 @@ static enum err first_unindexed(const struct store_view *v,
                           cursor < from ? from : cursor + 1, out);
 }
 
+/* Moves *at on to the first object that has one of the attribute's tags. */
+static enum err skip_to_tag(const struct store_view *v,
+                            const uint8_t *keyring_id,
+                            const struct tags_query *q,
+                            unsigned attribute,
+                            uint64_t *at)
+{
+    const uint64_t from = *at;
+    *at = NO_HANDLE;
+    for (unsigned k = 0; k < q->count[attribute]; k++) {
+        const struct rows_key prefix = prefix_of(keyring_id, ROW_TAG, q->tag[attribute][k]);
+        TRY(lower_to_first(v, STORE_TAGS, rows_key_bytes(&prefix), from, at));
+    }
+    return ERR_OK;
+}
+
 /* One round of a leapfrog join: each attribute skips to where the one before it stands, so the
  * rarest value decides the cost. No match lies below *at; *agreed: *at is one. */
 static enum err leapfrog(const struct store_view *v,
@@ -249,16 +265,12 @@ static enum err leapfrog(const struct store_view *v,
     bool first = true;
     *agreed = true;
     for (unsigned i = SEARCH_ATTRIBUTES; i-- > 0 && *at != NO_HANDLE;) { /* the class last */
-        uint64_t next = NO_HANDLE;
+        const uint64_t before = *at;
         if (q->count[i] == 0) {
             continue;
         }
-        for (unsigned k = 0; k < q->count[i]; k++) {
-            const struct rows_key prefix = prefix_of(keyring_id, ROW_TAG, q->tag[i][k]);
-            TRY(lower_to_first(v, STORE_TAGS, rows_key_bytes(&prefix), *at, &next));
-        }
-        *agreed = *agreed && (first || next == *at);
-        *at = next;
+        TRY(skip_to_tag(v, keyring_id, q, i, at));
+        *agreed = *agreed && (first || *at == before);
         first = false;
     }
     return first ? ERR_USAGE : ERR_OK;
@@ -295,6 +307,14 @@ static enum err required(enum err e)
     return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
 }
 
+static enum err require_all(const struct store_view *v, const struct rows_key *keys, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        TRY(required(rows_exist(v, STORE_TAGS, rows_key_bytes(&keys[i]))));
+    }
+    return ERR_OK;
+}
+
 enum err tags_check_row(const struct store_view *v, struct bytes key, struct bytes value)
 {
     struct rows_key entries[SEARCH_ATTRIBUTES];
@@ -310,9 +330,7 @@ enum err tags_check_row(const struct store_view *v, struct bytes key, struct byt
     const unsigned count = entries_of(key.data, handle, tags, entries);
     if (key.size == HEAD + 8 && key.data[ID_SIZE] == ROW_OBJECT) {
         const struct rows_key object = rows_key_number(bytes_of(key.data, ID_SIZE), handle);
-        for (unsigned i = 0; i < count; i++) {
-            TRY(required(rows_exist(v, STORE_TAGS, rows_key_bytes(&entries[i]))));
-        }
+        TRY(require_all(v, entries, count));
         return required(rows_exist(v, STORE_HANDLES, rows_key_bytes(&object)));
     }
     for (unsigned i = 0; i < count; i++) {
@@ -330,5 +348,6 @@ enum err tags_check_object(const struct store_view *v,
     struct bytes tags;
     uint64_t cursor = 0;
     TRY(tags_cursor(v, keyring_id, &cursor));
-    return handle > cursor || cursor == 0 ? ERR_OK : required(get_tags(v, keyring_id, handle, &tags));
+    const bool passed = cursor != 0 && handle <= cursor;
+    return passed ? required(get_tags(v, keyring_id, handle, &tags)) : ERR_OK;
 }

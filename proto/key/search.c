@@ -30,9 +30,15 @@ enum err search_template(struct bytes list, struct buf *out)
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
         const struct bytes value = search_value(list, i);
         const size_t most = i == SEARCH_CLASS ? sizeof(uint64_t) : LIMIT_SEARCH_VALUE;
-        if (value.size > 0 && value.size <= most) {
-            TRY(template_put(out, search_type(i), value));
+        if (value.size == 0 || value.size > most) {
+            continue;
         }
+        TRY(template_put(out, search_type(i), value));
     }
     return ERR_OK;
+}
+
+bool search_names_a_key(struct bytes list)
+{
+    return search_value(list, SEARCH_LABEL).size > 0 || search_value(list, SEARCH_ID).size > 0;
 }

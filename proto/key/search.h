@@ -22,5 +22,7 @@ uint32_t search_type(unsigned attribute);
 struct bytes search_value(struct bytes list, unsigned attribute);
 /* Puts into `out` the part of a template that the index can answer; possibly nothing. */
 enum err search_template(struct bytes list, struct buf *out) MUST_USE;
+/* Has the template a label or an id, so that few objects are likely to match? */
+bool search_names_a_key(struct bytes list);
 
 #endif

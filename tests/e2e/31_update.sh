@@ -37,6 +37,8 @@ t "nobody holds it back" quiet
 t "keys are made all the while" maker_more 10
 maker_end
 t "no creation saw an error" maker_well
+indexed() { client key list demo --pin-file "$(pin demo)" >/dev/null && is "$(admin m1 --json keyring list | json 'd["rows"][0]["unindexed"]')" 0; }
+t "keys from before and during the update get into the search index" wait_ok 60 "the index" indexed
 t "digests agree" digests_agree
 
 # -- the old release ------------------------------------------------------------------------

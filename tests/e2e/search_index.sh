@@ -89,6 +89,7 @@ t "an unknown label" refused_text 5 "no object 'label-of-key-103'" user key expo
 
 listed() { new_keyring listed && index_client listed fill 599 && user --json key list listed | json 'd["ok"], len({r["object"] for r in d["rows"]})'; }
 t "key list --json streams 1,200 objects as one document" is "$(listed | tail -n 1)" "(True, 1200)"
+t "the module follows changes also after it has listed so many" index_client listed follow "$module"
 
 # -- the cost of a look-up -----------------------------------------------------------------------------
 t "a keyring gets a pair" new_keyring many

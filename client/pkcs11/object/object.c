@@ -401,9 +401,10 @@ static enum err filter_of(const struct search *q, struct buf *out)
     }
     for (unsigned i = SEARCH_LABEL; i < SEARCH_ATTRIBUTES; i++) {
         const CK_ATTRIBUTE *a = p11_attr_find(q->attributes, q->count, search_type(i));
-        if (a != NULL && a->pValue != NULL && a->ulValueLen <= LIMIT_SEARCH_VALUE) {
-            TRY(template_put(out, search_type(i), bytes_of(a->pValue, a->ulValueLen)));
+        if (a == NULL || a->pValue == NULL || a->ulValueLen > LIMIT_SEARCH_VALUE) {
+            continue;
         }
+        TRY(template_put(out, search_type(i), bytes_of(a->pValue, a->ulValueLen)));
     }
     return ERR_OK;
 }

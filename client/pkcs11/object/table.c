@@ -9,6 +9,7 @@
 
 #include "client/link/catalogue.h"
 #include "client/link/internal.h"
+#include "proto/key/search.h"
 #include "proto/key/template.h"
 
 #define OBJECTS_MAX LIMIT_OBJECTS_PER_KEYRING
@@ -351,10 +352,11 @@ CK_RV p11_objects_look_up(struct p11_session *s,
                           struct client_catalogue **found)
 {
     struct p11_slot *slot = s->slot;
+    const bool named = search_names_a_key(bytes_of(filter->attributes, filter->attributes_size));
     *found = NULL;
     p11_lock();
     /* A mirror is cheap to keep current. The index only saves comparing a large one. */
-    const bool ask = slot->shown == NULL || (filter->handle == 0 && slot->count > LIMIT_SEARCH_LOCAL);
+    const bool ask = slot->shown == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
     struct refresh r = begin_refresh(slot);
     p11_unlock();
     const int error = ask ? ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found)

@@ -319,7 +319,7 @@ static bool on_present(void *arg, const struct ringkeep_object *o)
 }
 
 /* Marks the planned objects that the keyring has already. */
-static enum err find_present(struct import *im, struct ringkeep_client *c, const uint8_t *keyring_id)
+static enum err find_present(struct import *im, struct ringkeep_client *c, const uint8_t *keyring)
 {
     for (size_t i = 0; i < im->count; i++) {
         BUF_SCOPED wanted = { 0 };
@@ -329,7 +329,7 @@ static enum err find_present(struct import *im, struct ringkeep_client *c, const
         }
         TRY(template_put_u64(&wanted, CKA_CLASS, im->object[i].class));
         TRY(template_put(&wanted, CKA_ID, id));
-        TRY((enum err)ringkeep_find_matching(c, keyring_id, wanted.data, wanted.size, on_present, im));
+        TRY((enum err)ringkeep_find_matching(c, keyring, wanted.data, wanted.size, on_present, im));
     }
     return ERR_OK;
 }

@@ -116,12 +116,13 @@ static bool share_their_id(const json_t *rows)
     return true;
 }
 
-/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the others
- * may be objects that nobody means. Without a CKA_ID, only the halves of a pair belong together. */
+/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the
+ * others may be objects that nobody means. Without a CKA_ID, only a pair belongs together. */
 static bool is_one_key(const json_t *rows)
 {
     const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");
-    const size_t private = count_class(rows, "private key"), public = count_class(rows, "public key");
+    const size_t private = count_class(rows, "private key");
+    const size_t public = count_class(rows, "public key");
     const bool has_id = json_string_length(json_object_get(json_array_get(rows, 0), "id")) > 0;
     return secret + private <= 1 && secret + public <= 1 && count < KEY_MATCHES &&
            share_their_id(rows) && (has_id || count == 1 || count == private + public);
