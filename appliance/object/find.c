@@ -461,10 +461,11 @@ static enum err look_at_candidates(struct request *r, const struct store_view *v
         TRY(step.candidate
                 ? query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r)
                 : ERR_OK);
-        if (!op->full && op->last < step.handle) {
-            op->last = step.handle;
-            TRY(count_row(r));
+        if (op->full || op->last >= step.handle) {
+            continue; /* take_row has counted it */
         }
+        op->last = step.handle;
+        TRY(count_row(r));
     }
     return ERR_OK;
 }

@@ -2,6 +2,7 @@
 /* The command without a daemon: tables, options, exit codes, password files,
  * known cores, local verbs; and a client's verbs at a cluster that the test plays. */
 #include <criterion/criterion.h>
+#include <jansson.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -512,6 +513,24 @@ Test(shell_key, types_become_templates, .timeout = 60)
         cr_expect_eq(key_template_make(&s, &mechanism, &own, &pub), ERR_USAGE, "%s", bad[i]);
     }
     end_shell(&s);
+}
+
+Test(shell_key, a_list_that_fails_halfway_is_still_one_json_document, .timeout = 60)
+{
+    char text[512] = "";
+    struct shell s = { .out = fmemopen(text, sizeof text, "w") };
+    json_t *rows = json_array();
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(json_array_append_new(rows, json_pack("{si}", "handle", i)), 0);
+        output_json_rows(&s, rows);
+    }
+    output_failure(&s, ERR_TIMEOUT);
+    cr_assert_eq(fclose(s.out), 0);
+    json_t *whole = json_loads(text, 0, NULL);
+    cr_expect(json_is_false(json_object_get(whole, "ok")), "%s", text);
+    cr_expect_eq(json_array_size(json_object_get(whole, "rows")), 2);
+    json_decref(whole);
+    json_decref(rows);
 }
 
 /* -- at a cluster ------------------------------------------------------------------------------------- */
