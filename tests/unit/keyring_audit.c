@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Heads of audit logs in the replicated state: one that does not go on from the last is refused. */
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
@@ -73,7 +75,7 @@ static size_t kept(struct keyring_fixture *f, size_t index, struct audit_kept *o
 
 static void raise_to_5(struct keyring_fixture *f)
 {
-    sample_cluster_raise(&f->command, &f->sample, 5, 3);
+    sample_cluster_raise(&f->command, &f->sample, 5, 1);
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
@@ -89,7 +91,7 @@ Test(heads, of_a_removed_member_are_kept_from_version_5, .timeout = 60)
         }
         sample_audit_head(&f.command, &f.sample, 3, "log", 0, 5);
         SAY(ERR_OK);
-        sample_roster_put(&f.command, &f.sample, 4, 3, 4, 0);
+        sample_roster_put(&f.command, &f.sample, 2, 3, 4, 0);
         SAY(ERR_OK);
         cr_assert_eq(kept(&f, 0, &head), raised);
         sample_id(id, 'M', 3);
@@ -106,7 +108,7 @@ Test(heads, of_earlier_logs_are_kept_and_push_out_only_their_own, .timeout = 60)
     raise_to_5(&f);
     sample_audit_head(&f.command, &f.sample, 3, "log", 0, 50);
     SAY(ERR_OK);
-    sample_roster_put(&f.command, &f.sample, 4, 3, 4, 0);
+    sample_roster_put(&f.command, &f.sample, 2, 3, 4, 0);
     SAY(ERR_OK);
     for (unsigned i = 1; i <= LIMIT_AUDIT_KEPT_CORE + 4; i++) {
         (void)snprintf(name, sizeof name, "%c", 'A' + i);
