@@ -252,7 +252,7 @@ enum err envelope_login_reply_open(struct bytes reply,
 
 /* ---- Invite token: "rk1-" and base32 ---- */
 #define ENVELOPE_TOKEN_ADDRESSES LIMIT_VOTERS
-#define ENVELOPE_TOKEN_TEXT 1072u /* longest text with its zero */
+#define ENVELOPE_TOKEN_TEXT 1586u /* longest text with its zero */
 struct envelope_token {
     uint8_t cluster_id[ID_SIZE];
     uint8_t domain_id[ID_SIZE];
@@ -260,6 +260,11 @@ struct envelope_token {
     uint8_t secret[32];
     unsigned count; /* of addresses, 1..ENVELOPE_TOKEN_ADDRESSES */
     char address[ENVELOPE_TOKEN_ADDRESSES][LIMIT_ADDRESS]; /* "host:port" */
+    /* The inviting core's HSM policies that differ from their initial values, as
+     * policy_change_encode writes them. Tokens of release 4db5461 do not have them. */
+    bool has_policies;
+    uint16_t policies_size;
+    uint8_t policies[LIMIT_POLICY_CHANGES];
 };
 void envelope_token_wipe(struct envelope_token *t);
 /* ERR_TOKEN for a count or address that may not be. */

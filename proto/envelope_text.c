@@ -5,11 +5,14 @@
 #include <string.h>
 
 #include "proto/envelope.h"
+#include "proto/policy.h"
 
 #define TOKEN_PREFIX "rk1-"
 #define TOKEN_PREFIX_SIZE 4u
 #define TOKEN_FIXED 81u /* three ids, secret, count */
-#define TOKEN_BYTES (TOKEN_FIXED + ENVELOPE_TOKEN_ADDRESSES * LIMIT_ADDRESS)
+#define TOKEN_POLICIES 0x80u /* flag in the count, so that a cut token is not taken for an old one */
+#define TOKEN_BYTES \
+    (TOKEN_FIXED + ENVELOPE_TOKEN_ADDRESSES * LIMIT_ADDRESS + 1u + LIMIT_POLICY_CHANGES)
 #define BASE32_SIZE(bytes) (((bytes)*8u + 4u) / 5u)
 
 _Static_assert(TOKEN_PREFIX_SIZE + BASE32_SIZE(TOKEN_BYTES) + 1 <= ENVELOPE_TOKEN_TEXT,
@@ -124,24 +127,56 @@ static size_t encode_addresses(const struct envelope_token *t, uint8_t *out)
     return (size_t)(at - out);
 }
 
+static bool policies_fit(const uint8_t *at, size_t size)
+{
+    struct policy_changes changes;
+    return size <= LIMIT_POLICY_CHANGES &&
+           (size == 0 || policy_change_decode(bytes_of(at, size), &changes) == ERR_OK);
+}
+
+static size_t encode_policies(const struct envelope_token *t, uint8_t *out)
+{
+    if (!t->has_policies) {
+        return 0;
+    }
+    out[0] = (uint8_t)(t->policies_size / POLICY_CHANGE);
+    memcpy(out + 1, t->policies, t->policies_size);
+    return 1u + t->policies_size;
+}
+
 enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE_TOKEN_TEXT])
 {
     uint8_t plain[TOKEN_BYTES];
-    if (t->count == 0 || t->count > ENVELOPE_TOKEN_ADDRESSES) {
+    if (t->count == 0 || t->count > ENVELOPE_TOKEN_ADDRESSES ||
+        !policies_fit(t->policies, t->policies_size)) {
         return ERR_TOKEN;
     }
     memcpy(plain, t->cluster_id, ID_SIZE);
     memcpy(plain + 16, t->domain_id, ID_SIZE);
     memcpy(plain + 32, t->invite_id, ID_SIZE);
     memcpy(plain + 48, t->secret, 32);
-    plain[80] = (uint8_t)t->count;
+    plain[80] = (uint8_t)(t->count | (t->has_policies ? TOKEN_POLICIES : 0));
     const size_t addresses = encode_addresses(t, plain + TOKEN_FIXED);
     if (addresses > 0) {
         memcpy(out, TOKEN_PREFIX, TOKEN_PREFIX_SIZE + 1);
-        base32_encode(plain, TOKEN_FIXED + addresses, out + TOKEN_PREFIX_SIZE);
+        const size_t size = TOKEN_FIXED + addresses;
+        base32_encode(plain, size + encode_policies(t, plain + size), out + TOKEN_PREFIX_SIZE);
     }
     bytes_wipe(plain, sizeof(plain));
     return addresses > 0 ? ERR_OK : ERR_TOKEN;
+}
+
+static enum err decode_policies(const uint8_t *at, size_t left, struct envelope_token *t)
+{
+    if (!t->has_policies) {
+        return left == 0 ? ERR_OK : ERR_TOKEN;
+    }
+    if (left < 1 || left - 1 != at[0] * POLICY_CHANGE || !policies_fit(at + 1, left - 1)) {
+        return ERR_TOKEN;
+    }
+    t->policies_size = (uint16_t)(left - 1);
+    memcpy(t->policies, at + 1, left - 1);
+    return ERR_OK;
 }
 
 static enum err decode_addresses(const uint8_t *at, size_t left, struct envelope_token *t)
@@ -158,19 +193,21 @@ static enum err decode_addresses(const uint8_t *at, size_t left, struct envelope
         at += 1 + size;
         left -= 1 + size;
     }
-    return left == 0 ? ERR_OK : ERR_TOKEN;
+    return decode_policies(at, left, t);
 }
 
 static enum err decode_token(const uint8_t *plain, size_t size, struct envelope_token *t)
 {
-    if (size < TOKEN_FIXED || plain[80] == 0 || plain[80] > ENVELOPE_TOKEN_ADDRESSES) {
+    const unsigned count = size < TOKEN_FIXED ? 0 : plain[80] & ~TOKEN_POLICIES;
+    if (count == 0 || count > ENVELOPE_TOKEN_ADDRESSES) {
         return ERR_TOKEN;
     }
     memcpy(t->cluster_id, plain, ID_SIZE);
     memcpy(t->domain_id, plain + 16, ID_SIZE);
     memcpy(t->invite_id, plain + 32, ID_SIZE);
     memcpy(t->secret, plain + 48, 32);
-    t->count = plain[80];
+    t->count = count;
+    t->has_policies = (plain[80] & TOKEN_POLICIES) != 0;
     return decode_addresses(plain + TOKEN_FIXED, size - TOKEN_FIXED, t);
 }
 

@@ -12,6 +12,7 @@
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
+#include "proto/invite_policies.h"
 
 #include <command.pb-c.h>
 
@@ -113,12 +114,47 @@ static void on_invite(struct admin_request *r, const struct core_reply *core)
     admin_propose(r, RINGKEEP__COMMAND__VERB_INVITE_PUT, &m, "the invite", on_invite_put);
 }
 
-static void invite_with_quorum(struct admin_request *r)
+static void create_invite(struct admin_request *r)
 {
     const struct core_request q = { .verb = CORE_INVITE_CREATE,
                                     .handle = r->handle,
                                     .number = (uint64_t)LIMIT_INVITE_S };
     admin_core(r, &q, "making the invite", on_invite);
+}
+
+static void on_invite_policies(struct admin_request *r, const struct core_reply *core)
+{
+    struct invite_state *i = r->state;
+    struct policy_set policies;
+    if (policy_change_decode_set(core->section[0], &policies) != ERR_OK) {
+        admin_fail(r, ERR_PROTOCOL, NULL);
+        return;
+    }
+    invite_policies_put(&i->token, &policies);
+    create_invite(r);
+}
+
+/* While a member runs an older release, the joining one may too. The members are asked as well as
+ * the cluster version because a new cluster invites before its version has risen. */
+static bool all_read_policies(const struct admin_request *r)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    bool all = true;
+    for (unsigned i = 0; i < count; i++) {
+        all = all && (members[i].self || members[i].knows >= INVITE_POLICIES_SINCE);
+    }
+    return all || cluster_version(r->a->cluster) >= INVITE_POLICIES_SINCE;
+}
+
+static void invite_with_quorum(struct admin_request *r)
+{
+    const struct core_request q = { .verb = CORE_POLICIES };
+    if (all_read_policies(r)) {
+        admin_core(r, &q, "reading the policies in the core", on_invite_policies);
+    } else {
+        create_invite(r);
+    }
 }
 
 void admin_invite(struct admin_request *r)
@@ -227,6 +263,36 @@ static void join_logged_in(struct admin_request *r)
     bytes_wipe(ids, sizeof ids);
 }
 
+/* Until it joins, the core holds nothing that a change of policy could destroy. */
+static void on_join_policies(struct admin_request *r, const struct core_reply *core)
+{
+    const struct join_state *j = r->state;
+    struct policy_set own, cluster;
+    char wanted[INVITE_POLICIES_TEXT], text[INVITE_POLICIES_TEXT + 256];
+    if (policy_change_decode_set(core->section[0], &own) != ERR_OK ||
+        !invite_policies_get(&j->token, &cluster)) {
+        admin_fail(r, ERR_PROTOCOL, NULL);
+        return;
+    }
+    if (invite_policies_compare(&own, &cluster, wanted)) {
+        (void)snprintf(text, sizeof text,
+                       "this core's HSM policies differ from the cluster's, and correcting them "
+                       "after the join could destroy its keys; the token is still valid. Join "
+                       "again after: ringkeep policy set --policy %s",
+                       wanted);
+        admin_fail(r, ERR_POLICY, text);
+        return;
+    }
+    if (wanted[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "this core's HSM policies differ from the cluster's; to match them, run: "
+                       "ringkeep policy set --policy %s",
+                       wanted);
+        admin_text(r, "warning", text);
+    }
+    admin_login(r, "so", ROLE_HSM_SO, join_logged_in);
+}
+
 static void join_checked(struct admin_request *r)
 {
     struct join_state *j = r->state;
@@ -240,6 +306,11 @@ static void join_checked(struct admin_request *r)
         return;
     }
     memcpy(j->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);
+    if (j->token.has_policies) {
+        const struct core_request q = { .verb = CORE_POLICIES };
+        admin_core(r, &q, "reading the policies in the core", on_join_policies);
+        return;
+    }
     admin_login(r, "so", ROLE_HSM_SO, join_logged_in);
 }
 

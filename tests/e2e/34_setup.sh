@@ -32,8 +32,14 @@ t "setup makes a cluster with the first member" first
 says_so() { is "$(member_field m1 state)" authorized && admin m1 status | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
 t "with its policy, and the MTK where it was wanted" says_so
 token=$(json 'd["tokens"][0]' <"$DIR/answer") another=$(json 'd["tokens"][1]' <"$DIR/answer")
-second() { by_hand setup m2 $((BASE + 11)) "$token" --mtk "$DIR/m2.mtk" --policy 15=1 --domain-pin-file "$(pin domain)"; }
+second() { by_hand setup m2 $((BASE + 11)) "$token" --mtk "$DIR/m2.mtk" --domain-pin-file "$(pin domain)"; }
+t "a policy that contradicts the invite is refused" refused_text 1 "contradict the cluster's \(15=1\)" setup m2 $((BASE + 11)) "$token" --policy 15=0
+t "so is one out of range" refused_text 1 "cannot be set to 7" setup m2 $((BASE + 11)) "$token" --policy 15=7
+t "and a token without its end" refused_text 4 "the token is incomplete or mistyped" setup m2 $((BASE + 11)) "${token%????????}"
+t "before anything is written" test ! -e "$DIR/m2"
 t "and another joins by the invite" second
+same_policies() { is "$(admin m2 --json policy list)" "$(admin m1 --json policy list)"; }
+t "with the cluster's policies" same_policies
 both() { [ "$(admin m1 --json member list | json 'len(d["rows"])')" -eq 2 ]; }
 t "both are members" both
 
@@ -45,10 +51,15 @@ copied() {
     start_member m3 && wait_ok 30 "m3" member_is m3 uninitialised
 }
 t "a third member starts with the name of the first" copied
+so=(--so-pin-file "$(pin so)")
+t "its core is initialised without policy 15" admin m3 init m3 "${so[@]}"
+t "member join refuses that" refused_text 1 "correcting them after the join could destroy its keys.*policy set --policy 15=1" \
+    admin m3 member join "$another" "${so[@]}" --domain-pin-file "$(pin domain)"
+t "the policy is set as it says" admin m3 policy set --policy 15=1,33=50 "${so[@]}"
 t "its name is taken" refused_text 6 "another member has this name" third m1
 t "setup names the file that has it" refused_text 6 "m3/ringkeepd.conf says that this member is 'm1' at " third m3
 renamed() { sed -i 's/^name = m1$/name = m3/' "$DIR/m3/ringkeepd.conf" && stop_member m3 && start_member m3 && wait_ok 30 "m3" member_is m3 initialised && third m3; }
-t "corrected and restarted it joins" renamed
+t "corrected and restarted it joins, and names the policy that still differs" refused_text 0 "to match them, run: ringkeep policy set --policy 33=" renamed
 
 # -- the files of the service -------------------------------------------------------------------
 if [ "$(id -u)" -eq 0 ]; then

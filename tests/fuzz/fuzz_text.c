@@ -181,6 +181,11 @@ void fuzz_seeds(void)
     char text[1 + ENVELOPE_TOKEN_TEXT] = { 0 };
     fuzz_must(envelope_token_encode(&t, text + 1) == ERR_OK, "a token");
     fuzz_seed("token", bytes_of((uint8_t *)text, 1 + strlen(text + 1)));
+    t.has_policies = true;
+    t.policies_size = 5;
+    t.policies[0] = 15;
+    fuzz_must(envelope_token_encode(&t, text + 1) == ERR_OK, "a token with policies");
+    fuzz_seed("token-policies", bytes_of((uint8_t *)text, 1 + strlen(text + 1)));
     fuzz_seed("words", bytes_of_text("\1lusab-babad-lusab-babad-lusab-babad"));
     fuzz_seed("config", bytes_of_text("\2[one]\ntext = a # b\nnumber = 7\n[two]\nflag = yes\nlist = x\nlist = y\n"));
     seed_certificate();

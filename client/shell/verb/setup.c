@@ -210,6 +210,7 @@ enum err shell_setup(struct shell *s)
     TRY(check_restore(s));
     TRY(setup_ask(&x));
     TRY(check_options(&x));
+    TRY(x.token != NULL ? setup_join_policies(&x) : ERR_OK);
     TRY(setup_place(&x));
     const enum err e = make_member(&x);
     setup_passwords_wipe(s);

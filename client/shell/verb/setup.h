@@ -18,6 +18,8 @@ struct setup {
 
 /* From options or the terminal. */
 enum err setup_ask(struct setup *x) MUST_USE;
+/* For a join: sets the policy options from the token, or asks if it carries none. */
+enum err setup_join_policies(struct setup *x) MUST_USE;
 
 /* Writes what is not there and starts the service, or says how to start the member; then waits
  * until it answers. */

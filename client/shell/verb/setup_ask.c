@@ -10,7 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/shell/verb/policy_text.h"
 #include "client/shell/verb/setup.h"
+#include "proto/invite_policies.h"
 
 #define PORT 1792u
 #define PORTS 4u
@@ -23,7 +25,7 @@ struct question {
 
 static enum err ask(struct shell *s, const struct question *q, char *out, size_t size)
 {
-    char prompt[512], line[1024] = "";
+    char prompt[512], line[ENVELOPE_TOKEN_TEXT] = "";
     out[0] = '\0';
     if (q->value == NULL) {
         (void)snprintf(prompt, sizeof(prompt), "%s [%s]: ", q->prompt, q->proposal);
@@ -123,7 +125,7 @@ static enum err ask_address(struct setup *x)
 
 static enum err ask_token(struct setup *x)
 {
-    static char token[1024];
+    static char token[ENVELOPE_TOKEN_TEXT];
     const struct question q = { NULL, x->s->argument_count > 1 ? x->s->argument[1] : NULL,
                                 "Token of an invite, to join its cluster", "none: a new cluster" };
     if (x->s->options.cluster != NULL && x->s->argument_count < 2) {
@@ -161,6 +163,59 @@ static enum err ask_policy(struct setup *x)
         o->policy[o->policy_count++] = "15=1";
     }
     return ERR_OK;
+}
+
+/* Lays --policy or --policy-template over `set`. */
+static enum err apply_given_policies(struct shell *s, struct policy_set *set)
+{
+    struct policy_changes given = { .count = 0 };
+    if (s->options.policy_template != NULL) {
+        TRY(policy_text_template(s, s->options.policy_template, POLICY_OF_HSM, &given));
+    } else if (s->options.policy_count > 0) {
+        TRY(policy_text_options(s, POLICY_OF_HSM, &given));
+    }
+    for (unsigned i = 0; i < given.count; i++) {
+        const struct policy_change *c = &given.row[i];
+        if (policy_check(POLICY_OF_HSM, c->number, c->value, NULL) != ERR_OK) {
+            return shell_say(s, ERR_POLICY,
+                             "HSM policy %u cannot be set to %u: see 'ringkeep policy list'",
+                             c->number, c->value);
+        }
+        set->value[c->number] = c->value;
+    }
+    return ERR_OK;
+}
+
+/* The new core starts with the cluster's policies, as if they had been given by --policy. */
+static enum err adopt_policies(struct shell *s, const struct policy_set *cluster)
+{
+    static char text[INVITE_POLICIES_TEXT];
+    struct policy_set own = *cluster, initial;
+    TRY(apply_given_policies(s, &own));
+    if (invite_policies_compare(&own, cluster, text)) {
+        return shell_say(s, ERR_POLICY,
+                         "the given policies contradict the cluster's (%s): leave them out, and "
+                         "setup takes them from the token",
+                         text);
+    }
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    (void)invite_policies_compare(&initial, &own, text);
+    s->options.policy_template = NULL;
+    s->options.value = NULL;
+    s->options.policy[0] = text;
+    s->options.policy_count = text[0] != '\0' ? 1 : 0;
+    return ERR_OK;
+}
+
+enum err setup_join_policies(struct setup *x)
+{
+    __attribute__((cleanup(envelope_token_wipe))) struct envelope_token token = { .count = 0 };
+    struct policy_set cluster;
+    if (envelope_token_decode(x->token, &token) != ERR_OK) {
+        return shell_say(x->s, ERR_TOKEN,
+                         "the token is incomplete or mistyped: copy all of it, from rk1- on");
+    }
+    return invite_policies_get(&token, &cluster) ? adopt_policies(x->s, &cluster) : ask_policy(x);
 }
 
 static enum err ask_invites(struct setup *x)
@@ -223,6 +278,6 @@ enum err setup_ask(struct setup *x)
     }
     TRY(ask(s, &mtk, x->mtk, sizeof(x->mtk)));
     TRY(check_mtk(x));
-    TRY(ask_policy(x));
+    TRY(x->token == NULL ? ask_policy(x) : ERR_OK);
     return x->token == NULL ? ask_invites(x) : ERR_OK;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/random.h"
 #include "client/shell/parts.h"
@@ -193,6 +194,12 @@ enum err shell_member_join(struct shell *s)
 {
     REPLY_SCOPED r = { 0 };
     TRY(ask_with(s, s->options.reader, "reader", &r));
+    /* Shown now: setup prints no reply, and arrival_follow may replace this one. */
+    const Ringkeep__AdminField *warning = admin_door_field(&r, "warning");
+    if (warning != NULL && warning->text != NULL) {
+        output_clean(warning->text);
+        (void)fprintf(s->err, "ringkeep: %s\n", warning->text);
+    }
     TRY(arrival_follow(s, &r));
     return output_reply(s, &r);
 }
