@@ -280,6 +280,7 @@ install: programs
 	  deploy/package/$$unit.service.in >$(DESTDIR)$(UNITS)/$$unit.service; done
 	install -m 644 deploy/package/ringkeep-people.path $(DESTDIR)$(UNITS)
 	install -m 644 deploy/package/ringkeep-people.sshd.conf $(DESTDIR)$(DOCS)/examples
+	sed -i 's|/usr/libexec/|$(PREFIX)/libexec/|' $(DESTDIR)$(DOCS)/examples/ringkeep-people.sshd.conf
 	install -m 644 deploy/package/ringkeep.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep.conf
 	$(BUILD)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
 	$(BUILD)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep

@@ -36,6 +36,7 @@
 #define LIMIT_ROLE_VERBS 192u        /* of one */
 #define LIMIT_LEND_S 604800u         /* an officer lends his power for a week at most */
 #define LIMIT_PEOPLE_FILE 12582912u  /* accounts with their SSH keys, as a machine's users */
+#define LIMIT_PEOPLE_ROUNDS 1000u    /* changes of that file that one ringkeep-people follows */
 #define LIMIT_SHELL_LINE 4096u
 #define LIMIT_PREVIEW 2048u /* bytes of the text that answers a dry run */
 #define LIMIT_ENDING_DAYS 30u        /* before its end a certificate is spoken of */
@@ -69,7 +70,7 @@
 #define LIMIT_CLIENT_CONNECTIONS 4096u
 #define LIMIT_CLIENT_SHARE 4u /* one client has a quarter of those at most; strangers as many on top */
 #define LIMIT_OWN_FILES 512u  /* of a daemon's descriptors, not for its clients: store, log, core, members */
-#define LIMIT_ADMIN_CONNECTIONS 32u /* root's; of all accounts together as many */
+#define LIMIT_ADMIN_CONNECTIONS 32u /* root's; as many by SSH, and as many by HTTPS */
 #define LIMIT_ADMIN_SHARE 8u        /* of those, one account's */
 #define LIMIT_JOIN_CONNECTIONS 8u
 #define LIMIT_PEER_CONNECTIONS 128u
@@ -322,6 +323,7 @@
 #define LIMIT_REST_BURST 200u        /* and so many after a pause */
 #define LIMIT_REST_CALLS 24u         /* that the member works on at once, */
 #define LIMIT_REST_CALLS_OF_ONE 6u   /* and of one account */
+#define LIMIT_REST_CALLS_KEPT 6u     /* the last ones are for accounts that have none */
 #define LIMIT_REST_BODY 262144u      /* bytes: the largest frame of the admin door in digits */
 #define LIMIT_REST_MS 60000u         /* from a request to the member's answer */
 

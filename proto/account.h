@@ -22,6 +22,10 @@ bool account_name_valid(const char *name);
  * 99999. */
 #define ACCOUNT_UID_FIRST 80000u
 
+/* Accounts created at this cluster version or later have a random instance id of this size. */
+#define ACCOUNT_INSTANCE_SINCE 5u
+#define ACCOUNT_INSTANCE 16u
+
 /* What proves an account: the numbers of AccountKey.kind (proto/table/command.proto). */
 enum account_proof {
     ACCOUNT_SSH = 1,         /* id: SHA-256 of the public key, which ssh-keygen shows, too */

@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/state/accounts.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
-/* What no person types goes with each verb whose command asks it; NULL: with any. */
+/* What no person types goes with each verb whose command asks it; NULL: with any. A row here widens
+ * stored roles too; what only new definitions get belongs into custom_role.c. */
 static const struct {
     const char *verb, *with;
 } companions[] = {
@@ -72,6 +74,51 @@ static void say_who_may(const struct admin_row *row, const char *role, char *tex
     (void)snprintf(text, text_size, "your role is %s; it takes the role %s", role, who);
 }
 
+/* The connection's account, if what proved it still holds. */
+static enum err find_account(const struct store_view *view,
+                             const struct admin_who *who,
+                             Ringkeep__AccountRow **out,
+                             char *text,
+                             size_t text_size)
+{
+    const bool ssh = who->kind == ADMIN_SSH;
+    if (who->refusal != NULL) {
+        (void)snprintf(text, text_size, "%s", who->refusal);
+        return ERR_IDENTITY;
+    }
+    const enum err e = query_account(view, who->account, out);
+    if (e != ERR_OK) {
+        (void)snprintf(text, text_size, "there is no account %s: an admin can make it (ringkeep account create)",
+                       who->account);
+        return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
+    }
+    if (ssh && ((*out)->number != who->number ||
+                !accounts_has_ssh_key(*out, who->has_key ? who->key : NULL))) {
+        (void)snprintf(text, text_size,
+                       "this session was not opened with a current SSH key of the account %s: log "
+                       "in again with one (ringkeep account keys)",
+                       who->account);
+        return ERR_IDENTITY;
+    }
+    return ERR_OK;
+}
+
+bool access_revoked(struct store *s, const struct admin_who *who)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__AccountRow *account = NULL;
+    char text[256];
+    return store_view_open(s, &view) == ERR_OK &&
+           find_account(view, who, &account, text, sizeof text) == ERR_IDENTITY;
+}
+
+enum err access_holder(struct store *s, const struct admin_who *who, uint8_t holder[LIMIT_ACCOUNT])
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(s, &view));
+    return accounts_holder(view, who->account, holder);
+}
+
 enum err access_check(struct store *s,
                       const struct admin_who *who,
                       const struct admin_row *row,
@@ -84,12 +131,7 @@ enum err access_check(struct store *s,
         return ERR_OK;
     }
     TRY(store_view_open(s, &view));
-    const enum err e = query_account(view, who->account, &account);
-    if (e != ERR_OK) {
-        (void)snprintf(text, text_size, "there is no account %s: an admin can make it (ringkeep account create)",
-                       who->account);
-        return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
-    }
+    TRY(find_account(view, who, &account, text, text_size));
     if (access_role_may(view, account->role, row)) {
         return ERR_OK;
     }

@@ -29,6 +29,13 @@ enum err access_check(struct store *s,
                       char *text,
                       size_t text_size) MUST_USE;
 
+/* The account, or the SSH key that opened this connection, no longer exists. */
+bool access_revoked(struct store *s, const struct admin_who *who);
+
+/* The holder that this caller's delegation tokens must be sealed for (accounts_holder). */
+enum err access_holder(struct store *s, const struct admin_who *who, uint8_t holder[LIMIT_ACCOUNT])
+    MUST_USE;
+
 /* For who may `backup read` by the table. False: it is there for the keyrings that a made role exports, and
  * backups of the whole cluster are not. */
 bool access_reads_backups(struct store *s, const struct admin_who *who);

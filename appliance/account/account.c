@@ -7,11 +7,13 @@
 #include <time.h>
 
 #include "appliance/account/access.h"
+#include "appliance/account/custom_role.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/preview.h"
 #include "appliance/admin/request.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
+#include "base/random.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -24,6 +26,17 @@
 static void on_put(struct admin_request *r, const struct outcome *outcome)
 {
     admin_visible(r, outcome->index, admin_done);
+}
+
+/* Access that a delegation token granted would outlast the token. Taking access away is allowed.
+ * False: the request has ended. */
+static bool may_grant(struct admin_request *r)
+{
+    if (r->lent) {
+        admin_fail(r, ERR_ROLE, admin_lent_words(ERR_ROLE));
+        return false;
+    }
+    return true;
 }
 
 /* A name that may stand in the state. False: the request has ended. */
@@ -72,7 +85,13 @@ static bool role_is_there(struct admin_request *r)
 static void put_account(struct admin_request *r, bool create)
 {
     Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
-    if (role_is_there(r)) {
+    uint8_t instance[ACCOUNT_INSTANCE];
+    if (may_grant(r) && role_is_there(r)) {
+        if (create && cluster_version(r->a->cluster) >= ACCOUNT_INSTANCE_SINCE) {
+            random_fill(random_system(), instance, sizeof instance);
+            m.has_instance = 1;
+            m.instance = wire_array(instance, sizeof instance);
+        }
         m.name = wire_text(admin_argument(r, "account"));
         m.role = wire_text(admin_argument(r, "role"));
         m.create = create;
@@ -147,7 +166,7 @@ static void put_proof(struct admin_request *r)
     Ringkeep__AccountKeyPut m = RINGKEEP__ACCOUNT_KEY_PUT__INIT;
     Ringkeep__AccountKey key = RINGKEEP__ACCOUNT_KEY__INIT;
     ROW_SCOPED Ringkeep__AccountRow *row = NULL;
-    if (!find_account(r, &row)) {
+    if (!may_grant(r) || !find_account(r, &row)) {
         return;
     }
     key.kind = p->kind;
@@ -300,34 +319,18 @@ void admin_account_remove_key_preview(struct admin_request *r)
 
 /* -- roles ------------------------------------------------------------------------------------ */
 
-struct definition {
-    char *verbs[LIMIT_ROLE_VERBS];
-    size_t count;
-};
-
-/* "keyring list" is itself, "keyring" all that begins with that word. */
-static bool take_verbs(struct definition *d, const char *word, size_t size)
-{
-    size_t rows = 0;
-    const size_t before = d->count;
-    const struct admin_row *row = admin_door_rows(&rows);
-    for (size_t i = 0; i < rows && size > 0; i++) {
-        const bool same = strncmp(row[i].verb, word, size) == 0 &&
-                          (row[i].verb[size] == '\0' || row[i].verb[size] == ' ');
-        if (same && row[i].help[0] != '\0' && d->count < LIMIT_ROLE_VERBS) {
-            d->verbs[d->count++] = wire_text(row[i].verb);
-        }
-    }
-    return d->count > before;
-}
-
 static void define_role(struct admin_request *r)
 {
-    struct definition *d = r->state;
+    struct custom_role *d = r->state;
+    char text[CUSTOM_ROLE_TEXT];
     Ringkeep__AccountRolePut m = RINGKEEP__ACCOUNT_ROLE_PUT__INIT;
+    if (!may_grant(r)) {
+        return;
+    }
     m.name = wire_text(admin_argument(r, "role"));
     m.n_verbs = d->count;
     m.verbs = d->verbs;
+    admin_text(r, "may", custom_role_text(d, text));
     admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_ROLE_PUT, &m, "the role", on_put);
 }
 
@@ -335,7 +338,7 @@ void admin_account_define_role(struct admin_request *r)
 {
     char text[160];
     const char *at = admin_argument(r, "verbs");
-    struct definition *d = admin_state(r, sizeof *d, NULL);
+    struct custom_role *d = admin_state(r, sizeof *d, NULL);
     if (d == NULL || !is_name(r, "role")) {
         return;
     }
@@ -346,7 +349,7 @@ void admin_account_define_role(struct admin_request *r)
         while (size > 0 && at[size - 1] == ' ') {
             size--;
         }
-        if (size > 0 && !take_verbs(d, at, size)) {
+        if (size > 0 && !custom_role_add(d, at, size)) {
             (void)snprintf(text, sizeof text, "'%.*s' is no verb of a member: see ringkeep help",
                            size > LIMIT_NAME ? (int)LIMIT_NAME : (int)size, at);
             admin_fail(r, ERR_USAGE, text);

@@ -5,14 +5,29 @@
 #include <time.h>
 
 #include "appliance/account/access.h"
+#include "appliance/account/custom_role.h"
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/state/accounts.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
 
 /* -- whoami --------------------------------------------------------------------------------- */
+
+/* For sshd's AuthorizedKeysCommand: confirms a key of the account by returning its id. An unknown
+ * key is no error, since anybody can offer keys to sshd and must not fill the logs that way. */
+static void confirm_key(struct admin_request *r, const Ringkeep__AccountRow *account)
+{
+    struct account_ssh_key key;
+    char id[ACCOUNT_KEY_TEXT];
+    const char *line = admin_argument(r, "key"), *why = NULL;
+    if (account != NULL && line != NULL && account_ssh_key_parse(line, &key, &why) == ERR_OK &&
+        accounts_has_ssh_key(account, key.id)) {
+        admin_text(r, "id", account_key_text(ACCOUNT_SSH, key.id, id));
+    }
+}
 
 void admin_whoami(struct admin_request *r)
 {
@@ -32,6 +47,7 @@ void admin_whoami(struct admin_request *r)
     admin_text(r, "role", all ? "all" : account->role);
     admin_text(r, "origin", r->who->origin);
     admin_text(r, "member", r->a->settings->name);
+    confirm_key(r, account);
     for (size_t i = 0; i < count; i++) {
         if (row[i].help[0] != '\0' && (all || access_role_may(view, account->role, &row[i]))) {
             admin_row_begin(r);
@@ -125,23 +141,13 @@ void admin_account_keys(struct admin_request *r)
 
 /* -- roles -------------------------------------------------------------------------------------- */
 
-#define VERBS_TEXT 4096u
-
 /* "status, keyring list, .." */
 static void put_role(struct admin_request *r, const struct store_view *view, const char *role)
 {
-    char text[VERBS_TEXT] = "";
-    size_t count = 0, at = 0;
-    const struct admin_row *row = admin_door_rows(&count);
-    for (size_t i = 0; i < count && at < sizeof text; i++) {
-        if (row[i].help[0] != '\0' && access_role_may(view, role, &row[i])) {
-            const int n = snprintf(text + at, sizeof text - at, "%s%s", at > 0 ? ", " : "", row[i].verb);
-            at += n > 0 ? (size_t)n : 0;
-        }
-    }
+    char text[CUSTOM_ROLE_TEXT];
     admin_row_begin(r);
     admin_text(r, "role", role);
-    admin_text(r, "may", text);
+    admin_text(r, "may", custom_role_stored_text(view, role, text));
     admin_row_end(r);
 }
 

@@ -8,11 +8,9 @@
 
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
-#include "keyring/store/query.h"
+#include "appliance/state/accounts.h"
 #include "proto/account.h"
 #include "proto/lent.h"
-
-#include <command.pb-c.h>
 
 #define USUAL_S 28800u /* 8 h */
 
@@ -57,21 +55,18 @@ static void on_lent(struct admin_request *r, const struct core_reply *core)
 static void lend(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__AccountRow *row = NULL;
-    const char *name = admin_argument(r, "account");
-    char account[LIMIT_ACCOUNT + 1] = ""; /* zeros behind */
+    uint8_t holder[LIMIT_ACCOUNT];
     if (!admin_view(r, &view, NULL)) {
         return;
     }
-    if (strcmp(name, "root") != 0 && query_account(view, name, &row) != ERR_OK) {
+    if (accounts_holder(view, admin_argument(r, "account"), holder) != ERR_OK) {
         admin_fail(r, ERR_NOTFOUND, "no such account: see ringkeep account list");
         return;
     }
-    (void)snprintf(account, sizeof account, "%s", name);
     const struct core_request q = { .verb = CORE_LEND,
                                     .handle = r->handle,
                                     .number = seconds_of(admin_argument(r, "for")),
-                                    .section = { bytes_of(account, LIMIT_ACCOUNT) } };
+                                    .section = { bytes_of(holder, sizeof holder) } };
     admin_core(r, &q, "lending", on_lent);
 }
 

@@ -4,9 +4,11 @@
 #ifndef RINGKEEP_APPLIANCE_ACCOUNT_WHO_H
 #define RINGKEEP_APPLIANCE_ACCOUNT_WHO_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "proto/account.h"
 
 enum admin_door_kind {
     ADMIN_LOCAL, /* the machine's root, or the service user: may ask for all */
@@ -19,6 +21,11 @@ struct admin_who {
     char origin[64];                 /* for people: "local", "ssh 192.0.2.7", "https 192.0.2.7" */
     uint8_t address[16];             /* as struct core_origin has it */
     enum admin_door_kind kind;
+    /* The rest is for ADMIN_SSH. */
+    const char *refusal; /* why this process is no account; NULL: it is one */
+    unsigned number;     /* the account's, which a later account of its name does not share */
+    bool has_key;        /* the shell reported which key sshd accepted */
+    uint8_t key[ACCOUNT_KEY_ID];
 };
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of administrative verbs and the doors in front of it: root's own, where nobody else takes
- * a place, and that of accounts. Loop thread but for admin_door_connect. */
+ * a place, and those of accounts by SSH and by HTTPS. Loop thread but for admin_door_connect. */
 #include "appliance/admin/door.h"
 
 #include <arpa/inet.h>
@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "appliance/account/access.h"
+#include "appliance/account/slots.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
 #include "appliance/people/notes.h"
@@ -48,10 +49,11 @@ struct guest {
 
 struct admin_door {
     struct appliance *a;
-    struct server *root, *accounts;
+    struct server *root, *accounts, *https;
     uv_async_t wake;
-    unsigned parts;              /* of the three above, not yet closed */
+    unsigned parts;              /* of the four above, not yet closed */
     const struct admin_who *now; /* whose connection is being taken in; NULL: it came by itself */
+    uint64_t uses;               /* counts connections and frames, for struct slot */
     pthread_mutex_t lock;        /* around the next two */
     struct guest *guests;
     unsigned waiting;
@@ -75,74 +77,91 @@ const struct admin_row *admin_door_find(const char *verb)
 
 /* -- connections -------------------------------------------------------------------------- */
 
-static enum err take_in(struct server_conn *conn, const struct admin_who *who)
+static struct server *server_of(const struct admin_door *d, const struct admin_who *who)
 {
-    struct admin_who *own = malloc(sizeof *own);
-    if (own == NULL) {
+    return who->kind == ADMIN_HTTPS ? d->https : d->accounts;
+}
+
+/* A refused connection takes no slot. It stays for LIMIT_HANDSHAKE_MS at most, and its requests are
+ * answered with the refusal. */
+static enum err take_in(struct admin_door *d, struct server_conn *conn, const struct admin_who *who)
+{
+    struct slot *slot = malloc(sizeof *slot);
+    if (slot == NULL) {
         return ERR_NOMEM;
     }
-    *own = *who;
-    server_set_user(conn, own);
-    return server_know(conn);
+    *slot = (struct slot){ .who = *who, .used = ++d->uses };
+    server_set_user(conn, slot);
+    return who->refusal != NULL ? ERR_OK : server_know(conn);
 }
 
 /* The kernel has said who it is. */
 static enum err on_root(void *arg, struct server_conn *conn)
 {
     static const struct admin_who root = { .account = "root", .origin = "local", .kind = ADMIN_LOCAL };
-    (void)arg;
-    return take_in(conn, &root);
+    return take_in(arg, conn, &root);
 }
 
-struct share {
-    const char *account;
-    unsigned connections;
-};
-
-static void count_share(void *arg, struct server_conn *conn)
-{
-    struct share *s = arg;
-    const struct admin_who *who = server_user(conn);
-    s->connections += who != NULL && strcmp(who->account, s->account) == 0 ? 1 : 0;
-}
-
-/* At the local socket the kernel says which user it is, and the state which account that is. */
+/* At the local socket the kernel says which user it is, the state which account that is, and
+ * root's list of users whether this machine agrees. */
 static enum err find_user(const struct admin_door *d, const struct server_conn *conn, struct admin_who *who)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    unsigned uid = 0;
+    unsigned uid = 0, gid = 0;
     *who = (struct admin_who){ .origin = "ssh", .kind = ADMIN_SSH };
-    TRY(server_peer_uid(conn, &uid));
+    TRY(server_peer_ids(conn, &uid, &gid));
+    if (uid < ACCOUNT_UID_FIRST || uid >= ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS) {
+        return ERR_NOTFOUND;
+    }
     TRY(store_view_open(d->a->store, &view));
     const enum err e = accounts_by_uid(view, uid, who->account);
-    if (e == ERR_NOTFOUND) {
-        /* No account is named so: who had one is told that it is gone, with each request. */
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    who->number = uid - ACCOUNT_UID_FIRST;
+    if (e == ERR_NOTFOUND || !people_is_user(who->account, uid, gid)) {
         (void)snprintf(who->account, sizeof who->account, "#%u", uid);
-        return uid >= ACCOUNT_UID_FIRST && uid < ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS ? ERR_OK : e;
+        (void)snprintf(who->origin, sizeof who->origin, "local");
+        who->refusal = "there is no account for this user: it was deleted, or this is not an SSH "
+                       "login that ringkeep-people set up (docs/admin.md, By ssh)";
     }
-    return e;
+    return ERR_OK;
 }
 
 static enum err on_account(void *arg, struct server_conn *conn)
 {
-    const struct admin_door *d = arg;
+    struct admin_door *d = arg;
     struct admin_who who;
     if (d->now != NULL) {
         who = *d->now;
     } else {
         TRY(find_user(d, conn, &who));
     }
-    struct share s = { .account = who.account };
-    server_each(d->accounts, count_share, &s);
-    if (s.connections >= LIMIT_ADMIN_SHARE) {
-        log_security("admin", who.account, "too many connections of one account", err_name(ERR_BUSY));
-        return ERR_BUSY;
-    }
-    return take_in(conn, &who);
+    TRY(who.refusal != NULL ? ERR_OK : slots_make_room(server_of(d, &who), d->a->store, &who));
+    return take_in(d, conn, &who);
 }
 
-/* An account's shell says from where sshd had it: the one frame without an answer. Its own word, so
- * it is for the log alone. */
+static void note_address(struct admin_who *who, const char *text)
+{
+    uint8_t address[16] = { [10] = 0xff, [11] = 0xff };
+    if (inet_pton(AF_INET, text, address + 12) == 1 || inet_pton(AF_INET6, text, address) == 1) {
+        memcpy(who->address, address, sizeof address);
+        (void)snprintf(who->origin, sizeof who->origin, "ssh %.46s", text);
+    }
+}
+
+/* Only the first report counts: what follows may come from the user, through `relay`. What is no
+ * plain key, such as a certificate, gets an id that no account has. */
+static void note_key(struct admin_who *who, const char *text)
+{
+    struct account_ssh_key key;
+    const char *why = NULL;
+    if (!who->has_key && account_ssh_key_parse(text, &key, &why) == ERR_OK) {
+        memcpy(who->key, key.id, sizeof who->key);
+    }
+    who->has_key = true;
+}
+
+/* An account's shell passes on what sshd told it, in frames without an answer. The address is for
+ * the log alone, and the key can only restrict the connection. */
 static void note_origin(struct admin_who *who, const struct frame *frame)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -151,18 +170,22 @@ static void note_origin(struct admin_who *who, const struct frame *frame)
         return;
     }
     const Ringkeep__AdminRequest *m = message;
-    const char *text = m->n_arguments == 1 ? m->arguments[0]->text : NULL;
-    uint8_t address[16] = { [10] = 0xff, [11] = 0xff };
-    if (text != NULL && (inet_pton(AF_INET, text, address + 12) == 1 || inet_pton(AF_INET6, text, address) == 1)) {
-        memcpy(who->address, address, sizeof address);
-        (void)snprintf(who->origin, sizeof who->origin, "ssh %.46s", text);
+    if (m->n_arguments != 1 || m->arguments[0]->text == NULL || who->refusal != NULL) {
+        return;
+    }
+    if (strcmp(m->arguments[0]->name, "key") == 0) {
+        note_key(who, m->arguments[0]->text);
+    } else {
+        note_address(who, m->arguments[0]->text);
     }
 }
 
 static void on_frame(void *arg, struct server_conn *conn, const struct frame *frame)
 {
     struct admin_door *d = arg;
-    struct admin_who *who = server_user(conn);
+    struct slot *slot = server_user(conn);
+    struct admin_who *who = &slot->who;
+    slot->used = ++d->uses;
     if (frame->type == FRAME_ADMIN && frame->request == 0 && who->kind == ADMIN_SSH) {
         note_origin(who, frame);
         return;
@@ -233,7 +256,7 @@ static void on_wake(uv_async_t *wake)
     for (struct guest *g = take_guests(d), *next = NULL; g != NULL; g = next) {
         next = g->next;
         d->now = &g->who;
-        if (server_adopt(d->accounts, g->fd) != ERR_OK) { /* the other end sees the end */
+        if (server_adopt(server_of(d, &g->who), g->fd) != ERR_OK) { /* the other end sees the end */
             log_warn("admin door: no memory for a connection of %s", g->who.account);
         }
         d->now = NULL;
@@ -315,6 +338,7 @@ enum err admin_door_open(struct appliance *a, const char *path, struct admin_doo
     d->parts = 1;
     enum err e = open_server(d, true, &d->root);
     e = e == ERR_OK ? open_server(d, false, &d->accounts) : e;
+    e = e == ERR_OK ? open_server(d, false, &d->https) : e;
     e = e == ERR_OK && path != NULL ? listen_local(d, path) : e;
     if (e != ERR_OK) {
         admin_door_close(d);
@@ -330,6 +354,7 @@ void admin_door_close(struct admin_door *d)
     if (d != NULL) {
         server_close(d->root);
         server_close(d->accounts);
+        server_close(d->https);
         uv_close((uv_handle_t *)&d->wake, on_wake_closed);
     }
 }

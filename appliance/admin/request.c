@@ -452,16 +452,18 @@ static bool find_lent(const struct admin_request *r, const char *purpose, struct
 
 static void login_by_lent(struct admin_request *r, unsigned role, struct bytes lent)
 {
-    const struct core_origin *o = &r->task.origin;
+    uint8_t holder[LIMIT_ACCOUNT];
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     char what[LIMIT_AUDIT_TEXT];
     struct core_request q = { .verb = CORE_LENT_LOGIN,
                               .number = role,
-                              .section = { lent, bytes_of(o->account, sizeof o->account) } };
+                              .section = { lent, bytes_of(holder, sizeof holder) } };
     if (role < ROLE_PO) {
         admin_fail(r, ERR_USAGE, "this role lends no power: give its password");
     } else if (role == ROLE_CO && core_port_holds(r->a->port)) {
         admin_fail(r, ERR_TICKET_EXPIRED, "the cluster was recovered: a CO logs in with his password first");
+    } else if (access_holder(r->a->store, r->who, holder) != ERR_OK) {
+        admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the request began */
     } else if (admin_cluster_record(r, &q, &row)) {
         q.section[3] = purpose_of(r, what);
         admin_core(r, &q, "the login by lent power", on_login);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/account/custom_role.h"
 #include "appliance/admin/deletion.h"
 #include "appliance/admin/audit.h"
 #include "appliance/admin/handlers.h"
@@ -465,6 +466,7 @@ static void put_next(struct admin_request *r, const struct tally *t)
     put_next_pair(r, t);
     put_next_version(r, t);
     put_next_endings(r);
+    custom_role_put_next(r);
     backups_put_next(r);
     if (s->mtk_in_state != 0) {
         admin_text(r, "next", MTK_TEXT);

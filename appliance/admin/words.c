@@ -82,7 +82,7 @@ const char *admin_lent_words(enum err e)
         enum err error;
         const char *text;
     } lent[] = {
-        { ERR_IDENTITY, "this power was lent to another account" },
+        { ERR_IDENTITY, "this power was lent to another account, or to a deleted one of this name" },
         { ERR_ROLE, "this takes the officer's own password: a lent power does nothing that outlasts it" },
         { ERR_TICKET_EXPIRED,
           "the time of this lent power is over, or the officer has another password: have it lent anew" },

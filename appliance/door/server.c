@@ -138,7 +138,7 @@ static struct server_conn *make_conn(struct server *s, bool pipe)
     return c;
 }
 
-enum err server_peer_uid(const struct server_conn *c, unsigned *uid)
+enum err server_peer_ids(const struct server_conn *c, unsigned *uid, unsigned *gid)
 {
     struct ucred who = { 0 };
     socklen_t size = sizeof who;
@@ -148,15 +148,16 @@ enum err server_peer_uid(const struct server_conn *c, unsigned *uid)
         return ERR_IDENTITY;
     }
     *uid = who.uid;
+    *gid = who.gid;
     return ERR_OK;
 }
 
 /* Root and the daemon's own user; nobody else, whatever the file's mode says. */
 static bool peer_allowed(const struct server_conn *c)
 {
-    unsigned uid = 0;
+    unsigned uid = 0, gid = 0;
     return c->server->o.any_user ||
-           (server_peer_uid(c, &uid) == ERR_OK && (uid == 0 || uid == geteuid()));
+           (server_peer_ids(c, &uid, &gid) == ERR_OK && (uid == 0 || uid == geteuid()));
 }
 
 static void start_conn(struct server_conn *c, bool local)

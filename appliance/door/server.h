@@ -41,7 +41,7 @@ struct server_options {
     unsigned strangers;
     unsigned per_key; /* of the known ones, where there is TLS */
     size_t frame_limit; /* of a known connection */
-    bool any_user; /* at the local socket: the owner looks at server_peer_uid itself */
+    bool any_user; /* at the local socket: the owner looks at server_peer_ids itself */
     struct server_handlers handlers;
     /* After the last of those frames that came together; NULL: nobody cares. */
     void (*on_frames_end)(struct server_conn *c);
@@ -85,7 +85,7 @@ void server_peer_address(const struct server_conn *c, uint8_t out[16]);
 struct sockaddr_storage;
 void server_address(const struct sockaddr_storage *from, uint8_t out[16]);
 /* Whose process is at the other end of a local socket. ERR_IDENTITY: the kernel does not say. */
-enum err server_peer_uid(const struct server_conn *c, unsigned *uid) MUST_USE;
+enum err server_peer_ids(const struct server_conn *c, unsigned *uid, unsigned *gid) MUST_USE;
 void server_set_user(struct server_conn *c, void *user);
 void *server_user(const struct server_conn *c);
 

@@ -7,9 +7,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "appliance/people/people.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
 
@@ -82,6 +84,21 @@ void people_notes_look(struct people_notes *n, const struct appliance *a)
         return;
     }
     memcpy(n->digest, digest, sizeof digest);
+}
+
+bool people_is_user(const char *account, unsigned uid, unsigned gid)
+{
+    BUF_SCOPED passwd = { 0 };
+    struct stat st;
+    const int fd = open(PEOPLE_USERS "/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const bool trusted = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == 0 &&
+                         (st.st_mode & (S_IWGRP | S_IWOTH)) == 0 &&
+                         buf_read(&passwd, fd, LIMIT_PEOPLE_FILE) == ERR_OK;
+    (void)close(fd);
+    return trusted && people_passwd_has(buf_bytes(&passwd), account, uid, gid);
 }
 
 void people_beside(const char *socket, const char *name, char out[SETTINGS_PATH])

@@ -16,6 +16,11 @@ struct people_notes {
 /* Writes the file where accounts have changed. Costs nothing while the state stands still. */
 void people_notes_look(struct people_notes *n, const struct appliance *a);
 
+/* Whether root, through ringkeep-people, gave this uid and gid to the account. The uid alone proves
+ * nothing, since directories such as LDAP use the same range; a process gets the gid only from a
+ * login as that user. */
+bool people_is_user(const char *account, unsigned uid, unsigned gid);
+
 /* `name` in the folder of this socket; empty where there is none, or where it is too long. */
 void people_beside(const char *socket, const char *name, char out[SETTINGS_PATH]);
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PASSWD_START "%s:*:%u:%u:" PEOPLE_COMMENT ":/:" /* the shell follows */
 #define LINE (LIMIT_ACCOUNT_KEY + 64u)
 
 void people_drop(struct people *p)
@@ -119,16 +120,18 @@ enum err people_read(struct bytes text, struct people *p, unsigned *line)
 
 /* -- passwd(5) --------------------------------------------------------------------------- */
 
-/* A line of ours has a uid of ours in its third field. */
+/* A line of ours has a uid of ours in its third field, and our comment. */
 static bool is_ours(const uint8_t *line, size_t size)
 {
     const uint8_t *at = memchr(line, ':', size), *end = line + size;
     at = at == NULL ? NULL : memchr(at + 1, ':', (size_t)(end - at - 1));
+    static const char comment[] = ":" PEOPLE_COMMENT ":";
     unsigned long uid = 0;
     for (at = at == NULL ? end : at + 1; at < end && *at >= '0' && *at <= '9' && uid < UINT32_MAX; at++) {
         uid = 10 * uid + (unsigned long)(*at - '0');
     }
-    return uid >= ACCOUNT_UID_FIRST && uid < ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS;
+    return uid >= ACCOUNT_UID_FIRST && uid < ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS &&
+           memmem(line, size, comment, sizeof comment - 1) != NULL;
 }
 
 /* The first line, without its end; *rest is what comes behind it. */
@@ -160,7 +163,7 @@ enum err people_passwd(struct bytes before, const struct people *p, const struct
         if (how->taken(how->arg, row->name, uid)) {
             continue;
         }
-        const int n = snprintf(line, sizeof line, "%s:*:%u:%u:Ringkeep account:/:%s\n", row->name, uid, how->gid,
+        const int n = snprintf(line, sizeof line, PASSWD_START "%s\n", row->name, uid, how->gid,
                                how->shell);
         if (n < 0 || (size_t)n >= sizeof line) {
             return ERR_TOO_LARGE;
@@ -168,4 +171,17 @@ enum err people_passwd(struct bytes before, const struct people *p, const struct
         TRY(buf_append(out, bytes_of(line, (size_t)n), LIMIT_PEOPLE_FILE));
     }
     return ERR_OK;
+}
+
+bool people_passwd_has(struct bytes passwd, const char *name, unsigned uid, unsigned gid)
+{
+    char start[LIMIT_ACCOUNT + 64];
+    const int size = snprintf(start, sizeof start, PASSWD_START, name, uid, gid);
+    while (passwd.size > 0 && size > 0 && (size_t)size < sizeof start) {
+        const struct bytes line = first_line(passwd, &passwd);
+        if (line.size > (size_t)size && memcmp(line.data, start, (size_t)size) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -16,6 +16,8 @@
 #include "proto/account.h"
 
 #define PEOPLE_HEAD "ringkeep-people 1\n"
+#define PEOPLE_USERS "/var/lib/extrausers" /* the directory of libnss-extrausers */
+#define PEOPLE_COMMENT "Ringkeep account"  /* marks the users that ringkeep-people created */
 
 /* -- reading: ringkeep-people -- */
 struct people_row {
@@ -42,5 +44,8 @@ struct people_how {
 };
 enum err people_passwd(struct bytes before, const struct people *p, const struct people_how *how, struct buf *out)
     MUST_USE;
+
+/* Whether this passwd file has a line of ringkeep-people with exactly this name, uid and gid. */
+bool people_passwd_has(struct bytes passwd, const char *name, unsigned uid, unsigned gid);
 
 #endif

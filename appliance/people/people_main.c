@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-people: makes users of this machine of what the member's daemon wrote down (people.h). Run
  * by root, once for each change (ringkeep-people.path). It writes two places, which root owns:
- * /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME.
+ * /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME. Only the sshd snippet of release
+ * 4db5461 reads the second; the current one asks the member (client/shell/ssh_key.c).
  *
  * Exit: 0 done, 1 something could not be read or written, 2 usage. */
 #include <dirent.h>
@@ -18,7 +19,7 @@
 #include "appliance/people/people.h"
 #include "base/file.h"
 
-#define USERS "/var/lib/extrausers"
+#define USERS PEOPLE_USERS
 #define KEYS "/run/ringkeep-people/keys"
 #define GROUP "ringkeep-people"
 
@@ -62,18 +63,30 @@ static int write_file(int folder, const char *name, struct bytes content)
 
 /* -- names that the machine has ------------------------------------------------------------- */
 
+static bool is_other(const struct passwd *user)
+{
+    return user != NULL && (user->pw_uid < ACCOUNT_UID_FIRST ||
+                            user->pw_uid >= ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS ||
+                            user->pw_gecos == NULL || strcmp(user->pw_gecos, PEOPLE_COMMENT) != 0);
+}
+
 /* By whatever means: files, LDAP. One of ours from before is none. */
 static bool taken(const void *arg, const char *name, unsigned uid)
 {
-    const struct passwd *have = getpwnam(name);
     (void)arg;
-    const bool other = have != NULL && (have->pw_uid < ACCOUNT_UID_FIRST ||
-                                        have->pw_uid >= ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS);
-    if (other) {
+    if (is_other(getpwnam(name))) {
         (void)fprintf(stderr, "ringkeep-people: %s is a user of this machine: the account of that name gets none (uid %u)\n",
                       name, uid);
+        return true;
     }
-    return other;
+    if (is_other(getpwuid(uid))) {
+        (void)fprintf(stderr,
+                      "ringkeep-people: uid %u belongs to another user of this machine, so the "
+                      "account %s has no SSH access here; create it again to get another uid\n",
+                      uid, name);
+        return true;
+    }
+    return false;
 }
 
 /* -- both places ------------------------------------------------------------------------------ */
@@ -128,10 +141,45 @@ static int write_keys(void)
     return code;
 }
 
+static int publish(const char *path, struct bytes text, const struct people_how *how)
+{
+    unsigned line = 0;
+    if (text.size > 0 && people_read(text, &people, &line) != ERR_OK) {
+        (void)fprintf(stderr, "ringkeep-people: %s: line %u is none of ours: nothing is changed\n", path, line);
+        return 1;
+    }
+    const int code = write_keys();
+    const int users = write_users(how);
+    people_drop(&people);
+    return code != 0 ? code : users;
+}
+
+/* systemd does not start this program again for a change that happens while it runs, so it repeats
+ * until the file is the one that it published. */
+static int follow(const char *path, const struct people_how *how)
+{
+    BUF_SCOPED published = { 0 };
+    for (unsigned round = 0; round < LIMIT_PEOPLE_ROUNDS; round++) {
+        BUF_SCOPED text = { 0 };
+        if (read_file(path, &text) != 0) {
+            return 1;
+        }
+        if (round > 0 && bytes_equal(buf_bytes(&text), buf_bytes(&published))) {
+            return 0;
+        }
+        if (publish(path, buf_bytes(&text), how) != 0) {
+            return 1;
+        }
+        buf_drop(&published);
+        published = text;
+        text = (struct buf){ 0 };
+    }
+    errno = EAGAIN;
+    return fail("cannot keep up with the changes of", path);
+}
+
 int main(int argc, char **argv)
 {
-    BUF_SCOPED text = { 0 };
-    unsigned line = 0;
     if (argc != 3 || argv[2][0] != '/' || strpbrk(argv[2], ":\n") != NULL) {
         (void)fprintf(stderr, "usage: ringkeep-people FILE SHELL (run by ringkeep-people.service)\n");
         return 2;
@@ -142,15 +190,5 @@ int main(int argc, char **argv)
         return 1;
     }
     const struct people_how how = { .gid = group->gr_gid, .shell = argv[2], .taken = taken };
-    if (read_file(argv[1], &text) != 0) {
-        return 1;
-    }
-    if (text.size > 0 && people_read(buf_bytes(&text), &people, &line) != ERR_OK) {
-        (void)fprintf(stderr, "ringkeep-people: %s: line %u is none of ours: nothing is changed\n", argv[1], line);
-        return 1;
-    }
-    const int code = write_keys();
-    const int users = write_users(&how);
-    people_drop(&people);
-    return code != 0 ? code : users;
+    return follow(argv[1], &how);
 }

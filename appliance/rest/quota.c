@@ -46,6 +46,9 @@ enum err quota_begin(struct quotas *s, const char *account, struct quota **out)
     if (one == NULL || one->calls == LIMIT_REST_CALLS_OF_ONE || s->calls == LIMIT_REST_CALLS) {
         return ERR_BUSY;
     }
+    if (one->calls > 0 && s->calls >= LIMIT_REST_CALLS - LIMIT_REST_CALLS_KEPT) {
+        return ERR_BUSY; /* a few busy accounts must not shut out the others */
+    }
     one->calls++;
     s->calls++;
     *out = one;

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/crypt/digest.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -60,4 +61,36 @@ enum err accounts_by_uid(const struct store_view *view, unsigned uid, char accou
 {
     struct wanted w = { .number = uid - ACCOUNT_UID_FIRST, .account = account };
     return uid < ACCOUNT_UID_FIRST || w.number >= LIMIT_ACCOUNT_NUMBERS ? ERR_NOTFOUND : find(view, &w);
+}
+
+_Static_assert(DIGEST_SIZE == LIMIT_ACCOUNT, "a hash takes the place of the name");
+
+enum err accounts_holder(const struct store_view *view,
+                         const char *account,
+                         uint8_t holder[LIMIT_ACCOUNT])
+{
+    ROW_SCOPED Ringkeep__AccountRow *row = NULL;
+    TRY(strcmp(account, "root") == 0 ? ERR_OK : query_account(view, account, &row));
+    memset(holder, 0, LIMIT_ACCOUNT);
+    if (row == NULL || !row->has_instance) {
+        memcpy(holder, account, strnlen(account, LIMIT_ACCOUNT));
+        return ERR_OK;
+    }
+    const struct bytes pieces[] = { bytes_of_text("ringkeep/1/holder"), wire_bytes(row->instance),
+                                    bytes_of_text(account) };
+    digest_sha256(pieces, sizeof pieces / sizeof pieces[0], holder);
+    holder[0] |= 0x80u; /* never zero, and never the first letter of a name */
+    return ERR_OK;
+}
+
+bool accounts_has_ssh_key(const struct Ringkeep__AccountRow *row, const uint8_t *id)
+{
+    for (size_t i = 0; i < row->n_keys; i++) {
+        const Ringkeep__AccountKey *key = row->keys[i];
+        if (key->kind == ACCOUNT_SSH &&
+            (id == NULL || bytes_equal(wire_bytes(key->id), bytes_of(id, ACCOUNT_KEY_ID)))) {
+            return true;
+        }
+    }
+    return false;
 }

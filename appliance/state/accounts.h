@@ -17,4 +17,15 @@ enum err accounts_by_key(const struct store_view *view,
 enum err accounts_by_uid(const struct store_view *view, unsigned uid, char account[LIMIT_ACCOUNT + 1])
     MUST_USE;
 
+/* The holder that a delegation token is sealed for: a hash of the account's name and instance id,
+ * so that a later account of the same name cannot use the token. Root and accounts without an
+ * instance id are identified by their zero-padded name. ERR_NOTFOUND: no such account. */
+enum err accounts_holder(const struct store_view *view,
+                         const char *account,
+                         uint8_t holder[LIMIT_ACCOUNT]) MUST_USE;
+
+struct Ringkeep__AccountRow;
+/* Whether the account has the SSH key with this id; with NULL, any SSH key. */
+bool accounts_has_ssh_key(const struct Ringkeep__AccountRow *row, const uint8_t *id);
+
 #endif

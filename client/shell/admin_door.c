@@ -18,6 +18,7 @@
 #include "client/base/pb.h"
 #include "client/base/text.h"
 #include "client/shell/parts.h"
+#include "client/shell/ssh_key.h"
 #include "proto/account.h"
 #include "proto/answer_json.h"
 #include "proto/stream.h"
@@ -100,23 +101,31 @@ static enum err send_all(struct shell *s, int fd, struct bytes data)
     return ERR_OK;
 }
 
-static enum err say_origin(struct shell *s, int fd)
+/* One argument a frame, which is what members of release 4db5461 expect. */
+static enum err say_fact(struct shell *s, int fd, char *name, char *text)
 {
-    static char verb[] = "origin", name[] = "address";
-    char from[INET6_ADDRSTRLEN] = "";
-    const char *connection = secure_getenv("SSH_CONNECTION"); /* client, its port, server, its port */
+    static char verb[] = "origin";
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    Ringkeep__AdminArgument address = RINGKEEP__ADMIN_ARGUMENT__INIT, *arguments[] = { &address };
+    Ringkeep__AdminArgument fact = RINGKEEP__ADMIN_ARGUMENT__INIT, *arguments[] = { &fact };
     BUF_SCOPED out = { 0 };
-    (void)snprintf(from, sizeof(from), "%.*s", connection == NULL ? 0 : (int)strcspn(connection, " "),
-                   connection == NULL ? "" : connection);
-    address.name = name;
-    address.text = from;
+    fact.name = name;
+    fact.text = text;
     request.verb = verb;
     request.n_arguments = 1;
     request.arguments = arguments;
     TRY(message_append(&out, FRAME_ADMIN, 0, &request, LIMIT_FRAME_ADMIN));
     return send_all(s, fd, buf_bytes(&out));
+}
+
+static enum err say_origin(struct shell *s, int fd)
+{
+    static char address_name[] = "address", key_name[] = "key";
+    char from[INET6_ADDRSTRLEN] = "", key[LIMIT_ACCOUNT_KEY + 1];
+    const char *connection = secure_getenv("SSH_CONNECTION"); /* client, its port, server, its port */
+    (void)snprintf(from, sizeof(from), "%.*s", connection == NULL ? 0 : (int)strcspn(connection, " "),
+                   connection == NULL ? "" : connection);
+    TRY(say_fact(s, fd, address_name, from));
+    return ssh_key_of_session(key) ? say_fact(s, fd, key_name, key) : ERR_OK;
 }
 
 /* Waits for more bytes. */
@@ -207,6 +216,10 @@ static enum err open_door(struct shell *s, struct admin_relay *door)
 {
     if (s->options.via == NULL) {
         return admin_door_hold(s, door);
+    }
+    struct pollfd ended = { kept.fd, POLLIN, 0 };
+    if (kept.fd >= 0 && poll(&ended, 1, 0) > 0) { /* a full member closes idle connections */
+        admin_door_end();
     }
     if (kept.fd < 0) {
         TRY(admin_door_hold(s, &kept));

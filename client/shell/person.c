@@ -10,6 +10,7 @@
 #include "admin.pb-c.h"
 #include "client/shell/line.h"
 #include "client/shell/parts.h"
+#include "client/shell/ssh_key.h"
 
 #define HISTORY 500
 #define PROMPT 160u
@@ -289,10 +290,13 @@ enum err shell_person(struct shell *s)
 }
 
 /* sshd and login(1) start it as `NAME -c LINE`, or as `-NAME` alone. What ForceCommand names is not
- * a line of hers. */
+ * a line of hers. As AuthorizedKeysCommand it is `NAME --authorized-key TYPE BASE64`. */
 int shell_login(int argc, char **argv, FILE *out, FILE *err)
 {
     struct shell s = { .out = out, .err = err, .confined = true };
+    if (argc == 4 && strcmp(argv[1], "--authorized-key") == 0) {
+        return shell_exit_code(ssh_key_authorize(&s, argv[2], argv[3]));
+    }
     if (argc == 3 && strcmp(argv[1], "-c") == 0 && strcmp(argv[2], "ringkeep-shell") != 0 &&
         secure_getenv("SSH_ORIGINAL_COMMAND") == NULL) {
         s.line = argv[2];

@@ -32,6 +32,8 @@ static enum err make(struct apply *a, const Ringkeep__AccountPut *put)
         return ERR_FULL;
     }
     row.role = put->role;
+    row.has_instance = put->has_instance;
+    row.instance = put->instance;
     row.number = cluster.next_account++;
     cluster.has_next_account = 1;
     a->out->number = row.number;
@@ -44,6 +46,9 @@ enum err apply_account_put(struct apply *a, const struct Ringkeep__Command *c)
     const Ringkeep__AccountPut *put = c->account_put;
     ROW_SCOPED Ringkeep__AccountRow *old = NULL;
     if (!account_name_valid(put->name) || !account_name_valid(put->role)) {
+        return ERR_MALFORMED;
+    }
+    if (put->has_instance && (!put->create || !apply_sized(put->instance, ACCOUNT_INSTANCE))) {
         return ERR_MALFORMED;
     }
     const enum err e = rows_get_account(a->v, bytes_of_text(put->name), &old);

@@ -102,7 +102,7 @@ does ROLE "but makes no other" rest kim client/register '{"name": "x", "spki": "
 does ROLE "an operator ends no account" ssh otto account delete mona "${po[@]}"
 does OK "an administrator does" ssh ada account delete otto "${po[@]}"
 does IDENTITY "his token is nobody's" rest otto status
-does IDENTITY "his key is, too" ssh otto status
+t "sshd refuses his key" refused_text 3 "Permission denied" ssh otto status
 does OK "the week's list of accounts" line account list
 
 # -- each cell ----------------------------------------------------------------------------------------------------------------

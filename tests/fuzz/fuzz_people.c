@@ -31,6 +31,12 @@ static void file(struct bytes text)
                   people_passwd(buf_bytes(&out), &p, &how, &again) == ERR_OK &&
                   bytes_equal(buf_bytes(&out), buf_bytes(&again)),
               "its own lines are known again");
+    for (size_t i = 0; i < p.count; i++) {
+        const unsigned uid = ACCOUNT_UID_FIRST + p.row[i].number;
+        fuzz_must(people_passwd_has(buf_bytes(&out), p.row[i].name, uid, how.gid) &&
+                      !people_passwd_has(buf_bytes(&out), p.row[i].name, uid, 0),
+                  "a user is found with its gid alone");
+    }
     people_drop(&p);
 }
 

@@ -29,6 +29,7 @@ people_machine() {
         { cat /etc/group; echo "ringkeep-people:x:79999:"; } >"$DIR/own/group" &&
         mount --bind "$DIR/own/nsswitch.conf" /etc/nsswitch.conf && mount --bind "$DIR/own/group" /etc/group &&
         mount --bind "$DIR/own/users" /var/lib/extrausers && mount -t tmpfs -o mode=755 tmpfs /run &&
+        install -D -m 755 "$BUILD/ringkeep" /run/libexec/ringkeep/ringkeep-shell && # sshd runs nothing below /tmp
         mkdir -p /run/sshd /run/ringkeep /run/ringkeep-people/keys && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock
     chmod 755 "$DIR/own/users"
 }
@@ -41,7 +42,8 @@ people_sshd() { # people_sshd PORT NAME..: each gets a key
     ssh-keygen -q -t ed25519 -N '' -f "$DIR/own/host"
     for who; do ssh-keygen -q -t ed25519 -N '' -C "$who@desk" -f "$DIR/own/$who"; done
     { printf 'ListenAddress 127.0.0.1:%s\nHostKey %s\nPidFile %s\nUsePAM yes\n' "$port" "$DIR/own/host" "$DIR/sshd.pid"
-      cat "$here/deploy/package/ringkeep-people.sshd.conf"; } >"$DIR/own/sshd_config"
+      echo "${SSHD_GLOBAL:-}"
+      sed 's|/usr/libexec/|/run/libexec/|' "$here/deploy/package/ringkeep-people.sshd.conf"; } >"$DIR/own/sshd_config"
     cat >"$DIR/ssh" <<END
 #!/bin/sh
 exec /usr/bin/ssh -F none -p $port -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=$DIR/own/known -o LogLevel=ERROR -i \${KEY:-$DIR/own/$1} \${SHARED:+-S \$SHARED} "\$@"

@@ -170,7 +170,9 @@ Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeou
         { "saver", "backup create", { true, true, false, false } },
         { "sender", "keyring export", { true, true, false, false } },
         { "taker", "keyring import", { true, false, true, false } },
-        { "keeper", "status,keyring", { true, true, true, false } }, /* of docs/admin.md */
+        { "keeper", "status,keyring", { false, false, false, false } }, /* of docs/admin.md */
+        { "mover", "keyring,keyring export,keyring import", { true, true, true, false } },
+        { "restorer", "backup restore", { true, false, true, true } },
         { "looker", "backup list", { false, false, false, false } },
     };
     KIT;
@@ -197,7 +199,7 @@ Test(accounts, a_made_role_that_exports_keyrings_reads_no_backup_of_the_cluster,
         bool whole;
     } rows[] = {
         { "sender", "keyring export", false },
-        { "keeper", "status,keyring", false },
+        { "keeper", "status,keyring,keyring export", false },
         { "saver", "backup create", true },
         { "both", "keyring export,backup create", true },
     };
@@ -214,6 +216,102 @@ Test(accounts, a_made_role_that_exports_keyrings_reads_no_backup_of_the_cluster,
     }
     become(k, "olga");
     EXPECT(ERR_UNSUPPORTED, "backup read", "backup", "20260101-000000-00000000.rkbackup");
+}
+
+static bool allowed(struct appliance_kit *k, const char *verb)
+{
+    return ASK(verb, NULL)->error != ERR_ROLE;
+}
+
+Test(accounts, the_words_of_a_role_give_what_they_say, .timeout = 60)
+{
+    static const struct {
+        const char *role, *words, *verb, *shown;
+        bool may;
+    } rows[] = {
+        { "r0", "audit,auditor", "audit read", "audit search", true },
+        { "r1", "audit verify", "audit heads", "audit verify", true },
+        { "r2", "audit status", "audit read", "audit search", false },
+        { "r3", "backup", "backup open", "backup restore", true },
+        { "r4", "backup create", "backup open", "backup restore", false },
+        { "r5", "keyring", "keyring export", "keyring export", false },
+        { "r6", "keyring", "keyring import", "keyring import", false },
+        { "r7", "keyring, keyring export", "keyring export", "keyring export", true },
+    };
+    KIT;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const Ringkeep__AdminReply *reply =
+            ASK("account define-role", "role", rows[i].role, "verbs", rows[i].words);
+        cr_assert_eq(reply->error, ERR_OK, "%s", rows[i].words);
+        cr_expect_eq(strstr(field(reply, "may"), rows[i].shown) != NULL, rows[i].may, "%s: %s",
+                     rows[i].words, field(reply, "may"));
+        EXPECT(ERR_OK, "account create", "account", rows[i].role, "role", rows[i].role);
+    }
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        become(k, rows[i].role);
+        cr_expect_eq(allowed(k, rows[i].verb), rows[i].may, "%s: %s", rows[i].words, rows[i].verb);
+    }
+}
+
+/* As release 4db5461 stored it: `verbs` separated by commas. */
+static void store_old_role(struct appliance_kit *k, const char *name, const char *verbs)
+{
+    char copy[512], *list[16], *rest = copy;
+    uint32_t version = 0;
+    Ringkeep__AccountRolePut m = RINGKEEP__ACCOUNT_ROLE_PUT__INIT;
+    (void)snprintf(copy, sizeof copy, "%s", verbs);
+    while (rest != NULL) {
+        list[m.n_verbs++] = strsep(&rest, ",");
+    }
+    m.name = text(name);
+    m.verbs = list;
+    sample_no_request(&k->f.sample);
+    buf_clear(&k->f.command);
+    cr_assert_eq(command_build(&k->f.command, &k->f.sample.origin,
+                               RINGKEEP__COMMAND__VERB_ACCOUNT_ROLE_PUT, &m), ERR_OK);
+    cr_assert_eq(command_stamp(&k->f.command, k->f.sample.stamp_s, &version), ERR_OK);
+    kit_apply(k);
+    EXPECT(ERR_OK, "account create", "account", name, "role", name);
+}
+
+static bool status_says(struct appliance_kit *k, const char *words)
+{
+    const Ringkeep__AdminReply *reply = ASK("status", NULL);
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        if (reply->fields[i]->text != NULL && strstr(reply->fields[i]->text, words) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+Test(accounts, stored_roles_keep_their_rights_and_status_names_those_to_review, .timeout = 60)
+{
+    KIT;
+    store_old_role(k, "reader", "audit status,audit classes,audit rotate,audit note,audit heads");
+    store_old_role(k, "saver", "backup key,backup create,backup list,backup delete");
+    store_old_role(k, "keeper",
+                   "keyring create,keyring delete,keyring undelete,keyring request,keyring export,"
+                   "keyring import,keyring list,keyring assign,keyring unassign,keyring roles,"
+                   "keyring clients");
+    store_old_role(k, "desk", "status,keyring export");
+    const int root = k->fd;
+    cr_expect(status_says(k, "review the role reader"));
+    cr_expect(status_says(k, "review the role saver"));
+    cr_expect(status_says(k, "review the role keeper"));
+    cr_expect_not(status_says(k, "review the role desk"));
+    k->fd = -1;
+    become(k, "reader");
+    cr_expect(allowed(k, "audit heads") && !allowed(k, "audit read"));
+    become(k, "saver");
+    cr_expect(allowed(k, "backup read") && !allowed(k, "backup open"));
+    become(k, "keeper");
+    cr_expect(allowed(k, "keyring export") && allowed(k, "backup put"));
+    kit_disconnect(k);
+    k->fd = root;
+    EXPECT(ERR_OK, "account define-role", "role", "keeper", "verbs",
+           "keyring,keyring export,keyring import");
+    cr_expect_not(status_says(k, "review the role keeper"), "the same rights, now confirmed");
 }
 
 /* -- of this moment --------------------------------------------------------------------------- */
@@ -265,6 +363,82 @@ Test(accounts, one_account_takes_its_share_of_the_connections_and_root_has_its_o
     for (unsigned i = 0; i < LIMIT_ADMIN_SHARE; i++) {
         (void)close(fds[i]);
     }
+}
+
+static int connect_as(struct appliance_kit *k, const struct admin_who *who)
+{
+    int fd = -1;
+    cr_assert_eq(admin_door_connect(k->a.admins, who, &fd), ERR_OK);
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK);
+    kit_spin(k);
+    return fd;
+}
+
+static bool is_closed(int fd)
+{
+    char byte = 0;
+    return recv(fd, &byte, 1, MSG_DONTWAIT) == 0;
+}
+
+/* Account number n, with an SSH key of its own. */
+static struct admin_who ssh_account(struct appliance_kit *k, const char *name, unsigned n)
+{
+    struct admin_who who = { .origin = "ssh", .kind = ADMIN_SSH, .number = n };
+    char key[] = KEY;
+    key[sizeof key - 2] = (char)('a' + n);
+    (void)snprintf(who.account, sizeof who.account, "%s", name);
+    EXPECT(ERR_OK, "account create", "account", name, "role", "monitor");
+    EXPECT(ERR_OK, "account add-key", "account", name, "key", key);
+    return who;
+}
+
+static enum err ask_at(struct appliance_kit *k, int fd)
+{
+    const int before = k->fd;
+    k->fd = fd;
+    const enum err e = err_from_wire(ASK("whoami", NULL)->error);
+    k->fd = before;
+    return e;
+}
+
+Test(accounts, idle_connections_keep_nobody_out, .timeout = 60)
+{
+    KIT;
+    static const char *const names[] = { "a", "b", "c", "d", "e" };
+    struct admin_who who[5];
+    int fds[LIMIT_ADMIN_CONNECTIONS + 3];
+    int *more = fds + LIMIT_ADMIN_CONNECTIONS;
+    for (unsigned i = 0; i < 5; i++) {
+        who[i] = ssh_account(k, names[i], i);
+    }
+    for (unsigned i = 0; i < LIMIT_ADMIN_CONNECTIONS; i++) {
+        fds[i] = connect_as(k, &who[i / LIMIT_ADMIN_SHARE]);
+    }
+    more[0] = connect_as(k, &(struct admin_who){ .account = "a", .kind = ADMIN_HTTPS });
+    cr_expect_eq(ask_at(k, more[0]), ERR_OK);
+    cr_expect_eq(ask_at(k, fds[0]), ERR_OK, "HTTPS has slots of its own");
+    more[1] = connect_as(k, &who[4]);
+    cr_expect_eq(ask_at(k, more[1]), ERR_OK);
+    cr_expect(is_closed(fds[1]) && !is_closed(fds[0]), "the least recently used gives way");
+    EXPECT(ERR_OK, "account delete", "account", "d");
+    more[2] = connect_as(k, &who[4]);
+    cr_expect_eq(ask_at(k, more[2]), ERR_OK);
+    cr_expect(is_closed(fds[(size_t)3 * LIMIT_ADMIN_SHARE]), "a deleted account's goes first");
+    for (unsigned i = 0; i < LIMIT_ADMIN_CONNECTIONS + 3; i++) {
+        (void)close(fds[i]);
+    }
+}
+
+Test(accounts, an_open_connection_does_not_pass_to_a_new_account_of_its_name, .timeout = 60)
+{
+    KIT;
+    const struct admin_who first = ssh_account(k, "alice", 0);
+    const int fd = connect_as(k, &first);
+    cr_expect_eq(ask_at(k, fd), ERR_OK);
+    EXPECT(ERR_OK, "account delete", "account", "alice");
+    (void)ssh_account(k, "alice", 1);
+    cr_expect_eq(ask_at(k, fd), ERR_IDENTITY);
+    (void)close(fd);
 }
 
 /* -- what proves an account --------------------------------------------------------------------- */

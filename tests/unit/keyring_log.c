@@ -170,6 +170,20 @@ static void put_account(struct buf *o, struct sample *s, bool create, const char
     m.create = create;
     pack_account(o, s, RINGKEEP__COMMAND__VERB_ACCOUNT_PUT, &m);
 }
+/* Version 5: with an instance id. */
+static void put_account_instance(struct buf *o, struct sample *s, size_t size)
+{
+    static char role[] = "monitor";
+    uint8_t instance[ID_SIZE];
+    Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
+    sample_id(instance, 'A', 1);
+    m.name = ci;
+    m.role = role;
+    m.create = true;
+    m.has_instance = 1;
+    m.instance = (ProtobufCBinaryData){ size, instance };
+    pack_account(o, s, RINGKEEP__COMMAND__VERB_ACCOUNT_PUT, &m);
+}
 static void put_account_key(struct buf *o, struct sample *s, unsigned kind)
 {
     static char text[] = "ssh-ed25519 AAAA", note[] = "ci@build";
@@ -221,6 +235,8 @@ static void drop_account(struct buf *o, struct sample *s)
 }
 ENTRY(role_unknown, put_account(o, s, true, "maker"))
 ENTRY(account, put_account(o, s, true, "monitor"))
+ENTRY(short_instance, put_account_instance(o, s, 3))
+ENTRY(account_instance, put_account_instance(o, s, ID_SIZE))
 ENTRY(account_role, put_account(o, s, false, "maker"))
 ENTRY(ssh_key, put_account_key(o, s, 1))
 ENTRY(certificate, put_account_key(o, s, 2))
@@ -267,6 +283,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     raise_5,
     index_untagged, index_create, index_reseal, index_unreadable, index_update,
     index_update_untagged, index_destroy,
+    short_instance, account_instance,
     key_restored, keyring_renamed, keyring_retired, keyring_reassigned,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))

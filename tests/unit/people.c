@@ -40,6 +40,19 @@ Test(people, lines_of_ours_are_written_anew_and_those_of_others_stay)
     people_drop(&p);
 }
 
+Test(people, a_user_is_an_account_only_with_the_name_uid_and_gid_of_its_line)
+{
+    const struct bytes passwd =
+        bytes_of_text("ldap:*:80001:79999:Somebody:/:/bin/sh\n"
+                      "alice:*:80003:79999:Ringkeep account:/:/x/ringkeep-shell\n");
+    cr_expect(people_passwd_has(passwd, "alice", 80003, 79999));
+    cr_expect_not(people_passwd_has(passwd, "alice", 80003, 100));
+    cr_expect_not(people_passwd_has(passwd, "alice", 80004, 79999));
+    cr_expect_not(people_passwd_has(passwd, "lice", 80003, 79999));
+    cr_expect_not(people_passwd_has(passwd, "ldap", 80001, 79999));
+    cr_expect_not(people_passwd_has(bytes_of(NULL, 0), "alice", 80003, 79999));
+}
+
 Test(people, nothing_is_taken_of_a_file_that_holds_anything_else)
 {
     static const char *const bad[] = {

@@ -162,3 +162,16 @@ Test(rest, one_account_has_its_share, .timeout = 60)
     quota_end(&s, mine[0]);
     cr_expect_eq(quota_begin(&s, "ann", &mine[0]), ERR_OK);
 }
+
+Test(rest, busy_accounts_leave_calls_for_the_others)
+{
+    static struct quotas s;
+    static const char *const busy[] = { "a", "b", "c", "d" };
+    struct quota *of = NULL;
+    unsigned calls = 0;
+    for (unsigned i = 0; i < 4 * LIMIT_REST_CALLS_OF_ONE; i++) {
+        calls += quota_begin(&s, busy[i % 4], &of) == ERR_OK ? 1 : 0;
+    }
+    cr_expect_eq(calls, LIMIT_REST_CALLS - LIMIT_REST_CALLS_KEPT);
+    cr_expect_eq(quota_begin(&s, "e", &of), ERR_OK);
+}

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Expansion and review of custom roles; see custom_role.h. Loop thread. */
+#include "appliance/account/custom_role.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/account/access.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define NEEDS 5u
+
+/* Every role may send this request, and release 4db5461 never stored it. Its presence therefore
+ * marks a definition that needs no review. */
+#define MARK "challenge"
+
+/* Commands that the command line carries out through requests with other names. */
+static const struct composite {
+    const char *command, *needs[NEEDS];
+} composites[] = {
+    { "audit export", { "audit read" } },
+    { "audit search", { "audit read" } },
+    { "audit verify", { "audit read", "audit heads" } },
+    { "audit prove", { "audit read", "audit heads" } },
+    { "backup verify", { "backup put", "backup open", "backup progress" } },
+    { "backup restore", { "backup put", "backup open", "backup progress" } },
+    { "backup drill", { "backup drilled" } },
+    { "policy export", { "policy list" } },
+};
+
+/* These move keys between clusters, so a group's word does not include them. */
+static const char *const named_only[] = { "keyring export", "keyring import" };
+
+enum {
+    COMMANDS = 0
+#define ADMIN(...) +1 /* NOLINT(bugprone-macro-parentheses) */
+#include "proto/table/admin.def"
+};
+_Static_assert(COMMANDS <= LIMIT_ROLE_VERBS, "a role can hold every command");
+
+static bool listed(const char *const *list, size_t count, const char *verb)
+{
+    for (size_t i = 0; i < count && list[i] != NULL; i++) {
+        if (strcmp(list[i], verb) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- defining -------------------------------------------------------------------------------- */
+
+static bool has(const struct custom_role *role, const char *verb)
+{
+    return listed((const char *const *)role->verbs, role->count, verb);
+}
+
+static void add(struct custom_role *role, const char *verb)
+{
+    if (!has(role, verb) && admin_door_find(verb) != NULL) {
+        role->verbs[role->count++] = wire_text(verb);
+    }
+}
+
+static bool selects(const char *word, size_t size, const char *command)
+{
+    if (strncmp(command, word, size) != 0) {
+        return false;
+    }
+    return command[size] == '\0' ||
+           (command[size] == ' ' && !listed(named_only, COUNT(named_only), command));
+}
+
+bool custom_role_add(struct custom_role *role, const char *word, size_t size)
+{
+    size_t count = 0;
+    const struct admin_row *rows = admin_door_rows(&count);
+    bool found = false;
+    for (size_t i = 0; i < count; i++) {
+        if (selects(word, size, rows[i].verb)) {
+            add(role, rows[i].verb);
+            found = true;
+        }
+    }
+    for (size_t i = 0; i < COUNT(composites); i++) {
+        const struct composite *c = &composites[i];
+        for (size_t j = 0; selects(word, size, c->command) && c->needs[j] != NULL; j++) {
+            add(role, c->needs[j]);
+            found = true;
+        }
+    }
+    if (found) {
+        add(role, MARK);
+    }
+    return found;
+}
+
+/* -- showing --------------------------------------------------------------------------------- */
+
+static void append(char out[CUSTOM_ROLE_TEXT], const char *command)
+{
+    const size_t used = strlen(out);
+    (void)snprintf(out + used, CUSTOM_ROLE_TEXT - used, "%s%s", used > 0 ? ", " : "", command);
+}
+
+static bool has_all(const struct custom_role *role, const struct composite *c)
+{
+    for (size_t i = 0; c->needs[i] != NULL; i++) {
+        if (!has(role, c->needs[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+const char *custom_role_text(const struct custom_role *role, char out[CUSTOM_ROLE_TEXT])
+{
+    size_t count = 0;
+    const struct admin_row *rows = admin_door_rows(&count);
+    out[0] = '\0';
+    for (size_t i = 0; i < count; i++) {
+        if (rows[i].help[0] != '\0' && has(role, rows[i].verb)) {
+            append(out, rows[i].verb);
+        }
+    }
+    for (size_t i = 0; i < COUNT(composites); i++) {
+        const struct admin_row *own = admin_door_find(composites[i].command);
+        if ((own == NULL || own->help[0] == '\0') && has_all(role, &composites[i])) {
+            append(out, composites[i].command);
+        }
+    }
+    return out;
+}
+
+const char *custom_role_stored_text(const struct store_view *view,
+                                    const char *name,
+                                    char out[CUSTOM_ROLE_TEXT])
+{
+    struct custom_role role = { .count = 0 };
+    size_t count = 0;
+    const struct admin_row *rows = admin_door_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (access_role_may(view, name, &rows[i])) {
+            role.verbs[role.count++] = wire_text(rows[i].verb);
+        }
+    }
+    return custom_role_text(&role, out);
+}
+
+/* -- reviewing ------------------------------------------------------------------------------- */
+
+#define GROUP 12u
+
+/* What release 4db5461 stored for the group words that mean something else now. */
+static const struct {
+    const char *finding, *verbs[GROUP];
+} old_groups[] = {
+    { "'keyring' gave it keyring export and import",
+      { "keyring create", "keyring delete", "keyring undelete", "keyring request",
+        "keyring export", "keyring import", "keyring list", "keyring assign", "keyring unassign",
+        "keyring roles", "keyring clients" } },
+    { "'audit' does not let it read the log",
+      { "audit status", "audit classes", "audit rotate", "audit note", "audit heads" } },
+    { "'backup' does not let it restore",
+      { "backup key", "backup create", "backup list", "backup delete" } },
+};
+
+static bool stores(const Ringkeep__AccountRoleRow *row, const char *verb)
+{
+    return listed((const char *const *)row->verbs, row->n_verbs, verb);
+}
+
+static bool stores_all(const Ringkeep__AccountRoleRow *row, const char *const *verbs)
+{
+    for (; *verbs != NULL; verbs++) {
+        if (!stores(row, *verbs)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err review(void *arg, struct bytes name, const Ringkeep__AccountRoleRow *row)
+{
+    struct admin_request *r = arg;
+    char findings[CUSTOM_ROLE_TEXT] = "", text[512];
+    const int size = (int)name.size;
+    for (size_t i = 0; i < COUNT(old_groups) && !stores(row, MARK); i++) {
+        if (stores_all(row, old_groups[i].verbs)) {
+            append(findings, old_groups[i].finding);
+        }
+    }
+    if (findings[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "review the role %.*s, which an earlier release defined: %.200s; to confirm "
+                       "or change it, run: ringkeep account define-role %.*s VERBS",
+                       size, (const char *)name.data, findings, size, (const char *)name.data);
+        admin_text(r, "next", text);
+    }
+    return ERR_OK;
+}
+
+void custom_role_put_next(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (store_view_open(r->a->store, &view) == ERR_OK &&
+        query_each_account_role(view, bytes_of(NULL, 0), review, r) != ERR_OK) {
+        admin_text(r, "next", "the stored roles cannot be read: see ringkeep account roles");
+    }
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Custom roles: expands the words of `account define-role` into the commands that are stored. A
+ * stored role is a fixed list, so it gains nothing when a release adds a command to a group.
+ * Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_ACCOUNT_CUSTOM_ROLE_H
+#define RINGKEEP_APPLIANCE_ACCOUNT_CUSTOM_ROLE_H
+
+#include "appliance/admin/request.h"
+#include "keyring/store/store.h"
+
+#define CUSTOM_ROLE_TEXT 4096u
+
+struct custom_role {
+    char *verbs[LIMIT_ROLE_VERBS]; /* static strings, each once */
+    size_t count;
+};
+
+/* Adds a command or a group ("keyring list", "keyring") and the requests that it needs. False: the
+ * word names nothing. */
+bool custom_role_add(struct custom_role *role, const char *word, size_t size);
+/* The commands that a user can type, separated by commas. */
+const char *custom_role_text(const struct custom_role *role, char out[CUSTOM_ROLE_TEXT]);
+/* The same for a built-in or stored role. */
+const char *custom_role_stored_text(const struct store_view *view,
+                                    const char *name,
+                                    char out[CUSTOM_ROLE_TEXT]);
+
+/* For status: a `next` line for each role whose words an earlier release expanded differently. */
+void custom_role_put_next(struct admin_request *r);
+
+#endif
