@@ -302,7 +302,7 @@ static void look(struct admin_request *r)
 /* With the argument `stored`, the members are not asked for newer heads. */
 void admin_audit_heads(struct admin_request *r)
 {
-    struct cluster_member members[LIMIT_MEMBERS];
+    struct cluster_member members[LIMIT_MEMBERS] = { 0 };
     struct outcomes *o = admin_state(r, sizeof *o, NULL);
     if (o == NULL) {
         return;

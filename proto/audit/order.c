@@ -236,6 +236,17 @@ static struct pending *any_record(const struct audit_order *o, const struct pend
     return found;
 }
 
+static enum err feed_batch(struct audit_order *o, struct run *r, struct pending *seal,
+                           const struct audit_seal *s, struct pending *const *record)
+{
+    for (unsigned i = 0; !s->mark && i < s->shorts; i++) {
+        struct pending *p = record[i];
+        p = p != NULL ? p : any_record(o, seal, s->count - s->shorts + 1 + i);
+        TRY(p != NULL ? feed(o, r, p) : ERR_OK);
+    }
+    return feed(o, r, seal);
+}
+
 /* Extends a run as far as its lines are here. `last`: no more will come, so an incomplete batch is
  * checked as it is, which tells an edited record from a missing one. */
 static enum err advance(struct audit_order *o, struct run *r, bool last)
@@ -255,12 +266,7 @@ static enum err advance(struct audit_order *o, struct run *r, bool last)
             memcpy(o->result.core, s.core, ID_SIZE);
             return say(o, moved, "record %llu was moved from its place in the file", N(moved));
         }
-        for (unsigned i = 0; i < needed; i++) {
-            struct pending *p = record[i];
-            p = p != NULL ? p : any_record(o, seal, s.count - needed + 1 + i);
-            TRY(p != NULL ? feed(o, r, p) : ERR_OK);
-        }
-        TRY(feed(o, r, seal));
+        TRY(feed_batch(o, r, seal, &s, record));
     }
     return ERR_OK;
 }
@@ -448,9 +454,10 @@ static enum err join_runs(struct audit_order *o)
     for (size_t i = 0; i < o->runs; i++) {
         struct run *r = o->run[i], *before = i == 0 ? NULL : o->run[i - 1];
         TRY(checked(o, &r->check, audit_check_end(&r->check)));
-        if (before != NULL && memcmp(before->tag, r->tag, sizeof r->tag) == 0) {
-            TRY(checked(o, &before->check, audit_check_line(&before->check, buf_bytes(&r->mark))));
-        } else {
+        const bool joins = before != NULL && memcmp(before->tag, r->tag, sizeof r->tag) == 0;
+        struct audit_check *c = joins ? &before->check : NULL;
+        TRY(joins ? checked(o, c, audit_check_line(c, buf_bytes(&r->mark))) : ERR_OK);
+        if (!joins) {
             o->spans[o->result.spans++].before = r->before;
         }
         struct audit_span *span = &o->spans[o->result.spans - 1];

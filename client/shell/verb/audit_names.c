@@ -53,6 +53,15 @@ static const char *cell(const Ringkeep__AdminRow *row, const char *name)
     return "";
 }
 
+static enum err read_page(const Ringkeep__AdminReply *page, struct audit_name *n, const char **last)
+{
+    for (size_t i = 0; i < page->n_rows; i++) {
+        *last = cell(page->rows[i], n->field);
+        TRY(strcmp(cell(page->rows[i], name_field(n)), n->name) == 0 ? add_id(n, *last) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
 static enum err read_list(struct shell *s, struct audit_name *n)
 {
     char after[AUDIT_ID_TEXT] = "";
@@ -65,11 +74,7 @@ static enum err read_list(struct shell *s, struct audit_name *n)
             .extra_count = after[0] == '\0' ? 0 : 1
         };
         TRY(admin_verb_ask(s, &ask, &r));
-        for (size_t i = 0; i < r.reply->n_rows; i++) {
-            last = cell(r.reply->rows[i], n->field);
-            TRY(strcmp(cell(r.reply->rows[i], name_field(n)), n->name) == 0 ? add_id(n, last)
-                                                                            : ERR_OK);
-        }
+        TRY(read_page(r.reply, n, &last));
         more = admin_door_field(&r, "more") != NULL && strcmp(last, after) > 0;
         if (more) {
             (void)snprintf(after, sizeof after, "%s", last);

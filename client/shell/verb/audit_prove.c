@@ -84,9 +84,8 @@ static enum err take_record(struct proving *p, const struct audit_check *run, ui
         TRY(audit_path_add(&p->record.path, leaf, n == p->wanted));
     }
     for (unsigned i = 0; i < p->links; i++) {
-        if (reaches(&p->link[i], run->last.log, n - 1)) {
-            TRY(audit_path_add(&p->link[i].path, leaf, false));
-        }
+        struct trail *t = &p->link[i];
+        TRY(reaches(t, run->last.log, n - 1) ? audit_path_add(&t->path, leaf, false) : ERR_OK);
     }
     return ERR_OK;
 }
@@ -96,10 +95,11 @@ static enum err add_links(struct proving *p, const struct audit_seal *seal)
     char text[LIMIT_AUDIT_LINE];
     for (unsigned i = 0; i < p->links; i++) {
         struct audit_consistency proof = p->link[i].proof;
-        if (reaches(&p->link[i], seal->log, seal->count) && proof.from < seal->count) {
-            audit_consistency_end(&p->link[i].path, &proof);
-            TRY(add_line(&p->out, bytes_of(text, audit_consistency_text(&proof, text))));
+        if (!reaches(&p->link[i], seal->log, seal->count) || proof.from >= seal->count) {
+            continue;
         }
+        audit_consistency_end(&p->link[i].path, &proof);
+        TRY(add_line(&p->out, bytes_of(text, audit_consistency_text(&proof, text))));
     }
     return ERR_OK;
 }
