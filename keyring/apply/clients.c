@@ -126,6 +126,16 @@ static enum err check_assign(struct apply *a,
     return count < LIMIT_ASSIGNMENTS_PER_CLIENT ? ERR_OK : ERR_FULL;
 }
 
+/* Scripts assign a keyring after they restore it. That succeeds once where the restore has already
+ * brought the assignment back. ERR_EXISTS otherwise. */
+static enum err confirm_restored(struct apply *a, const Ringkeep__Assign *assign)
+{
+    const struct rows_key key =
+        rows_key_pair(apply_bytes(assign->keyring_id), apply_bytes(assign->spki_hash));
+    const enum err e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&key));
+    return e == ERR_NOTFOUND ? ERR_EXISTS : e;
+}
+
 enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__Assign *assign = c->assign;
@@ -138,7 +148,7 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     const enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &present);
     if (e != ERR_NOTFOUND) {
         a->out->number = e == ERR_OK ? present->slot : 0;
-        return e == ERR_OK ? ERR_EXISTS : e;
+        return e == ERR_OK ? confirm_restored(a, assign) : e;
     }
     Ringkeep__ClientRow next = *client;
     row.slot = client->has_next_slot ? client->next_slot : 0;
@@ -203,20 +213,18 @@ static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyrin
     return rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row);
 }
 
+/* The remembered rows stay, for confirm_restored. */
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
 {
-    for (;;) {
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    const struct bytes none = bytes_of(NULL, 0);
+    struct bytes found, value;
+    enum err e = store_cursor_open(a->v, STORE_FORMER_ASSIGNMENTS, keyring_id, none, &cursor);
+    while (e == ERR_OK && (e = store_cursor_next(cursor, &found, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__FormerAssignmentRow *row = NULL;
-        const struct bytes none = bytes_of(NULL, 0);
-        struct bytes found, value;
-        const enum err e =
-            store_seek(a->v, STORE_FORMER_ASSIGNMENTS, keyring_id, none, &found, &value);
-        if (e != ERR_OK) {
-            return e == ERR_NOTFOUND ? ERR_OK : e;
-        }
         const struct rows_key key = rows_key_pair(found, none); /* a write moves LMDB's copy */
         TRY(rows_unpack(STORE_FORMER_ASSIGNMENTS, value, &row));
-        TRY(store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&key)));
         TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row->slot));
     }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
 }

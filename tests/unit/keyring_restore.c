@@ -344,9 +344,15 @@ static uint64_t assignments_after_restore(bool revoke)
     DO(keyring_reassign, 1, "back");
     SAY(ERR_OK);
     whole(&f);
-    cr_expect_eq(rows_in(&f, STORE_FORMER_ASSIGNMENTS), 0);
-    cr_expect_eq(rows_in(&f, STORE_ASSIGNMENTS), f.last.number);
-    return f.last.number;
+    const uint64_t count = f.last.number;
+    cr_expect_eq(rows_in(&f, STORE_ASSIGNMENTS), count);
+    if (!revoke) { /* as scripts do after a restore */
+        DO(assign, 1, 1);
+        SAY(ERR_OK);
+        DO(assign, 1, 1);
+        SAY(ERR_EXISTS);
+    }
+    return count;
 }
 
 Test(keyring_restore, assignments_return_except_to_revoked_clients)
