@@ -78,7 +78,10 @@ static bool answers(const char *address)
     if (getaddrinfo(host, port, &hints, &found) != 0) {
         return false;
     }
-    const bool taken = takes(found->ai_family, found->ai_addr, found->ai_addrlen);
+    bool taken = false;
+    for (const struct addrinfo *a = found; a != NULL && !taken; a = a->ai_next) {
+        taken = takes(a->ai_family, a->ai_addr, a->ai_addrlen);
+    }
     freeaddrinfo(found);
     return taken;
 }

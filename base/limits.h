@@ -57,7 +57,12 @@
 #define LIMIT_OUTCOME_WINDOW 1000000u /* indexes whose outcomes are remembered */
 #define LIMIT_RESERVATIONS 64u
 #define LIMIT_SWEEP_COMMANDS 256u /* a second, of 32 rows each, for what a deleted keyring left */
-#define LIMIT_ADDRESS 64u /* "a.b.c.d:port" with its zero */
+#define LIMIT_ADDRESS 64u /* "host:port" with its zero */
+#define LIMIT_HOST_NAME 253u
+#define LIMIT_HOST_ADDRESSES 16u /* of one name, tried in turn by a member */
+#define LIMIT_LOOKUPS 256u       /* names that a member resolves at once */
+#define LIMIT_CERT_NAMES 16u       /* in a server certificate, */
+#define LIMIT_CERT_NAMES_TEXT 512u /* and their list as text */
 
 /* Frames */
 #define LIMIT_FRAME_UNAUTHENTICATED 4096u
@@ -170,6 +175,7 @@
 #define LIMIT_STALE_FOR_EVER 255u
 #define LIMIT_GRACE_DAYS 7u     /* where a keyring says nothing (policy 62) */
 #define LIMIT_GRACE_MOST 90u
+#define LIMIT_GRACE_SAVE_MS 600000u /* of a grace period, a crash forgets at most this much */
 #define LIMIT_USES 32768u       /* keys whose uses a member counts (policy 63) */
 #define LIMIT_USES_SHOWN 1000u  /* of them, in its metrics */
 #define LIMIT_KEY_CHECK_MS 1000u  /* a cached keyring context is asked for anew */
@@ -211,6 +217,8 @@
 #define LIMIT_CERT_SERVER_DAYS 7u
 #define LIMIT_CERT_CLIENT_DAYS 825u
 #define LIMIT_CERT_CA_DAYS 3650u
+#define LIMIT_CLOCK_EARLIEST_S 1796083200u /* 2026-12-01: a clock before this date is wrong */
+#define LIMIT_CERT_CA_MISDATED_S 2051222400u /* 2035-01-01: a CA that ends sooner is misdated */
 
 /* The audit log (docs/audit.md) */
 #define LIMIT_AUDIT_LINE 4096u  /* of a record or a seal */
@@ -257,6 +265,8 @@
 
 /* Times, milliseconds */
 #define LIMIT_CONNECT_MS 2000u
+#define LIMIT_NEXT_ADDRESS_MS 1000u /* a client's wait for TCP, if the name has more addresses */
+#define LIMIT_LOOKUP_MS 15000u      /* enough for the resolver to skip two dead name servers */
 #define LIMIT_FORK_WAIT_MS 30000u /* a program's fork waits for the library's calls of OpenSSL */
 #define LIMIT_REQUEST_MS 5000u
 #define LIMIT_SILENCE_MS 1000u /* what a client sent and a member's machine does not acknowledge */

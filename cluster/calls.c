@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address.h"
 #include "cluster/outside.h"
 #include "proto/policy.h"
 
@@ -345,9 +346,8 @@ static void find_there(void *arg)
 
 enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_address)
 {
-    struct sockaddr_storage at;
     struct finding f = { c, raft_id, peer_address, ERR_OK };
-    if (strlen(peer_address) >= LIMIT_ADDRESS || link_parse_address(peer_address, &at) != ERR_OK) {
+    if (!address_is_valid(peer_address)) {
         return ERR_CONFIG;
     }
     act(c, find_there, &f);

@@ -44,6 +44,8 @@ enum err tls_context_open(const struct tls_options *options, struct tls_context 
 void tls_context_close(struct tls_context *c);
 
 enum err tls_conn_open(struct tls_context *context, struct tls_conn **out) MUST_USE;
+/* Replaces *c by a new connection of the same context; on failure *c stays. */
+enum err tls_conn_restart(struct tls_conn **c) MUST_USE;
 void tls_conn_close(struct tls_conn *c); /* NULL is fine; never writes to a socket */
 
 /* A client: before the handshake. s stays the caller's; a server that does not know it

@@ -148,6 +148,9 @@ static enum err dial_next(struct client_conn *c)
         }
         set_options(c->fd);
         if (connect(c->fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS || errno == EINTR) {
+            c->dialed_ms = client_now_ms();
+            c->ready_by_ms = c->dialed_ms;
+            c->ready_by_ms += c->dial_next != NULL ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
             return ERR_OK;
         }
         (void)snprintf(c->why, sizeof(c->why), "%s: %s", c->address, client_text_errno(errno));
@@ -388,19 +391,32 @@ enum err client_conn_exchange(struct client_conn *c,
 
 /* -- connecting, step by step ---------------------------------------------------- */
 
+/* Gives up the present address of the host for the next one. `e` where there is none. */
+static enum err try_next(struct client_conn *c, enum err e)
+{
+    if (c->dial_next == NULL) {
+        return e;
+    }
+    if (c->phase == CLIENT_CONN_SHAKING) {
+        TRY(tls_conn_restart(&c->tls));
+    }
+    close_socket(c);
+    c->phase = CLIENT_CONN_DIALING;
+    return dial_next(c);
+}
+
 static enum err dialed(struct client_conn *c)
 {
     int failure = 0;
     socklen_t size = sizeof(failure);
     if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0) {
         bound_silence(c->fd);
-        end_dialing(c);
         c->phase = CLIENT_CONN_SHAKING;
+        c->ready_by_ms = c->dialed_ms + LIMIT_CONNECT_MS;
         return ERR_OK;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: %s", c->address, client_text_errno(failure));
-    close_socket(c);
-    return dial_next(c);
+    return ERR_UNREACHABLE;
 }
 
 static enum err shake(struct client_conn *c)
@@ -415,6 +431,7 @@ static enum err shake(struct client_conn *c)
     }
     if (done) {
         c->phase = CLIENT_CONN_OPEN;
+        end_dialing(c);
         return pushed;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: the connection ended during the TLS handshake", c->address);
@@ -423,10 +440,16 @@ static enum err shake(struct client_conn *c)
 
 enum err client_conn_advance(struct client_conn *c)
 {
-    if (c->phase == CLIENT_CONN_DIALING) {
-        TRY(ended(c, dialed(c)));
+    enum err e = c->phase == CLIENT_CONN_DIALING ? dialed(c) : ERR_OK;
+    if (e == ERR_OK && c->phase == CLIENT_CONN_SHAKING) {
+        e = shake(c);
     }
-    return c->phase == CLIENT_CONN_SHAKING ? ended(c, shake(c)) : ERR_OK;
+    return e == ERR_OK ? e : ended(c, try_next(c, e));
+}
+
+enum err client_conn_expire(struct client_conn *c)
+{
+    return ended(c, try_next(c, ERR_TIMEOUT));
 }
 
 enum err client_conn_watch(struct client_conn *c, int epoll)
@@ -447,11 +470,14 @@ enum err client_conn_open(struct tls_context *tls,
                           struct client_conn **out)
 {
     struct client_conn *c = NULL;
+    const uint64_t begun_ms = client_now_ms();
     TRY(client_conn_begin(tls, address, &c));
     enum err e = ERR_OK;
     while (e == ERR_OK && c->phase != CLIENT_CONN_OPEN) {
-        e = wait_for(c, deadline_ms);
-        e = e == ERR_OK ? client_conn_advance(c) : e;
+        /* The lookup, and addresses that failed, do not count against the caller's deadline. */
+        const uint64_t last_ms = deadline_ms + (c->dialed_ms - begun_ms);
+        e = wait_for(c, c->dial_next != NULL ? c->ready_by_ms : last_ms);
+        e = e == ERR_OK ? client_conn_advance(c) : e == ERR_TIMEOUT ? client_conn_expire(c) : e;
     }
     if (e != ERR_OK) {
         client_text_set("%s", c->why);

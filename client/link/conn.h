@@ -56,6 +56,7 @@ struct client_conn {
     uint32_t watched; /* what epoll looks for; 0: it does not know the socket */
     enum client_conn_phase phase;
     struct addrinfo *dial, *dial_next; /* of the host, while dialing */
+    uint64_t dialed_ms;                /* when the present address was dialled */
     char address[LIMIT_ADDRESS];
     char why[256]; /* it failed, for people */
     struct tls_conn *tls;
@@ -92,6 +93,8 @@ uint64_t client_now_ms(void);
  * phase is CLIENT_CONN_OPEN. A failure breaks the connection, `why` says more. */
 enum err client_conn_begin(struct tls_context *tls, const char *address, struct client_conn **out) MUST_USE; /* tls_conn_resume may follow */
 enum err client_conn_advance(struct client_conn *c) MUST_USE;
+/* ready_by_ms has passed: dials the next address of the host. ERR_TIMEOUT: there is none. */
+enum err client_conn_expire(struct client_conn *c) MUST_USE;
 /* Makes epoll look for what the connection waits for now; its data is the connection. */
 enum err client_conn_watch(struct client_conn *c, int epoll) MUST_USE;
 

@@ -351,6 +351,15 @@ static void serve(struct ringkeep_client *c, const struct epoll_event *event)
     }
 }
 
+static void expire(struct ringkeep_client *c, struct client_conn *conn)
+{
+    enum err e = client_conn_expire(conn);
+    e = e == ERR_OK ? client_conn_watch(conn, c->mux.epoll) : e;
+    if (e != ERR_OK) {
+        fail_all(c, conn, e);
+    }
+}
+
 /* Those end that are not ready in time, and go that nobody has any more; closing says goodbye
  * without waiting. */
 static void look_after(struct ringkeep_client *c)
@@ -361,7 +370,7 @@ static void look_after(struct ringkeep_client *c)
     while (any && *at != NULL) {
         struct client_conn *conn = *at;
         if (!conn->ready && !conn->broken && c->now_ms >= conn->ready_by_ms) {
-            fail_all(c, conn, ERR_TIMEOUT);
+            expire(c, conn);
         }
         const bool ends = conn->broken || conn->retired;
         if (ends && conn->users == 0 && !conn->sending) {
@@ -574,6 +583,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     }
     memcpy(address, c->members[member].address, LIMIT_ADDRESS);
     c->mux.dialing[member] = true;
+    const uint64_t begun_ms = client_now_ms();
     client_unlock(c);
     enum err e = client_conn_begin(c->tls, address, &conn);
     client_lock(c);
@@ -589,9 +599,9 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     if (e != ERR_OK) {
         client_conn_close(conn, false);
         client_pool_failed(c, member);
+        client_pool_stalled(c, member, client_now_ms() - begun_ms);
         return e;
     }
-    conn->ready_by_ms = c->now_ms + LIMIT_CONNECT_MS;
     conn->next_all = c->mux.all;
     c->mux.all = conn;
     c->mux.odd = true;

@@ -15,6 +15,7 @@
 #define ASIDE_FIRST_MS 200u
 #define ASIDE_LAST_MS 5000u
 #define HOLD_MS 250u
+#define STALL_TIMES 20u        /* a slow failed lookup rests this many times its duration */
 #define FAILED_ONCE_MS 50u     /* connections of one member that break together count once */
 #define EVEN_US 1000u          /* latencies below it are alike */
 #define TOGETHER 16u           /* calls that a member takes before the next one: its core computes many at once */
@@ -339,6 +340,14 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
     m->failures += m->failures < 16 ? 1 : 0;
     m->failed_at_ms = c->now_ms;
     m->aside_until_ms = c->now_ms + (aside < ASIDE_LAST_MS ? aside : ASIDE_LAST_MS);
+}
+
+void client_pool_stalled(struct ringkeep_client *c, unsigned member, uint64_t took_ms)
+{
+    struct client_member *m = &c->members[member];
+    if (took_ms >= LIMIT_NEXT_ADDRESS_MS) {
+        m->aside_until_ms = c->now_ms + STALL_TIMES * took_ms;
+    }
 }
 
 void client_pool_worked(struct ringkeep_client *c, unsigned member)

@@ -38,6 +38,8 @@ unsigned client_pool_spare(struct ringkeep_client *c);
 
 /* Down: no connection, it broke, or it is silent. Looked at again after a while that doubles. */
 void client_pool_failed(struct ringkeep_client *c, unsigned member);
+/* The failure blocked a caller this long, in the resolver: delays the next probe. */
+void client_pool_stalled(struct ringkeep_client *c, unsigned member, uint64_t took_ms);
 void client_pool_hold(struct ringkeep_client *c, unsigned member); /* answered "not now" */
 void client_pool_worked(struct ringkeep_client *c, unsigned member);
 void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us); /* one request */

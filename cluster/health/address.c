@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member that was given new addresses: it finds the others by their rows, they would look
- * for it where it was. So it says where it is, by its own key: the rows of the store are what
- * members dial and clients are told, and raft's own note of an address counts for nothing
- * (stream.c). The cluster's loop. */
+/* Announces this member's name and addresses when its configuration differs from its row. The
+ * rows of the store are what members dial and clients are told; raft's own note of an address is
+ * not used (stream.c). The cluster's loop. */
 #include <stdio.h>
 #include <string.h>
 
@@ -15,9 +14,21 @@
 #define AGAIN_MS 1000u
 #define ASK_MS 3000u
 
+/* The configured name, unless another member has it; `status` reports that. */
+static const char *wanted_name(const struct cluster *c, const struct directory_row *own)
+{
+    for (unsigned i = 0; i < c->directory.count; i++) {
+        if (strcmp(c->directory.row[i].name, c->name) == 0) {
+            return own->name;
+        }
+    }
+    return c->name;
+}
+
 static bool is_there(const struct cluster *c, const struct directory_row *row)
 {
-    return strcmp(row->client_address, c->client_address) == 0 &&
+    return strcmp(row->name, wanted_name(c, row)) == 0 &&
+           strcmp(row->client_address, c->client_address) == 0 &&
            strcmp(row->peer_address, c->peer_address) == 0 &&
            strcmp(row->join_address, c->join_address) == 0;
 }
@@ -73,14 +84,13 @@ static enum err ask_in_turn(struct cluster *c, const Ringkeep__MemberPut *put)
     return e;
 }
 
-/* The name stays: it is not the configuration's to change. */
 static enum err tell(struct cluster *c, const struct directory_row *row)
 {
     struct replica_status s;
     Ringkeep__MemberPut put = RINGKEEP__MEMBER_PUT__INIT;
     Ringkeep__MemberRow m = RINGKEEP__MEMBER_ROW__INIT;
     cluster_describe(c, c->self.member_id, &m);
-    m.name = (char *)(uintptr_t)row->name;
+    m.name = (char *)(uintptr_t)wanted_name(c, row);
     put.member = &m;
     cluster_raft_status(c, &s);
     if (s.role != REPLICA_LEADER && s.leader_id == 0) {

@@ -134,7 +134,8 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
     if (e != ERR_OK) {
         log_error("the state's mark cannot be written: %s", syserr_text(e));
     }
-    if (c->o.stay_down != NULL && (e != ERR_OK || now_s < before_s + LIMIT_RENEW_AGAIN_S)) {
+    const uint64_t apart_s = now_s > before_s ? now_s - before_s : before_s - now_s;
+    if (c->o.stay_down != NULL && (e != ERR_OK || apart_s < LIMIT_RENEW_AGAIN_S)) {
         (void)snprintf(text, sizeof text,
                        "%s; it was damaged before: test this machine's memory and disk, then "
                        "start the member again",

@@ -40,6 +40,7 @@ void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *
 struct watch {
     bool busy;                /* leadership is being handed over */
     bool leaving;             /* for an orderly stop */
+    bool stopping;            /* one has begun, also at a follower */
     uint64_t next_ms, fit_ms; /* fit_ms: when our core was last well */
     enum cluster_space space;
 };

@@ -210,15 +210,33 @@ void watch_leave(void *cluster)
 {
     struct cluster *c = cluster;
     if (c->replica != NULL && !c->stopped) {
+        c->health->watch.stopping = true;
         c->health->watch.leaving =
             watch_hand_over(c, "this member stops") == ERR_OK || c->health->watch.busy;
     }
+}
+
+/* A member that has just restarted is about to ask for the SMK, and no other can give it. */
+static bool is_last_donor(const struct cluster *c)
+{
+    bool sealed = false;
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        const struct peer *p = c->peers[i];
+        if (p->up && peer_is_alive(p) && p->authorized) {
+            return false;
+        }
+        sealed = sealed || p->up;
+    }
+    return sealed && watch_core_is_well(c);
 }
 
 /* The next leader may need this member's vote: not before it leads. */
 bool watch_has_left(const struct cluster *c)
 {
     struct replica_status s;
+    if (c->health->watch.stopping && is_last_donor(c)) {
+        return false; /* the daemon waits LIMIT_HAND_OVER_MS at most */
+    }
     cluster_raft_status(c, &s);
     return !c->health->watch.leaving || (s.role != REPLICA_LEADER && s.leader_id != 0);
 }

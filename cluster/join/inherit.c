@@ -13,7 +13,7 @@
 
 #define PAUSE_MS 2000u
 #define NOBODY_MS 500u
-#define FIRST_MS 1000u
+#define FIRST_MS 500u
 #define AGAIN_MS 5000u
 #define REPLY_MS 10000u
 /* Its place in a statement of a login key (docs/design/crypto-spec.md 3). */

@@ -96,6 +96,7 @@ struct peer {
     struct greeting greeting;
     struct link *link; /* ours to it; NULL: none */
     bool up, gone;
+    bool unresolved; /* the last dial failed at its name, and that was logged */
     uint64_t retry_at_ms;
     unsigned backoff_ms;
     struct call *first, **end;

@@ -12,6 +12,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/address.h"
+#include "cluster/link/lookup.h"
 #include "proto/stream.h"
 
 #define CHUNK 65536u
@@ -26,6 +28,14 @@ struct link {
     uv_timer_t timer;
     uv_connect_t dial;
     uv_write_t write;
+    /* Dialling a name. */
+    struct lookup *lookup; /* NULL: the address was numeric, or the link was accepted */
+    uv_poll_t resolved;
+    unsigned next_address;
+    bool switching; /* tcp is being closed, to be opened for the next address */
+    bool unresolved;
+    bool pinned;
+    uint8_t expected_key[X509_SPKI_HASH];
     struct tls_conn *tls;
     const struct link_handlers *handlers; /* NULL: nobody was told of this link */
     void *arg;
@@ -53,6 +63,7 @@ static void on_handle_closed(uv_handle_t *handle)
         l->handlers->on_closed(l->arg, l, l->error, l->why);
     }
     tls_conn_close(l->tls);
+    lookup_close(l->lookup);
     frames_drop(&l->in);
     buf_drop(&l->gathered);
     buf_drop(&l->sending);
@@ -75,13 +86,73 @@ void link_close(struct link *l, enum err e, const char *why)
     }
     note(l, e, why);
     l->closing = true;
-    uv_close((uv_handle_t *)&l->tcp, on_handle_closed);
+    if (!l->switching) {
+        uv_close((uv_handle_t *)&l->tcp, on_handle_closed);
+    }
+    if (l->lookup != NULL) {
+        uv_close((uv_handle_t *)&l->resolved, on_handle_closed);
+    }
     uv_close((uv_handle_t *)&l->timer, on_handle_closed);
+}
+
+/* -- the next address of a name ------------------------------------------------- */
+
+static void dial_next(struct link *l);
+
+static void on_switched(uv_handle_t *handle)
+{
+    struct link *l = handle->data;
+    if (l->closing) {
+        on_handle_closed(handle);
+        return;
+    }
+    (void)uv_tcp_init(l->timer.loop, &l->tcp); /* makes no socket, so it cannot fail */
+    l->switching = false;
+    if (tls_conn_restart(&l->tls) != ERR_OK) {
+        link_close(l, ERR_NOMEM, "out of memory");
+        return;
+    }
+    dial_next(l);
+}
+
+static bool has_next_address(const struct link *l)
+{
+    const struct lookup_result *r = l->lookup == NULL ? NULL : lookup_result(l->lookup);
+    return !l->ready && link_is_open(l) && r != NULL && l->next_address < r->count;
+}
+
+/* The connection failed. Before the handshake is done, the next address is tried. */
+static void fail(struct link *l, enum err e, const char *why)
+{
+    if (l->switching) {
+        return; /* a request that closing the socket cancelled */
+    }
+    if (!has_next_address(l)) {
+        link_close(l, e, why);
+        return;
+    }
+    l->switching = true;
+    l->reading = false;
+    link_set_deadline(l, 0);
+    uv_close((uv_handle_t *)&l->tcp, on_switched);
+}
+
+static void fail_lookup(struct link *l, const char *cause)
+{
+    char why[LINK_WHY];
+    (void)snprintf(why, sizeof why, "cannot resolve %s: %s", l->address, cause);
+    l->unresolved = true;
+    link_close(l, ERR_UNREACHABLE, why);
 }
 
 static void on_deadline(uv_timer_t *timer)
 {
-    link_close(timer->data, ERR_TIMEOUT, "no answer in time");
+    struct link *l = timer->data;
+    if (l->lookup != NULL && l->next_address == 0) {
+        fail_lookup(l, "the name server does not answer");
+    } else {
+        fail(l, ERR_TIMEOUT, "no answer in time");
+    }
 }
 
 void link_set_deadline(struct link *l, unsigned ms)
@@ -112,7 +183,7 @@ static void on_written(uv_write_t *write, int status)
         buf_drop(&l->sending);
     }
     if (status != 0) {
-        link_close(l, ERR_UNREACHABLE, uv_strerror(status));
+        fail(l, ERR_UNREACHABLE, uv_strerror(status));
         return;
     }
     flush(l);
@@ -138,7 +209,7 @@ static bool seal(struct link *l)
 
 static void flush(struct link *l)
 {
-    if (l->writing || l->closing || !seal(l)) {
+    if (l->writing || l->closing || l->switching || !seal(l)) {
         return;
     }
     const struct bytes pending = tls_pending(l->tls);
@@ -160,7 +231,7 @@ static void flush(struct link *l)
     const int rc = uv_write(&l->write, (uv_stream_t *)&l->tcp, &out, 1, on_written);
     if (rc != 0) {
         l->writing = false;
-        link_close(l, ERR_UNREACHABLE, uv_strerror(rc));
+        fail(l, ERR_UNREACHABLE, uv_strerror(rc));
     }
 }
 
@@ -196,6 +267,10 @@ enum err link_send(struct link *l, unsigned type, uint64_t request, const void *
 void link_end(struct link *l, enum err e, const char *why)
 {
     if (!link_is_open(l)) {
+        return;
+    }
+    if (!l->ready && l->lookup != NULL && (l->switching || l->next_address == 0)) {
+        link_close(l, e, why); /* there is no connection yet */
         return;
     }
     note(l, e, why);
@@ -242,15 +317,26 @@ static enum err take_plain(struct link *l)
     return frames_settle(&l->in);
 }
 
+static bool has_wrong_key(struct link *l)
+{
+    uint8_t hash[X509_SPKI_HASH];
+    return l->pinned && (tls_peer_spki_hash(l->tls, hash) != ERR_OK ||
+                         memcmp(hash, l->expected_key, sizeof hash) != 0);
+}
+
 static enum err take_cipher(struct link *l, struct bytes chunk)
 {
     TRY(tls_feed(l->tls, chunk));
     if (!l->ready) {
         bool done = false;
         const enum err e = tls_handshake(l->tls, &done);
+        if (has_next_address(l) && (e != ERR_OK || (done && has_wrong_key(l)))) {
+            fail(l, ERR_TLS, "another server has this address");
+            return ERR_OK;
+        }
         flush(l); /* the answer, or the alert that says why not */
         TRY(e);
-        if (!done || l->closing) {
+        if (!done || l->closing || l->switching) {
             return ERR_OK;
         }
         l->ready = true;
@@ -271,7 +357,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 {
     struct link *l = stream->data;
     if (got < 0) {
-        link_close(l, ERR_UNREACHABLE, got == UV_EOF ? "closed" : uv_strerror((int)got));
+        fail(l, ERR_UNREACHABLE, got == UV_EOF ? "closed" : uv_strerror((int)got));
         return;
     }
     if (got == 0 || !link_is_open(l)) {
@@ -293,7 +379,7 @@ void link_pause(struct link *l)
 
 void link_resume(struct link *l)
 {
-    if (link_is_open(l) && !l->reading) {
+    if (link_is_open(l) && !l->reading && !l->switching) {
         l->reading = true;
         const int rc = uv_read_start((uv_stream_t *)&l->tcp, on_alloc, on_read);
         if (rc != 0) {
@@ -389,11 +475,11 @@ static void on_dialled(uv_connect_t *dial, int status)
 {
     struct link *l = dial->data;
     bool done = false;
-    if (l->closing) {
+    if (l->closing || l->switching) {
         return;
     }
     if (status != 0) {
-        link_close(l, ERR_UNREACHABLE, uv_strerror(status));
+        fail(l, ERR_UNREACHABLE, uv_strerror(status));
         return;
     }
     set_options(l);
@@ -428,23 +514,79 @@ enum err link_parse_address(const char *address, struct sockaddr_storage *out)
     return rc == 0 ? ERR_OK : ERR_CONFIG;
 }
 
+static void dial_next(struct link *l)
+{
+    const struct sockaddr_storage *to = &lookup_result(l->lookup)->address[l->next_address++];
+    link_set_deadline(l, LIMIT_CONNECT_MS);
+    const int rc = uv_tcp_connect(&l->dial, &l->tcp, (const struct sockaddr *)to, on_dialled);
+    if (rc != 0) {
+        fail(l, ERR_UNREACHABLE, uv_strerror(rc));
+    }
+}
+
+static void on_resolved(uv_poll_t *poll, int status, int events)
+{
+    struct link *l = poll->data;
+    const struct lookup_result *r = lookup_result(l->lookup);
+    (void)status, (void)events;
+    if (r == NULL) {
+        return;
+    }
+    (void)uv_poll_stop(poll);
+    if (r->count == 0) {
+        fail_lookup(l, r->error);
+    } else {
+        dial_next(l);
+    }
+}
+
+static enum err resolve(struct link *l, const char *address)
+{
+    struct lookup *lookup = NULL;
+    TRY(lookup_start(address, &lookup));
+    if (uv_poll_init(l->timer.loop, &l->resolved, lookup_fd(lookup)) != 0) {
+        lookup_close(lookup);
+        return ERR_IO;
+    }
+    l->lookup = lookup;
+    l->resolved.data = l;
+    l->handles++;
+    return uv_poll_start(&l->resolved, UV_READABLE, on_resolved) == 0 ? ERR_OK : ERR_IO;
+}
+
 enum err link_connect(const struct link_options *o, const char *address, struct link **out)
 {
     struct sockaddr_storage to;
     struct link *l = NULL;
-    TRY(link_parse_address(address, &to));
+    enum err e = ERR_OK;
+    if (!address_is_valid(address)) {
+        return ERR_CONFIG;
+    }
     TRY(make(o, &l));
     l->dial.data = l;
-    const struct sockaddr *at = (const struct sockaddr *)&to;
-    if (uv_tcp_connect(&l->dial, &l->tcp, at, on_dialled) != 0) {
-        return give_up(l, ERR_UNREACHABLE);
+    if (link_parse_address(address, &to) != ERR_OK) {
+        e = resolve(l, address);
+    } else if (uv_tcp_connect(&l->dial, &l->tcp, (const struct sockaddr *)&to, on_dialled) != 0) {
+        e = ERR_UNREACHABLE;
+    }
+    if (e != ERR_OK) {
+        return give_up(l, e);
+    }
+    l->pinned = o->expected_key != NULL;
+    if (l->pinned) {
+        memcpy(l->expected_key, o->expected_key, X509_SPKI_HASH);
     }
     (void)snprintf(l->address, sizeof l->address, "%s", address);
     l->handlers = o->handlers;
     l->arg = o->arg;
-    link_set_deadline(l, LIMIT_CONNECT_MS);
+    link_set_deadline(l, l->lookup != NULL ? LIMIT_LOOKUP_MS : LIMIT_CONNECT_MS);
     *out = l;
     return ERR_OK;
+}
+
+bool link_is_unresolved(const struct link *l)
+{
+    return l->unresolved;
 }
 
 void link_hand_over(struct link *l, const struct link_handlers *handlers, void *arg)

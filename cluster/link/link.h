@@ -33,16 +33,22 @@ struct link_options {
     void *arg;
     size_t frame_limit; /* of frames that come in; see link_set_limit */
     size_t send_limit;  /* bytes waiting to leave */
+    /* Key hash of the server, or NULL: an address of a name that shows another key is skipped.
+     * The last address is not checked here, so the owner must still check the key. */
+    const uint8_t *expected_key;
 };
 
 /* From a listener's connection callback. */
 enum err link_accept(const struct link_options *o,
                      uv_stream_t *listener,
                      struct link **out) MUST_USE;
-/* host:port, numeric. Connection and handshake within LIMIT_CONNECT_MS. */
+/* host:port. A name is resolved now, off the loop, and its addresses are tried in turn. Each has
+ * LIMIT_CONNECT_MS for connection and handshake. */
 enum err link_connect(const struct link_options *o,
                       const char *address,
                       struct link **out) MUST_USE;
+/* In on_closed: the link ended because its name could not be resolved. */
+bool link_is_unresolved(const struct link *l);
 /* "a.b.c.d:port" or "[v6]:port". ERR_CONFIG. */
 enum err link_parse_address(const char *address, struct sockaddr_storage *out) MUST_USE;
 

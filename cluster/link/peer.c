@@ -246,7 +246,10 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
 {
     struct peer *p = arg;
     const uint64_t jitter = random_u64(p->c->o.random) % (p->backoff_ms / 2 + 1);
-    (void)l;
+    if (link_is_unresolved(l) && !p->unresolved) {
+        log_warn("member %s: %s", p->row.name, why);
+    }
+    p->unresolved = link_is_unresolved(l);
     if (!p->c->stopped && !p->gone) {
         tell_closed(p, e, why);
         tell_replica(p, e);
@@ -270,6 +273,7 @@ static void dial(struct peer *p)
     struct link_options o;
     cluster_link_options(p->c, p->c->tls_peer_client, &handlers, p, &o);
     p->greeting = (struct greeting){ .c = p->c, .expected = p->row };
+    o.expected_key = p->row.spki_hash;
     const enum err e = link_connect(&o, p->row.peer_address, &p->link);
     if (e != ERR_OK) {
         p->retry_at_ms = cluster_now_ms(p->c) + BACKOFF_LAST_MS;

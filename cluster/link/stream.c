@@ -315,6 +315,7 @@ static enum err start_connecting(
     s->greeting = (struct greeting){ .c = c, .expected = *row, .raft_stream = true };
     cluster_link_options(c, c->tls_peer_client, &handlers, s, &o);
     o.send_limit = SEND_LIMIT;
+    o.expected_key = s->row.spki_hash;
     const enum err e = link_connect(&o, row->peer_address, &s->link);
     if (e != ERR_OK) {
         drop_if_ended(s);

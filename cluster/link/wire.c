@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/syserr.h"
 #include "cluster/link/link.h"
+#include "cluster/link/lookup.h"
 #include "proto/stream.h"
 
 #define SLICE_MS 100
@@ -109,12 +110,31 @@ enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS])
     return port > 0 && port < 65535 && n > 0 && n < (int)LIMIT_ADDRESS ? ERR_OK : ERR_CONFIG;
 }
 
-enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd)
+enum err wire_resolve(const char *address, const _Atomic bool *stop, struct lookup_result *out)
 {
-    struct sockaddr_storage at;
-    int made = -1;
-    TRY(make_socket(address, &at, &made));
-    const enum err e = connect_within(made, &at, stop);
+    struct lookup *l = NULL;
+    *out = (struct lookup_result){ .count = 1, .error = "the name server does not answer" };
+    if (link_parse_address(address, &out->address[0]) == ERR_OK) {
+        return ERR_OK;
+    }
+    out->count = 0;
+    TRY(lookup_start(address, &l));
+    const enum err e = wait_for(lookup_fd(l), POLLIN, stop, LIMIT_LOOKUP_MS);
+    const struct lookup_result *found = lookup_result(l);
+    if (found != NULL) {
+        *out = *found;
+    }
+    lookup_close(l);
+    return e == ERR_OK && out->count == 0 ? ERR_UNREACHABLE : e;
+}
+
+enum err wire_connect(const struct sockaddr_storage *at, const _Atomic bool *stop, int *fd)
+{
+    const int made = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (made < 0) {
+        return errno == EAFNOSUPPORT ? ERR_UNREACHABLE : ERR_IO;
+    }
+    const enum err e = connect_within(made, at, stop);
     if (e != ERR_OK) {
         (void)close(made);
         return e;
@@ -123,12 +143,22 @@ enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd)
     return ERR_OK;
 }
 
+enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd)
+{
+    struct sockaddr_storage at;
+    TRY(link_parse_address(address, &at));
+    return wire_connect(&at, stop, fd);
+}
+
 enum err wire_listen(const char *address, int *fd)
 {
     struct sockaddr_storage at;
-    const int yes = 1;
+    const int yes = 1, no = 0;
     int made = -1;
     TRY(make_socket(address, &at, &made));
+    if (at.ss_family == AF_INET6) { /* [::] takes IPv4 too, as at libuv's listeners */
+        (void)setsockopt(made, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+    }
     (void)setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     if (bind(made, (const struct sockaddr *)&at, size_of(&at)) != 0 || listen(made, BACKLOG) != 0) {
         const enum err e = syserr("listen at %s", address);

@@ -11,12 +11,21 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/crypt/tls.h"
+#include "cluster/link/lookup.h"
 #include "proto/frame.h"
 
 struct wire;
 /* The same host, the port after it. ERR_CONFIG. */
 enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS]) MUST_USE;
-/* host:port, numeric. The caller closes *fd. */
+/* The addresses of host:port. On failure out->error names the cause. */
+enum err wire_resolve(const char *address,
+                      const _Atomic bool *stop,
+                      struct lookup_result *out) MUST_USE;
+/* The caller closes *fd. */
+enum err wire_connect(const struct sockaddr_storage *at,
+                      const _Atomic bool *stop,
+                      int *fd) MUST_USE;
+/* The same for a numeric host:port. */
 enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd) MUST_USE;
 /* Listens; ERR_IO. */
 enum err wire_listen(const char *address, int *fd) MUST_USE;

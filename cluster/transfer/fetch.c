@@ -222,16 +222,35 @@ static enum err use_wire(struct fetch *f)
     return e;
 }
 
-static enum err fetch_once(struct fetch *f)
+/* Opens f->wire, if the source is at this address. */
+static enum err open_wire(struct fetch *f, const struct sockaddr_storage *at)
 {
     uint8_t hash[X509_SPKI_HASH];
     int fd = -1;
     f->text[0] = '\0';
-    TRY(wire_dial(f->address, &f->stop, &fd));
+    TRY(wire_connect(at, &f->stop, &fd));
     TRY(wire_open(fd, f->c->tls_peer_client, &f->stop, hash, &f->wire));
-    const enum err e = memcmp(hash, f->source.spki_hash, sizeof hash) == 0
-                           ? use_wire(f)
-                           : says(f, ERR_IDENTITY, "the key there is not that of the member");
+    if (memcmp(hash, f->source.spki_hash, sizeof hash) != 0) {
+        wire_close(f->wire);
+        f->wire = NULL;
+        return says(f, ERR_IDENTITY, "the key there is not that of the member");
+    }
+    return ERR_OK;
+}
+
+static enum err fetch_once(struct fetch *f)
+{
+    struct lookup_result found;
+    enum err e = wire_resolve(f->address, &f->stop, &found);
+    if (e != ERR_OK) {
+        return says(f, e, found.error);
+    }
+    e = ERR_UNREACHABLE;
+    for (unsigned i = 0; i < found.count && e != ERR_OK && e != ERR_CANCELLED; i++) {
+        e = open_wire(f, &found.address[i]);
+    }
+    TRY(e);
+    e = use_wire(f);
     wire_close(f->wire);
     f->wire = NULL;
     return e;

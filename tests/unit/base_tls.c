@@ -57,6 +57,8 @@ static void add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
     X509_EXTENSION_free(extension);
 }
 
+static long starts_in_days = -30;
+
 /* A certificate in folder/NAME.{crt,key}. No issuer: a CA. usage NULL: no EKU. */
 static void issue(const char *name, const char *ca, const char *usage, long days)
 {
@@ -80,7 +82,7 @@ static void issue(const char *name, const char *ca, const char *usage, long days
     X509_NAME_add_entry_by_NID(X509_get_subject_name(cert), NID_commonName, MBSTRING_UTF8,
                                (const unsigned char *)name, -1, -1, 0);
     X509_set_issuer_name(cert, X509_get_subject_name(ca_cert));
-    X509_gmtime_adj(X509_getm_notBefore(cert), -86400L * 30);
+    X509_gmtime_adj(X509_getm_notBefore(cert), 86400 * starts_in_days);
     X509_gmtime_adj(X509_getm_notAfter(cert), 86400 * days);
     X509_set_pubkey(cert, key);
     add_extension(cert, ca_cert, NID_basic_constraints,
@@ -404,6 +406,21 @@ Test(tls, an_expired_certificate_is_refused, .timeout = 20)
 {
     issue("a", "ca", "clientAuth", -1);
     expect_refusal("ca", "a", "ca", "server");
+}
+
+Test(tls, certificates_of_a_clock_that_was_ahead_are_accepted, .timeout = 20)
+{
+    struct pair p;
+    starts_in_days = 30;
+    issue("ca", NULL, NULL, 40);
+    issue("client", "ca", "clientAuth", 40);
+    issue("server", "ca", "serverAuth", 40);
+    open_pair(&p, open_context(false, TLS_TRUST_CA, "ca", "client"),
+              open_context(true, TLS_TRUST_CA, "ca", "server"));
+    cr_expect_eq(shake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
+    close_pair(&p);
+    expect_refusal("ca", "server", "ca", "server"); /* all else is still checked */
+    expect_refusal("other-ca", "client", "ca", "server");
 }
 
 Test(tls, bad_files_are_a_bad_configuration, .timeout = 20)

@@ -24,10 +24,8 @@ enum err setup_join_policies(struct setup *x) MUST_USE;
 /* Writes what is not there and starts the service, or says how to start the member; then waits
  * until it answers. */
 enum err setup_place(struct setup *x) MUST_USE;
-/* Is `host` an address in digits? IPv6 in brackets, with its interface or not. */
-bool setup_is_number(const char *host);
 /* ERR_EXISTS: the configuration that is there names another member, or another address. What setup
- * itself would not take, a host's name or a long name of the member, is not compared. */
+ * itself would not take, a malformed address or a long name of the member, is not compared. */
 enum err setup_fits(struct setup *x) MUST_USE;
 
 /* One typing serves all verbs: as a descriptor in place of the option's file or the terminal. */

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "client/shell/verb/policy_text.h"
 #include "client/shell/verb/setup.h"
 #include "proto/invite_policies.h"
@@ -74,20 +75,7 @@ static void own_address(char out[LIMIT_ADDRESS])
     freeifaddrs(all);
 }
 
-/* Members ask nobody for a name's address. */
-bool setup_is_number(const char *host)
-{
-    char six[LIMIT_ADDRESS];
-    unsigned char binary[16];
-    const char *end = strchr(host, ']');
-    if (host[0] != '[') {
-        return inet_pton(AF_INET, host, binary) == 1;
-    }
-    (void)snprintf(six, sizeof(six), "%.*s", (int)strcspn(host + 1, "%]"), host + 1);
-    return end != NULL && end[1] == '\0' && inet_pton(AF_INET6, six, binary) == 1;
-}
-
-/* IPv4, that:PORT, IPv6, or [that]:PORT. */
+/* An IPv4 address, a DNS name or [IPv6], each with an optional :PORT; or a bare IPv6 address. */
 static enum err take_address(struct setup *x, const char *text)
 {
     const char *colon = strrchr(text, ':');
@@ -96,15 +84,16 @@ static enum err take_address(struct setup *x, const char *text)
     const int size = has_port ? (int)(colon - text) : (int)strlen(text);
     char *end = NULL;
     const unsigned long port = has_port ? strtoul(colon + 1, &end, 10) : PORT;
-    if (size == 0 || strpbrk(text, " \t#/\"") != NULL || port == 0 || port + PORTS > 65536 ||
+    char last[2 * LIMIT_ADDRESS]; /* with the highest port that the member uses */
+    (void)snprintf(x->host, sizeof(x->host), plain6 ? "[%.*s]" : "%.*s", size, text);
+    (void)snprintf(last, sizeof(last), "%s:%lu", x->host, port + PORTS - 1);
+    if (size == 0 || strpbrk(text, " \t#/\"") != NULL || port == 0 || port > 65536 - PORTS ||
         (has_port && (colon[1] < '0' || colon[1] > '9' || *end != '\0')) ||
-        snprintf(x->host, sizeof(x->host), plain6 ? "[%.*s]" : "%.*s", size, text) >=
-            (int)sizeof(x->host) - 8 ||
-        !setup_is_number(x->host)) {
-        return shell_say(
-            x->s, ERR_USAGE,
-            "'%.80s' is no address: give IP or IP:PORT, as others reach this machine; a name will not do",
-            text);
+        !address_is_valid(last)) {
+        return shell_say(x->s, ERR_USAGE,
+                         "'%.80s' is no address: give IP or IP:PORT, or a DNS name in place of "
+                         "the IP, as others reach this machine; at most 63 characters in all",
+                         text);
     }
     x->port = (unsigned)port;
     return ERR_OK;
@@ -115,7 +104,7 @@ static enum err ask_address(struct setup *x)
     char own[LIMIT_ADDRESS], text[LIMIT_ADDRESS];
     own_address(own);
     const struct question q = { "--address IP", x->s->options.address,
-                                "IP address at which clients and other members reach this machine",
+                                "IP address or DNS name at which others reach this machine",
                                 own };
     TRY(ask(x->s, &q, text, sizeof(text)));
     return take_address(x, text);

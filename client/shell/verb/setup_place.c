@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "base/config.h"
 #include "client/shell/verb/setup.h"
@@ -76,15 +77,6 @@ static enum err place_config(struct setup *x)
                : shell_say(x->s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-/* HOST:PORT with a host in digits? */
-static bool is_number_there(const char *client)
-{
-    char host[LIMIT_ADDRESS];
-    const char *colon = strrchr(client, ':');
-    (void)snprintf(host, sizeof(host), "%.*s", colon == NULL ? 0 : (int)(colon - client), client);
-    return setup_is_number(host);
-}
-
 /* Of a file that begins with [member], as setup writes it; another one is its author's to know. */
 enum err setup_fits(struct setup *x)
 {
@@ -102,7 +94,7 @@ enum err setup_fits(struct setup *x)
     const enum err e = config_read(path, keys, sizeof(keys) / sizeof(keys[0]), error, sizeof(error));
     (void)e;
     if ((name[0] == '\0' || strlen(name) > LIMIT_LABEL || strcmp(name, x->name) == 0) &&
-        (!is_number_there(client) || strcmp(client, wanted) == 0)) {
+        (!address_is_valid(client) || strcmp(client, wanted) == 0)) {
         return ERR_OK;
     }
     return shell_say(x->s, ERR_EXISTS,

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Syntax of network addresses; see address.h. */
+#include "base/address.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/limits.h"
+
+#define DIGITS "0123456789"
+/* Container engines allow the underscore in service names. */
+#define LABEL_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_" DIGITS
+#define LABEL_MAX 63u
+
+enum err address_split(const char *text, char *host, size_t host_size, unsigned *port)
+{
+    const char *colon = strrchr(text, ':');
+    const char *begin = text;
+    const char *end = colon;
+    if (colon == NULL || colon == text || colon[1] < '0' || colon[1] > '9') {
+        return ERR_CONFIG;
+    }
+    char *rest = NULL;
+    const unsigned long number = strtoul(colon + 1, &rest, 10);
+    if (*rest != '\0' || number == 0 || number > 65535) {
+        return ERR_CONFIG;
+    }
+    if (*begin == '[' && end[-1] == ']') {
+        begin++;
+        end--;
+    }
+    const size_t size = (size_t)(end - begin);
+    if (end <= begin || size >= host_size) {
+        return ERR_CONFIG;
+    }
+    memcpy(host, begin, size);
+    host[size] = '\0';
+    *port = (unsigned)number;
+    return ERR_OK;
+}
+
+bool address_is_ip(const char *host)
+{
+    char six[INET6_ADDRSTRLEN];
+    unsigned char binary[16];
+    const size_t size = strcspn(host, "%");
+    if (size >= sizeof six) {
+        return false;
+    }
+    (void)snprintf(six, sizeof six, "%.*s", (int)size, host);
+    return inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, six, binary) == 1;
+}
+
+bool address_is_name(const char *host)
+{
+    const char *label = host;
+    if (strlen(host) > LIMIT_HOST_NAME) {
+        return false;
+    }
+    for (;;) {
+        const size_t size = strspn(label, LABEL_CHARACTERS);
+        const char *end = label + size;
+        if (size == 0 || size > LABEL_MAX || label[0] == '-' || end[-1] == '-') {
+            return false;
+        }
+        if (strcmp(end, "") == 0 || strcmp(end, ".") == 0) {
+            return strspn(label, DIGITS) < size; /* the resolver reads "10.1" as an address */
+        }
+        if (*end != '.') {
+            return false;
+        }
+        label = end + 1;
+    }
+}
+
+bool address_is_valid(const char *text)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    return strlen(text) < LIMIT_ADDRESS &&
+           address_split(text, host, sizeof host, &port) == ERR_OK &&
+           (address_is_ip(host) || (text[0] != '[' && address_is_name(host)));
+}

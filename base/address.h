@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Network addresses as text: "host:port", where the host is an IPv4 address, an IPv6 address in
+ * brackets or a DNS name. No state; any thread. */
+#ifndef RINGKEEP_BASE_ADDRESS_H
+#define RINGKEEP_BASE_ADDRESS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+
+/* Splits "host:port" and removes the brackets of the host. ERR_CONFIG. */
+enum err address_split(const char *text, char *host, size_t host_size, unsigned *port) MUST_USE;
+/* An IPv4 address, or an IPv6 address without brackets and with an optional "%zone". */
+bool address_is_ip(const char *host);
+/* A well-formed DNS name, with or without the final dot. A mistyped IP address is not one. */
+bool address_is_name(const char *host);
+/* "host:port" with a host of either kind, shorter than LIMIT_ADDRESS. */
+bool address_is_valid(const char *text);
+
+#endif
