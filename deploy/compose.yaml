@@ -2,6 +2,8 @@
 # A cluster of containers, for `docker compose` and docker-compose 1.29. deploy/compose/up.sh
 # (make compose-up) sets the variables, makes the image and the cluster out of the members.
 # The members alone, each without a cluster yet: docker compose -f deploy/compose.yaml up -d
+# Members reach each other by service name. The fixed addresses are for clients on the host, which
+# cannot resolve those names; without RINGKEEP_CLIENT_HOST clients are given the name, too.
 x-member: &member
   image: ${RINGKEEP_IMAGE:-ringkeep:latest}
   build: {context: .., dockerfile: deploy/Dockerfile, network: host}
@@ -32,26 +34,30 @@ services:
   m1:
     <<: *member
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m1
-    command: [m1, "${RINGKEEP_NET:-10.89.0}.11"]
+    command: [m1, m1]
+    environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.11"}
     volumes: ["m1:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.11"}}
   m2:
     <<: *member
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m2
-    command: [m2, "${RINGKEEP_NET:-10.89.0}.12"]
+    command: [m2, m2]
+    environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.12"}
     volumes: ["m2:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.12"}}
   m3:
     <<: *member
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m3
-    command: [m3, "${RINGKEEP_NET:-10.89.0}.13"]
+    command: [m3, m3]
+    environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.13"}
     volumes: ["m3:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.13"}}
   m4: # started by name: make compose-demo adds it, or MEMBERS=4
     <<: *member
     profiles: [fourth]
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m4
-    command: [m4, "${RINGKEEP_NET:-10.89.0}.14"]
+    command: [m4, m4]
+    environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.14"}
     volumes: ["m4:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.14"}}
 

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# What a container of deploy/Dockerfile runs. `container NAME ADDRESS [WORKERS]`:
-# the member of that name, reached at that address, its data in /var/lib/ringkeep.
+# What a container of deploy/Dockerfile runs. `container NAME HOST [WORKERS]`:
+# the member of that name, reached at that DNS name or IP address, its data in /var/lib/ringkeep.
+# RINGKEEP_CLIENT_HOST: where clients reach it, if that is another host.
 # `container healthy`: does it serve? (the health check)
 set -eu
 data=/var/lib/ringkeep
@@ -15,23 +16,25 @@ if [ "${1:-}" = healthy ]; then
         sh -c 'ringkeep status | grep -q "^state  *authorized$"'
 fi
 
-[ $# -ge 2 ] || refuse "usage: NAME ADDRESS [WORKERS], e.g. m1 10.89.0.11"
-wanted="[member]
+[ $# -ge 2 ] || refuse "usage: NAME HOST [WORKERS], e.g. m1 m1.example.com"
+member="[member]
 name = $1
-client = $2:1792
+client = ${RINGKEEP_CLIENT_HOST:-$2}:1792
 peer = $2:1793
-admin = $2:1795
-[bind]
+admin = $2:1795"
+rest="[bind]
 client = 0.0.0.0:1792
 peer = 0.0.0.0:1793
 admin = 0.0.0.0:1795
 [paths]
 socket = ctl/admin.sock"
-# The address is in the cluster's roster: it does not change by a restart.
+# A volume belongs to one member. Its addresses may change: the member tells the others.
 if [ -s "$conf" ]; then
-    [ "$(sed -n '/^\[bind\]/q;p' "$conf")" = "$(echo "$wanted" | sed -n '/^\[bind\]/q;p')" ] ||
-        refuse "this volume holds the member '$(sed -n 's/^name = //p' "$conf")' at $(sed -n '/^peer = /{s///p;q}' "$conf"), not '$1' at $2:1793; give it its own volume or its old name and address"
-else
-    echo "$wanted" >"$conf.new" && mv "$conf.new" "$conf"
+    held=$(sed -n '/^name = /{s///p;q}' "$conf")
+    [ "$held" = "$1" ] || refuse "this volume holds the member '$held', not '$1'; give each member its own volume"
+    rest=$(awk '/^\[/ { keep = $0 != "[member]" } keep' "$conf")
+fi
+if [ "$(cat "$conf" 2>/dev/null)" != "$(printf '%s\n' "$member" "$rest")" ]; then
+    printf '%s\n' "$member" "$rest" >"$conf.new" && mv "$conf.new" "$conf"
 fi
 exec /usr/libexec/ringkeep/ringkeep-run --dir "$data" --bin /usr/libexec/ringkeep --workers "${3:-2}" --log -

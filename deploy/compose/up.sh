@@ -26,7 +26,7 @@ choose_net() { # the first /24 in 10.89.0.0/16, from a place of our own on, that
 }
 if [ -z "$RINGKEEP_NET" ]; then
     RINGKEEP_NET=$(choose_net) || fail "no free network in 10.89.0.0/16: docker network prune removes unused ones"
-    printf 'RINGKEEP_NET=%s # in the roster: it stays\n' "$RINGKEEP_NET" >"$DIR/compose.env"
+    printf 'RINGKEEP_NET=%s # clients know these addresses: it stays\n' "$RINGKEEP_NET" >"$DIR/compose.env"
 fi
 image_log=$(mktemp)
 trap 'rm -f "$image_log"' EXIT

@@ -67,6 +67,8 @@ t "they are the same containers" same_containers
 t "another size changes nothing" says 'MEMBERS=1 changes nothing' sized 1 "$deploy/compose/up.sh"
 health() { [ "$(docker inspect -f '{{.State.Health.Status}}' "$(container "$1")")" = "$2" ]; }
 for m in m1 m2 m3; do t "$m is healthy" wait_ok 30 "healthy" health "$m" healthy; done
+peer_by_name() { docker exec "$(container "$1")" grep -x "peer = $1:1793" /var/lib/ringkeep/ringkeepd.conf; }
+t "members reach each other by service name" peer_by_name m2
 t "two clusters do not mix in one directory" refused 1 sized 1 "$deploy/up.sh"
 
 # -- what a container may do ----------------------------------------------------------------
