@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log's level and [watch] change at once. The other settings are copied by the parts that they
- * are for, when these are opened. */
+/* The log's level, [watch] and [rest] change at once. The other settings are copied by the parts
+ * that they are for, when these are opened. */
 #include "appliance/reload.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/duty/duties.h"
 #include "appliance/web/web.h"
 #include "base/log.h"
 
@@ -16,7 +17,7 @@ struct changes {
 static void note(void *arg, const char *section, const char *key)
 {
     struct changes *c = arg;
-    if (strcmp(section, "watch") == 0) {
+    if (strcmp(section, "watch") == 0 || strcmp(section, "rest") == 0) {
         c->watch = true;
     } else if (strcmp(section, "log") != 0 || strcmp(key, "level") != 0) {
         log_warn("configuration: [%s] %s has another value now: it takes a restart", section, key);
@@ -32,6 +33,13 @@ static void take_watch(struct appliance *a, struct settings *now, const struct s
     memcpy(now->watch_token, next->watch_token, sizeof now->watch_token);
     memcpy(now->watch_clients, next->watch_clients, sizeof now->watch_clients);
     now->watch_keyrings = next->watch_keyrings;
+    memcpy(now->rest_listen, next->rest_listen, sizeof now->rest_listen);
+    memcpy(now->rest_names, next->rest_names, sizeof now->rest_names);
+    memcpy(now->rest_certificate, next->rest_certificate, sizeof now->rest_certificate);
+    memcpy(now->rest_key, next->rest_key, sizeof now->rest_key);
+    if (a->duties != NULL && cluster_is_member(a->cluster)) {
+        certificate_renew(duties_certificate(a->duties), NULL, NULL); /* for new names */
+    }
     const enum err e = web_open(a, &a->web, text, sizeof text);
     if (e != ERR_OK) {
         log_error("watch: %s", text[0] != '\0' ? text : err_text(e));

@@ -228,7 +228,8 @@ enum {
     STATUS_LOCKED = 164,
     STATUS_POLICIES = 168,
     STATUS_UNFIT = 176,
-    STATUS_END = 180
+    STATUS_CLOCK_AHEAD = 180,
+    STATUS_END = 188
 };
 
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE])
@@ -250,6 +251,7 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     put_u32(out + STATUS_LOCKED, s->locked);
     put_u64(out + STATUS_POLICIES, s->policies);
     put_u32(out + STATUS_UNFIT, s->unfit);
+    put_u64(out + STATUS_CLOCK_AHEAD, s->clock_ahead_s);
 }
 
 enum err core_status_decode(struct bytes b, struct core_status *out)
@@ -275,6 +277,7 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.locked = get_u32(b.data + STATUS_LOCKED);
     s.policies = get_u64(b.data + STATUS_POLICIES);
     s.unfit = get_u32(b.data + STATUS_UNFIT);
+    s.clock_ahead_s = get_u64(b.data + STATUS_CLOCK_AHEAD);
     if (s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 || s.locked > 1 ||
         s.unfit > 1) {
         return ERR_PROTOCOL;

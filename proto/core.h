@@ -161,6 +161,7 @@ struct core_status {
     uint32_t locked;   /* 1: memory is locked */
     uint64_t policies; /* a number of its policies, to compare; never 0 */
     uint32_t unfit;    /* 1: the self-test failed, nothing but STATUS is answered */
+    uint64_t clock_ahead_s; /* of the host's clock, where it refuses logins for that; else 0 */
 };
 #define CORE_STATUS_SIZE 256u
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE]);

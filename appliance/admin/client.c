@@ -5,6 +5,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/duty/certificate.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 
@@ -56,11 +57,16 @@ static void registered(struct admin_request *r)
     const struct registration *g = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    BUF_SCOPED ca = { 0 };
     if (!admin_view(r, &view, &row)) {
         return;
     }
+    if (certificate_ca(r->a, wire_bytes(row->ca_cert), &ca) != ERR_OK) {
+        admin_fail(r, ERR_NOMEM, NULL);
+        return;
+    }
     admin_data(r, "certificate", buf_bytes(&g->certificate));
-    admin_data(r, "ca", wire_bytes(row->ca_cert));
+    admin_data(r, "ca", buf_bytes(&ca));
     admin_data(r, "cluster_id", wire_bytes(row->cluster_id));
     admin_data(r, "login_key", buf_bytes(&g->login_key));
     admin_data(r, "identities", buf_bytes(&g->identities));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "appliance/account/custom_role.h"
+#include "appliance/admin/access.h"
 #include "appliance/admin/deletion.h"
 #include "appliance/admin/audit.h"
 #include "appliance/admin/handlers.h"
@@ -451,6 +452,7 @@ static void put_next(struct admin_request *r, const struct tally *t)
     }
     put_next_votes(r, t);
     put_next_members(r, t);
+    admin_access_put_next(r);
     put_next_clock(r);
     put_next_logins(r);
     if (cluster_in_doubt(r->a->cluster)) {
@@ -620,6 +622,7 @@ static void put_all(struct admin_request *r)
         admin_deletion_status(r);
         put_log(r);
         backups_put_status(r);
+        admin_access_put(r);
         put_members(r, &t);
     }
     admin_audit_put(r);

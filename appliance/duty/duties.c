@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "appliance/duty/export.h"
+#include "appliance/duty/grace.h"
 #include "appliance/duty/heads.h"
 #include "appliance/duty/resealer.h"
 #include "appliance/state/catalogue.h"
@@ -26,7 +27,7 @@
 #include "appliance/task/wire.h"
 
 #define ROUND_MS 1000u
-#define CERTIFICATE_ROUNDS 600u /* how often the certificate's life is looked at */
+#define CERTIFICATE_ROUNDS 60u /* how often the certificate's life is looked at */
 #define SWEEP_ROUNDS 10u
 #define EXPIRE_ROUNDS 3u
 #define EXPIRE_BATCH 16u
@@ -62,6 +63,9 @@ struct duties {
     struct certificate certificate;
     struct people_notes notes;
     struct endings endings;
+    struct grace grace;
+    int64_t clock_offset_s; /* wall clock less boot clock, in the last round */
+    bool core_was_ahead;
 };
 
 static uint64_t now_ms(const struct duties *d)
@@ -306,28 +310,27 @@ static void expire(struct duties *d)
 }
 
 struct ended {
-    uint64_t now_s;
     unsigned count;
     uint8_t id[EXPIRE_BATCH][ID_SIZE];
 };
 
-static enum err take_ended(void *arg, struct bytes key, const Ringkeep__ShelfRow *row)
+static void take_ended(void *arg, const uint8_t keyring_id[ID_SIZE])
 {
     struct ended *x = arg;
-    if (row->until_s <= x->now_s) {
-        memcpy(x->id[x->count++], key.data, ID_SIZE);
+    if (x->count < EXPIRE_BATCH) {
+        memcpy(x->id[x->count++], keyring_id, ID_SIZE);
     }
-    return x->count < EXPIRE_BATCH ? ERR_OK : ERR_NOTFOUND;
 }
 
-/* Deleted keyrings that nobody took back in time. The command's stamp decides. */
+/* Deleted keyrings that nobody took back in time. Every member measures that time, since any may
+ * become the leader; the command's stamp must agree. */
 static void end_deleted(struct duties *d)
 {
-    struct ended x = { .now_s = clock_wall_s(d->a->clock) };
+    struct ended x = { .count = 0 };
     Ringkeep__KeyringEnd m = RINGKEEP__KEYRING_END__INIT;
     m.has_keep_slots = m.keep_slots = cluster_version(d->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
-    if (store_count(d->view, STORE_SHELF) == 0 || !leads(d) ||
-        query_each_shelf(d->view, bytes_of(NULL, 0), take_ended, &x) != ERR_OK) {
+    grace_count(&d->grace, d->view, d->a->clock, take_ended, &x);
+    if (x.count == 0 || !leads(d)) {
         return;
     }
     for (unsigned i = 0; i < x.count; i++) {
@@ -434,10 +437,27 @@ static bool note_authorized(struct duties *d)
     return news;
 }
 
+/* True: the wall clock or the core's time was stepped. What they stamped is then made again. */
+static bool note_clock_step(struct duties *d)
+{
+    const int64_t offset_s =
+        (int64_t)clock_wall_s(d->a->clock) - (int64_t)(clock_boot_ms(d->a->clock) / 1000);
+    const bool core_ahead = core_port_status(d->a->port)->clock_ahead_s > 0;
+    const bool stepped = llabs(offset_s - d->clock_offset_s) > LIMIT_CLOCK_AHEAD_S ||
+                         (d->core_was_ahead && !core_ahead);
+    d->clock_offset_s = offset_s;
+    d->core_was_ahead = core_ahead;
+    if (stepped) {
+        d->question[ASK_BEACON].due_ms = d->question[ASK_LOGIN_KEY].due_ms = 0;
+    }
+    return stepped;
+}
+
 static void as_member(struct duties *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
     const bool news = note_authorized(d);
+    const bool stepped = note_clock_step(d);
     if (store_view_open(d->a->store, &view) != ERR_OK) {
         return;
     }
@@ -461,7 +481,7 @@ static void as_member(struct duties *d)
     sweep(d);
     d->view = NULL;
     const bool no_door = d->a->clients != NULL && !client_door_listening(d->a->clients);
-    if (news || d->rounds % CERTIFICATE_ROUNDS == 0 || no_door) {
+    if (news || stepped || d->rounds % CERTIFICATE_ROUNDS == 0 || no_door) {
         certificate_renew(&d->certificate, NULL, NULL);
     }
 }
@@ -557,6 +577,7 @@ enum err duties_open(struct appliance *a, struct duties **out)
     }
     d->a = a;
     d->certificate.a = a;
+    grace_open(&d->grace, a->settings->tls, a->clock);
     people_beside(a->settings->socket, PEOPLE_FILE, d->notes.path);
     task_begin(&d->task, a, LIMIT_REQUEST_MS, d);
     d->timer.data = d;
@@ -588,6 +609,7 @@ void duties_close(struct duties *d)
         audit_heads_close(d->a->heads);
         d->a->heads = NULL;
         resealer_close(d->a);
+        grace_save(&d->grace);
         audit_export_close(d->a->audit);
         d->a->audit = NULL;
         d->certificate.closed = on_certificate_closed;

@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
-#include <uv.h>
-
+#include "base/address.h"
 #include "base/config.h"
 #include "base/log.h"
 
@@ -40,37 +40,28 @@ static void set_defaults(struct settings *s)
 
 enum err settings_address(const char *text, char *host, size_t host_size, unsigned *port)
 {
-    const char *colon = strrchr(text, ':');
-    const char *begin = text;
-    const char *end = colon;
-    if (colon == NULL || colon == text || colon[1] < '0' || colon[1] > '9') {
-        return ERR_CONFIG;
-    }
-    char *rest = NULL;
-    const unsigned long number = strtoul(colon + 1, &rest, 10);
-    if (*rest != '\0' || number == 0 || number > 65535) {
-        return ERR_CONFIG;
-    }
-    if (*begin == '[' && end[-1] == ']') {
-        begin++;
-        end--;
-    }
-    const size_t size = (size_t)(end - begin);
-    if (end <= begin || size >= host_size) {
-        return ERR_CONFIG;
-    }
-    memcpy(host, begin, size);
-    host[size] = '\0';
-    *port = (unsigned)number;
-    return ERR_OK;
+    return address_split(text, host, host_size, port);
 }
 
-/* Doors ask nobody for a name's address. */
-static bool is_number(const char *host)
+static bool has_ipv6(void)
 {
-    struct sockaddr_in in;
-    struct sockaddr_in6 in6;
-    return uv_ip4_addr(host, 1, &in) == 0 || uv_ip6_addr(host, 1, &in6) == 0;
+    const int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    return fd >= 0 && close(fd) == 0;
+}
+
+/* The address of a name may change while the member runs, and may not exist yet when it starts.
+ * So a member that has a name listens on all interfaces. */
+static void default_bind(const char *address, char out[LIMIT_ADDRESS])
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    if (address_split(address, host, sizeof host, &port) != ERR_OK || !address_is_name(host)) {
+        (void)snprintf(out, LIMIT_ADDRESS, "%s", address);
+        return;
+    }
+    const bool local = strcasecmp(host, "localhost") == 0;
+    const char *any = has_ipv6() ? "[::]" : "0.0.0.0";
+    (void)snprintf(out, LIMIT_ADDRESS, "%s:%u", local ? "127.0.0.1" : any, port);
 }
 
 /* What the parser cannot see: needed keys, addresses, words. */
@@ -94,16 +85,22 @@ static enum err check(struct settings *s, char *error, size_t size)
     }
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].bind[0] == '\0') {
-            (void)snprintf(rows[i].bind, LIMIT_ADDRESS, "%s", rows[i].value);
+            default_bind(rows[i].value, rows[i].bind);
         }
         if (settings_address(rows[i].value, host, sizeof host, &port) != ERR_OK ||
             settings_address(rows[i].bind, host, sizeof host, &port) != ERR_OK) {
             (void)snprintf(error, size, "[member] or [bind] %s must be host:port", rows[i].key);
             return ERR_CONFIG;
         }
-        if (!is_number(host)) {
-            (void)snprintf(error, size, "[member] %s must be an IP address and a port, or [bind] %s must be there and be one, not '%s'",
-                           rows[i].key, rows[i].key, rows[i].bind);
+        if (!address_is_valid(rows[i].value)) {
+            (void)snprintf(error, size,
+                           "[member] %s: the host of '%s' is neither an IP address nor a DNS name",
+                           rows[i].key, rows[i].value);
+            return ERR_CONFIG;
+        }
+        if (!address_is_ip(host)) {
+            (void)snprintf(error, size, "[bind] %s must be an IP address and a port, not '%s'",
+                           rows[i].key, rows[i].bind);
             return ERR_CONFIG;
         }
     }
@@ -139,9 +136,69 @@ static bool is_place(const char *address)
                                   (inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, host, binary) == 1));
 }
 
+/* Adds a host once, without an IPv6 zone or a final dot. ERR_TOO_LARGE: there is no room. */
+static enum err add_name(struct settings_names *n, const char *host)
+{
+    const bool ip = address_is_ip(host);
+    size_t size = strcspn(host, "%");
+    size -= size > 0 && host[size - 1] == '.' ? 1 : 0;
+    for (unsigned i = 0; i < n->count; i++) {
+        if (strlen(n->host[i]) == size && strncasecmp(n->host[i], host, size) == 0) {
+            return ERR_OK;
+        }
+    }
+    const size_t used = strlen(n->list), room = sizeof n->list - used;
+    const int added = snprintf(n->list + used, room, "%s%s:%.*s", used > 0 ? "," : "",
+                               ip ? "IP" : "DNS", (int)size, host);
+    if (n->count == LIMIT_CERT_NAMES || added < 0 || (size_t)added >= room) {
+        return ERR_TOO_LARGE;
+    }
+    (void)snprintf(n->host[n->count++], sizeof n->host[0], "%.*s", (int)size, host);
+    return ERR_OK;
+}
+
+enum err settings_names(const struct settings *s,
+                        struct settings_names *out,
+                        char *error,
+                        size_t size)
+{
+    char host[LIMIT_ADDRESS], names[sizeof s->rest_names], *rest = NULL;
+    unsigned port = 0;
+    out->count = 0;
+    out->list[0] = '\0';
+    memcpy(names, s->rest_names, sizeof names);
+    TRY(address_split(s->client, host, sizeof host, &port));
+    TRY(add_name(out, host));
+    for (char *name = strtok_r(names, ", \t", &rest); name != NULL;
+         name = strtok_r(NULL, ", \t", &rest)) {
+        const char *below = strncmp(name, "*.", 2) == 0 ? name + 2 : name;
+        if (!address_is_ip(name) && (!address_is_name(below) || strlen(name) > LIMIT_HOST_NAME)) {
+            (void)snprintf(error, size,
+                           "[rest] names: '%.80s' is neither a DNS name nor an IP address; "
+                           "give each without scheme and port",
+                           name);
+            return ERR_CONFIG;
+        }
+        if (add_name(out, name) != ERR_OK) {
+            (void)snprintf(error, size,
+                           "[rest] names: a certificate holds at most %u more names, and about "
+                           "400 characters; use a wildcard, or [rest] certificate",
+                           LIMIT_CERT_NAMES - 1);
+            return ERR_CONFIG;
+        }
+    }
+    return ERR_OK;
+}
+
 /* Who is not on this machine has to prove who he is. */
 static enum err check_web(const struct settings *s, char *error, size_t size)
 {
+    struct settings_names names;
+    TRY(settings_names(s, &names, error, size));
+    if ((s->rest_certificate[0] == '\0') != (s->rest_key[0] == '\0')) {
+        (void)snprintf(error, size, "[rest] certificate and [rest] key must be given together");
+        return ERR_CONFIG;
+    }
     if (!is_place(s->watch_listen)) {
         (void)snprintf(error, size, "[watch] listen must be an IP address and a port, such as 127.0.0.1:9410");
         return ERR_CONFIG;
@@ -208,6 +265,9 @@ static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
         TEXT("watch", "clients", watch_clients),
         { "watch", "keyrings", CONFIG_BOOL, &s->watch_keyrings, 0, 0, 0, NULL },
         TEXT("rest", "listen", rest_listen),
+        TEXT("rest", "names", rest_names),
+        TEXT("rest", "certificate", rest_certificate),
+        TEXT("rest", "key", rest_key),
         TEXT("backup", "folder", backup_folder),
         { "backup", "every_hours", CONFIG_NUMBER, &s->backup_every_h, 0, 0, 8760, NULL },
         { "backup", "keep", CONFIG_NUMBER, &s->backup_keep, 0, 1, LIMIT_BACKUPS, NULL },

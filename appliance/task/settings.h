@@ -25,6 +25,8 @@ struct settings {
     char watch_token[SETTINGS_PATH], watch_clients[SETTINGS_PATH];
     bool watch_keyrings;
     char rest_listen[LIMIT_ADDRESS]; /* empty: no REST */
+    char rest_names[LIMIT_CERT_NAMES_TEXT];
+    char rest_certificate[SETTINGS_PATH], rest_key[SETTINGS_PATH]; /* empty: tls/server.crt */
     char audit[SETTINGS_PATH]; /* folder of the exported audit log */
     uint64_t audit_rotate_size, audit_rotate_hours;
     char backup_folder[SETTINGS_PATH];
@@ -40,6 +42,18 @@ void settings_compare(struct settings *a, struct settings *b, settings_differ di
 void settings_tls_path(const struct settings *s, const char *name, char *out, size_t size);
 /* Splits "host:port"; host may be in [ ]. ERR_CONFIG. */
 enum err settings_address(const char *text, char *host, size_t host_size, unsigned *port) MUST_USE;
+
+/* The names of the server certificate: the host of [member] client, then [rest] names. */
+struct settings_names {
+    char host[LIMIT_CERT_NAMES][LIMIT_HOST_NAME + 1];
+    unsigned count;
+    char list[LIMIT_CERT_NAMES_TEXT]; /* "DNS:name,IP:address", as the core takes them */
+};
+/* ERR_CONFIG with a sentence. */
+enum err settings_names(const struct settings *s,
+                        struct settings_names *out,
+                        char *error,
+                        size_t size) MUST_USE;
 
 /* Can other machines not connect to this "host:port"? False for what is no address, too. */
 bool settings_is_local(const char *address);

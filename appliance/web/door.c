@@ -42,7 +42,7 @@ bool web_door_may(const struct settings *s, enum web_site site)
     char cert[SETTINGS_PATH + 64];
     struct timespec time;
     settings_tls_path(s, "server.crt", cert, sizeof cert);
-    return !is_secret(s, site) || certificate_time(cert, &time);
+    return !is_secret(s, site) || s->rest_certificate[0] != '\0' || certificate_time(cert, &time);
 }
 
 bool web_door_knows(const struct settings *s, enum web_site site)
@@ -126,11 +126,13 @@ void web_door_adopt(struct web_door *d, enum web_site site, int fd)
     lws_set_timer_usecs(wsi, (lws_usec_t)LIMIT_WEB_MS * 1000);
 }
 
-/* A certificate that was renewed waits for answers that are under way. */
+/* A certificate that was renewed waits for answers that are under way. The site's own is read at
+ * SIGHUP only: its key may not have been replaced yet. */
 static bool is_renewed(const struct web_door *d)
 {
     struct timespec now;
-    return d->secret && !talk_waits(d) && certificate_time(d->cert, &now) &&
+    return d->secret && d->w->a->settings->rest_certificate[0] == '\0' && !talk_waits(d) &&
+           certificate_time(d->cert, &now) &&
            memcmp(&now, &d->certificate, sizeof now) != 0;
 }
 
@@ -328,6 +330,10 @@ enum err web_door_open(struct web *w, unsigned sites, struct web_door **out)
     }
     settings_tls_path(w->a->settings, "server.crt", d->cert, sizeof d->cert);
     settings_tls_path(w->a->settings, "server.key", d->key, sizeof d->key);
+    if (w->a->settings->rest_certificate[0] != '\0') {
+        (void)snprintf(d->cert, sizeof d->cert, "%s", w->a->settings->rest_certificate);
+        (void)snprintf(d->key, sizeof d->key, "%s", w->a->settings->rest_key);
+    }
     (void)certificate_time(d->cert, &d->certificate);
     const enum err e = open_sites(d, sites);
     if (e != ERR_OK) {

@@ -52,6 +52,7 @@ struct web {
     struct web_text *metrics; /* of the last answer */
     uint64_t metrics_ms;
     bool complained[WEB_SITES];
+    bool unloadable; /* the certificate could not be loaded, and that was logged */
 };
 
 /* Where it listens; "": nowhere. */

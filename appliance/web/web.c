@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The door's thread: opens the door, turns it, and opens it anew with another certificate. */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "appliance/rest/rest.h"
 #include "appliance/web/inside.h"
+#include "base/crypt/tls.h"
 #include "base/log.h"
 #include "base/syserr.h"
 
@@ -39,12 +42,12 @@ static bool stays(struct web *w)
 
 static void pause_before_next(struct web *w)
 {
-    struct timespec until = { 0 };
-    (void)timespec_get(&until, TIME_UTC);
-    until.tv_sec += AGAIN_S;
+    const uint64_t now_ms = clock_mono_ms(clock_system()); /* the wall clock may be set back */
+    const struct timespec until = { .tv_sec = (time_t)(now_ms / 1000) + AGAIN_S,
+                                    .tv_nsec = (long)(now_ms % 1000) * 1000000 };
     (void)pthread_mutex_lock(&w->lock);
     if (!w->stopping) {
-        (void)pthread_cond_timedwait(&w->ends, &w->lock, &until);
+        (void)pthread_cond_clockwait(&w->ends, &w->lock, CLOCK_MONOTONIC, &until);
     }
     (void)pthread_mutex_unlock(&w->lock);
 }
@@ -95,7 +98,12 @@ static enum err open_door(struct web *w, struct web_door **out)
     for (unsigned i = 0; i < WEB_SITES; i++) {
         sites |= web_ready(w, (enum web_site)i) ? 1u << i : 0;
     }
-    return sites == 0 ? ERR_NOTFOUND : web_door_open(w, sites, out);
+    const enum err e = sites == 0 ? ERR_NOTFOUND : web_door_open(w, sites, out);
+    if (e == ERR_TLS && !w->unloadable) {
+        log_error("https: cannot load the certificate and its key; trying again each second");
+    }
+    w->unloadable = e == ERR_TLS;
+    return e;
 }
 
 static void *run(void *arg)
@@ -142,6 +150,49 @@ static void drop(struct web *w)
     free(w);
 }
 
+static enum err check_readable(const char *key, const char *path, char *text, size_t text_size)
+{
+    if (access(path, R_OK) != 0) {
+        (void)snprintf(text, text_size, "[rest] %s: the daemon's user cannot read %s: %s", key,
+                       path, strerror(errno));
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}
+
+/* Loads the site's certificate and key the way the HTTP library will. */
+static enum err check_certificate(const struct settings *s, char *text, size_t text_size)
+{
+    const struct tls_options o = { .server = true,
+                                   .trust = TLS_TRUST_NONE,
+                                   .cert_path = s->rest_certificate,
+                                   .key_path = s->rest_key };
+    struct tls_context *context = NULL;
+    BUF_SCOPED der = { 0 };
+    BUF_SCOPED spki = { 0 };
+    uint8_t hash[X509_SPKI_HASH];
+    TRY(check_readable("certificate", s->rest_certificate, text, text_size));
+    TRY(check_readable("key", s->rest_key, text, text_size));
+    if (tls_context_open(&o, &context) == ERR_OK) {
+        tls_context_close(context);
+        return ERR_OK;
+    }
+    if (x509_cert_read(s->rest_certificate, &der) != ERR_OK) {
+        (void)snprintf(text, text_size, "[rest] certificate: %s holds no certificate in PEM format",
+                       s->rest_certificate);
+    } else if (x509_key_spki(s->rest_key, &spki, hash) != ERR_OK) {
+        (void)snprintf(text, text_size,
+                       "[rest] key: %s holds no unencrypted private key in PEM format",
+                       s->rest_key);
+    } else {
+        (void)snprintf(text, text_size,
+                       "[rest] key: %s is not the key of the first certificate in %s, or OpenSSL "
+                       "finds it too weak",
+                       s->rest_key, s->rest_certificate);
+    }
+    return ERR_CONFIG;
+}
+
 enum err web_check(const struct settings *s, char *text, size_t text_size)
 {
     SECRET_SCOPED token = { 0 };
@@ -157,7 +208,7 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
             s->watch_token);
         return ERR_CONFIG;
     }
-    return ERR_OK;
+    return s->rest_certificate[0] == '\0' ? ERR_OK : check_certificate(s, text, text_size);
 }
 
 enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size)

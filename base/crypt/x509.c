@@ -268,6 +268,22 @@ bool x509_cert_names(struct bytes der, const char *host)
                                                 X509_check_host(cert, host, 0, 0, NULL) == 1);
 }
 
+unsigned x509_cert_name_count(struct bytes der)
+{
+    if (crypt_init() != ERR_OK) {
+        return 0;
+    }
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = NULL;
+    if (parse_cert(der, &cert) != ERR_OK) {
+        return 0;
+    }
+    GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+    const unsigned count = names == NULL ? 0 : (unsigned)sk_GENERAL_NAME_num(names);
+    GENERAL_NAMES_free(names);
+    return count;
+}
+
 /* Seconds from now to a date of the certificate. */
 static enum err seconds_to(struct bytes der,
                            const ASN1_TIME *(*date)(const X509 *cert),
@@ -297,6 +313,13 @@ enum err x509_cert_since_s(struct bytes der, uint64_t now_s, int64_t *out)
     TRY(seconds_to(der, X509_get0_notBefore, now_s, out));
     *out = -*out;
     return ERR_OK;
+}
+
+bool x509_cert_is_current(struct bytes der, uint64_t now_s)
+{
+    int64_t since_s = 0, left_s = 0;
+    return x509_cert_since_s(der, now_s, &since_s) == ERR_OK && since_s >= 0 &&
+           x509_cert_remaining_s(der, now_s, &left_s) == ERR_OK && left_s > 0;
 }
 
 enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH])

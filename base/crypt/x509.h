@@ -25,6 +25,10 @@ enum err x509_cert_read(const char *path, struct buf *der) MUST_USE;
 enum err x509_cert_remaining_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
 /* Seconds since notBefore (negative: it is still to come). */
 enum err x509_cert_since_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
+/* Is now_s between its two dates? */
+bool x509_cert_is_current(struct bytes der, uint64_t now_s);
+/* How many subject alternative names it has. */
+unsigned x509_cert_name_count(struct bytes der);
 /* Does it name this host (a name or an IP address)? */
 bool x509_cert_names(struct bytes der, const char *host);
 /* SPKI hash of the public key in a certificate. */

@@ -10,6 +10,7 @@
 #include "hsm-sim/login/officer.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
+#include "hsm-sim/state/time.h"
 #include "hsm-sim/state/policy.h"
 
 /* -- the small verbs -------------------------------------------------------- */
@@ -29,6 +30,7 @@ enum err keeper_status(struct keeper_call *call, struct keeper_out *out)
         .locked = k->locked,
         .policies = keeper_policies_number(k),
         .unfit = k->unfit,
+        .clock_ahead_s = keeper_clock_ahead_s(k),
     };
     memcpy(s.core_id, k->state.core_id, ID_SIZE);
     memcpy(s.cluster_id, k->state.cluster_id, ID_SIZE);

@@ -140,6 +140,9 @@ static enum err check_ticket(struct keeper *k,
     if (e == ERR_REFUSED) {
         return keeper_refuse(k, "ticket", "ticket of another client", ERR_IDENTITY);
     }
+    if (e == ERR_CLOCK && t->issued <= k->abandoned_s + KEEPER_CLOCK_BACK_S) {
+        return ERR_TICKET_EXPIRED; /* issued while the clock was ahead: its holder logs in again */
+    }
     TRY(e);
     return record_row_of(record, t->role) != NULL ? ERR_OK : ERR_TICKET_EXPIRED;
 }

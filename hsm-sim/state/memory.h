@@ -34,6 +34,7 @@ struct keeper {
     bool noted;               /* the request under way has its line in the security log */
     uint64_t notes, refusals; /* lines since the start */
     uint64_t started_s;       /* when this keeper was opened */
+    uint64_t abandoned_s;     /* the latest time that CLOCK_ACCEPT has left behind */
     uint64_t life;            /* raised when the state is wiped under running jobs */
     struct keeper_acts acts;
     struct keeper_slots slots;

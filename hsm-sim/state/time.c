@@ -27,9 +27,15 @@ uint64_t keeper_now_s(struct keeper *k)
     return k->state.latest_s;
 }
 
+uint64_t keeper_clock_ahead_s(struct keeper *k)
+{
+    const uint64_t wall = clock_wall_s(k->clock), now = keeper_now_s(k);
+    return wall + KEEPER_CLOCK_BACK_S < now ? now - wall : 0;
+}
+
 enum err keeper_clock_check(struct keeper *k)
 {
-    if (clock_wall_s(k->clock) + KEEPER_CLOCK_BACK_S < keeper_now_s(k)) {
+    if (keeper_clock_ahead_s(k) > 0) {
         keeper_note(k, "clock", "the clock is behind the latest time seen", ERR_CLOCK);
         return ERR_CLOCK;
     }
@@ -58,6 +64,9 @@ enum err keeper_time_accept(struct keeper_call *call, struct keeper_out *out)
         move(s->floor[i].wait_until, KEEPER_KEYRING_ROLES, from, to);
     }
     keeper_time_begin(k, to);
+    /* Keyrings without auto-activation refuse tickets from before the start. */
+    k->started_s = k->started_s < to ? k->started_s : to;
+    k->abandoned_s = from > k->abandoned_s ? from : k->abandoned_s;
     k->login_key_s = 0; /* signed with a time that is none */
     out->number = from - to;
     keeper_note(k, "clock", "the HSM SO accepts the present time of the host", ERR_OK);

@@ -17,5 +17,7 @@ uint64_t keeper_now_s(struct keeper *k);
 void keeper_time_begin(struct keeper *k, uint64_t now_s);
 /* ERR_CLOCK: the wall clock is more than five minutes behind. */
 enum err keeper_clock_check(struct keeper *k) MUST_USE;
+/* How far the core's time is ahead of the host's where that check fails; else 0. */
+uint64_t keeper_clock_ahead_s(struct keeper *k);
 
 #endif

@@ -19,7 +19,6 @@
 #define DAY_S 86400
 #define SERIAL_SIZE 16u
 #define CERT_MAX 4096u
-#define NAMES_MAX 16u
 #define P256_SCALAR 32u
 #define P256_POINT 65u
 
@@ -139,10 +138,22 @@ static enum err open_ca_key(struct worker *w, const struct core_request *r, enum
 
 /* -- certificates ------------------------------------------------------------------------- */
 
-struct dates {
-    uint64_t now;
-    unsigned days;
-};
+/* A wrong clock must not make a certificate useless that nobody renews by itself. So the CA's is
+ * valid from 1970 on, and the life of the CA's and of a client's starts no earlier than
+ * LIMIT_CLOCK_EARLIEST_S. */
+static bool set_dates(X509 *x, enum keeper_sys what, uint64_t now)
+{
+    static const unsigned days[] = {
+        [KEEPER_SYS_CLIENT] = LIMIT_CERT_CLIENT_DAYS,
+        [KEEPER_SYS_SERVER] = LIMIT_CERT_SERVER_DAYS,
+        [KEEPER_SYS_CA] = LIMIT_CERT_CA_DAYS,
+    };
+    const bool behind = what != KEEPER_SYS_SERVER && now < LIMIT_CLOCK_EARLIEST_S;
+    const time_t from = what == KEEPER_SYS_CA ? 0 : (time_t)now - BACK_S;
+    const time_t to = (time_t)(behind ? LIMIT_CLOCK_EARLIEST_S : now) + (time_t)days[what] * DAY_S;
+    return ASN1_TIME_set(X509_getm_notBefore(x), from) != NULL &&
+           ASN1_TIME_set(X509_getm_notAfter(x), to) != NULL;
+}
 
 static bool set_serial(X509 *x)
 {
@@ -156,12 +167,10 @@ static bool set_serial(X509 *x)
     return bn != NULL && BN_to_ASN1_INTEGER(bn, X509_get_serialNumber(x)) != NULL;
 }
 
-static bool set_basics(X509 *x, const struct dates *d)
+static bool set_basics(const struct worker *w, X509 *x, enum keeper_sys what)
 {
-    time_t now = (time_t)d->now;
     return X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x) &&
-           ASN1_TIME_set(X509_getm_notBefore(x), now - BACK_S) != NULL &&
-           ASN1_TIME_set(X509_getm_notAfter(x), now + (time_t)d->days * DAY_S) != NULL;
+           set_dates(x, what, clock_wall_s(w->clock));
 }
 
 static bool add_name(X509_NAME *name, const char *field, struct bytes text)
@@ -216,9 +225,8 @@ static bool printable(struct bytes text, const char *more)
 static enum err make_ca(struct worker *w, EVP_PKEY *key, struct bytes label, struct answer *a)
 {
     X509_SCOPED *x = X509_new();
-    struct dates dates = { clock_wall_s(w->clock), LIMIT_CERT_CA_DAYS };
     X509_NAME *name;
-    if (x == NULL || !set_basics(x, &dates)) {
+    if (x == NULL || !set_basics(w, x, KEEPER_SYS_CA)) {
         return ERR_CRYPTO;
     }
     name = X509_get_subject_name(x);
@@ -316,7 +324,7 @@ static enum err add_alternatives(X509 *x, struct bytes list)
         if (at < list.size && list.data[at] != ',') {
             continue;
         }
-        if (++count > NAMES_MAX) {
+        if (++count > LIMIT_CERT_NAMES) {
             return ERR_TOO_LARGE;
         }
         TRY(add_alternative(names, bytes_of(list.data + start, at - start)));
@@ -360,7 +368,8 @@ static enum err parse_ca(struct bytes der, EVP_PKEY *key, X509 **out)
 }
 
 /* A client's certificate, as long as it lasts, is right enough for another one of its key and name.
- * Of a server's it would not be: those any daemon gets. */
+ * Of a server's it would not be: those any daemon gets. One that is not valid yet was issued while
+ * the clock was ahead, and renewing it is the remedy. */
 static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X509 **out)
 {
     const uint8_t *at = der.data;
@@ -369,7 +378,7 @@ static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X5
     if (x == NULL || at != der.data + der.size) {
         return ERR_DATA_INVALID;
     }
-    const bool good = X509_verify(x, ca_key) == 1 && X509_cmp_time(X509_get0_notBefore(x), &now) < 0 &&
+    const bool good = X509_verify(x, ca_key) == 1 &&
                       X509_cmp_time(X509_get0_notAfter(x), &now) > 0 &&
                       X509_get_extended_key_usage(x) == XKU_SSL_CLIENT;
     if (!good) {
@@ -396,12 +405,30 @@ static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PK
                : ERR_CRYPTO;
 }
 
-static const struct {
-    const char *usage;
-    unsigned days;
-} purposes[] = {
-    [KEEPER_SYS_CLIENT] = { "clientAuth", LIMIT_CERT_CLIENT_DAYS },
-    [KEEPER_SYS_SERVER] = { "serverAuth", LIMIT_CERT_SERVER_DAYS },
+/* Signs the CA's own certificate again with present dates, only where a wrong clock made it
+ * invalid. Key, subject and extensions stay, so all that it has issued remains valid. */
+static enum err redate_ca(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    PKEY_SCOPED *key = NULL;
+    X509_SCOPED *ca = NULL;
+    time_t now = (time_t)clock_wall_s(w->clock);
+    TRY(open_ca_key(w, r, KEEPER_SYS_SERVER, &key));
+    TRY(parse_ca(r->section[5], key, &ca));
+    time_t misdated = now < LIMIT_CERT_CA_MISDATED_S ? now : LIMIT_CERT_CA_MISDATED_S;
+    const bool wrong = X509_cmp_time(X509_get0_notBefore(ca), &now) > 0 ||
+                       X509_cmp_time(X509_get0_notAfter(ca), &misdated) < 0;
+    if (!wrong || X509_verify(ca, key) != 1 || X509_check_ca(ca) != 1) {
+        return ERR_REFUSED;
+    }
+    if (!set_basics(w, ca, KEEPER_SYS_CA) || X509_sign(ca, key, EVP_sha256()) <= 0) {
+        return ERR_CRYPTO;
+    }
+    return add_der(ca, a);
+}
+
+static const char *const purposes[] = {
+    [KEEPER_SYS_CLIENT] = "clientAuth",
+    [KEEPER_SYS_SERVER] = "serverAuth",
 };
 
 enum err worker_issue(struct worker *w, const struct core_request *r, struct answer *a)
@@ -409,23 +436,25 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
     PKEY_SCOPED *ca_key = NULL;
     X509_SCOPED *ca = NULL;
     X509_SCOPED *x = X509_new();
-    struct dates dates = { .now = clock_wall_s(w->clock) };
     const bool renews = r->section[5].size > 0;
+    if (renews && r->number == KEEPER_SYS_CA) {
+        return redate_ca(w, r, a);
+    }
     if (r->number >= sizeof purposes / sizeof purposes[0] ||
         (renews ? r->number != KEEPER_SYS_CLIENT : !printable(r->section[3], NAME_CHARACTERS))) {
         return ERR_ATTRIBUTE;
     }
-    dates.days = purposes[r->number].days;
     TRY(open_ca_key(w, r, renews ? KEEPER_SYS_SERVER : (enum keeper_sys)r->number, &ca_key));
     TRY(parse_ca(r->section[1], ca_key, &ca));
     if (x == NULL) {
         return ERR_NOMEM;
     }
     TRY(set_owner(w, r, ca_key, x));
-    if (!set_basics(x, &dates) || X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
+    if (!set_basics(w, x, (enum keeper_sys)r->number) ||
+        X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
         !add_extension(x, ca, NID_key_usage, "critical,digitalSignature") ||
-        !add_extension(x, ca, NID_ext_key_usage, purposes[r->number].usage) ||
+        !add_extension(x, ca, NID_ext_key_usage, purposes[r->number]) ||
         !add_extension(x, ca, NID_subject_key_identifier, "hash") ||
         !add_extension(x, ca, NID_authority_key_identifier, "keyid")) {
         return ERR_CRYPTO;

@@ -107,10 +107,13 @@ static enum err put_keys(struct apply *a,
 {
     Ringkeep__AccountKey *keys[LIMIT_ACCOUNT_KEYS + 1];
     Ringkeep__AccountRow row = *old;
+    /* From version 5 on only where room is needed: the stamp may be of a clock that is ahead. */
+    const bool prune =
+        a->cluster->cluster_version < 5 || (add != NULL && old->n_keys >= LIMIT_ACCOUNT_KEYS);
     row.n_keys = 0;
     for (size_t i = 0; i < old->n_keys && i < LIMIT_ACCOUNT_KEYS; i++) {
         const bool over = old->keys[i]->has_end_s && old->keys[i]->end_s <= a->stamp;
-        if (old->keys[i] != gone && !over) {
+        if (old->keys[i] != gone && !(over && prune)) {
             keys[row.n_keys++] = old->keys[i];
         }
     }

@@ -138,7 +138,7 @@ t "a clock that is behind" skewed -20 0 ' s behind the member'
 ends_s=$(date -d "$(openssl x509 -noout -enddate -in "$well/client.crt" | cut -d= -f2)" +%s)
 t "a certificate that ends soon" skewed $((ends_s - $(date +%s) - 900000)) 3 'client.crt ends in 10 days'
 t "a certificate that has ended" skewed 100000000 2 'client.crt ended .* days ago'
-t "a certificate that is still to come" skewed -100000000 2 'not valid for another'
+t "a certificate that is still to come" skewed $((1700000000 - $(date +%s))) 2 'not valid for another'
 
 fresh
 export RINGKEEP_CONF=$well/ringkeep.conf

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/config.h"
 #include "base/crypt/x509.h"
 #include "proto/audit/order.h"
@@ -17,6 +18,8 @@ static void token(const char *text)
 {
     struct envelope_token t;
     char back[ENVELOPE_TOKEN_TEXT];
+    fuzz_must(!address_is_ip(text) || !address_is_name(text), "a host is of one kind");
+    fuzz_must(!address_is_valid(text) || strlen(text) < LIMIT_ADDRESS, "an address is bounded");
     if (envelope_token_decode(text, &t) == ERR_OK) {
         fuzz_must(envelope_token_encode(&t, back) == ERR_OK && strcmp(back, text) == 0,
                   "a token has one text");
@@ -59,6 +62,7 @@ static void certificate(struct bytes b)
     uint8_t hash[X509_SPKI_HASH];
     int64_t left = 0;
     (void)x509_cert_spki_hash(b, hash);
+    (void)x509_cert_name_count(b);
     (void)x509_cert_remaining_s(b, 1800000000, &left);
 }
 

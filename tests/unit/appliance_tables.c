@@ -107,6 +107,30 @@ Test(settings, a_name_may_stand_where_the_door_has_an_address, .timeout = 60)
                            "[bind]\nclient = 0.0.0.0:1792\n", &s, error, sizeof error), ERR_OK, "%s", error);
 }
 
+Test(settings, a_member_with_a_name_listens_on_all_interfaces, .timeout = 60)
+{
+    struct settings s;
+    char error[256] = "";
+    cr_assert_eq(read_text("[member]\nname = m1\nclient = localhost:1792\npeer = m1.example:1793\n"
+                           "admin = 127.0.0.1:1795\n", &s, error, sizeof error),
+                 ERR_OK, "%s", error);
+    cr_expect_str_eq(s.bind_client, "127.0.0.1:1792");
+    cr_expect(strcmp(s.bind_peer, "[::]:1793") == 0 || strcmp(s.bind_peer, "0.0.0.0:1793") == 0);
+}
+
+Test(settings, the_certificate_has_each_name_once, .timeout = 60)
+{
+    struct settings s;
+    struct settings_names names;
+    char error[256] = "";
+    cr_assert_eq(read_text(MEMBER "[rest]\n"
+                                  "names = a.example., A.example *.b.example,::1 127.0.0.1\n",
+                           &s, error, sizeof error),
+                 ERR_OK, "%s", error);
+    cr_assert_eq(settings_names(&s, &names, error, sizeof error), ERR_OK);
+    cr_expect_str_eq(names.list, "IP:127.0.0.1,DNS:a.example,DNS:*.b.example,IP:::1");
+}
+
 Test(settings, zero_hours_are_no_backups, .timeout = 60)
 {
     struct settings s;
@@ -123,8 +147,12 @@ Test(settings, bad_files_are_refused_with_a_sentence, .timeout = 60)
         MEMBER "[raft]\nelection_ms = 100\nheartbeat_ms = 90\n",
         MEMBER "[log]\nlevel = loud\n",
         "[member]\nname = m1\nclient = nowhere\npeer = 127.0.0.1:1\nadmin = 127.0.0.1:2\n",
-        "[member]\nname = m1\nclient = m1.example:1792\npeer = 127.0.0.1:1\nadmin = 127.0.0.1:2\n",
-        "[member]\nname = m1\nclient = 127.0.0.1:1792\npeer = m1.example:1\nadmin = 127.0.0.1:2\n",
+        "[member]\nname = m1\nclient = m1..example:1792\npeer = 127.0.0.1:1\nadmin = 127.0.0.1:2\n",
+        "[member]\nname = m1\nclient = 127.0.0.1:1792\npeer = 10.0.0.256:1\nadmin = 127.0.0.1:2\n",
+        MEMBER "[bind]\npeer = m1.example:1793\n",
+        MEMBER "[rest]\nnames = https://keys.example\n",
+        MEMBER "[rest]\nnames = a b c d e f g h i j k l m n o p\n",
+        MEMBER "[rest]\ncertificate = site.crt\n",
         "[member]\nname = m1\nclient = 127.0.0.1:0\npeer = 127.0.0.1:1\nadmin = 127.0.0.1:2\n",
     };
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {

@@ -296,6 +296,32 @@ Test(hsm_import, a_daemon_gets_no_client_certificate_without_the_po)
     EVP_PKEY_free(key);
 }
 
+static enum err redate(struct bytes ca)
+{
+    worker_kit_request(&kit, CORE_ISSUE, 0);
+    kit.request.number = KEEPER_SYS_CA;
+    kit.request.section[0] = buf_bytes(&blob[0]);
+    kit.request.section[5] = ca;
+    return worker_kit_answer(&kit);
+}
+
+Test(hsm_import, a_ca_is_signed_again_only_where_a_wrong_clock_dated_it)
+{
+    must_create_ca();
+    X509 *ca = parse(buf_bytes(&a[0]));
+    cr_expect_eq(X509_cmp_time(X509_get0_notBefore(ca), &(time_t){ 1 }), -1, "valid from 1970");
+    cr_expect_eq(redate(buf_bytes(&a[0])), ERR_REFUSED, "it is valid");
+    kit.wall_s += 2 * (uint64_t)LIMIT_CERT_CA_DAYS * 86400;
+    cr_expect_eq(redate(buf_bytes(&a[0])), ERR_REFUSED, "it has had its whole life");
+    uint8_t *forged = NULL;
+    ASN1_TIME_set(X509_getm_notBefore(ca), (time_t)kit.wall_s + 86400);
+    cr_assert_gt(i2d_re_X509_tbs(ca, NULL), 0);
+    const int size = i2d_X509(ca, &forged);
+    cr_expect_eq(redate(bytes_of(forged, (size_t)size)), ERR_REFUSED, "the CA has not signed this");
+    OPENSSL_free(forged);
+    X509_free(ca);
+}
+
 Test(hsm_import, ca_issues_certificates_for_their_purpose)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");

@@ -537,6 +537,24 @@ Test(keeper_login, one_jump_of_the_clock_spoiled_a_core_for_good)
     kit_drop(&w.c);
 }
 
+Test(keeper_login, after_a_jump_old_tickets_expire_and_new_ones_open)
+{
+    const uint64_t month = 30 * UINT64_C(86400);
+    struct world w;
+    uint64_t handle = 0;
+    open_world(&w, KEEPER_IDENTITY_SINGLE);
+    kit_must_policy(&w.c, &w.kr, POLICY_AUTO_ACTIVATION, 0);
+    w.c.wall_s += month;
+    restart(&w);
+    cr_assert_eq(kit_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    w.c.wall_s -= month;
+    cr_assert_eq(accept_clock(&w.c), ERR_OK);
+    cr_expect_eq(kit_open(&w.c, &w.kr, w.ticket, kit_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_assert_eq(kit_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(kit_open(&w.c, &w.kr, w.ticket, kit_spki, &handle), ERR_OK);
+    kit_drop(&w.c);
+}
+
 Test(keeper_login, a_factory_reset_forgets_the_future)
 {
     struct world w;

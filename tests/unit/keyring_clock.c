@@ -5,6 +5,8 @@
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/command.h"
+#include "keyring/store/query.h"
 #include "proto/role.h"
 #include "tests/lib/keyring_fixture.h"
 
@@ -134,4 +136,52 @@ Test(clock, leases_and_invites_of_the_future_end, .timeout = 60)
     f.sample.stamp_s = now + LIMIT_INVITE_S;
     DO(invite_spend, 1);
     SAY(ERR_TOKEN);
+}
+
+static void apply_verb(struct keyring_fixture *f, unsigned field, const void *verb)
+{
+    uint32_t version = 0;
+    buf_clear(&f->command);
+    cr_assert_eq(command_build(&f->command, &f->sample.origin, field, verb), ERR_OK);
+    cr_assert_eq(command_stamp(&f->command, f->sample.stamp_s, &version), ERR_OK);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+/* Adds a token that lasts a day; returns how many the account has then. */
+static size_t add_token(struct keyring_fixture *f, char *account, unsigned number)
+{
+    Ringkeep__AccountKeyPut put = RINGKEEP__ACCOUNT_KEY_PUT__INIT;
+    Ringkeep__AccountKey key = RINGKEEP__ACCOUNT_KEY__INIT;
+    ROW_SCOPED Ringkeep__AccountRow *row = NULL;
+    uint8_t id[32] = { (uint8_t)number };
+    key.kind = 3;
+    key.id = (ProtobufCBinaryData){ sizeof id, id };
+    key.has_end_s = 1;
+    key.end_s = f->sample.stamp_s + 86400;
+    put.name = account;
+    put.key = &key;
+    apply_verb(f, RINGKEEP__COMMAND__VERB_ACCOUNT_KEY_PUT, &put);
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    cr_assert_eq(query_account(v, account, &row), ERR_OK);
+    return row->n_keys;
+}
+
+Test(clock, a_token_that_seems_expired_is_removed_only_to_make_room, .timeout = 60)
+{
+    F;
+    static char name[] = "ci", role[] = "operator";
+    Ringkeep__AccountPut account = RINGKEEP__ACCOUNT_PUT__INIT;
+    fixture_cluster(&f, 0);
+    DO(cluster_raise, 5, 1);
+    SAY(ERR_OK);
+    account.name = name;
+    account.role = role;
+    account.create = 1;
+    apply_verb(&f, RINGKEEP__COMMAND__VERB_ACCOUNT_PUT, &account);
+    cr_expect_eq(add_token(&f, name, 1), 1);
+    f.sample.stamp_s += JUMP;
+    for (unsigned n = 2; n <= LIMIT_ACCOUNT_KEYS; n++) {
+        cr_expect_eq(add_token(&f, name, n), n);
+    }
+    cr_expect_eq(add_token(&f, name, 99), LIMIT_ACCOUNT_KEYS);
 }

@@ -82,15 +82,17 @@ static void check_key_mode(struct doctor *d)
 
 /* What helps against the end of a certificate. */
 struct remedy {
-    const char *what, *soon, *over;
+    const char *what, *soon, *over, *early;
 };
 static const struct remedy own = {
     "certificate", "run: ringkeep client renew",
-    "register this client again; if it was not so long ago, look at this machine's clock"
+    "register this client again; if it was not so long ago, look at this machine's clock",
+    "check this machine's clock; if it is right, run: ringkeep client renew"
 };
 static const struct remedy authority = {
     "CA", "a cluster's CA cannot be renewed: make a new cluster before that day, and move the keyrings there (ringkeep keyring export)",
-    "a cluster's CA cannot be renewed: make a new cluster, and move the keyrings there (ringkeep keyring export); if it was not so long ago, look at this machine's clock"
+    "a cluster's CA cannot be renewed: make a new cluster, and move the keyrings there (ringkeep keyring export); if it was not so long ago, look at this machine's clock",
+    "check this machine's clock; if it is right, replace the file by tls/ca.crt of a member"
 };
 
 static void check_dates(struct doctor *d, const struct remedy *r, const char *path, struct bytes der)
@@ -101,6 +103,10 @@ static void check_dates(struct doctor *d, const struct remedy *r, const char *pa
     const uint64_t now = clock_wall_s(clock_system());
     if (x509_cert_since_s(der, now, &since) != ERR_OK || x509_cert_remaining_s(der, now, &left) != ERR_OK) {
         doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "register this client again", "the dates in %s cannot be read", path);
+    } else if (since < 0 && now >= LIMIT_CLOCK_EARLIEST_S) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->early,
+                    "%s is dated %lld minutes ahead; Ringkeep accepts that, other programs do not",
+                    path, (long long)(1 - since / 60));
     } else if (since < 0) {
         minutes = 1 - since / 60;
         doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "set this machine's clock; if it is right, register this client again", "%s is not valid for another %lld minutes", path, minutes);

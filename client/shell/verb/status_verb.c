@@ -14,6 +14,8 @@ static const struct {
     { "self_test", "passed", "the core's self-test" },
     { "client_door", "open", "the door for clients is" },
     { "reload", "", "the last reload of the configuration" }, /* present only after a failure */
+    { "client_tls", "ok", "clients cannot connect" },
+    { "client_logins", "ok", "clients cannot log in" },
 };
 
 /* Of each member's row. */

@@ -1,0 +1,119 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A cluster is made, and later runs, under a wrong clock. Once the clock is right and the commands
+# of docs/admin.md are given, clients work and nothing is lost; until then `status --check` fails.
+# The clock is wrong only in this script's mount namespace, by its own /etc/ld.so.preload.
+if [ -z "${OWN_MOUNTS:-}" ]; then
+    if [ "$(id -u)" -ne 0 ] || ! unshare -m true 2>/dev/null || [[ ${RINGKEEP_TEST_BUILD:-} == */asan ]]; then
+        echo "skip wrong_clock: needs root and a mount namespace, and a build without ASan"
+        exit 0
+    fi
+    OWN_MOUNTS=1 exec unshare -m --propagation private bash "$0" "$@"
+fi
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+chmod 711 "$DIR"
+mkdir -m 755 "$DIR/etc" "$DIR/etc.work"
+cat >"$DIR/skew.c" <<'EOF'
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <time.h>
+#include <unistd.h>
+static const volatile long *skew;
+static int (*real)(clockid_t, struct timespec *);
+__attribute__((constructor)) static void begin(void)
+{
+    const int fd = open("/etc/skew", O_RDONLY);
+    skew = mmap(NULL, sizeof *skew, PROT_READ, MAP_SHARED, fd, 0);
+    close(fd);
+    *(void **)&real = dlsym(RTLD_NEXT, "clock_gettime");
+}
+int clock_gettime(clockid_t id, struct timespec *t)
+{
+    if (real == NULL) begin();
+    const int rc = real(id, t);
+    if (id == CLOCK_REALTIME) t->tv_sec += *skew;
+    return rc;
+}
+time_t time(time_t *out)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_REALTIME, &t);
+    return out != NULL ? (*out = t.tv_sec) : t.tv_sec;
+}
+EOF
+gcc -shared -fPIC -o "$DIR/etc/skew.so" "$DIR/skew.c" -ldl || exit 1
+head -c 8 /dev/zero >"$DIR/etc/skew"
+echo /etc/skew.so >"$DIR/etc/ld.so.preload"
+chmod 644 "$DIR"/etc/*
+if ! mount -t overlay overlay -o "lowerdir=/etc,upperdir=$DIR/etc,workdir=$DIR/etc.work" /etc; then
+    skip wrong_clock "no overlay file system"
+    e2e_finish
+fi
+trap 'code=$?; umount -l /etc; (exit "$code"); e2e_end' EXIT
+days() { python3 -c 'import struct, sys; open("/etc/skew", "r+b").write(struct.pack("l", int(sys.argv[1]) * 86400))' "$1"; }
+signs() { client sign demo k --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
+officer() { admin m1 "$@" --co-pin-file "$(pin co)"; }
+remedy() { admin m1 hsm clock --so-pin-file "$(pin so-m1)" && officer cluster clock; }
+# As an older client or curl judges it: with all dates.
+chain_holds() { openssl verify -CAfile "$DIR/m1/tls/ca.crt" "$DIR/m1/tls/server.crt" "$@"; }
+healthy() { admin m1 status --check; }
+
+# -- made while the clock was ahead ---------------------------------------------------------------
+days 30
+MEMBERS=1 WORKERS=1 t "a cluster is made 30 days ahead" up
+t "with a key" make_key k
+stop_member m1 && days 0 && start_member m1
+wait_ok 30 "m1" member_is m1 sealed
+t "status --check names the server certificate" refused_text 8 'clients cannot connect: the server certificate is not valid yet' healthy
+t "it is authorized" officer cluster authorize
+t "the server certificate is issued again, and the CA is valid" wait_ok 20 "a valid chain" chain_holds
+t "status --check still fails, for the core's time" refused_text 8 'clients cannot log in: .*ringkeep hsm clock' healthy
+t "the documented remedy" remedy
+t "a client with a certificate from the future signs" wait_ok 20 "a signature" signs
+t "status --check passes" wait_ok 20 "health" healthy
+advised() { client client doctor | grep -A1 'client.crt is dated .* Ringkeep accepts that' | grep 'client renew'; }
+t "doctor advises a renewal" advised
+t "the client renews it" client client renew
+t "to one that every program accepts" chain_holds "$DIR/client/client.crt"
+
+# -- a jump while it runs -------------------------------------------------------------------------
+t "the keyring is deleted" officer keyring delete demo delete
+days 400
+t "the clock jumps past its grace period; the certificate follows" wait_ok 20 "a valid chain" chain_holds
+sleep 4 # deleted keyrings are looked at every three seconds
+days 0
+t "the clock is corrected; the certificate follows" wait_ok 20 "a valid chain" chain_holds
+t "the remedy again" remedy
+t "the keyring was not destroyed" officer keyring undelete demo
+t "and its key signs" wait_ok 20 "a signature" signs
+
+# -- made while the clock was far behind ----------------------------------------------------------
+if [ -n "${FULL:-}" ]; then
+    stop_member m1 && rm -rf "$DIR"/{m1,client,made,secrets}
+    days -7300
+    MEMBERS=1 WORKERS=1 t "a cluster is made 20 years behind" up
+    t "with a key" make_key k
+    days 0
+    t "its CA and its client's certificate hold" wait_ok 20 "a valid chain" chain_holds "$DIR/client/client.crt"
+    t "the client signs" wait_ok 20 "a signature" signs
+fi
+
+# -- a released cluster whose CA is not valid yet -------------------------------------------------
+stop_member m1 && rm -rf "$DIR"/{m1,client,made,secrets}
+tar -C "$DIR" -xJf "$here/tests/vectors/release-29fdcc0/data.tar.xz" && chmod 711 "$DIR"
+chown -R ringkeep: "$DIR"/m1/{store,raft,tls} && chown -R ringkeep-core: "$DIR/m1/core"
+made_s=$(date -d "$(openssl x509 -noout -startdate -in "$DIR/client/ca.crt" | cut -d= -f2)" +%s)
+days 0 && days $(((made_s - $(date +%s)) / 86400 - 10))
+BIN=$BUILD start_member m1
+wait_ok 30 "m1" member_is m1 sealed
+t "status --check names the CA" refused_text 8 'the CA certificate is not valid yet' healthy
+t "it is authorized" officer cluster authorize
+t "the CA is signed again" wait_ok 20 "a valid chain" chain_holds
+t "the remedy once more" remedy
+t "its client works with the old files" wait_ok 20 "a login" client key list demo --pin-file "$(pin demo)"
+t "a client is registered" admin m1 client register later --out "$DIR/later" --po-pin-file "$(pin po)"
+t "it gets a valid CA" openssl verify -CAfile "$DIR/later/ca.crt" "$DIR/later/client.crt"
+e2e_finish
