@@ -284,7 +284,10 @@ install: programs
 	install -m 644 deploy/package/ringkeep.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep.conf
 	$(BUILD)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
 	$(BUILD)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
-	install -m 644 docs/*.md CHANGELOG.md $(DESTDIR)$(DOCS)
+	deploy/package/install-docs.sh $(DESTDIR)$(DOCS)
+	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
+	install -m 644 $(RAFT)/usr/share/doc/libraft-dev/copyright $(DESTDIR)$(DOCS)/licenses/libraft
+	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)
 	install -m 755 examples/rest.sh examples/rest.py $(DESTDIR)$(DOCS)/examples
 	cp -r examples/ansible $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(DOCS)/examples/rsyslog

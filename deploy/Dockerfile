@@ -33,6 +33,7 @@ RUN apt-get update -qq \
  && ln -s /var/lib/ringkeep/ctl/admin.sock /run/ringkeep/admin.sock
 COPY --from=build /out/usr/libexec/ringkeep /usr/libexec/ringkeep
 COPY --from=build /out/usr/bin/ringkeep /usr/bin/ringkeep
+COPY --from=build /out/usr/share/doc/ringkeep/NOTICE /out/usr/share/doc/ringkeep/licenses /usr/share/doc/ringkeep/licenses/
 COPY deploy/compose/container.sh /usr/libexec/ringkeep/container
 # Known cores of a `ringkeep` that is run in here; the rest is read-only.
 ENV HOME=/tmp

@@ -22,6 +22,20 @@ is_there() {
 t "everything is where it should be" is_there
 no_place() { ! grep -r "$root" "$root/usr/lib/pkgconfig" "$root/usr/share" && ! grep -rn '@PREFIX@\|@MODULES@\|@VERSION@' "$root/usr/lib/pkgconfig" "$root/usr/share"; }
 t "no file names the staging folder" no_place
+docs=$root/usr/share/doc/ringkeep
+t "the installed pages have no dead link" "$here/tests/lint/links.py" "$docs"
+all_pages() { (cd "$here/docs" && find . -type f) | while read -r page; do [ -s "$docs/$page" ] || exit 1; done; }
+t "every page is installed, in its subdirectory" all_pages
+finds_dead_link() {
+    cp -r "$docs" "$DIR/pages" && echo '[a](../gone.md) [b](#no-such-heading)' >>"$DIR/pages/CHANGELOG.md" &&
+        is "$("$here/tests/lint/links.py" "$DIR/pages" | grep -c 'dead link')" 2
+}
+t "the link checker finds dead links" finds_dead_link
+licences() {
+    cmp "$here/NOTICE" "$docs/NOTICE" && grep -q 'linking exception' "$docs/licenses/libraft" &&
+        { [ ! -e "$root/usr/libexec/ringkeep/libcrypto_mb.so.11" ] || grep -q Intel "$docs/licenses/crypto-mb"; }
+}
+t "NOTICE and the licences of the bundled libraries are installed" licences
 
 export PKG_CONFIG_PATH=$root/usr/lib/pkgconfig PKG_CONFIG_SYSROOT_DIR=$root
 flags() { pkg-config --cflags --libs ringkeep; }

@@ -3,15 +3,17 @@
 """Each file of this project that a page, a comment or a script names is there, and so is each part of a page that
 another one links to."""
 import fnmatch
-import os
 import re
 import subprocess
 import sys
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+from links import dead_links  # noqa: E402
 
 FILES = subprocess.run(["git", "ls-files"], check=True, capture_output=True, text=True).stdout.split()
 FOLDERS = sorted({name.split("/")[0] for name in FILES if "/" in name})
 NAMED = re.compile(r"(?<![\w/.$}{~-])(?:" + "|".join(map(re.escape, FOLDERS)) + r")/[\w./*-]*\.(?:c|h|def|md|mk|proto|py|sh|txt)\b(?!\.)")
-LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 
 
 def read(name: str) -> str:
@@ -19,19 +21,9 @@ def read(name: str) -> str:
         return f.read()
 
 
-def anchors(text: str) -> set[str]:
-    """The names that a page's headings get: small letters, digits and hyphens."""
-    heads = re.findall(r"^#+ +(.*?) *$", text, re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", head.lower()).replace(" ", "-") for head in heads}
-
-
 def missing(name: str, text: str) -> list[str]:
     wrong = [p for p in NAMED.findall(text) if not fnmatch.filter(FILES, p)]
-    for path, part in LINK.findall(text) if name.endswith(".md") else []:
-        target = os.path.normpath(os.path.join(os.path.dirname(name), path)) if path else name
-        if not os.path.exists(target) or (part and part not in anchors(read(target))):
-            wrong.append(f"{path}#{part}" if part else path)
-    return wrong
+    return wrong + (dead_links(Path(name), Path(".")) if name.endswith(".md") else [])
 
 
 def main() -> int:
