@@ -378,6 +378,20 @@ static enum err attempt_login(struct client_call *call, void *arg)
     return e == ERR_IDENTITY ? exchange_password(call, arg) : e;
 }
 
+static enum err attempt_probe(struct client_call *call, void *arg)
+{
+    const struct attempt *a = arg;
+    CLIENT_CHALLENGE_SCOPED ch = { 0 };
+    return client_login_challenge(call, a->keyring_id, true, &ch);
+}
+
+enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    struct attempt a = { .keyring_id = keyring_id };
+    struct client_request r = { .attempt = attempt_probe, .arg = &a };
+    return client_call_run(client_route(c, keyring_id), &r);
+}
+
 /* A change whose answer was lost may have happened: then the old password is
  * wrong, and the new one tells. */
 static enum err attempt_change(struct client_call *call, void *arg)

@@ -24,6 +24,9 @@ enum err client_login_challenge(struct client_call *call,
                                 bool login,
                                 struct client_challenge *out) MUST_USE;
 
+/* Does every step of a login that needs no password: reads the pins, gets a challenge, and checks
+ * that the cluster's login key is trusted. Counts no attempt and saves nothing. */
+enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]) MUST_USE;
 /* A new password is the text of what was given (proto/password.h). ERR_PIN_LENGTH; ERR_REFUSED:
  * something in it cannot be seen. */
 struct client_new_password {

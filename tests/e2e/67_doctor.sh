@@ -57,7 +57,9 @@ echo nothing >"$sick/client.crt"
 t "a certificate that is none" says 2 'is no certificate'
 fresh
 rm "$sick/login.state"
-t "pins that are lost are a warning" warns '^warn .*login.state is not there'
+t "lost pins are named" says 2 '^warn .*login.state is not there'
+t "and fail the check" says 2 'programs cannot log in'
+t "because no program can log in" refused_text 2 'login.state' "$BUILD/ringkeep" --config "$sick/ringkeep.conf" key list demo --pin-file "$(pin demo)"
 fresh
 sed -i 's/^id = ..../id = 0000/' "$sick/ringkeep.conf"
 t "a member of another cluster" says 4 'another cluster'

@@ -18,12 +18,16 @@
 #include "base/syserr.h"
 #include "client/link/pins.h"
 #include "client/link/internal.h"
+#include "client/login.h"
 #include "proto/role.h"
 
 #define DAY_S INT64_C(86400)
 #define SOON_S (30 * DAY_S)
 
 #define REGISTER_ADVICE "correct the file, or register this client: ringkeep client register NAME --out DIR"
+#define REGISTER_AGAIN_ADVICE                                                                      \
+    "register this client again, at a member: ringkeep client revoke NAME; ringkeep client "       \
+    "register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the files in DIR"
 
 static const char *const grades[] = { [DOCTOR_OK] = "ok", [DOCTOR_WARN] = "warn", [DOCTOR_FAIL] = "FAIL" };
 
@@ -148,7 +152,7 @@ static void check_pins(struct doctor *d)
     struct envelope_pinned pins;
     const enum err e = client_pins_load(d->config.state, &pins);
     if (e == ERR_NOTFOUND) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, "login key", "copy login.state from the registration: without it the first login believes two members", "%s is not there", d->config.state);
+        doctor_find(d, DOCTOR_WARN, ERR_OK, "login key", "copy login.state from the registration", "%s is not there", d->config.state);
     } else if (e != ERR_OK) {
         doctor_find(d, DOCTOR_FAIL, e, "login key", "copy login.state from the registration; it must be writable by its owner alone", "%s: %s", d->config.state, syserr_text(e));
     }
@@ -207,17 +211,36 @@ static void check_slot(struct doctor *d, struct ringkeep_client *c, const struct
     }
 }
 
+/* Members may answer and list keyrings while no login works, for example after a restore. */
+static void check_login(struct doctor *d, struct ringkeep_client *c,
+                        const struct ringkeep_slot *slot)
+{
+    const enum err e = client_login_probe(c, slot->keyring_id);
+    const char *why = ringkeep_last_text();
+    if (e == ERR_OK) {
+        doctor_find(d, DOCTOR_OK, ERR_OK, "login", "", "the cluster's login key is trusted");
+        return;
+    }
+    const char *advice = e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE
+                                                              : "see the members above";
+    doctor_find(d, DOCTOR_FAIL, e, "login", advice, "programs cannot log in: %s",
+                why[0] != '\0' ? why : err_text(e));
+}
+
 /* cut: there are more than are in the list. */
 static void check_slots_of_one(struct doctor *d, struct ringkeep_client *c, const struct ringkeep_slot *slots, size_t count, bool cut)
 {
-    bool any = cut;
+    bool any = false;
     for (size_t i = 0; i < count; i++) {
         if (slots[i].slot / LIMIT_CLUSTER_SLOTS == d->cluster) {
+            if (!any) {
+                check_login(d, c, &slots[i]); /* one login key serves all keyrings of a cluster */
+            }
             check_slot(d, c, &slots[i]);
             any = true;
         }
     }
-    if (!any && d->served[d->cluster]) {
+    if (!any && !cut && d->served[d->cluster]) {
         doctor_find(d, DOCTOR_FAIL, ERR_NOTFOUND, "keyrings", "have one assigned, at a member: ringkeep keyring assign KEYRING CLIENT", "none is assigned to this client");
     }
 }
