@@ -170,43 +170,65 @@ def queries(groups):
 
 # -- MIB -------------------------------------------------------------------------------------
 
-TYPES = {"GAUGE": "CounterBasedGauge64", "COUNTER": "Counter64", "BALANCE": "Integer32"}
+TYPES = {"GAUGE": "RingkeepGauge64", "COUNTER": "Counter64", "BALANCE": "Integer32"}
 MIB_HEAD = """RINGKEEP-MIB DEFINITIONS ::= BEGIN
 
 -- SPDX-License-Identifier: Apache-2.0
 -- Made {made}.
+-- Debian ships net-snmp without the IETF modules. So this module imports only what every MIB
+-- parser has built in, spells out its own root, and defines its own textual conventions.
 
 IMPORTS
-    MODULE-IDENTITY, OBJECT-TYPE, NOTIFICATION-TYPE, Counter64, Integer32, enterprises FROM SNMPv2-SMI
-    DisplayString, TruthValue FROM SNMPv2-TC
-    CounterBasedGauge64 FROM HCNUM-TC
+    MODULE-IDENTITY, OBJECT-TYPE, NOTIFICATION-TYPE, Counter64, Integer32 FROM SNMPv2-SMI
+    TEXTUAL-CONVENTION FROM SNMPv2-TC
     MODULE-COMPLIANCE, OBJECT-GROUP, NOTIFICATION-GROUP FROM SNMPv2-CONF;
 
 ringkeepMIB MODULE-IDENTITY
-    LAST-UPDATED "202612210000Z"
+    LAST-UPDATED "202612280000Z"
     ORGANIZATION "Ringkeep"
     CONTACT-INFO "see README.md of Ringkeep"
     DESCRIPTION "What can be watched of a member of a Ringkeep cluster. It lies below the playpen of net-snmp,
         since the project has no number of its own."
+    REVISION "202612280000Z"
+    DESCRIPTION "Rename the subtree of objects to ringkeepMIBObjects, define the textual conventions here,
+        and add objects about backups. No object identifier changes."
     REVISION "202612210000Z"
     DESCRIPTION "The first one."
-    ::= {{ enterprises 8072 9999 9999 1792 }}
+    ::= {{ iso org(3) dod(6) internet(1) private(4) enterprises(1) netSnmp(8072)
+          netSnmpExperimental(9999) netSnmpPlaypen(9999) 1792 }}
+
+RingkeepText ::= TEXTUAL-CONVENTION
+    DISPLAY-HINT "255a"
+    STATUS current
+    DESCRIPTION "Printable text, encoded like DisplayString."
+    SYNTAX OCTET STRING (SIZE (0..255))
+
+RingkeepBoolean ::= TEXTUAL-CONVENTION
+    STATUS current
+    DESCRIPTION "A boolean, encoded like TruthValue."
+    SYNTAX INTEGER {{ true(1), false(2) }}
+
+RingkeepGauge64 ::= TEXTUAL-CONVENTION
+    DISPLAY-HINT "d"
+    STATUS current
+    DESCRIPTION "A 64-bit value that may rise and fall, encoded like CounterBasedGauge64."
+    SYNTAX Counter64
 
 ringkeepNotifications OBJECT IDENTIFIER ::= {{ ringkeepMIB 0 }}
-ringkeepObjects       OBJECT IDENTIFIER ::= {{ ringkeepMIB 1 }}
+ringkeepMIBObjects    OBJECT IDENTIFIER ::= {{ ringkeepMIB 1 }}
 ringkeepConformance   OBJECT IDENTIFIER ::= {{ ringkeepMIB 2 }}
-ringkeepValues        OBJECT IDENTIFIER ::= {{ ringkeepObjects 1 }}
+ringkeepValues        OBJECT IDENTIFIER ::= {{ ringkeepMIBObjects 1 }}
 """
 TABLES = [  # name, its number, index, columns: name, type, description
     ("Member", 2, "The members of the cluster, as this one sees them.", [
-        ("Name", "DisplayString (SIZE (1..64))", "Name of the member."),
-        ("Alive", "TruthValue", "Whether this member hears that one."),
-        ("AppliedIndex", "CounterBasedGauge64", "Newest entry that it had when it was last heard.")]),
+        ("Name", "RingkeepText (SIZE (1..64))", "Name of the member."),
+        ("Alive", "RingkeepBoolean", "Whether this member hears that one."),
+        ("AppliedIndex", "RingkeepGauge64", "Newest entry that it had when it was last heard.")]),
     ("Alert", 3, "What may be wrong. docs/watching.md says what to do about each.", [
-        ("Name", "DisplayString (SIZE (1..64))", "Name of the alert."),
-        ("Severity", "DisplayString", "critical: somebody has to act at once; warning: soon."),
-        ("Text", "DisplayString", "What is wrong while it is raised."),
-        ("Raised", "TruthValue", "Whether it is so now.")]),
+        ("Name", "RingkeepText (SIZE (1..64))", "Name of the alert."),
+        ("Severity", "RingkeepText", "critical: somebody has to act at once; warning: soon."),
+        ("Text", "RingkeepText", "What is wrong while it is raised."),
+        ("Raised", "RingkeepBoolean", "Whether it is so now.")]),
 ]
 
 
@@ -222,7 +244,7 @@ def object_type(name, syntax, access, text, place, more=""):
 
 def mib_table(word, number, text, columns):
     name = f"ringkeep{word}"
-    yield object_type(f"{name}Table", f"SEQUENCE OF Ringkeep{word}Entry", "not-accessible", text, f"ringkeepObjects {number}")
+    yield object_type(f"{name}Table", f"SEQUENCE OF Ringkeep{word}Entry", "not-accessible", text, f"ringkeepMIBObjects {number}")
     entry = f"Ringkeep{word}Entry"
     yield object_type(f"{name}Entry", entry, "not-accessible", "One row.", f"{name}Table 1", f"    INDEX {{ {name}Name }}\n")
     fields = ",\n".join(f"    {name}{column} {syntax.split(' (')[0]}" for column, syntax, _ in columns)

@@ -13,4 +13,11 @@ t "the alert rules are well formed" promtool check rules deploy/watch/alerts.yml
 t "each alert comes when it should" promtool test rules deploy/watch/alerts_test.yml
 dashboard() { deploy/watch/make.py --queries >"$queries" && promtool check rules "$queries"; }
 t "the dashboard's queries are well formed" dashboard
+ietf=(/usr/lib/erlang/lib/snmp-*/mibs) # Debian's only free copy of SNMPv2-SMI, -TC and -CONF
+valid_mib() { ! SMIPATH=${ietf[0]} smilint -c /dev/null -l 6 -i namelength-32 deploy/watch/RINGKEEP-MIB.txt 2>&1 | grep .; }
+if command -v smilint >/dev/null && [ -d "${ietf[0]}" ]; then
+    t "smilint has no error and no warning for the MIB" valid_mib
+else
+    skip "smilint" "it needs smitools and erlang-snmp: deploy/install.sh test"
+fi
 e2e_finish

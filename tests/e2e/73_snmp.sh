@@ -6,7 +6,8 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 [ -x "$BUILD/ringkeep-snmp" ] || { skip "snmp" "ringkeep-snmp is not built: deploy/install.sh test"; e2e_finish; }
 SNMP=$((9411 + BASE)) TRAPS=$((9412 + BASE)) HTTP=http://127.0.0.1:$((9410 + BASE))/metrics
-export SNMP_PERSISTENT_DIR=$DIR/snmp SNMPCONFPATH=$DIR/snmp MIBDIRS=$DIR/mibs MIBS=RINGKEEP-MIB
+export SNMP_PERSISTENT_DIR=$DIR/snmp SNMPCONFPATH=$DIR/snmp MIBDIRS=$DIR/mibs
+unset MIBS
 mkdir -p "$DIR/m1" "$DIR/snmp" "$DIR/mibs"
 (umask 077 && openssl rand -hex 16 >"$DIR/snmp/word")
 word=$(cat "$DIR/snmp/word")
@@ -18,29 +19,9 @@ end() {
 }
 trap end EXIT
 
-# Debian has none of the modules that every MIB builds on, so the tree's roots and two types stand here.
+# As on plain Debian: no IETF module is there, and snmp.conf loads none.
 cp "$here/deploy/watch/RINGKEEP-MIB.txt" "$DIR/mibs"
-cat >"$DIR/mibs/SNMPv2-SMI.txt" <<EOF
-SNMPv2-SMI DEFINITIONS ::= BEGIN
-org OBJECT IDENTIFIER ::= { iso 3 }
-dod OBJECT IDENTIFIER ::= { org 6 }
-internet OBJECT IDENTIFIER ::= { dod 1 }
-private OBJECT IDENTIFIER ::= { internet 4 }
-enterprises OBJECT IDENTIFIER ::= { private 1 }
-END
-EOF
-cat >"$DIR/mibs/SNMPv2-TC.txt" <<EOF
-SNMPv2-TC DEFINITIONS ::= BEGIN
-DisplayString ::= TEXTUAL-CONVENTION DISPLAY-HINT "255a" STATUS current DESCRIPTION "" SYNTAX OCTET STRING (SIZE (0..255))
-TruthValue ::= TEXTUAL-CONVENTION STATUS current DESCRIPTION "" SYNTAX INTEGER { true(1), false(2) }
-END
-EOF
-cat >"$DIR/mibs/HCNUM-TC.txt" <<EOF
-HCNUM-TC DEFINITIONS ::= BEGIN
-CounterBasedGauge64 ::= TEXTUAL-CONVENTION STATUS current DESCRIPTION "" SYNTAX Counter64
-END
-EOF
-printf 'SNMPv2-CONF DEFINITIONS ::= BEGIN\nEND\n' >"$DIR/mibs/SNMPv2-CONF.txt"
+echo 'mibs :' >"$DIR/snmp/snmp.conf"
 
 cat >"$DIR/snmp/snmpd.conf" <<EOF
 agentaddress udp:127.0.0.1:$SNMP
@@ -67,14 +48,14 @@ watch_on() {
     stop_member m1 && up # which authorizes it, too
 }
 t "m1 is watched" watch_on
-snmptrapd -f -Lf "$DIR/snmp/traps" -C -c "$DIR/snmp/snmptrapd.conf" "udp:127.0.0.1:$TRAPS" &
+snmptrapd -m RINGKEEP-MIB -f -Lf "$DIR/snmp/traps" -C -c "$DIR/snmp/snmptrapd.conf" "udp:127.0.0.1:$TRAPS" &
 pids+=($!)
-snmpd -f -Lf "$DIR/snmp/snmpd.log" -C -c "$DIR/snmp/snmpd.conf" &
+snmpd -m '' -f -Lf "$DIR/snmp/snmpd.log" -C -c "$DIR/snmp/snmpd.conf" &
 pids+=($!)
 "${as[@]}" "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/agentx" --every 1 2>"$DIR/snmp/agent.log" &
 pids+=($!)
 
-walk() { snmpwalk "${user[@]}" -t 5 "127.0.0.1:$SNMP" "${1:-ringkeepMIB}"; }
+walk() { snmpwalk "${user[@]}" -t 5 "127.0.0.1:$SNMP" "RINGKEEP-MIB::${1:-ringkeepMIB}"; }
 has() { walk "$1" | tee "$DIR/walk" | grep -qE -- "$2"; }
 t "the member is ready" wait_ok 60 "the agent" has ringkeepReady '^RINGKEEP-MIB::ringkeepReady.0 = Counter64: 1$'
 whole() { # but for backups, of which there is none
@@ -86,9 +67,16 @@ whole() { # but for backups, of which there is none
     ! grep -E 'Wrong Type|No Such' "$DIR/walk"
 }
 t "each object of the MIB is there, of its type" whole
+documented() { # the line of the docs, with this test's password and port
+    local line
+    read -ra line < <(grep -rh '^snmpwalk ' "$here/docs" | sed "s/PASSWORD/$word/g; s/localhost/127.0.0.1:$SNMP/")
+    "${line[@]}" >"$DIR/walk" 2>"$DIR/complaints" && grep '^RINGKEEP-MIB::ringkeepObjects.0 = ' "$DIR/walk" &&
+        ! grep -i 'mib\|module' "$DIR/complaints"
+}
+t "the documented snmpwalk resolves every name without a complaint" documented
 t "members are told by name" has ringkeepMemberTable 'ringkeepMemberAlive."m1" = INTEGER: true\(1\)'
 t "alerts are told by name" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: false\(2\)'
-no_password() { ! snmpwalk -v3 -u watcher -l noAuthNoPriv -t 2 -r 1 "127.0.0.1:$SNMP" ringkeepMIB && ! snmpwalk -v2c -c public -t 2 -r 1 "127.0.0.1:$SNMP" ringkeepMIB; }
+no_password() { ! snmpwalk -v3 -u watcher -l noAuthNoPriv -t 2 -r 1 "127.0.0.1:$SNMP" RINGKEEP-MIB::ringkeepMIB && ! snmpwalk -v2c -c public -t 2 -r 1 "127.0.0.1:$SNMP" RINGKEEP-MIB::ringkeepMIB; }
 t "who does not prove who he is gets nothing" no_password
 
 kill_worker() { kill -KILL "$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)"; }
