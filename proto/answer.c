@@ -76,11 +76,13 @@ static void take_meaning(const char *meaning, size_t size, struct answer_name *o
 bool answer_next(const char **list, struct answer_name *out)
 {
     const char *word = *list + strspn(*list, " ");
+    const bool needed = *word == '!';
+    word += needed ? 1 : 0;
     const size_t size = strcspn(word, " "), name = strcspn(word, " =");
     if (size == 0 || name >= sizeof out->name) {
         return false;
     }
-    *out = (struct answer_name){ .text = "" };
+    *out = (struct answer_name){ .text = "", .needed = needed };
     memcpy(out->name, word, name);
     const size_t skip = name < size ? name + 1 : 0;
     take_meaning(word + skip, size - skip, out);

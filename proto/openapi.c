@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/answer.h"
-
+#include "proto/envelope.h"
 
 /* -- types ----------------------------------------------------------------------------------- */
 
@@ -146,6 +146,10 @@ static json_t *of_body(const struct answer_verb *v)
                                0, "properties", "required");
     each_argument(v, schema, add_property);
     add_logins(schema, v->logins);
+    struct answer_name dry_run; /* which needs no password */
+    if (v->logins[0] != '\0' && !answer_takes(v, "dry_run", &dry_run)) {
+        (void)json_array_append_new(json_object_get(schema, "required"), json_string("logins"));
+    }
     if (json_array_size(json_object_get(schema, "required")) == 0) {
         (void)json_object_del(schema, "required"); /* it may not be empty */
     }
@@ -195,6 +199,15 @@ static json_t *of_object(const char *description, const char *const names[], con
 #define OBJECT(description, names, types) \
     of_object(description, names, types, sizeof(types) / sizeof((types)[0]))
 
+/* Fixes the size of a hexadecimal property. */
+static json_t *with_size(json_t *object, const char *name, size_t bytes)
+{
+    json_t *property = json_object_get(json_object_get(object, "properties"), name);
+    (void)json_object_set_new(property, "minLength", json_integer((json_int_t)(2 * bytes)));
+    (void)json_object_set_new(property, "maxLength", json_integer((json_int_t)(2 * bytes)));
+    return object;
+}
+
 static json_t *schemas(void)
 {
     static const char *const login[] = { "purpose", "challenge", "envelope" },
@@ -207,9 +220,11 @@ static json_t *schemas(void)
                                   keyring_types[] = { ANSWER_TEXT, ANSWER_HEX },
                                   verdict_types[] = { ANSWER_NUMBER, ANSWER_NUMBER, ANSWER_NUMBER, ANSWER_FLAG, ANSWER_TEXT },
                                   failure_types[] = { ANSWER_FLAG, ANSWER_TEXT, ANSWER_NUMBER, ANSWER_TEXT };
+    json_t *sealed =
+        OBJECT("a password, sealed to the core that gave the challenge", login, login_types);
     return json_pack("{s:{s:[o,o]}, s:o, s:o, s:o, s:{s:s, s:s, s:o}}",
                      "Login", "anyOf",
-                     OBJECT("a password, sealed to the core that gave the challenge", login, login_types),
+                     with_size(with_size(sealed, "challenge", ID_SIZE), "envelope", ENVELOPE_PIN),
                      OBJECT("what 'ringkeep po lend' or 'co lend' gave instead of a password", lent, lent_types),
                      "NewKeyring", OBJECT("a keyring to make; the id is 16 random bytes", keyring, keyring_types),
                      "Verdict", OBJECT("a change of a policy, as the core judges it", verdict, verdict_types),
@@ -223,7 +238,8 @@ static json_t *components(void)
                      "responses", "Failure", "description", "refused, or not possible", "content",
                      "application/json", "schema", of_reference("Failure"), "securitySchemes",
                      "token", "type", "http", "scheme", "bearer", "description",
-                     "a token of an account; a client certificate of an account does instead");
+                     "a token of an account. An account's TLS client certificate works instead, "
+                     "which OpenAPI 3.0 cannot express");
 }
 
 json_t *openapi_document(void)
@@ -236,7 +252,7 @@ json_t *openapi_document(void)
         replace(path, ' ', '/');
         (void)json_object_set_new(paths, path, of_verb(&v));
     }
-    return json_pack("{s:s, s:{s:s, s:s, s:s, s:{s:s}}, s:[{s:s}], s:[{s:[]}, {}], s:o, s:o}",
+    return json_pack("{s:s, s:{s:s, s:s, s:s, s:{s:s}}, s:[{s:s}], s:[{s:[]}], s:o, s:o}",
                      "openapi", "3.0.3", "info", "title", "Ringkeep", "version", "1", "description",
                      "What administrators of a cluster can do, a path for each verb of the command line.",
                      "license", "name", "Apache-2.0", "servers", "url", OPENAPI_ROOT, "security",

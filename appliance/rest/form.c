@@ -148,6 +148,22 @@ static enum err add_keyrings(struct form *f, const char *name, const json_t *val
                  : wrong(f, "'%.64s' must be a list of objects with label and id", name);
 }
 
+/* Handlers read numbers as text, which earlier releases also demanded of the request. */
+static enum err add_number(struct form *f, const char *name, const json_t *value)
+{
+    char digits[24];
+    if (json_is_string(value)) {
+        return add_text(f, name, json_string_value(value));
+    }
+    const size_t size = (size_t)snprintf(digits, sizeof digits, "%lld", json_integer_value(value));
+    uint8_t *at = take_room(f, size + 1);
+    if (!json_is_integer(value) || json_integer_value(value) < 0 || at == NULL) {
+        return wrong(f, "'%.64s' must be a whole number, 0 or more", name);
+    }
+    memcpy(at, digits, size + 1);
+    return add_text(f, name, (const char *)at);
+}
+
 static enum err add_value(struct form *f, const char *name, const json_t *value, enum answer_type type)
 {
     const char *text = json_string_value(value);
@@ -160,10 +176,10 @@ static enum err add_value(struct form *f, const char *name, const json_t *value,
         case ANSWER_HEX: return add_hex(f, name, text);
         case ANSWER_POLICIES: return add_policies(f, name, value);
         case ANSWER_KEYRINGS: return add_keyrings(f, name, value);
-        case ANSWER_TEXT:
         case ANSWER_NUMBER:
         case ANSWER_TIME:
-        case ANSWER_EITHER:
+        case ANSWER_EITHER: return add_number(f, name, value);
+        case ANSWER_TEXT:
         case ANSWER_STEPS:
         case ANSWER_VALUES:
         case ANSWER_VERDICTS:
@@ -238,9 +254,9 @@ static enum err unknown(struct form *f, const char *name)
 
 static enum err check_needed(struct form *f)
 {
-    const char *list = f->verb->arguments;
+    const char *list = f->verb->arguments, *takes = f->verb->takes;
     struct answer_name n;
-    while (answer_argument(&list, &n) == ERR_OK) {
+    while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
         bool has = !n.needed;
         for (size_t i = 0; i < f->request.n_arguments && !has; i++) {
             has = strcmp(f->argument[i].name, n.name) == 0;

@@ -73,4 +73,10 @@ fi
 
 wait "$bad" || e2e_failed=1
 cat "$DIR/bad"
+if python3 -c 'import jsonschema' 2>/dev/null; then
+    t "requests generated from the OpenAPI document are understood" \
+        python3 "$here/tests/e2e/openapi.py" "$PORT" "$DIR/client/ca.crt" "$(cat "$DIR/rita.token")"
+else
+    skip "requests generated from the OpenAPI document" "it needs python3-jsonschema"
+fi
 e2e_finish

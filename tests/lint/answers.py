@@ -30,7 +30,7 @@ for verb, logins, _, _, _, does, takes, gives, _ in rows:
 
 names, meanings = set(), set()
 for *_, takes, gives, of_rows in rows:
-    for word in f"{takes} {gives} {of_rows}".split():
+    for word in f"{takes} {gives} {of_rows}".replace("!", "").split():
         meanings.add(word.split("=")[-1])
     names |= {word.split("=")[0] for word in f"{gives} {of_rows}".split()}
 known = [f[0] for f in fields]
