@@ -316,6 +316,13 @@
 #define LIMIT_SMK_NAME 64u        /* bytes in a slot's name */
 #define LIMIT_HOUSE_S 604800u     /* a keyring for another cluster is sealed and taken there in a week */
 #define LIMIT_BACKUPS 1024u       /* files in a member's folder of backups that are looked at */
+#define LIMIT_BACKUPS_ROTATED 4096u /* scheduled backups that one round of retention compares */
+#define LIMIT_BACKUP_JOBS 64u     /* finished jobs whose result a member remembers */
+#define LIMIT_BACKUP_SKEW_S 300u  /* a larger step is a clock jump; a later date is in the future */
+#define LIMIT_BACKUP_RETRY_S 600u /* between two attempts of the schedule */
+#define LIMIT_BACKUP_LATE_S 3600u /* a scheduled backup that is this late counts as failed */
+#define LIMIT_BACKUP_ANNOUNCE_MS 30000u /* between attempts to record the first backup in the log */
+#define LIMIT_BACKUP_COPY_FLOOR 1073741824u /* a temporary copy leaves this, or a tenth, free */
 
 /* Watching (docs/watching.md) */
 #define LIMIT_WEB_CONNECTIONS 64u

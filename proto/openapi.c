@@ -203,8 +203,8 @@ static json_t *of_object(const char *description, const char *const names[], con
 static json_t *with_size(json_t *object, const char *name, size_t bytes)
 {
     json_t *property = json_object_get(json_object_get(object, "properties"), name);
-    (void)json_object_set_new(property, "minLength", json_integer((json_int_t)(2 * bytes)));
-    (void)json_object_set_new(property, "maxLength", json_integer((json_int_t)(2 * bytes)));
+    (void)json_object_set_new(property, "minLength", json_integer(2 * (json_int_t)bytes));
+    (void)json_object_set_new(property, "maxLength", json_integer(2 * (json_int_t)bytes));
     return object;
 }
 

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The one job, the threads, and the schedule (backup.h). */
+/* The one job, the results of earlier ones, and the threads (backup.h). */
 #include "appliance/backup/inside.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "appliance/task/core_port.h"
 #include "base/log.h"
+#include "base/random.h"
 
 #define NICE 10       /* a tenth of the weight of the threads that serve clients */
-#define AGAIN_S 600u  /* after one that failed */
+#define AGAIN_S 600u  /* between two reads of the directory */
 #define HOUR_S 3600u
 #define LOOK_MS 1000u
 #define JOBS 4u     /* that wait for the job's thread */
@@ -23,6 +25,9 @@ enum err backup_job_begin(struct backups *b, const char *what)
     if (backup_job_waits(b)) {
         return ERR_BUSY;
     }
+    uint8_t id[BACKUP_JOB_ID / 2];
+    random_fill(b->a->random, id, sizeof id);
+    (void)hex_from(bytes_of(id, sizeof id), b->job_id);
     b->busy = true;
     b->what = what;
     b->error = ERR_OK;
@@ -32,11 +37,36 @@ enum err backup_job_begin(struct backups *b, const char *what)
     return ERR_OK;
 }
 
+static void copy_job(const struct backups *b, struct backup_job *out)
+{
+    *out = (struct backup_job){ .what = b->what, .busy = b->busy, .error = b->error,
+                                .done = atomic_load(&b->done), .total = atomic_load(&b->total) };
+    (void)snprintf(out->id, sizeof out->id, "%s", b->job_id);
+    (void)snprintf(out->text, sizeof out->text, "%s", b->text);
+    (void)snprintf(out->name, sizeof out->name, "%s", b->name);
+}
+
+bool backup_job_find(const struct backups *b, const char *id, struct backup_job *out)
+{
+    if (id == NULL || (id[0] != '\0' && strcmp(id, b->job_id) == 0)) {
+        copy_job(b, out);
+        return true;
+    }
+    for (size_t i = 0; i < LIMIT_BACKUP_JOBS && i < b->ended_count; i++) {
+        if (strcmp(id, b->ended[i].id) == 0) {
+            *out = b->ended[i];
+            return true;
+        }
+    }
+    return false;
+}
+
 void backup_job_end(struct backups *b, enum err e, const char *text)
 {
     b->busy = false;
     b->error = e;
     (void)snprintf(b->text, sizeof b->text, "%s", text != NULL ? text : err_text(e));
+    copy_job(b, &b->ended[b->ended_count++ % LIMIT_BACKUP_JOBS]);
     log_security("backup", "local", b->what, err_name(e));
     if (e != ERR_OK) {
         log_warn("backup: %s failed: %s", b->what, b->text);
@@ -58,20 +88,20 @@ enum err backup_folder_post(struct backups *b, executor_work_cb work, executor_d
     return executor_post(executor_thread_executor(b->folder), work, done, arg);
 }
 
-static bool is_due(const struct backups *b)
+static void sweep(const struct backups *b, uint64_t older_s)
 {
-    const uint64_t every_h = b->a->settings->backup_every_h, now_s = clock_wall_s(b->a->clock);
-    return every_h != 0 && !b->busy && now_s >= b->tried_s + AGAIN_S && now_s >= b->known.last_s + every_h * HOUR_S &&
-           appliance_state(b->a) == CORE_AUTHORIZED && cluster_is_member(b->a->cluster);
+    struct backup_owner owner;
+    backup_owner_read(b->a, &owner);
+    backup_sweep(b->a->settings, &owner, older_s);
 }
 
 static void run_look(void *arg)
 {
     struct backups *b = arg;
     if (b->sweeps) {
-        backup_sweep(b->a->settings, HOUR_S);
+        sweep(b, HOUR_S);
     }
-    backups_look(b->a->settings, &b->seen);
+    backups_look(b->a, &b->seen);
 }
 
 /* A backup begins only where the folder has just answered. */
@@ -85,9 +115,8 @@ static void on_looked(void *arg)
     }
     b->known = b->seen;
     b->looked_ms = clock_mono_ms(b->a->clock);
-    if (backup_job_stopped(b) == ERR_OK && is_due(b)) {
-        b->tried_s = clock_wall_s(b->a->clock);
-        (void)!backup_make(b, NULL, NULL);
+    if (backup_job_stopped(b) == ERR_OK && backup_schedule_is_due(b)) {
+        backup_schedule_run(b);
     }
 }
 
@@ -95,7 +124,7 @@ void backup_folder_look(struct backups *b)
 {
     b->stale = b->looks;
     if (!b->looks) {
-        b->sweeps = !b->busy;
+        b->sweeps = !b->busy && backup_clock_is_steady(b);
         b->looks = backup_folder_post(b, run_look, on_looked, b) == ERR_OK;
     }
 }
@@ -109,7 +138,9 @@ static void on_timer(uv_timer_t *timer)
 {
     struct backups *b = timer->data;
     half_look(b);
-    if (!b->looks && (is_due(b) || clock_mono_ms(b->a->clock) >= b->looked_ms + AGAIN_S * UINT64_C(1000))) {
+    backup_schedule_tick(b);
+    const bool old = clock_mono_ms(b->a->clock) >= b->looked_ms + AGAIN_S * UINT64_C(1000);
+    if (!b->looks && (old || backup_schedule_is_due(b))) {
         backup_folder_look(b);
     }
 }
@@ -141,8 +172,9 @@ enum err backups_open(struct appliance *a, struct backups **out)
     a->restoring = half_is_there(a->settings);
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
     (void)mkdir(a->settings->backup_folder, 0700); /* what lacks is said when one is made */
-    backup_sweep(a->settings, 0);
-    backups_look(a->settings, &b->known);
+    backup_schedule_open(b);
+    sweep(b, 0);
+    backups_look(a, &b->known);
     b->looked_ms = clock_mono_ms(a->clock);
     b->timer.data = b;
     (void)uv_timer_init(a->loop, &b->timer); /* neither fails for a new timer */

@@ -16,16 +16,23 @@ void backups_close(struct backups *b);
 
 /* For status and metrics. */
 struct backups_known {
-    uint64_t last_s;  /* when the newest backup in the folder was made; 0: there is none */
+    uint64_t last_s;      /* date of this cluster's newest backup in the directory; 0: none */
+    uint64_t scheduled_s; /* the same among those that the schedule made */
+    bool future_dated;    /* it has backups dated in the future, which count for neither */
     uint64_t drill_s; /* when the last drill ended; 0: there was none */
     bool drill_well;
     uint64_t drill_opened, drill_objects; /* so many of all that the backup had */
 };
 /* Reads the folder: for threads that serve nobody meanwhile. */
-void backups_look(const struct settings *s, struct backups_known *out);
+void backups_look(const struct appliance *a, struct backups_known *out);
 /* As last seen, and at most ten minutes ago where somebody else changes the folder. */
 void backups_known(const struct backups *b, struct backups_known *out); /* NULL is fine */
 bool backups_busy(const struct backups *b); /* NULL is fine */
+/* Why the scheduled backup is missing. NULL: it is not, or there is no schedule. b may be NULL. */
+const char *backups_schedule_failure(const struct backups *b);
+/* Has any member ever completed a backup, as far as this one knows? b may be NULL. */
+struct Ringkeep__ClusterRow;
+bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *cluster);
 /* What one left that failed or was cut off is removed, before the store is opened: half.c says why no data
  * can be meant that were in use. */
 enum err backups_clear_half(const struct settings *s) MUST_USE;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The folder of backups. Names are made here and begin with the time, so that their order is that of
- * the backups. Any thread. */
+/* The backup directory: names, listing, and what status reports about it. Names begin with the
+ * date, which may be wrong; retention.c does not rely on it. Any thread. */
 #include "appliance/backup/inside.h"
 
 #include <dirent.h>
@@ -12,6 +12,11 @@
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "base/file.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
 
 #define ENDING ".rkbackup"
 #define HOUSE_ENDING ".rkkeyring"
@@ -40,15 +45,56 @@ void backup_path(const struct settings *s, const char *name, char out[BACKUP_PAT
     (void)snprintf(out, BACKUP_PATH, "%s/%s", s->backup_folder, name);
 }
 
-void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME])
+static void make_name(const struct backup_head *h, const char *tag, char out[BACKUP_NAME])
 {
     const time_t at = (time_t)h->time;
     struct tm utc = { 0 };
-    char when[32] = "", hex[9];
+    char when[20] = "", hex[9];
     (void)gmtime_r(&at, &utc);
     (void)strftime(when, sizeof when, "%Y%m%d-%H%M%S", &utc);
-    (void)snprintf(out, BACKUP_NAME, "%s-%s%s", when, hex_from(bytes_of(h->backup_id, 4), hex),
-                   h->house ? HOUSE_ENDING : ENDING);
+    (void)snprintf(out, BACKUP_NAME, "%.19s-%.8s%.19s%s", when,
+                   hex_from(bytes_of(h->backup_id, 4), hex), tag, h->house ? HOUSE_ENDING : ENDING);
+}
+
+void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME])
+{
+    make_name(h, "", out);
+}
+
+/* -- whose a file is ------------------------------------------------------------------------- */
+
+void backup_owner_read(const struct appliance *a, struct backup_owner *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    *out = (struct backup_owner){ .known = false };
+    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+        row->cluster_id.len == ID_SIZE && row->incarnation.len == ID_SIZE) {
+        out->known = true;
+        memcpy(out->cluster_id, row->cluster_id.data, ID_SIZE);
+        memcpy(out->incarnation, row->incarnation.data, ID_SIZE);
+    }
+}
+
+bool backup_is_own(const struct backup_head *h, const struct backup_owner *owner)
+{
+    return owner->known && memcmp(h->cluster_id, owner->cluster_id, ID_SIZE) == 0;
+}
+
+void backup_scheduled_name(const struct backup_head *h, const struct backup_owner *owner,
+                           char out[BACKUP_NAME])
+{
+    char tag[20], hex[9];
+    (void)snprintf(tag, sizeof tag, BACKUP_SCHEDULED "%.8s",
+                   hex_from(bytes_of(owner->incarnation, 4), hex));
+    make_name(h, tag, out);
+}
+
+bool backup_is_scheduled(const struct backup_file *f, const struct backup_owner *owner)
+{
+    char name[BACKUP_NAME];
+    backup_scheduled_name(&f->head, owner, name);
+    return backup_is_own(&f->head, owner) && strcmp(name, f->name) == 0;
 }
 
 /* -- listing --------------------------------------------------------------------------------- */
@@ -63,77 +109,74 @@ static int is_ours(const struct dirent *entry)
     return backup_is_name(entry->d_name) ? 1 : 0;
 }
 
-static bool read_file(const struct settings *s, struct backup_file *f)
+/* Returns the open file, or -1 if it does not begin like a backup. */
+static int open_head(const struct settings *s, struct backup_file *f)
 {
     char path[BACKUP_PATH];
-    uint8_t head[BACKUP_HEAD], end[BACKUP_END];
-    struct stat st;
+    uint8_t head[BACKUP_HEAD];
     backup_path(s, f->name, path);
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0) {
-        return false;
+    if (fd >= 0 && read(fd, head, sizeof head) == (ssize_t)sizeof head &&
+        backup_head_parse(bytes_of(head, sizeof head), &f->head) == ERR_OK) {
+        return fd;
     }
-    const bool good = fstat(fd, &st) == 0 && read(fd, head, sizeof head) == (ssize_t)sizeof head &&
-                      backup_head_parse(bytes_of(head, sizeof head), &f->head) == ERR_OK &&
-                      backup_read_end(fd, end) == ERR_OK &&
+    file_close(&fd);
+    return -1;
+}
+
+bool backup_file_verify(const struct settings *s, struct backup_file *f)
+{
+    uint8_t end[BACKUP_END];
+    struct stat st;
+    FD_SCOPED fd = open_head(s, f);
+    const bool good = fd >= 0 && fstat(fd, &st) == 0 && backup_read_end(fd, end) == ERR_OK &&
                       backup_end_verify(&f->head, bytes_of(end, sizeof end), &f->end) == ERR_OK;
     f->size = good ? (uint64_t)st.st_size : 0;
-    (void)close(fd);
     return good;
+}
+
+void backup_each(const struct settings *s, bool (*visit)(void *arg, struct backup_file *f),
+                 void *arg)
+{
+    struct dirent **found = NULL;
+    const int n = scandir(s->backup_folder, &found, is_ours, newest_first);
+    bool more = true;
+    for (int i = 0; i < n; i++) {
+        struct backup_file f = { .size = 0 };
+        (void)snprintf(f.name, sizeof f.name, "%.63s", found[i]->d_name);
+        free(found[i]);
+        const int fd = more ? open_head(s, &f) : -1;
+        if (fd >= 0) {
+            (void)close(fd);
+            more = visit(arg, &f);
+        }
+    }
+    free(found);
+}
+
+struct listing {
+    const struct settings *s;
+    struct backup_file *files;
+    size_t count;
+};
+
+static bool add_to_list(void *arg, struct backup_file *f)
+{
+    struct listing *l = arg;
+    if (backup_file_verify(l->s, f)) {
+        l->files[l->count++] = *f;
+    }
+    return l->count < LIMIT_BACKUPS;
 }
 
 size_t backup_list(const struct settings *s, struct backup_file **out)
 {
-    struct dirent **found = NULL;
-    const int n = scandir(s->backup_folder, &found, is_ours, newest_first);
-    struct backup_file *files = n > 0 ? calloc((size_t)n, sizeof *files) : NULL;
-    size_t count = 0;
-    for (int i = 0; i < n; i++) {
-        if (files != NULL && count < LIMIT_BACKUPS) {
-            (void)snprintf(files[count].name, BACKUP_NAME, "%.63s", found[i]->d_name);
-            count += read_file(s, &files[count]) ? 1 : 0;
-        }
-        free(found[i]);
+    struct listing l = { .s = s, .files = calloc(LIMIT_BACKUPS, sizeof *l.files) };
+    if (l.files != NULL) {
+        backup_each(s, add_to_list, &l);
     }
-    free(found);
-    *out = files;
-    return count;
-}
-
-void backup_keep(const struct settings *s, uint64_t keep)
-{
-    struct backup_file *files = NULL;
-    const size_t count = backup_list(s, &files);
-    for (size_t i = (size_t)keep; i < count; i++) {
-        char path[BACKUP_PATH];
-        backup_path(s, files[i].name, path);
-        (void)unlink(path);
-    }
-    free(files);
-}
-
-static int is_passing(const struct dirent *entry)
-{
-    const char *name = entry->d_name;
-    return backup_is_house(name) || strcmp(name, BACKUP_UPLOAD) == 0 || strcmp(name, BACKUP_PART) == 0 ? 1 : 0;
-}
-
-void backup_sweep(const struct settings *s, uint64_t older_s)
-{
-    struct dirent **found = NULL;
-    const int n = scandir(s->backup_folder, &found, is_passing, alphasort);
-    const time_t now = time(NULL);
-    for (int i = 0; i < n; i++) {
-        char path[BACKUP_PATH], name[BACKUP_NAME];
-        struct stat st;
-        (void)snprintf(name, sizeof name, "%.63s", found[i]->d_name);
-        backup_path(s, name, path);
-        if (older_s == 0 || (stat(path, &st) == 0 && st.st_mtime + (time_t)older_s < now)) {
-            (void)unlink(path);
-        }
-        free(found[i]);
-    }
-    free(found);
+    *out = l.files;
+    return l.count;
 }
 
 enum err backup_room(const char *path, uint64_t size, uint64_t floor, char *text, size_t text_size)
@@ -155,27 +198,34 @@ enum err backup_room(const char *path, uint64_t size, uint64_t floor, char *text
 
 /* -- what status and metrics tell ---------------------------------------------------------------- */
 
-/* The first line is all that the first release reads. */
-enum err backup_drill_write(const struct settings *s, const struct backups_known *drill)
+/* Each cluster has its own file. Earlier releases wrote one for the directory, named DRILL. */
+static void drill_path(const struct settings *s, const struct backup_owner *owner,
+                       char out[BACKUP_PATH])
 {
-    char path[BACKUP_PATH];
-    backup_path(s, DRILL, path);
-    FILE *f = fopen(path, "we");
-    if (f == NULL) {
-        return ERR_REFUSED;
-    }
-    const bool good = fprintf(f, "%llu %d\n%llu %llu\n", (unsigned long long)drill->drill_s, drill->drill_well ? 1 : 0,
-                              (unsigned long long)drill->drill_opened, (unsigned long long)drill->drill_objects) > 0;
-    return fclose(f) == 0 && good ? ERR_OK : ERR_REFUSED;
+    char name[BACKUP_NAME], hex[2 * ID_SIZE + 1];
+    (void)snprintf(name, sizeof name, DRILL "-%s",
+                   hex_from(bytes_of(owner->cluster_id, ID_SIZE), hex));
+    backup_path(s, name, out);
 }
 
-static void read_drill(const struct settings *s, struct backups_known *out)
+enum err backup_drill_write(const struct appliance *a, const struct backups_known *drill)
 {
-    char path[BACKUP_PATH], line[64] = "";
-    backup_path(s, DRILL, path);
+    char path[BACKUP_PATH], text[96];
+    struct backup_owner owner;
+    backup_owner_read(a, &owner);
+    drill_path(a->settings, &owner, path);
+    (void)snprintf(text, sizeof text, "%llu %d\n%llu %llu\n", (unsigned long long)drill->drill_s,
+                   drill->drill_well ? 1 : 0, (unsigned long long)drill->drill_opened,
+                   (unsigned long long)drill->drill_objects);
+    return file_replace(path, bytes_of_text(text), 0600) == ERR_OK ? ERR_OK : ERR_REFUSED;
+}
+
+static bool read_drill(const char *path, struct backups_known *out)
+{
+    char line[64] = "";
     FILE *f = fopen(path, "re");
     if (f == NULL) {
-        return;
+        return false;
     }
     char *rest = fgets(line, sizeof line, f);
     out->drill_s = rest == NULL ? 0 : strtoull(line, &rest, 10);
@@ -184,22 +234,47 @@ static void read_drill(const struct settings *s, struct backups_known *out)
     out->drill_opened = rest == NULL ? 0 : strtoull(line, &rest, 10);
     out->drill_objects = rest == NULL ? 0 : strtoull(rest, NULL, 10);
     (void)fclose(f);
+    return true;
 }
 
-/* Names begin with the time; the newest alone is opened. */
-void backups_look(const struct settings *s, struct backups_known *out)
+struct survey {
+    const struct settings *s;
+    struct backup_owner owner;
+    uint64_t now_s;
+    bool shared; /* with another cluster */
+    struct backups_known *known;
+};
+
+/* Checks the signature only of a file that would change the result. */
+static bool note_backup(void *arg, struct backup_file *f)
 {
-    struct dirent **found = NULL;
-    *out = (struct backups_known){ .last_s = 0 };
-    const int n = scandir(s->backup_folder, &found, is_ours, newest_first);
-    for (int i = 0; i < n; i++) {
-        struct backup_file f = { .size = 0 };
-        (void)snprintf(f.name, sizeof f.name, "%.63s", found[i]->d_name);
-        if (out->last_s == 0 && read_file(s, &f)) {
-            out->last_s = f.head.time;
+    struct survey *v = arg;
+    struct backups_known *k = v->known;
+    const uint64_t at = f->head.time;
+    if (!backup_is_own(&f->head, &v->owner)) {
+        v->shared = true;
+    } else if (at > v->now_s + LIMIT_BACKUP_SKEW_S) {
+        k->future_dated = k->future_dated || backup_file_verify(v->s, f);
+    } else {
+        const bool scheduled = at > k->scheduled_s && backup_is_scheduled(f, &v->owner);
+        if ((scheduled || at > k->last_s) && backup_file_verify(v->s, f)) {
+            k->last_s = at > k->last_s ? at : k->last_s;
+            k->scheduled_s = scheduled ? at : k->scheduled_s;
         }
-        free(found[i]);
     }
-    free(found);
-    read_drill(s, out);
+    return true;
+}
+
+void backups_look(const struct appliance *a, struct backups_known *out)
+{
+    char path[BACKUP_PATH];
+    struct survey v = { .s = a->settings, .now_s = clock_wall_s(a->clock), .known = out };
+    *out = (struct backups_known){ .last_s = 0 };
+    backup_owner_read(a, &v.owner);
+    backup_each(v.s, note_backup, &v);
+    drill_path(v.s, &v.owner, path);
+    if (!read_drill(path, out) && !v.shared) {
+        backup_path(v.s, DRILL, path);
+        (void)read_drill(path, out);
+    }
 }

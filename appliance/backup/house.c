@@ -63,6 +63,7 @@ static void on_sealed(struct admin_request *r, const struct core_reply *core)
         admin_fail(r, e, e == ERR_BUSY ? "a backup or restore is under way: ringkeep backup list" : NULL);
         return;
     }
+    admin_text(r, "job_id", b->job_id);
     admin_done(r);
 }
 

@@ -17,9 +17,33 @@ struct backup_rows;
 #define BACKUP_PATH (SETTINGS_PATH + BACKUP_NAME + 8u)
 #define BACKUP_UPLOAD "upload.part"
 #define BACKUP_PART "create.part"
+#define BACKUP_SCHEDULED "-scheduled-" /* in a name, before 8 digits of the incarnation */
 #define BACKUP_SILENT "the folder of the backups does not answer: look at its disk, or at what is mounted there"
 
 /* -- the job: backup.c ------------------------------------------------------------------- */
+
+#define BACKUP_JOB_ID 17u /* 16 hexadecimal digits */
+
+/* A job as `backup progress` reports it. */
+struct backup_job {
+    char id[BACKUP_JOB_ID];
+    const char *what;
+    bool busy;
+    enum err error;
+    char text[256], name[BACKUP_NAME];
+    uint64_t done, total;
+};
+
+/* schedule.c. Times in milliseconds are of the boot clock. */
+struct backup_schedule {
+    uint64_t retry_at_ms, announce_at_ms;
+    bool overdue;
+    uint64_t overdue_since_ms;
+    char failure[256];     /* of the last attempt; empty: none */
+    int64_t boot_s;        /* wall time of the boot, as last computed */
+    bool jumped;           /* the wall clock was set since the last scheduled backup */
+    uint64_t steady_at_ms; /* until then no file expires by its age */
+};
 
 struct backups {
     struct appliance *a;
@@ -28,7 +52,10 @@ struct backups {
     uv_timer_t timer;
     struct task task;
     atomic_bool stop;
-    uint64_t tried_s; /* by the schedule */
+    struct backup_schedule schedule;
+    bool made; /* this process has completed a backup */
+    struct backup_job ended[LIMIT_BACKUP_JOBS]; /* a ring of the last results */
+    uint64_t ended_count;
 
     /* What was in the folder when it was last looked at, and since then by what was done there. */
     struct backups_known known;
@@ -41,6 +68,7 @@ struct backups {
     bool drill;       /* this member was restored for a drill: try.c */
 
     /* Of the job under way, or the last one. */
+    char job_id[BACKUP_JOB_ID];
     bool busy;
     const char *what; /* "create", "restore" */
     enum err error;
@@ -56,6 +84,8 @@ static inline bool backup_job_waits(const struct backups *b)
 /* ERR_BUSY: another one is under way. */
 enum err backup_job_begin(struct backups *b, const char *what) MUST_USE;
 void backup_job_end(struct backups *b, enum err e, const char *text);
+/* id NULL: the running or the last job. False: no such job is remembered. */
+bool backup_job_find(const struct backups *b, const char *id, struct backup_job *out);
 /* On the thread, then on the loop's. ERR_BUSY. */
 enum err backup_job_post(struct backups *b,
                          executor_work_cb work,
@@ -75,14 +105,22 @@ enum err backup_folder_post(struct backups *b,
 /* Something has changed there: b->known is made anew. */
 void backup_folder_look(struct backups *b);
 
+/* -- the schedule: schedule.c ---------------------------------------------------------------- */
+
+void backup_schedule_open(struct backups *b);
+void backup_schedule_tick(struct backups *b); /* every second */
+bool backup_schedule_is_due(const struct backups *b);
+void backup_schedule_run(struct backups *b);
+void backup_schedule_ended(struct backups *b, enum err e, const char *text);
+/* False for an hour after the wall clock was set. */
+bool backup_clock_is_steady(struct backups *b);
+
 /* -- the folder: folder.c ------------------------------------------------------------------ */
 
 /* A name of ours: no path leads out of the folder. The other one: of a keyring that waits for whoever
  * exported it. */
 bool backup_is_name(const char *name);
 bool backup_is_house(const char *name);
-/* What a process or a person left in the middle of its way, for longer than so many seconds. */
-void backup_sweep(const struct settings *s, uint64_t older_s);
 void backup_path(const struct settings *s, const char *name, char out[BACKUP_PATH]);
 void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME]);
 /* Those in the folder, the newest first; at most LIMIT_BACKUPS. Returns how many. */
@@ -93,12 +131,38 @@ struct backup_file {
     struct backup_end end;
 };
 size_t backup_list(const struct settings *s, struct backup_file **out); /* the caller frees */
-/* Removes all but the newest `keep`. */
-void backup_keep(const struct settings *s, uint64_t keep);
+/* Calls visit with name and head of each backup, the latest name first, until it returns false. */
+void backup_each(const struct settings *s, bool (*visit)(void *arg, struct backup_file *f),
+                 void *arg);
+/* Reads the file and checks the signature at its end; fills in head, end and size. */
+bool backup_file_verify(const struct settings *s, struct backup_file *f);
+
+/* Whose files are ours. Log indexes compare only within one incarnation. */
+struct backup_owner {
+    bool known; /* false: this member belongs to no cluster */
+    uint8_t cluster_id[ID_SIZE], incarnation[ID_SIZE];
+};
+void backup_owner_read(const struct appliance *a, struct backup_owner *out);
+bool backup_is_own(const struct backup_head *h, const struct backup_owner *owner);
+/* Only its name marks a backup as scheduled, so a renamed or copied file is never rotated. */
+void backup_scheduled_name(const struct backup_head *h, const struct backup_owner *owner,
+                           char out[BACKUP_NAME]);
+bool backup_is_scheduled(const struct backup_file *f, const struct backup_owner *owner);
 /* ERR_FULL with a sentence, where the disk lacks so much room. */
 enum err backup_room(const char *path, uint64_t size, uint64_t floor, char *text, size_t text_size) MUST_USE;
 /* The result of a drill, in a file of the folder. */
-enum err backup_drill_write(const struct settings *s, const struct backups_known *drill) MUST_USE;
+enum err backup_drill_write(const struct appliance *a, const struct backups_known *drill) MUST_USE;
+
+/* -- deleting: retention.c ------------------------------------------------------------------- */
+
+/* After the scheduled backup `made`: keeps it and the owner's scheduled backups with the highest
+ * log indexes, [backup] keep in all. */
+void backup_rotate(const struct settings *s, const struct backup_owner *owner,
+                   const struct backup_head *made);
+/* Deletes abandoned temporary files that are older than older_s seconds. */
+void backup_sweep(const struct settings *s, const struct backup_owner *owner, uint64_t older_s);
+/* Creates and locks the temporary file of a new backup. -1 with errno. */
+int backup_part_open(const struct settings *s, const struct backup_head *h, char path[BACKUP_PATH]);
 
 /* -- making: make.c ----------------------------------------------------------------------------- */
 
@@ -106,6 +170,8 @@ enum err backup_drill_write(const struct settings *s, const struct backups_known
  * this fails. */
 typedef void (*backup_begun_cb)(void *arg, enum err e, const char *text);
 enum err backup_make(struct backups *b, backup_begun_cb begun, void *arg) MUST_USE;
+/* Reports to backup_schedule_ended. rotate: apply retention afterwards. */
+enum err backup_make_scheduled(struct backups *b, bool rotate) MUST_USE;
 /* The same of one keyring, for another cluster: what the core has sealed, with the view and the key that
  * it was asked with, which are taken over. */
 struct backup_house {

@@ -27,7 +27,10 @@ struct make {
     struct buf front;
     struct backup_head head;
     uint8_t keyring_id[ID_SIZE]; /* where it is one for another cluster */
-    char part[BACKUP_PATH];
+    bool scheduled, rotate;
+    struct backup_owner owner;
+    char part[BACKUP_PATH]; /* empty once the file has its final name */
+    char name[BACKUP_NAME];
     int fd;
     uint64_t size; /* at most, about */
     backup_begun_cb begun; /* NULL: nobody waits for it */
@@ -48,8 +51,10 @@ static void put_away(void *arg)
 {
     struct make *m = arg;
     if (m->fd >= 0) {
+        if (m->part[0] != '\0') {
+            (void)unlink(m->part); /* under the lock: afterwards the name may be another daemon's */
+        }
         (void)close(m->fd);
-        (void)unlink(m->part); /* has another name where it is whole */
         m->fd = -1;
     }
 }
@@ -69,6 +74,9 @@ static void drop(void *arg)
 
 static void finish(struct make *m, enum err e, const char *text)
 {
+    if (m->scheduled) {
+        backup_schedule_ended(m->b, e, text);
+    }
     backup_job_end(m->b, e, text);
     if (m->fd < 0 || backup_job_post(m->b, put_away, drop, m) != ERR_OK) {
         put_away(m); /* only where the daemon stops is there something left */
@@ -151,8 +159,7 @@ static enum err write_all(struct make *m)
     if (m->plain == NULL || m->sealed == NULL) {
         return ERR_NOMEM;
     }
-    (void)unlink(m->part); /* of a process that ended in the middle of one */
-    m->fd = open(m->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    m->fd = backup_part_open(m->b->a->settings, &m->head, m->part);
     if (m->fd < 0) {
         return fail_writing(m);
     }
@@ -180,18 +187,24 @@ static void run_write(void *arg)
 
 static enum err complete(struct make *m)
 {
-    char whole[BACKUP_PATH], name[BACKUP_NAME];
+    char whole[BACKUP_PATH];
     const struct settings *s = m->b->a->settings;
     m->hash = digest_begin();
     TRY(put(m, bytes_of(m->last, sizeof m->last)));
-    backup_name_of(&m->head, name);
-    backup_path(s, name, whole);
+    if (m->scheduled) {
+        backup_scheduled_name(&m->head, &m->owner, m->name);
+    } else {
+        backup_name_of(&m->head, m->name);
+    }
+    backup_path(s, m->name, whole);
     if (fsync(m->fd) != 0 || rename(m->part, whole) != 0) {
         return fail_writing(m);
     }
-    (void)!file_sync_folder(s->backup_folder);
-    if (s->backup_every_h != 0 && !m->head.house) {
-        backup_keep(s, s->backup_keep);
+    m->part[0] = '\0';
+    /* Old backups go only once the new one survives a crash. Not every file system syncs names. */
+    const bool durable = file_sync_folder(s->backup_folder) == ERR_OK || errno == EINVAL;
+    if (m->rotate && durable) {
+        backup_rotate(s, &m->owner, &m->head);
     }
     return ERR_OK;
 }
@@ -210,8 +223,12 @@ static void on_complete(void *arg)
 {
     struct make *m = arg;
     if (m->error == ERR_OK) {
-        backup_name_of(&m->head, m->b->name);
-        m->b->known.last_s = m->head.house ? m->b->known.last_s : m->head.time;
+        (void)snprintf(m->b->name, sizeof m->b->name, "%s", m->name);
+    }
+    if (m->error == ERR_OK && !m->head.house) {
+        m->b->made = true;
+        m->b->known.last_s = m->head.time;
+        m->b->known.scheduled_s = m->scheduled ? m->head.time : m->b->known.scheduled_s;
     }
     finish(m, m->error, m->text[0] != '\0' ? m->text : NULL);
 }
@@ -290,6 +307,7 @@ static enum err prepare(struct make *m)
     TRY(backup_job_stopped(m->b));
     TRY(secret_alloc(&m->key, CRYPT_KEY));
     TRY(crypt_random(m->key.data, CRYPT_KEY));
+    backup_owner_read(a, &m->owner);
     TRY(store_view_open(a->store, &m->view));
     atomic_store(&m->b->total, store_count(m->view, STORE_OBJECTS) + store_count(m->view, STORE_KEYRINGS) +
                                    store_count(m->view, STORE_CLIENTS) + store_count(m->view, STORE_ASSIGNMENTS));
@@ -307,7 +325,6 @@ static enum err begin(struct backups *b, const char *what, struct make **out)
     m->b = b;
     m->fd = -1;
     *out = m;
-    backup_path(b->a->settings, BACKUP_PART, m->part);
     return ERR_OK;
 }
 
@@ -355,19 +372,33 @@ static void on_room(void *arg)
     }
 }
 
-enum err backup_make(struct backups *b, backup_begun_cb begun, void *arg)
+static enum err check_room(struct make *m)
 {
-    struct make *m = NULL;
     size_t quota = 0;
-    TRY(begin(b, "create", &m));
-    m->size = store_size(b->a->store, &quota);
-    m->begun = begun;
-    m->asker = arg;
-    const enum err e = backup_job_post(b, run_room, on_room, m);
+    m->size = store_size(m->b->a->store, &quota);
+    const enum err e = backup_job_post(m->b, run_room, on_room, m);
     if (e != ERR_OK) {
         finish(m, e, NULL);
     }
     return e;
+}
+
+enum err backup_make(struct backups *b, backup_begun_cb begun, void *arg)
+{
+    struct make *m = NULL;
+    TRY(begin(b, "create", &m));
+    m->begun = begun;
+    m->asker = arg;
+    return check_room(m);
+}
+
+enum err backup_make_scheduled(struct backups *b, bool rotate)
+{
+    struct make *m = NULL;
+    TRY(begin(b, "create", &m));
+    m->scheduled = true;
+    m->rotate = rotate;
+    return check_room(m);
 }
 
 enum err backup_make_house(struct backups *b, struct backup_house *house, struct bytes front)

@@ -352,6 +352,13 @@ static enum err prepare(struct restore *x)
         (void)snprintf(x->text, sizeof x->text, "no backup was sent");
         return ERR_USAGE;
     }
+    struct bytes id;
+    if (admin_argument_data(x->request, "backup_id", &id) &&
+        !bytes_equal(id, bytes_of(x->head.backup_id, ID_SIZE))) {
+        (void)snprintf(x->text, sizeof x->text, "another command replaced the uploaded backup; "
+                                                "nothing was changed: try again");
+        return ERR_BUSY;
+    }
     if (x->kind == RESTORE_LOOK) {
         return ERR_OK;
     }
@@ -401,6 +408,7 @@ struct restore *restore_begin(struct admin_request *r, const char *what)
     x->b = b;
     x->request = r;
     h->x = x;
+    admin_text(r, "job_id", b->job_id);
     return x;
 }
 

@@ -47,22 +47,47 @@ static uint64_t smk_backup_time(const Ringkeep__ClusterRow *cluster)
     return 0;
 }
 
-static const char *smk_backup_text(const Ringkeep__ClusterRow *cluster, char out[DATE_TEXT])
+static const char *smk_backup_text(const struct backups *b, const Ringkeep__ClusterRow *cluster,
+                                   char out[DATE_TEXT])
 {
     const uint64_t at = smk_backup_time(cluster);
     if (at != 0) {
         return date_of(at, "", out);
     }
-    return cluster->has_recovery ? "none by itself: whole backups have it"
-                                 : "none: if every core loses the SMK, all keys are lost for good (ringkeep smk backup)";
+    return backups_exist(b, cluster)
+               ? "none by itself: whole backups have it"
+               : "none: if every core loses the SMK, all keys are lost for good (ringkeep smk backup)";
+}
+
+static void put_next_dates(struct admin_request *r)
+{
+    struct backups_known known;
+    char text[384];
+    const char *failure = backups_schedule_failure(r->a->backups);
+    backups_known(r->a->backups, &known);
+    if (failure != NULL) {
+        (void)snprintf(text, sizeof text, "scheduled backups fail: %s", failure);
+        admin_text(r, "next", text);
+    }
+    if (known.future_dated && known.last_s == 0) {
+        admin_text(r, "next", "this member's backups are dated in the future, so their age is "
+                              "unknown: check the clock, then run: ringkeep backup create");
+    }
 }
 
 void backups_put_next(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
-        smk_backup_time(row) == 0 && !row->has_recovery) {
+    put_next_dates(r);
+    if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
+        backups_exist(r->a->backups, row)) {
+        return;
+    }
+    if (row->has_recovery) {
+        admin_text(r, "next", "there is a recovery key but no backup yet: if all members are lost, "
+                              "so are all keys; run: ringkeep backup create --out FILE");
+    } else if (smk_backup_time(row) == 0) {
         admin_text(r, "next", "no backup has the SMK: if every core loses it, all keys are lost for good; run: ringkeep smk backup FOLDER/SLOT (or ringkeep backup key, for whole backups)");
     }
 }
@@ -84,7 +109,7 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
         }
     }
     const uint64_t at = smk_backup_time(row);
-    if (at == 0 && !row->has_recovery) {
+    if (at == 0 && !backups_exist(a->backups, row)) {
         (void)snprintf(out, size, "no other member answers that has the SMK, and there is no backup of it: ALL KEYS OF THE CLUSTER WOULD BE LOST FOR GOOD; make one first: ringkeep smk backup; ");
     } else {
         (void)snprintf(out, size, "no other member answers that has the SMK: only a backup would bring the keys back%s%s; ",
@@ -111,7 +136,7 @@ static void put_cluster(struct admin_request *r)
     admin_text(r, "recovery_key", row->has_recovery ? "there is one"
                                                     : "none: if all members are lost, so are all keys (ringkeep backup key)");
     char text[DATE_TEXT];
-    admin_text(r, "smk_backup", smk_backup_text(row, text));
+    admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
     if (backups_cut_off(r->a)) {
         admin_text(r, "next", "a restore was cut off: stop this member, delete its folders store and raft, start it, and restore the backup again");
     }
@@ -128,6 +153,16 @@ static const char *drill_text(const struct backups_known *known, char out[DRILL_
     return out;
 }
 
+static void put_schedule(struct admin_request *r)
+{
+    char text[320];
+    const char *failure = backups_schedule_failure(r->a->backups);
+    if (r->a->settings->backup_every_h != 0) {
+        (void)snprintf(text, sizeof text, "FAILING: %s", failure != NULL ? failure : "");
+        admin_text(r, "backup_schedule", failure != NULL ? text : "on");
+    }
+}
+
 void backups_put_status(struct admin_request *r)
 {
     struct backups_known known;
@@ -135,5 +170,6 @@ void backups_put_status(struct admin_request *r)
     backups_known(r->a->backups, &known);
     put_cluster(r);
     admin_text(r, "last_backup", date_of(known.last_s, " (in this member's folder)", text));
+    put_schedule(r);
     admin_text(r, "last_drill", date_of(known.drill_s, drill_text(&known, drill), text));
 }

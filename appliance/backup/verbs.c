@@ -57,6 +57,9 @@ static void drop_key(void *state)
 static void give_key(struct admin_request *r)
 {
     const struct key_state *k = r->state;
+    if (r->a->backups != NULL) {
+        r->a->backups->schedule.retry_at_ms = 0; /* it may have failed for want of this key */
+    }
     admin_data(r, "shares", buf_bytes(&k->sealed));
     admin_data(r, "request", bytes_of(k->request_id, ID_SIZE));
     admin_done(r);
@@ -156,7 +159,9 @@ void admin_backup_create(struct admin_request *r)
     const enum err e = backup_make(b, on_begun, r);
     if (e != ERR_OK) {
         admin_fail(r, e, busy ? "another backup or restore is under way: ringkeep backup list" : b->text);
+        return;
     }
+    admin_text(r, "job_id", b->job_id);
 }
 
 void admin_backup_progress(struct admin_request *r)
@@ -164,14 +169,21 @@ void admin_backup_progress(struct admin_request *r)
     if (!is_there(r)) {
         return;
     }
-    const struct backups *b = r->a->backups;
-    admin_text(r, "state", b->busy ? "under way" : b->what[0] == '\0' ? "none" : b->error == ERR_OK ? "done" : "failed");
-    admin_text(r, "job", b->what);
-    admin_number(r, "done", atomic_load(&b->done));
-    admin_number(r, "total", atomic_load(&b->total));
-    admin_number(r, "error", b->busy ? 0 : (uint64_t)b->error);
-    admin_text(r, "text", b->busy ? "" : b->text);
-    admin_text(r, "backup", b->name);
+    struct backup_job j;
+    if (!backup_job_find(r->a->backups, admin_argument(r, "job_id"), &j)) {
+        admin_fail(r, ERR_NOTFOUND, "this member knows no job with this id: it has restarted, or "
+                                    "many jobs have run since; see ringkeep backup list");
+        return;
+    }
+    const char *result = j.error == ERR_OK ? "done" : "failed";
+    admin_text(r, "state", j.busy ? "under way" : j.what[0] == '\0' ? "none" : result);
+    admin_text(r, "job", j.what);
+    admin_text(r, "job_id", j.id);
+    admin_number(r, "done", j.done);
+    admin_number(r, "total", j.total);
+    admin_number(r, "error", j.busy ? 0 : (uint64_t)j.error);
+    admin_text(r, "text", j.busy ? "" : j.text);
+    admin_text(r, "backup", j.name);
     admin_done(r);
 }
 
@@ -189,6 +201,7 @@ struct errand {
     size_t count;
     uint8_t *piece;
     struct backups_known known;
+    struct backup_owner owner;
 };
 
 static void drop_errand(void *state)
@@ -233,7 +246,16 @@ static void end_change(struct errand *x, const char *text)
 static void run_list(void *arg)
 {
     struct errand *x = arg;
+    backup_owner_read(x->r->a, &x->owner);
     x->count = backup_list(x->r->a->settings, &x->files);
+}
+
+static const char *kind_of(const struct backup_file *f, const struct backup_owner *owner)
+{
+    if (owner->known && !backup_is_own(&f->head, owner)) {
+        return "other cluster";
+    }
+    return backup_is_scheduled(f, owner) ? "scheduled" : "kept";
 }
 
 static void on_listed(void *arg)
@@ -248,6 +270,8 @@ static void on_listed(void *arg)
         admin_number(r, "objects", x->files[i].end.objects);
         admin_number(r, "bytes", x->files[i].size);
         admin_text(r, "majority", backup_is_unconfirmed(&x->files[i].head) ? "no" : "");
+        admin_text(r, "cluster", x->files[i].head.label);
+        admin_text(r, "kind", kind_of(&x->files[i], &x->owner));
         admin_row_end(r);
     }
     admin_done(r);
@@ -314,33 +338,76 @@ void admin_backup_read(struct admin_request *r)
     }
 }
 
+#define FOREIGN "this backup belongs to another cluster: delete it there, or as root on this member"
+
+/* An account's rights end at its own cluster, also in a shared directory. Root owns the machine. */
+static void restrict_account(struct errand *x)
+{
+    if (x->r->who->kind != ADMIN_LOCAL) {
+        backup_owner_read(x->r->a, &x->owner);
+    }
+}
+
+static bool is_forbidden(const struct errand *x)
+{
+    struct backup_file f = { .size = 0 };
+    (void)snprintf(f.name, sizeof f.name, "%s", strrchr(x->path, '/') + 1);
+    return x->owner.known && backup_file_verify(x->r->a->settings, &f) &&
+           !backup_is_own(&f.head, &x->owner);
+}
+
 static void run_delete(void *arg)
 {
     struct errand *x = arg;
-    x->error = unlink(x->path) == 0 ? ERR_OK : ERR_NOTFOUND;
-    backups_look(x->r->a->settings, &x->known);
+    if (is_forbidden(x)) {
+        x->error = ERR_REFUSED;
+        (void)snprintf(x->text, sizeof x->text, FOREIGN);
+        return;
+    }
+    const int why = unlink(x->path) == 0 ? 0 : errno;
+    x->error = why == 0 ? ERR_OK : why == ENOENT ? ERR_NOTFOUND : ERR_REFUSED;
+    (void)snprintf(x->text, sizeof x->text, "cannot delete %.180s: %s", x->path, strerror(why));
+    backups_look(x->r->a, &x->known);
 }
 
 static void on_deleted(void *arg)
 {
-    end_change(arg, "no such backup: ringkeep backup list");
+    struct errand *x = arg;
+    end_change(x, x->error == ERR_NOTFOUND ? "no such backup: ringkeep backup list" : x->text);
 }
 
 void admin_backup_delete(struct admin_request *r)
 {
     struct errand *x = begin_at_file(r);
     if (x != NULL) {
+        restrict_account(x);
         run_errand(x, run_delete, on_deleted);
+    }
+}
+
+static void run_preview(void *arg)
+{
+    struct errand *x = arg;
+    x->error = access(x->path, F_OK) != 0 ? ERR_NOTFOUND : is_forbidden(x) ? ERR_REFUSED : ERR_OK;
+}
+
+static void on_previewed(void *arg)
+{
+    const struct errand *x = arg;
+    if (x->error == ERR_OK) {
+        admin_preview(x->r, "delete the backup %s", x->path);
+    } else {
+        admin_fail(x->r, x->error,
+                   x->error == ERR_REFUSED ? FOREIGN : "no such backup: ringkeep backup list");
     }
 }
 
 void admin_backup_delete_preview(struct admin_request *r)
 {
-    const struct errand *x = begin_at_file(r);
-    if (x != NULL && access(x->path, F_OK) != 0) {
-        admin_fail(r, ERR_NOTFOUND, "no such backup: ringkeep backup list");
-    } else if (x != NULL) {
-        admin_preview(r, "delete the backup %s", x->path);
+    struct errand *x = begin_at_file(r);
+    if (x != NULL) {
+        restrict_account(x);
+        run_errand(x, run_preview, on_previewed);
     }
 }
 
@@ -406,8 +473,8 @@ void admin_backup_put(struct admin_request *r)
 static void run_drilled(void *arg)
 {
     struct errand *x = arg;
-    x->error = backup_drill_write(x->r->a->settings, &x->known);
-    backups_look(x->r->a->settings, &x->known);
+    x->error = backup_drill_write(x->r->a, &x->known);
+    backups_look(x->r->a, &x->known);
 }
 
 static void on_drilled(void *arg)
@@ -415,8 +482,30 @@ static void on_drilled(void *arg)
     end_change(arg, "the folder of the backups cannot be written to");
 }
 
+/* A drill runs outside this member, which cannot check the report. So it believes only root on its
+ * own machine, who could write the result's file anyway. NULL: the report is accepted. */
+static const char *drill_refusal(const struct admin_request *r)
+{
+    struct bytes id = { NULL, 0 };
+    struct backup_owner owner;
+    backup_owner_read(r->a, &owner);
+    if (r->who->kind != ADMIN_LOCAL) {
+        return "only root on this member can record a drill: run ringkeep backup drill there";
+    }
+    if (admin_argument_data(r, "cluster_id", &id) && owner.known &&
+        !bytes_equal(id, bytes_of(owner.cluster_id, ID_SIZE))) {
+        return "the drill was of another cluster's backup";
+    }
+    return NULL;
+}
+
 void admin_backup_drilled(struct admin_request *r)
 {
+    const char *refusal = drill_refusal(r);
+    if (refusal != NULL) {
+        admin_fail(r, ERR_POLICY, refusal);
+        return;
+    }
     const char *well = admin_argument(r, "well");
     const uint64_t opened = number_of(r, "opened"), objects = number_of(r, "objects");
     struct errand *x = begin_errand(r);

@@ -27,6 +27,7 @@ struct watch_told {
     bool audited; /* the audit log is known */
     int audit_percent;
     uint64_t audit_records, audit_lost;
+    double backup_missing, backup_failing; /* NAN: no recovery key; no schedule */
 };
 
 /* Looked at by who asks: look.c. */

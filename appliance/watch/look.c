@@ -185,8 +185,10 @@ static void see_backups(const struct watch *w, struct watch_seen *out)
 {
     const double now_s = (double)clock_wall_s(w->a->clock);
     struct backups_known known;
-    backups_look(w->a->settings, &known);
-    out->backup_s = known.last_s == 0 ? (double)NAN : now_s - (double)known.last_s;
+    backups_look(w->a, &known);
+    const bool expected = w->a->settings->backup_every_h != 0 || known.future_dated;
+    const double none = expected ? (double)INFINITY : (double)NAN;
+    out->backup_s = known.last_s == 0 ? none : now_s - (double)known.last_s;
     out->drill_s = known.drill_s == 0 ? (double)NAN : now_s - (double)known.drill_s;
     out->drill_well = known.drill_s == 0 ? (double)NAN : known.drill_well;
     out->drill_opened = known.drill_s == 0 ? (double)NAN : (double)known.drill_opened;

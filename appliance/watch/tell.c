@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What only the loop thread may look at. All of it is at hand: no question, no read of the disk. */
+#include <math.h>
 #include <stdio.h>
 
+#include "appliance/backup/backup.h"
 #include "appliance/duty/export.h"
 #include "appliance/request/client_door.h"
 #include "appliance/state/catalogue.h"
@@ -9,6 +11,9 @@
 #include "appliance/state/sessions.h"
 #include "appliance/task/core_port.h"
 #include "appliance/watch/facts.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
 
 static const char *core_unready(const struct appliance *a)
 {
@@ -70,6 +75,20 @@ static void tell_audit(const struct appliance *a, struct watch_told *out)
     }
 }
 
+static void tell_backups(const struct appliance *a, struct watch_told *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    out->backup_missing = out->backup_failing = (double)NAN;
+    if (a->settings->backup_every_h != 0) {
+        out->backup_failing = backups_schedule_failure(a->backups) != NULL ? 1 : 0;
+    }
+    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+        row->has_recovery) {
+        out->backup_missing = backups_exist(a->backups, row) ? 0 : 1;
+    }
+}
+
 void watch_tell(const struct appliance *a, struct watch_told *out)
 {
     const char *why = watch_unready(a);
@@ -89,6 +108,7 @@ void watch_tell(const struct appliance *a, struct watch_told *out)
         tell_cluster(a, out);
     }
     tell_audit(a, out);
+    tell_backups(a, out);
 }
 
 /* -- members --------------------------------------------------------------------------- */

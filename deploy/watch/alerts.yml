@@ -186,3 +186,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The member has made no backup for eight days"
           runbook: watching.md#ringkeepbackupold
+      - alert: RingkeepBackupMissing
+        expr: ringkeep_backup_missing > 0
+        for: 3600s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: The cluster has a recovery key but no backup"
+          runbook: watching.md#ringkeepbackupmissing
+      - alert: RingkeepBackupScheduleFailing
+        expr: ringkeep_backup_schedule_failing > 0
+        for: 900s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: Scheduled backups fail"
+          runbook: watching.md#ringkeepbackupschedulefailing

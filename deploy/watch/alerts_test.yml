@@ -311,3 +311,27 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
             exp_annotations: { summary: "m1:9410: The member has made no backup for eight days", runbook: "watching.md#ringkeepbackupold" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_backup_missing{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepBackupMissing, exp_alerts: [] }
+      - { eval_time: 80m, alertname: RingkeepBackupMissing, exp_alerts: [] }
+      - eval_time: 82m
+        alertname: RingkeepBackupMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The cluster has a recovery key but no backup", runbook: "watching.md#ringkeepbackupmissing" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_backup_schedule_failing{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepBackupScheduleFailing, exp_alerts: [] }
+      - { eval_time: 35m, alertname: RingkeepBackupScheduleFailing, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: RingkeepBackupScheduleFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: Scheduled backups fail", runbook: "watching.md#ringkeepbackupschedulefailing" }

@@ -146,6 +146,15 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
+enum err apply_backup_made(struct apply *a, const struct Ringkeep__Command *c)
+{
+    Ringkeep__ClusterRow row = *a->cluster;
+    (void)c;
+    row.has_backed_up = 1;
+    row.backed_up = 1;
+    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
+}
+
 enum err apply_cluster_pair(struct apply *a, const struct Ringkeep__Command *c)
 {
     Ringkeep__ClusterRow row = *a->cluster;

@@ -135,6 +135,6 @@ t "the account is there" has_kim
 t "the deleted keyring can still be taken back" admin m1 keyring undelete spare --co-pin-file "$(pin co)"
 has_backups() { [ "$(admin m1 --json backup list | json 'len(d["rows"])')" -eq "$1" ]; }
 t "the member makes a backup by itself" wait_ok 20 "a backup" has_backups 1
-three() { admin m1 backup create && admin m1 backup create && has_backups 2; }
-t "and keeps as many as it should" three
+three() { admin m1 backup create && admin m1 backup create && has_backups 3; }
+t "manual backups do not count for keep = 2" three
 e2e_finish

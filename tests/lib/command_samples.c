@@ -285,6 +285,12 @@ void sample_cluster_raise(struct buf *out, struct sample *s, uint32_t to, uint64
     PACK(CLUSTER_RAISE, &m);
 }
 
+void sample_backup_made(struct buf *out, struct sample *s)
+{
+    Ringkeep__BackupMade m = RINGKEEP__BACKUP_MADE__INIT;
+    PACK(BACKUP_MADE, &m);
+}
+
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair)
 {
     Ringkeep__ClusterPair m = RINGKEEP__CLUSTER_PAIR__INIT;

@@ -51,6 +51,7 @@ void sample_member_put(struct buf *out, struct sample *s, unsigned member);
 void sample_cluster_recover(struct buf *out, struct sample *s, unsigned from, unsigned to);
 void sample_cluster_raise(struct buf *out, struct sample *s, uint32_t to, uint64_t roster_version);
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair);
+void sample_backup_made(struct buf *out, struct sample *s);
 void sample_cluster_clock(struct buf *out, struct sample *s, uint64_t to_s);
 /* A command of the next release, as tests have it. */
 #define SAMPLE_NEXT 99u

@@ -268,6 +268,7 @@ ENTRY(key_restored, RECOVERED(sample_object_restore(o, s, 9, 7, 0)))
 ENTRY(keyring_renamed, RECOVERED(sample_keyring_rename(o, s, 9, "nine")))
 ENTRY(keyring_retired, RECOVERED(sample_keyring_retire(o, s, 9)))
 ENTRY(keyring_reassigned, RECOVERED(sample_keyring_reassign(o, s, 9, "nine")))
+ENTRY(backup_made, RECOVERED(sample_backup_made(o, s)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,   reset,       reader,      last_voter, north,  south,      rename_south, add_first,
@@ -285,6 +286,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     index_update_untagged, index_destroy,
     short_instance, account_instance,
     key_restored, keyring_renamed, keyring_retired, keyring_reassigned,
+    backup_made,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

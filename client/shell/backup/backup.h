@@ -11,7 +11,7 @@
 #include "proto/backup/share.h"
 
 /* -- a line to the member ------------------------------------------------------------------ */
-#define BACKUP_LINE 6u
+#define BACKUP_LINE 10u
 struct backup_line {
     Ringkeep__AdminRequest m;
     Ringkeep__AdminArgument argument[BACKUP_LINE], *arguments[BACKUP_LINE];
@@ -42,6 +42,17 @@ void backup_says_number(struct backup_says *a, const char *name, uint64_t number
 enum err backup_says_show(struct shell *s, struct backup_says *a) MUST_USE;
 
 /* -- files and shares -------------------------------------------------------------------------- */
+/* The backup that a command was given, as a file that can be read more than once. */
+struct backup_input {
+    const char *name; /* for messages */
+    int fd;
+};
+/* name: a path, "-" for standard input, or a name of `backup list` if no such file is here. */
+enum err backup_input_open(struct shell *s, const char *name, struct backup_input *in) MUST_USE;
+void backup_input_close(struct backup_input *in);
+#define BACKUP_INPUT_SCOPED __attribute__((cleanup(backup_input_close))) struct backup_input
+/* Copies a file of the member's backup directory to the descriptor `file`. */
+enum err backup_fetch(struct shell *s, int fd, const char *name, int file) MUST_USE;
 /* Reads all of it: whole, in order, signed by the core that it names. ERR_DATA_INVALID with words. */
 struct backup_looked {
     struct backup_head head;
@@ -49,11 +60,13 @@ struct backup_looked {
     struct backup_end end;
     uint8_t last[BACKUP_END]; /* the end as it stands there */
 };
-enum err backup_look(struct shell *s, const char *path, struct backup_looked *out) MUST_USE;
+enum err backup_look(struct shell *s, const struct backup_input *in,
+                     struct backup_looked *out) MUST_USE;
 /* The same of a keyring that another cluster exported. */
-enum err backup_look_house(struct shell *s, const char *path, struct backup_looked *out) MUST_USE;
+enum err backup_look_house(struct shell *s, const struct backup_input *in,
+                           struct backup_looked *out) MUST_USE;
 /* To the member, where the next line says what it is for. */
-enum err backup_send(struct shell *s, const char *path, int fd) MUST_USE;
+enum err backup_send(struct shell *s, const struct backup_input *in, int fd) MUST_USE;
 /* Out of the member's folder to --out; it stays there where this fails, or where the account may not
  * delete it. path: empty for standard output. */
 #define BACKUP_OUT 4096u
@@ -72,14 +85,15 @@ enum err backup_find_keyring(struct shell *s, uint8_t id[ID_SIZE]) MUST_USE;
 /* Sends the file, has the core open it, and waits for the end of what `kind` says. so: the HSM SO's
  * password, or NULL to ask for it. said: what the member says at the end. */
 struct backup_opening {
-    const char *path, *kind;
+    const struct backup_input *input;
+    const char *kind;
     const struct shell_password *so, *shares;
     bool new_core;
     bool drill; /* the member is removed afterwards */
     struct backup_keyring *keyring; /* exactly for the kind "keyring" */
 };
 enum err backup_open(struct shell *s, const struct backup_opening *o, char *said, size_t said_size) MUST_USE;
-/* Until the member's job has ended; r is its last word. */
+/* Waits for the job that the reply r started; r is then the job's final report. */
 enum err backup_follow(struct shell *s, int fd, struct shell_reply *r) MUST_USE;
 /* A field's text, "" where there is none. */
 const char *backup_field(const struct shell_reply *r, const char *name);

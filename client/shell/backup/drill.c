@@ -10,6 +10,8 @@
 
 /* What the command was given, and what came of it. */
 struct result {
+    const struct backup_input *input;
+    const uint8_t *cluster_id;
     const struct shell_password *shares, *password;
     uint64_t opened, objects;
 };
@@ -79,7 +81,7 @@ static enum err run(struct shell *s, struct drill *d, struct result *x)
     PASSWORD_SCOPED so = { .size = 0 };
     char said[256];
     const struct backup_opening o = {
-        .path = s->argument[0], .kind = "cluster", .so = &so, .shares = x->shares, .new_core = true, .drill = true
+        .input = x->input, .kind = "cluster", .so = &so, .shares = x->shares, .new_core = true, .drill = true
     };
     TRY(drill_start(s, d));
     s->options.socket = d->socket;
@@ -101,7 +103,18 @@ static enum err note(struct shell *s, const struct result *x, bool well)
     backup_line_text(&l, "well", well ? "yes" : "no");
     backup_line_text(&l, "opened", opened);
     backup_line_text(&l, "objects", objects);
-    return admin_door_ask(s, &l.m, &r);
+    backup_line_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
+    struct shell silent = *s;
+    silent.quiet = true;
+    const enum err e = admin_door_ask(&silent, &l.m, &r);
+    if (e != ERR_OK) {
+        char why[256];
+        (void)snprintf(why, sizeof(why), "%s",
+                       r.reply != NULL && r.reply->text != NULL ? r.reply->text : err_text(e));
+        output_clean(why);
+        (void)fprintf(s->err, "ringkeep: the member has not recorded this drill: %s\n", why);
+    }
+    return e == ERR_POLICY ? ERR_OK : e; /* the drill itself is still valid */
 }
 
 static enum err run_and_note(struct shell *s, struct drill *d, struct result *x)
@@ -130,14 +143,17 @@ enum err shell_backup_drill(struct shell *s)
 {
     PASSWORD_SCOPED shares = { .size = 0 };
     PASSWORD_SCOPED password = { .size = 0 };
-    struct result x = { .shares = &shares, .password = &password };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_looked b;
+    struct result x = { .input = &in, .shares = &shares, .password = &password };
     struct backup_says a;
     struct drill d;
     if (s->options.keyring == NULL && options_source(&s->options, "") != NULL) {
         return shell_say(s, ERR_USAGE, "--pin-file is the password of a keyring: name it by --keyring");
     }
-    TRY(backup_look(s, s->argument[0], &b));
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_look(s, &in, &b));
+    x.cluster_id = b.head.cluster_id;
     TRY(drill_begin(s, &d));
     const enum err e = ask_secrets(s, &b, &shares, &password);
     if (e != ERR_OK) {

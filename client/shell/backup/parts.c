@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* See backup.h. */
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
@@ -151,7 +150,10 @@ static void tell(struct shell *s, const struct shell_reply *r, bool over)
 enum err backup_follow(struct shell *s, int fd, struct shell_reply *r)
 {
     struct backup_line l;
+    char id[64];
+    (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
     TRY(backup_line_begin(s, &l, "backup progress"));
+    backup_line_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members give none */
     for (;;) {
         TRY(admin_door_ask_at(s, fd, &l.m, r));
         const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
@@ -185,39 +187,36 @@ static enum err look_at(int fd, struct backup_looked *out, const char **why)
     return e;
 }
 
-static enum err look(struct shell *s, const char *path, struct backup_looked *out)
+static enum err look(struct shell *s, const struct backup_input *in, struct backup_looked *out)
 {
     const char *why = NULL;
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return shell_say(s, ERR_USAGE, "%s: %s", path, strerror(errno));
-    }
-    enum err e = crypt_init();
-    e = e == ERR_OK ? look_at(fd, out, &why) : e;
-    (void)close(fd);
-    return e == ERR_OK ? e : shell_say(s, e, "%s: %s", path, e == ERR_IO ? strerror(errno) : why != NULL ? why : err_text(e));
+    enum err e = lseek(in->fd, 0, SEEK_SET) == 0 ? crypt_init() : ERR_IO;
+    e = e == ERR_OK ? look_at(in->fd, out, &why) : e;
+    why = e == ERR_IO ? strerror(errno) : why != NULL ? why : err_text(e);
+    return e == ERR_OK ? e : shell_say(s, e, "%s: %s", in->name, why);
 }
 
-enum err backup_look(struct shell *s, const char *path, struct backup_looked *out)
+enum err backup_look(struct shell *s, const struct backup_input *in, struct backup_looked *out)
 {
-    TRY(look(s, path, out));
-    return out->head.house ? shell_say(s, ERR_USAGE, "%s is no backup, but a keyring for another cluster: ringkeep keyring import", path)
+    TRY(look(s, in, out));
+    return out->head.house ? shell_say(s, ERR_USAGE, "%s is no backup, but a keyring for another cluster: ringkeep keyring import", in->name)
                            : ERR_OK;
 }
 
-enum err backup_look_house(struct shell *s, const char *path, struct backup_looked *out)
+enum err backup_look_house(struct shell *s, const struct backup_input *in,
+                           struct backup_looked *out)
 {
-    TRY(look(s, path, out));
+    TRY(look(s, in, out));
     return out->head.house ? ERR_OK
-                           : shell_say(s, ERR_USAGE, "%s is no exported keyring, but a backup: ringkeep backup restore", path);
+                           : shell_say(s, ERR_USAGE, "%s is no exported keyring, but a backup: ringkeep backup restore", in->name);
 }
 
-static enum err send_file(struct shell *s, int fd, int file)
+enum err backup_send(struct shell *s, const struct backup_input *in, int fd)
 {
     static uint8_t piece[LIMIT_BACKUP_READ];
     uint64_t offset = 0;
     ssize_t n = 0;
-    while ((n = read(file, piece, sizeof(piece))) > 0) {
+    while ((n = pread(in->fd, piece, sizeof(piece), (off_t)offset)) > 0) {
         REPLY_SCOPED r = { 0 };
         struct backup_line l;
         char at[24];
@@ -229,17 +228,6 @@ static enum err send_file(struct shell *s, int fd, int file)
         offset += (uint64_t)n;
     }
     return n == 0 ? ERR_OK : shell_say(s, ERR_IO, "the backup cannot be read: %s", strerror(errno));
-}
-
-enum err backup_send(struct shell *s, const char *path, int fd)
-{
-    const int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) {
-        return shell_say(s, ERR_USAGE, "%s: %s", path, strerror(errno));
-    }
-    const enum err e = send_file(s, fd, file);
-    (void)close(file);
-    return e;
 }
 
 /* -- opened by a core --------------------------------------------------------------------------------------- */
@@ -262,17 +250,29 @@ static enum err seal_all(struct shell *s, const struct backup_opening *o, struct
     return k->krco.size > 0 ? backup_line_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
 }
 
+/* A member has one upload at a time. By this id it notices that another command replaced ours. */
+static void name_upload(const struct backup_input *in, struct backup_head *h, struct backup_line *l)
+{
+    uint8_t head[BACKUP_HEAD];
+    if (pread(in->fd, head, sizeof(head), 0) == (ssize_t)sizeof(head) &&
+        backup_head_parse(bytes_of(head, sizeof(head)), h) == ERR_OK) {
+        backup_line_data(l, "backup_id", bytes_of(h->backup_id, ID_SIZE));
+    }
+}
+
 enum err backup_open(struct shell *s, const struct backup_opening *o, char *said, size_t said_size)
 {
     REPLY_SCOPED r = { 0 };
     struct backup_line l;
     struct admin_relay door;
+    struct backup_head head;
     TRY(admin_door_hold(s, &door));
-    enum err e = backup_send(s, o->path, door.fd);
+    enum err e = backup_send(s, o->input, door.fd);
     e = e == ERR_OK ? backup_line_begin(s, &l, "backup open") : e;
     l.new_core = o->new_core;
     e = e == ERR_OK ? seal_all(s, o, &l) : e;
     if (e == ERR_OK) {
+        name_upload(o->input, &head, &l);
         backup_line_text(&l, "kind", o->kind);
         backup_line_text(&l, "keyring", s->options.keyring);
         backup_line_text(&l, "label", s->options.label);

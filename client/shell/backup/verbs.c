@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@ static enum err write_all(struct shell *s, int file, struct bytes data)
     return e == ERR_OK ? e : shell_say(s, e, "the backup cannot be written: %s", strerror(errno));
 }
 
-static enum err fetch(struct shell *s, int fd, const char *name, int file)
+enum err backup_fetch(struct shell *s, int fd, const char *name, int file)
 {
     uint64_t offset = 0;
     for (;;) {
@@ -46,13 +47,13 @@ static enum err fetch(struct shell *s, int fd, const char *name, int file)
 /* A new file, whole or not at all. */
 static enum err fetch_whole(struct shell *s, int fd, const char *name, const char *path)
 {
-    char part[PATH_MAX + 8];
-    (void)snprintf(part, sizeof(part), "%s.part", path);
-    const int file = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    char part[PATH_MAX + 16]; /* unique: two commands may write to the same path */
+    (void)snprintf(part, sizeof(part), "%s.XXXXXX.part", path);
+    const int file = mkostemps(part, (int)strlen(".part"), O_CLOEXEC);
     if (file < 0) {
-        return shell_say(s, ERR_USAGE, "%s: %s", part, strerror(errno));
+        return shell_say(s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
-    enum err e = fetch(s, fd, name, file);
+    enum err e = backup_fetch(s, fd, name, file);
     const bool kept = fsync(file) == 0;
     if (close(file) != 0 || !kept || (e == ERR_OK && rename(part, path) != 0)) {
         e = e != ERR_OK ? e : shell_say(s, ERR_IO, "the backup cannot be written: %s", strerror(errno));
@@ -75,7 +76,7 @@ static enum err fetch_to_file(struct shell *s, int fd, const char *name, char pa
         return shell_say(s, ERR_USAGE, "--out: the path is too long");
     }
     TRY(shell_file_target(s, path, target, &into));
-    return into >= 0 ? fetch(s, fd, name, into) : fetch_whole(s, fd, name, target);
+    return into >= 0 ? backup_fetch(s, fd, name, into) : fetch_whole(s, fd, name, target);
 }
 
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
@@ -105,7 +106,7 @@ enum err backup_take_out(struct shell *s, int fd, const char *name, char path[BA
 {
     if (strcmp(s->options.out, "-") == 0) {
         (void)fflush(s->out);
-        TRY(fetch(s, fd, name, fileno(s->out)));
+        TRY(backup_fetch(s, fd, name, fileno(s->out)));
     } else {
         TRY(fetch_to_file(s, fd, name, path));
     }
@@ -171,12 +172,14 @@ static const char *signer(const struct shell *s, const struct backup_head *h)
 enum err shell_backup_verify(struct shell *s)
 {
     PASSWORD_SCOPED shares = { .size = 0 };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_looked b;
     struct backup_says a;
     char holders[LIMIT_SHARES * (LIMIT_LABEL + 2) + 16], said[256] = "";
-    TRY(backup_look(s, s->argument[0], &b));
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_look(s, &in, &b));
     if (s->options.share_count > 0) {
-        const struct backup_opening o = { .path = s->argument[0], .kind = "look", .shares = &shares };
+        const struct backup_opening o = { .input = &in, .kind = "look", .shares = &shares };
         TRY(backup_shares(s, &b, &shares));
         TRY(backup_open(s, &o, said, sizeof(said)));
     }
@@ -251,15 +254,17 @@ static enum err restore_keyring(struct shell *s, struct backup_opening o, char *
 enum err shell_backup_restore(struct shell *s)
 {
     PASSWORD_SCOPED shares = { .size = 0 };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_looked b;
     struct backup_says a;
     __attribute__((cleanup(wipe_keyring))) struct backup_keyring keyring = { .keys = NULL };
     char said[256] = "", warning[512];
-    const struct backup_opening o = { .path = s->argument[0],
+    const struct backup_opening o = { .input = &in,
                                       .kind = s->options.keyring != NULL ? "keyring" : "cluster",
                                       .keyring = s->options.keyring != NULL ? &keyring : NULL,
                                       .shares = &shares };
-    TRY(backup_look(s, s->argument[0], &b));
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_look(s, &in, &b));
     TRY(backup_shares(s, &b, &shares));
     TRY(o.keyring != NULL ? restore_keyring(s, o, said, sizeof(said))
                           : backup_open(s, &o, said, sizeof(said)));

@@ -152,13 +152,14 @@ enum err shell_keyring_export(struct shell *s)
 /* -- import --------------------------------------------------------------------------------------------- */
 
 /* The file first: a challenge lives for a minute. */
-static enum err import_keyring(struct shell *s, const struct backup_looked *b, int fd)
+static enum err import_keyring(struct shell *s, const struct backup_input *in,
+                               const struct backup_looked *b, int fd)
 {
     REPLY_SCOPED r = { 0 };
     struct backup_says a;
     struct backup_line l;
     uint8_t proof[HOUSE_PROOF];
-    TRY(backup_send(s, s->argument[0], fd));
+    TRY(backup_send(s, in, fd));
     TRY(backup_line_begin(s, &l, "keyring import"));
     TRY(authorize(s, &l, bytes_of(b->last, BACKUP_END), proof));
     backup_line_text(&l, "label", s->options.label);
@@ -173,15 +174,17 @@ static enum err import_keyring(struct shell *s, const struct backup_looked *b, i
 
 enum err shell_keyring_import(struct shell *s)
 {
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_looked b;
     struct admin_relay door;
     if (s->confined) {
         return shell_say(s, ERR_USAGE, "the file is of your own machine: there, 'ringkeep --member HOST keyring import' takes it");
     }
-    TRY(backup_look_house(s, s->argument[0], &b));
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_look_house(s, &in, &b));
     TRY(confirm(s, "comes from", b.head.label, b.head.core_id, b.head.id_pub));
     TRY(admin_door_hold(s, &door));
-    const enum err e = import_keyring(s, &b, door.fd);
+    const enum err e = import_keyring(s, &in, &b, door.fd);
     admin_relay_close(&door);
     return e;
 }

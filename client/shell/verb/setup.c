@@ -3,6 +3,7 @@
  * verb of its own, given here in order; what an earlier run has done is left out. */
 #include <poll.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <jansson.h>
 
@@ -153,7 +154,9 @@ static enum err enter_cluster(struct setup *x)
 /* Before anything is written. Standard input can be read only once, by the restore itself. */
 static enum err check_restore(struct shell *s)
 {
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_looked b;
+    struct stat st;
     const struct shell_options *o = &s->options;
     if (o->restore == NULL) {
         return ERR_OK;
@@ -163,7 +166,11 @@ static enum err check_restore(struct shell *s)
                          "--restore brings back a whole cluster: omit the token, --cluster and "
                          "--keyring");
     }
-    return strcmp(o->restore, "-") == 0 ? ERR_OK : backup_look(s, o->restore, &b);
+    if (strcmp(o->restore, "-") == 0 || (stat(o->restore, &st) == 0 && S_ISFIFO(st.st_mode))) {
+        return ERR_OK; /* a stream can be read only once */
+    }
+    TRY(backup_input_open(s, o->restore, &in));
+    return backup_look(s, &in, &b);
 }
 
 static enum err make_member(struct setup *x)

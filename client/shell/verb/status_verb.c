@@ -16,6 +16,7 @@ static const struct {
     { "reload", "", "the last reload of the configuration" }, /* present only after a failure */
     { "client_tls", "ok", "clients cannot connect" },
     { "client_logins", "ok", "clients cannot log in" },
+    { "backup_schedule", "on", "the backup schedule is" },
 };
 
 /* Of each member's row. */

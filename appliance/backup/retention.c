@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Everything that the daemon deletes from the backup directory on its own. Other clusters and
+ * members may share the directory, so each file must first prove to be ours. Any thread. */
+#include "appliance/backup/inside.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/log.h"
+
+/* -- scheduled backups ----------------------------------------------------------------------- */
+
+struct candidates {
+    const struct settings *s;
+    const struct backup_owner *owner;
+    const char *newest;
+    struct backup_file *file;
+    size_t count;
+};
+
+static bool collect(void *arg, struct backup_file *f)
+{
+    struct candidates *c = arg;
+    if (backup_is_scheduled(f, c->owner) && strcmp(f->name, c->newest) != 0 &&
+        backup_file_verify(c->s, f)) {
+        c->file[c->count++] = *f;
+    }
+    return c->count < LIMIT_BACKUPS_ROTATED;
+}
+
+/* Equal indexes mean equal contents. Then the name decides, which begins with the date. */
+static int highest_index_first(const void *left, const void *right)
+{
+    const struct backup_file *a = left, *b = right;
+    if (a->head.index != b->head.index) {
+        return a->head.index > b->head.index ? -1 : 1;
+    }
+    return strcmp(b->name, a->name);
+}
+
+void backup_rotate(const struct settings *s, const struct backup_owner *owner,
+                   const struct backup_head *made)
+{
+    char newest[BACKUP_NAME], path[BACKUP_PATH];
+    struct candidates c = { .s = s, .owner = owner, .newest = newest };
+    backup_scheduled_name(made, owner, newest);
+    c.file = calloc(LIMIT_BACKUPS_ROTATED, sizeof *c.file);
+    if (c.file == NULL) {
+        return;
+    }
+    backup_each(s, collect, &c);
+    qsort(c.file, c.count, sizeof *c.file, highest_index_first);
+    size_t keep = s->backup_keep > 0 ? (size_t)s->backup_keep - 1 : 0; /* besides the new one */
+    if (keep == 0 && c.count > 0 && c.file[0].head.index > made->index) {
+        keep = 1; /* this member is behind another one that shares the directory */
+    }
+    bool confirmed = !backup_is_unconfirmed(made); /* one made with a majority always stays */
+    for (size_t i = 0; i < c.count; i++) {
+        const bool first_confirmed = !confirmed && !backup_is_unconfirmed(&c.file[i].head);
+        confirmed = confirmed || first_confirmed;
+        if (i < keep || first_confirmed) {
+            continue;
+        }
+        backup_path(s, c.file[i].name, path);
+        if (unlink(path) == 0) {
+            log_info("backup: retention deleted %s", c.file[i].name);
+        } else if (errno != ENOENT) {
+            log_warn("backup: retention cannot delete %s: %s", path, strerror(errno));
+        }
+    }
+    free(c.file);
+}
+
+/* -- temporary files ------------------------------------------------------------------------- */
+
+/* Locks an open file and checks that the path still names it. A file system without locks passes. */
+static bool claim(int fd, const char *path)
+{
+    struct stat opened, named;
+    return (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) && fstat(fd, &opened) == 0 &&
+           lstat(path, &named) == 0 && opened.st_ino == named.st_ino;
+}
+
+int backup_part_open(const struct settings *s, const struct backup_head *h, char path[BACKUP_PATH])
+{
+    char own[BACKUP_NAME], hex[2 * ID_SIZE + 1];
+    (void)snprintf(own, sizeof own, BACKUP_PART ".%s",
+                   hex_from(bytes_of(h->backup_id, ID_SIZE), hex));
+    const char *const names[] = { BACKUP_PART, own }; /* another daemon may be using the first */
+    for (size_t i = 0; i < 2; i++) {
+        backup_path(s, names[i], path);
+        const int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd < 0 && errno != EEXIST) {
+            return -1;
+        }
+        if (fd >= 0 && claim(fd, path)) {
+            return fd;
+        }
+        file_close(&fd);
+    }
+    errno = EEXIST;
+    return -1;
+}
+
+static bool is_part(const char *name)
+{
+    const size_t size = strlen(BACKUP_PART);
+    return strncmp(name, BACKUP_PART, size) == 0 &&
+           (name[size] == '\0' || (name[size] == '.' && strlen(name) == size + 1 + (size_t)2 * ID_SIZE));
+}
+
+static int is_temporary(const struct dirent *entry)
+{
+    const char *name = entry->d_name;
+    return backup_is_house(name) || strcmp(name, BACKUP_UPLOAD) == 0 || is_part(name) ? 1 : 0;
+}
+
+/* Leaves a file that a daemon is still writing, and a keyring that another cluster exported. */
+static void sweep_file(const char *path, const char *name, const struct backup_owner *owner)
+{
+    uint8_t bytes[BACKUP_HEAD];
+    struct backup_head head;
+    if (strcmp(name, BACKUP_UPLOAD) == 0) {
+        (void)unlink(path);
+        return;
+    }
+    FD_SCOPED fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0 || !claim(fd, path)) {
+        return;
+    }
+    const bool foreign = backup_is_house(name) &&
+                         read(fd, bytes, sizeof bytes) == (ssize_t)sizeof bytes &&
+                         backup_head_parse(bytes_of(bytes, sizeof bytes), &head) == ERR_OK &&
+                         !backup_is_own(&head, owner);
+    if (!foreign) {
+        (void)unlink(path);
+    }
+}
+
+void backup_sweep(const struct settings *s, const struct backup_owner *owner, uint64_t older_s)
+{
+    struct dirent **found = NULL;
+    const int n = scandir(s->backup_folder, &found, is_temporary, alphasort);
+    const time_t now = time(NULL);
+    for (int i = 0; i < n; i++) {
+        char path[BACKUP_PATH], name[BACKUP_NAME];
+        struct stat st;
+        (void)snprintf(name, sizeof name, "%.63s", found[i]->d_name);
+        backup_path(s, name, path);
+        if (older_s == 0 || (stat(path, &st) == 0 && st.st_mtime + (time_t)older_s < now)) {
+            sweep_file(path, name, owner);
+        }
+        free(found[i]);
+    }
+    free(found);
+}
