@@ -202,6 +202,12 @@ enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
     kit_now->settled++;
     return ERR_OK;
 }
+enum err cluster_query(struct cluster *c, uint64_t raft_id, struct bytes query,
+                       unsigned timeout_ms, cluster_answer_cb cb, void *arg)
+{
+    (void)c, (void)raft_id, (void)query, (void)timeout_ms, (void)cb, (void)arg;
+    return ERR_UNREACHABLE;
+}
 uint32_t cluster_version(const struct cluster *c)
 {
     (void)c;
