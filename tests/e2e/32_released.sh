@@ -4,6 +4,8 @@
 # their data open and their keys work, through their own PKCS#11 module and through this one. From
 # 4db5461 on also accounts, a deleted keyring, backups, an export, the audit log and the command line.
 CORE=shipped
+# shellcheck source=tests/lib/clock_shift.sh
+. "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 command -v pkcs11-tool >/dev/null || { skip "released data" "no pkcs11-tool"; e2e_finish; exit; }
@@ -120,13 +122,22 @@ restore_backup() {
         admin m1 client register later --out "$DIR/client" "${po[@]}" && admin m1 keyring assign demo later "${po[@]}" &&
         signs_as_then demo "$(pin demo)" && same_objects
 }
+# A grace period and a keyring request last a week, so the clock goes back to the hour of the recording.
+clock_shift_begin && shifts=yes
+go_back() {
+    [ -n "${shifts:-}" ] && [ -e "$made/time" ] || return 0
+    clock_shift 0 && clock_shift $(($(cat "$made/time") + 3600 - $(date +%s)))
+}
+in_its_week() { # in_its_week NAME COMMAND...
+    if [ "$(date +%s)" -lt $(($(cat "$made/time") + 6 * 86400)) ]; then t "$@"; else skip "$1" "the clock cannot be shifted here"; fi
+}
 since_4db5461() {
     t "$1: accounts keep their roles, keys and tokens" accounts
-    t "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
+    in_its_week "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
     t "$1: its command line works with this member" old_command_line
     t "$1: its audit export and proof verify" audit_files
     t "$1: its audit log continues" wait_ok 30 "a verified log" audit_goes_on
-    t "$1: its keyring export is imported" import_keyring
+    in_its_week "$1: its keyring export is imported" import_keyring
     t "$1: its SMK backup restores the master key" restore_smk
     t "$1: its backup and shares restore the cluster" restore_backup
 }
@@ -135,6 +146,7 @@ for release in "$here"/tests/vectors/release-*; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*
     t "$name: its folders are laid" lay "$release"
+    go_back
     t "$name: check finds them sound" sound
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     start_member m1

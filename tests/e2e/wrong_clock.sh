@@ -2,58 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # A cluster is made, and later runs, under a wrong clock. Once the clock is right and the commands
 # of docs/admin.md are given, clients work and nothing is lost; until then `status --check` fails.
-# The clock is wrong only in this script's mount namespace, by its own /etc/ld.so.preload.
-if [ -z "${OWN_MOUNTS:-}" ]; then
-    if [ "$(id -u)" -ne 0 ] || ! unshare -m true 2>/dev/null || [[ ${RINGKEEP_TEST_BUILD:-} == */asan ]]; then
-        echo "skip wrong_clock: needs root and a mount namespace, and a build without ASan"
-        exit 0
-    fi
-    OWN_MOUNTS=1 exec unshare -m --propagation private bash "$0" "$@"
-fi
+# shellcheck source=tests/lib/clock_shift.sh
+. "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+clock_shift_begin || { skip wrong_clock "it needs root, mount namespaces and a build without ASan"; e2e_finish; }
 chmod 711 "$DIR"
-mkdir -m 755 "$DIR/etc" "$DIR/etc.work"
-cat >"$DIR/skew.c" <<'EOF'
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <fcntl.h>
-#include <sys/mman.h>
-#include <time.h>
-#include <unistd.h>
-static const volatile long *skew;
-static int (*real)(clockid_t, struct timespec *);
-__attribute__((constructor)) static void begin(void)
-{
-    const int fd = open("/etc/skew", O_RDONLY);
-    skew = mmap(NULL, sizeof *skew, PROT_READ, MAP_SHARED, fd, 0);
-    close(fd);
-    *(void **)&real = dlsym(RTLD_NEXT, "clock_gettime");
-}
-int clock_gettime(clockid_t id, struct timespec *t)
-{
-    if (real == NULL) begin();
-    const int rc = real(id, t);
-    if (id == CLOCK_REALTIME) t->tv_sec += *skew;
-    return rc;
-}
-time_t time(time_t *out)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_REALTIME, &t);
-    return out != NULL ? (*out = t.tv_sec) : t.tv_sec;
-}
-EOF
-gcc -shared -fPIC -o "$DIR/etc/skew.so" "$DIR/skew.c" -ldl || exit 1
-head -c 8 /dev/zero >"$DIR/etc/skew"
-echo /etc/skew.so >"$DIR/etc/ld.so.preload"
-chmod 644 "$DIR"/etc/*
-if ! mount -t overlay overlay -o "lowerdir=/etc,upperdir=$DIR/etc,workdir=$DIR/etc.work" /etc; then
-    skip wrong_clock "no overlay file system"
-    e2e_finish
-fi
-trap 'code=$?; umount -l /etc; (exit "$code"); e2e_end' EXIT
-days() { python3 -c 'import struct, sys; open("/etc/skew", "r+b").write(struct.pack("l", int(sys.argv[1]) * 86400))' "$1"; }
+days() { clock_shift $(($1 * 86400)); }
 signs() { client sign demo k --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 officer() { admin m1 "$@" --co-pin-file "$(pin co)"; }
 remedy() { admin m1 hsm clock --so-pin-file "$(pin so-m1)" && officer cluster clock; }
