@@ -115,8 +115,8 @@ ends() {
 cp "$DIR/m1/ringkeepd.conf" "$DIR/right.conf"
 echo nonsense >>"$DIR/m1/ringkeepd.conf"
 t "a daemon that cannot go on ends the launcher, too" ends
-sed 's/= 127.0.0.1:/= localhost:/' "$DIR/right.conf" >"$DIR/m1/ringkeepd.conf"
-t "so does one with a name in place of its address" ends
+sed 's/= 127.0.0.1:/= local..host:/' "$DIR/right.conf" >"$DIR/m1/ringkeepd.conf"
+t "so does one with a malformed name in place of its address" ends
 kill "$listener"
 
 # -- made from the tables -------------------------------------------------------------------

@@ -77,6 +77,15 @@ static enum err place_config(struct setup *x)
                : shell_say(x->s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
+/* A DNS name in the file may stand for the IP address that setup was given. */
+static bool is_comparable(const struct setup *x, const char *client)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    return address_split(client, host, sizeof(host), &port) == ERR_OK &&
+           (address_is_ip(host) || (address_is_name(host) && address_is_name(x->host)));
+}
+
 /* Of a file that begins with [member], as setup writes it; another one is its author's to know. */
 enum err setup_fits(struct setup *x)
 {
@@ -94,7 +103,7 @@ enum err setup_fits(struct setup *x)
     const enum err e = config_read(path, keys, sizeof(keys) / sizeof(keys[0]), error, sizeof(error));
     (void)e;
     if ((name[0] == '\0' || strlen(name) > LIMIT_LABEL || strcmp(name, x->name) == 0) &&
-        (!address_is_valid(client) || strcmp(client, wanted) == 0)) {
+        (!is_comparable(x, client) || strcmp(client, wanted) == 0)) {
         return ERR_OK;
     }
     return shell_say(x->s, ERR_EXISTS,
