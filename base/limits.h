@@ -225,6 +225,10 @@
 #define LIMIT_AUDIT_BATCH 128u  /* records under one seal */
 #define LIMIT_AUDIT_TEXT 256u   /* a message of an application, before its escapes */
 #define LIMIT_AUDIT_NOTES 32u   /* messages of a client in a second */
+#define LIMIT_AUDIT_COMMANDS 64u /* administrative commands in progress, each with reserved space */
+#define LIMIT_AUDIT_COMMAND_MS 80000u /* then a command's outcome is recorded as unknown */
+#define LIMIT_AUDIT_RETRY_MS 200u     /* between attempts to record an outcome */
+#define LIMIT_AUDIT_CLASSES_MS 6000u  /* `audit classes` waits for the other members */
 #define LIMIT_AUDIT_MS 1000u    /* what a crash may lose of uses: so long are they in memory */
 #define LIMIT_AUDIT_MIB 16u     /* that a core keeps until they are exported (HSM policy 60) */
 #define LIMIT_AUDIT_MIB_MOST 1024u

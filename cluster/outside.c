@@ -262,6 +262,11 @@ static uint32_t abilities(void *impl)
     return atomic_load(&((struct cluster *)impl)->outside->abilities);
 }
 
+static uint32_t audit_classes(void *impl)
+{
+    return atomic_load(&((struct cluster *)impl)->outside->audit_classes);
+}
+
 static void look_at_core(struct cluster *c)
 {
     struct outside *o = c->outside;
@@ -271,6 +276,8 @@ static void look_at_core(struct cluster *c)
     atomic_store(&o->healthy, core->healthy != NULL ? core->healthy(core->impl) : is);
     atomic_store(&o->policies, core->policies != NULL ? core->policies(core->impl) : 0);
     atomic_store(&o->abilities, core->abilities != NULL ? core->abilities(core->impl) : UINT32_MAX);
+    atomic_store(&o->audit_classes,
+                 core->audit_classes != NULL ? core->audit_classes(core->impl) : 0);
     atomic_store(&o->turned_ms, cluster_now_ms(c));
 }
 
@@ -296,7 +303,8 @@ static void stand_between(struct cluster *c)
 {
     struct outside *o = c->outside;
     o->theirs = c->o;
-    o->core = (struct cluster_core){ ask, authorized, c, policies, healthy, abilities };
+    o->core = (struct cluster_core){ ask, authorized, c, policies, healthy, abilities,
+                                     audit_classes };
     c->o.core = &o->core;
     c->o.fatal = fatal;
     c->o.stay_down = o->theirs.stay_down != NULL ? stay_down : NULL;

@@ -35,6 +35,9 @@ void admin_audit_status(struct admin_request *r)
     }
     put_core(r, f);
     admin_text(r, "file", f->file);
+    if (f->interrupted[0] != '\0') {
+        admin_text(r, "interrupted", f->interrupted);
+    }
     admin_text(r, "export", f->trouble == ERR_OK ? "goes on" : "STOPS: the file cannot be written, or its disk is nearly full");
     admin_done(r);
 }
@@ -52,43 +55,20 @@ void admin_audit_put_next(struct admin_request *r)
     const struct audit_export_facts *f = r->a->audit == NULL ? NULL : audit_export_facts(r->a->audit);
     char text[256];
     if (f != NULL && f->known && f->percent >= AUDIT_EXPORT_WARN) {
-        (void)snprintf(text, sizeof text, "the core's audit log is %u %% full, since its files are not written: make room where they lie; full, it stops what HSM policy 59 says", f->percent);
+        (void)snprintf(text, sizeof text, "the core's audit log is %u %% full, %s; full, it stops what HSM policy 59 says", f->percent,
+                       (f->core.choice & AUDIT_HOLD) != 0 && f->trouble == ERR_OK
+                           ? "since the auditor holds it: run ringkeep audit rotate"
+                           : "since its files are not written: make room where they lie");
+        admin_text(r, "next", text);
+    } else if (f != NULL && f->known && f->trouble != ERR_OK) {
+        admin_text(r, "next", "the audit log is not being exported: see ringkeep audit status");
+    }
+    if (f != NULL && f->known && f->core.lost > 0) {
+        (void)snprintf(text, sizeof text, "%llu audit records were lost because the log was full",
+                       (unsigned long long)f->core.lost);
         admin_text(r, "next", text);
     }
-}
-
-/* -- what is recorded ---------------------------------------------------------------------------- */
-
-static void on_chosen(struct admin_request *r, const struct core_reply *core)
-{
-    char classes[AUDIT_CHOICE_TEXT];
-    (void)core;
-    audit_choice_text(*(const unsigned *)r->state, classes);
-    admin_text(r, "classes", classes[0] == '\0' ? "none" : classes);
-    admin_done(r);
-}
-
-static void choose(struct admin_request *r)
-{
-    const char *text = admin_argument(r, "classes");
-    char bad[LIMIT_NAME] = "", words[AUDIT_CHOICE_TEXT], advice[AUDIT_CHOICE_TEXT + 128];
-    unsigned *choice = admin_state(r, sizeof *choice, NULL);
-    if (choice == NULL) {
-        return;
-    }
-    if (text == NULL || audit_choice_read(text, choice, bad) != ERR_OK) {
-        audit_choice_text(AUDIT_CHOICES, words);
-        (void)snprintf(advice, sizeof advice, "'%s' is no class: give some of %s, or all, or none", bad, words);
-        admin_fail(r, ERR_USAGE, advice);
-        return;
-    }
-    const struct core_request q = { .verb = CORE_AUDIT_CHOOSE, .handle = r->handle, .number = *choice };
-    admin_core(r, &q, "choosing classes", on_chosen);
-}
-
-void admin_audit_classes(struct admin_request *r)
-{
-    admin_login(r, "auditor", ROLE_AUDITOR, choose);
+    admin_audit_put_classes(r);
 }
 
 /* -- another file ---------------------------------------------------------------------------------- */

@@ -7,5 +7,7 @@ struct admin_request;
 /* The field, and where the log fills what to do. */
 void admin_audit_put(struct admin_request *r);
 void admin_audit_put_next(struct admin_request *r);
+/* Warns if members record different classes. */
+void admin_audit_put_classes(struct admin_request *r);
 
 #endif

@@ -18,6 +18,7 @@
 #include "base/syserr.h"
 #include "keyring/store/query.h"
 #include "proto/answer.h"
+#include "proto/audit/audit.h"
 #include "proto/envelope.h"
 #include "proto/lent.h"
 
@@ -49,15 +50,21 @@ static void wipe_fields(Ringkeep__AdminReply *reply)
     }
 }
 
+static void drop_state(struct admin_request *r)
+{
+    if (r->state != NULL && r->state_drop != NULL) {
+        r->state_drop(r->state);
+    }
+    free(r->state);
+    r->state = NULL;
+}
+
 static void end(struct admin_request *r)
 {
     if (r->handle != 0) {
         sessions_close_handle(r->a->sessions, r->handle);
     }
-    if (r->state != NULL && r->state_drop != NULL) {
-        r->state_drop(r->state);
-    }
-    free(r->state);
+    free(r->advice);
     if (r->reply != NULL) {
         wipe_fields(r->reply);
         ringkeep__admin_reply__free_unpacked(r->reply, NULL);
@@ -106,6 +113,21 @@ static const char *explain_io(enum err *e)
     return cause == err_text(ERR_IO) ? NULL : cause;
 }
 
+static void send_failure(struct admin_request *r, enum err e, const char *advice)
+{
+    log_act(r, "admin", e);
+    counts_admin(r->a, e);
+    send_plain(r->conn, r->number, e, advice);
+    end(r);
+}
+
+static void on_failure_recorded(void *arg, enum err recorded)
+{
+    struct admin_request *r = arg;
+    (void)recorded; /* the command's own error is the answer */
+    send_failure(r, r->error, r->advice);
+}
+
 void admin_fail(struct admin_request *r, enum err e, const char *text)
 {
     char sentence[256];
@@ -124,25 +146,28 @@ void admin_fail(struct admin_request *r, enum err e, const char *text)
                        advice != NULL ? advice : "");
         advice = sentence;
     }
-    log_act(r, "admin", e);
-    counts_admin(r->a, e);
-    send_plain(r->conn, r->number, e, advice);
-    end(r);
+    r->error = e;
+    r->advice = advice == NULL ? NULL : strdup(advice);
+    drop_state(r);
+    command_record_finish(r, e, on_failure_recorded);
 }
 
-void admin_done(struct admin_request *r)
+static void on_success_recorded(void *arg, enum err recorded)
 {
+    struct admin_request *r = arg;
     Ringkeep__AdminReply *reply = r->reply;
-    if (r->failed_memory) {
-        admin_fail(r, ERR_NOMEM, NULL);
+    if (recorded != ERR_OK && !r->dry_run) {
+        send_failure(r, ERR_UNKNOWN_OUTCOME,
+                     "the command ran, but the core did not confirm its audit record: check the "
+                     "result and ringkeep status before you repeat it");
         return;
     }
     reply->error = ERR_OK;
     const enum err e = server_send(r->conn, FRAME_ADMIN | FRAME_REPLY, r->number, reply);
     if (e != ERR_OK) {
-        admin_fail(r, e,
-                   "the answer is too large for one reply: ask with this release's ringkeep, which "
-                   "asks in parts");
+        send_failure(r, e,
+                     "the answer is too large for one reply: ask with this release's ringkeep, "
+                     "which asks in parts");
         return;
     }
     counts_admin(r->a, ERR_OK);
@@ -150,6 +175,16 @@ void admin_done(struct admin_request *r)
         log_act(r, "admin", ERR_OK);
     }
     end(r);
+}
+
+void admin_done(struct admin_request *r)
+{
+    if (r->failed_memory) {
+        admin_fail(r, ERR_NOMEM, NULL);
+        return;
+    }
+    drop_state(r);
+    command_record_finish(r, ERR_OK, on_success_recorded);
 }
 
 void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state))
@@ -233,6 +268,21 @@ static enum err check_right(struct admin_request *r, char *text, size_t text_siz
     return appliance_state_check(r->a, r->row->state);
 }
 
+static void on_admitted(void *arg, enum err e)
+{
+    struct admin_request *r = arg;
+    if (e != ERR_OK) {
+        r->doing = "the command did not run: reserving its audit record";
+        admin_fail(r, e, NULL);
+        return;
+    }
+    if (r->dry_run && r->row->preview != NULL) {
+        admin_look(r, r->row->preview);
+    } else {
+        r->row->handler(r);
+    }
+}
+
 void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame)
 {
     char text[256] = "";
@@ -262,11 +312,7 @@ void admin_request_begin(struct appliance *a, struct server_conn *conn, const st
         admin_fail(r, e, text[0] != '\0' ? text : NULL);
         return;
     }
-    if (r->dry_run && r->row->preview != NULL) {
-        admin_look(r, r->row->preview);
-    } else {
-        r->row->handler(r);
-    }
+    command_record_admit(r, on_admitted);
 }
 
 /* -- arguments ------------------------------------------------------------------------- */
@@ -427,7 +473,8 @@ bool admin_cluster_record(struct admin_request *r,
 static struct bytes purpose_of(const struct admin_request *r, char out[LIMIT_AUDIT_TEXT])
 {
     const Ringkeep__AdminRequest *m = r->message;
-    size_t used = (size_t)snprintf(out, LIMIT_AUDIT_TEXT, "%s", r->row->verb);
+    size_t used = (size_t)snprintf(out, LIMIT_AUDIT_TEXT, "%s%s",
+                                   r->dry_run ? "dry run: " : "", r->row->verb);
     for (size_t i = 0; i < m->n_arguments && used < LIMIT_AUDIT_TEXT; i++) {
         const Ringkeep__AdminArgument *a = m->arguments[i];
         if (a->text != NULL && strcmp(a->name, "token") != 0) {
@@ -503,6 +550,9 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
     struct admin_request *r = arg;
     const char *text = NULL;
+    if (outcome != NULL && outcome->error == ERR_OK) {
+        r->record.flags |= AUDIT_COMMAND_COMMITTED;
+    }
     if (outcome != NULL && e != outcome->error) {
         text = "done, but a member that did not answer may use what it had for two seconds more";
     } else if (e == ERR_UNKNOWN_OUTCOME) {

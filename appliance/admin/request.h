@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One administrative request under way, and what handlers do with it. It ends once,
- * by admin_done or admin_fail; a core handle that it logged in for is closed then.
+ * by admin_done or admin_fail; a core handle that it logged in for is closed then. Its
+ * state is freed at once, and the answer follows its audit record (record.h).
  *
  * The asking functions are tail calls. Their callbacks run on success only: a
  * failure ends the request with its error and a sentence that says what to do.
@@ -9,6 +10,7 @@
 #define RINGKEEP_APPLIANCE_ADMIN_REQUEST_H
 
 #include "appliance/admin/door.h"
+#include "appliance/admin/record.h"
 #include "appliance/task/task.h"
 #include "proto/frame.h"
 
@@ -40,6 +42,9 @@ struct admin_request {
     admin_core_cb core_cb;
     admin_outcome_cb outcome_cb;
     admin_cb next, act;
+    struct command_record record;
+    enum err error; /* of a failure whose record is being written */
+    char *advice;   /* the same; owned */
 };
 
 /* The frame's payload, not yet looked at. Holds the connection. */

@@ -17,6 +17,9 @@ static const struct {
     { "init", ERR_WRONG_STATE,
       "this core is initialised: ringkeep status shows it, ringkeep hsm zeroize empties it for a "
       "new beginning" },
+    { "audit note", ERR_POLICY,
+      "the note was not recorded: it needs the audit classes external and success, which the "
+      "auditor sets with ringkeep audit classes" },
     { "auditor init", ERR_EXISTS,
       "this core has its auditor: ringkeep auditor password changes the password" },
     { "auditor init", ERR_WRONG_STATE,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The one job, the results of earlier ones, and the threads (backup.h). */
+#include "appliance/admin/request.h"
 #include "appliance/backup/inside.h"
 
 #include <stdio.h>
@@ -61,6 +62,14 @@ bool backup_job_find(const struct backups *b, const char *id, struct backup_job 
     return false;
 }
 
+void backup_job_record(struct admin_request *r)
+{
+    struct backups *b = r->a->backups; /* NULL: the daemon stops */
+    if (b != NULL && b->busy && b->record == NULL) {
+        b->record = command_record_start_job(r);
+    }
+}
+
 void backup_job_end(struct backups *b, enum err e, const char *text)
 {
     b->busy = false;
@@ -68,6 +77,8 @@ void backup_job_end(struct backups *b, enum err e, const char *text)
     (void)snprintf(b->text, sizeof b->text, "%s", text != NULL ? text : err_text(e));
     copy_job(b, &b->ended[b->ended_count++ % LIMIT_BACKUP_JOBS]);
     log_security("backup", "local", b->what, err_name(e));
+    command_record_end_job(b->record, e);
+    b->record = NULL;
     if (e != ERR_OK) {
         log_warn("backup: %s failed: %s", b->what, b->text);
     }

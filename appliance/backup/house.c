@@ -64,6 +64,7 @@ static void on_sealed(struct admin_request *r, const struct core_reply *core)
         return;
     }
     admin_text(r, "job_id", b->job_id);
+    backup_job_record(r);
     admin_done(r);
 }
 

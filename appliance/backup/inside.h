@@ -45,6 +45,8 @@ struct backup_schedule {
     uint64_t steady_at_ms; /* until then no file expires by its age */
 };
 
+struct admin_request;
+struct command_record;
 struct backups {
     struct appliance *a;
     struct executor_thread *thread; /* the job's */
@@ -71,6 +73,7 @@ struct backups {
     char job_id[BACKUP_JOB_ID];
     bool busy;
     const char *what; /* "create", "restore" */
+    struct command_record *record; /* of the command that started it; NULL: the schedule did */
     enum err error;
     char text[256];         /* why it failed, for people */
     char name[BACKUP_NAME]; /* of the backup that was made */
@@ -86,6 +89,8 @@ enum err backup_job_begin(struct backups *b, const char *what) MUST_USE;
 void backup_job_end(struct backups *b, enum err e, const char *text);
 /* id NULL: the running or the last job. False: no such job is remembered. */
 bool backup_job_find(const struct backups *b, const char *id, struct backup_job *out);
+/* The request is about to be answered: the outcome of its job gets an audit record, too. */
+void backup_job_record(struct admin_request *r);
 /* On the thread, then on the loop's. ERR_BUSY. */
 enum err backup_job_post(struct backups *b,
                          executor_work_cb work,

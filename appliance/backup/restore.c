@@ -99,6 +99,7 @@ void restore_let_go(struct restore *x)
     struct admin_request *r = x->request;
     ((struct holder *)r->state)->x = NULL;
     x->request = NULL;
+    backup_job_record(r);
     admin_done(r);
 }
 

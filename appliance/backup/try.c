@@ -293,6 +293,7 @@ static void begin(struct admin_request *r)
     atomic_store(&t->b->total, store_count(view, STORE_OBJECTS));
     *(struct trial **)r->state = NULL;
     admin_text(r, "job_id", t->b->job_id);
+    backup_job_record(r);
     admin_done(r);
     open_ca(t);
 }

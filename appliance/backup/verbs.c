@@ -146,6 +146,7 @@ static void on_begun(void *arg, enum err e, const char *text)
         admin_fail(r, e, text);
         return;
     }
+    backup_job_record(r);
     admin_done(r);
 }
 

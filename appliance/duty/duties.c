@@ -21,6 +21,7 @@
 #include "appliance/task/task.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
+#include "proto/audit/classes.h"
 
 #include <command.pb-c.h>
 
@@ -38,7 +39,9 @@
 #define RETRY_S 10u
 
 /* What the core is asked for or told, each once at a time. */
-enum question_number { ASK_BEACON, ASK_LOGIN_KEY, TELL_ROSTER, TELL_CLUSTER, QUESTIONS };
+enum question_number {
+    ASK_BEACON, ASK_LOGIN_KEY, TELL_ROSTER, TELL_CLUSTER, TELL_CLASSES, QUESTIONS
+};
 struct question {
     struct duties *d;
     bool asking;
@@ -140,6 +143,7 @@ static const struct question_row questions[QUESTIONS] = {
     [ASK_LOGIN_KEY] = { CORE_LOGIN_KEY, LOGIN_KEY_S, put_login_key, NULL },
     [TELL_ROSTER] = { CORE_ROSTER_SEEN, 0, NULL, "roster" },
     [TELL_CLUSTER] = { CORE_CLUSTER_RECORD_SEEN, 0, NULL, "cluster record" },
+    [TELL_CLASSES] = { CORE_AUDIT_CLASSES_SEEN, 0, NULL, "audit classes" },
 };
 
 static void on_answer(void *arg, enum err e, const struct core_reply *reply)
@@ -158,6 +162,7 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
     } else if (e == ERR_OK) {
         q->told = reply->number;
     } else {
+        q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
         d->version_told = row->verb == CORE_ROSTER_SEEN ? 0 : d->version_told;
         log_warn("the core does not take the replicated %s: %s", row->what, err_text(e));
     }
@@ -208,6 +213,11 @@ static void tell_cluster(struct duties *d)
     }
     if (row->cluster_record_version > d->question[TELL_CLUSTER].told) {
         ask(d, TELL_CLUSTER, 0, wire_bytes(row->cluster_record));
+    }
+    const struct question *classes = &d->question[TELL_CLASSES];
+    if (audit_setting_generation(wire_bytes(row->audit_classes)) > classes->told &&
+        now_ms(d) >= classes->due_ms) {
+        ask(d, TELL_CLASSES, 0, wire_bytes(row->audit_classes));
     }
 }
 

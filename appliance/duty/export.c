@@ -4,32 +4,28 @@
 #include "appliance/duty/export.h"
 
 #include <assert.h>
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
-#include <unistd.h>
 
+#include "appliance/duty/export_files.h"
+#include "appliance/task/core_port.h"
 #include "appliance/task/task.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
 
 #define PIECES ((size_t)1024 * 1024) /* written and synced at once */
-#define ENDING ".log"
 
 struct audit_export {
     struct appliance *a;
     struct task task;
     struct audit_export_facts facts;
-    int fd;             /* -1: no file */
-    uint64_t begins;    /* where this file does, in the log */
-    uint64_t began_s;
+    struct export_file file;
+    uint8_t log[ID_SIZE]; /* the core's log when the file was chosen */
+    bool diverged;      /* the last file that was resumed is not a copy of the core's log */
+    bool report;        /* the next mark records an interruption */
     uint64_t next_at;   /* the next file begins there; 0: not decided */
     bool busy, closing, rotate, started;
     struct buf text;
@@ -40,120 +36,83 @@ struct audit_export {
 
 /* -- files ------------------------------------------------------------------------------------- */
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-static bool is_export(const char *name)
-{
-    int size = 0; /* the date and the position, as begin_file writes them; others are not ours */
-    (void)sscanf(name, "%*[0-9]T%*[0-9]Z-%*[0-9]%n", &size);
-    return size > 0 && strcmp(name + size, ENDING) == 0;
-}
-
-enum err audit_export_list(const char *folder, char ***names, size_t *count)
-{
-    DIR *dir = opendir(folder);
-    struct dirent *entry;
-    char **list = NULL;
-    size_t n = 0;
-    if (dir == NULL) {
-        return ERR_NOTFOUND;
-    }
-    while ((entry = readdir(dir)) != NULL) { // NOLINT(concurrency-mt-unsafe): this folder is one thread's
-        char **more = is_export(entry->d_name) ? realloc(list, (n + 1) * sizeof *list) : NULL;
-        if (more != NULL) {
-            list = more;
-            list[n] = strdup(entry->d_name);
-            n += list[n] != NULL ? 1 : 0;
-        }
-    }
-    (void)closedir(dir);
-    if (n > 1) {
-        qsort(list, n, sizeof *list, by_name);
-    }
-    *names = list;
-    *count = n;
-    return ERR_OK;
-}
-
-static void free_list(char **names, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        free(names[i]);
-    }
-    free(names);
-}
-
-/* 20261221T101502Z-000000123456.log */
 static enum err begin_file(struct audit_export *x, uint64_t at)
 {
-    const char *folder = x->a->settings->audit;
-    const time_t now = (time_t)clock_wall_s(x->a->clock);
-    char date[32] = "";
-    struct tm utc;
-    if (gmtime_r(&now, &utc) != NULL) {
-        (void)strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", &utc);
-    }
-    (void)snprintf(x->facts.file, sizeof x->facts.file, "%s/%s-%012llu" ENDING, folder, date, (unsigned long long)at);
-    if (x->fd >= 0) {
-        (void)close(x->fd);
-    }
-    x->fd = open(x->facts.file, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0640);
-    if (x->fd < 0) {
-        return syserr("create %s", x->facts.file);
-    }
-    (void)!file_sync_folder(folder);
-    x->begins = at;
-    x->began_s = (uint64_t)now;
+    x->started = false; /* unless this succeeds */
+    TRY(export_file_create(&x->file, x->a->settings->audit, at, clock_wall_s(x->a->clock)));
+    (void)snprintf(x->facts.file, sizeof x->facts.file, "%s", x->file.path);
     x->facts.position = at;
     x->facts.whole = 0;
     x->next_at = 0;
-    return ERR_OK;
-}
-
-/* After a start: the last file goes on. What it has beyond what the core was told may not have
- * reached the disk; the core still has that. */
-static bool go_on(struct audit_export *x, const char *name)
-{
-    const struct audit_status *core = &x->facts.core;
-    const char *dash = strrchr(name, '-');
-    struct stat st;
-    x->begins = strtoull(dash + 1, NULL, 10);
-    (void)snprintf(x->facts.file, sizeof x->facts.file, "%s/%s", x->a->settings->audit, name);
-    x->fd = open(x->facts.file, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (x->fd < 0 || fstat(x->fd, &st) != 0) {
-        return false;
-    }
-    const uint64_t sure = core->from > x->begins ? core->from : x->begins;
-    const bool fits = sure <= core->to && sure - x->begins <= (uint64_t)st.st_size &&
-                      ftruncate(x->fd, (off_t)(sure - x->begins)) == 0 && lseek(x->fd, 0, SEEK_END) >= 0;
-    x->facts.position = sure;
-    x->facts.whole = sure - x->begins;
-    x->began_s = (uint64_t)st.st_mtime;
-    return fits;
-}
-
-static enum err start(struct audit_export *x)
-{
-    char **names = NULL;
-    size_t count = 0;
-    if (x->fd >= 0) {
-        (void)close(x->fd);
-        x->fd = -1;
-    }
-    (void)mkdir(x->a->settings->audit, 0750);
-    const enum err e = audit_export_list(x->a->settings->audit, &names, &count);
-    const bool goes_on = e == ERR_OK && count > 0 && go_on(x, names[count - 1]);
-    free_list(names, count);
-    if (!goes_on) {
-        /* Perhaps in the middle: another file follows at once, which can be read alone. */
-        TRY(begin_file(x, x->facts.core.from));
-        x->rotate = x->facts.core.from > 0;
-    }
     x->started = true;
     return ERR_OK;
+}
+
+/* The core has released what it exported, so only the administrator knows if a copy exists. */
+static void note_interruption(struct audit_export *x, const char *cause)
+{
+    struct audit_export_facts *f = &x->facts;
+    char now[24];
+    audit_time_text(clock_wall_s(x->a->clock), now);
+    (void)snprintf(f->interrupted, sizeof f->interrupted,
+                   "%s: %s; records that the core had released exist only in copies of it", now, cause);
+    log_warn("audit export to %s: %s", x->a->settings->audit, cause);
+    x->report = true;
+}
+
+/* The new file may begin in the middle of the log: then another one follows at once, which can be
+ * read alone. */
+static enum err begin_after_gap(struct audit_export *x, uint64_t at)
+{
+    x->rotate = x->rotate || at > 0;
+    return begin_file(x, at);
+}
+
+static enum err replace_file(struct audit_export *x)
+{
+    char cause[160];
+    (void)snprintf(cause, sizeof cause, "%.64s was moved, deleted or changed while in use",
+                   strrchr(x->file.path, '/') + 1);
+    note_interruption(x, cause);
+    export_file_close(&x->file);
+    /* With `hold` the core still has some or all of that file, and exports it again. */
+    const uint64_t from = x->facts.core.from;
+    return begin_after_gap(x, from > x->file.begins ? from : x->file.begins);
+}
+
+/* Continues the file that reaches furthest into what the core still has. Whatever both have is
+ * compared before the core releases it. */
+static enum err start(struct audit_export *x)
+{
+    const struct audit_status *core = &x->facts.core;
+    const bool first = x->facts.file[0] == '\0';
+    export_file_close(&x->file);
+    memcpy(x->log, core->log, ID_SIZE);
+    if (x->diverged || export_file_resume(&x->file, x->a->settings->audit, core) != ERR_OK) {
+        TRY(begin_after_gap(x, core->from));
+        if (first && !x->diverged && core->from > 0) {
+            note_interruption(x, "the previous file is missing, or does not match the core's log");
+        }
+        x->diverged = false;
+        return ERR_OK;
+    }
+    (void)snprintf(x->facts.file, sizeof x->facts.file, "%s", x->file.path);
+    x->facts.position = core->from > x->file.begins ? core->from : x->file.begins;
+    x->facts.whole = x->facts.position - x->file.begins;
+    x->next_at = 0;
+    x->started = true;
+    return ERR_OK;
+}
+
+/* Each round makes sure that it writes to a file that is still there and fits the core's log. */
+static enum err check_file(struct audit_export *x)
+{
+    const struct audit_export_facts *f = &x->facts;
+    const bool in_range = f->position >= f->core.from && f->position <= f->core.to;
+    if (x->started && in_range && !export_file_is_intact(&x->file)) {
+        return replace_file(x);
+    }
+    return x->started && in_range && memcmp(x->log, f->core.log, ID_SIZE) == 0 ? ERR_OK : start(x);
 }
 
 /* -- a round -------------------------------------------------------------------------------------- */
@@ -192,7 +151,7 @@ static void on_released(void *arg, enum err e, const struct core_reply *reply)
     (void)e; /* held by the Auditor, or another second */
     (void)reply;
     const bool ends = x->next_at != 0 && x->facts.position == x->next_at;
-    x->facts.whole = x->facts.position >= end_of(x) ? x->facts.position - x->begins : x->facts.whole;
+    x->facts.whole = x->facts.position >= end_of(x) ? x->facts.position - x->file.begins : x->facts.whole;
     const enum err begun = ends ? begin_file(x, x->next_at) : ERR_OK;
     if (begun != ERR_OK || x->closing || x->facts.position >= end_of(x)) {
         end_round(x, begun);
@@ -204,25 +163,25 @@ static void on_released(void *arg, enum err e, const struct core_reply *reply)
 static void write_text(uv_work_t *work)
 {
     struct audit_export *x = work->data;
-    size_t done = 0;
-    x->written = ERR_OK;
-    while (done < x->text.size && x->written == ERR_OK) {
-        const ssize_t n = write(x->fd, x->text.data + done, x->text.size - done);
-        done += n > 0 ? (size_t)n : 0;
-        x->written = n < 0 && errno != EINTR ? ERR_IO : ERR_OK;
-    }
-    if (x->written == ERR_OK && fdatasync(x->fd) != 0) {
-        x->written = ERR_IO;
-    }
+    x->written = export_file_write(&x->file, x->facts.position, buf_bytes(&x->text));
     x->write_errno = errno;
 }
 
 static void on_written(uv_work_t *work, int status)
 {
     struct audit_export *x = work->data;
+    if (status == 0 && x->written == ERR_NOTFOUND) {
+        end_round(x, ERR_OK); /* nothing is released; the next round replaces the file */
+        return;
+    }
+    if (status == 0 && x->written == ERR_CORRUPT) {
+        note_interruption(x, "the previous file does not match the core's log");
+        x->diverged = true;
+    }
     if (status != 0 || x->written != ERR_OK) {
         x->started = false; /* what is there of it is looked at anew */
-        end_round(x, syserr_code(status != 0 ? status : x->write_errno, "write %s", x->facts.file));
+        const int code = status != 0 ? status : x->write_errno;
+        end_round(x, x->diverged ? ERR_OK : syserr_code(code, "write %s", x->facts.file));
         return;
     }
     x->facts.position += x->text.size;
@@ -269,7 +228,7 @@ static void on_marked(void *arg, enum err e, const struct core_reply *reply)
     struct audit_export *x = arg;
     if (e == ERR_OK) {
         x->next_at = reply->number;
-        x->rotate = false;
+        x->rotate = x->report = false;
     }
     if (x->next_at == x->facts.position && x->next_at != 0) {
         e = begin_file(x, x->next_at);
@@ -284,10 +243,10 @@ static void on_marked(void *arg, enum err e, const struct core_reply *reply)
 static bool is_due(const struct audit_export *x)
 {
     const struct settings *s = x->a->settings;
-    const uint64_t size = x->facts.position - x->begins;
+    const uint64_t size = x->facts.position - x->file.begins;
     return x->next_at == 0 &&
-           (x->rotate || size >= s->audit_rotate_size ||
-            (size > 0 && clock_wall_s(x->a->clock) - x->began_s >= s->audit_rotate_hours * 3600));
+           (x->rotate || x->report || size >= s->audit_rotate_size ||
+            (size > 0 && clock_wall_s(x->a->clock) - x->file.began_s >= s->audit_rotate_hours * 3600));
 }
 
 /* The log and the store come first on a disk that is nearly full. */
@@ -321,12 +280,12 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     const unsigned before = f->percent;
     f->percent = (unsigned)(100 * (f->core.to - f->core.from) / f->core.size);
     warn(x, before);
-    x->started = x->started && f->position <= f->core.to; /* else it lost its log's file */
-    e = x->started ? ERR_OK : start(x);
+    core_port_set_audit_classes(x->a->port, f->core.choice);
+    e = check_file(x);
     e = e == ERR_OK && !has_room(x) ? syserr_code(ENOSPC, "keep [raft] disk_floor free") : e;
     if (e != ERR_OK) {
         end_round(x, e);
-    } else if (is_due(x) && ask(x, CORE_AUDIT_MARK, 0, on_marked)) {
+    } else if (is_due(x) && ask(x, CORE_AUDIT_MARK, x->report ? 1 : 0, on_marked)) {
         return;
     } else if (f->position < end_of(x)) {
         next_piece(x);
@@ -361,7 +320,7 @@ enum err audit_export_open(struct appliance *a, struct audit_export **out)
         return ERR_NOMEM;
     }
     x->a = a;
-    x->fd = -1;
+    x->file.fd = -1;
     task_begin(&x->task, a, LIMIT_REQUEST_MS, x);
     *out = x;
     return ERR_OK;
@@ -374,9 +333,7 @@ void audit_export_close(struct audit_export *x)
     }
     x->closing = true;
     if (!x->busy) {
-        if (x->fd >= 0) {
-            (void)close(x->fd);
-        }
+        export_file_close(&x->file);
         buf_drop(&x->text);
         free(x);
     }

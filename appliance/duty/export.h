@@ -28,6 +28,7 @@ struct audit_export_facts {
     uint64_t whole;             /* bytes of `file` that end with a seal: what readers get */
     enum err trouble;           /* why nothing is written now */
     char file[SETTINGS_PATH + 80];
+    char interrupted[288];      /* when and how a file last went missing; empty: none did */
 };
 const struct audit_export_facts *audit_export_facts(const struct audit_export *x);
 

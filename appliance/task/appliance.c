@@ -122,7 +122,8 @@ static const struct advice advices[] = {
     { ERR_TLS, "look at the clocks and certificates of both sides: this member's log says more" },
     { ERR_CANCELLED, "ask another member, or this one when it is back" },
     { ERR_STALE, "ask another member, or repair this one's network" },
-    { ERR_AUDIT_FULL, "make room where its files are written, or see HSM policy 59 (docs/audit.md)" },
+    { ERR_AUDIT_FULL, "make room where its files are written, or see HSM policy 59 (docs/audit.md); "
+                      "if the auditor holds the log, run ringkeep audit rotate" },
     { ERR_SELF_TEST, "see the log of ringkeep-hsm on this member, then its library and machine" },
     { ERR_IO, "look at this member's log and its disk" },
     { ERR_CORRUPT, "stop this member and run ringkeep check on its folder" },

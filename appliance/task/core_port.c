@@ -19,7 +19,7 @@ struct core_port {
     bool holds;
     struct cluster_core cluster;
     struct core_status status;
-    uint32_t abilities;
+    uint32_t abilities, audit_classes;
     bool known, asking;
     uint64_t asked_ms;
     bool hangs;
@@ -103,6 +103,12 @@ static uint32_t abilities_of(void *impl)
     return core_port_answering(p) ? p->abilities : UINT32_MAX;
 }
 
+static uint32_t audit_classes_of(void *impl)
+{
+    const struct core_port *p = impl;
+    return core_port_answering(p) ? p->audit_classes : 0;
+}
+
 static enum err pass(void *impl,
                      const struct core_request *request,
                      unsigned timeout_ms,
@@ -125,7 +131,8 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     }
     p->core = core;
     p->gate = (struct core){ pass, p };
-    p->cluster = (struct cluster_core){ ask, is_authorized, p, policies_of, is_healthy, abilities_of };
+    p->cluster = (struct cluster_core){ ask, is_authorized, p, policies_of, is_healthy,
+                                        abilities_of, audit_classes_of };
     *out = p;
     return ERR_OK;
 }
@@ -148,6 +155,11 @@ const struct core *core_port_core(const struct core_port *p)
 void core_port_hold(struct core_port *p, bool holds)
 {
     p->holds = holds;
+}
+
+void core_port_set_audit_classes(struct core_port *p, uint32_t classes)
+{
+    p->audit_classes = classes;
 }
 
 bool core_port_holds(const struct core_port *p)

@@ -21,6 +21,8 @@ const struct core *core_port_core(const struct core_port *p);
  * asking it. A Crypto Officer's login with KEEPER_RENEW ends it. */
 void core_port_hold(struct core_port *p, bool holds);
 bool core_port_holds(const struct core_port *p);
+/* What the core records, as the export last read it: the other members are told. */
+void core_port_set_audit_classes(struct core_port *p, uint32_t classes);
 
 /* As last heard; all zero before the first answer. */
 const struct core_status *core_port_status(const struct core_port *p);

@@ -5,6 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "client/shell/parts.h"
+#include "proto/answer.h"
 
 enum err rights_look(struct shell *s, struct shell_reply *out)
 {
@@ -42,13 +43,30 @@ static bool asks_for_password(const struct shell *s, const struct shell_verb *ro
     return asks;
 }
 
-/* The verb alone, without arguments and passwords: the member says who may use it, and its log that
- * somebody tried. Any other answer than that is no refusal. */
+/* Sends the command without passwords: the member says who may use it, and records who tried it on
+ * what. The undeclared argument `probe` stops it there if the right was granted in the meantime.
+ * Any other answer than ERR_ROLE is no refusal. */
 static enum err try_alone(struct shell *s, struct shell *aside, const struct shell_verb *row)
 {
+    static char probe[] = "probe";
     REPLY_SCOPED r = { 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    Ringkeep__AdminArgument argument[SHELL_ARGUMENTS + 1], *pointer[SHELL_ARGUMENTS + 1];
+    struct answer_name name[SHELL_ARGUMENTS];
+    const char *declared = row->arguments;
+    size_t count = 0;
+    while (count < s->argument_count && answer_argument(&declared, &name[count]) == ERR_OK) {
+        count++;
+    }
+    for (size_t i = 0; i <= count; i++) {
+        ringkeep__admin_argument__init(&argument[i]);
+        argument[i].name = i < count ? name[i].name : probe;
+        argument[i].text = i < count ? (char *)(uintptr_t)s->argument[i] : probe;
+        pointer[i] = &argument[i];
+    }
     request.verb = (char *)(uintptr_t)row->name;
+    request.n_arguments = count + 1;
+    request.arguments = pointer;
     return admin_door_ask(aside, &request, &r) == ERR_ROLE ? admin_door_judge(s, &request, &r) : ERR_OK;
 }
 

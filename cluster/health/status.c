@@ -18,6 +18,11 @@ static uint64_t own_policies(const struct cluster *c)
     return c->o.core->policies == NULL ? 0 : c->o.core->policies(c->o.core->impl);
 }
 
+static uint32_t own_audit_classes(const struct cluster *c)
+{
+    return c->o.core->audit_classes == NULL ? 0 : c->o.core->audit_classes(c->o.core->impl);
+}
+
 /* -- ours ----------------------------------------------------------------------------- */
 
 #define MARKS (LIMIT_MARKS + 1u)
@@ -70,6 +75,8 @@ static void send_status(struct cluster *c)
     m.last_index = s.last_index;
     m.has_policies = 1;
     m.policies = own_policies(c);
+    m.has_audit_classes = 1;
+    m.audit_classes = own_audit_classes(c);
     m.has_stale_s = 1;
     m.stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     recall_fill_status(c, &m);
@@ -116,6 +123,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->last_index = m->last_index;
     memcpy(p->digest, m->digest.data, DIGEST_SIZE);
     p->policies = m->policies;
+    p->audit_classes = m->audit_classes;
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
     recall_status(c, p, m);
@@ -159,6 +167,7 @@ static void fill_self(const struct cluster *c,
     m->space = c->health->watch.space;
     m->last_index = s->last_index;
     m->policies = own_policies(c);
+    m->audit_classes = own_audit_classes(c);
     m->damaged = store_is_damaged(c->o.store) || s->stuck_index != 0;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     status_read_store(c, m);
@@ -179,6 +188,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->last_index = p->last_index;
     memcpy(m->digest, p->digest, DIGEST_SIZE);
     m->policies = p->policies;
+    m->audit_classes = p->audit_classes;
     m->stale_s = p->stale_s;
     m->space = p->space;
     if (m->past == REPLICA_PAST_WHOLE) {
@@ -249,6 +259,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->last_index = 0;
         m->heard_ms_ago = 0;
         m->policies = 0;
+        m->audit_classes = 0;
         m->stale_s = 0;
         m->past_until = 0;
         m->knows = 0;

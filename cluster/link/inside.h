@@ -111,6 +111,7 @@ struct peer {
     struct store_mark marks[LIMIT_MARKS + 1]; /* and its present index */
     unsigned mark_count;
     uint64_t policies;
+    uint32_t audit_classes;
     struct peer_group links[LIMIT_MEMBERS]; /* its own, to the others */
     unsigned link_count;
     enum cluster_space space;

@@ -34,6 +34,7 @@ struct cluster_core {
     uint64_t (*policies)(void *impl); /* a number of the core's policies, to compare; may be NULL */
     bool (*healthy)(void *impl);      /* authorized, and answers in time; NULL: as authorized */
     uint32_t (*abilities)(void *impl); /* what it can do (proto/key/pqc.h); UINT32_MAX: it does not say; may be NULL */
+    uint32_t (*audit_classes)(void *impl); /* what it records; 0: unknown; may be NULL */
 };
 
 struct cluster_options {
@@ -97,6 +98,7 @@ struct cluster_member {
     uint64_t listed_index; /* whoever was a member then is in this list */
     uint8_t digest[32];
     uint64_t policies; /* of its core; 0: not known */
+    uint32_t audit_classes; /* what its core records; 0: unknown */
     uint64_t stale_s;  /* as it says; UINT64_MAX: not known */
     enum cluster_space space;
     /* It went back in time and does not vote: before it has stored this index; or, level again,

@@ -13,10 +13,10 @@
 
 #include "base/crypt/digest.h"
 #include "base/syserr.h"
-#include "hsm-sim/audit/slot.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* text of one */
 #define RESERVE 16u /* the part of the ring for logins and the log itself: one in so many */
+#define LAST_RESERVE 64u /* of that, the part that logins and refusals cannot use */
 
 struct audit_log {
     struct secret memory; /* this struct */
@@ -26,6 +26,8 @@ struct audit_log {
     const uint8_t *identity;
     struct audit_slot slot;
     bool settled;
+    unsigned reserved;    /* records for which space is held */
+    uint64_t lost_before; /* since the log was opened, and already reported by a record */
     unsigned waiting; /* records in the batch */
     size_t used;
     uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
@@ -210,7 +212,7 @@ void audit_log_close(struct audit_log *l)
 
 static uint64_t used_of(const struct audit_log *l)
 {
-    return l->slot.to - l->slot.from + l->used;
+    return l->slot.to - l->slot.from + l->used + (uint64_t)l->reserved * LIMIT_AUDIT_LINE;
 }
 
 /* Room for one more line and the seal behind it. */
@@ -219,9 +221,24 @@ static bool has_room(const struct audit_log *l, uint64_t size)
     return used_of(l) + (size_t)3 * LIMIT_AUDIT_LINE <= size;
 }
 
+bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority)
+{
+    switch (priority) {
+        case AUDIT_ORDINARY: return has_room(l, l->size - l->size / RESERVE);
+        case AUDIT_ATTEMPT: return has_room(l, l->size - l->size / LAST_RESERVE);
+        case AUDIT_RECOVERY:
+        default: return has_room(l, l->size);
+    }
+}
+
 bool audit_log_is_full(const struct audit_log *l)
 {
-    return !has_room(l, l->size - l->size / RESERVE);
+    return !audit_log_has_room(l, AUDIT_ORDINARY);
+}
+
+void audit_log_reserve(struct audit_log *l, unsigned records)
+{
+    l->reserved = records;
 }
 
 static void fill_seal(struct audit_log *l, bool mark, uint64_t now_s, struct audit_seal *s)
@@ -311,10 +328,20 @@ static enum err put_record(struct audit_log *l, const struct audit_record *r)
     return audit_tree_add(&l->slot.tree, 0, leaf);
 }
 
+static enum audit_priority priority_of(const struct audit_record *r)
+{
+    if (r->priority != AUDIT_ORDINARY) {
+        return r->priority;
+    }
+    if (r->class == AUDIT_LOGMANAGE && r->result == ERR_OK) {
+        return AUDIT_RECOVERY;
+    }
+    return r->class == AUDIT_ACCESS || r->class == AUDIT_LOGMANAGE ? AUDIT_ATTEMPT : AUDIT_ORDINARY;
+}
+
 enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
 {
-    const bool first = r->class == AUDIT_ACCESS || r->class == AUDIT_LOGMANAGE;
-    if (!has_room(l, first ? l->size : l->size - l->size / RESERVE)) {
+    if (!audit_log_has_room(l, priority_of(r))) {
         l->slot.lost += r->times > 1 ? r->times : 1;
         return ERR_OK;
     }
@@ -324,6 +351,7 @@ enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
                                            .result = ERR_AUDIT_FULL,
                                            .time_s = r->time_s,
                                            .times = l->slot.lost > UINT32_MAX ? UINT32_MAX : (uint32_t)l->slot.lost };
+        l->lost_before += l->slot.lost;
         l->slot.lost = 0;
         TRY(put_record(l, &lost));
     }
@@ -367,12 +395,19 @@ void audit_log_signs(struct audit_log *l, const uint8_t identity[32])
 enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint64_t now_s)
 {
     struct audit_slot *s = &l->slot;
-    const struct audit_slot before = { .sequence = s->sequence, .from = s->from, .to = s->to, .lost = s->lost,
-                                       .choice = s->sequence > 0 ? s->choice : AUDIT_INITIAL };
+    struct audit_slot before = { .sequence = s->sequence, .from = s->from, .to = s->to, .lost = s->lost,
+                                 .choice = s->sequence > 0 ? s->choice : AUDIT_INITIAL };
     uint64_t at = 0;
     assert(l->waiting == 0);
+    if (audit_log_is_of(l, core)) {
+        before.stores_shared = s->stores_shared;
+        before.shared = s->shared;
+    } else {
+        before.choice |= AUDIT_KEYMANAGE; /* also after a zeroize: it may create a new cluster */
+    }
     bytes_wipe(s, sizeof *s);
     *s = before;
+    bytes_wipe(&before, sizeof before);
     if (!has_room(l, l->size)) { /* a new core must have its log: the oldest text goes */
         s->from = s->to;
     }
@@ -391,6 +426,24 @@ unsigned audit_log_choice(const struct audit_log *l)
 void audit_log_choose(struct audit_log *l, unsigned choice)
 {
     l->slot.choice = choice;
+}
+
+const struct audit_shared *audit_log_shared(const struct audit_log *l)
+{
+    return &l->slot.shared;
+}
+
+enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared)
+{
+    assert(l->waiting == 0);
+    l->slot.shared = *shared;
+    return l->slot.stores_shared ? store_slot(l) : ERR_OK;
+}
+
+void audit_log_allow_shared(struct audit_log *l)
+{
+    l->settled = l->settled && l->slot.stores_shared;
+    l->slot.stores_shared = true;
 }
 
 /* -- giving out -------------------------------------------------------------------------------------- */
@@ -496,6 +549,6 @@ void audit_log_status(const struct audit_log *l, struct audit_status *out)
                                   .from = s->from,
                                   .to = s->to,
                                   .records = s->tree.count,
-                                  .lost = s->lost };
+                                  .lost = l->lost_before + s->lost };
     memcpy(out->log, s->log, ID_SIZE);
 }

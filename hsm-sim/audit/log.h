@@ -9,6 +9,7 @@
 #define RINGKEEP_HSM_SIM_AUDIT_LOG_H
 
 #include "hsm-sim/audit/record.h"
+#include "hsm-sim/audit/slot.h"
 
 struct audit_log;
 
@@ -28,6 +29,14 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
 
 unsigned audit_log_choice(const struct audit_log *l);
 void audit_log_choose(struct audit_log *l, unsigned choice); /* counts with the next commit */
+const struct audit_shared *audit_log_shared(const struct audit_log *l);
+/* Replaces it; no record may be waiting. It stays in memory until audit_log_allow_shared, because
+ * cores of earlier releases cannot read the slot form that holds it. */
+enum err audit_log_share(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
+void audit_log_allow_shared(struct audit_log *l);
+bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority);
+/* Holds space for this many records in all, each with its own seal. */
+void audit_log_reserve(struct audit_log *l, unsigned records);
 /* No room but for logins and the log's own records. */
 bool audit_log_is_full(const struct audit_log *l);
 /* For the next commit, which it does by itself where a batch is full. A record for which there is

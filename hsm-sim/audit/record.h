@@ -17,10 +17,18 @@ struct audit_act {
 };
 const struct audit_act *audit_act_of(unsigned verb); /* NULL: not recorded but when refused */
 
+/* How much of a nearly full log a record may use. */
+enum audit_priority {
+    AUDIT_ORDINARY, /* none of the reserve, unless its class says otherwise */
+    AUDIT_ATTEMPT,  /* logins and refused commands: most of the reserve */
+    AUDIT_RECOVERY  /* what frees the log, and admitted commands: all of it */
+};
+
 /* Zero is left out. */
 struct audit_record {
     unsigned class;
     const char *what;
+    enum audit_priority priority;
     enum err result;
     unsigned role;
     uint32_t times; /* that it happened, where more than one are told together */

@@ -3,7 +3,8 @@
  *
  * Body, little-endian: u32 form 1, u32 choice, log id 16, key 32, u64 from, u64 to, u64 seals, u64 sealed,
  *   u64 lost, u32 size and SHA-256 of the last batch, root of the last seal 32,
- *   u32 heads, the tree of all records and one from each head on: u64 from, u64 count, u8 nodes, nodes {u8 level, hash 32} */
+ *   u32 heads, the tree of all records and one from each head on: u64 from, u64 count, u8 nodes, nodes {u8 level, hash 32}
+ * Form 2 appends u64 generation and the auditor key 32 (struct audit_shared). */
 #include "hsm-sim/audit/slot.h"
 
 #include <assert.h>
@@ -12,9 +13,11 @@
 #include "sks/smk/smk.h"
 
 #define FORM 1u
+#define FORM_SHARED 2u
+#define SHARED 40u
 #define TREE (17u + AUDIT_NODES * (1u + AUDIT_HASH))
 #define FIXED 168u
-_Static_assert(FIXED + 17u + AUDIT_PEAKS * 33u + AUDIT_HEADS * TREE + SMK_SLOT_OVERHEAD < AUDIT_SLOT, "a slot has room for all");
+_Static_assert(FIXED + SHARED + 17u + AUDIT_PEAKS * 33u + AUDIT_HEADS * TREE + SMK_SLOT_OVERHEAD < AUDIT_SLOT, "a slot has room for all");
 
 static enum err slot_key(const uint8_t mtk[32], const uint8_t core[ID_SIZE], uint8_t out[CRYPT_KEY])
 {
@@ -55,7 +58,7 @@ static const uint8_t *get_tree(const uint8_t *at, const uint8_t *end, struct aud
 
 static size_t encode(const struct audit_slot *s, uint8_t *out)
 {
-    put_u32(out, FORM);
+    put_u32(out, s->stores_shared ? FORM_SHARED : FORM);
     put_u32(out + 4, s->choice);
     memcpy(out + 8, s->log, ID_SIZE);
     memcpy(out + 24, s->key, sizeof s->key);
@@ -72,13 +75,18 @@ static size_t encode(const struct audit_slot *s, uint8_t *out)
     for (unsigned i = 0; i < s->heads; i++) {
         at = put_tree(at, &s->since[i]);
     }
+    if (s->stores_shared) {
+        put_u64(at, s->shared.generation);
+        memcpy(at + 8, s->shared.auditor_key, sizeof s->shared.auditor_key);
+        at += SHARED;
+    }
     return (size_t)(at - out);
 }
 
 static enum err decode(struct bytes b, struct audit_slot *s)
 {
     const uint8_t *in = b.data, *end = b.data + b.size;
-    if (b.size < FIXED || get_u32(in) != FORM) {
+    if (b.size < FIXED || (get_u32(in) != FORM && get_u32(in) != FORM_SHARED)) {
         return ERR_CORRUPT;
     }
     s->choice = get_u32(in + 4);
@@ -99,6 +107,15 @@ static enum err decode(struct bytes b, struct audit_slot *s)
     const uint8_t *at = get_tree(in + FIXED, end, &s->tree);
     for (unsigned i = 0; i < s->heads; i++) {
         at = get_tree(at, end, &s->since[i]);
+    }
+    s->stores_shared = get_u32(in) == FORM_SHARED;
+    if (s->stores_shared) {
+        if (at == NULL || end - at != SHARED) {
+            return ERR_CORRUPT;
+        }
+        s->shared.generation = get_u64(at);
+        memcpy(s->shared.auditor_key, at + 8, sizeof s->shared.auditor_key);
+        at += SHARED;
     }
     return at == end ? ERR_OK : ERR_CORRUPT;
 }

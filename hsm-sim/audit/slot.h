@@ -11,6 +11,12 @@
 #define AUDIT_HEADS 4u
 #define AUDIT_SLOTS ((size_t)2 * AUDIT_SLOT) /* the ring begins behind them */
 
+/* This core's part in cluster-wide class settings. All zero for a new core. */
+struct audit_shared {
+    uint64_t generation;     /* of the last setting that was applied */
+    uint8_t auditor_key[32]; /* derived from the auditor's password and the cluster id */
+};
+
 struct audit_slot {
     uint64_t sequence; /* 0: none */
     uint8_t core[ID_SIZE], log[ID_SIZE];
@@ -19,6 +25,8 @@ struct audit_slot {
     uint64_t seals, sealed;    /* so many; records under the last one */
     uint64_t lost;             /* records since there was no room */
     uint32_t choice;           /* of the Auditor */
+    bool stores_shared;        /* form 2: the cluster version allows it */
+    struct audit_shared shared;
     uint32_t last_size;        /* of the last batch; 0: nothing to check */
     uint8_t last_hash[AUDIT_HASH];
     uint8_t root[AUDIT_HASH];  /* of the last seal */

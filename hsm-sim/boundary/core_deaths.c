@@ -47,6 +47,8 @@ static const uint8_t repeats[] = {
     [CORE_AUDIT_STATUS] = ALWAYS,
     [CORE_AUDIT_READ] = ALWAYS,
     [CORE_AUDIT_RELEASE] = ALWAYS,
+    [CORE_AUDIT_ADMIT] = ALWAYS,
+    [CORE_AUDIT_CLASSES_SEEN] = ALWAYS,
     [CORE_DIGEST] = 3,
 };
 

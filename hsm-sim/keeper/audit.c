@@ -56,7 +56,12 @@ enum err keeper_audit_mark(struct keeper_call *call, struct keeper_out *out)
     struct audit_log *log = NULL;
     TRY(log_of(call->k, &log));
     TRY(keeper_acts_commit(call->k));
-    return keeper_acts_written(call->k, audit_log_mark(log, keeper_now_s(call->k), &out->number));
+    TRY(keeper_acts_written(call->k, audit_log_mark(log, keeper_now_s(call->k), &out->number)));
+    if (call->request->number == 1) {
+        return keeper_act_own(call->k, AUDIT_LOGMANAGE,
+                              "export file was moved, deleted or changed: a new one begins");
+    }
+    return ERR_OK;
 }
 
 enum err keeper_audit_choose(struct keeper_call *call, struct keeper_out *out)
@@ -91,11 +96,72 @@ enum err keeper_audit_note(struct keeper_call *call, struct keeper_out *out)
     if (call->request->handle != 0 && call->act->record.role == ROLE_PUBLIC) {
         return ERR_LOGIN_REQUIRED;
     }
+    if (!keeper_acts_chosen(k, AUDIT_EXTERNAL, ERR_OK)) {
+        return ERR_POLICY;
+    }
     audit_log_status(log, &s);
     if (s.to - s.from > s.size / 2) {
         return ERR_AUDIT_FULL;
     }
     return keeper_acts_share(k, &call->act->record);
+}
+
+/* An id has exactly its size, or is absent. */
+static enum err take_id(struct bytes section, uint8_t *out, size_t size)
+{
+    if (section.size != 0 && section.size != size) {
+        return ERR_MALFORMED;
+    }
+    memset(out, 0, size);
+    if (section.size != 0) {
+        memcpy(out, section.data, size);
+    }
+    return ERR_OK;
+}
+
+/* The name goes into the record unescaped, so it may only hold what command names do. */
+static enum err read_command(const struct keeper_call *call, struct keeper_command *c)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789 -";
+    const struct core_request *q = call->request;
+    struct audit_record *r = &c->record;
+    *c = (struct keeper_command){ .dry_run = (q->mechanism & AUDIT_COMMAND_DRY_RUN) != 0,
+                                  .record = call->act->record };
+    if (q->section[0].size == 0) {
+        return ERR_MALFORMED;
+    }
+    memcpy(c->id, q->request_id, sizeof c->id);
+    memcpy(c->name, q->section[0].data, q->section[0].size);
+    TRY(take_id(q->section[1], r->keyring, sizeof r->keyring));
+    TRY(take_id(q->section[2], r->client, sizeof r->client));
+    TRY(take_id(q->section[3], r->object, sizeof r->object));
+    r->note_size = q->section[4].size;
+    if (r->note_size > 0) {
+        memcpy(r->note, q->section[4].data, r->note_size);
+    }
+    return strspn(c->name, allowed) == q->section[0].size ? ERR_OK : ERR_MALFORMED;
+}
+
+enum err keeper_audit_admit(struct keeper_call *call, struct keeper_out *out)
+{
+    struct keeper_command c;
+    (void)out;
+    TRY(read_command(call, &c));
+    return call->k->acts.log == NULL ? ERR_OK : keeper_commands_admit(call->k, &c);
+}
+
+enum err keeper_audit_outcome(struct keeper_call *call, struct keeper_out *out)
+{
+    const struct core_request *q = call->request;
+    const bool committed = (q->mechanism & AUDIT_COMMAND_COMMITTED) != 0;
+    struct keeper_command c;
+    (void)out;
+    TRY(read_command(call, &c));
+    if (q->number > UINT32_MAX) {
+        return ERR_MALFORMED;
+    }
+    c.record.result = err_from_wire((uint32_t)q->number);
+    return call->k->acts.log == NULL ? ERR_OK : keeper_commands_finish(call->k, &c, committed);
 }
 
 enum err keeper_audit_head(struct keeper_call *call, struct keeper_out *out)

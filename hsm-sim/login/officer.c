@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/login/auditor_key.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
@@ -109,6 +110,7 @@ enum err keeper_officer_prepare(struct keeper_call *call,
         TRY(keeper_new_pin_check(&job->pin[0], NULL));
     }
     job->number = q->number;
+    auditor_key_prepare(k, job, verb == ENVELOPE_CHANGE);
     return keeper_count_begin(job, keeper_officer_counter(k, role), &out->number);
 }
 
@@ -147,12 +149,19 @@ static enum err authorize(struct keeper *k, const struct keeper_job *job)
     return ERR_OK;
 }
 
+static enum err work_login(struct keeper_job *job)
+{
+    TRY(keeper_job_compare(job));
+    return auditor_key_derive(job, bytes_of(job->pin[0].pin, job->pin[0].pin_size));
+}
+
 static enum err finish_login(struct keeper_job *job, struct keeper_out *out)
 {
     struct keeper *k = job->k;
     struct keeper_handle handle = { .admin = true, .role = (uint8_t)job->role };
     struct keeper_handle *added = NULL;
     TRY(keeper_officer_settle(job, out));
+    TRY(auditor_key_keep(job, false));
     if (job->role == RECORD_CO) {
         TRY(authorize(k, job));
     }
@@ -178,7 +187,7 @@ static enum err prepare_login(struct keeper_call *call,
     if (record.size > 0) {
         memcpy(job->sealed, record.data, record.size);
     }
-    job->work = keeper_job_compare;
+    job->work = work_login;
     job->finish = finish_login;
     return keeper_officer_prepare(call, out, ENVELOPE_LOGIN, job);
 }

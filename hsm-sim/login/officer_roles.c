@@ -4,6 +4,7 @@
  * functions. */
 #include <string.h>
 
+#include "hsm-sim/login/auditor_key.h"
 #include "hsm-sim/login/officer.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/login/session.h"
@@ -64,6 +65,7 @@ static enum err work_set(struct keeper_job *job)
     row->flags = (uint8_t)(row->flags & ~RECORD_MUST_CHANGE);
     row->log_n = keeper_job_log_n(job, RECORD_LOGN_CLUSTER);
     row->changed_at = job->now_s;
+    TRY(auditor_key_derive(job, keeper_new_pin(&job->pin[0])));
     return record_row_set(row, job->owner_id, job->kk_id, keeper_new_pin(&job->pin[0]),
                           wrap ? job->kk : NULL);
 }
@@ -90,6 +92,7 @@ static enum err prepare_first(struct keeper_call *call,
         .flags = RECORD_NO_WRAP,
         .max_fail = max_fail,
     };
+    auditor_key_prepare(k, job, true);
     job->work = work_set;
     return ERR_OK;
 }
@@ -142,6 +145,7 @@ static enum err finish_auditor(struct keeper_job *job, struct keeper_out *out)
     if (k->state.state < CORE_INITIALISED || k->state.auditor.role != 0) {
         return ERR_EXISTS;
     }
+    TRY(auditor_key_keep(job, true));
     k->state.auditor = job->row;
     keeper_note(k, "admin", "auditor made", ERR_OK);
     return keeper_store(k);
@@ -197,6 +201,7 @@ static enum err finish_password(struct keeper_job *job, struct keeper_out *out)
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
         TRY(give_record(job, out));
     } else {
+        TRY(auditor_key_keep(job, true));
         *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
         TRY(keeper_store(k));
         if ((job->number & KEEPER_END_SESSIONS) != 0) {

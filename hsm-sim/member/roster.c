@@ -8,7 +8,8 @@
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/time.h"
 
-/* The cluster version at which no member has release 1 any more. */
+/* The cluster version at which no member has release 1 any more. */#include "proto/audit/classes.h"
+
 #define CLUSTER_2 2u
 
 /* Every ten minutes: also the time at which the latest time seen goes to disk
@@ -35,6 +36,9 @@ enum err keeper_roster_beacon(struct keeper_call *call, struct keeper_out *out)
  * readable to a core of before. */
 static enum err settle_form(struct keeper *k, uint64_t cluster_version)
 {
+    if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
+        audit_log_allow_shared(k->acts.log);
+    }
     if (cluster_version < CLUSTER_2 || k->state.form != KEEPER_FORM_1) {
         return ERR_OK;
     }

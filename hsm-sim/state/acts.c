@@ -35,6 +35,15 @@ enum err keeper_acts_end(struct keeper *k)
     return keeper_acts_commit(k);
 }
 
+enum err keeper_acts_leave(struct keeper *k)
+{
+    if (k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    TRY(keeper_acts_commit(k));
+    return keeper_acts_written(k, audit_log_share(k->acts.log, &(struct audit_shared){ 0 }));
+}
+
 enum err keeper_acts_open(struct keeper *k, int fd, size_t size)
 {
     const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
@@ -45,7 +54,8 @@ enum err keeper_acts_open(struct keeper *k, int fd, size_t size)
 void keeper_acts_close(struct keeper *k)
 {
     if (k->acts.log != NULL && !k->broken) {
-        k->broken = keeper_acts_commit(k) != ERR_OK;
+        k->broken = keeper_commands_expire(k, UINT64_MAX) != ERR_OK ||
+                    keeper_acts_commit(k) != ERR_OK;
     }
     audit_log_close(k->acts.log);
     k->acts.log = NULL;
@@ -68,7 +78,7 @@ enum err keeper_acts_written(struct keeper *k, enum err e)
     return e == ERR_IO || e == ERR_CRYPTO || e == ERR_NOMEM ? broken(k, e) : e;
 }
 
-static enum err add(struct keeper *k, const struct audit_record *r)
+enum err keeper_acts_add(struct keeper *k, const struct audit_record *r)
 {
     if (!audit_log_waits(k->acts.log)) {
         k->acts.since_ms = clock_boot_ms(k->clock);
@@ -82,7 +92,7 @@ static enum err add_refusals(struct keeper *k)
     struct audit_record r;
     const uint64_t now = keeper_now_s(k);
     for (unsigned i = 0; i < u->count; i++) {
-        TRY(audit_use_record(&u->row[i], now, &r) ? add(k, &r) : ERR_OK);
+        TRY(audit_use_record(&u->row[i], now, &r) ? keeper_acts_add(k, &r) : ERR_OK);
     }
     u->count = 0;
     return ERR_OK;
@@ -111,6 +121,9 @@ void keeper_acts_tick(struct keeper *k)
     struct keeper_acts *a = &k->acts;
     const uint64_t now_ms = clock_boot_ms(k->clock);
     if (a->log == NULL || k->broken || now_ms - a->since_ms < LIMIT_AUDIT_MS) {
+        return;
+    }
+    if (keeper_commands_expire(k, now_ms) != ERR_OK) {
         return;
     }
     if (a->refused.count > 0 || audit_log_waits(a->log)) {
@@ -202,6 +215,9 @@ void keeper_act_begin(struct keeper *k, const struct core_request *q, struct kee
     out->verb = q->verb;
     out->silent = changes_nothing(q);
     r->class = act != NULL ? act->class : AUDIT_ACCESS;
+    if (q->verb == CORE_POLICY_CORE || q->verb == CORE_ZEROIZE) {
+        r->priority = AUDIT_ATTEMPT; /* a full log does not stop them */
+    }
     r->what = act != NULL ? act->text : row != NULL ? row->name : "no such verb";
     r->operation = q->origin.operation;
     memcpy(r->address, q->origin.address, sizeof r->address);
@@ -242,6 +258,13 @@ static enum err count_refusal(struct keeper *k, const struct keeper_act *act, en
     return ERR_OK;
 }
 
+bool keeper_acts_chosen(const struct keeper *k, unsigned class, enum err result)
+{
+    const unsigned choice = audit_log_choice(k->acts.log);
+    const unsigned outcome = result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
+    return (choice & class) != 0 && ((choice & outcome) != 0 || class == AUDIT_LOGMANAGE);
+}
+
 enum err keeper_act_end(struct keeper *k, struct keeper_act *act, enum err e)
 {
     struct audit_record *r = &act->record;
@@ -249,9 +272,7 @@ enum err keeper_act_end(struct keeper *k, struct keeper_act *act, enum err e)
         (e == ERR_OK ? audit_act_of(act->verb) == NULL : !keeper_is_refusal(e))) {
         return e;
     }
-    const unsigned choice = audit_log_choice(k->acts.log);
-    const unsigned result = e == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
-    if ((choice & r->class) == 0 || ((choice & result) == 0 && r->class != AUDIT_LOGMANAGE)) {
+    if (!keeper_acts_chosen(k, r->class, e)) {
         return e;
     }
     r->result = e;
@@ -261,7 +282,7 @@ enum err keeper_act_end(struct keeper *k, struct keeper_act *act, enum err e)
         (void)count_refusal(k, act, e);
         return e;
     }
-    enum err written = add(k, r);
+    enum err written = keeper_acts_add(k, r);
     if ((e == ERR_OK && r->class != AUDIT_EXTERNAL) || e == ERR_PIN_INCORRECT) {
         written = written == ERR_OK ? keeper_acts_commit(k) : written;
     }
@@ -270,11 +291,13 @@ enum err keeper_act_end(struct keeper *k, struct keeper_act *act, enum err e)
 
 enum err keeper_act_own(struct keeper *k, unsigned class, const char *what)
 {
-    const struct audit_record r = { .class = class, .what = what, .time_s = keeper_now_s(k) };
+    const struct audit_record r = {
+        .class = class, .what = what, .priority = AUDIT_RECOVERY, .time_s = keeper_now_s(k)
+    };
     if (k->acts.log == NULL || (audit_log_choice(k->acts.log) & class) == 0) {
         return ERR_OK;
     }
-    TRY(add(k, &r));
+    TRY(keeper_acts_add(k, &r));
     return keeper_acts_commit(k);
 }
 
@@ -332,7 +355,7 @@ enum err keeper_acts_uses(struct keeper *k, struct bytes rows, uint64_t run, boo
         if ((use.first != 0 && is_known(k, &use)) || !audit_use_record(&use, now, &r)) {
             continue;
         }
-        TRY(add(k, &r));
+        TRY(keeper_acts_add(k, &r));
     }
     return ERR_OK;
 }

@@ -7,6 +7,7 @@
 
 #include "hsm-sim/audit/log.h"
 #include "hsm-sim/audit/uses.h"
+#include "hsm-sim/state/commands.h"
 
 struct keeper;
 
@@ -23,6 +24,7 @@ struct keeper_acts {
     int fd;
     uint64_t since_ms; /* when the oldest record that waits was added; boot clock */
     struct audit_uses refused;
+    struct keeper_commands commands;
     /* Workers that said they hold uses, and when they were last heard. */
     struct {
         uint64_t run, heard_ms;
@@ -41,6 +43,8 @@ void keeper_acts_close(struct keeper *k);
 /* Around a reset: the old core's log says so last, and the new one's begins. */
 enum err keeper_acts_end(struct keeper *k) MUST_USE;
 enum err keeper_acts_begin(struct keeper *k) MUST_USE;
+/* Forgets what the log knows of the cluster that the core has left. */
+enum err keeper_acts_leave(struct keeper *k) MUST_USE;
 /* Commits what waits long enough. */
 void keeper_acts_tick(struct keeper *k);
 /* Until it wants to be called again. */
@@ -51,6 +55,10 @@ void keeper_act_begin(struct keeper *k, const struct core_request *q, struct kee
 enum err keeper_act_may(const struct keeper *k, unsigned class) MUST_USE;
 /* Gives what the answer says: e, or why the record could not be written. */
 enum err keeper_act_end(struct keeper *k, struct keeper_act *act, enum err e) MUST_USE;
+/* Whether the auditor has chosen this class and this result. */
+bool keeper_acts_chosen(const struct keeper *k, unsigned class, enum err result);
+/* Adds a record to the next commit, whatever was chosen. */
+enum err keeper_acts_add(struct keeper *k, const struct audit_record *r) MUST_USE;
 /* What the core does of its own accord; on disk when it returns. */
 enum err keeper_act_own(struct keeper *k, unsigned class, const char *what) MUST_USE;
 /* The file was put back: the log says so and ends, and another one begins. */

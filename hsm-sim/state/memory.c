@@ -124,7 +124,8 @@ enum err keeper_leave(struct keeper *k)
     drop_tries(s);
     k->life++;
     TRY(keeper_store(k));
-    return keeper_store(k);
+    TRY(keeper_store(k));
+    return keeper_acts_leave(k);
 }
 
 enum err keeper_authorize(struct keeper *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)

@@ -23,8 +23,13 @@ enum audit_class {
 #define AUDIT_CHOICES 0x3ffu /* all of them */
 /* What a core records before an Auditor has chosen. */
 #define AUDIT_INITIAL                                                                              \
-    ((unsigned)AUDIT_ACCESS | AUDIT_MANAGE | AUDIT_EXTERNAL | AUDIT_LOGMANAGE | AUDIT_FAILURE |    \
-     AUDIT_SUCCESS)
+    ((unsigned)AUDIT_ACCESS | AUDIT_MANAGE | AUDIT_KEYMANAGE | AUDIT_EXTERNAL | AUDIT_LOGMANAGE |  \
+     AUDIT_FAILURE | AUDIT_SUCCESS)
+/* Of CORE_AUDIT_ADMIT and CORE_AUDIT_OUTCOME. */
+enum audit_command_flag {
+    AUDIT_COMMAND_DRY_RUN = 1,
+    AUDIT_COMMAND_COMMITTED = 2 /* it changed the cluster, whatever its result */
+};
 struct audit_word {
     unsigned bit;
     const char *word, *text;

@@ -22,6 +22,9 @@ TEAM = [one.split(":") for one in sys.argv[1].split()]
 TRUST = ssl.create_default_context(cafile=DIR / "client/ca.crt")
 OPTIONS = {"keyring request": ["--out", "/dev/null"]}  # what the desk wants before it asks; that file is there already
 SILENT = ("UNREACHABLE", "TIMEOUT", "IDENTITY", "PROTOCOL", "nothing")  # no member has said anything about the role
+# Refused commands are recorded, and so are the few that need neither a password nor an argument.
+ATTEMPTS = (r'keyring of another cluster asked for|"what":"command: [^"]*","result":"(?!OK")'
+            r'|"what":"command: (keyring request|cluster inherit)"')
 
 
 def value(verb):
@@ -110,7 +113,7 @@ def state(all_verbs):
     """What an administrator sees of the cluster, but for what moves by itself; each login and act is in the audit log."""
     search = [f"{BUILD}/ringkeep", "--socket", "m1/ctl/admin.sock", "audit", "search"]
     log = subprocess.run(search, capture_output=True, text=True, check=True, cwd=DIR).stdout.splitlines()
-    seen = {"audit search": [line for line in log if "keyring of another cluster asked for" not in line]}
+    seen = {"audit search": [line for line in log if not re.search(ATTEMPTS, line)]}
     for verb, (item, words) in all_verbs.items():
         if "get" in item and not words and verb not in ("status", "audit status", "audit heads"):
             seen[verb] = fetch(ask(TEAM[0][0], "/" + verb.replace(" ", "/")))

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
-#include "proto/audit/audit.h"
+#include "proto/audit/classes.h"
 #include "proto/key/search.h"
 #include "sks/blob.h"
 
@@ -697,6 +697,15 @@ void sample_audit_head(struct buf *out, struct sample *s, unsigned member, const
     m.seal = binary(line, size);
     m.nodes = binary(t.node, (size_t)t.used * AUDIT_HASH);
     PACK(AUDIT_HEAD, &m);
+}
+
+void sample_audit_classes(struct buf *out, struct sample *s, uint64_t generation)
+{
+    Ringkeep__AuditClasses m = RINGKEEP__AUDIT_CLASSES__INIT;
+    uint8_t setting[AUDIT_SETTING] = { AUDIT_MANAGE };
+    put_u64(setting + AUDIT_SETTING_GENERATION, generation);
+    m.setting = binary(setting, sizeof setting);
+    PACK(AUDIT_CLASSES, &m);
 }
 
 void sample_beacon_put(struct buf *out, struct sample *s, unsigned member)

@@ -128,6 +128,7 @@ void sample_key_resolve(struct buf *out,
                         bool ok);
 /* The head of a log with `to` records, for who has the one of `from`. What is in them hangs on `text`. */
 void sample_audit_head(struct buf *out, struct sample *s, unsigned member, const char *text, unsigned from, unsigned to);
+void sample_audit_classes(struct buf *out, struct sample *s, uint64_t generation);
 void sample_beacon_put(struct buf *out, struct sample *s, unsigned member);
 void sample_cluster_record_put(struct buf *out, struct sample *s, uint64_t version, uint64_t epoch);
 void sample_login_key_put(struct buf *out, struct sample *s, unsigned member);

@@ -269,6 +269,8 @@ ENTRY(keyring_renamed, RECOVERED(sample_keyring_rename(o, s, 9, "nine")))
 ENTRY(keyring_retired, RECOVERED(sample_keyring_retire(o, s, 9)))
 ENTRY(keyring_reassigned, RECOVERED(sample_keyring_reassign(o, s, 9, "nine")))
 ENTRY(backup_made, RECOVERED(sample_backup_made(o, s)))
+ENTRY(audit_classes, RECOVERED(sample_audit_classes(o, s, 2)))
+ENTRY(audit_classes_older, RECOVERED(sample_audit_classes(o, s, 1)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,   reset,       reader,      last_voter, north,  south,      rename_south, add_first,
@@ -287,6 +289,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     short_instance, account_instance,
     key_restored, keyring_renamed, keyring_retired, keyring_reassigned,
     backup_made,
+    audit_classes, audit_classes_older,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

@@ -352,7 +352,7 @@ static void open_cluster(struct cluster_kit_member *m, const char *raft, const c
 {
     m->clock = (struct clock){ mono_ns, mono_ns, wall_s, m };
     m->seam = *core_port_cluster(m->port);
-    m->fake = (struct cluster_core){ ask_through, is_authorized, m, NULL, NULL, NULL };
+    m->fake = (struct cluster_core){ ask_through, is_authorized, m, NULL, NULL, NULL, NULL };
     const struct cluster_options o = { .loop = m->own,
                                        .callers = m->own != m->loop ? m->loop : NULL,
                                        .clock = &m->clock,

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `audit classes`: sets the classes of this core, then of the other members through a replicated
+ * setting that each core verifies. Also warns in `status` if members differ. Loop thread. */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/admin/audit.h"
+#include "appliance/admin/handlers.h"
+#include "appliance/admin/request.h"
+#include "appliance/duty/export.h"
+#include "appliance/task/core_port.h"
+#include "keyring/store/query.h"
+#include "proto/audit/classes.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define NAMES 256u
+
+struct classes {
+    unsigned choice;
+    uint8_t setting[AUDIT_SETTING];
+    uint64_t wait_until_ms;
+};
+
+/* Lists the other members that are up and record something else; `hold` is each member's own
+ * matter. Returns how many there are. */
+static unsigned find_differing(const struct admin_request *r, unsigned choice, char names[NAMES])
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    const unsigned ignored = (unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE;
+    unsigned found = 0;
+    names[0] = '\0';
+    for (unsigned i = 0; i < count; i++) {
+        const struct cluster_member *m = &members[i];
+        const size_t used = strlen(names);
+        if (!m->self && m->alive && m->audit_classes != 0 &&
+            (m->audit_classes | ignored) != (choice | ignored)) {
+            (void)snprintf(names + used, NAMES - used, "%s%s", found++ > 0 ? ", " : "", m->name);
+        }
+    }
+    return found;
+}
+
+void admin_audit_put_classes(struct admin_request *r)
+{
+    const struct cluster_core *core = core_port_cluster(r->a->port);
+    const unsigned own = core->audit_classes(core->impl);
+    char names[NAMES], text[NAMES + 160];
+    if (own != 0 && find_differing(r, own, names) > 0) {
+        (void)snprintf(text, sizeof text,
+                       "the audit classes of %s differ from this member's: the auditor sets them "
+                       "for all members with ringkeep audit classes", names);
+        admin_text(r, "next", text);
+    }
+}
+
+/* -- the answer ------------------------------------------------------------------------------- */
+
+static void answer(struct admin_request *r, const char *scope)
+{
+    const struct classes *c = r->state;
+    char text[AUDIT_CHOICE_TEXT];
+    audit_choice_text(c->choice, text);
+    admin_text(r, "classes", text[0] == '\0' ? "none" : text);
+    admin_text(r, "scope", scope);
+    admin_done(r);
+}
+
+static void put_members(struct admin_request *r)
+{
+    const struct classes *c = r->state;
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        const struct cluster_member *m = &members[i];
+        const bool known = m->self || (m->alive && m->audit_classes != 0);
+        char text[AUDIT_CHOICE_TEXT];
+        audit_choice_text(m->self ? c->choice | AUDIT_LOGMANAGE : m->audit_classes, text);
+        admin_row_begin(r);
+        admin_text(r, "member", m->name);
+        admin_text(r, "classes", known ? text : "unknown: it applies them when it is back");
+        admin_row_end(r);
+    }
+}
+
+static void await_members(struct admin_request *r)
+{
+    const struct classes *c = r->state;
+    char names[NAMES], text[NAMES + 256];
+    const bool differ = find_differing(r, c->choice, names) > 0;
+    if (differ && clock_mono_ms(r->a->clock) < c->wait_until_ms) {
+        admin_later(r, LIMIT_AUDIT_RETRY_MS, await_members);
+        return;
+    }
+    if (differ) {
+        (void)snprintf(text, sizeof text,
+                       "the audit classes of %s still differ: a sealed member applies them once it "
+                       "is authorized, and a member with another auditor only adds classes; run "
+                       "this command there, too", names);
+        admin_text(r, "next", text);
+    }
+    put_members(r);
+    answer(r, "cluster");
+}
+
+/* -- the cluster ------------------------------------------------------------------------------ */
+
+static void on_applied(struct admin_request *r, const struct core_reply *core)
+{
+    struct classes *c = r->state;
+    (void)core;
+    c->wait_until_ms = clock_mono_ms(r->a->clock) + LIMIT_AUDIT_CLASSES_MS;
+    await_members(r);
+}
+
+/* This core sees the setting now, or it would later undo a local choice that follows at once. */
+static void apply_here(struct admin_request *r)
+{
+    const struct classes *c = r->state;
+    const struct core_request q = { .verb = CORE_AUDIT_CLASSES_SEEN,
+                                    .section = { bytes_of(c->setting, sizeof c->setting) } };
+    admin_core(r, &q, "applying the cluster's audit classes", on_applied);
+}
+
+static void on_committed(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, apply_here);
+}
+
+static void on_issued(struct admin_request *r, const struct core_reply *core)
+{
+    struct classes *c = r->state;
+    Ringkeep__AuditClasses m = RINGKEEP__AUDIT_CLASSES__INIT;
+    if (core->section[0].size != sizeof c->setting) {
+        admin_fail(r, ERR_PROTOCOL, NULL);
+        return;
+    }
+    memcpy(c->setting, core->section[0].data, sizeof c->setting);
+    m.setting = wire_array(c->setting, sizeof c->setting);
+    admin_propose(r, RINGKEEP__COMMAND__VERB_AUDIT_CLASSES, &m,
+                  "this member has the classes, but setting them on the others", on_committed);
+}
+
+static void issue(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct core_request q = { .verb = CORE_AUDIT_CLASSES_ISSUE, .handle = r->handle };
+    if (admin_view(r, &view, &row)) {
+        q.number = audit_setting_generation(wire_bytes(row->audit_classes));
+        admin_core(r, &q, "this member has the classes, but issuing them", on_issued);
+    }
+}
+
+/* -- this core -------------------------------------------------------------------------------- */
+
+/* Why the classes cannot be set for the whole cluster from here; NULL: they can. */
+static const char *local_only_reason(const struct admin_request *r)
+{
+    if (appliance_state_check(r->a, CORE_AUTHORIZED) != ERR_OK) {
+        return "only this member has the classes, because it is not authorized: repeat the "
+               "command at an authorized member";
+    }
+    if (cluster_version(r->a->cluster) < AUDIT_SETTING_VERSION) {
+        return "only this member has the classes, because not all members have this release: "
+               "repeat the command at each member";
+    }
+    return NULL;
+}
+
+static void on_chosen(struct admin_request *r, const struct core_reply *core)
+{
+    const struct classes *c = r->state;
+    const char *reason = local_only_reason(r);
+    (void)core;
+    core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE);
+    if (r->a->audit != NULL) {
+        audit_export_round(r->a->audit); /* for `audit status` */
+    }
+    if (admin_argument(r, "scope") != NULL || !cluster_is_member(r->a->cluster)) {
+        answer(r, "member");
+    } else if (reason != NULL) {
+        admin_text(r, "next", reason);
+        answer(r, "member");
+    } else {
+        admin_look(r, issue);
+    }
+}
+
+static void choose(struct admin_request *r)
+{
+    const char *text = admin_argument(r, "classes"), *scope = admin_argument(r, "scope");
+    char bad[LIMIT_NAME] = "", words[AUDIT_CHOICE_TEXT], advice[AUDIT_CHOICE_TEXT + 128];
+    struct classes *c = admin_state(r, sizeof *c, NULL);
+    if (c == NULL) {
+        return;
+    }
+    if (scope != NULL && strcmp(scope, "local") != 0) {
+        admin_fail(r, ERR_USAGE, "separate the classes with commas; only 'local' may follow them");
+        return;
+    }
+    if (text == NULL || audit_choice_read(text, &c->choice, bad) != ERR_OK) {
+        audit_choice_text(AUDIT_CHOICES, words);
+        (void)snprintf(advice, sizeof advice, "'%s' is no class: give some of %s, or all, or none",
+                       bad, words);
+        admin_fail(r, ERR_USAGE, advice);
+        return;
+    }
+    const struct core_request q = {
+        .verb = CORE_AUDIT_CHOOSE, .handle = r->handle, .number = c->choice
+    };
+    admin_core(r, &q, "choosing classes", on_chosen);
+}
+
+void admin_audit_classes(struct admin_request *r)
+{
+    admin_login(r, "auditor", ROLE_AUDITOR, choose);
+}

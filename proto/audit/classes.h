@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The cluster's audit class setting. A core issues it for its auditor, the replicated state carries
+ * it, and every core verifies it (docs/design/audit-log.md). Little-endian:
+ *   u32 classes, u64 generation, issuing core 16, auditor tag 32, cluster tag 32. Pure. */
+#ifndef RINGKEEP_PROTO_AUDIT_CLASSES_H
+#define RINGKEEP_PROTO_AUDIT_CLASSES_H
+
+#include "proto/audit/audit.h"
+
+#define AUDIT_SETTING 92u
+#define AUDIT_SETTING_VERSION 5u /* the cluster version that introduces it */
+enum audit_setting_offset {
+    AUDIT_SETTING_GENERATION = 4,
+    AUDIT_SETTING_ISSUER = 12,
+    AUDIT_SETTING_AUDITOR_TAG = 28,
+    AUDIT_SETTING_CLUSTER_TAG = 60
+};
+
+/* Both return 0 for anything that is not a setting. Neither verifies it. */
+static inline uint32_t audit_setting_classes(struct bytes b)
+{
+    return b.size == AUDIT_SETTING ? get_u32(b.data) : 0;
+}
+
+static inline uint64_t audit_setting_generation(struct bytes b)
+{
+    return b.size == AUDIT_SETTING ? get_u64(b.data + AUDIT_SETTING_GENERATION) : 0;
+}
+
+#endif

@@ -1,0 +1,133 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# What the audit log records: every changing command over socket, SSH and REST, also with the log full; export
+# files that are taken away; classes for the whole cluster.
+# shellcheck source=tests/lib/people.sh
+. "$(dirname "$0")/../lib/people.sh"
+people_alone "$0" "$@"
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+trap people_end EXIT
+no_ssh=$(people_missing)
+[ -n "$no_ssh" ] || t "this machine has its own users" people_machine
+export URL=https://127.0.0.1:$((8443 + BASE))
+po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)") LOG=$DIR/m1/audit
+auditor() { admin "$@" --auditor-pin-file "$(pin auditor)"; }
+table() { python3 "$here/tests/e2e/audit_records.py" "$@"; }
+recorded() { wait_ok 20 "a record: $1" grep -rqE -- "$1" "$LOG"; }
+records() { grep -rhE -- "$1" "$LOG" | wc -l; }
+audit_field() { admin "$1" --json audit status | json "d.get('$2')"; }
+start() { start_member m1 && wait_ok 40 "its admin socket" admin m1 status; }
+
+MEMBERS=2 t "two members are up" up
+(umask 077 && echo password-of-the-auditor >"$(pin auditor)" && echo not-the-password >"$DIR/wrong")
+configure() {
+    admin m1 policy set --policy 60=1 --so-pin-file "$(pin so-m1)" && recorded 'command: policy set.*policy=60:1' &&
+        printf '[rest]\nlisten = 127.0.0.1:%s\n' "$((8443 + BASE))" >>"$DIR/m1/ringkeepd.conf"
+}
+t "m1 gets REST and a small log" configure
+# The size changes at a start that finds the log empty.
+small() {
+    wait_ok 20 "all is exported" eval '[ "$(audit_field m1 kept_bytes)" = 0 ]' && stop_member m1 && start &&
+        wait_ok 20 "the status" admin m1 audit status && is "$(audit_field m1 room_bytes)" 1048576
+}
+t "after a restart" wait_ok 60 "a small log" small
+t "it is authorized again" admin m1 cluster authorize "${co[@]}"
+t "which continued the same file" is "$(find "$LOG" -name '*.log' | wc -l) $(audit_field m1 interrupted)" "1 None"
+
+# -- commands ----------------------------------------------------------------------------------------
+t "setup is recorded" recorded '"what":"command: cluster create","result":"OK".*"account":"root"'
+new_key() { make_key k && wait_ok 20 "its record at either member" grep -rq "key pair made" "$DIR"/m?/audit; }
+t "so is a new key, by default" new_key
+monitor() {
+    admin m1 account create mona monitor "${po[@]}" &&
+        (umask 077 && admin m1 --json account add-token mona "${po[@]}" | json 'd["token"]' >"$DIR/mona.token")
+}
+t "a monitor's account" monitor
+t "its record has role, account and object" recorded 'command: account create","result":"OK","role":"po","account":"root".*account=mona role=monitor'
+t "the same again is refused" refused 6 admin m1 account create mona monitor "${po[@]}"
+t "and recorded so" recorded 'command: account create","result":"EXISTS".*account=mona'
+t "a wrong password" refused 4 admin m1 account delete mona --po-pin-file "$DIR/wrong"
+t "is recorded with its command" recorded 'command: account delete","result":"PIN_INCORRECT".*account=mona'
+t "every command over the socket" table socket root
+t "every command over REST" table rest mona
+ssh_ready() {
+    people_sshd $((BASE + 99)) mona && admin m1 account add-key mona "$(cat "$DIR/own/mona.pub")" "${po[@]}" &&
+        wait_ok 20 "the daemon to write her down" people_keyed mona && people_users
+}
+if [ -z "$no_ssh" ]; then
+    t "sshd lets the monitor in" ssh_ready
+    t "every command over SSH" table ssh mona
+    t "she is refused before a password is asked" refused_text 1 "your role is monitor" people_desk mona keyring delete demo destroy
+    t "and that record names the keyring" recorded 'command: keyring delete","result":"ROLE","account":"mona".*"keyring":"[0-9a-f]{32}".*keyring=demo'
+else
+    skip "every command over SSH" "$no_ssh"
+fi
+t "a dry run" admin m1 keyring delete demo destroy --dry-run
+t "is recorded as one" recorded '"what":"dry run: keyring delete","result":"OK".*keyring=demo'
+t "and not as a change" is "$(records 'command: keyring delete","result":"OK"')" 0
+t "no token is in the log" is "$(grep -rhF -e "$(cat "$DIR/mona.token")" -e rk1- "$LOG" | wc -l)" 0
+backup() { mkdir "$DIR/shares" && admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}" && admin m1 backup create; }
+t "a backup" backup
+t "has a record of how its job ended" recorded 'command: backup create","result":"OK","account":"root".*job=ended'
+
+# -- classes -----------------------------------------------------------------------------------------
+classes_are() { is "$(audit_field "$1" classes)" "$2"; }
+warns() { admin "$1" status | grep -F "audit classes of $2 differ"; }
+agree() { ! warns m1 m2 && ! warns m2 m1; }
+few=access,manage,logmanage,failure,success
+t "both members have the same auditor" eval 'auditor m1 auditor init && auditor m2 auditor init'
+t "one command sets the classes" auditor m1 audit classes "$few"
+t "of the other member, too" classes_are m2 "$few"
+t "a note says that its class is off" refused_text 1 "the note was not recorded: it needs the audit classes" admin m2 audit note lost
+t "a stray word is refused" refused_text 2 "only 'local' may follow them" auditor m1 audit classes access manage
+t "one member is set alone" auditor m2 audit classes "$few,external" local
+t "status warns" wait_ok 20 "the warning" warns m1 m2
+t "until they are set again" auditor m2 audit classes "$few,external"
+t "and agree" wait_ok 20 "no warning" agree
+if [ -n "${FULL:-}" ]; then
+    MEMBERS=3 t "a third member joins" up
+    t "and takes the cluster's classes" wait_ok 30 "its classes" classes_are m3 access,manage,external,logmanage,failure,success
+fi
+
+# -- a full log --------------------------------------------------------------------------------------
+t "the auditor holds the log" auditor m1 audit classes "$few,external,hold" local
+t "it fills" table fill
+t "no command of the table succeeds" table full
+t "nor does a deletion with its password" refused_text 3 "did not run.*audit log is full" admin m1 keyring delete demo destroy "${co[@]}"
+t "nor a new account" refused_text 3 "audit log is full" admin m1 account create eve admin "${po[@]}"
+t "the attempt is recorded and exported" recorded 'command: account create","result":"AUDIT_FULL".*account=eve'
+frees() { auditor m1 audit rotate && admin m1 keyring delete demo destroy "${co[@]}"; }
+t "the auditor frees the log, and the keyring was still there" frees
+t "its deletion is recorded" recorded 'command: keyring delete","result":"OK","role":"co".*"keyring":"[0-9a-f]{32}".*keyring=demo word=destroy'
+t "the hold ends" auditor m1 audit classes "$few,external" local
+
+# -- files -------------------------------------------------------------------------------------------
+noted() { admin m1 audit note "$1" && recorded "$1"; }
+settled() { noted "$1" && wait_ok 20 "all is released" eval '[ "$(audit_field m1 kept_bytes)" = 0 ]'; }
+all_verify() { admin m1 --json audit heads >"$DIR/heads" && cat "$DIR"/archive/* "$LOG"/*.log >"$DIR/all" && admin m1 audit verify --in "$DIR/all" --heads "$DIR/heads"; }
+mkdir "$DIR/archive"
+archive() { # archive NUMBER COMMAND..: copies the files, then runs the command on them
+    settled "before-$1" && cat "$LOG"/*.log >"$DIR/archive/$1" && "${@:2}" "$LOG"/*.log && noted "after-$1"
+}
+t "after copy and truncate the next record is in a file" archive 1 truncate -s 0
+t "after copy and delete, too" archive 2 rm
+t "after the files are moved, too" archive 3 mv -t "$(mktemp -d "$DIR/moved.XXX")"
+t "status says what happened" eval 'audit_field m1 interrupted | grep "was moved, deleted or changed"'
+t "so does the log" recorded 'export file was moved'
+t "no record is missing" wait_ok 20 "a whole log" all_verify
+
+unchanged() { (cd "$LOG" && sha256sum -c "$DIR/sums"); }
+restart_with() { # restart_with COMMAND..: runs it while the member is down
+    stop_member m1 && (cd "$LOG" && sha256sum ./*.log) >"$DIR/sums" && "$@" && start
+}
+put_back() { rm -r "$DIR/m1/core" && mv "$DIR/core.old" "$DIR/m1/core"; }
+exports() { [ "$(audit_field m1 kept_bytes)" = 0 ] && [ "$(audit_field m1 export)" = "goes on" ]; }
+t "the core's directory is saved" restart_with cp -a "$DIR/m1/core" "$DIR/core.old"
+t "more is recorded" settled after-the-copy
+t "the older directory is put back" restart_with put_back
+t "the export goes on" noted after-putting-back
+t "and no file was changed" unchanged
+t "the core's directory is lost" restart_with rm -r "$DIR/m1/core"
+t "the new core's log is exported" wait_ok 20 "the export" exports
+t "and no file was changed either" unchanged
