@@ -24,13 +24,13 @@ HARDEN := -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection 
   -ftrivial-auto-var-init=zero
 OPT_dev := -O2 $(HARDEN)
 OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
-# `make test` fuzzes for seconds, which compiling would outlast (tests/e2e/90_fuzz.sh).
+# `make test` fuzzes for seconds, which compiling would outlast (tests/e2e/fuzz_short.sh).
 FUZZ_LEVEL ?= -O1
 OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
-# The same libraft on every release of Debian (docs/design/engine.md).
+# The same libraft on every release of Debian (docs/internals/raft-engine.md).
 RAFT := build/borrowed/raft
-# The core finds it at run time (hsm-sim/lanes/library.h); there is none for other processors.
+# The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
 # Only libraft calls raft-glue/log_files.c, and comes after it: so -u asks for it.
@@ -42,12 +42,12 @@ LIBS_BASE := -lssl -lcrypto -luv
 LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) -lwebsockets -ljansson -lpthread -lm
 LIBS_CORE := -lseccomp -lcrypto -lpthread
 LIBS_CLIENT := -lprotobuf-c -lssl -lcrypto
-LIBS_SHELL := $(LIBS_CLIENT) -ljansson -lbsd -ledit
+LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit
 
 include build.mk
 
 .DEFAULT_GOAL := help
-.PHONY: help deps up down status demo clean-run test sim mutants fences chaos soak asan lint clean install bench-quick bench-peers bench-plot join-scale compose-bench
+.PHONY: help deps up down status demo clean-run test sim mutants workarounds chaos soak asan lint clean install bench-quick bench-peers bench-plot join-scale compose-bench
 export MEMBERS DIR BUILD
 
 help:
@@ -70,9 +70,9 @@ help:
 	@echo "make fuzz [SECONDS=60] [ONLY=x]  libFuzzer at every parser, seconds for each target"
 	@echo "make sim [SEEDS=n] [FIRST=s]    simulated clusters under faults;  make sim SEED=x [TRACE=1]: one of them again"
 	@echo "make record-log                 the golden log of the command version that is not released yet"
-	@echo "make mutants                    seeded bugs, each of which the simulator must find, and make fences"
+	@echo "make mutants                    seeded bugs, each of which the simulator must find, and make workarounds"
 	@echo "make models                     Spin walks through the models of leases and logins, wider than in make test"
-	@echo "make fences [ONLY=NAME]         each fence around libraft taken out in turn: its unit tests must fail"
+	@echo "make workarounds [ONLY=NAME]         each fence around libraft taken out in turn: its unit tests must fail"
 	@echo "make chaos [SECONDS=60] [SEED=x]  real processes killed, paused, cut off, with bad disks and clocks"
 	@echo "make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  hours of it: docs/soak.txt"
 	@echo "make backup-test [OBJECTS=20000]  a cluster lost and restored, with daemons killed while it is"
@@ -88,7 +88,7 @@ help:
 	@echo "make install [PREFIX=/usr/local] [DESTDIR=]"
 	@echo "make deb [REVISION=1]           Debian packages of this release, in build/deb"
 	@echo "make admin-test                 a week of administration by command line, SSH and REST, each role with each verb; the page in a browser; a cluster by Ansible"
-	@echo "make service-test [RELEASE=13]  the packages on three bare machines with systemd, by the commands of docs/admin.md"
+	@echo "make service-test [RELEASE=13]  the packages on three bare machines with systemd, by the commands of docs/operations/install.md"
 up:
 	@deploy/install.sh build run
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
@@ -139,13 +139,13 @@ record-log:
 mutants:
 	@$(MAKE) -s $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim --mutants
-	@$(MAKE) -s fences
-fences:
-	@$(MAKE) -s -j$$(nproc) fences-build
-	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) ONLY=$(ONLY) tests/e2e/76_fences.sh
+	@$(MAKE) -s workarounds
+workarounds:
+	@$(MAKE) -s -j$$(nproc) workarounds-build
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) ONLY=$(ONLY) tests/e2e/libraft_workarounds.sh
 models:
 	@deploy/install.sh test
-	@WIDE=1 tests/e2e/77_models.sh
+	@WIDE=1 tests/e2e/spin_models.sh
 .PHONY: models
 # Go only for the checker of histories: without it all else runs, and the exit is 3.
 chaos:
@@ -157,7 +157,7 @@ soak:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) tests-build
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/soak.sh
-	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/70_compose.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/docker_compose.sh
 export WRITES RACES SEEDS
 asan:
 	@deploy/install.sh build run test
@@ -181,7 +181,7 @@ conformance:
 	@deploy/install.sh build run test bench
 	@$(MAKE) --no-print-directory -s -j$$(nproc) programs $(CONFORMANCE)
 	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=tsan build/tsan/libringkeep-pkcs11.so build/tsan/tests/conformance/conformance
-	@CONFORMANCE_TSAN=$(CURDIR)/build/tsan tests/e2e/66_pkcs11.sh
+	@CONFORMANCE_TSAN=$(CURDIR)/build/tsan tests/e2e/pkcs11_conformance.sh
 	@tests/conformance/softhsm.sh
 conformance32:
 	@$(MAKE) --no-print-directory -s -j$$(nproc) programs
@@ -207,7 +207,7 @@ bench-audit:
 .PHONY: bench-audit
 bench-index:
 	@deploy/install.sh build run bench
-	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/plain/store_filler $(BUILD)/tests/plain/index_client
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/index_client
 	@OBJECTS=$(OBJECTS) bench/index_scale.sh
 .PHONY: bench-index
 # PAGE= writes no page.
@@ -218,18 +218,18 @@ compose-bench:
 	@bench/compose.sh
 join-scale:
 	@deploy/install.sh build run
-	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/plain/store_filler $(BUILD)/tests/plain/key_maker
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) bench/join_scale.sh
 backup-scale:
 	@deploy/install.sh build run
-	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/plain/store_filler $(BUILD)/tests/plain/key_maker
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) bench/backup_scale.sh
 .PHONY: backup-scale
 backup-test:
 	@deploy/install.sh build run test
-	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/plain/store_filler $(BUILD)/tests/plain/key_maker
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) tests/backup/run.sh
-	@WITH_BACKUP=1 tests/e2e/32_released.sh
+	@WITH_BACKUP=1 tests/e2e/released_data.sh
 .PHONY: backup-test
 bench-peers:
 	@deploy/install.sh build run bench
@@ -259,7 +259,7 @@ endif
 LIBDIR ?= $(PREFIX)/lib
 UNITS ?= $(PREFIX)/lib/systemd/system
 DOCS := $(PREFIX)/share/doc/ringkeep
-WATCHED := $(wildcard deploy/watch/alerts.yml deploy/watch/dashboard.json)
+MONITORING := $(wildcard deploy/monitoring/alerts.yml deploy/monitoring/dashboard.json)
 SNMP := $(filter %-snmp,$(PROGRAMS))
 install: programs
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/libexec/ringkeep $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(P11_MODULES) $(DESTDIR)$(P11_CONFIGS)
@@ -292,14 +292,14 @@ install: programs
 	cp -r examples/ansible $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(DOCS)/examples/rsyslog
 	install -m 644 deploy/package/rsyslog/*.conf $(DESTDIR)$(DOCS)/examples/rsyslog
-	$(if $(WATCHED),install -m 644 $(WATCHED) $(DESTDIR)$(DOCS)/examples)
+	$(if $(MONITORING),install -m 644 $(MONITORING) $(DESTDIR)$(DOCS)/examples)
 	$(if $(SNMP),$(MAKE) -s install-snmp)
 # Where its libraries are: build.mk.
 install-snmp:
 	install -d $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/share/snmp/mibs $(DESTDIR)$(DOCS)/examples $(DESTDIR)$(PREFIX)/share/man/man8
 	install -m 644 deploy/package/ringkeep-snmp.8 $(DESTDIR)$(PREFIX)/share/man/man8
 	install -m 755 $(SNMP) $(DESTDIR)$(PREFIX)/sbin
-	install -m 644 deploy/watch/RINGKEEP-MIB.txt $(DESTDIR)$(PREFIX)/share/snmp/mibs
+	install -m 644 deploy/monitoring/RINGKEEP-MIB.txt $(DESTDIR)$(PREFIX)/share/snmp/mibs
 	install -m 644 deploy/package/snmpd.conf $(DESTDIR)$(DOCS)/examples
 	install -m 644 deploy/package/ringkeep-snmp.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-snmp.conf
 	sed 's|@SBIN@|$(PREFIX)/sbin|; s|@DOC@|$(DOCS)|' deploy/package/ringkeep-snmp.service.in >$(DESTDIR)$(UNITS)/ringkeep-snmp.service
@@ -313,7 +313,7 @@ service-test:
 admin-test:
 	@deploy/install.sh build run test admin
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
-	@CELLS=all RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/37_week.sh
-	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/74_rest.sh
+	@CELLS=all RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/admin_week.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/rest_api.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/admin/ansible.sh
 .PHONY: deb service-test admin-test

@@ -2,12 +2,12 @@
 # Rules behind the Makefile: one archive per folder and the rooms in it, one object per source.
 # A file named *_main.c is a program's main and stays out of its archive.
 
-FOLDERS := base proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/shell client/pkcs11 bench
+FOLDERS := base proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 bench
 PROTOS := $(wildcard proto/table/*.proto)
 GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
 # What no source of ours compiles without, and no folder of ours holds.
-MADE := $(GEN_H) $(GEN)/command_verbs.def $(RAFT)/rows
+MADE := $(GEN_H) $(GEN)/command_ops.def $(RAFT)/rows
 
 # Of a folder and its rooms, but for those that are archives of their own.
 sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c))
@@ -26,10 +26,10 @@ $(eval $(call folder_rule,proto,$(GEN_O)))
 $(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: proto/table/%.proto
 	@mkdir -p $(GEN)
 	protoc-c -Iproto/table --c_out=$(GEN) $< 2> >(grep -v 'protoc-c. is deprecated' >&2)
-# VERB(NAME, apply_name) for each verb of a command.
-$(GEN)/command_verbs.def: proto/table/command.proto
+# OP(NAME, apply_name) for each operation of a command.
+$(GEN)/command_ops.def: proto/table/command.proto
 	@mkdir -p $(GEN)
-	@sed -nE '/oneof verb/,/}/s/^ *[A-Z]\w* (\w+) = .*/VERB(\U\1\E, apply_\1)/p' $< >$@
+	@sed -nE '/oneof op/,/}/s/^ *[A-Z]\w* (\w+) = .*/OP(\U\1\E, apply_\1)/p' $< >$@
 DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
 $(RAFT)/rows $(CRYPTO_MB)/rows: deploy/borrowed.txt
@@ -55,10 +55,10 @@ CORE_LIBS := $(call A,hsm-sim sks proto base)
 DAEMON_LIBS := $(call A,appliance cluster raft-glue keyring hsm-sim sks proto base)
 CLIENT_LIBS := $(call A,client proto base)
 # What tests are linked with. The programs of MODE=fuzz and MODE=tsan use less, which is not built.
-UNUSED_fuzz := cluster raft-glue client-shell
-UNUSED_tsan := client-shell client-pkcs11 appliance
+UNUSED_fuzz := cluster raft-glue client-cli
+UNUSED_tsan := client-cli client-pkcs11 appliance
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
-ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance cluster raft-glue keyring hsm-sim client-shell client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
+ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 group = -Wl,--start-group $(1) -Wl,--end-group
 
 PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUILD)/ringkeep $(BUILD)/ringkeep-people
@@ -76,16 +76,16 @@ QUICK_CORE := $(BUILD)/tests/quick/ringkeep-hsm
 # After the one that ships: tests/lib/e2e.sh takes no older one.
 $(QUICK_CORE): $(BUILD)/hsm-sim/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)/ringkeep-hsm
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -Wl,--wrap=keeper_open -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
+	$(CC) $(LDFLAGS) -Wl,--wrap=keymgr_open -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 	@ln -sf ../../ringkeepd $(@D)/ringkeepd
 HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/hsm_main.c $(call sources,sks) proto/core.c)
 $(BUILD)/ringkeep-hsm-hooks: $(HOOK_O) $(QUICK_O) $(call A,proto base)
-	$(CC) $(LDFLAGS) -Wl,--wrap=keeper_open -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
+	$(CC) $(LDFLAGS) -Wl,--wrap=keymgr_open -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
 $(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
-$(BUILD)/ringkeep: $(BUILD)/client/shell/ringkeep_main.o $(call A,client/shell) $(CLIENT_LIBS)
-	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/shell) $(CLIENT_LIBS)) $(LIBS_SHELL)
-$(BUILD)/ringkeep-people: $(BUILD)/appliance/people/people_main.o $(BUILD)/appliance/people/people.o $(call A,proto base)
+$(BUILD)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli) $(CLIENT_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli) $(CLIENT_LIBS)) $(LIBS_CLI)
+$(BUILD)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) -lcrypto -lpthread
 $(BUILD)/ringkeep-snmp: $(BUILD)/appliance/snmp/snmp_main.o $(call A,appliance/snmp base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,appliance/snmp base)) -lnetsnmpagent -lnetsnmp -lcurl -lcrypto -lpthread
@@ -107,10 +107,13 @@ PEERS_O := $(patsubst %.c,$(BUILD)/%.o,$(wildcard bench/peers/*.c))
 $(BUILD)/ringkeep-bench-peers: $(PEERS_O) $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $(PEERS_O) $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT) -lnghttp2 -lpthread -ldl
 
-# Tests: every tests/unit/*.c is one Criterion program, every tests/plain/*.c a
-# plain one (threads, helpers of the end-to-end scripts).
-UNIT := $(patsubst tests/unit/%.c,$(BUILD)/tests/unit/%,$(wildcard tests/unit/*.c))
-PLAIN := $(patsubst tests/plain/%.c,$(BUILD)/tests/plain/%,$(wildcard tests/plain/*.c))
+# Tests: every source below tests/unit is one Criterion program, every tests/standalone/*.c a
+# standalone one (threads, helpers of the end-to-end scripts).
+UNIT_SOURCES := $(wildcard tests/unit/*/*.c tests/unit/*/*/*.c)
+UNIT := $(addprefix $(BUILD)/tests/unit/,$(basename $(notdir $(UNIT_SOURCES))))
+unit_object = $(patsubst %.c,$(BUILD)/%.o,$(filter %/$(1).c,$(UNIT_SOURCES)))
+.SECONDEXPANSION:
+STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wildcard tests/standalone/*.c))
 LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv -lwebsockets -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
 # Some 180 programs: mold, where it is, links each in an eighth of the time.
 LIBS_TEST += $(if $(shell command -v mold),-fuse-ld=mold)
@@ -123,44 +126,44 @@ TEST_LIB := $(BUILD)/libtests.a
 $(TEST_LIB): $(patsubst %.c,$(BUILD)/%.o,$(call sources,tests/lib))
 	@rm -f $@
 	@ar qcs $@ $^
-$(BUILD)/tests/unit/%: $(BUILD)/tests/unit/%.o $(TEST_LIB) $(ALL_LIBS)
+$(UNIT): $(BUILD)/tests/unit/%: $$(call unit_object,$$*) $(TEST_LIB) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST) -lcriterion
-$(BUILD)/tests/plain/%: $(BUILD)/tests/plain/%.o $(TEST_LIB) $(ALL_LIBS)
+$(BUILD)/tests/standalone/%: $(BUILD)/tests/standalone/%.o $(TEST_LIB) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
 # Asks the hook verbs of a core, so it is linked with the core's hook objects.
-$(BUILD)/tests/plain/core_probe: $(BUILD)/tests/plain/core_probe.o $(BUILD)/hooks/hsm-sim/boundary/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
+$(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/boundary/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_TEST)
 # Plants faults, so it is linked with them too.
-$(BUILD)/tests/plain/fault_hook.o: CFLAGS_EXTRA += -DRINGKEEP_TEST_HOOKS
-$(BUILD)/tests/plain/fault_hook: $(BUILD)/tests/plain/fault_hook.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(TEST_LIB) $(call A,proto base)
+$(BUILD)/tests/standalone/fault_hook.o: CFLAGS_EXTRA += -DRINGKEEP_TEST_HOOKS
+$(BUILD)/tests/standalone/fault_hook: $(BUILD)/tests/standalone/fault_hook.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(TEST_LIB) $(call A,proto base)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(TEST_LIB) $(call A,proto base)) $(LIBS_TEST)
 
 # What the simulator has with seeded bugs in it (base/mutant.h). A file that names none is compiled once, for
 # the product; where a header names one, every file may have it.
-SEEDABLE := $(call sources,raft-glue) $(call sources,keyring) $(addprefix cluster/link/,directory.c facts.c greet.c inside.c) $(addprefix cluster/log/,answer.c forward.c reads.c use_lease.c visible.c)
+SEEDABLE := $(call sources,raft-glue) $(call sources,keyring) $(addprefix cluster/link/,directory.c local_state.c greet.c internal.c) $(addprefix cluster/log/,answer.c forward.c reads.c use_lease.c visible.c)
 SEEDED := $(if $(shell grep -rli --include='*.h' mutant raft-glue keyring cluster proto),$(SEEDABLE),$(shell grep -li mutant $(SEEDABLE)))
 seeded_objects = $(patsubst %.c,$(BUILD)/sim/%.o,$(filter $(SEEDED),$(1))) $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(SEEDED),$(1)))
 
 # These take fences out, so they are linked with raft-glue as the simulator has it: what does
-# real damage, and the unit tests that raft-glue/fences/fences.def names (tests/lib/raft/fence_switch.h).
-FENCED_LIBS := $(call seeded_objects,$(call sources,raft-glue)) $(TEST_LIB) $(call A,keyring sks proto base)
-$(BUILD)/tests/plain/provoke_%: $(BUILD)/tests/plain/provoke_%.o $(FENCED_LIBS)
+# real damage, and the unit tests that raft-glue/workarounds/workarounds.def names (tests/lib/raft/workaround_switch.h).
+SWITCHABLE_LIBS := $(call seeded_objects,$(call sources,raft-glue)) $(TEST_LIB) $(call A,keyring sks proto base)
+$(BUILD)/tests/standalone/provoke_%: $(BUILD)/tests/standalone/provoke_%.o $(SWITCHABLE_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_TEST)
-FENCED := $(addprefix $(BUILD)/tests/fences/,raft_fences raft_fences_change raft_fences_past raft_payload raft_snapshots raft_membership)
-.PHONY: fences-build
-fences-build: $(FENCED)
-$(BUILD)/tests/fences/%: $(BUILD)/tests/unit/%.o $(FENCED_LIBS)
+SWITCHABLE := $(addprefix $(BUILD)/tests/workarounds/,raft_workarounds raft_workarounds_change raft_workarounds_rollback raft_payload raft_snapshots raft_membership)
+.PHONY: workarounds-build
+workarounds-build: $(SWITCHABLE)
+$(BUILD)/tests/workarounds/%: $$(call unit_object,$$*) $(SWITCHABLE_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_TEST) -lcriterion
 
 # What has threads, for TSan (MODE=tsan, tests/run/tsan.sh). No Criterion program: its
 # arena wants an address that TSan has taken.
-TSAN := $(addprefix $(BUILD)/tests/plain/,client_threads cluster_threads raft_threads store_swaps)
+TSAN := $(addprefix $(BUILD)/tests/standalone/,client_threads cluster_threads raft_threads store_swaps)
 .PHONY: tsan-build tsan-list
 tsan-build: $(TSAN)
 tsan-list:
@@ -198,7 +201,7 @@ $(OLDER): $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/tests/older/old_store.o $
 
 # Fuzz targets: every tests/fuzz/fuzz_*.c is one program (MODE=fuzz, clang).
 FUZZ := $(patsubst tests/fuzz/%.c,$(BUILD)/tests/fuzz/%,$(wildcard tests/fuzz/fuzz_*.c))
-FUZZ_LIB := $(BUILD)/tests/fuzz/fuzz.o $(BUILD)/tests/fuzz/keeper_world.o
+FUZZ_LIB := $(BUILD)/tests/fuzz/fuzz.o $(BUILD)/tests/fuzz/keymgr_world.o
 $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(FUZZ_LIB) $(TEST_LIB) $(ALL_LIBS)
 	$(CC) $(filter-out -fsanitize=%,$(LDFLAGS)) -fsanitize=fuzzer,address,undefined -o $@ $< $(FUZZ_LIB) \
 	  $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
@@ -215,6 +218,6 @@ $(BUILD)/ringkeep-sim: $(SIM_O) $(TEST_LIB) $(call A,sks proto base)
 .PHONY: all programs tests-build
 all: programs
 programs: $(PROGRAMS) $(LIBRARIES)
-tests-build: $(QUICK_CORE) $(ATTACKS) $(CHAOS) $(CONFORMANCE) $(OLDER) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-hsm-hooks $(BUILD)/ringkeep-sim $(UNIT) $(PLAIN) $(FENCED)
+tests-build: $(QUICK_CORE) $(ATTACKS) $(CHAOS) $(CONFORMANCE) $(OLDER) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-hsm-hooks $(BUILD)/ringkeep-sim $(UNIT) $(STANDALONE) $(SWITCHABLE)
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -22,18 +22,26 @@
 #include "raft-glue/log_check.h"
 #include "sks/smk/smk.h"
 
-enum { SOUND = 0, DAMAGED = 1, INVALID = 2, UNREADABLE = 3, ABSENT = 5, TEXT = 640, PATH = 600 };
+enum {
+    CONSISTENT = 0,
+    DAMAGED = 1,
+    INVALID = 2,
+    UNREADABLE = 3,
+    ABSENT = 5,
+    TEXT = 640,
+    PATH = 600
+};
 
 /* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
-#define SERVICE_FOLDER "/var/lib/ringkeep"
+#define SERVICE_DIRECTORY "/var/lib/ringkeep"
 
 struct report {
     bool json;
-    bool first;    /* no field was written yet */
+    bool first; /* no field was written yet */
     unsigned damages;
     int worst; /* INVALID, UNREADABLE or ABSENT, else SOUND */
-    char troubles[64][TEXT];
-    unsigned trouble_count;
+    char problems[64][TEXT];
+    unsigned problem_count;
 };
 
 struct store_result {
@@ -80,38 +88,34 @@ static void number(struct report *r, const char *name, uint64_t value)
     r->first = false;
 }
 
-static void __attribute__((format(printf, 2, 3))) damage(struct report *r,
-                                                         const char *format,
-                                                         ...)
+static void __attribute__((format(printf, 2, 3))) damage(struct report *r, const char *format, ...)
 {
     va_list arguments;
     r->damages++;
-    if (r->trouble_count >= sizeof r->troubles / sizeof r->troubles[0]) {
+    if (r->problem_count >= sizeof r->problems / sizeof r->problems[0]) {
         return;
     }
     va_start(arguments, format);
-    (void)vsnprintf(r->troubles[r->trouble_count++], TEXT, format, arguments);
+    (void)vsnprintf(r->problems[r->problem_count++], TEXT, format, arguments);
     va_end(arguments);
 }
 
-static void __attribute__((format(printf, 3, 4))) unreadable(struct report *r,
-                                                             int code,
-                                                             const char *format,
-                                                             ...)
+static void __attribute__((format(printf, 3, 4)))
+unreadable(struct report *r, int code, const char *format, ...)
 {
     va_list arguments;
-    r->worst = r->worst == SOUND ? code : r->worst;
-    if (r->trouble_count >= sizeof r->troubles / sizeof r->troubles[0]) {
+    r->worst = r->worst == CONSISTENT ? code : r->worst;
+    if (r->problem_count >= sizeof r->problems / sizeof r->problems[0]) {
         return;
     }
     va_start(arguments, format);
-    (void)vsnprintf(r->troubles[r->trouble_count++], TEXT, format, arguments);
+    (void)vsnprintf(r->problems[r->problem_count++], TEXT, format, arguments);
     va_end(arguments);
 }
 
 /* -- the store ------------------------------------------------------------------------------ */
 
-static void say_rows(struct report *r, const struct scrub *g)
+static void show_rows(struct report *r, const struct scrub *g)
 {
     char text[2 * STORE_KEY_MAX + 32];
     for (unsigned i = 0; i < g->damaged && i < LIMIT_SCRUB_ROWS; i++) {
@@ -140,7 +144,7 @@ static void say_scan(struct report *r, const struct store_scan *s)
     if (s->found.differs) {
         damage(r, "store: the digest of the rows is not the kept one");
     }
-    say_rows(r, &s->found);
+    show_rows(r, &s->found);
     if (s->relations[0] != '\0') {
         damage(r, "store: %s", s->relations);
     }
@@ -157,8 +161,8 @@ static bool scan_apart(const char *dir, struct store_result *out)
     if (pid == 0) {
         out->error = store_scan(dir, &out->scan);
         (void)snprintf(out->cause, sizeof out->cause, "%s", syserr_text(out->error));
-        const bool told = write(fd[1], out, sizeof *out) == (ssize_t)sizeof *out;
-        _exit(told ? 0 : 1);
+        const bool reported = write(fd[1], out, sizeof *out) == (ssize_t)sizeof *out;
+        _exit(reported ? 0 : 1);
     }
     (void)close(fd[1]);
     size_t got = 0;
@@ -205,15 +209,16 @@ static void check_log(struct report *r, const char *path)
     number(r, "log_first", c.first);
     number(r, "log_last", c.last);
     number(r, "log_entries", c.entries);
-    for (unsigned i = 0; i < c.troubles && i < LIMIT_CHECK_TROUBLES; i++) {
-        damage(r, "raft: %s: %s", c.trouble[i].file, c.trouble[i].what);
+    for (unsigned i = 0; i < c.problems && i < LIMIT_CHECK_PROBLEMS; i++) {
+        damage(r, "raft: %s: %s", c.problem[i].file, c.problem[i].what);
     }
-    if (c.troubles > LIMIT_CHECK_TROUBLES) {
-        damage(r, "raft: %u troubles in all", c.troubles);
+    if (c.problems > LIMIT_CHECK_PROBLEMS) {
+        damage(r, "raft: %u troubles in all", c.problems);
     }
 }
 
-/* -- the core's state --------------------------------------------------------------------------- */
+/* -- the core's state ---------------------------------------------------------------------------
+ */
 
 /* 1 whole, 0 empty or not there, -1 damaged, -2 not to be read. */
 static int check_slot(const char *path)
@@ -252,7 +257,8 @@ static void check_core(struct report *r, const char *dir)
     }
 }
 
-/* -- the configuration -------------------------------------------------------------------------- */
+/* -- the configuration --------------------------------------------------------------------------
+ */
 
 bool check_is_world_writable(const char *path)
 {
@@ -285,7 +291,7 @@ static void check_address(struct report *r, const char *address)
     }
     FD_SCOPED fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, found->ai_addr, found->ai_addrlen) != 0) {
-        unreadable(r, SOUND, "warning: %s", syserr_text(syserr("listen at %s", address)));
+        unreadable(r, CONSISTENT, "warning: %s", syserr_text(syserr("listen at %s", address)));
     }
     freeaddrinfo(found);
 }
@@ -299,7 +305,7 @@ static void check_settings(struct report *r, const char *dir, const char *file, 
         resolve(dir, s->store);
         resolve(dir, s->raft);
         resolve(dir, s->tls);
-        resolve(dir, s->watch_token);
+        resolve(dir, s->monitoring_token);
         e = web_check(s, text, sizeof text);
     }
     const char *const paths[] = { file, s->store, s->raft, s->tls };
@@ -320,11 +326,11 @@ static void check_file(struct report *r, const char *file, const struct stat *st
     static struct settings s;
     char dir[PATH_MAX];
     struct stat service;
-    const bool of_service = stat(SERVICE_FOLDER "/ringkeepd.conf", &service) == 0 &&
+    const bool of_service = stat(SERVICE_DIRECTORY "/ringkeepd.conf", &service) == 0 &&
                             service.st_dev == st->st_dev && service.st_ino == st->st_ino;
     (void)snprintf(dir, sizeof dir, "%s", file);
-    check_settings(r, of_service ? SERVICE_FOLDER : dirname(dir), file, &s);
-    const char *const addresses[] = { s.bind_client, s.bind_peer, s.bind_admin, s.watch_listen,
+    check_settings(r, of_service ? SERVICE_DIRECTORY : dirname(dir), file, &s);
+    const char *const addresses[] = { s.bind_client, s.bind_peer, s.bind_admin, s.monitoring_listen,
                                       s.rest_listen };
     for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
         check_address(r, addresses[i]);
@@ -332,7 +338,7 @@ static void check_file(struct report *r, const char *file, const struct stat *st
 }
 
 /* A copy of a member's data may come without a configuration. */
-static void check_folder(struct report *r, const char *dir)
+static void check_directory(struct report *r, const char *dir)
 {
     static struct settings s = { .store = "store", .raft = "raft" };
     char file[PATH_MAX];
@@ -347,32 +353,35 @@ static void check_folder(struct report *r, const char *dir)
     check_core(r, dir);
 }
 
-/* -- all --------------------------------------------------------------------------------------------- */
+/* -- all
+ * --------------------------------------------------------------------------------------------- */
 
 static int end(struct report *r)
 {
     const int code = r->damages > 0 ? DAMAGED : r->worst;
     number(r, "damages", r->damages);
-    field(r, "result", code == SOUND     ? "sound"
-                       : code == DAMAGED ? "DAMAGED"
-                       : code == INVALID ? "INVALID"
-                                         : "not checked");
+    field(r, "result",
+          code == CONSISTENT ? "sound"
+          : code == DAMAGED  ? "DAMAGED"
+          : code == INVALID  ? "INVALID"
+                             : "not checked");
     if (r->json) {
         (void)fprintf(stdout, ",\"troubles\":[");
     }
-    for (unsigned i = 0; i < r->trouble_count; i++) {
+    for (unsigned i = 0; i < r->problem_count; i++) {
         if (r->json) {
             (void)fprintf(stdout, "%s\"", i == 0 ? "" : ",");
-            put_text(r->troubles[i]);
+            put_text(r->problems[i]);
             (void)putchar('"');
         } else {
-            (void)fprintf(stdout, "  %s\n", r->troubles[i]);
+            (void)fprintf(stdout, "  %s\n", r->problems[i]);
         }
     }
     (void)fprintf(stdout, "%s", r->json ? "]}\n" : "");
     if (!r->json && code == DAMAGED) {
-        (void)fprintf(stdout, "The log's damage: remove this member and let it join again under a new id.\n"
-                     "The store's alone: start the member; it fetches another member's state.\n");
+        (void)fprintf(stdout,
+                      "The log's damage: remove this member and let it join again under a new id.\n"
+                      "The store's alone: start the member; it fetches another member's state.\n");
     }
     return fflush(stdout) == 0 ? code : UNREADABLE;
 }
@@ -386,7 +395,7 @@ int check_main(const char *path, bool json)
     if (stat(path, &st) != 0) {
         unreadable(&r, ABSENT, "%s", syserr_text(syserr("access %s", path)));
     } else if (S_ISDIR(st.st_mode)) {
-        check_folder(&r, path);
+        check_directory(&r, path);
     } else {
         check_file(&r, path, &st);
     }

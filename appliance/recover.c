@@ -121,16 +121,16 @@ static void check_silence(const struct settings *s, const struct cluster_remains
 /* -- what may be lost ---------------------------------------------------------------------- */
 
 /* Of this state of this member, so that no old word does. */
-static void make_word(const struct cluster_remains *r, char out[WORD_SIZE])
+static void make_confirm_code(const struct cluster_remains *r, char out[WORD_SIZE])
 {
     uint8_t last[16], sum[DIGEST_SIZE];
     char hex[2 * DIGEST_SIZE + 1];
     put_u64(last, r->last.term);
     put_u64(last + 8, r->last.index);
-    const struct bytes pieces[] = { bytes_of(r->cluster_id, ID_SIZE),
-                                    bytes_of(r->incarnation, ID_SIZE),
+    const struct bytes chunks[] = { bytes_of(r->cluster_id, ID_SIZE),
+                                    bytes_of(r->recovery_epoch, ID_SIZE),
                                     bytes_of(last, sizeof last) };
-    digest_sha256(pieces, 3, sum);
+    digest_sha256(chunks, 3, sum);
     (void)snprintf(out, WORD_SIZE, "%s", hex_from(bytes_of(sum, WORD_SIZE / 2), hex));
 }
 
@@ -182,10 +182,10 @@ static void show(const struct cluster_remains *r)
 /* -- doing it -------------------------------------------------------------------------------- */
 
 /* What root writes here the daemon must own. */
-static void become_owner(const char *folder)
+static void become_owner(const char *directory)
 {
     struct stat st;
-    if (geteuid() != 0 || stat(folder, &st) != 0 || st.st_uid == 0) {
+    if (geteuid() != 0 || stat(directory, &st) != 0 || st.st_uid == 0) {
         return;
     }
     if (setgid(st.st_gid) != 0 || setuid(st.st_uid) != 0) {
@@ -194,7 +194,7 @@ static void become_owner(const char *folder)
 }
 
 /* Goes on with the right word only. */
-static void check_word(const char *word, const char *wanted)
+static void check_confirm_code(const char *word, const char *wanted)
 {
     if (word != NULL && strcmp(word, wanted) == 0) {
         return;
@@ -211,7 +211,7 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
     static struct cluster_remains remains; /* 6 KiB */
     struct store *store = NULL;
     char text[512] = "", wanted[WORD_SIZE];
-    uint8_t incarnation[ID_SIZE];
+    uint8_t recovery_epoch[ID_SIZE];
     become_owner(s->raft);
     if (runs(s, NULL)) {
         give_up(REFUSED, "this member runs: stop it first");
@@ -221,15 +221,15 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
         (void)snprintf(text, sizeof text, "the store cannot be opened: %s", syserr_text(opened));
         give_up(FAILED, text);
     }
-    if (cluster_look(store, s->raft, &remains, text, sizeof text) != ERR_OK) {
+    if (cluster_check(store, s->raft, &remains, text, sizeof text) != ERR_OK) {
         give_up(REFUSED, text);
     }
     show(&remains);
     check_silence(s, &remains);
-    make_word(&remains, wanted);
-    check_word(word, wanted);
-    random_fill(random_system(), incarnation, sizeof incarnation);
-    if (cluster_recover(store, s->raft, incarnation, text, sizeof text) != ERR_OK) {
+    make_confirm_code(&remains, wanted);
+    check_confirm_code(word, wanted);
+    random_fill(random_system(), recovery_epoch, sizeof recovery_epoch);
+    if (cluster_recover(store, s->raft, recovery_epoch, text, sizeof text) != ERR_OK) {
         give_up(FAILED, text);
     }
     say("Done: a new incarnation with %s as its only voter. Start it, authorize it "

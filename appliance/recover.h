@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeepd --config FILE --recover [WORD]: a cluster whose majority is lost for good goes on
- * from this member, which does not run (docs/admin.md, "A majority is lost for good"). Without
- * the word nothing is changed: it says what may be lost and which word goes on. */
+ * from this member, which does not run (docs/operations/install.md, "A majority is lost for good").
+ * Without the word nothing is changed: it says what may be lost and which word goes on. */
 #ifndef RINGKEEP_APPLIANCE_RECOVER_H
 #define RINGKEEP_APPLIANCE_RECOVER_H
 

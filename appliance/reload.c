@@ -6,19 +6,19 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/periodic.h"
 #include "appliance/web/web.h"
 #include "base/log.h"
 
 struct changes {
-    bool watch;
+    bool monitoring;
 };
 
 static void note(void *arg, const char *section, const char *key)
 {
     struct changes *c = arg;
     if (strcmp(section, "watch") == 0 || strcmp(section, "rest") == 0) {
-        c->watch = true;
+        c->monitoring = true;
     } else if (strcmp(section, "log") != 0 || strcmp(key, "level") != 0) {
         log_warn("configuration: [%s] %s has another value now: it takes a restart", section, key);
     }
@@ -29,16 +29,16 @@ static void take_watch(struct appliance *a, struct settings *now, const struct s
     char text[512] = "";
     web_close(a->web); /* its thread reads the settings */
     a->web = NULL;
-    memcpy(now->watch_listen, next->watch_listen, sizeof now->watch_listen);
-    memcpy(now->watch_token, next->watch_token, sizeof now->watch_token);
-    memcpy(now->watch_clients, next->watch_clients, sizeof now->watch_clients);
-    now->watch_keyrings = next->watch_keyrings;
+    memcpy(now->monitoring_listen, next->monitoring_listen, sizeof now->monitoring_listen);
+    memcpy(now->monitoring_token, next->monitoring_token, sizeof now->monitoring_token);
+    memcpy(now->monitoring_clients, next->monitoring_clients, sizeof now->monitoring_clients);
+    now->monitoring_keyrings = next->monitoring_keyrings;
     memcpy(now->rest_listen, next->rest_listen, sizeof now->rest_listen);
     memcpy(now->rest_names, next->rest_names, sizeof now->rest_names);
     memcpy(now->rest_certificate, next->rest_certificate, sizeof now->rest_certificate);
     memcpy(now->rest_key, next->rest_key, sizeof now->rest_key);
-    if (a->duties != NULL && cluster_is_member(a->cluster)) {
-        certificate_renew(duties_certificate(a->duties), NULL, NULL); /* for new names */
+    if (a->periodic != NULL && cluster_is_member(a->cluster)) {
+        certificate_renew(periodic_certificate(a->periodic), NULL, NULL); /* for new names */
     }
     const enum err e = web_open(a, &a->web, text, sizeof text);
     if (e != ERR_OK) {
@@ -63,7 +63,7 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
     memcpy(now->level, next.level, sizeof now->level);
     (void)log_level_find(now->level, &level);
     log_set_level(level);
-    if (c.watch) {
+    if (c.monitoring) {
         take_watch(a, now, &next);
     } else {
         web_renew(a->web);

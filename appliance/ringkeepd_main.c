@@ -20,16 +20,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "appliance/admin/door.h"
+#include "appliance/admin/listener.h"
 #include "appliance/backup/backup.h"
 #include "appliance/heartbeat.h"
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"
-#include "appliance/request/client_door.h"
+#include "appliance/request/client_listener.h"
 #include "appliance/task/core_port.h"
-#include "appliance/duty/audit_query.h"
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/audit_query.h"
+#include "appliance/periodic/periodic.h"
 #include "appliance/state/logins.h"
 #include "appliance/recover.h"
 #include "appliance/reload.h"
@@ -49,7 +49,7 @@
 #define FIRST_RING_FD 3
 #define FDS_PER_WORKER 3u
 #define APPLIER_QUEUE 8192u
-#define LEAVE_LOOK_MS 10u
+#define LEAVE_CHECK_MS 10u
 
 struct daemon {
     const char *config;
@@ -112,13 +112,13 @@ static void stop(struct daemon *d)
 {
     (void)uv_timer_stop(&d->leave);
     web_close(d->a.web);
-    client_door_close(d->a.clients);
-    admin_door_close(d->a.admins);
+    client_listener_close(d->a.clients);
+    admin_listener_close(d->a.admins);
     backups_close(d->a.backups);
     d->a.backups = NULL;
-    duties_close(d->a.duties);
+    periodic_close(d->a.periodic);
     d->a.clients = NULL; /* what is applied from now on is told nobody */
-    d->a.duties = NULL;
+    d->a.periodic = NULL;
     cluster_stop(d->a.cluster);
     uv_stop(d->a.loop);
 }
@@ -142,7 +142,7 @@ static void on_stop(uv_signal_t *handle, int number)
     log_info("stopping on signal %d", number);
     cluster_leave(d->a.cluster);
     d->leave_until_ms = clock_mono_ms(d->a.clock) + LIMIT_HAND_OVER_MS;
-    if (uv_timer_start(&d->leave, on_leave, 0, LEAVE_LOOK_MS) != 0) {
+    if (uv_timer_start(&d->leave, on_leave, 0, LEAVE_CHECK_MS) != 0) {
         stop(d);
     }
 }
@@ -246,7 +246,7 @@ static int check_key(const char *path)
 /* Paths in the file are relative to its folder. */
 static int read_settings(struct daemon *d)
 {
-    char error[512] = "", folder[SETTINGS_PATH];
+    char error[512] = "", directory[SETTINGS_PATH];
     const char *slash = strrchr(d->config, '/');
     const int open = check_writers(d->config);
     if (open != 0) {
@@ -260,23 +260,24 @@ static int read_settings(struct daemon *d)
         return 0;
     }
     const size_t size = slash == d->config ? 1 : (size_t)(slash - d->config);
-    if (size >= sizeof folder) {
+    if (size >= sizeof directory) {
         return fail(EXIT_CONFIG, "configuration", ERR_TOO_LARGE, "the path is too long");
     }
-    memcpy(folder, d->config, size);
-    folder[size] = '\0';
-    return chdir(folder) == 0 ? check_writers(".")
-                              : fail(EXIT_CONFIG, "configuration", syserr("enter %s", folder), NULL);
+    memcpy(directory, d->config, size);
+    directory[size] = '\0';
+    return chdir(directory) == 0
+               ? check_writers(".")
+               : fail(EXIT_CONFIG, "configuration", syserr("enter %s", directory), NULL);
 }
 
-static int make_folders(const struct settings *s)
+static int make_directories(const struct settings *s)
 {
-    const char *const folders[] = { s->store, s->raft, s->tls };
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
-        if (mkdir(folders[i], 0700) != 0 && errno != EEXIST) {
-            return fail(EXIT_CONFIG, "start", syserr("create %s", folders[i]), NULL);
+    const char *const directories[] = { s->store, s->raft, s->tls };
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        if (mkdir(directories[i], 0700) != 0 && errno != EEXIST) {
+            return fail(EXIT_CONFIG, "start", syserr("create %s", directories[i]), NULL);
         }
-        const int open = check_writers(folders[i]);
+        const int open = check_writers(directories[i]);
         if (open != 0) {
             return open;
         }
@@ -294,9 +295,10 @@ static int start_log(const struct settings *s)
 
 static int open_store(struct daemon *d)
 {
-    enum err e = backups_clear_half(&d->settings);
+    enum err e = backups_clear_partial_restore(&d->settings);
     if (e != ERR_OK) {
-        return fail(code_of(e), "store", e, "what a restore left that was cut off cannot be removed");
+        return fail(code_of(e), "store", e,
+                    "what a restore left that was cut off cannot be removed");
     }
     e = store_open(d->settings.store, &d->a.store);
     if (e == ERR_OK) {
@@ -351,7 +353,7 @@ static void on_authorized(void *arg)
 static void on_core_change(void *arg)
 {
     struct appliance *a = arg;
-    if (a->duties != NULL) {
+    if (a->periodic != NULL) {
         log_info("core state is now %u", (unsigned)core_port_status(a->port)->state);
     }
 }
@@ -360,8 +362,8 @@ static void on_applied(void *arg, uint64_t index)
 {
     const struct appliance *a = arg;
     (void)index;
-    if (a->duties != NULL) {
-        duties_applied(a->duties);
+    if (a->periodic != NULL) {
+        periodic_applied(a->periodic);
     }
 }
 
@@ -410,9 +412,9 @@ static enum err open_parts(struct daemon *d)
     TRY(uses_open(a->random, &a->uses));
     TRY(open_cluster(d));
     core_port_hold(a->port, cluster_renews(a->cluster));
-    TRY(client_door_open(a, &a->clients));
+    TRY(client_listener_open(a, &a->clients));
     TRY(backups_open(a, &a->backups));
-    TRY(admin_door_open(a, d->settings.socket, &a->admins));
+    TRY(admin_listener_open(a, d->settings.socket, &a->admins));
     core_rings_on_restart(a->rings, on_restart, a);
     core_port_on_change(a->port, on_core_change, a);
     return ERR_OK;
@@ -425,12 +427,14 @@ static int start_cluster(struct daemon *d)
     if (e != ERR_OK) {
         return fail(code_of(e), "cluster", e, text);
     }
-    const enum err began = duties_open(&d->a, &d->a.duties);
+    const enum err began = periodic_open(&d->a, &d->a.periodic);
     if (began != ERR_OK) {
         return fail(EXIT_RESTART, "timers", began, NULL);
     }
     const enum err watched = web_open(&d->a, &d->a.web, text, sizeof text);
-    return watched == ERR_OK ? 0 : fail(watched == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", watched, text);
+    return watched == ERR_OK
+               ? 0
+               : fail(watched == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", watched, text);
 }
 
 static int watch_signals(struct daemon *d)
@@ -444,7 +448,8 @@ static int watch_signals(struct daemon *d)
     for (unsigned i = 0; i < 3; i++) {
         handles[i]->data = d;
         if (uv_signal_init(d->a.loop, handles[i]) != 0 ||
-            uv_signal_start(handles[i], numbers[i] == SIGHUP ? on_hangup : on_stop, numbers[i]) != 0) {
+            uv_signal_start(handles[i], numbers[i] == SIGHUP ? on_hangup : on_stop, numbers[i]) !=
+                0) {
             return fail(EXIT_RESTART, "signals", ERR_IO, NULL);
         }
     }
@@ -504,7 +509,7 @@ int main(int argc, char **argv)
     int code = parse_arguments(argc, argv, &d);
     code = code != 0 ? code : read_settings(&d);
     code = code != 0 ? code : start_log(&d.settings);
-    code = code != 0 ? code : make_folders(&d.settings);
+    code = code != 0 ? code : make_directories(&d.settings);
     code = code != 0 ? code : start(&d, &loop);
     if (code != 0) {
         return code;

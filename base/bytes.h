@@ -66,7 +66,7 @@ void buf_consume(struct buf *b, size_t count);
 void buf_clear(struct buf *b); /* keeps the memory */
 /* Appends all that a descriptor has until its end. ERR_TOO_LARGE, ERR_NOMEM; ERR_IO: errno. */
 enum err buf_read(struct buf *b, int fd, size_t limit) MUST_USE;
-void buf_drop(struct buf *b);  /* wipes and frees; leaves {0} */
+void buf_drop(struct buf *b); /* wipes and frees; leaves {0} */
 
 /* Zeroed. s must be {0}. */
 enum err secret_alloc(struct secret *s, size_t size) MUST_USE;

@@ -154,8 +154,8 @@ static bool names_a_file(const struct reader *r, const char *value)
 {
     char path[PATH_MAX];
     const char *slash = strrchr(r->path, '/');
-    const int folder = value[0] == '/' || slash == NULL ? 0 : (int)(slash - r->path) + 1;
-    const int n = snprintf(path, sizeof(path), "%.*s%s", folder, r->path, value);
+    const int directory = value[0] == '/' || slash == NULL ? 0 : (int)(slash - r->path) + 1;
+    const int n = snprintf(path, sizeof(path), "%.*s%s", directory, r->path, value);
     return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;
 }
 

@@ -16,7 +16,7 @@
 #include "base/mailbox.h"
 
 struct item {
-    struct letter letter; /* first: the item's completion */
+    struct message message; /* first: the item's completion */
     struct item *next;
     executor_work_cb work;
     executor_done_cb done;
@@ -66,7 +66,7 @@ static struct item *pop(struct list *l)
 }
 
 /* On the loop thread. */
-static void open_item(struct letter *l)
+static void open_item(struct message *l)
 {
     struct item *i = (struct item *)(void *)l;
     executor_done_cb done = i->done;
@@ -79,7 +79,7 @@ static struct item *new_item(executor_work_cb work, executor_done_cb done, void 
 {
     struct item *i = malloc(sizeof(*i));
     if (i != NULL) {
-        *i = (struct item){ .letter.open = open_item, .work = work, .done = done, .arg = arg };
+        *i = (struct item){ .message.open = open_item, .work = work, .done = done, .arg = arg };
     }
     return i;
 }
@@ -118,7 +118,7 @@ static void complete_now(void *impl, executor_done_cb done, void *arg)
     if (i == NULL) {
         abort(); /* the owner waits for this completion for ever */
     }
-    mailbox_put(&x->finished, &i->letter);
+    mailbox_put(&x->finished, &i->message);
 }
 
 static void *run_jobs(void *arg)
@@ -139,7 +139,7 @@ static void *run_jobs(void *arg)
         }
         i->work(i->arg);
         if (i->done != NULL) {
-            mailbox_put(&x->finished, &i->letter);
+            mailbox_put(&x->finished, &i->message);
         } else {
             free(i);
         }

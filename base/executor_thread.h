@@ -14,8 +14,9 @@ int thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
 struct executor_thread;
 
 /* Starts the thread. `limit` bounds the jobs waiting. */
-enum err executor_thread_open(uv_loop_t *loop, unsigned limit, struct executor_thread **out)
-    MUST_USE;
+enum err executor_thread_open(uv_loop_t *loop,
+                              unsigned limit,
+                              struct executor_thread **out) MUST_USE;
 const struct executor *executor_thread_executor(struct executor_thread *x);
 /* Finishes what is queued, joins the thread, closes the handle (the loop must
  * run once more afterwards). NULL is fine. */

@@ -56,23 +56,23 @@ enum err file_write(int fd, struct bytes data)
 
 /* -- names --------------------------------------------------------------------------------- */
 
-enum err file_sync_folder(const char *folder)
+enum err file_sync_directory(const char *directory)
 {
-    FD_SCOPED fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd >= 0 && fsync(fd) == 0 ? ERR_OK : syserr("sync the directory %s", folder);
+    FD_SCOPED fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 && fsync(fd) == 0 ? ERR_OK : syserr("sync the directory %s", directory);
 }
 
 enum err file_sync_name(const char *path)
 {
-    char folder[PATH_MAX];
+    char directory[PATH_MAX];
     const char *slash = strrchr(path, '/');
     const size_t size = slash == NULL ? 0 : slash == path ? 1 : (size_t)(slash - path);
-    if (size >= sizeof folder) {
+    if (size >= sizeof directory) {
         return ERR_TOO_LARGE;
     }
-    memcpy(folder, path, size);
-    folder[size] = '\0';
-    return file_sync_folder(size == 0 ? "." : folder);
+    memcpy(directory, path, size);
+    directory[size] = '\0';
+    return file_sync_directory(size == 0 ? "." : directory);
 }
 
 static enum err write_fresh(const char *path, struct bytes data, mode_t mode)

@@ -27,7 +27,7 @@ bool file_is_private(const struct stat *st);
 enum err file_replace(const char *path, struct bytes data, mode_t mode) MUST_USE;
 
 /* What was made, renamed or removed in a folder is so after a crash. */
-enum err file_sync_folder(const char *folder) MUST_USE;
+enum err file_sync_directory(const char *directory) MUST_USE;
 /* The same for the folder that a file lies in. */
 enum err file_sync_name(const char *path) MUST_USE;
 

@@ -48,19 +48,19 @@ static void put_raw(struct line *l, const char *text)
 static void put_escaped(struct line *l, const char *text, bool quoted)
 {
     const char *slash = log_json ? "\\\\" : "\\";
-    char piece[16];
+    char chunk[16];
     for (const char *at = text; *at != '\0' && !l->full; at++) {
         const unsigned char c = (unsigned char)*at;
         if (c == '\\') {
-            snprintf(piece, sizeof(piece), "%s%s", slash, slash);
+            snprintf(chunk, sizeof(chunk), "%s%s", slash, slash);
         } else if (c < 0x20 || c > 0x7e) {
-            snprintf(piece, sizeof(piece), "%sx%02x", slash, (unsigned)c);
+            snprintf(chunk, sizeof(chunk), "%sx%02x", slash, (unsigned)c);
         } else if (c == '"' && (quoted || log_json)) {
-            snprintf(piece, sizeof(piece), "\\\"");
+            snprintf(chunk, sizeof(chunk), "\\\"");
         } else {
-            snprintf(piece, sizeof(piece), "%c", c);
+            snprintf(chunk, sizeof(chunk), "%c", c);
         }
-        put_raw(l, piece);
+        put_raw(l, chunk);
     }
 }
 
@@ -147,7 +147,8 @@ static bool is_journal(void)
     if (stream == NULL || fstat(STDERR_FILENO, &s) != 0) {
         return false;
     }
-    (void)snprintf(ours, sizeof ours, "%llu:%llu", (unsigned long long)s.st_dev, (unsigned long long)s.st_ino);
+    (void)snprintf(ours, sizeof ours, "%llu:%llu", (unsigned long long)s.st_dev,
+                   (unsigned long long)s.st_ino);
     return strcmp(stream, ours) == 0;
 }
 
@@ -181,7 +182,8 @@ static void put_operation(struct line *l, uint64_t op)
 {
     char text[40];
     if (op != 0) {
-        (void)snprintf(text, sizeof text, log_json ? ",\"op\":\"" LOG_OPERATION "\"" : " op=" LOG_OPERATION, op);
+        (void)snprintf(text, sizeof text,
+                       log_json ? ",\"op\":\"" LOG_OPERATION "\"" : " op=" LOG_OPERATION, op);
         put_raw(l, text);
     }
 }
@@ -226,11 +228,11 @@ static void put_optional(struct line *l, const char *name, const char *value)
 void log_event(const struct log_event *event)
 {
     struct line l;
-    char unsaid[24];
+    char unreported[24];
     const int saved = errno;
     l.size = 0;
     l.full = false;
-    (void)snprintf(unsaid, sizeof unsaid, "%" PRIu64, event->unsaid);
+    (void)snprintf(unreported, sizeof unreported, "%" PRIu64, event->unreported);
     put_head(&l, "security");
     put_operation(&l, event->op);
     put_member(&l, "note", "not the audit");
@@ -239,7 +241,7 @@ void log_event(const struct log_event *event)
     put_optional(&l, "client", event->client);
     put_optional(&l, "keyring", event->keyring);
     put_optional(&l, "key", event->key);
-    put_optional(&l, "unsaid", event->unsaid == 0 ? NULL : unsaid);
+    put_optional(&l, "unsaid", event->unreported == 0 ? NULL : unreported);
     put_member(&l, "code", event->code);
     put_member(&l, "what", event->what); /* last: the one that may be long and cut */
     emit(&l, true);
@@ -248,5 +250,6 @@ void log_event(const struct log_event *event)
 
 void log_security(const char *class_name, const char *who, const char *what, const char *code)
 {
-    log_event(&(struct log_event){ .class_name = class_name, .who = who, .what = what, .code = code });
+    log_event(
+        &(struct log_event){ .class_name = class_name, .who = who, .what = what, .code = code });
 }

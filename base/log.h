@@ -42,7 +42,7 @@ struct log_event {
     const char *code;
     const char *what;
     const char *client, *keyring, *key; /* its name, its label, ids; NULL: left out */
-    uint64_t unsaid;                    /* lines of the same who that were left out before this one */
+    uint64_t unreported; /* lines of the same who that were left out before this one */
 };
 void log_event(const struct log_event *event);
 /* One that no request asked for. */

@@ -9,10 +9,10 @@
 #include "base/syserr.h"
 
 /* One at a time: a letter may lead to mailbox_empty and the close. */
-static struct letter *take(struct mailbox *m)
+static struct message *take(struct mailbox *m)
 {
     pthread_mutex_lock(&m->lock);
-    struct letter *l = m->first;
+    struct message *l = m->first;
     if (l != NULL) {
         m->first = l->next;
         m->count--;
@@ -36,7 +36,7 @@ static unsigned count(struct mailbox *m)
 static void on_async(uv_async_t *async)
 {
     struct mailbox *m = async->data;
-    struct letter *l = NULL;
+    struct message *l = NULL;
     for (unsigned n = count(m); n > 0 && (l = take(m)) != NULL; n--) {
         l->open(l);
     }
@@ -57,7 +57,7 @@ enum err mailbox_open(struct mailbox *m, uv_loop_t *loop)
     return ERR_OK;
 }
 
-void mailbox_put(struct mailbox *m, struct letter *l)
+void mailbox_put(struct mailbox *m, struct message *l)
 {
     l->next = NULL;
     pthread_mutex_lock(&m->lock);
@@ -73,7 +73,7 @@ void mailbox_put(struct mailbox *m, struct letter *l)
 
 void mailbox_empty(struct mailbox *m)
 {
-    struct letter *l = NULL;
+    struct message *l = NULL;
     while ((l = take(m)) != NULL) {
         l->open(l);
     }

@@ -12,22 +12,22 @@
 
 #include "base/err.h"
 
-struct letter {
-    struct letter *next;
-    void (*open)(struct letter *l); /* on the loop; the sender may use the letter again */
+struct message {
+    struct message *next;
+    void (*open)(struct message *l); /* on the loop; the sender may use the letter again */
 };
 
 struct mailbox {
     uv_async_t async;
     pthread_mutex_t lock;
-    struct letter *first, **end; /* under lock */
+    struct message *first, **end; /* under lock */
     unsigned count;
     void (*closed)(void *arg);
     void *arg;
 };
 
 enum err mailbox_open(struct mailbox *m, uv_loop_t *loop) MUST_USE;
-void mailbox_put(struct mailbox *m, struct letter *l); /* any thread */
+void mailbox_put(struct mailbox *m, struct message *l); /* any thread */
 /* On the loop's thread, or when it has ended: opens what is there, at once. A letter may
  * close the mailbox: what comes after it is opened all the same. */
 void mailbox_empty(struct mailbox *m);

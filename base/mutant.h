@@ -10,7 +10,7 @@
 
 #ifndef RINGKEEP_MUTANTS
 #define mutant(name) false
-#define mutant_fence(number) false
+#define mutant_workaround(number) false
 #define mutant_clock() 0u
 #define mutant_turn_ms() 0u
 #define mutant_leads() false

@@ -102,7 +102,8 @@ static void turn_line_ends(struct buf *text)
     size_t kept = text->size;
     for (size_t i = text->size; i-- > 0;) {
         const uint8_t c = text->data[i];
-        const bool before_end = !old_mac && c == '\r' && kept < text->size && text->data[kept] == '\n';
+        const bool before_end =
+            !old_mac && c == '\r' && kept < text->size && text->data[kept] == '\n';
         if (!before_end) {
             text->data[--kept] = c == '\r' && old_mac ? '\n' : c;
         }

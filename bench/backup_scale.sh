@@ -34,7 +34,7 @@ wait_for 60 "its door to know the client" served
 admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$secrets/po.pin" >/dev/null
 
 say "2. a backup while keys are made"
-"$BUILD/tests/plain/key_maker" "$RINGKEEP_CONF" demo "$secrets/demo.pin" 3600 4 > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
+"$BUILD/tests/standalone/key_generator" "$RINGKEEP_CONF" demo "$secrets/demo.pin" 3600 4 > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
 maker=$!
 bench_pids+=("$maker")
 sleep 2

@@ -62,14 +62,28 @@ struct bench_public {
     bool rsa;
 };
 bool bench_public_read(const uint8_t *attributes, size_t size, struct bench_public *out);
-bool bench_verify_ec(const struct bench_public *key, const uint8_t digest[32], const uint8_t *signature, size_t size);
+bool bench_verify_ec(const struct bench_public *key,
+                     const uint8_t digest[32],
+                     const uint8_t *signature,
+                     size_t size);
 /* PKCS#1 v1.5 over SHA-256 of the data. */
-bool bench_verify_rsa(const struct bench_public *key, const uint8_t *data, size_t data_size, const uint8_t *signature, size_t size);
+bool bench_verify_rsa(const struct bench_public *key,
+                      const uint8_t *data,
+                      size_t data_size,
+                      const uint8_t *signature,
+                      size_t size);
 /* A key of P-256 is made and kept; its point comes out. */
 bool bench_ecdh_point(uint8_t point[65]);
 /* Is `sealed` the block under AES-256 with the secret of that key and this one? */
-bool bench_verify_ecdh(const struct bench_public *key, const uint8_t block[16], const uint8_t sealed[16]);
+bool bench_verify_ecdh(const struct bench_public *key,
+                       const uint8_t block[16],
+                       const uint8_t sealed[16]);
 /* sealed: ciphertext and tag of 16. */
-bool bench_verify_gcm(const uint8_t key[32], const uint8_t iv[12], const uint8_t *data, size_t size, const uint8_t *sealed, size_t sealed_size);
+bool bench_verify_gcm(const uint8_t key[32],
+                      const uint8_t iv[12],
+                      const uint8_t *data,
+                      size_t size,
+                      const uint8_t *sealed,
+                      size_t sealed_size);
 
 #endif

@@ -74,7 +74,8 @@ static double self_us(void)
 {
     struct rusage r;
     (void)getrusage(RUSAGE_SELF, &r);
-    return (double)(r.ru_utime.tv_sec + r.ru_stime.tv_sec) * 1e6 + (double)(r.ru_utime.tv_usec + r.ru_stime.tv_usec);
+    return (double)(r.ru_utime.tv_sec + r.ru_stime.tv_sec) * 1e6 +
+           (double)(r.ru_utime.tv_usec + r.ru_stime.tv_usec);
 }
 
 void bench_cpu_read(const struct bench_pids *pids, struct bench_cpu *out)
@@ -126,9 +127,10 @@ void bench_figure_print(struct bench_figure *f)
     qsort(f->latency, f->kept, sizeof(*f->latency), compare);
     const uint32_t p50 = f->kept == 0 ? 0 : f->latency[f->kept / 2];
     const uint32_t p99 = f->kept == 0 ? 0 : f->latency[f->kept * 99 / 100];
-    printf("figure %s %.1f %u %u %llu %.1f %.1f %.1f %.0f %s\n", f->name, (double)f->ops / f->seconds, p50, p99,
-           (unsigned long long)f->errors, f->cpu.client_us / ops, f->cpu.daemon_us / ops, f->cpu.core_us / ops,
-           f->gap_us / 1e3, f->share);
+    printf("figure %s %.1f %u %u %llu %.1f %.1f %.1f %.0f %s\n", f->name,
+           (double)f->ops / f->seconds, p50, p99, (unsigned long long)f->errors,
+           f->cpu.client_us / ops, f->cpu.daemon_us / ops, f->cpu.core_us / ops, f->gap_us / 1e3,
+           f->share);
     free(f->latency);
     f->latency = NULL;
 }

@@ -39,7 +39,8 @@ bool bench_public_read(const uint8_t *attributes, size_t size, struct bench_publ
     const struct bytes list = bytes_of(attributes, size);
     struct bytes a = { 0 }, b = { 0 };
     *out = (struct bench_public){ 0 };
-    if (template_get(list, CKA_MODULUS, &a) == ERR_OK && template_get(list, CKA_PUBLIC_EXPONENT, &b) == ERR_OK) {
+    if (template_get(list, CKA_MODULUS, &a) == ERR_OK &&
+        template_get(list, CKA_PUBLIC_EXPONENT, &b) == ERR_OK) {
         out->rsa = true;
     } else if (template_get(list, CKA_EC_POINT, &a) == ERR_OK && a.size > 2) {
         a = bytes_of(a.data + 2, a.size - 2); /* the OCTET STRING's head */
@@ -74,10 +75,12 @@ static EVP_PKEY *make_ec(const struct bench_public *p)
     char group[] = "prime256v1", larger[] = "secp384r1";
     uint8_t point[sizeof(p->bytes)];
     memcpy(point, p->bytes, p->size);
-    OSSL_PARAM params[] = { OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME,
-                                                             p->size > POINT_P256 ? larger : group, 0),
-                            OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, p->size),
-                            OSSL_PARAM_construct_end() };
+    OSSL_PARAM params[] = {
+        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME,
+                                         p->size > POINT_P256 ? larger : group, 0),
+        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, p->size),
+        OSSL_PARAM_construct_end()
+    };
     return make("EC", params);
 }
 
@@ -100,7 +103,10 @@ static EVP_PKEY *make_rsa(const struct bench_public *p)
     return key;
 }
 
-bool bench_verify_ec(const struct bench_public *p, const uint8_t digest[32], const uint8_t *signature, size_t size)
+bool bench_verify_ec(const struct bench_public *p,
+                     const uint8_t digest[32],
+                     const uint8_t *signature,
+                     size_t size)
 {
     uint8_t der[120], *end = der;
     KEY_SCOPED *key = make_ec(p);
@@ -114,7 +120,8 @@ bool bench_verify_ec(const struct bench_public *p, const uint8_t digest[32], con
     }
     const int der_size = i2d_ECDSA_SIG(sig, &end);
     ECDSA_SIG_free(sig);
-    return der_size > 0 && EVP_PKEY_verify_init(ctx) == 1 && EVP_PKEY_verify(ctx, der, (size_t)der_size, digest, 32) == 1;
+    return der_size > 0 && EVP_PKEY_verify_init(ctx) == 1 &&
+           EVP_PKEY_verify(ctx, der, (size_t)der_size, digest, 32) == 1;
 }
 
 bool bench_verify_rsa(const struct bench_public *p,
@@ -125,7 +132,8 @@ bool bench_verify_rsa(const struct bench_public *p,
 {
     KEY_SCOPED *key = make_rsa(p);
     DIGEST_SCOPED *ctx = EVP_MD_CTX_new();
-    return key != NULL && ctx != NULL && EVP_DigestVerifyInit_ex(ctx, NULL, "SHA256", NULL, NULL, key, NULL) == 1 &&
+    return key != NULL && ctx != NULL &&
+           EVP_DigestVerifyInit_ex(ctx, NULL, "SHA256", NULL, NULL, key, NULL) == 1 &&
            EVP_DigestVerify(ctx, signature, size, data, data_size) == 1;
 }
 
@@ -136,7 +144,8 @@ bool bench_ecdh_point(uint8_t point[65])
     size_t size = 0;
     own = EVP_EC_gen("P-256");
     return own != NULL &&
-           EVP_PKEY_get_octet_string_param(own, OSSL_PKEY_PARAM_PUB_KEY, point, POINT_P256, &size) == 1 &&
+           EVP_PKEY_get_octet_string_param(own, OSSL_PKEY_PARAM_PUB_KEY, point, POINT_P256,
+                                           &size) == 1 &&
            size == POINT_P256;
 }
 
@@ -145,17 +154,22 @@ static bool agree(const struct bench_public *p, uint8_t secret[32])
     size_t size = 32;
     KEY_SCOPED *key = make_ec(p);
     CONTEXT_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, own, NULL);
-    return key != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 && EVP_PKEY_derive_set_peer(ctx, key) == 1 &&
-           EVP_PKEY_derive(ctx, secret, &size) == 1 && size == 32;
+    return key != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
+           EVP_PKEY_derive_set_peer(ctx, key) == 1 && EVP_PKEY_derive(ctx, secret, &size) == 1 &&
+           size == 32;
 }
 
-bool bench_verify_ecdh(const struct bench_public *p, const uint8_t block[16], const uint8_t sealed[16])
+bool bench_verify_ecdh(const struct bench_public *p,
+                       const uint8_t block[16],
+                       const uint8_t sealed[16])
 {
     uint8_t secret[32], expected[32];
     int size = 0;
     CIPHER_SCOPED *ctx = EVP_CIPHER_CTX_new();
-    return ctx != NULL && agree(p, secret) && EVP_EncryptInit_ex(ctx, EVP_aes_256_ecb(), NULL, secret, NULL) == 1 &&
-           EVP_EncryptUpdate(ctx, expected, &size, block, 16) == 1 && size == 16 && memcmp(expected, sealed, 16) == 0;
+    return ctx != NULL && agree(p, secret) &&
+           EVP_EncryptInit_ex(ctx, EVP_aes_256_ecb(), NULL, secret, NULL) == 1 &&
+           EVP_EncryptUpdate(ctx, expected, &size, block, 16) == 1 && size == 16 &&
+           memcmp(expected, sealed, 16) == 0;
 }
 
 bool bench_verify_gcm(const uint8_t key[32],

@@ -56,7 +56,7 @@ struct work {
     struct bytes curve; /* CKA_EC_PARAMS */
     unsigned bits;      /* of an RSA key */
     void (*make_key)(struct run *run, struct key *key);
-    bool (*judge)(const struct run *r, const struct sample *s);
+    bool (*evaluate)(const struct run *r, const struct sample *s);
 };
 struct run {
     const struct bench_options *o;
@@ -89,11 +89,15 @@ static void pair_templates(struct run *r)
 {
     static const uint8_t exponent[] = { 1, 0, 1 };
     const struct work *w = r->work;
-    unsigned bad = template_put_bool(&r->public_list, CKA_TOKEN, true) | template_put_bool(&r->private_list, CKA_TOKEN, true) |
-              template_put_bool(&r->private_list, w->mechanism == CKM_ECDH1_DERIVE ? CKA_DERIVE : CKA_SIGN, true);
+    unsigned bad =
+        template_put_bool(&r->public_list, CKA_TOKEN, true) |
+        template_put_bool(&r->private_list, CKA_TOKEN, true) |
+        template_put_bool(&r->private_list,
+                          w->mechanism == CKM_ECDH1_DERIVE ? CKA_DERIVE : CKA_SIGN, true);
     if (w->bits != 0) {
         bad |= template_put_u64(&r->public_list, CKA_MODULUS_BITS, w->bits) |
-               template_put(&r->public_list, CKA_PUBLIC_EXPONENT, bytes_of(exponent, sizeof(exponent)));
+               template_put(&r->public_list, CKA_PUBLIC_EXPONENT,
+                            bytes_of(exponent, sizeof(exponent)));
     } else {
         bad |= template_put(&r->public_list, CKA_EC_PARAMS, w->curve);
     }
@@ -116,9 +120,10 @@ static void make_pair(struct run *r, struct key *k)
     if (r->public_list.size == 0) {
         pair_templates(r);
     }
-    need(ringkeep_generate(r->client, r->keyring_id, r->work->bits != 0 ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,
-                           r->private_list.data, r->private_list.size, r->public_list.data, r->public_list.size, true,
-                           take_object, k),
+    need(ringkeep_generate(r->client, r->keyring_id,
+                           r->work->bits != 0 ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,
+                           r->private_list.data, r->private_list.size, r->public_list.data,
+                           r->public_list.size, true, take_object, k),
          "making a key pair");
 }
 
@@ -126,43 +131,45 @@ static void make_aes(struct run *r, struct key *k)
 {
     BUF_SCOPED list = { 0 };
     random_fill(random_system(), k->bytes, sizeof(k->bytes));
-    const unsigned bad = template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY) | template_put_u64(&list, CKA_KEY_TYPE, CKK_AES) |
-                    template_put_bool(&list, CKA_TOKEN, true) | template_put_bool(&list, CKA_ENCRYPT, true) |
-                    template_put_bool(&list, CKA_PRIVATE, true);
+    const unsigned bad =
+        template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY) |
+        template_put_u64(&list, CKA_KEY_TYPE, CKK_AES) | template_put_bool(&list, CKA_TOKEN, true) |
+        template_put_bool(&list, CKA_ENCRYPT, true) | template_put_bool(&list, CKA_PRIVATE, true);
     need(bad == 0 ? ERR_OK : ERR_NOMEM, "templates");
-    need(ringkeep_import(r->client, r->keyring_id, list.data, list.size, k->bytes, sizeof(k->bytes), true, take_object, k),
+    need(ringkeep_import(r->client, r->keyring_id, list.data, list.size, k->bytes, sizeof(k->bytes),
+                         true, take_object, k),
          "importing an AES key");
 }
 
 /* -- verdicts ------------------------------------------------------------------------------- */
 
-static bool judge_ec(const struct run *r, const struct sample *s)
+static bool evaluate_ec(const struct run *r, const struct sample *s)
 {
     return bench_verify_ec(&r->keys[s->key].public, s->data, s->out, s->out_size);
 }
-static bool judge_rsa(const struct run *r, const struct sample *s)
+static bool evaluate_rsa(const struct run *r, const struct sample *s)
 {
     return bench_verify_rsa(&r->keys[s->key].public, s->data, 32, s->out, s->out_size);
 }
-static bool judge_gcm(const struct run *r, const struct sample *s)
+static bool evaluate_gcm(const struct run *r, const struct sample *s)
 {
     return bench_verify_gcm(r->keys[s->key].bytes, s->iv, s->data, DATA, s->out, s->out_size);
 }
 
 /* out: the secret, sealed. It is an AES key, judged by what it makes of a block. */
-static bool judge_secret(const struct run *r, const struct sample *s)
+static bool evaluate_secret(const struct run *r, const struct sample *s)
 {
     static const uint8_t block[16] = { 1, 2, 3 };
     uint8_t sealed[sizeof(block)];
     size_t size = sizeof(sealed);
     const struct ringkeep_key key = { .blob = s->out, .blob_size = s->out_size };
-    return ringkeep_operate(r->client, r->keyring_id, RINGKEEP_ENCRYPT, &key, CKM_AES_ECB, NULL, 0, block, sizeof(block),
-                            NULL, 0, sealed, &size) == ERR_OK &&
+    return ringkeep_operate(r->client, r->keyring_id, RINGKEEP_ENCRYPT, &key, CKM_AES_ECB, NULL, 0,
+                            block, sizeof(block), NULL, 0, sealed, &size) == ERR_OK &&
            size == sizeof(sealed) && bench_verify_ecdh(&r->keys[s->key].public, block, sealed);
 }
 
 /* A created key is judged by a signature that it makes now. */
-static bool judge_made(const struct run *r, const struct sample *s)
+static bool evaluate_made(const struct run *r, const struct sample *s)
 {
     static const uint8_t digest[32] = { 1, 2, 3 };
     struct bench_public public;
@@ -170,8 +177,8 @@ static bool judge_made(const struct run *r, const struct sample *s)
     size_t size = sizeof(signature);
     const struct ringkeep_key key = { .object_id = s->data };
     memcpy(&public, s->out, sizeof(public));
-    return ringkeep_operate(r->client, r->keyring_id, RINGKEEP_SIGN, &key, CKM_ECDSA, NULL, 0, digest, sizeof(digest),
-                            NULL, 0, signature, &size) == ERR_OK &&
+    return ringkeep_operate(r->client, r->keyring_id, RINGKEEP_SIGN, &key, CKM_ECDSA, NULL, 0,
+                            digest, sizeof(digest), NULL, 0, signature, &size) == ERR_OK &&
            bench_verify_ec(&public, digest, signature, size);
 }
 
@@ -182,14 +189,17 @@ static const uint8_t p384[] = { 0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x22 };
 #define RSA(bits) { NULL, 0 }, bits
 #define AES { NULL, 0 }, 0
 static const struct work works[] = {
-    { "p256_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, judge_ec },
-    { "p384_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P384, make_pair, judge_ec },
-    { "rsa2048_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_RSA, 32, RSA(2048), make_pair, judge_rsa },
-    { "rsa3072_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_LONG, 32, RSA(3072), make_pair, judge_rsa },
-    { "rsa4096_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_LONG, 32, RSA(4096), make_pair, judge_rsa },
-    { "aes_gcm_1k", CKM_AES_GCM, RINGKEEP_ENCRYPT, KEYS, DATA, AES, make_aes, judge_gcm },
-    { "ecdh_p256", CKM_ECDH1_DERIVE, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, judge_secret },
-    { "create_p256", CKM_EC_KEY_PAIR_GEN, RINGKEEP_SIGN, 1, 32, P256, make_pair, judge_made },
+    { "p256_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, evaluate_ec },
+    { "p384_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P384, make_pair, evaluate_ec },
+    { "rsa2048_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_RSA, 32, RSA(2048), make_pair,
+      evaluate_rsa },
+    { "rsa3072_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_LONG, 32, RSA(3072), make_pair,
+      evaluate_rsa },
+    { "rsa4096_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_LONG, 32, RSA(4096), make_pair,
+      evaluate_rsa },
+    { "aes_gcm_1k", CKM_AES_GCM, RINGKEEP_ENCRYPT, KEYS, DATA, AES, make_aes, evaluate_gcm },
+    { "ecdh_p256", CKM_ECDH1_DERIVE, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, evaluate_secret },
+    { "create_p256", CKM_EC_KEY_PAIR_GEN, RINGKEEP_SIGN, 1, 32, P256, make_pair, evaluate_made },
 };
 
 static bool creates(const struct run *r)
@@ -212,8 +222,9 @@ static bool wants_sample(const struct run *r)
 static void keep_result(struct run *r, const struct slot *s, const struct ringkeep_result *result)
 {
     struct sample *x = &r->samples[r->sampled++];
-    const struct bytes out = derives(r->work) ? bytes_of(result->objects[0].blob, result->objects[0].blob_size)
-                                              : bytes_of(result->data, result->size);
+    const struct bytes out = derives(r->work)
+                                 ? bytes_of(result->objects[0].blob, result->objects[0].blob_size)
+                                 : bytes_of(result->data, result->size);
     x->key = s->key;
     memcpy(x->data, s->data, r->work->data_size);
     memcpy(x->iv, s->parameter + GCM_IV_AT, sizeof(x->iv));
@@ -239,7 +250,8 @@ static void on_done(void *arg, const struct ringkeep_result *result)
     struct slot *s = arg;
     struct run *r = s->run;
     const size_t objects = creates(r) ? 2 : derives(r->work) ? 1 : 0;
-    const bool good = result->error == ERR_OK && (objects > 0 ? result->object_count == objects : result->size > 0);
+    const bool good = result->error == ERR_OK &&
+                      (objects > 0 ? result->object_count == objects : result->size > 0);
     r->done++;
     if (!good && r->first_error == ERR_OK) {
         r->first_error = result->error == ERR_OK ? ERR_PROTOCOL : result->error;
@@ -263,15 +275,20 @@ static int submit(struct run *r, struct slot *s)
     const struct work *w = r->work;
     s->began_us = bench_now_us();
     if (creates(r)) {
-        const struct ringkeep_recipe recipe = { w->mechanism,        r->private_list.data, r->private_list.size,
-                                                r->public_list.data, r->public_list.size,  true };
+        const struct ringkeep_recipe recipe = { w->mechanism,         r->private_list.data,
+                                                r->private_list.size, r->public_list.data,
+                                                r->public_list.size,  true };
         return ringkeep_queue_generate(r->queue, &recipe, on_done, s);
     }
     s->key = (unsigned)(r->submitted % w->keys);
     if (derives(w)) {
-        const struct ringkeep_derivation with = { { .object_id = r->keys[s->key].id }, w->mechanism,
-                                                  r->share.data,       r->share.size,
-                                                  r->secret_list.data, r->secret_list.size, false };
+        const struct ringkeep_derivation with = { { .object_id = r->keys[s->key].id },
+                                                  w->mechanism,
+                                                  r->share.data,
+                                                  r->share.size,
+                                                  r->secret_list.data,
+                                                  r->secret_list.size,
+                                                  false };
         return ringkeep_queue_derive(r->queue, &with, on_done, s);
     }
     memcpy(s->data, &r->submitted, sizeof(r->submitted)); /* no two alike */
@@ -318,7 +335,8 @@ static void drain(struct run *r)
     }
 }
 
-/* -- one run ------------------------------------------------------------------------------------- */
+/* -- one run -------------------------------------------------------------------------------------
+ */
 
 #define MEMBERS 32u
 
@@ -340,8 +358,8 @@ static void note_shares(struct run *r, const struct ringkeep_member *before, siz
         for (size_t j = 0; j < known; j++) {
             done -= strcmp(before[j].address, now[i].address) == 0 ? before[j].requests : 0;
         }
-        const int n = snprintf(f->share + used, sizeof(f->share) - used, "%s%s:%llu", i == 0 ? "" : ",", now[i].name,
-                               (unsigned long long)done);
+        const int n = snprintf(f->share + used, sizeof(f->share) - used, "%s%s:%llu",
+                               i == 0 ? "" : ",", now[i].name, (unsigned long long)done);
         used += n > 0 && (size_t)n < sizeof(f->share) - used ? (size_t)n : 0;
     }
 }
@@ -360,17 +378,18 @@ static void measure(struct run *r)
     r->measuring = false;
     r->figure.seconds = (bench_now_us() - begin) / 1e6;
     bench_cpu_read(&r->o->pids, &after);
-    r->figure.cpu = (struct bench_cpu){ after.client_us - before.client_us, after.daemon_us - before.daemon_us,
-                                        after.core_us - before.core_us };
+    r->figure.cpu =
+        (struct bench_cpu){ after.client_us - before.client_us, after.daemon_us - before.daemon_us,
+                            after.core_us - before.core_us };
     note_shares(r, members, known);
     drain(r);
 }
 
-static void judge_all(struct run *r)
+static void evaluate_all(struct run *r)
 {
     unsigned bad = 0;
     for (unsigned i = 0; i < r->sampled; i++) {
-        bad += r->work->judge(r, &r->samples[i]) ? 0 : 1;
+        bad += r->work->evaluate(r, &r->samples[i]) ? 0 : 1;
     }
     if (r->sampled == 0 && r->first_error != ERR_OK) {
         bench_fail("%s: %s", r->work->name, ringkeep_error_text(r->first_error));
@@ -437,18 +456,20 @@ static bool add_size(void *arg, const struct ringkeep_object *o)
 }
 
 /* How much a creation writes: a pair of the same template whose blobs come here. */
-static void tell_size(struct run *r)
+static void report_size(struct run *r)
 {
     size_t size = 0;
     BUF_SCOPED private_list = { 0 };
     BUF_SCOPED public_list = { 0 };
-    const bool good = buf_append(&private_list, buf_bytes(&r->private_list), LIMIT_TEMPLATE) == ERR_OK &&
-                      buf_append(&public_list, buf_bytes(&r->public_list), LIMIT_TEMPLATE) == ERR_OK &&
-                      template_put_bool(&private_list, CKA_TOKEN, false) == ERR_OK &&
-                      template_put_bool(&public_list, CKA_TOKEN, false) == ERR_OK;
+    const bool good =
+        buf_append(&private_list, buf_bytes(&r->private_list), LIMIT_TEMPLATE) == ERR_OK &&
+        buf_append(&public_list, buf_bytes(&r->public_list), LIMIT_TEMPLATE) == ERR_OK &&
+        template_put_bool(&private_list, CKA_TOKEN, false) == ERR_OK &&
+        template_put_bool(&public_list, CKA_TOKEN, false) == ERR_OK;
     need(good ? ERR_OK : ERR_NOMEM, "templates");
-    need(ringkeep_generate(r->client, r->keyring_id, r->work->mechanism, private_list.data, private_list.size,
-                           public_list.data, public_list.size, false, add_size, &size),
+    need(ringkeep_generate(r->client, r->keyring_id, r->work->mechanism, private_list.data,
+                           private_list.size, public_list.data, public_list.size, false, add_size,
+                           &size),
          "making a session pair");
     (void)fprintf(stderr, "%s: a creation writes %zu bytes of blobs\n", r->work->name, size);
 }
@@ -494,11 +515,12 @@ void bench_work_run(const struct bench_options *o)
     log_in(r);
     set_up(r);
     if (creates(r)) {
-        tell_size(r);
+        report_size(r);
     }
-    need(ringkeep_queue_open(r->client, r->keyring_id, o->depth, o->members, &r->queue), "opening a queue");
+    need(ringkeep_queue_open(r->client, r->keyring_id, o->depth, o->members, &r->queue),
+         "opening a queue");
     measure(r);
-    judge_all(r);
+    evaluate_all(r);
     if (r->figure.errors > 0) {
         (void)fprintf(stderr, "first error: %s\n", ringkeep_error_text(r->first_error));
     }

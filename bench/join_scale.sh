@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # `make join-scale OBJECTS=896000`: a fourth member joins a cluster of so many objects
 # while keys are made. The objects are put into the three stores before, offline
-# (tests/plain/store_filler.c); the fourth gets them over the network. One line at the
+# (tests/standalone/store_filler.c); the fourth gets them over the network. One line at the
 # end: bytes and seconds of the join, keys made meanwhile, the longest time without one.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -38,7 +38,7 @@ say "   $((bytes >> 20)) MiB a store, $(($(date +%s) - began)) s"
 
 say "3. keys are made by $THREADS threads; m4 joins"
 writes_began=$(date +%s.%N)
-"$BUILD/tests/plain/key_maker" "$RINGKEEP_CONF" demo "$DIR/secrets/demo.pin" 3600 "$THREADS" > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
+"$BUILD/tests/standalone/key_generator" "$RINGKEEP_CONF" demo "$DIR/secrets/demo.pin" 3600 "$THREADS" > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
 maker=$!
 bench_pids+=("$maker")
 was_cut() { [ "$(member_field "$(leader)" snapshot)" -gt 2000 ]; }

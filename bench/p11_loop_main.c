@@ -173,8 +173,8 @@ int main(int argc, char **argv)
         return 1;
     }
     measure(threads, seconds);
-    const bool clean = f->C_DestroyObject(s, private_key) == CKR_OK &&
-                       f->C_DestroyObject(s, public_key) == CKR_OK;
+    const bool clean =
+        f->C_DestroyObject(s, private_key) == CKR_OK && f->C_DestroyObject(s, public_key) == CKR_OK;
     (void)f->C_Finalize(NULL);
     return failed == 0 && clean ? 0 : 1;
 }

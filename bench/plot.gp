@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# docs/bench.svg from the lines of a run of bench/peers.sh, by bench/plot.sh:
-#   gnuplot -e "data='FILE'; title='MACHINE, DATE'; picture='docs/bench.svg'" bench/plot.gp
+# docs/reference/bench.svg from the lines of a run of bench/peers.sh, by bench/plot.sh:
+#   gnuplot -e "data='FILE'; title='MACHINE, DATE'; picture='docs/reference/bench.svg'" bench/plot.gp
 # FILE: work; operations a second of ringkeep, softhsm, etcd; processor microseconds an
 # operation of openssl, ringkeep (client, daemons and cores together), softhsm, etcd; "?"
 # for none.

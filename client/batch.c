@@ -78,7 +78,9 @@ static void keep(struct ringkeep_client *c, struct client_batch *b)
     }
 }
 
-static enum err open_batch(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE], struct client_batch **out)
+static enum err open_batch(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           struct client_batch **out)
 {
     struct client_batch *b = take_kept(c, keyring_id);
     if (b != NULL) {
@@ -115,7 +117,10 @@ static void on_done(void *arg, const struct ringkeep_result *result)
 }
 
 /* Submits until the queue is full; what cannot be submitted has its error. */
-static size_t submit_some(struct client_batch *b, struct ringkeep_item *items, size_t from, size_t count)
+static size_t submit_some(struct client_batch *b,
+                          struct ringkeep_item *items,
+                          size_t from,
+                          size_t count)
 {
     size_t i = from;
     for (; i < count; i++) {
@@ -138,7 +143,10 @@ static int first_error(const struct ringkeep_item *items, size_t count)
     return ERR_OK;
 }
 
-int ringkeep_operate_many(struct ringkeep_client *c, const uint8_t keyring_id[16], struct ringkeep_item *items, size_t count)
+int ringkeep_operate_many(struct ringkeep_client *c,
+                          const uint8_t keyring_id[16],
+                          struct ringkeep_item *items,
+                          size_t count)
 {
     c = client_route(c, keyring_id);
     struct client_batch *b = NULL;

@@ -41,16 +41,13 @@ enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error
     if (access(system_path, F_OK) == 0) {
         return take_path(system_path, out, error, error_size);
     }
-    (void)snprintf(error,
-                   error_size,
-                   "no configuration: set RINGKEEP_CONF, or write ~/%s or %s",
-                   user_path,
-                   system_path);
+    (void)snprintf(error, error_size, "no configuration: set RINGKEEP_CONF, or write ~/%s or %s",
+                   user_path, system_path);
     return ERR_NOTFOUND;
 }
 
 /* Size of the folder part of a path with its slash, 0 for none. */
-static size_t folder_size(const char *path)
+static size_t directory_size(const char *path)
 {
     const char *slash = strrchr(path, '/');
     return slash == NULL ? 0 : (size_t)(slash - path) + 1;
@@ -60,15 +57,15 @@ static size_t folder_size(const char *path)
 static enum err settle_path(const char *config, char value[CLIENT_PATH])
 {
     char whole[CLIENT_PATH];
-    const size_t folder = folder_size(config);
-    if (value[0] == '/' || folder == 0) {
+    const size_t directory = directory_size(config);
+    if (value[0] == '/' || directory == 0) {
         return ERR_OK;
     }
-    if (folder + strlen(value) >= CLIENT_PATH) {
+    if (directory + strlen(value) >= CLIENT_PATH) {
         return ERR_CONFIG;
     }
-    memcpy(whole, config, folder);
-    memcpy(whole + folder, value, strlen(value) + 1);
+    memcpy(whole, config, directory);
+    memcpy(whole + directory, value, strlen(value) + 1);
     memcpy(value, whole, strlen(whole) + 1);
     return ERR_OK;
 }
@@ -96,12 +93,14 @@ static bool address_ok(const char *address)
 static enum err check_members(const struct client_config *c, char *error, size_t error_size)
 {
     if (c->member_count == 0) {
-        (void)snprintf(error, error_size, "%s: [%s] needs a member = host:port", c->path, c->section);
+        (void)snprintf(error, error_size, "%s: [%s] needs a member = host:port", c->path,
+                       c->section);
         return ERR_CONFIG;
     }
     for (size_t i = 0; i < c->member_count; i++) {
         if (!address_ok(c->members[i])) {
-            (void)snprintf(error, error_size, "%s: member '%s' is not host:port", c->path, c->members[i]);
+            (void)snprintf(error, error_size, "%s: member '%s' is not host:port", c->path,
+                           c->members[i]);
             return ERR_CONFIG;
         }
     }
@@ -113,7 +112,7 @@ static enum err check_members(const struct client_config *c, char *error, size_t
 /* What one cluster's section may say. */
 struct section {
     char id[2 * ID_SIZE + 1];
-    char folder[CLIENT_PATH];
+    char directory[CLIENT_PATH];
     struct client_config config;
 };
 
@@ -125,7 +124,13 @@ struct file {
     size_t key_count;
 };
 
-static void add_key(struct file *f, const char *section, const char *key, enum config_kind kind, void *target, size_t size, size_t *count)
+static void add_key(struct file *f,
+                    const char *section,
+                    const char *key,
+                    enum config_kind kind,
+                    void *target,
+                    size_t size,
+                    size_t *count)
 {
     assert(f->key_count < sizeof(f->keys) / sizeof(f->keys[0]));
     f->keys[f->key_count++] = (struct config_key){ section, key, kind, target, size, 0, 0, count };
@@ -142,35 +147,38 @@ static void add_cluster(struct file *f, unsigned index)
     struct section *c = &f->cluster[index];
     struct client_config *config = &c->config;
     const char *files = index == 0 ? "client" : config->section;
-    (void)snprintf(config->section, sizeof(config->section), index == 0 ? "cluster" : "cluster %u", index);
+    (void)snprintf(config->section, sizeof(config->section), index == 0 ? "cluster" : "cluster %u",
+                   index);
     add_key(f, config->section, "id", CONFIG_TEXT, c->id, sizeof(c->id), NULL);
-    add_key(f, config->section, "member", CONFIG_LIST, config->members, LIMIT_MEMBERS, &config->member_count);
+    add_key(f, config->section, "member", CONFIG_LIST, config->members, LIMIT_MEMBERS,
+            &config->member_count);
     add_text(f, files, "certificate", config->certificate);
     add_text(f, files, "key", config->key);
     add_text(f, files, "ca", config->ca);
     add_text(f, files, "state", config->state);
     if (index > 0) {
-        add_text(f, config->section, "folder", c->folder);
+        add_text(f, config->section, "folder", c->directory);
     }
 }
 
 /* What was not said: the names that a registration gives, in the section's folder. */
-static enum err set_default(char value[CLIENT_PATH], const char *folder, const char *name)
+static enum err set_default(char value[CLIENT_PATH], const char *directory, const char *name)
 {
     if (value[0] != '\0') {
         return ERR_OK;
     }
-    const int n = snprintf(value, CLIENT_PATH, "%s%s%s", folder, folder[0] == '\0' ? "" : "/", name);
+    const int n =
+        snprintf(value, CLIENT_PATH, "%s%s%s", directory, directory[0] == '\0' ? "" : "/", name);
     return n > 0 && (size_t)n < CLIENT_PATH ? ERR_OK : ERR_CONFIG;
 }
 
 static enum err set_defaults(struct section *s)
 {
     struct client_config *c = &s->config;
-    TRY(set_default(c->certificate, s->folder, "client.crt"));
-    TRY(set_default(c->key, s->folder, "client.key"));
-    TRY(set_default(c->ca, s->folder, "ca.crt"));
-    TRY(set_default(c->state, s->folder, "login.state"));
+    TRY(set_default(c->certificate, s->directory, "client.crt"));
+    TRY(set_default(c->key, s->directory, "client.key"));
+    TRY(set_default(c->ca, s->directory, "ca.crt"));
+    TRY(set_default(c->state, s->directory, "login.state"));
     TRY(settle_all(c));
     (void)snprintf(c->members_file, sizeof(c->members_file), "%s.members", c->state);
     return ERR_OK;
@@ -191,7 +199,7 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
 /* Has the file this cluster? The first one it must have. */
 static bool is_there(const struct section *s, unsigned index)
 {
-    return index == 0 || s->id[0] != '\0' || s->config.member_count > 0 || s->folder[0] != '\0';
+    return index == 0 || s->id[0] != '\0' || s->config.member_count > 0 || s->directory[0] != '\0';
 }
 
 static enum err take_section(struct section *s, const char *path, char *error, size_t error_size)
@@ -209,7 +217,12 @@ static enum err take_section(struct section *s, const char *path, char *error, s
     return check_members(c, error, error_size);
 }
 
-static enum err find_section(struct file *f, const char *path, unsigned index, struct client_config *out, char *error, size_t error_size)
+static enum err find_section(struct file *f,
+                             const char *path,
+                             unsigned index,
+                             struct client_config *out,
+                             char *error,
+                             size_t error_size)
 {
     TRY(read_file(path, f, error, error_size));
     struct section *s = &f->cluster[index];
@@ -222,7 +235,8 @@ static enum err find_section(struct file *f, const char *path, unsigned index, s
     return ERR_OK;
 }
 
-enum err client_config_read(const char *path, unsigned index, struct client_config *out, char *error, size_t error_size)
+enum err client_config_read(
+    const char *path, unsigned index, struct client_config *out, char *error, size_t error_size)
 {
     struct file *f = calloc(1, sizeof(*f));
     assert(strlen(path) < CLIENT_PATH && error_size > 0 && index < LIMIT_CLUSTERS);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep.conf: a client's registrations at one cluster or at several
- * (docs/configuration.md). Paths in the
+ * (docs/reference/configuration.md). Paths in the
  * result are absolute or relative to the working directory, never to the file. */
 #ifndef RINGKEEP_CLIENT_CONFIG_H
 #define RINGKEEP_CLIENT_CONFIG_H
@@ -17,7 +17,8 @@ struct client_config {
     char key[CLIENT_PATH];
     char ca[CLIENT_PATH];
     char state[CLIENT_PATH];
-    char members_file[CLIENT_PATH + 8]; /* that the map named, for the next start: beside the state */
+    char members_file[CLIENT_PATH +
+                      8]; /* that the map named, for the next start: beside the state */
     uint8_t cluster_id[ID_SIZE];
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
@@ -25,11 +26,16 @@ struct client_config {
 
 /* Where the configuration lies: path if given, else RINGKEEP_CONF, the user's
  * folder, /etc. ERR_NOTFOUND, ERR_CONFIG with a sentence in error. */
-enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error, size_t error_size)
-    MUST_USE;
+enum err client_config_find(const char *path,
+                            char out[CLIENT_PATH],
+                            char *error,
+                            size_t error_size) MUST_USE;
 /* The cluster of this index, 0 to LIMIT_CLUSTERS - 1; the whole file is read and checked.
  * ERR_NOTFOUND: it has no such section, with a sentence; never for 0. */
-enum err client_config_read(const char *path, unsigned index, struct client_config *out, char *error, size_t error_size)
-    MUST_USE;
+enum err client_config_read(const char *path,
+                            unsigned index,
+                            struct client_config *out,
+                            char *error,
+                            size_t error_size) MUST_USE;
 
 #endif

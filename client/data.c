@@ -38,7 +38,10 @@ int ringkeep_put_flag(struct ringkeep_data *list, uint32_t attribute, bool value
     return (int)template_put_bool(buf_of(list), attribute, value);
 }
 
-int ringkeep_get(const struct ringkeep_object *object, uint32_t attribute, const uint8_t **value, size_t *size)
+int ringkeep_get(const struct ringkeep_object *object,
+                 uint32_t attribute,
+                 const uint8_t **value,
+                 size_t *size)
 {
     struct bytes found = { 0 };
     TRY(template_get(bytes_of(object->attributes, object->attributes_size), attribute, &found));
@@ -49,21 +52,30 @@ int ringkeep_get(const struct ringkeep_object *object, uint32_t attribute, const
 
 /* -- parameters ---------------------------------------------------------------------------- */
 
-int ringkeep_parameter_gcm(struct ringkeep_data *out, const void *iv, size_t iv_size, const void *aad, size_t aad_size, unsigned tag_bits)
+int ringkeep_parameter_gcm(struct ringkeep_data *out,
+                           const void *iv,
+                           size_t iv_size,
+                           const void *aad,
+                           size_t aad_size,
+                           unsigned tag_bits)
 {
     const struct mechanism_gcm p = { tag_bits, bytes_of(iv, iv_size), bytes_of(aad, aad_size) };
     buf_clear(buf_of(out));
     return (int)mechanism_gcm_append(buf_of(out), &p);
 }
 
-int ringkeep_parameter_pss(struct ringkeep_data *out, uint64_t hash, uint64_t mgf, uint64_t salt_size)
+int ringkeep_parameter_pss(struct ringkeep_data *out,
+                           uint64_t hash,
+                           uint64_t mgf,
+                           uint64_t salt_size)
 {
     const struct mechanism_pss p = { hash, mgf, salt_size };
     buf_clear(buf_of(out));
     return (int)mechanism_pss_append(buf_of(out), &p);
 }
 
-int ringkeep_parameter_oaep(struct ringkeep_data *out, uint64_t hash, uint64_t mgf, const void *label, size_t label_size)
+int ringkeep_parameter_oaep(
+    struct ringkeep_data *out, uint64_t hash, uint64_t mgf, const void *label, size_t label_size)
 {
     const struct mechanism_oaep p = { hash, mgf, bytes_of(label, label_size) };
     buf_clear(buf_of(out));
@@ -77,25 +89,42 @@ int ringkeep_parameter_ctr(struct ringkeep_data *out, unsigned bits, const uint8
     return (int)mechanism_ctr_append(buf_of(out), &p);
 }
 
-int ringkeep_parameter_ecdh(struct ringkeep_data *out, uint64_t kdf, const void *shared, size_t shared_size, const void *point, size_t point_size)
+int ringkeep_parameter_ecdh(struct ringkeep_data *out,
+                            uint64_t kdf,
+                            const void *shared,
+                            size_t shared_size,
+                            const void *point,
+                            size_t point_size)
 {
-    const struct mechanism_ecdh p = { (uint32_t)kdf, bytes_of(shared, shared_size), bytes_of(point, point_size) };
+    const struct mechanism_ecdh p = { (uint32_t)kdf, bytes_of(shared, shared_size),
+                                      bytes_of(point, point_size) };
     buf_clear(buf_of(out));
     return (int)mechanism_ecdh_append(buf_of(out), &p);
 }
 
-int ringkeep_parameter_hkdf(struct ringkeep_data *out, uint64_t hash, const void *salt, size_t salt_size, const void *info, size_t info_size)
+int ringkeep_parameter_hkdf(struct ringkeep_data *out,
+                            uint64_t hash,
+                            const void *salt,
+                            size_t salt_size,
+                            const void *info,
+                            size_t info_size)
 {
-    const struct mechanism_hkdf p = {
-        .extract = true, .expand = true, .hash = hash, .salt = bytes_of(salt, salt_size), .info = bytes_of(info, info_size)
-    };
+    const struct mechanism_hkdf p = { .extract = true,
+                                      .expand = true,
+                                      .hash = hash,
+                                      .salt = bytes_of(salt, salt_size),
+                                      .info = bytes_of(info, info_size) };
     buf_clear(buf_of(out));
     return (int)mechanism_hkdf_append(buf_of(out), &p);
 }
 
-int ringkeep_parameter_signing(struct ringkeep_data *out, uint64_t hedge, const void *context, size_t context_size)
+int ringkeep_parameter_signing(struct ringkeep_data *out,
+                               uint64_t hedge,
+                               const void *context,
+                               size_t context_size)
 {
     const struct mechanism_signing p = { hedge, bytes_of(context, context_size) };
     buf_clear(buf_of(out));
-    return context_size <= PQC_CONTEXT_MAX ? (int)mechanism_signing_append(buf_of(out), &p) : (int)ERR_MECHANISM_PARAM;
+    return context_size <= PQC_CONTEXT_MAX ? (int)mechanism_signing_append(buf_of(out), &p)
+                                           : (int)ERR_MECHANISM_PARAM;
 }

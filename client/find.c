@@ -31,7 +31,8 @@ static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
     for (size_t i = 0; i < reply->n_objects; i++) {
         struct ringkeep_object o;
         TRY(client_catalogue_object(reply->objects[i], &o));
-        TRY(f->by_change ? client_changes_put(&f->changes, &o) : client_catalogue_add(f->fresh, &o));
+        TRY(f->by_change ? client_changes_put(&f->changes, &o)
+                         : client_catalogue_add(f->fresh, &o));
     }
     return ERR_OK;
 }
@@ -67,17 +68,19 @@ static void aim(const struct finding *f, Ringkeep__Find *m)
     const bool begins = f->fresh->count == 0 && f->changes.count == 0;
     m->has_known_index = begins && f->have != NULL;
     m->known_index = m->has_known_index ? f->have->index : 0;
-    m->has_known_record = f->have != NULL && (m->has_known_index || f->by_change) && f->have->record != 0;
+    m->has_known_record =
+        f->have != NULL && (m->has_known_index || f->by_change) && f->have->record != 0;
     m->known_record = m->has_known_record ? f->have->record : 0;
     m->has_changes_after = f->by_change;
     m->changes_after = f->by_change ? f->until : 0;
     m->has_after_handle = f->fresh->count > 0;
     m->after_handle = f->fresh->last;
-    m->has_linearizable = begins && f->linearizable; /* the first page's index is the later ones' least */
+    m->has_linearizable =
+        begins && f->linearizable; /* the first page's index is the later ones' least */
     m->linearizable = m->has_linearizable;
 }
 
-static void begin_anew(struct finding *f, bool by_change)
+static void restart(struct finding *f, bool by_change)
 {
     client_changes_drop(&f->changes);
     f->by_change = by_change && f->have != NULL && f->have->record != 0;
@@ -101,18 +104,23 @@ static bool is_other(const struct finding *f, const struct client_request *r)
     const Ringkeep__Reply *reply = r->reply;
     const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->have;
     return r->serial != f->fresh->serial ||
-           (known != NULL && reply->has_incarnation &&
-            !bytes_equal(client_pb_bytes(reply->incarnation), bytes_of(known->incarnation, ID_SIZE)));
+           (known != NULL && reply->has_recovery_epoch &&
+            !bytes_equal(client_pb_bytes(reply->recovery_epoch),
+                         bytes_of(known->recovery_epoch, ID_SIZE)));
 }
 
-static enum err read_page(struct client_call *call, struct client_request *r, Ringkeep__Find *m, struct finding *f, bool *more)
+static enum err read_page(struct client_call *call,
+                          struct client_request *r,
+                          Ringkeep__Find *m,
+                          struct finding *f,
+                          bool *more)
 {
     aim(f, m);
     TRY(client_call_ask(call, r));
     if (is_other(f, r)) {
         client_catalogue_drop(f->have);
         f->have = NULL;
-        begin_anew(f, false);
+        restart(f, false);
         *more = true;
         return make_fresh(f, r->serial);
     }
@@ -129,13 +137,16 @@ static enum err read_page(struct client_call *call, struct client_request *r, Ri
         client_call_break(call);
         e = ERR_PROTOCOL;
     }
-    if (r->reply->has_incarnation && r->reply->incarnation.len == ID_SIZE) {
-        memcpy(f->fresh->incarnation, r->reply->incarnation.data, ID_SIZE);
+    if (r->reply->has_recovery_epoch && r->reply->recovery_epoch.len == ID_SIZE) {
+        memcpy(f->fresh->recovery_epoch, r->reply->recovery_epoch.data, ID_SIZE);
     }
     return e;
 }
 
-static enum err read_pages(struct client_call *call, struct client_request *r, Ringkeep__Find *m, struct finding *f)
+static enum err read_pages(struct client_call *call,
+                           struct client_request *r,
+                           Ringkeep__Find *m,
+                           struct finding *f)
 {
     bool more = true;
     while (more) {
@@ -163,7 +174,7 @@ static enum err attempt_find(struct client_call *call, void *arg)
         f->have = NULL;
     }
     if (f->fresh == NULL || f->fresh->serial != serial || (f->by_change && !knows)) {
-        begin_anew(f, knows);
+        restart(f, knows);
         TRY(make_fresh(f, serial));
     }
     const enum err e = read_pages(call, &r, &m, f);
@@ -171,7 +182,8 @@ static enum err attempt_find(struct client_call *call, void *arg)
     return e;
 }
 
-static struct client_catalogue *reference(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+static struct client_catalogue *reference(struct ringkeep_client *c,
+                                          const uint8_t keyring_id[ID_SIZE])
 {
     client_lock(c);
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
@@ -182,7 +194,9 @@ static struct client_catalogue *reference(struct ringkeep_client *c, const uint8
 
 /* Puts the new catalogue in the keyring's place; one without index or of a login
  * that is gone is used once and not kept. */
-static void keep_catalogue(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE], struct client_catalogue *fresh)
+static void keep_catalogue(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           struct client_catalogue *fresh)
 {
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, keyring_id, true);
@@ -194,10 +208,15 @@ static void keep_catalogue(struct ringkeep_client *c, const uint8_t keyring_id[I
 }
 
 /* *out: a reference. */
-static enum err find(struct ringkeep_client *c, const uint8_t *keyring_id, bool linearizable, struct client_catalogue **out)
+static enum err find(struct ringkeep_client *c,
+                     const uint8_t *keyring_id,
+                     bool linearizable,
+                     struct client_catalogue **out)
 {
     struct finding f = { .keyring_id = keyring_id, .linearizable = linearizable };
-    struct client_request r = { .attempt = attempt_find, .arg = &f, .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { .attempt = attempt_find,
+                                .arg = &f,
+                                .request_ms = LIMIT_REQUEST_MS };
     client_lock(c);
     f.page_ms = c->call_ms;
     client_unlock(c);
@@ -213,7 +232,11 @@ static enum err find(struct ringkeep_client *c, const uint8_t *keyring_id, bool 
     return e;
 }
 
-static enum err show(struct ringkeep_client *c, const uint8_t *keyring_id, bool linearizable, ringkeep_object_cb cb, void *arg)
+static enum err show(struct ringkeep_client *c,
+                     const uint8_t *keyring_id,
+                     bool linearizable,
+                     ringkeep_object_cb cb,
+                     void *arg)
 {
     struct client_catalogue *k = NULL;
     TRY(find(client_route(c, keyring_id), keyring_id, linearizable, &k));
@@ -222,22 +245,30 @@ static enum err show(struct ringkeep_client *c, const uint8_t *keyring_id, bool 
     return ERR_OK;
 }
 
-int ringkeep_find(struct ringkeep_client *c, const uint8_t keyring_id[16], ringkeep_object_cb cb, void *arg)
+int ringkeep_find(struct ringkeep_client *c,
+                  const uint8_t keyring_id[16],
+                  ringkeep_object_cb cb,
+                  void *arg)
 {
     return (int)show(c, keyring_id, false, cb, arg);
 }
 
-int ringkeep_find_linearizable(struct ringkeep_client *c, const uint8_t keyring_id[16], ringkeep_object_cb cb, void *arg)
+int ringkeep_find_linearizable(struct ringkeep_client *c,
+                               const uint8_t keyring_id[16],
+                               ringkeep_object_cb cb,
+                               void *arg)
 {
     return (int)show(c, keyring_id, true, cb, arg);
 }
 
-int ringkeep_look(struct ringkeep_client *c, const uint8_t keyring_id[16], struct client_catalogue **out)
+int ringkeep_check(struct ringkeep_client *c,
+                   const uint8_t keyring_id[16],
+                   struct client_catalogue **out)
 {
     return (int)find(client_route(c, keyring_id), keyring_id, false, out);
 }
 
-void ringkeep_look_end(struct client_catalogue *k)
+void ringkeep_check_end(struct client_catalogue *k)
 {
     client_catalogue_drop(k);
 }

@@ -14,8 +14,7 @@
 
 /* -- wrap --------------------------------------------------------------------------- */
 
-static ProtobufCBinaryData authorization_of(const struct ringkeep_key *key,
-                                                   protobuf_c_boolean *has)
+static ProtobufCBinaryData authorization_of(const struct ringkeep_key *key, protobuf_c_boolean *has)
 {
     *has = key->authorization != NULL;
     return client_pb_of(key->authorization, *has ? ID_SIZE : 0);
@@ -30,7 +29,8 @@ int ringkeep_wrap_with(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Wrap m = RINGKEEP__WRAP__INIT;
     Ringkeep__KeyRef wrapping, wrapped;
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, WRAP, m), .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, WRAP, m),
+                                .request_ms = LIMIT_REQUEST_MS };
     TRY(client_ops_ref(&with->by, &wrapping));
     TRY(client_ops_ref(&with->key, &wrapped));
     m.wrapping = &wrapping;
@@ -86,7 +86,8 @@ int ringkeep_unwrap_with(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Unwrap m = RINGKEEP__UNWRAP__INIT;
     struct making k = { 0 };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, UNWRAP, m), .write = with->token ? &k.write : NULL };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, UNWRAP, m),
+                                .write = with->token ? &k.write : NULL };
     TRY(begin_making(c, &with->by, with->template_size, &k));
     if (with->wrapped_size > LIMIT_WRAPPED) {
         return ERR_WRAPPED_KEY;
@@ -119,8 +120,9 @@ int ringkeep_unwrap(struct ringkeep_client *c,
                     ringkeep_object_cb cb,
                     void *arg)
 {
-    const struct ringkeep_unwrapping with = { *by,          mechanism,    parameter,     parameter_size, wrapped,
-                                              wrapped_size, template_tlv, template_size, token };
+    const struct ringkeep_unwrapping with = { *by,     mechanism,    parameter,    parameter_size,
+                                              wrapped, wrapped_size, template_tlv, template_size,
+                                              token };
     return ringkeep_unwrap_with(c, keyring_id, &with, cb, arg);
 }
 
@@ -182,7 +184,9 @@ int ringkeep_derive(struct ringkeep_client *c,
                     ringkeep_object_cb cb,
                     void *arg)
 {
-    const struct ringkeep_derivation with = { *base, mechanism, parameter, parameter_size, template_tlv, template_size, token };
+    const struct ringkeep_derivation with = { *base,          mechanism,    parameter,
+                                              parameter_size, template_tlv, template_size,
+                                              token };
     return ringkeep_derive_with(c, keyring_id, &with, cb, arg);
 }
 
@@ -199,7 +203,8 @@ int ringkeep_copy(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Copy m = RINGKEEP__COPY__INIT;
     struct making k = { 0 };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, COPY, m), .write = token ? &k.write : NULL };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, COPY, m),
+                                .write = token ? &k.write : NULL };
     TRY(begin_making(c, object, template_size, &k));
     m.key = &k.key;
     m.template_ = client_pb_of(template_tlv, template_size);
@@ -261,7 +266,8 @@ int ringkeep_reveal(struct ringkeep_client *c,
     Ringkeep__Reveal m = RINGKEEP__REVEAL__INIT;
     Ringkeep__KeyRef ref;
     uint8_t request_id[ID_SIZE];
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, REVEAL, m), .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, REVEAL, m),
+                                .request_ms = LIMIT_REQUEST_MS };
     TRY(client_ops_ref(key, &ref));
     random_fill(random_system(), request_id, ID_SIZE);
     m.key = &ref;
@@ -286,7 +292,7 @@ int ringkeep_trust(struct ringkeep_client *c,
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, TRUST, m) };
     m.object_id = client_pb_of(object_id, ID_SIZE);
     m.trusted = trusted;
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }
 
 /* -- a key's own authorization data -------------------------------------------------------- */
@@ -320,10 +326,8 @@ int ringkeep_key_assign(struct ringkeep_client *c,
     struct client_ids ids;
     Ringkeep__Write write;
     struct sealing s = { .keyring_id = keyring_id, .data = bytes_of(data, size) };
-    struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_ASSIGN, m),
-                                .write = &write,
-                                .prepare = prepare_sealing,
-                                .arg = &s };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_ASSIGN, m), .write = &write,
+                                .prepare = prepare_sealing, .arg = &s };
     if (key->object_id == NULL) {
         return ERR_USAGE;
     }
@@ -337,7 +341,7 @@ int ringkeep_key_assign(struct ringkeep_client *c,
     m.object_id = client_pb_of(key->object_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     m.write = &write;
-    const enum err e = client_call_tell(c, &r);
+    const enum err e = client_call_report(c, &r);
     buf_drop(&s.envelope);
     return (int)e;
 }
@@ -353,8 +357,7 @@ int ringkeep_key_authorize(struct ringkeep_client *c,
     Ringkeep__KeyAuthorize m = RINGKEEP__KEY_AUTHORIZE__INIT;
     struct sealing s = { .keyring_id = keyring_id, .data = bytes_of(data, size) };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, KEY_AUTHORIZE, m),
-                                .prepare = prepare_sealing,
-                                .arg = &s };
+                                .prepare = prepare_sealing, .arg = &s };
     if (size == 0 || size > LIMIT_KEY_SECRET) {
         return ERR_PIN_LENGTH;
     }
@@ -380,19 +383,24 @@ int ringkeep_key_release(struct ringkeep_client *c,
 {
     c = client_route(c, keyring_id);
     Ringkeep__KeyRelease m = RINGKEEP__KEY_RELEASE__INIT;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_RELEASE, m), .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_RELEASE, m),
+                                .request_ms = LIMIT_REQUEST_MS };
     m.authorization = client_pb_of(authorization, ID_SIZE);
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }
 
-int ringkeep_audit_note(struct ringkeep_client *c, const uint8_t keyring_id[16], const void *text, size_t size)
+int ringkeep_audit_note(struct ringkeep_client *c,
+                        const uint8_t keyring_id[16],
+                        const void *text,
+                        size_t size)
 {
     c = client_route(c, keyring_id);
     Ringkeep__AuditNote m = RINGKEEP__AUDIT_NOTE__INIT;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, AUDIT_NOTE, m), .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, AUDIT_NOTE, m),
+                                .request_ms = LIMIT_REQUEST_MS };
     if (size == 0 || size > LIMIT_AUDIT_TEXT) {
         return ERR_DATA_LENGTH;
     }
     m.text = client_pb_of(text, size);
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The login of docs/design/crypto-spec.md 3 from the client's side: challenge, envelope, reply,
+/* The login of docs/internals/formats.md 3 from the client's side: challenge, envelope, reply,
  * pins. The password lies in one envelope_pin and is wiped on every way out; what stays is the
  * ticket and its secret ts. */
 #include "client/login.h"
@@ -40,7 +40,8 @@ static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
     client_unlock(c);
     if (!have) {
         client_text_set("%s: %s; register this client again", c->config.state,
-                        e == ERR_REFUSED ? "is another user's, or others may write it" : syserr_text(e));
+                        e == ERR_REFUSED ? "is another user's, or others may write it"
+                                         : syserr_text(e));
         return ERR_CONFIG;
     }
     return ERR_OK;
@@ -196,12 +197,13 @@ static enum err choose_key(struct client_call *call,
 }
 
 /* All members may be others since a restore. Nothing is lost where they are not. */
-static void take_heirs(struct ringkeep_client *c,
-                       const struct Ringkeep__Reply *reply,
-                       struct envelope_pinned *pins)
+static void take_successors(struct ringkeep_client *c,
+                            const struct Ringkeep__Reply *reply,
+                            struct envelope_pinned *pins)
 {
-    if (!reply->has_heirs ||
-        envelope_heirs_take(pins, c->config.cluster_id, client_pb_bytes(reply->heirs)) != ERR_OK) {
+    if (!reply->has_successors ||
+        envelope_successors_take(pins, c->config.cluster_id, client_pb_bytes(reply->successors)) !=
+            ERR_OK) {
         return;
     }
     client_lock(c);
@@ -219,7 +221,7 @@ enum err client_login_challenge(struct client_call *call,
     struct envelope_pinned pins;
     TRY(get_pins(call->client, &pins));
     TRY(ask_challenge(call, keyring_id, &arena, &reply));
-    take_heirs(call->client, reply, &pins);
+    take_successors(call->client, reply, &pins);
     const enum err e = choose_key(call, keyring_id, &pins, login, reply, &out->key);
     if (e == ERR_REFUSED && !login) {
         client_text_set("the cluster has a new login key: log in first");
@@ -247,7 +249,7 @@ struct attempt {
     const uint8_t *object_id; /* the key whose use the password is for; NULL: a login */
     bool change;
     bool end_sessions;
-    bool doubt;      /* an attempt to change ended without an answer */
+    bool divergence; /* an attempt to change ended without an answer */
     bool logged_out; /* the change ended the logins of before */
 };
 
@@ -399,10 +401,10 @@ static enum err attempt_change(struct client_call *call, void *arg)
     struct attempt *a = arg;
     enum err e = exchange_password(call, a);
     if (e == ERR_IDENTITY) { /* as at a login */
-        a->doubt = true;
+        a->divergence = true;
         e = exchange_password(call, a);
     }
-    if (e == ERR_PIN_INCORRECT && a->doubt) {
+    if (e == ERR_PIN_INCORRECT && a->divergence) {
         struct attempt check = *a;
         check.change = false;
         check.password = a->new_password;
@@ -410,8 +412,8 @@ static enum err attempt_change(struct client_call *call, void *arg)
         return exchange_password(call, &check);
     }
     const bool lost = call->lost;
-    a->doubt =
-        a->doubt || lost || e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT || e == ERR_IDENTITY;
+    a->divergence =
+        a->divergence || lost || e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT || e == ERR_IDENTITY;
     return e;
 }
 
@@ -471,7 +473,8 @@ int ringkeep_context_login(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
     CONTEXT_SCOPED x = { .message = &m };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, CONTEXT, m), .prepare = prepare_context, .arg = &x };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, CONTEXT, m),
+                                .prepare = prepare_context, .arg = &x };
     if (size < 1 || size > LIMIT_PASSWORD) {
         return ERR_PIN_LENGTH;
     }
@@ -520,7 +523,9 @@ int ringkeep_login(struct ringkeep_client *c,
                    size_t size)
 {
     c = client_route(c, keyring_id);
-    struct attempt a = { .keyring_id = keyring_id, .role = role, .password = bytes_of(password, size) };
+    struct attempt a = { .keyring_id = keyring_id,
+                         .role = role,
+                         .password = bytes_of(password, size) };
     struct client_request r = { .attempt = attempt_login, .arg = &a };
     return size_ok(size) ? (int)client_call_run(c, &r) : ERR_PIN_LENGTH;
 }

@@ -14,10 +14,11 @@ struct client_challenge {
     bool has_purposes;     /* the core tells one purpose of a password from another */
 };
 void client_challenge_drop(struct client_challenge *c);
-#define CLIENT_CHALLENGE_SCOPED __attribute__((cleanup(client_challenge_drop))) struct client_challenge
+#define CLIENT_CHALLENGE_SCOPED                                                                    \
+    __attribute__((cleanup(client_challenge_drop))) struct client_challenge
 
 /* Asks the attempt's member. login: a newer login key may be taken
- * (docs/design/crypto-spec.md 3); else only the pinned one, and ERR_LOGIN_REQUIRED where the
+ * (docs/internals/formats.md 3); else only the pinned one, and ERR_LOGIN_REQUIRED where the
  * member has another by now. */
 enum err client_login_challenge(struct client_call *call,
                                 const uint8_t keyring_id[ID_SIZE],
@@ -34,7 +35,8 @@ struct client_new_password {
     size_t size;
 };
 void client_login_new_wipe(struct client_new_password *p);
-#define NEW_PASSWORD_SCOPED __attribute__((cleanup(client_login_new_wipe))) struct client_new_password
+#define NEW_PASSWORD_SCOPED                                                                        \
+    __attribute__((cleanup(client_login_new_wipe))) struct client_new_password
 enum err client_login_new(const void *given, size_t size, struct client_new_password *out) MUST_USE;
 
 #endif

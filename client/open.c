@@ -14,7 +14,8 @@
 #include "client/link/internal.h"
 
 /* ringkeep.h says these numbers to programs. */
-#define SAME(name) _Static_assert(RINGKEEP_ERR_##name == ERR_##name, "the header's number of " #name)
+#define SAME(name)                                                                                 \
+    _Static_assert(RINGKEEP_ERR_##name == ERR_##name, "the header's number of " #name)
 SAME(NOTFOUND);
 SAME(EXISTS);
 SAME(TOO_LARGE);
@@ -37,8 +38,11 @@ static enum err check_file(const struct client_config *f, const char *what, cons
         return ERR_OK;
     }
     const int number = errno;
-    (void)snprintf(open_text, sizeof(open_text), "%s: %s '%s' cannot be read by user %u: %s; %s", f->path, what, path, (unsigned)getuid(), client_text_errno(number),
-                   number == EACCES ? "give the file and its folder to the user that the program works as" : "register this client");
+    (void)snprintf(open_text, sizeof(open_text), "%s: %s '%s' cannot be read by user %u: %s; %s",
+                   f->path, what, path, (unsigned)getuid(), client_text_errno(number),
+                   number == EACCES
+                       ? "give the file and its folder to the user that the program works as"
+                       : "register this client");
     return ERR_CONFIG;
 }
 
@@ -63,8 +67,7 @@ static enum err load_identity(struct ringkeep_client *c)
         e = tls_context_open(&options, &c->tls);
     }
     if (e != ERR_OK) {
-        (void)snprintf(open_text,
-                       sizeof(open_text),
+        (void)snprintf(open_text, sizeof(open_text),
                        "certificate, key and CA of %s cannot be used: do they belong together?",
                        f->path);
         return e == ERR_NOMEM ? e : ERR_CONFIG;
@@ -97,10 +100,11 @@ static enum err open_one(const char *where, unsigned index, struct ringkeep_clie
     c->call_ms = LIMIT_CALL_MS;
     c->index_of_cluster = index;
     c->debugs = client_debugs();
-    client_look_at_clock(c);
+    client_check_clock(c);
     client_budget_init(&c->budget, c->now_ms);
     enum err e = client_mux_init(c);
-    e = e == ERR_OK ? client_config_read(where, index, &c->config, open_text, sizeof(open_text)) : e;
+    e = e == ERR_OK ? client_config_read(where, index, &c->config, open_text, sizeof(open_text))
+                    : e;
     e = e == ERR_OK ? load_identity(c) : e;
     if (e != ERR_OK) {
         client_state_free(c);

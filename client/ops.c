@@ -31,7 +31,9 @@ static void keep_together(struct ringkeep_client *c, struct client_ids *ids)
     memcpy(ids->public_object, c->id_start, sizeof(c->id_start));
 }
 
-void client_ops_begin_write(struct ringkeep_client *c, struct client_ids *ids, struct Ringkeep__Write *out)
+void client_ops_begin_write(struct ringkeep_client *c,
+                            struct client_ids *ids,
+                            struct Ringkeep__Write *out)
 {
     static const Ringkeep__Write empty = RINGKEEP__WRITE__INIT;
     random_fill(random_system(), ids, sizeof(*ids));
@@ -43,7 +45,10 @@ void client_ops_begin_write(struct ringkeep_client *c, struct client_ids *ids, s
     client_unlock(c);
 }
 
-static bool show_object(const Ringkeep__ObjectInfo *o, struct bytes blob, ringkeep_object_cb cb, void *arg)
+static bool show_object(const Ringkeep__ObjectInfo *o,
+                        struct bytes blob,
+                        ringkeep_object_cb cb,
+                        void *arg)
 {
     struct ringkeep_object out = { 0 };
     memcpy(out.object_id, o->object_id.data, ID_SIZE);
@@ -76,12 +81,14 @@ enum err client_ops_show_made(const struct Ringkeep__Reply *r,
         client_text_set("a member's answer about what it made breaks the protocol; look it up");
         return ERR_PROTOCOL;
     }
-    const bool turned = wanted == 2 && memcmp(r->objects[1]->object_id.data, first_id, ID_SIZE) == 0;
+    const bool turned =
+        wanted == 2 && memcmp(r->objects[1]->object_id.data, first_id, ID_SIZE) == 0;
     bool going = cb != NULL;
     for (size_t n = 0; n < wanted && going; n++) {
         const size_t i = turned ? wanted - 1 - n : n;
         const struct bytes none = { NULL, 0 };
-        going = show_object(r->objects[i], r->n_blobs == 0 ? none : client_pb_bytes(r->blobs[i]), cb, arg);
+        going = show_object(r->objects[i], r->n_blobs == 0 ? none : client_pb_bytes(r->blobs[i]),
+                            cb, arg);
     }
     return ERR_OK;
 }
@@ -121,7 +128,7 @@ enum err client_ops_generate(const struct ringkeep_recipe *recipe,
     m->write = recipe->token ? write : NULL;
     const bool is_long = mechanism_is_long(
         recipe->mechanism, bytes_of(recipe->public_template_tlv, recipe->public_template_size));
-    r->whole_ms = is_long ? LIMIT_KEYGEN_WHOLE_MS : 0;
+    r->whole_ms = is_long ? LIMIT_KEYGEN_TOTAL_MS : 0;
     r->write = recipe->token ? write : NULL;
     r->type = FRAME_GENERATE;
     r->message = m;
@@ -223,8 +230,7 @@ int ringkeep_import_with(struct ringkeep_client *c,
                             .material = bytes_of(with->material, with->material_size),
                             .message = &m };
     struct client_request r = { CLIENT_REQUEST(keyring_id, IMPORT, m),
-                                .write = with->token ? &write : NULL,
-                                .prepare = prepare_import,
+                                .write = with->token ? &write : NULL, .prepare = prepare_import,
                                 .arg = &im };
     if (with->template_size > LIMIT_TEMPLATE || with->material_size > LIMIT_IMPORT_MATERIAL) {
         return ERR_TOO_LARGE;
@@ -250,7 +256,8 @@ int ringkeep_import(struct ringkeep_client *c,
                     ringkeep_object_cb cb,
                     void *arg)
 {
-    const struct ringkeep_material with = { template_tlv, template_size, material, material_size, token };
+    const struct ringkeep_material with = { template_tlv, template_size, material, material_size,
+                                            token };
     return ringkeep_import_with(c, keyring_id, &with, cb, arg);
 }
 
@@ -304,7 +311,8 @@ int ringkeep_change(struct ringkeep_client *c,
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
     struct client_ids ids;
     const bool stored = key->blob == NULL;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, SET_ATTRIBUTES, m), .write = stored ? &write : NULL };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, SET_ATTRIBUTES, m),
+                                .write = stored ? &write : NULL };
     if (template_size > LIMIT_TEMPLATE || key->blob_size > LIMIT_BLOB) {
         return ERR_TOO_LARGE;
     }
@@ -325,7 +333,9 @@ int ringkeep_change(struct ringkeep_client *c,
     return (int)e;
 }
 
-int ringkeep_destroy(struct ringkeep_client *c, const uint8_t keyring_id[16], const uint8_t object_id[16])
+int ringkeep_destroy(struct ringkeep_client *c,
+                     const uint8_t keyring_id[16],
+                     const uint8_t object_id[16])
 {
     c = client_route(c, keyring_id);
     const struct ringkeep_key key = { .object_id = object_id };
@@ -346,7 +356,7 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     m.has_authorization = key->authorization != NULL;
     m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }
 
 /* -- use ---------------------------------------------------------------------------------- */
@@ -376,7 +386,10 @@ enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t 
     return ERR_OK;
 }
 
-enum err client_ops_fetch(struct ringkeep_client *c, struct client_request *r, void *out, size_t *out_size)
+enum err client_ops_fetch(struct ringkeep_client *c,
+                          struct client_request *r,
+                          void *out,
+                          size_t *out_size)
 {
     enum err e = client_call_run(c, r);
     e = e == ERR_OK ? client_ops_give(r->reply, out, out_size) : e;
@@ -423,8 +436,7 @@ enum err client_ops_operate(const struct ringkeep_use *use,
     TRY(client_ops_ref(&use->key, key));
     m->key = key;
     m->has_authorization = use->key.authorization != NULL;
-    m->authorization =
-        client_pb_of(use->key.authorization, m->has_authorization ? ID_SIZE : 0);
+    m->authorization = client_pb_of(use->key.authorization, m->has_authorization ? ID_SIZE : 0);
     m->mechanism = use->mechanism;
     m->has_parameter = use->parameter_size > 0;
     m->parameter = client_pb_of(use->parameter, use->parameter_size);
@@ -452,8 +464,8 @@ int ringkeep_operate_with(struct ringkeep_client *c,
     struct client_request r = { .keyring_id = keyring_id };
     size_t nothing = 0;
     out_size = out_size == NULL ? &nothing : out_size;
-    if (client_whole_takes(with)) {
-        return (int)client_whole(c, keyring_id, with, out, out_size);
+    if (client_gcm_stream_takes(with)) {
+        return (int)client_gcm_stream(c, keyring_id, with, out, out_size);
     }
     TRY(client_ops_operate(with, &ref, &m, &r));
     return (int)client_ops_fetch(c, &r, out, out_size);
@@ -474,8 +486,9 @@ int ringkeep_operate(struct ringkeep_client *c,
                      void *out,
                      size_t *out_size)
 {
-    const struct ringkeep_use with = { operation, *key,      mechanism, parameter,     parameter_size,
-                                       data,      data_size, signature, signature_size };
+    const struct ringkeep_use with = { operation, *key,           mechanism,
+                                       parameter, parameter_size, data,
+                                       data_size, signature,      signature_size };
     return ringkeep_operate_with(c, keyring_id, &with, out, out_size);
 }
 
@@ -506,7 +519,9 @@ int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
     uint8_t *at = out;
     while (size > 0) {
         struct randomness x = { at, size < RANDOM_CHUNK ? size : RANDOM_CHUNK };
-        struct client_request r = { .attempt = attempt_random, .arg = &x, .request_ms = LIMIT_REQUEST_MS };
+        struct client_request r = { .attempt = attempt_random,
+                                    .arg = &x,
+                                    .request_ms = LIMIT_REQUEST_MS };
         TRY(client_call_run(c, &r));
         at += x.size;
         size -= x.size;

@@ -18,20 +18,22 @@ struct client_ids {
 };
 
 /* Draws the ids; the base index is the highest index seen. */
-void client_ops_begin_write(struct ringkeep_client *c, struct client_ids *ids, struct Ringkeep__Write *out);
+void client_ops_begin_write(struct ringkeep_client *c,
+                            struct client_ids *ids,
+                            struct Ringkeep__Write *out);
 /* ERR_USAGE, ERR_DATA_LENGTH. Points m->key at key, and r at m. */
 enum err client_ops_operate(const struct ringkeep_use *use,
                             struct Ringkeep__KeyRef *key,
                             struct Ringkeep__Operate *m,
                             struct client_request *r) MUST_USE;
-/* client/whole.c: AES-GCM over more than LIMIT_DATA, up to LIMIT_DATA_WHOLE (ERR_DATA_LENGTH past
- * it). *size: the room, then what came; ERR_TOO_LARGE says how much is needed. */
-bool client_whole_takes(const struct ringkeep_use *use);
-enum err client_whole(struct ringkeep_client *c,
-                      const uint8_t *keyring_id,
-                      const struct ringkeep_use *use,
-                      void *out,
-                      size_t *size) MUST_USE;
+/* client/gcm_stream.c: AES-GCM over more than LIMIT_DATA, up to LIMIT_DATA_STREAM (ERR_DATA_LENGTH
+ * past it). *size: the room, then what came; ERR_TOO_LARGE says how much is needed. */
+bool client_gcm_stream_takes(const struct ringkeep_use *use);
+enum err client_gcm_stream(struct ringkeep_client *c,
+                           const uint8_t *keyring_id,
+                           const struct ringkeep_use *use,
+                           void *out,
+                           size_t *size) MUST_USE;
 /* ERR_TOO_LARGE. Points m at ids and write, and r at m. */
 enum err client_ops_generate(const struct ringkeep_recipe *recipe,
                              const struct client_ids *ids,
@@ -58,7 +60,10 @@ enum err client_ops_envelope(struct client_call *call,
 /* The reply's data to a caller's buffer; ERR_TOO_LARGE: *size says how much. */
 enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *size) MUST_USE;
 /* client_call_run, then client_ops_give. */
-enum err client_ops_fetch(struct ringkeep_client *c, struct client_request *r, void *out, size_t *size) MUST_USE;
+enum err client_ops_fetch(struct ringkeep_client *c,
+                          struct client_request *r,
+                          void *out,
+                          size_t *size) MUST_USE;
 /* Shows `wanted` objects of a reply: that of first_id first, the public one of a
  * pair last. ERR_PROTOCOL where the reply has others. */
 enum err client_ops_show_made(const struct Ringkeep__Reply *reply,

@@ -18,15 +18,17 @@ bool ringkeep_continues(uint64_t mechanism)
 }
 
 /* The next piece of the caller's data. */
-static struct bytes take_piece(struct bytes *rest)
+static struct bytes take_chunk(struct bytes *rest)
 {
     const size_t size = rest->size < LIMIT_DATA ? rest->size : LIMIT_DATA;
-    const struct bytes piece = bytes_of(rest->data, size);
+    const struct bytes chunk = bytes_of(rest->data, size);
     *rest = bytes_of(size == 0 ? rest->data : rest->data + size, rest->size - size);
-    return piece;
+    return chunk;
 }
 
-static enum err take_state(struct ringkeep_client *c, struct client_request *r, struct ringkeep_parts *state)
+static enum err take_state(struct ringkeep_client *c,
+                           struct client_request *r,
+                           struct ringkeep_parts *state)
 {
     uint8_t fresh[RINGKEEP_PARTS_MAX];
     size_t size = sizeof fresh;
@@ -46,7 +48,8 @@ static enum err send_part(struct ringkeep_client *c,
                           Ringkeep__Part *m,
                           struct ringkeep_parts *state)
 {
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, PART, *m), .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, PART, *m),
+                                .request_ms = LIMIT_REQUEST_MS };
     m->has_continuation = state->size > 0;
     m->continuation = client_pb_of(state->state, state->size);
     r.repeatable = true;
@@ -77,9 +80,9 @@ int ringkeep_part(struct ringkeep_client *c,
     m.operation = operation == RINGKEEP_SIGN ? 1 : 2;
     m.mechanism = mechanism;
     do {
-        const struct bytes piece = take_piece(&rest);
+        const struct bytes chunk = take_chunk(&rest);
         m.key = so_far.size == 0 ? &ref : NULL; /* later the continuation names it */
-        m.data = client_pb_of(piece.data, piece.size);
+        m.data = client_pb_of(chunk.data, chunk.size);
         TRY(send_part(c, keyring_id, &m, &so_far));
     } while (rest.size > 0);
     *state = so_far;
@@ -113,7 +116,8 @@ static enum err send_digest(struct ringkeep_client *c,
                             void *out,
                             size_t *out_size)
 {
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, DIGEST, *m), .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, DIGEST, *m),
+                                .request_ms = LIMIT_REQUEST_MS };
     m->has_continuation = state->size > 0;
     m->continuation = client_pb_of(state->state, state->size);
     r.repeatable = !m->has_authorization;
@@ -140,9 +144,9 @@ int ringkeep_digest(struct ringkeep_client *c,
     }
     do {
         Ringkeep__Digest m = RINGKEEP__DIGEST__INIT;
-        const struct bytes piece = take_piece(&rest);
+        const struct bytes chunk = take_chunk(&rest);
         m.mechanism = mechanism;
-        m.data = client_pb_of(piece.data, piece.size);
+        m.data = client_pb_of(chunk.data, chunk.size);
         m.end = out != NULL && rest.size == 0;
         if (key != NULL && rest.size == 0) {
             TRY(client_ops_ref(key, &ref));

@@ -43,8 +43,7 @@ int ringkeep_policies_within(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__PolicyList m = RINGKEEP__POLICY_LIST__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, POLICY_LIST, m),
-                                .request_ms = LIMIT_REQUEST_MS,
-                                .most_ms = most_ms };
+                                .request_ms = LIMIT_REQUEST_MS, .most_ms = most_ms };
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
         e = take_values(client_pb_bytes(r.reply->policies), out);
@@ -56,13 +55,13 @@ int ringkeep_policies_within(struct ringkeep_client *c,
     return (int)e;
 }
 
-static enum err take_judgement(const struct Ringkeep__Reply *reply,
-                               struct ringkeep_policy_judgement *out)
+static enum err take_evaluation(const struct Ringkeep__Reply *reply,
+                                struct ringkeep_policy_judgement *out)
 {
     struct policy_verdicts v;
     memset(out, 0, sizeof *out);
     if (policy_change_decode_verdicts(client_pb_bytes(reply->verdicts), &v) != ERR_OK ||
-        (reply->has_word && reply->word.len != POLICY_WORD)) {
+        (reply->has_word && reply->word.len != POLICY_CONFIRM_CODE)) {
         client_text_set("a member's verdict on policies breaks the protocol");
         return ERR_PROTOCOL;
     }
@@ -77,7 +76,7 @@ static enum err take_judgement(const struct Ringkeep__Reply *reply,
         };
     }
     if (reply->has_word) {
-        memcpy(out->word, reply->word.data, POLICY_WORD);
+        memcpy(out->word, reply->word.data, POLICY_CONFIRM_CODE);
     }
     out->object_count = reply->object_count;
     return ERR_OK;
@@ -97,7 +96,8 @@ int ringkeep_set_policies(struct ringkeep_client *c,
     struct client_ids ids;
     struct policy_changes list = { 0 };
     uint8_t encoded[LIMIT_POLICY_CHANGES];
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, POLICY_SET, m), .write = dry_run ? NULL : &write };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, POLICY_SET, m),
+                                .write = dry_run ? NULL : &write };
     for (size_t i = 0; i < count; i++) {
         TRY(policy_change_add(&list, changes[i].number, changes[i].value));
     }
@@ -109,7 +109,7 @@ int ringkeep_set_policies(struct ringkeep_client *c,
     m.write = r.write;
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
-        e = take_judgement(r.reply, out);
+        e = take_evaluation(r.reply, out);
     }
     message_drop(&r.arena);
     return (int)e;

@@ -16,7 +16,7 @@
 #include "client/route.h"
 
 #define DEPTH_MAX 1024u
-#define LOOK_MS LIMIT_HEDGE_MS /* how often deadlines and members are looked at */
+#define POLL_MS LIMIT_HEDGE_MS /* how often deadlines and members are looked at */
 
 /* One call, from its submission to its callback. */
 struct place {
@@ -45,9 +45,10 @@ struct ringkeep_queue {
     struct ringkeep_client *client;
     uint8_t keyring_id[ID_SIZE];
     unsigned depth, pending, finished, members;
-    int epoll, event; /* what a program waits for: the client's connections, and what other threads read */
+    int epoll,
+        event; /* what a program waits for: the client's connections, and what other threads read */
     struct client_sleeper sleeper;
-    uint64_t look_at_ms;
+    uint64_t check_at_ms;
     struct place *places, *free;
     struct line fresh, ended; /* not begun; not called back */
     struct place *newest;     /* the last that was begun */
@@ -127,7 +128,8 @@ static enum err take_place(struct ringkeep_queue *q, struct place **out)
     return ERR_OK;
 }
 
-static int submit(struct ringkeep_queue *q, struct place *p, ringkeep_done_cb cb, void *arg, enum err built)
+static int submit(
+    struct ringkeep_queue *q, struct place *p, ringkeep_done_cb cb, void *arg, enum err built)
 {
     if (built == ERR_OK) {
         q->free = p->next;
@@ -157,7 +159,8 @@ int ringkeep_queue_generate(struct ringkeep_queue *q,
     struct place *p = NULL;
     TRY(take_place(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
-    return submit(q, p, cb, arg, client_ops_generate(recipe, &p->ids, &p->write, &p->generate, &p->request));
+    return submit(q, p, cb, arg,
+                  client_ops_generate(recipe, &p->ids, &p->write, &p->generate, &p->request));
 }
 
 int ringkeep_queue_derive(struct ringkeep_queue *q,
@@ -168,18 +171,20 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
     struct place *p = NULL;
     TRY(take_place(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
-    return submit(q, p, cb, arg, client_ops_derive(with, &p->ids, &p->key, &p->write, &p->derive, &p->request));
+    return submit(q, p, cb, arg,
+                  client_ops_derive(with, &p->ids, &p->key, &p->write, &p->derive, &p->request));
 }
 
 /* -- the poll; with the client's lock ------------------------------------------------------- */
 
 static void step(struct ringkeep_queue *q, struct place *p)
 {
-    client_waiter_look(&p->call.waiter);
+    client_waiter_check(&p->call.waiter);
     p->call.wake_ms = p->call.deadline_ms;
     p->error = client_call_step(&p->call);
     if (p->error != CLIENT_WAITS) {
-        client_waiter_look(&p->call.waiter); /* the end of a connection may have told it meanwhile */
+        client_waiter_check(
+            &p->call.waiter); /* the end of a connection may have told it meanwhile */
         p->begun = false;
         put(&q->ended, p);
     }
@@ -188,9 +193,11 @@ static void step(struct ringkeep_queue *q, struct place *p)
 /* As many as there is room for on the connections: the others stay in line. */
 static void begin_fresh(struct ringkeep_queue *q)
 {
-    const uint64_t avoid = q->members < CLIENT_MEMBERS ? client_pool_beyond(q->client, q->members) : 0;
+    const uint64_t avoid =
+        q->members < CLIENT_MEMBERS ? client_pool_beyond(q->client, q->members) : 0;
     while (q->fresh.first != NULL) {
-        if (q->newest != NULL && q->newest->begun && q->newest->call.waiter.short_of && q->newest->call.first.conn == NULL) {
+        if (q->newest != NULL && q->newest->begun && q->newest->call.waiter.short_of &&
+            q->newest->call.first.conn == NULL) {
             return;
         }
         struct place *p = take(&q->fresh);
@@ -203,10 +210,10 @@ static void begin_fresh(struct ringkeep_queue *q)
     }
 }
 
-static void go_on_told(struct ringkeep_queue *q)
+static void go_on_reported(struct ringkeep_queue *q)
 {
-    while (q->sleeper.told != NULL) {
-        step(q, (struct place *)q->sleeper.told);
+    while (q->sleeper.reported != NULL) {
+        step(q, (struct place *)q->sleeper.reported);
     }
 }
 
@@ -214,13 +221,13 @@ static void go_on_told(struct ringkeep_queue *q)
 static void go_on_due(struct ringkeep_queue *q)
 {
     struct ringkeep_client *c = q->client;
-    if (c->now_ms < q->look_at_ms && !q->sleeper.short_of) {
+    if (c->now_ms < q->check_at_ms && !q->sleeper.short_of) {
         return;
     }
-    if (c->now_ms >= q->look_at_ms) {
-        q->look_at_ms = c->now_ms + LOOK_MS;
+    if (c->now_ms >= q->check_at_ms) {
+        q->check_at_ms = c->now_ms + POLL_MS;
         client_pool_save(c);
-        client_call_look_around(c);
+        client_call_probe_members(c);
     }
     q->sleeper.short_of = false;
     for (unsigned i = 0; i < q->depth; i++) {
@@ -233,12 +240,12 @@ static void go_on_due(struct ringkeep_queue *q)
 
 static void enter(struct ringkeep_queue *q)
 {
-    uint64_t told = 0;
+    uint64_t reported = 0;
     client_lock(q->client);
-    client_look_at_clock(q->client);
+    client_check_clock(q->client);
     q->sleeper.event = -1;
     if (q->sleeper.woken) {
-        (void)!read(q->event, &told, sizeof(told));
+        (void)!read(q->event, &reported, sizeof(reported));
     }
 }
 
@@ -271,10 +278,10 @@ unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
     enter(q);
     begin_fresh(q);
     const bool waits = q->pending > 0 && q->ended.first == NULL;
-    uint64_t until_ms = c->now_ms + (waits ? (timeout_ms < LOOK_MS ? timeout_ms : LOOK_MS) : 0);
+    uint64_t until_ms = c->now_ms + (waits ? (timeout_ms < POLL_MS ? timeout_ms : POLL_MS) : 0);
     do {
         client_mux_wait(c, &q->sleeper, until_ms);
-        go_on_told(q);
+        go_on_reported(q);
         call_back(q);
         until_ms = 0;
     } while (c->mux.unread);
@@ -316,7 +323,7 @@ static enum err set_up(struct ringkeep_queue *q)
         q->places[i - 1].next = q->free;
         q->free = &q->places[i - 1];
     }
-    return client_call_tell(q->client, &r); /* is there a member, and the login good? */
+    return client_call_report(q->client, &r); /* is there a member, and the login good? */
 }
 
 int ringkeep_queue_open(struct ringkeep_client *c,

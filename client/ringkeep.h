@@ -381,17 +381,18 @@ RINGKEEP_API int ringkeep_operate_with(struct ringkeep_client *c,
                                        void *out,
                                        size_t *out_size);
 /* A message of your own, of 1 to 256 bytes, for the audit log of the member that answers
- * (docs/audit.md). Wants a login. Each client may write 32 a second: RINGKEEP_ERR_BUSY. */
+ * (docs/operations/audit.md). Wants a login. Each client may write 32 a second: RINGKEEP_ERR_BUSY.
+ */
 RINGKEEP_API int ringkeep_audit_note(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      const void *text,
                                      size_t size);
 RINGKEEP_API int ringkeep_random(struct ringkeep_client *c, void *out, size_t size);
-/* This client's certificate anew, of the same key, by right of the one that it has: DER, *out_size is
- * the room in out first (4,096 bytes suffice). Write it where the old one lies. */
+/* This client's certificate anew, of the same key, by right of the one that it has: DER, *out_size
+ * is the room in out first (4,096 bytes suffice). Write it where the old one lies. */
 RINGKEEP_API int ringkeep_renew(struct ringkeep_client *c, void *out, size_t *out_size);
 
-/* -- policies (docs/policies.md) ------------------------------------------------------
+/* -- policies (docs/reference/policies.md) ------------------------------------------------------
  * Values by number. Whoever has a session sees them; the KRSO sets those of its
  * keyring. A dry run judges and changes nothing. What destroys the keyring's keys
  * wants the word that the dry run of the same changes gave. */
@@ -505,7 +506,7 @@ RINGKEEP_API int ringkeep_operate_many(struct ringkeep_client *c,
                                        struct ringkeep_item *items,
                                        size_t count);
 
-/* -- keys from keys (docs/objects.md) ---------------------------------------------- */
+/* -- keys from keys (docs/reference/objects.md) ---------------------------------------------- */
 
 /* key->authorization is not looked at, that of `by` is. out, out_size as for operate. */
 RINGKEEP_API int ringkeep_wrap(struct ringkeep_client *c,

@@ -15,7 +15,7 @@
 /* What goes beside the message: a password, sealed anew for each attempt. */
 struct setting {
     const uint8_t *keyring_id;
-    unsigned verb; /* ENVELOPE_SET, or ENVELOPE_INIT_TOKEN: the present one */
+    unsigned command; /* ENVELOPE_SET, or ENVELOPE_INIT_TOKEN: the present one */
     unsigned role;
     struct bytes password;
     ProtobufCBinaryData *to_challenge, *to_envelope; /* of the message */
@@ -44,9 +44,9 @@ static enum err fill_pin(struct ringkeep_client *c,
 {
     const struct bytes none = bytes_of(NULL, 0);
     uint8_t ts[ENVELOPE_TS];
-    if (s->verb == ENVELOPE_INIT_TOKEN) {
-        const unsigned verb = ch->has_purposes ? s->verb : ENVELOPE_LOGIN; /* release 1 */
-        return envelope_pin_fill(verb, s->password, none, NULL, pin);
+    if (s->command == ENVELOPE_INIT_TOKEN) {
+        const unsigned command = ch->has_purposes ? s->command : ENVELOPE_LOGIN; /* release 1 */
+        return envelope_pin_fill(command, s->password, none, NULL, pin);
     }
     TRY(copy_ts(c, s->keyring_id, ts));
     const enum err e = envelope_pin_fill(ENVELOPE_SET, none, s->password, ts, pin);
@@ -97,21 +97,19 @@ int ringkeep_set_role(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__RoleSet m = RINGKEEP__ROLE_SET__INIT;
     struct setting s = { .keyring_id = keyring_id,
-                         .verb = ENVELOPE_SET,
+                         .command = ENVELOPE_SET,
                          .role = role,
                          .to_challenge = &m.challenge,
                          .to_envelope = &m.envelope };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLE_SET, m),
-                                .changes = true,
-                                .prepare = prepare_set,
-                                .arg = &s };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLE_SET, m), .changes = true,
+                                .prepare = prepare_set, .arg = &s };
     NEW_PASSWORD_SCOPED fresh = { .size = 0 };
     TRY(client_login_new(password, size, &fresh));
     s.password = bytes_of(fresh.text, fresh.size);
     m.role = role;
     m.has_end_sessions = (flags & RINGKEEP_END_SESSIONS) != 0;
     m.end_sessions = m.has_end_sessions;
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }
 
 int ringkeep_remove_role(struct ringkeep_client *c, const uint8_t keyring_id[16], unsigned role)
@@ -120,7 +118,7 @@ int ringkeep_remove_role(struct ringkeep_client *c, const uint8_t keyring_id[16]
     Ringkeep__RoleRemove m = RINGKEEP__ROLE_REMOVE__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLE_REMOVE, m), .changes = true };
     m.role = role;
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }
 
 int ringkeep_init_token(struct ringkeep_client *c,
@@ -132,22 +130,20 @@ int ringkeep_init_token(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__InitToken m = RINGKEEP__INIT_TOKEN__INIT;
     struct setting s = { .keyring_id = keyring_id,
-                         .verb = ENVELOPE_INIT_TOKEN,
+                         .command = ENVELOPE_INIT_TOKEN,
                          .role = RINGKEEP_ROLE_KRSO,
                          .password = bytes_of(password, size),
                          .to_challenge = &m.challenge,
                          .to_envelope = &m.envelope };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, INIT_TOKEN, m),
-                                .changes = true,
-                                .prepare = prepare_set,
-                                .arg = &s };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, INIT_TOKEN, m), .changes = true,
+                                .prepare = prepare_set, .arg = &s };
     if (size == 0 || size > LIMIT_PASSWORD) {
         return ERR_PIN_LENGTH;
     }
     m.has_challenge = 1;
     m.has_envelope = 1;
     m.label = (char *)(uintptr_t)label; /* packing does not write */
-    return (int)client_call_tell(c, &r);
+    return (int)client_call_report(c, &r);
 }
 
 int ringkeep_roles(struct ringkeep_client *c,

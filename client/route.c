@@ -16,7 +16,7 @@
 
 /* -- one cluster ------------------------------------------------------------------------ */
 
-struct told {
+struct reported {
     struct ringkeep_slot *slot; /* LIMIT_ASSIGNMENTS_PER_CLIENT of them */
     size_t count;
     bool more;
@@ -40,7 +40,9 @@ static void fill_slot(const struct ringkeep_client *c,
     out->strict = row->strict;
 }
 
-static enum err take_page(struct client_call *call, const Ringkeep__Reply *reply, struct told *t)
+static enum err take_page(struct client_call *call,
+                          const Ringkeep__Reply *reply,
+                          struct reported *t)
 {
     for (size_t i = 0; i < reply->n_slots; i++) {
         if (!slot_ok(reply->slots[i]) || t->count == LIMIT_ASSIGNMENTS_PER_CLIENT) {
@@ -56,7 +58,7 @@ static enum err take_page(struct client_call *call, const Ringkeep__Reply *reply
 /* Page by page at one member, each after the last one's last keyring. */
 static enum err attempt_slots(struct client_call *call, void *arg)
 {
-    struct told *t = arg;
+    struct reported *t = arg;
     t->count = 0;
     t->more = true;
     while (t->more) {
@@ -74,7 +76,7 @@ static enum err attempt_slots(struct client_call *call, void *arg)
     return ERR_OK;
 }
 
-static void keep(struct ringkeep_client *c, struct told *t)
+static void keep(struct ringkeep_client *c, struct reported *t)
 {
     client_lock(c);
     struct ringkeep_slot *old = c->slots.slot;
@@ -87,7 +89,7 @@ static void keep(struct ringkeep_client *c, struct told *t)
 /* most_ms 0: a whole call. */
 static enum err ask_slots(struct ringkeep_client *c, uint64_t most_ms)
 {
-    struct told t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)) };
+    struct reported t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)) };
     if (t.slot == NULL) {
         return ERR_NOMEM;
     }
@@ -141,7 +143,7 @@ static int list(struct ringkeep_client *c,
     bool any = false;
     size_t all = 0;
     for (; c != NULL; c = c->more) {
-        const uint64_t soon = knows_slots(c) ? LIMIT_LOOK_MS : LIMIT_CONNECT_MS;
+        const uint64_t soon = knows_slots(c) ? LIMIT_READ_BARRIER_MS : LIMIT_CONNECT_MS;
         const enum err one = ask_slots(c, again || several ? soon : 0);
         any = any || one == ERR_OK || (several && knows_slots(c));
         e = e == ERR_OK ? one : e;

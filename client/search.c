@@ -25,7 +25,7 @@ struct pager {
     uint64_t last;                 /* handle; 0: no page yet */
     bool more;
     uint64_t serial; /* of the login, and the incarnation, that the first page was read under */
-    uint8_t incarnation[ID_SIZE];
+    uint8_t recovery_epoch[ID_SIZE];
     enum err verdict; /* ends the search; another member is not asked because of it */
 };
 
@@ -50,25 +50,25 @@ static void fill_request(const struct pager *p, bool new_member, Ringkeep__Find 
 }
 
 /* Pages belong together only under one login and one history of the cluster. */
-static enum err judge_page(struct pager *p, const struct client_request *r)
+static enum err evaluate_page(struct pager *p, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
-    uint8_t incarnation[ID_SIZE] = { 0 };
+    uint8_t recovery_epoch[ID_SIZE] = { 0 };
     if (p->filter != NULL && !reply->has_changed_index) {
         return ERR_UNSUPPORTED;
     }
-    if (reply->has_incarnation && reply->incarnation.len == ID_SIZE) {
-        memcpy(incarnation, reply->incarnation.data, ID_SIZE);
+    if (reply->has_recovery_epoch && reply->recovery_epoch.len == ID_SIZE) {
+        memcpy(recovery_epoch, reply->recovery_epoch.data, ID_SIZE);
     }
     if (p->last == 0) {
         p->serial = r->serial;
-        memcpy(p->incarnation, incarnation, ID_SIZE);
+        memcpy(p->recovery_epoch, recovery_epoch, ID_SIZE);
         p->into->changed = reply->changed_index;
         p->into->record = reply->record_version;
     }
-    return p->serial != r->serial                              ? ERR_LOGIN_REQUIRED
-           : memcmp(p->incarnation, incarnation, ID_SIZE) != 0 ? ERR_INCARNATION
-                                                               : ERR_OK;
+    return p->serial != r->serial                                    ? ERR_LOGIN_REQUIRED
+           : memcmp(p->recovery_epoch, recovery_epoch, ID_SIZE) != 0 ? ERR_INCARNATION
+                                                                     : ERR_OK;
 }
 
 /* Checked as a whole before any of it is taken, since another member may have to send it again. */
@@ -114,7 +114,7 @@ static enum err attempt_page(struct client_call *call, void *arg)
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        p->verdict = judge_page(p, &r);
+        p->verdict = evaluate_page(p, &r);
         p->verdict = p->verdict == ERR_OK ? take_page(p, r.reply) : p->verdict;
     }
     message_drop(&r.arena);
@@ -203,10 +203,10 @@ static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t 
     return p->more ? ERR_UNSUPPORTED : ERR_OK;
 }
 
-int ringkeep_look_up(struct ringkeep_client *c,
-                     const uint8_t keyring_id[16],
-                     const struct ringkeep_filter *filter,
-                     struct client_catalogue **out)
+int ringkeep_check_up(struct ringkeep_client *c,
+                      const uint8_t keyring_id[16],
+                      const struct ringkeep_filter *filter,
+                      struct client_catalogue **out)
 {
     BUF_SCOPED indexed = { 0 };
     struct ringkeep_filter sent = *filter;
@@ -232,9 +232,9 @@ int ringkeep_look_up(struct ringkeep_client *c,
 static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
 {
     struct client_catalogue *found = NULL;
-    int error = ringkeep_look_up(c, keyring_id, &v->wanted, &found);
+    int error = ringkeep_check_up(c, keyring_id, &v->wanted, &found);
     if (error == (int)ERR_UNSUPPORTED) {
-        error = ringkeep_look(c, keyring_id, &found);
+        error = ringkeep_check(c, keyring_id, &found);
     }
     if (error == 0) {
         client_catalogue_each(found, visit, v);

@@ -22,17 +22,22 @@ static enum err take(const struct Ringkeep__Reply *reply, ringkeep_use_count_cb 
     return ERR_OK;
 }
 
-static enum err ask(struct ringkeep_client *c, const uint8_t keyring_id[16], unsigned member, ringkeep_use_count_cb cb, void *arg)
+static enum err ask(struct ringkeep_client *c,
+                    const uint8_t keyring_id[16],
+                    unsigned member,
+                    ringkeep_use_count_cb cb,
+                    void *arg)
 {
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
     do {
         struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m),
-                                    .most_ms = LIMIT_LOOK_MS,
+                                    .most_ms = LIMIT_READ_BARRIER_MS,
                                     .never = ~(UINT64_C(1) << member) };
         enum err e = client_call_run(c, &r);
         if (e == ERR_OK) {
             e = take(r.reply, cb, arg);
-            m.has_after = r.reply->has_after && r.reply->after > m.after; /* a member may not keep us */
+            m.has_after =
+                r.reply->has_after && r.reply->after > m.after; /* a member may not keep us */
             m.after = r.reply->after;
         }
         message_drop(&r.arena);
@@ -53,7 +58,11 @@ static uint64_t all_members(struct ringkeep_client *c)
     return set;
 }
 
-int ringkeep_uses(struct ringkeep_client *c, const uint8_t keyring_id[16], ringkeep_use_count_cb cb, void *arg, unsigned *silent)
+int ringkeep_uses(struct ringkeep_client *c,
+                  const uint8_t keyring_id[16],
+                  ringkeep_use_count_cb cb,
+                  void *arg,
+                  unsigned *silent)
 {
     c = client_route(c, keyring_id);
     *silent = 0;

@@ -14,7 +14,7 @@
 #define CALLS (LIMIT_PROPOSALS + LIMIT_INDEX_WAITERS + LIMIT_SETTLING)
 
 struct call {
-    struct letter letter;
+    struct message message;
     struct cluster *c;
     enum err (*begin)(struct call *k); /* on the cluster's loop */
     struct buf command;
@@ -29,7 +29,7 @@ struct call {
 
 /* -- there and back ---------------------------------------------------------------------- */
 
-static void open_answer(struct letter *l)
+static void open_answer(struct message *l)
 {
     struct call *k = (struct call *)(void *)l;
     k->c->outside->calls--;
@@ -45,8 +45,8 @@ static void open_answer(struct letter *l)
 static void answer(struct call *k, enum err e)
 {
     k->error = e;
-    k->letter.open = open_answer;
-    outside_say(k->c, &k->letter);
+    k->message.open = open_answer;
+    outside_notify(k->c, &k->message);
 }
 
 static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
@@ -65,7 +65,7 @@ static void on_index(void *arg, enum err e, uint64_t index)
     answer(k, e);
 }
 
-static void open_call(struct letter *l)
+static void open_call(struct message *l)
 {
     struct call *k = (struct call *)(void *)l;
     const enum err e = k->begin(k);
@@ -87,14 +87,14 @@ static enum err post(struct cluster *c, const struct call *call, struct bytes co
     }
     *k = *call;
     k->c = c;
-    k->letter.open = k->begin != NULL ? open_call : open_answer;
+    k->message.open = k->begin != NULL ? open_call : open_answer;
     const enum err e = buf_append(&k->command, command, LIMIT_COMMAND);
     if (e != ERR_OK) {
         free(k);
         return e;
     }
     o->calls++;
-    mailbox_put(k->begin != NULL ? &o->in : &o->out, &k->letter);
+    mailbox_put(k->begin != NULL ? &o->in : &o->out, &k->message);
     return ERR_OK;
 }
 
@@ -190,21 +190,21 @@ bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown)
     if (strict == POLICY_STRICT_NONE) {
         return true;
     }
-    if (strict != POLICY_STRICT_LEASE || n->reader) {
+    if (strict != POLICY_STRICT_LEASE || n->non_voting) {
         return false;
     }
     struct outside *o = c->outside;
     if (use_lease_is_due(&n->lease, clock_boot_ms(c->o.clock)) &&
         !atomic_exchange(&o->renew.under_way, true)) {
-        mailbox_put(&o->in, &o->renew.letter);
+        mailbox_put(&o->in, &o->renew.message);
     }
     return use_lease_holds(&n->lease, clock_boot_ms(c->o.clock)) && n->lease.index <= shown;
 }
 
 /* -- whose end is told in words ------------------------------------------------------------ */
 
-struct told {
-    struct letter letter;
+struct reported {
+    struct message message;
     struct cluster *c;
     cluster_done_cb cb;
     void *arg;
@@ -213,32 +213,32 @@ struct told {
     char text[CLUSTER_TEXT];
 };
 
-static void open_told(struct letter *l)
+static void open_reported(struct message *l)
 {
-    struct told *t = (struct told *)(void *)l;
+    struct reported *t = (struct reported *)(void *)l;
     t->cb(t->arg, t->error, t->has_text ? t->text : NULL);
     free(t);
 }
 
 static void on_done(void *arg, enum err e, const char *text)
 {
-    struct told *t = arg;
+    struct reported *t = arg;
     t->error = e;
     t->has_text = text != NULL;
     (void)snprintf(t->text, sizeof t->text, "%s", t->has_text ? text : "");
     t->c->outside->whole = true;
-    outside_say(t->c, &t->letter);
+    outside_notify(t->c, &t->message);
 }
 
 /* The beginning is waited for: what it borrows is the caller's, and so is its error. */
 struct beginning {
-    struct told *told;
+    struct reported *reported;
     enum err (*begin)(const struct beginning *b);
     const uint8_t *member_id;
     const void *cluster_init;
     const struct cluster_joining *joining;
     uint64_t raft_id;
-    struct bytes roster;
+    struct bytes membership;
     enum err error;
 };
 
@@ -250,15 +250,15 @@ static void work(void *arg)
 
 static enum err begin(struct cluster *c, struct beginning *b, cluster_done_cb cb, void *arg)
 {
-    struct told *t = calloc(1, sizeof *t);
+    struct reported *t = calloc(1, sizeof *t);
     if (t == NULL) {
         return ERR_NOMEM;
     }
-    t->letter.open = open_told;
+    t->message.open = open_reported;
     t->c = c;
     t->cb = cb;
     t->arg = arg;
-    b->told = t;
+    b->reported = t;
     outside_run(c, work, b);
     if (b->error != ERR_OK) {
         free(t);
@@ -268,7 +268,7 @@ static enum err begin(struct cluster *c, struct beginning *b, cluster_done_cb cb
 
 static enum err begin_create(const struct beginning *b)
 {
-    return create_begin(b->told->c, b->member_id, b->cluster_init, on_done, b->told);
+    return create_begin(b->reported->c, b->member_id, b->cluster_init, on_done, b->reported);
 }
 
 enum err cluster_create(struct cluster *c,
@@ -286,7 +286,7 @@ enum err cluster_create(struct cluster *c,
 
 static enum err begin_join(const struct beginning *b)
 {
-    return join_begin(b->told->c, b->joining, on_done, b->told);
+    return join_begin(b->reported->c, b->joining, on_done, b->reported);
 }
 
 enum err cluster_join(struct cluster *c,
@@ -300,14 +300,14 @@ enum err cluster_join(struct cluster *c,
 
 static enum err begin_retire(const struct beginning *b)
 {
-    return retire_ask(b->told->c, b->raft_id, b->roster, on_done, b->told);
+    return retire_ask(b->reported->c, b->raft_id, b->membership, on_done, b->reported);
 }
 
 enum err cluster_retire(
-    struct cluster *c, uint64_t raft_id, struct bytes roster, cluster_done_cb cb, void *arg)
+    struct cluster *c, uint64_t raft_id, struct bytes membership, cluster_done_cb cb, void *arg)
 {
-    struct beginning b = { .begin = begin_retire, .raft_id = raft_id, .roster = roster };
-    return outside_asks(c) ? begin(c, &b, cb, arg) : retire_ask(c, raft_id, roster, cb, arg);
+    struct beginning b = { .begin = begin_retire, .raft_id = raft_id, .membership = membership };
+    return outside_asks(c) ? begin(c, &b, cb, arg) : retire_ask(c, raft_id, membership, cb, arg);
 }
 
 /* -- acts ---------------------------------------------------------------------------------- */
@@ -321,14 +321,14 @@ static void act(struct cluster *c, void (*what)(void *arg), void *arg)
     }
 }
 
-void cluster_inherit(struct cluster *c)
+void cluster_peer_unseal(struct cluster *c)
 {
-    act(c, inherit_now, c);
+    act(c, peer_unseal_now, c);
 }
 
 void cluster_leave(struct cluster *c)
 {
-    act(c, watch_leave, c);
+    act(c, leadership_leave, c);
 }
 
 struct finding {

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/door.h"
+#include "cluster/listener.h"
 #include "cluster/outside.h"
 
 /* All of a member's state, in one piece. */
@@ -18,7 +18,7 @@ struct whole {
     struct health_state health;
     struct transfer_state transfer;
     struct join_state join;
-    struct doors doors;
+    struct listeners listeners;
 };
 
 /* -- what the rooms below tell ---------------------------------------------------------- */
@@ -32,7 +32,7 @@ static void on_rows(struct cluster *c, struct directory *rows)
     leasing_sync(c, &c->directory, rows);
     memcpy(&c->directory, rows, sizeof *rows); /* with its padding */
     peer_sync(c);
-    door_sync(&c->doors->peer);
+    listener_sync(&c->listeners->peer);
     stream_sync(&c->streams);
     transfer_sync(c);
 }
@@ -54,17 +54,17 @@ static void on_tick(uv_timer_t *timer)
     reads_tick(c, now_ms);
     join_tick(c, now_ms);
     if (!c->stopped && c->replica != NULL) {
-        recall_tick(c);
+        rollback_sync_tick(c);
         recover_tick(c, now_ms);
         transfer_tick(c, now_ms);
         membership_tick(c, now_ms);
         raise_tick(c, now_ms);
-        able_tick(c, now_ms);
+        abilities_tick(c, now_ms);
         moving_tick(c, now_ms);
         contact_tick(c, now_ms);
         retire_tick(c, now_ms);
-        watch_tick(c, now_ms);
-        inherit_tick(c, now_ms);
+        leadership_tick(c, now_ms);
+        peer_unseal_tick(c, now_ms);
         compare_tick(c, now_ms);
         scrubbing_tick(c, now_ms);
         status_tick(c, now_ms);
@@ -128,12 +128,12 @@ static bool copy_texts(struct cluster *c, const struct cluster_options *o)
 
 static enum err open_self(struct cluster *c)
 {
-    const enum err e = facts_load(c->o.store, &c->self);
+    const enum err e = local_state_load(c->o.store, &c->self);
     if (e == ERR_OK) {
         c->has_facts = true;
         return ERR_OK;
     }
-    c->self = (struct facts){ 0 };
+    c->self = (struct local_state){ 0 };
     random_fill(c->o.random, c->self.data_uuid, ID_SIZE);
     while (c->self.raft_id == 0) {
         c->self.raft_id = random_u64(c->o.random);
@@ -152,7 +152,7 @@ enum err cluster_open(const struct cluster_options *options, struct cluster **ou
     c->health = &w->health;
     c->transfer = &w->transfer;
     c->join = &w->join;
-    c->doors = &w->doors;
+    c->listeners = &w->listeners;
     c->events = &events;
     c->o = *options;
     enum err e = copy_texts(c, options) ? ERR_OK : ERR_CONFIG;
@@ -181,12 +181,12 @@ enum err cluster_open(const struct cluster_options *options, struct cluster **ou
 enum err cluster_start(struct cluster *c, char *text, size_t text_size)
 {
     assert(!c->started && !c->stopped);
-    enum err e = door_open(&c->doors->peer, c, false, c->peer_bind);
+    enum err e = listener_open(&c->listeners->peer, c, false, c->peer_bind);
     if (e != ERR_OK) {
         (void)snprintf(text, text_size, "peer door: cannot listen at %s", c->peer_bind);
         return e;
     }
-    e = door_open(&c->doors->join, c, true, c->join_bind);
+    e = listener_open(&c->listeners->join, c, true, c->join_bind);
     if (e != ERR_OK) {
         (void)snprintf(text, text_size, "join door: cannot listen at %s", c->join_bind);
         return e;
@@ -203,7 +203,7 @@ enum err cluster_start(struct cluster *c, char *text, size_t text_size)
         c->phase = CLUSTER_MEMBER;
     }
     c->started = true;
-    inherit_later(c);
+    peer_unseal_later(c);
     cluster_tick_now(c);
     return c->outside != NULL ? outside_start(c) : ERR_OK;
 }
@@ -219,10 +219,10 @@ static void stop(struct cluster *c)
     visible_stop(c);
     forward_stop(c);
     join_stop(c);
-    inherit_stop(c);
+    peer_unseal_stop(c);
     retire_stop(c);
-    door_close(&c->doors->peer);
-    door_close(&c->doors->join);
+    listener_close(&c->listeners->peer);
+    listener_close(&c->listeners->join);
     stream_stop(&c->streams);
     transfer_stop(c);
     peer_stop(c);

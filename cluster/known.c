@@ -23,26 +23,26 @@ bool outside_asks(const struct cluster *c)
 
 /* -- what there is to see -------------------------------------------------------------------- */
 
-static void look_now(const struct cluster *c, struct known_now *n)
+static void check_now(const struct cluster *c, struct known_now *n)
 {
     const struct directory_row *own = directory_by_raft_id(&c->directory, c->self.raft_id);
     *n = (struct known_now){ 0 };
     n->member = c->phase == CLUSTER_MEMBER;
-    n->doubt = c->health->compare.doubt;
-    n->left = watch_has_left(c);
+    n->divergence = c->health->compare.divergence;
+    n->left = leadership_has_left(c);
     if (c->has_facts) {
         memcpy(n->cluster_id, c->self.cluster_id, ID_SIZE);
-        memcpy(n->incarnation, c->self.incarnation, ID_SIZE);
+        memcpy(n->recovery_epoch, c->self.recovery_epoch, ID_SIZE);
         memcpy(n->member_id, c->self.member_id, ID_SIZE);
     }
     cluster_raft_status(c, &n->replica);
     n->contact = c->log->contact;
     n->lease = c->log->leasing.lease;
     n->renewals = c->log->leasing.renewals;
-    n->reader = own == NULL || own->reader;
+    n->non_voting = own == NULL || own->non_voting;
 }
 
-static void look_at_rest(struct cluster *c, struct known_rest *r)
+static void check_at_rest(struct cluster *c, struct known_rest *r)
 {
     r->has_state = c->directory.complete;
     r->settled = membership_is_settled(c);
@@ -58,10 +58,10 @@ void known_publish(struct cluster *c, bool whole)
     struct known *k = &c->outside->known;
     const uint64_t now_ms = cluster_now_ms(c);
     const bool rest = whole || now_ms >= k->rest_ms + REST_MS;
-    look_now(c, &k->next_now);
+    check_now(c, &k->next_now);
     if (rest) {
         k->rest_ms = now_ms;
-        look_at_rest(c, &k->next_rest);
+        check_at_rest(c, &k->next_rest);
     }
     (void)pthread_mutex_lock(&k->lock);
     k->now = k->next_now;
@@ -92,7 +92,7 @@ const struct known_now *known_now(const struct cluster *c)
 {
     static _Thread_local struct known_now own;
     if (!outside_asks(c)) {
-        look_now(c, &own);
+        check_now(c, &own);
         return &own;
     }
     struct known *k = &c->outside->known;
@@ -104,7 +104,7 @@ const struct known_rest *known_rest(const struct cluster *c)
 {
     static _Thread_local struct known_rest own;
     if (!outside_asks(c)) {
-        look_at_rest((struct cluster *)(uintptr_t)c, &own);
+        check_at_rest((struct cluster *)(uintptr_t)c, &own);
         return &own;
     }
     struct known *k = &c->outside->known;
@@ -134,9 +134,9 @@ void cluster_id(const struct cluster *c, uint8_t out[ID_SIZE])
     memcpy(out, known_now(c)->cluster_id, ID_SIZE);
 }
 
-void cluster_incarnation(const struct cluster *c, uint8_t out[ID_SIZE])
+void cluster_recovery_epoch(const struct cluster *c, uint8_t out[ID_SIZE])
 {
-    memcpy(out, known_now(c)->incarnation, ID_SIZE);
+    memcpy(out, known_now(c)->recovery_epoch, ID_SIZE);
 }
 
 void cluster_member_id(const struct cluster *c, uint8_t out[ID_SIZE])
@@ -146,7 +146,7 @@ void cluster_member_id(const struct cluster *c, uint8_t out[ID_SIZE])
 
 bool cluster_renews(const struct cluster *c)
 {
-    return renew_is_due(c->raft_dir, known_now(c)->incarnation);
+    return renew_is_due(c->raft_dir, known_now(c)->recovery_epoch);
 }
 
 enum err cluster_renewed(struct cluster *c)
@@ -192,9 +192,9 @@ bool cluster_is_damaged(const struct cluster *c)
     return store_is_damaged(c->o.store);
 }
 
-bool cluster_in_doubt(const struct cluster *c)
+bool cluster_in_divergence(const struct cluster *c)
 {
-    return known_now(c)->doubt;
+    return known_now(c)->divergence;
 }
 
 void cluster_scrub_status(const struct cluster *c, struct scrub *now, struct scrub *last)

@@ -10,7 +10,7 @@
 
 /* -- turns ------------------------------------------------------------------------------ */
 
-void outside_say(struct cluster *c, struct letter *l)
+void outside_notify(struct cluster *c, struct message *l)
 {
     struct outside *o = c->outside;
     l->next = NULL;
@@ -22,13 +22,13 @@ void outside_say(struct cluster *c, struct letter *l)
 static void end_turn(struct cluster *c)
 {
     struct outside *o = c->outside;
-    struct letter *l = o->said;
+    struct message *l = o->said;
     known_publish(c, o->whole);
     o->whole = false;
     o->said = NULL;
     o->said_end = &o->said;
     while (l != NULL) {
-        struct letter *next = l->next;
+        struct message *next = l->next;
         mailbox_put(&o->out, l);
         l = next;
     }
@@ -41,14 +41,14 @@ static void on_turn(uv_prepare_t *turn)
 }
 
 struct visit {
-    struct letter letter;
+    struct message message;
     struct cluster *c;
     void (*work)(void *arg);
     void *arg;
     uv_sem_t done;
 };
 
-static void open_visit(struct letter *l)
+static void open_visit(struct message *l)
 {
     struct visit *v = (struct visit *)(void *)l;
     v->work(v->arg);
@@ -59,32 +59,32 @@ static void open_visit(struct letter *l)
 
 void outside_run(struct cluster *c, void (*work)(void *arg), void *arg)
 {
-    struct visit v = { .letter.open = open_visit, .c = c, .work = work, .arg = arg };
+    struct visit v = { .message.open = open_visit, .c = c, .work = work, .arg = arg };
     if (uv_sem_init(&v.done, 0) != 0) {
         abort(); /* never, for a count of 0 */
     }
-    mailbox_put(&c->outside->in, &v.letter);
+    mailbox_put(&c->outside->in, &v.message);
     uv_sem_wait(&v.done);
     uv_sem_destroy(&v.done);
 }
 
 /* -- news --------------------------------------------------------------------------------- */
 
-static void open_news(struct letter *l)
+static void open_news(struct message *l)
 {
     struct news *n = (struct news *)(void *)l;
     atomic_store(&n->under_way, false);
-    n->tell(n->c);
+    n->report(n->c);
 }
 
 static void spread(struct news *n)
 {
     if (!atomic_exchange(&n->under_way, true)) {
-        outside_say(n->c, &n->letter);
+        outside_notify(n->c, &n->message);
     }
 }
 
-static void tell_change(struct cluster *c)
+static void report_change(struct cluster *c)
 {
     const struct cluster_options *o = &c->outside->theirs;
     if (o->on_change != NULL) {
@@ -92,7 +92,7 @@ static void tell_change(struct cluster *c)
     }
 }
 
-static void tell_authorized(struct cluster *c)
+static void report_authorized(struct cluster *c)
 {
     const struct cluster_options *o = &c->outside->theirs;
     if (o->on_authorized != NULL) {
@@ -100,7 +100,7 @@ static void tell_authorized(struct cluster *c)
     }
 }
 
-static void tell_applied(struct cluster *c)
+static void report_applied(struct cluster *c)
 {
     const struct cluster_options *o = &c->outside->theirs;
     if (o->on_applied != NULL) {
@@ -144,9 +144,9 @@ static void stay_down(void *arg, const char *reason)
 /* -- the core ------------------------------------------------------------------------------ */
 
 struct question {
-    struct letter letter;
+    struct message message;
     struct cluster *c;
-    unsigned verb, count;
+    unsigned command, count;
     uint64_t handle, number;
     struct bytes section[CORE_SECTIONS];
     struct buf data; /* of the sections */
@@ -170,7 +170,7 @@ static enum err take_sections(struct question *q, const struct bytes *sections, 
     return ERR_OK;
 }
 
-static void open_answer(struct letter *l)
+static void open_answer(struct message *l)
 {
     struct question *q = (struct question *)(void *)l;
     q->cb(q->arg, q->error, q->number, q->section);
@@ -185,28 +185,28 @@ static void on_answer(void *arg, enum err e, uint64_t number, const struct bytes
     const enum err taken = take_sections(q, sections, CORE_SECTIONS);
     q->error = e == ERR_OK ? taken : e;
     q->number = number;
-    q->letter.open = open_answer;
+    q->message.open = open_answer;
     if (q->c->outside->running) {
-        mailbox_put(&q->c->outside->in, &q->letter);
+        mailbox_put(&q->c->outside->in, &q->message);
     } else {
-        open_answer(&q->letter);
+        open_answer(&q->message);
     }
 }
 
-static void open_question(struct letter *l)
+static void open_question(struct message *l)
 {
     static const struct bytes nothing[CORE_SECTIONS];
     struct question *q = (struct question *)(void *)l;
     const struct cluster_core *core = q->c->outside->theirs.core;
     const enum err e =
-        core->ask(core->impl, q->verb, q->handle, q->number, q->section, q->count, on_answer, q);
+        core->ask(core->impl, q->command, q->handle, q->number, q->section, q->count, on_answer, q);
     if (e != ERR_OK) {
         on_answer(q, e, 0, nothing);
     }
 }
 
 static enum err ask(void *impl,
-                    unsigned verb,
+                    unsigned command,
                     uint64_t handle,
                     uint64_t number,
                     const struct bytes *sections,
@@ -219,9 +219,9 @@ static enum err ask(void *impl,
     if (q == NULL) {
         return ERR_NOMEM;
     }
-    *q = (struct question){ .letter.open = open_question,
+    *q = (struct question){ .message.open = open_question,
                             .c = impl,
-                            .verb = verb,
+                            .command = command,
                             .count = count,
                             .handle = handle,
                             .number = number,
@@ -233,7 +233,7 @@ static enum err ask(void *impl,
         free(q);
         return e;
     }
-    outside_say(impl, &q->letter);
+    outside_notify(impl, &q->message);
     return ERR_OK;
 }
 
@@ -267,7 +267,7 @@ static uint32_t audit_classes(void *impl)
     return atomic_load(&((struct cluster *)impl)->outside->audit_classes);
 }
 
-static void look_at_core(struct cluster *c)
+static void check_at_core(struct cluster *c)
 {
     struct outside *o = c->outside;
     const struct cluster_core *core = o->theirs.core;
@@ -284,7 +284,7 @@ static void look_at_core(struct cluster *c)
 /* After the core's answers of this turn were heard: a turn that was long has made none late. */
 static void on_check(uv_check_t *check)
 {
-    look_at_core(check->data);
+    check_at_core(check->data);
 }
 
 static void on_pulse(uv_timer_t *pulse)
@@ -294,17 +294,17 @@ static void on_pulse(uv_timer_t *pulse)
 
 /* -- life ---------------------------------------------------------------------------------- */
 
-static void set_news(struct cluster *c, struct news *n, void (*tell)(struct cluster *c))
+static void set_news(struct cluster *c, struct news *n, void (*report)(struct cluster *c))
 {
-    *n = (struct news){ .letter.open = open_news, .c = c, .tell = tell };
+    *n = (struct news){ .message.open = open_news, .c = c, .report = report };
 }
 
 static void stand_between(struct cluster *c)
 {
     struct outside *o = c->outside;
     o->theirs = c->o;
-    o->core = (struct cluster_core){ ask, authorized, c, policies, healthy, abilities,
-                                     audit_classes };
+    o->core =
+        (struct cluster_core){ ask, authorized, c, policies, healthy, abilities, audit_classes };
     c->o.core = &o->core;
     c->o.fatal = fatal;
     c->o.stay_down = o->theirs.stay_down != NULL ? stay_down : NULL;
@@ -312,9 +312,9 @@ static void stand_between(struct cluster *c)
     c->o.on_authorized = on_authorized;
     c->o.on_applied = on_applied;
     c->o.arg = c;
-    set_news(c, &o->on_change, tell_change);
-    set_news(c, &o->on_authorized, tell_authorized);
-    set_news(c, &o->on_applied, tell_applied);
+    set_news(c, &o->on_change, report_change);
+    set_news(c, &o->on_authorized, report_authorized);
+    set_news(c, &o->on_applied, report_applied);
     set_news(c, &o->renew, leasing_renew);
 }
 
@@ -339,7 +339,7 @@ enum err outside_open(struct cluster *c)
     (void)uv_prepare_start(&o->turn, on_turn);
     (void)uv_check_start(&o->check, on_check);
     (void)uv_timer_start(&o->pulse, on_pulse, CLUSTER_TICK_MS, CLUSTER_TICK_MS);
-    look_at_core(c);
+    check_at_core(c);
     return ERR_OK;
 }
 

@@ -15,7 +15,7 @@
 
 #include "base/mailbox.h"
 #include "cluster/cluster.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 
 /* Callers whose loop has not turned for so long are away: their member serves nobody. */
 #define OUTSIDE_AWAY_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
@@ -29,12 +29,12 @@ void outside_enter(const struct cluster *c);
 
 /* As of the end of the last turn. */
 struct known_now {
-    bool member, doubt, left;
-    uint8_t cluster_id[ID_SIZE], incarnation[ID_SIZE], member_id[ID_SIZE];
+    bool member, divergence, left;
+    uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE], member_id[ID_SIZE];
     struct replica_status replica;
     struct contact contact;
     struct use_lease lease;
-    bool reader;
+    bool non_voting;
     uint64_t renewals;
 };
 /* What takes longer to put together: now and then, and before an answer that may be about
@@ -74,10 +74,10 @@ const struct known_rest *known_rest(const struct cluster *c);
 
 /* Something that is told once, however often it happens until it is heard. */
 struct news {
-    struct letter letter;
+    struct message message;
     struct cluster *c;
     atomic_bool under_way;
-    void (*tell)(struct cluster *c);
+    void (*report)(struct cluster *c);
 };
 
 struct outside {
@@ -88,8 +88,8 @@ struct outside {
 
     /* The cluster's thread. */
     uv_prepare_t turn;
-    struct letter *said, **said_end; /* in this turn: they leave together */
-    bool whole;                      /* one of them may be about known_rest */
+    struct message *said, **said_end; /* in this turn: they leave together */
+    bool whole;                       /* one of them may be about known_rest */
     _Atomic uint64_t applied;
     struct news on_change, on_authorized, on_applied;
 
@@ -116,7 +116,7 @@ enum err outside_start(struct cluster *c) MUST_USE;
  * not what takes long. */
 void outside_run(struct cluster *c, void (*work)(void *arg), void *arg);
 /* On the cluster's thread: opened on the callers' after this turn. */
-void outside_say(struct cluster *c, struct letter *l);
+void outside_notify(struct cluster *c, struct message *l);
 /* `stop` runs on the cluster's thread, which has ended afterwards; all that was asked is
  * answered. */
 void outside_stop(struct cluster *c, void (*stop)(struct cluster *c));

@@ -96,7 +96,7 @@ void query_frame(struct guest *g, const struct frame *f)
     q->request = f->request;
     q->letter.open = serve;
     if (g->c->outside != NULL) {
-        outside_say(g->c, &q->letter);
+        outside_notify(g->c, &q->letter);
     } else {
         serve(&q->letter);
     }
@@ -116,7 +116,7 @@ static void finish(struct query *q, enum err e)
     q->error = e;
     q->letter.open = deliver;
     if (q->from_outside) {
-        outside_say(q->c, &q->letter);
+        outside_notify(q->c, &q->letter);
     } else {
         deliver(&q->letter);
     }
@@ -153,8 +153,12 @@ static void send_from_outside(struct letter *l)
     }
 }
 
-enum err cluster_query(struct cluster *c, uint64_t raft_id, struct bytes query,
-                       unsigned timeout_ms, cluster_answer_cb cb, void *arg)
+enum err cluster_query(struct cluster *c,
+                       uint64_t raft_id,
+                       struct bytes query,
+                       unsigned timeout_ms,
+                       cluster_answer_cb cb,
+                       void *arg)
 {
     struct query *q = query_new(c, query);
     if (q == NULL) {

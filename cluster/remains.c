@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What one member has left of a cluster whose majority is lost for good, and its log with itself as
- * the only voter, under a new incarnation (docs/design/consistency.md 9). The member does not run
- * meanwhile; join/recover.c goes on when it leads. */
+ * the only voter, under a new incarnation (docs/internals/replication.md 9). The member does not
+ * run meanwhile; join/recover.c goes on when it leads. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/syserr.h"
 #include "cluster/cluster.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 #include "raft-glue/recover.h"
 
 static void add_other(struct cluster_remains *out,
                       const struct directory_row *row,
-                      struct past *past)
+                      struct rollback *rollback)
 {
     struct cluster_other *o = &out->other[out->others++];
-    const struct past_row *known = past_find(past, row->raft_id);
+    const struct rollback_row *known = rollback_find(rollback, row->raft_id);
     (void)snprintf(o->name, sizeof o->name, "%s", row->name);
     (void)snprintf(o->peer_address, sizeof o->peer_address, "%s", row->peer_address);
     o->known = known != NULL;
@@ -29,32 +29,32 @@ static void add_other(struct cluster_remains *out,
  * never opened. */
 static enum err list_others(struct store *store,
                             const char *raft_dir,
-                            const struct facts *self,
+                            const struct local_state *self,
                             struct cluster_remains *out)
 {
     struct cluster *c = calloc(1, sizeof *c);
-    struct past past = { 0 };
+    struct rollback rollback = { 0 };
     if (c == NULL) {
         return ERR_NOMEM;
     }
     c->self = *self;
     (void)snprintf(c->raft_dir, sizeof c->raft_dir, "%s", raft_dir);
-    const struct bytes kept = recall_load(c);
-    if (kept.size > 0 && past_decode(kept, &past) != ERR_OK) {
-        past = (struct past){ 0 };
+    const struct bytes kept = rollback_sync_load(c);
+    if (kept.size > 0 && rollback_decode(kept, &rollback) != ERR_OK) {
+        rollback = (struct rollback){ 0 };
     }
-    (void)snprintf(out->past_path, sizeof out->past_path, "%s", c->recall.path);
+    (void)snprintf(out->past_path, sizeof out->past_path, "%s", c->rollback_sync.path);
     const enum err e = directory_load(store, self->member_id, &c->directory);
     for (unsigned i = 0; e == ERR_OK && i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
         if (row->raft_id != self->raft_id) {
-            add_other(out, row, &past);
+            add_other(out, row, &rollback);
             continue;
         }
         (void)snprintf(out->name, sizeof out->name, "%s", row->name);
         (void)snprintf(out->peer_address, sizeof out->peer_address, "%s", row->peer_address);
     }
-    uv_mutex_destroy(&c->recall.mutex);
+    uv_mutex_destroy(&c->rollback_sync.mutex);
     free(c);
     return e;
 }
@@ -65,25 +65,25 @@ static enum err says(char *text, size_t text_size, enum err e, const char *sente
     return e;
 }
 
-enum err cluster_look(struct store *store,
-                      const char *raft_dir,
-                      struct cluster_remains *out,
-                      char *text,
-                      size_t text_size)
+enum err cluster_check(struct store *store,
+                       const char *raft_dir,
+                       struct cluster_remains *out,
+                       char *text,
+                       size_t text_size)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct facts self;
+    struct local_state self;
     memset(out, 0, sizeof *out);
-    enum err e = facts_load(store, &self);
+    enum err e = local_state_load(store, &self);
     if (e != ERR_OK) {
         return says(text, text_size, e, "this member belongs to no cluster");
     }
     memcpy(out->cluster_id, self.cluster_id, ID_SIZE);
-    e = recover_incarnation(store, out->incarnation);
+    e = recover_recovery_epoch(store, out->recovery_epoch);
     if (e != ERR_OK) {
         return says(text, text_size, e, "its store holds no cluster yet: recover another member");
     }
-    out->pending = memcmp(out->incarnation, self.incarnation, ID_SIZE) != 0;
+    out->pending = memcmp(out->recovery_epoch, self.recovery_epoch, ID_SIZE) != 0;
     e = list_others(store, raft_dir, &self, out);
     if (e != ERR_OK || out->name[0] == '\0') {
         return says(text, text_size, e != ERR_OK ? e : ERR_REFUSED,
@@ -91,23 +91,23 @@ enum err cluster_look(struct store *store,
     }
     TRY(store_view_open(store, &view));
     out->applied_index = store_view_index(view);
-    return recover_look(raft_dir, store_view_logged(view), &out->last, text, text_size);
+    return recover_check(raft_dir, store_view_logged(view), &out->last, text, text_size);
 }
 
 /* The mark before all: it is of the new incarnation and says nothing without it. Then the
  * facts: with them alone the member finds no majority and nobody talks to it. */
 enum err cluster_recover(struct store *store,
                          const char *raft_dir,
-                         const uint8_t incarnation[ID_SIZE],
+                         const uint8_t recovery_epoch[ID_SIZE],
                          char *text,
                          size_t text_size)
 {
     struct directory *d = calloc(1, sizeof *d);
-    struct facts self;
+    struct local_state self;
     if (d == NULL) {
         return says(text, text_size, ERR_NOMEM, "out of memory");
     }
-    enum err e = facts_load(store, &self);
+    enum err e = local_state_load(store, &self);
     if (e == ERR_OK) {
         e = directory_load(store, self.member_id, d);
     }
@@ -116,9 +116,9 @@ enum err cluster_recover(struct store *store,
         free(d);
         return says(text, text_size, ERR_CORRUPT, "its own row cannot be read");
     }
-    memcpy(self.incarnation, incarnation, ID_SIZE);
-    e = renew_mark(raft_dir, incarnation);
-    e = e == ERR_OK ? facts_save(store, &self, bytes_of(NULL, 0)) : e;
+    memcpy(self.recovery_epoch, recovery_epoch, ID_SIZE);
+    e = renew_mark(raft_dir, recovery_epoch);
+    e = e == ERR_OK ? local_state_save(store, &self, bytes_of(NULL, 0)) : e;
     (void)snprintf(text, text_size, "store: what this member is could not be saved: %s",
                    syserr_text(e));
     if (e == ERR_OK) {

@@ -43,7 +43,9 @@ static inline void find_keyring(struct ringkeep_client *c, const char *label, un
     give_up(label, RINGKEEP_ERR_NOTFOUND);
 }
 
-static inline void login(struct ringkeep_client *c, const unsigned char id[16], const char *pin_file)
+static inline void login(struct ringkeep_client *c,
+                         const unsigned char id[16],
+                         const char *pin_file)
 {
     char pin[256] = "";
     FILE *f = fopen(pin_file, "r");
@@ -89,15 +91,24 @@ static inline bool keep_id(void *arg, const struct ringkeep_object *object)
 
 /* Makes a P-256 pair: stored in the keyring, or with token false a session object, whose
  * private key comes to cb as a blob. */
-static inline void make_key(struct ringkeep_client *c, const unsigned char id[16], bool token, ringkeep_object_cb cb, void *arg)
+static inline void make_key(struct ringkeep_client *c,
+                            const unsigned char id[16],
+                            bool token,
+                            ringkeep_object_cb cb,
+                            void *arg)
 {
-    static const unsigned char p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
+    static const unsigned char p256[] = {
+        0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07
+    };
     struct ringkeep_data private_list = { 0 }, public_list = { 0 };
     int error = ringkeep_put_flag(&private_list, CKA_TOKEN, token);
     error = error == RINGKEEP_OK ? ringkeep_put_flag(&public_list, CKA_TOKEN, token) : error;
-    error = error == RINGKEEP_OK ? ringkeep_put(&public_list, CKA_EC_PARAMS, p256, sizeof p256) : error;
+    error =
+        error == RINGKEEP_OK ? ringkeep_put(&public_list, CKA_EC_PARAMS, p256, sizeof p256) : error;
     if (error == RINGKEEP_OK) {
-        const struct ringkeep_recipe recipe = { CKM_EC_KEY_PAIR_GEN, private_list.data, private_list.size, public_list.data, public_list.size, token };
+        const struct ringkeep_recipe recipe = { CKM_EC_KEY_PAIR_GEN, private_list.data,
+                                                private_list.size,   public_list.data,
+                                                public_list.size,    token };
         error = ringkeep_generate_with(c, id, &recipe, cb, arg);
     }
     ringkeep_data_free(&private_list);

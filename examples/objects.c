@@ -8,7 +8,8 @@ static bool show(void *arg, const struct ringkeep_object *object)
     for (unsigned i = 0; i < 16; i++) {
         printf("%02x", object->object_id[i]);
     }
-    printf(" %s, %zu bytes of attributes\n", object->is_private ? "private" : "public", object->attributes_size);
+    printf(" %s, %zu bytes of attributes\n", object->is_private ? "private" : "public",
+           object->attributes_size);
     (*count)++;
     return true;
 }
@@ -27,7 +28,8 @@ int main(int argc, char **argv)
     printf("%zu objects\n", objects);
     ringkeep_members(c, members, 32, &count, affinity);
     for (size_t i = 0; i < count && i < 32; i++) {
-        printf("member %s at %s%s%s\n", members[i].name, members[i].address, members[i].preferred ? "" : " (outside the group)",
+        printf("member %s at %s%s%s\n", members[i].name, members[i].address,
+               members[i].preferred ? "" : " (outside the group)",
                members[i].down ? " (down)" : "");
     }
     ringkeep_close(c);

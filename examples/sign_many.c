@@ -10,15 +10,19 @@ int main(int argc, char **argv)
     make_key(c, keyring, true, keep_id, key_id);
 
     struct ringkeep_item *items = calloc(count, sizeof *items);
-    unsigned char(*digests)[32] = calloc(count, sizeof *digests), (*signatures)[64] = calloc(count, sizeof *signatures);
+    unsigned char(*digests)[32] = calloc(count, sizeof *digests),
+             (*signatures)[64] = calloc(count, sizeof *signatures);
     if (items == NULL || digests == NULL || signatures == NULL) {
         perror("memory");
         exit(1);
     }
     for (size_t i = 0; i < count; i++) {
         memcpy(digests[i], &i, sizeof i); /* of whatever is to be signed */
-        items[i].use = (struct ringkeep_use){ .operation = RINGKEEP_SIGN, .key = { .object_id = key_id }, .mechanism = CKM_ECDSA,
-                                              .data = digests[i], .data_size = sizeof digests[i] };
+        items[i].use = (struct ringkeep_use){ .operation = RINGKEEP_SIGN,
+                                              .key = { .object_id = key_id },
+                                              .mechanism = CKM_ECDSA,
+                                              .data = digests[i],
+                                              .data_size = sizeof digests[i] };
         items[i].out = signatures[i];
         items[i].out_size = sizeof signatures[i];
     }

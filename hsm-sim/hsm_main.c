@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-hsm, the core: `keeper --workers N [--isolated]` or `worker --index I [--lanes HOW]`.
- * Started by ringkeep-run alone, which gives the descriptors (hsm-sim/keeper/process.h; of a
+ * Started by ringkeep-run alone, which gives the descriptors (hsm-sim/keymgr/process.h; of a
  * worker: 3 keeper, 4 ring, 5 and 6 its eventfds, 7 the library for lanes where HOW is given;
  * yes: the system's, no: none). */
 #include <limits.h>
@@ -17,12 +17,12 @@
 #include "base/syserr.h"
 #include "hsm-sim/boundary/sandbox.h"
 #include "hsm-sim/exit.h"
-#include "hsm-sim/keeper/process.h"
-#include "hsm-sim/lanes/lanes.h"
+#include "hsm-sim/keymgr/process.h"
+#include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/worker/loop.h"
 
 #define WORKER_FDS 7
-#define LANES_FD WORKER_FDS
+#define MULTIBUF_FD WORKER_FDS
 #define WORKER_MEMORY ((size_t)96 * 1024 * 1024)
 
 static struct worker_loop *running; /* for the signal handler */
@@ -40,23 +40,24 @@ static int refuse_worker(const char *why)
 }
 
 /* Without them all is computed one by one. */
-static void open_lanes(bool given)
+static void open_multibuf(bool given)
 {
-    const bool used = worker_loop_use_lanes(running, given ? LANES_FD : LANES_OF_SYSTEM);
-    log_info(used ? "signs several at once, in lanes" : "no lanes: no library or no such processor");
+    const bool used = worker_loop_use_multibuf(running, given ? MULTIBUF_FD : MULTIBUF_OF_SYSTEM);
+    log_info(used ? "signs several at once, in lanes"
+                  : "no lanes: no library or no such processor");
     if (given) {
-        (void)close(LANES_FD);
+        (void)close(MULTIBUF_FD);
     }
 }
 
-static int run_worker(const char *lanes)
+static int run_worker(const char *multibuf)
 {
     static const int ring[3] = { 4, 5, 6 };
     const struct sigaction stop = { .sa_handler = on_stop };
     char why[512] = "";
     log_init("worker", LOG_LEVEL_INFO, false);
-    const bool given = strcmp(lanes, "given") == 0;
-    if (sandbox_begin(given ? LANES_FD + 1 : WORKER_FDS) != ERR_OK) {
+    const bool given = strcmp(multibuf, "given") == 0;
+    if (sandbox_begin(given ? MULTIBUF_FD + 1 : WORKER_FDS) != ERR_OK) {
         return refuse_worker("the sandbox cannot be prepared");
     }
     if (sandbox_lock(WORKER_MEMORY, why, sizeof why) != ERR_OK) {
@@ -67,8 +68,8 @@ static int run_worker(const char *lanes)
         log_error("the worker does not start: %s", syserr_text(e));
         return HSM_RESTART;
     }
-    if (strcmp(lanes, "no") != 0) {
-        open_lanes(given);
+    if (strcmp(multibuf, "no") != 0) {
+        open_multibuf(given);
     }
     if (sigaction(SIGTERM, &stop, NULL) != 0 || sandbox_seal() != ERR_OK) {
         return refuse_worker("the sandbox cannot be sealed");
@@ -94,12 +95,12 @@ int main(int argc, char **argv)
     int number = argc > 3 ? number_from(argv[3], LIMIT_WORKERS) : -1;
     if (strcmp(what, "keeper") == 0 && (argc == 4 || isolated) && number > 0 &&
         strcmp(argv[2], "--workers") == 0) {
-        return hsm_keeper_run((unsigned)number, isolated);
+        return hsm_keymgr_run((unsigned)number, isolated);
     }
-    const bool lanes = argc == 6 && strcmp(argv[4], "--lanes") == 0;
-    if (strcmp(what, "worker") == 0 && (argc == 4 || lanes) && number >= 0 &&
+    const bool multibuf = argc == 6 && strcmp(argv[4], "--lanes") == 0;
+    if (strcmp(what, "worker") == 0 && (argc == 4 || multibuf) && number >= 0 &&
         strcmp(argv[2], "--index") == 0) {
-        return run_worker(lanes ? argv[5] : "no");
+        return run_worker(multibuf ? argv[5] : "no");
     }
     (void)fprintf(stderr, "usage: ringkeep-hsm keeper --workers N [--isolated]\n"
                           "       ringkeep-hsm worker --index I [--lanes given|yes|no]\n");

@@ -23,7 +23,8 @@
 #include "base/limits.h"
 
 #define FDS_MAX (3u * LIMIT_WORKERS + 1u) /* rings and the heartbeat */
-#define FD_PARK (3 + (int)FDS_MAX) /* where descriptors wait while they are sorted: above all places */
+#define FD_PARK                                                                                    \
+    (3 + (int)FDS_MAX) /* where descriptors wait while they are sorted: above all places */
 #define EXIT_CONFIG 2
 
 /* Keeps CAP_IPC_LOCK over the change of uid and into the next program. */

@@ -8,7 +8,7 @@
 
 #include "base/file.h"
 
-#define PIECE 65536u
+#define CHUNK 65536u
 
 void run_log_open(const struct run_setup *s, const char *name, struct run_log *out)
 {
@@ -29,11 +29,11 @@ void run_log_open(const struct run_setup *s, const char *name, struct run_log *o
 
 void run_log_pass(const struct run_log *l)
 {
-    static char piece[PIECE];
+    static char chunk[CHUNK];
     ssize_t n = 0;
-    while (l->from >= 0 && (n = read(l->from, piece, sizeof piece)) > 0) {
-        (void)!file_write(l->file, bytes_of(piece, (size_t)n));
-        if (n < (ssize_t)sizeof piece) {
+    while (l->from >= 0 && (n = read(l->from, chunk, sizeof chunk)) > 0) {
+        (void)!file_write(l->file, bytes_of(chunk, (size_t)n));
+        if (n < (ssize_t)sizeof chunk) {
             return;
         }
     }

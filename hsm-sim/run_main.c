@@ -22,7 +22,7 @@
 #include "hsm-sim/run_notify.h"
 #include "hsm-sim/run_setup.h"
 
-#define KEEPER 0u
+#define KEYMGR 0u
 #define BACKOFF_MIN_MS 100u
 #define BACKOFF_MAX_MS 5000u
 #define LIFE_MS 30000u
@@ -105,18 +105,18 @@ static void make_pairs(void)
 static unsigned choose_fds(unsigned index, int *fds)
 {
     unsigned count = 0;
-    if (index != KEEPER && run.child[index].core) {
+    if (index != KEYMGR && run.child[index].core) {
         fds[0] = run.pair[index - 1][1];
         memcpy(&fds[1], run.ring[index - 1], sizeof run.ring[0]);
-        fds[4] = run.setup.lanes_fd;
-        return run.setup.lanes_fd < 0 ? 4 : 5;
+        fds[4] = run.setup.multibuf_fd;
+        return run.setup.multibuf_fd < 0 ? 4 : 5;
     }
     for (unsigned i = 0; i < run.setup.workers; i++) {
-        unsigned each = index == KEEPER ? 1 : 3;
-        memcpy(&fds[count], index == KEEPER ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
+        unsigned each = index == KEYMGR ? 1 : 3;
+        memcpy(&fds[count], index == KEYMGR ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
         count += each;
     }
-    if (index != KEEPER && run.managed) {
+    if (index != KEYMGR && run.managed) {
         fds[count++] = run.heartbeat.pipe[1];
     }
     return count;
@@ -126,19 +126,21 @@ static void start(unsigned index)
 {
     struct child *c = &run.child[index];
     int fds[MAX_FDS];
-    char number[16], hsm[] = "ringkeep-hsm", keeper[] = "keeper", worker[] = "worker",
+    char number[16], hsm[] = "ringkeep-hsm", keymgr[] = "keeper", worker[] = "worker",
                      at[] = "--index";
     char workers[] = "--workers", isolated[] = "--isolated", daemon[] = "ringkeepd",
-         config[] = "--config", file[] = "ringkeepd.conf", lanes[] = "--lanes", given[] = "given";
-    char *const keeper_argv[] = {
-        hsm, keeper, workers, number, run.setup.isolated ? isolated : NULL, NULL
+         config[] = "--config", file[] = "ringkeepd.conf", multibuf[] = "--lanes",
+         given[] = "given";
+    char *const keymgr_argv[] = {
+        hsm, keymgr, workers, number, run.setup.isolated ? isolated : NULL, NULL
     };
-    char *const worker_argv[] = { hsm,    worker, at,
-                                  number, lanes,  run.setup.lanes_fd < 0 ? run.setup.lanes : given,
+    char *const worker_argv[] = { hsm,      worker,
+                                  at,       number,
+                                  multibuf, run.setup.multibuf_fd < 0 ? run.setup.multibuf : given,
                                   NULL };
     char *const daemon_argv[] = { daemon, config, file, workers, number, NULL };
     char *environment[3] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
-    if (index == KEEPER && run.setup.mtk[0] != 0) {
+    if (index == KEYMGR && run.setup.mtk[0] != 0) {
         environment[environment[0] != NULL] = run.setup.mtk;
     }
     if (!c->core && run.managed) {
@@ -154,13 +156,13 @@ static void start(unsigned index)
         .drop = run.setup.isolated,
         .uid = run.setup.uid[c->core],
         .gid = run.setup.gid[c->core],
-        .argv = index == KEEPER ? keeper_argv
+        .argv = index == KEYMGR ? keymgr_argv
                 : c->core       ? worker_argv
                                 : daemon_argv,
         .environment = environment,
     };
     (void)snprintf(number, sizeof number, "%u",
-                   index != KEEPER && c->core ? index - 1 : run.setup.workers);
+                   index != KEYMGR && c->core ? index - 1 : run.setup.workers);
     pid_t pid = run_child_start(&child);
     if (pid < 0) {
         say(strerror(errno), c->name, errno);
@@ -214,19 +216,19 @@ static bool has_crashed(int code)
 }
 
 /* Workers end with their keeper. */
-static void tell_end(unsigned index, int code)
+static void report_end(unsigned index, int code)
 {
     const bool crashed = has_crashed(code);
-    if (index != KEEPER) {
-        ring_tell_end(run.ring[index - 1], crashed ? RING_END_CRASH : RING_END_OTHERWISE);
+    if (index != KEYMGR) {
+        ring_report_end(run.ring[index - 1], crashed ? RING_END_CRASH : RING_END_OTHERWISE);
         return;
     }
     for (unsigned i = 0; i < run.setup.workers; i++) {
-        ring_tell_end(run.ring[i], crashed ? RING_END_KEEPER_CRASH : RING_END_KEEPER_OTHERWISE);
+        ring_report_end(run.ring[i], crashed ? RING_END_KEYMGR_CRASH : RING_END_KEYMGR_OTHERWISE);
     }
 }
 
-static void tell_down(const struct child *c, int code)
+static void report_down(const struct child *c, int code)
 {
     char state[128];
     say("left down: its log says why; after", c->name, code);
@@ -255,13 +257,13 @@ static bool on_exit_of(unsigned index, int status)
     c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
     c->due_ms = now_ms() + c->backoff_ms;
     if (c->down) {
-        tell_down(c, code);
+        report_down(c, code);
     }
     if (c->down && daemon && run.managed) {
         run.end = code;
         return true;
     }
-    if (index == KEEPER) {
+    if (index == KEYMGR) {
         end_workers(c->due_ms);
         make_pairs();
     } else if (daemon && !c->down) {
@@ -269,7 +271,7 @@ static bool on_exit_of(unsigned index, int status)
         make_rings();
     }
     if (c->core) {
-        tell_end(index, code);
+        report_end(index, code);
     }
     return false;
 }
@@ -291,9 +293,9 @@ static void start_due(void)
 {
     for (unsigned i = 0; i < run.count; i++) {
         const struct child *c = &run.child[i];
-        bool worker = c->core && i != KEEPER;
+        bool worker = c->core && i != KEYMGR;
         if (c->pid == 0 && !c->down && c->due_ms <= now_ms() &&
-            (!worker || run.child[KEEPER].pid != 0)) {
+            (!worker || run.child[KEYMGR].pid != 0)) {
             start(i);
         }
     }
@@ -359,7 +361,7 @@ static int watch_signals(void)
 }
 
 /* What is left down has been said, and stays the last word. */
-static void tell_ready(void)
+static void report_ready(void)
 {
     bool whole = true;
     if (!run.managed || !run_heartbeat_poll(&run.heartbeat)) {
@@ -380,7 +382,7 @@ static void live(void)
             reload();
         }
         start_due();
-        tell_ready();
+        report_ready();
         got = next_signal(signals);
     } while (got != SIGTERM && got != SIGINT && !reap());
     run_notify("STOPPING=1");
@@ -400,8 +402,8 @@ int main(int argc, char **argv)
         struct child *c = &run.child[i];
         c->core = i + 1 < run.count;
         c->stop_ms = c->core ? CORE_STOP_MS : DAEMON_STOP_MS;
-        const char *name = i == KEEPER ? "keeper" : "ringkeepd";
-        if (c->core && i != KEEPER) {
+        const char *name = i == KEYMGR ? "keeper" : "ringkeepd";
+        if (c->core && i != KEYMGR) {
             (void)snprintf(c->name, sizeof c->name, "worker-%u", i - 1);
         } else {
             (void)snprintf(c->name, sizeof c->name, "%s", name);

@@ -46,7 +46,8 @@ bool run_setup_logs_to_stderr(const struct run_setup *s)
 static int open_file(const char *path)
 {
     struct stat st;
-    const int flags = O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
+    const int flags =
+        O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
     const int fd = open(path, flags, 0640);
     if (fd < 0) {
         return -1;
@@ -107,17 +108,17 @@ static void open_binaries(struct run_setup *s)
 }
 
 /* Debian 12 has no package of it: beside the programs, or borrowed for the folder of a build. */
-static void open_lanes(struct run_setup *s)
+static void open_multibuf(struct run_setup *s)
 {
     static const char *const places[2] = {
         "libcrypto_mb.so.11",
         "../borrowed/crypto-mb/usr/lib/x86_64-linux-gnu/libcrypto_mb.so.11",
     };
-    s->lanes_fd = -1;
-    for (unsigned i = 0; i < 2 && s->lanes_fd < 0 && strcmp(s->lanes, "yes") == 0; i++) {
+    s->multibuf_fd = -1;
+    for (unsigned i = 0; i < 2 && s->multibuf_fd < 0 && strcmp(s->multibuf, "yes") == 0; i++) {
         char path[sizeof s->binaries + 80];
         (void)snprintf(path, sizeof path, "%s/%s", s->binaries, places[i]);
-        s->lanes_fd = open(path, O_RDONLY | O_CLOEXEC);
+        s->multibuf_fd = open(path, O_RDONLY | O_CLOEXEC);
     }
 }
 
@@ -147,10 +148,9 @@ struct target {
 static void read_arguments(struct run_setup *s, int argc, char **argv)
 {
     static const struct option options[] = {
-        { "dir", 1, NULL, 0 },       { "bin", 1, NULL, 1 }, { "user", 1, NULL, 2 },
-        { "core-user", 1, NULL, 3 }, { "mtk", 1, NULL, 4 }, { "log", 1, NULL, 5 },
-        { "workers", 1, NULL, 6 },   { "lanes", 1, NULL, 7 },
-        { NULL, 0, NULL, 0 },
+        { "dir", 1, NULL, 0 },       { "bin", 1, NULL, 1 },   { "user", 1, NULL, 2 },
+        { "core-user", 1, NULL, 3 }, { "mtk", 1, NULL, 4 },   { "log", 1, NULL, 5 },
+        { "workers", 1, NULL, 6 },   { "lanes", 1, NULL, 7 }, { NULL, 0, NULL, 0 },
     };
     char number[16] = "2";
     const size_t variable = strlen("RINGKEEP_MTK=");
@@ -162,7 +162,7 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
         { s->mtk + variable, sizeof s->mtk - variable, true },
         { s->log, sizeof s->log, false },
         { number, sizeof number, false },
-        { s->lanes, sizeof s->lanes, false },
+        { s->multibuf, sizeof s->multibuf, false },
     };
     int which = 0;
     while ((which = getopt_long(argc, argv, "", options, NULL)) != -1) {
@@ -183,7 +183,7 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
     s->workers = (unsigned)strtoul(number, NULL, 10);
     if (s->directory[0] == 0 || s->binaries[0] == 0 || s->workers < 1 ||
         s->workers > LIMIT_WORKERS || optind != argc ||
-        (strcmp(s->lanes, "yes") != 0 && strcmp(s->lanes, "no") != 0)) {
+        (strcmp(s->multibuf, "yes") != 0 && strcmp(s->multibuf, "no") != 0)) {
         errno = EINVAL;
         run_setup_refuse("usage: ringkeep-run --dir DIR/mN --bin BINDIR [--workers 1..16] "
                          "[--user U] [--core-user U] [--mtk FILE]",
@@ -243,20 +243,21 @@ static void enter_directory(const struct run_setup *s)
 
 void run_setup(struct run_setup *s, int argc, char **argv)
 {
-    static const char *const folders[] = { "store", "raft", "tls", "ctl", "core", "audit", "backup" };
+    static const char *const directories[] = { "store", "raft",  "tls",   "ctl",
+                                               "core",  "audit", "backup" };
     (void)snprintf(s->user, sizeof s->user, "ringkeep");
     (void)snprintf(s->core_user, sizeof s->core_user, "ringkeep-core");
-    (void)snprintf(s->lanes, sizeof s->lanes, "yes");
+    (void)snprintf(s->multibuf, sizeof s->multibuf, "yes");
     read_arguments(s, argc, argv);
     settle_log(s);
     take_journal(s);
     find_users(s);
     open_binaries(s);
-    open_lanes(s);
+    open_multibuf(s);
     (void)umask(022);
     enter_directory(s);
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
-        make_dir(s, folders[i], strcmp(folders[i], "core") == 0);
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        make_dir(s, directories[i], strcmp(directories[i], "core") == 0);
     }
     if (!run_setup_logs_to_stderr(s)) {
         make_dir(s, s->log, 0);

@@ -16,9 +16,9 @@ struct run_setup {
     bool isolated;       /* root, and both users exist */
     uid_t uid[2];        /* of daemon, core */
     gid_t gid[2];
-    int bin_fd[2]; /* O_PATH: service users need no way to the binaries */
-    char lanes[4]; /* "yes" or "no" */
-    int lanes_fd;  /* the library for them, where it lies beside the programs; or -1 */
+    int bin_fd[2];    /* O_PATH: service users need no way to the binaries */
+    char multibuf[4]; /* "yes" or "no" */
+    int multibuf_fd;  /* the library for them, where it lies beside the programs; or -1 */
 };
 /* Reads the arguments, changes to the member's directory and makes its folders. */
 void run_setup(struct run_setup *s, int argc, char **argv);

@@ -31,7 +31,8 @@ enum account_role account_role_find(const char *name)
 
 bool account_name_valid(const char *name)
 {
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyz", more[] = "abcdefghijklmnopqrstuvwxyz0123456789-_";
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz",
+                      more[] = "abcdefghijklmnopqrstuvwxyz0123456789-_";
     const size_t size = strnlen(name, LIMIT_ACCOUNT + 1);
     return size > 0 && size <= LIMIT_ACCOUNT && strchr(letters, name[0]) != NULL &&
            strspn(name, more) == size && strcmp(name, "root") != 0;
@@ -42,8 +43,13 @@ bool account_name_valid(const char *name)
 #define RSA_LEAST 256u /* bytes of the modulus */
 
 static const char *const types[] = {
-    "ssh-ed25519",         "sk-ssh-ed25519@openssh.com",         "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384",
-    "ecdsa-sha2-nistp521", "sk-ecdsa-sha2-nistp256@openssh.com", "ssh-rsa",
+    "ssh-ed25519",
+    "sk-ssh-ed25519@openssh.com",
+    "ecdsa-sha2-nistp256",
+    "ecdsa-sha2-nistp384",
+    "ecdsa-sha2-nistp521",
+    "sk-ecdsa-sha2-nistp256@openssh.com",
+    "ssh-rsa",
 };
 
 static bool is_type(const char *word, size_t size)
@@ -106,21 +112,24 @@ enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, co
     const char *note = key + size + strspn(key + size, " \t");
     memset(out, 0, sizeof *out);
     if (strstr(line, "PRIVATE KEY") != NULL) {
-        return no_key("is a private key: give the public one, from the file that ends in .pub", why);
+        return no_key("is a private key: give the public one, from the file that ends in .pub",
+                      why);
     }
     if (!is_type(line, type)) {
-        return no_key(strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
-                          ? "has options in front, or is of a type that is not taken: give a line such "
-                            "as 'ssh-ed25519 AAAA..'"
-                          : "is no SSH key: give a line such as 'ssh-ed25519 AAAA..'",
-                      why);
+        return no_key(
+            strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
+                ? "has options in front, or is of a type that is not taken: give a line such "
+                  "as 'ssh-ed25519 AAAA..'"
+                : "is no SSH key: give a line such as 'ssh-ed25519 AAAA..'",
+            why);
     }
     if (type + 1 + size > LIMIT_ACCOUNT_KEY ||
         base64_to(key, size, &blob, LIMIT_ACCOUNT_KEY) != ERR_OK ||
         !is_blob(buf_bytes(&blob), bytes_of(line, type))) {
-        return no_key("is not whole, or an RSA key of less than 2048 bits: copy the whole line of the "
-                      "file that ends in .pub",
-                      why);
+        return no_key(
+            "is not whole, or an RSA key of less than 2048 bits: copy the whole line of the "
+            "file that ends in .pub",
+            why);
     }
     const struct bytes whole = buf_bytes(&blob);
     digest_sha256(&whole, 1, out->id);
@@ -129,7 +138,9 @@ enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, co
     return ERR_OK;
 }
 
-char *account_key_text(enum account_proof kind, const uint8_t id[ACCOUNT_KEY_ID], char out[ACCOUNT_KEY_TEXT])
+char *account_key_text(enum account_proof kind,
+                       const uint8_t id[ACCOUNT_KEY_ID],
+                       char out[ACCOUNT_KEY_TEXT])
 {
     char text[BASE64_SIZE(ACCOUNT_KEY_ID)];
     if (kind != ACCOUNT_SSH) {

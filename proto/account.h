@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What accounts are made of: names, built-in roles, and the keys by which people prove who they are.
- * The replicated state, the admin doors and `ringkeep-people`, which makes them users of a machine,
- * all keep to it. No state; any thread. */
+/* What accounts are made of: names, built-in roles, and the keys by which people prove who they
+ * are. The replicated state, the admin doors and `ringkeep-people`, which makes them users of a
+ * machine, all keep to it. No state; any thread. */
 #ifndef RINGKEEP_PROTO_ACCOUNT_H
 #define RINGKEEP_PROTO_ACCOUNT_H
 
@@ -9,7 +9,13 @@
 #include "base/limits.h"
 
 /* Their names lie in the replicated state: never changed. */
-enum account_role { ACCOUNT_ADMIN, ACCOUNT_OPERATOR, ACCOUNT_MONITOR, ACCOUNT_AUDIT, ACCOUNT_ROLES };
+enum account_role {
+    ACCOUNT_ADMIN,
+    ACCOUNT_OPERATOR,
+    ACCOUNT_MONITOR,
+    ACCOUNT_AUDIT,
+    ACCOUNT_ROLES
+};
 const char *account_role_name(enum account_role role);
 /* ACCOUNT_ROLES: none of them. */
 enum account_role account_role_find(const char *name);
@@ -41,10 +47,14 @@ struct account_ssh_key {
     uint8_t id[ACCOUNT_KEY_ID];
 };
 /* ERR_DATA_INVALID with *why, a sentence's end: "has options in front: .." */
-enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, const char **why) MUST_USE;
+enum err account_ssh_key_parse(const char *line,
+                               struct account_ssh_key *out,
+                               const char **why) MUST_USE;
 
 /* As people see an id: "SHA256:.." as ssh-keygen has it, of the other kinds in hex. */
 #define ACCOUNT_KEY_TEXT (2u * ACCOUNT_KEY_ID + 1u)
-char *account_key_text(enum account_proof kind, const uint8_t id[ACCOUNT_KEY_ID], char out[ACCOUNT_KEY_TEXT]);
+char *account_key_text(enum account_proof kind,
+                       const uint8_t id[ACCOUNT_KEY_ID],
+                       char out[ACCOUNT_KEY_TEXT]);
 
 #endif

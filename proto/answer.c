@@ -10,9 +10,9 @@ struct field {
     const char *text;
 };
 
-static const struct answer_verb verbs[] = {
-#define ADMIN(verb, handler, state, may, logins, help, arguments, example, does, ...)              \
-    { verb, logins, help, arguments, ANSWER_##does == ANSWER_LOOKS, __VA_ARGS__ },
+static const struct answer_command commands[] = {
+#define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
+    { command, logins, help, arguments, ANSWER_##does == ANSWER_READS, __VA_ARGS__ },
 #include "proto/table/admin.def"
 };
 static const struct field fields[] = {
@@ -28,29 +28,29 @@ static const struct {
 
 /* -- verbs ------------------------------------------------------------------------------ */
 
-bool answer_verb(size_t n, struct answer_verb *out)
+bool answer_command(size_t n, struct answer_command *out)
 {
-    if (n >= COUNT(verbs)) {
+    if (n >= COUNT(commands)) {
         return false;
     }
-    *out = verbs[n];
+    *out = commands[n];
     return true;
 }
 
-static bool same_words(const char *verb, const char *words, char between)
+static bool same_words(const char *command, const char *words, char between)
 {
-    while (*verb != '\0' && (*verb == ' ' ? between : *verb) == *words) {
-        verb++;
+    while (*command != '\0' && (*command == ' ' ? between : *command) == *words) {
+        command++;
         words++;
     }
-    return *verb == '\0' && *words == '\0';
+    return *command == '\0' && *words == '\0';
 }
 
-bool answer_find(const char *words, char between, struct answer_verb *out)
+bool answer_find(const char *words, char between, struct answer_command *out)
 {
-    for (size_t n = 0; n < COUNT(verbs); n++) {
-        if (same_words(verbs[n].verb, words, between)) {
-            return answer_verb(n, out);
+    for (size_t n = 0; n < COUNT(commands); n++) {
+        if (same_words(commands[n].command, words, between)) {
+            return answer_command(n, out);
         }
     }
     return false;
@@ -112,7 +112,7 @@ enum err answer_argument(const char **list, struct answer_name *out)
     return ERR_OK;
 }
 
-bool answer_takes(const struct answer_verb *v, const char *name, struct answer_name *out)
+bool answer_takes(const struct answer_command *v, const char *name, struct answer_name *out)
 {
     const char *list = v->arguments, *takes = v->takes;
     while (answer_argument(&list, out) == ERR_OK) {

@@ -29,26 +29,26 @@ enum answer_type {
 struct answer_name {
     char name[LIMIT_NAME];
     enum answer_type type;
-    const char *text; /* for people; "": the verb's help says it */
+    const char *text;     /* for people; "": the verb's help says it */
     bool needed, repeats; /* "[client ..]": as often as one likes */
 };
 
 /* The column `does` of admin.def. */
-enum answer_effect { ANSWER_LOOKS, ANSWER_ACTS, ANSWER_DESTROYS };
+enum answer_effect { ANSWER_READS, ANSWER_ACTS, ANSWER_DESTROYS };
 /* The command line sends a dry run with this before the command's name, so that a member of an
  * earlier release, which would ignore the argument dry_run and act, refuses it. */
 #define ANSWER_DRY_RUN "dry-run "
 
-struct answer_verb {
-    const char *verb, *logins, *help, *arguments; /* as in admin.def */
-    bool looks;                                   /* and changes nothing */
+struct answer_command {
+    const char *command, *logins, *help, *arguments; /* as in admin.def */
+    bool read_only;                                  /* and changes nothing */
     const char *takes, *gives, *rows;
 };
 
 /* Number n, in the order of admin.def; false past the end. */
-bool answer_verb(size_t n, struct answer_verb *out);
+bool answer_command(size_t n, struct answer_command *out);
 /* By its words, with this between them. */
-bool answer_find(const char *words, char between, struct answer_verb *out);
+bool answer_find(const char *words, char between, struct answer_command *out);
 
 /* The next of a list of names; *list moves on, from its begin to its end. */
 bool answer_next(const char **list, struct answer_name *out);
@@ -56,7 +56,7 @@ bool answer_next(const char **list, struct answer_name *out);
  * ERR_NOTFOUND: there are no more. */
 enum err answer_argument(const char **list, struct answer_name *out) MUST_USE;
 /* What the verb takes by this name, as a positional or a named argument. */
-bool answer_takes(const struct answer_verb *v, const char *name, struct answer_name *out);
+bool answer_takes(const struct answer_command *v, const char *name, struct answer_name *out);
 /* Fields that come several times stand in a list, too: its name, or NULL. */
 const char *answer_list(const char *name);
 

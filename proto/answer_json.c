@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "proto/answer.h"
-#include "proto/lent.h"
+#include "proto/delegation.h"
 #include "proto/policy.h"
 
 #include <admin.pb-c.h>
@@ -137,11 +137,11 @@ static void add_fields(json_t *object,
     }
 }
 
-json_t *answer_json(const char *verb, const struct Ringkeep__AdminReply *reply)
+json_t *answer_json(const char *command, const struct Ringkeep__AdminReply *reply)
 {
-    struct answer_verb v = { .gives = "", .rows = "" };
+    struct answer_command v = { .gives = "", .rows = "" };
     json_t *object = json_object();
-    (void)answer_find(verb, ' ', &v);
+    (void)answer_find(command, ' ', &v);
     (void)json_object_set_new(object, "ok", json_true());
     add_fields(object, v.gives, reply->fields, reply->n_fields);
     if (reply->n_rows > 0 || reply->n_fields == 0 || v.rows[0] != '\0') {
@@ -172,7 +172,9 @@ static json_t *of_changes(struct bytes b)
     return out;
 }
 
-static void add_argument(json_t *object, const struct answer_verb *v, const Ringkeep__AdminArgument *a)
+static void add_argument(json_t *object,
+                         const struct answer_command *v,
+                         const Ringkeep__AdminArgument *a)
 {
     struct answer_name name = { .type = ANSWER_TEXT };
     const struct bytes data = bytes_of(a->data.data, a->data.len);
@@ -187,9 +189,10 @@ static void add_argument(json_t *object, const struct answer_verb *v, const Ring
 
 static json_t *of_login(const Ringkeep__AdminEnvelope *e)
 {
-    char lent[LENT_TEXT];
-    if (e->challenge.len == 0 && e->envelope.len == LENT_SIZE) {
-        return json_pack("{s:s, s:s}", "purpose", e->purpose, "lent", lent_text(e->envelope.data, lent));
+    char delegation[DELEGATION_TEXT];
+    if (e->challenge.len == 0 && e->envelope.len == DELEGATION_SIZE) {
+        return json_pack("{s:s, s:s}", "purpose", e->purpose, "lent",
+                         delegation_text(e->envelope.data, delegation));
     }
     return json_pack("{s:s, s:o, s:o}", "purpose", e->purpose, "challenge",
                      of_hex(bytes_of(e->challenge.data, e->challenge.len)), "envelope",
@@ -198,9 +201,9 @@ static json_t *of_login(const Ringkeep__AdminEnvelope *e)
 
 json_t *answer_json_request(const struct Ringkeep__AdminRequest *request)
 {
-    struct answer_verb v = { .arguments = "", .takes = "" };
+    struct answer_command v = { .arguments = "", .takes = "" };
     json_t *object = json_object();
-    (void)answer_find(request->verb, ' ', &v);
+    (void)answer_find(request->command, ' ', &v);
     for (size_t i = 0; i < request->n_arguments; i++) {
         add_argument(object, &v, request->arguments[i]);
     }

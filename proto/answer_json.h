@@ -12,7 +12,7 @@ struct Ringkeep__AdminRequest;
 
 /* {"ok": true, ..} with the fields, typed as the verb's names say, and "rows" where there may be
  * some. NULL: no memory. */
-json_t *answer_json(const char *verb, const struct Ringkeep__AdminReply *reply);
+json_t *answer_json(const char *command, const struct Ringkeep__AdminReply *reply);
 /* {"ok": false, "error": "NOTFOUND", "code": 8, "text": ..}. text NULL or "": the error's own. */
 json_t *answer_json_failure(enum err e, const char *text);
 /* The body by which REST takes this request. NULL: no memory. */

@@ -21,19 +21,19 @@ _Static_assert(REQUEST_ACCOUNT + LIMIT_ACCOUNT == CORE_REQUEST_HEAD, "the accoun
 #define STATE_AUTHORIZED CORE_AUTHORIZED
 
 enum row_position {
-#define VERB(number, name, runs, handler, state, roles, leaves, sections) ROW_##name,
+#define COMMAND(number, name, runs, handler, state, roles, leaves, sections) ROW_##name,
 #include "proto/table/core.def"
-#undef VERB
+#undef COMMAND
     ROW_COUNT
 };
 
-static const struct core_verb_row rows[ROW_COUNT] = {
-#define VERB(number, name, runs, handler, state, roles, leaves, sections)                          \
+static const struct core_command_row rows[ROW_COUNT] = {
+#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
     [ROW_##name] = { number,        #name,         CORE_RUNS_##runs,                               \
                      STATE_##state, ROLES_##roles, CORE_LEAVES_##leaves,                           \
                      sections },
 #include "proto/table/core.def"
-#undef VERB
+#undef COMMAND
 };
 
 void core_role_encode(const struct core_role *r, uint8_t out[CORE_ROLE_SIZE])
@@ -60,21 +60,22 @@ enum err core_role_decode(struct bytes b, struct core_role *out)
 }
 
 /* Position + 1 by verb number; 0: no such verb. */
-static const uint8_t row_of[CORE_VERB_NUMBERS] = {
-#define VERB(number, name, runs, handler, state, roles, leaves, sections) [number] = ROW_##name + 1,
+static const uint8_t row_of[CORE_COMMAND_NUMBERS] = {
+#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
+    [number] = ROW_##name + 1,
 #include "proto/table/core.def"
-#undef VERB
+#undef COMMAND
 };
 
-const struct core_verb_row *core_verb_find(unsigned verb)
+const struct core_command_row *core_command_find(unsigned command)
 {
-    if (verb >= CORE_VERB_NUMBERS || row_of[verb] == 0) {
+    if (command >= CORE_COMMAND_NUMBERS || row_of[command] == 0) {
         return NULL;
     }
-    return &rows[row_of[verb] - 1];
+    return &rows[row_of[command] - 1];
 }
 
-const struct core_verb_row *core_verb_rows(size_t *count)
+const struct core_command_row *core_command_rows(size_t *count)
 {
     *count = ROW_COUNT;
     return rows;
@@ -119,9 +120,9 @@ static void put_sections(const struct bytes *section, uint8_t *at)
 void core_request_encode(const struct core_request *r, uint8_t *out)
 {
     size_t total = core_request_size(r);
-    assert(total <= UINT32_MAX && r->verb <= UINT16_MAX);
+    assert(total <= UINT32_MAX && r->command <= UINT16_MAX);
     memset(out, 0, CORE_REQUEST_HEAD);
-    put_u16(out, (uint16_t)r->verb);
+    put_u16(out, (uint16_t)r->command);
     put_u32(out + 4, (uint32_t)total);
     put_u64(out + 8, r->handle);
     put_u64(out + 16, r->mechanism);
@@ -171,13 +172,13 @@ static bool get_sections(struct bytes body, const uint8_t *sizes, struct bytes *
 enum err core_request_decode(struct bytes b, struct core_request *out)
 {
     struct core_request r = { 0 };
-    const struct core_verb_row *row;
+    const struct core_command_row *row;
     if (b.size < CORE_REQUEST_HEAD || get_u32(b.data + 4) != b.size || get_u16(b.data + 2) != 0 ||
         get_u64(b.data + 56) != 0) {
         return ERR_PROTOCOL;
     }
-    r.verb = get_u16(b.data);
-    row = core_verb_find(r.verb);
+    r.command = get_u16(b.data);
+    row = core_command_find(r.command);
     if (row == NULL) {
         return ERR_PROTOCOL;
     }
@@ -192,7 +193,7 @@ enum err core_request_decode(struct bytes b, struct core_request *out)
                       b.data + REQUEST_SIZES, r.section)) {
         return ERR_PROTOCOL;
     }
-    if (!core_verb_fits(row, &r)) {
+    if (!core_command_fits(row, &r)) {
         return ERR_TOO_LARGE;
     }
     *out = r;
@@ -227,7 +228,7 @@ enum {
     STATUS_ISOLATED = 160,
     STATUS_LOCKED = 164,
     STATUS_POLICIES = 168,
-    STATUS_UNFIT = 176,
+    STATUS_UNHEALTHY = 176,
     STATUS_CLOCK_AHEAD = 180,
     STATUS_END = 188
 };
@@ -242,7 +243,7 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     memcpy(out + STATUS_ID_PUB, s->id_pub, sizeof s->id_pub);
     memcpy(out + STATUS_AK_PUB, s->ak_pub, sizeof s->ak_pub);
     memcpy(out + STATUS_SMK_ID, s->smk_id, sizeof s->smk_id);
-    put_u64(out + STATUS_NUMBERS, s->roster_version);
+    put_u64(out + STATUS_NUMBERS, s->membership_version);
     put_u64(out + STATUS_NUMBERS + 8, s->lk_version);
     put_u64(out + STATUS_NUMBERS + 16, s->handles);
     put_u64(out + STATUS_NUMBERS + 24, s->wall_s);
@@ -250,7 +251,7 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     put_u32(out + STATUS_ISOLATED, s->isolated);
     put_u32(out + STATUS_LOCKED, s->locked);
     put_u64(out + STATUS_POLICIES, s->policies);
-    put_u32(out + STATUS_UNFIT, s->unfit);
+    put_u32(out + STATUS_UNHEALTHY, s->unhealthy);
     put_u64(out + STATUS_CLOCK_AHEAD, s->clock_ahead_s);
 }
 
@@ -268,7 +269,7 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     memcpy(s.id_pub, b.data + STATUS_ID_PUB, sizeof s.id_pub);
     memcpy(s.ak_pub, b.data + STATUS_AK_PUB, sizeof s.ak_pub);
     memcpy(s.smk_id, b.data + STATUS_SMK_ID, sizeof s.smk_id);
-    s.roster_version = get_u64(b.data + STATUS_NUMBERS);
+    s.membership_version = get_u64(b.data + STATUS_NUMBERS);
     s.lk_version = get_u64(b.data + STATUS_NUMBERS + 8);
     s.handles = get_u64(b.data + STATUS_NUMBERS + 16);
     s.wall_s = get_u64(b.data + STATUS_NUMBERS + 24);
@@ -276,17 +277,17 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.isolated = get_u32(b.data + STATUS_ISOLATED);
     s.locked = get_u32(b.data + STATUS_LOCKED);
     s.policies = get_u64(b.data + STATUS_POLICIES);
-    s.unfit = get_u32(b.data + STATUS_UNFIT);
+    s.unhealthy = get_u32(b.data + STATUS_UNHEALTHY);
     s.clock_ahead_s = get_u64(b.data + STATUS_CLOCK_AHEAD);
     if (s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 || s.locked > 1 ||
-        s.unfit > 1) {
+        s.unhealthy > 1) {
         return ERR_PROTOCOL;
     }
     *out = s;
     return ERR_OK;
 }
 
-/* Offsets of struct keeper_keys; zero from KEYS_END on. */
+/* Offsets of struct keymgr_keys; zero from KEYS_END on. */
 enum {
     KEYS_KEYRING = 0,
     KEYS_SMK = 16,
@@ -305,9 +306,9 @@ enum {
     KEYS_END = 228
 };
 
-void keeper_keys_encode(const struct keeper_keys *k, uint8_t out[KEEPER_KEYS_SIZE])
+void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZE])
 {
-    memset(out, 0, KEEPER_KEYS_SIZE);
+    memset(out, 0, KEYMGR_KEYS_SIZE);
     memcpy(out + KEYS_KEYRING, k->keyring_id, ID_SIZE);
     memcpy(out + KEYS_SMK, k->smk_id, ID_SIZE);
     memcpy(out + KEYS_KK, k->kk_id, ID_SIZE);
@@ -324,10 +325,10 @@ void keeper_keys_encode(const struct keeper_keys *k, uint8_t out[KEEPER_KEYS_SIZ
     put_u32(out + KEYS_AUDIT, k->audit);
 }
 
-enum err keeper_keys_decode(struct bytes b, struct keeper_keys *out)
+enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out)
 {
-    if (b.size != KEEPER_KEYS_SIZE ||
-        !bytes_all_zero(bytes_of(b.data + KEYS_END, KEEPER_KEYS_SIZE - KEYS_END)) ||
+    if (b.size != KEYMGR_KEYS_SIZE ||
+        !bytes_all_zero(bytes_of(b.data + KEYS_END, KEYMGR_KEYS_SIZE - KEYS_END)) ||
         get_u32(b.data + KEYS_HAS_BK) > 1) {
         return ERR_PROTOCOL;
     }
@@ -348,7 +349,7 @@ enum err keeper_keys_decode(struct bytes b, struct keeper_keys *out)
     return ERR_OK;
 }
 
-bool core_verb_fits(const struct core_verb_row *row, const struct core_request *r)
+bool core_command_fits(const struct core_command_row *row, const struct core_request *r)
 {
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         if (r->section[i].size > row->limit[i]) {
@@ -358,13 +359,13 @@ bool core_verb_fits(const struct core_verb_row *row, const struct core_request *
     return true;
 }
 
-enum err core_request_check(const struct core_request *r, const struct core_verb_row **row)
+enum err core_request_check(const struct core_request *r, const struct core_command_row **row)
 {
-    const struct core_verb_row *found = core_verb_find(r->verb);
+    const struct core_command_row *found = core_command_find(r->command);
     if (found == NULL || found->runs == CORE_RUNS_INTERNAL) {
         return ERR_USAGE;
     }
-    if (!core_verb_fits(found, r) || core_request_size(r) > LIMIT_RING_LARGE) {
+    if (!core_command_fits(found, r) || core_request_size(r) > LIMIT_RING_LARGE) {
         return ERR_TOO_LARGE;
     }
     *row = found;

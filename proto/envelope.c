@@ -107,7 +107,7 @@ void envelope_pin_wipe(struct envelope_pin *p)
 }
 
 /* Which of the two PINs a verb has. */
-static bool lengths_fit(unsigned verb, size_t pin, size_t new_pin)
+static bool lengths_fit(unsigned command, size_t pin, size_t new_pin)
 {
     static const struct {
         bool pin, new_pin;
@@ -116,24 +116,25 @@ static bool lengths_fit(unsigned verb, size_t pin, size_t new_pin)
         [ENVELOPE_SET] = { false, true },   [ENVELOPE_ENTER] = { true, false },
         [ENVELOPE_USE] = { true, true },    [ENVELOPE_INIT_TOKEN] = { true, false },
     };
-    if (verb < ENVELOPE_LOGIN || verb > ENVELOPE_INIT_TOKEN ||
-        (verb == ENVELOPE_USE && new_pin != ID_SIZE)) {
+    if (command < ENVELOPE_LOGIN || command > ENVELOPE_INIT_TOKEN ||
+        (command == ENVELOPE_USE && new_pin != ID_SIZE)) {
         return false;
     }
-    return (pin > 0) == has[verb].pin && (new_pin > 0) == has[verb].new_pin;
+    return (pin > 0) == has[command].pin && (new_pin > 0) == has[command].new_pin;
 }
 
-enum err envelope_pin_fill(unsigned verb,
+enum err envelope_pin_fill(unsigned command,
                            struct bytes pin,
                            struct bytes new_pin,
                            const uint8_t *ts,
                            struct envelope_pin *out)
 {
-    __attribute__((cleanup(envelope_pin_wipe))) struct envelope_pin p = { .verb = (uint8_t)verb };
+    __attribute__((cleanup(envelope_pin_wipe))) struct envelope_pin p = { .command =
+                                                                              (uint8_t)command };
     if (pin.size > LIMIT_PASSWORD || new_pin.size > LIMIT_PASSWORD) {
         return ERR_PIN_LENGTH;
     }
-    if (!lengths_fit(verb, pin.size, new_pin.size)) {
+    if (!lengths_fit(command, pin.size, new_pin.size)) {
         return ERR_PIN_LENGTH;
     }
     p.pin_size = (uint8_t)pin.size;
@@ -156,7 +157,7 @@ enum err envelope_pin_fill(unsigned verb,
 static void encode_pin(const struct envelope_pin *p, uint8_t plain[PIN_PLAIN])
 {
     memset(plain, 0, PIN_PLAIN);
-    plain[0] = p->verb;
+    plain[0] = p->command;
     plain[1] = p->pin_size;
     plain[2] = p->new_pin_size;
     memcpy(plain + AT_PIN, p->pin, p->pin_size);
@@ -177,7 +178,7 @@ static enum err decode_pin(const uint8_t plain[PIN_PLAIN], struct envelope_pin *
     if (!padded(plain + AT_PIN, plain[1]) || !padded(plain + AT_NEW_PIN, plain[2])) {
         return ERR_BAD_CONTENT;
     }
-    out->verb = plain[0];
+    out->command = plain[0];
     out->pin_size = plain[1];
     out->new_pin_size = plain[2];
     memcpy(out->pin, plain + AT_PIN, LIMIT_PASSWORD);
@@ -203,7 +204,7 @@ enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
     uint8_t aad[AAD_MAX];
     uint8_t made[ENVELOPE_PIN];
     uint8_t plain[PIN_PLAIN];
-    if (!lengths_fit(pin->verb, pin->pin_size, pin->new_pin_size)) {
+    if (!lengths_fit(pin->command, pin->pin_size, pin->new_pin_size)) {
         return ERR_PIN_LENGTH;
     }
     TRY(sender_key(e_private, recipient_pub, &b, made, k));
@@ -251,7 +252,7 @@ enum err envelope_pin_open(struct bytes envelope,
 
 enum err envelope_pin_check_set(const struct envelope_pin *p, const uint8_t ticket_ts[ENVELOPE_TS])
 {
-    if (p->verb != ENVELOPE_SET) {
+    if (p->command != ENVELOPE_SET) {
         return ERR_OK;
     }
     const bool same = secret_equal(bytes_of(p->ts, ENVELOPE_TS), bytes_of(ticket_ts, ENVELOPE_TS));

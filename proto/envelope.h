@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What clients and cores seal to each other (docs/design/crypto-spec.md 3 and 8): PIN and
+/* What clients and cores seal to each other (docs/internals/formats.md 3 and 8): PIN and
  * import envelopes, revealed values, the login reply, the login-key statement L and identity
  * list I with the client's rules; the invite token; words.
  *
@@ -8,7 +8,7 @@
  * functions take the chance as parameters, for known answers; their plain twins draw it. Output
  * buffers belong to the caller; structs are set on success only, a sealer that fails may leave
  * part of a ciphertext. Decoders: ERR_MALFORMED, ERR_REFUSED, ERR_BAD_TAG, ERR_BAD_CONTENT, in
- * the order of docs/design/crypto-spec.md, "Notation". */
+ * the order of docs/internals/formats.md, "Notation". */
 #ifndef RINGKEEP_PROTO_ENVELOPE_H
 #define RINGKEEP_PROTO_ENVELOPE_H
 
@@ -36,10 +36,10 @@ void envelope_import_context(const struct envelope_context *c,
 /* ---- PIN envelope, 593 bytes, sealed to LK (keyring roles) or AK ---- */
 #define ENVELOPE_PIN 593u
 #define ENVELOPE_TS 32u
-enum envelope_verb { ENVELOPE_LOGIN = 1, ENVELOPE_CHANGE = 2, ENVELOPE_SET = 3 };
+enum envelope_command { ENVELOPE_LOGIN = 1, ENVELOPE_CHANGE = 2, ENVELOPE_SET = 3 };
 /* Login: pin; change: both; set: new_pin. 0..255 bytes each. More verbs: envelope_purpose.h */
 struct envelope_pin {
-    uint8_t verb;
+    uint8_t command;
     uint8_t pin_size, new_pin_size;
     uint8_t pin[LIMIT_PASSWORD];
     uint8_t new_pin[LIMIT_PASSWORD];
@@ -48,7 +48,7 @@ struct envelope_pin {
 void envelope_pin_wipe(struct envelope_pin *p);
 /* Sets verb, copies the PINs, takes ts or (NULL) draws it. ERR_PIN_LENGTH where
  * the lengths do not fit the verb. */
-enum err envelope_pin_fill(unsigned verb,
+enum err envelope_pin_fill(unsigned command,
                            struct bytes pin,
                            struct bytes new_pin,
                            const uint8_t *ts,
@@ -158,15 +158,15 @@ enum err envelope_login_key_verify(struct bytes l,
                                    const uint8_t id_pub[32]) MUST_USE;
 
 /* ---- I: identity list, 16 + 48 n bytes ---- */
-#define ENVELOPE_IDENTITIES_MAX (16u + 48u * LIMIT_ROSTER_ROWS)
+#define ENVELOPE_IDENTITIES_MAX (16u + 48u * LIMIT_MEMBERSHIP_ROWS)
 struct envelope_identity {
     uint8_t member_id[ID_SIZE];
     uint8_t id_pub[32];
 };
 struct envelope_identities {
-    uint64_t roster_version;
-    uint8_t count;                                   /* 1..LIMIT_ROSTER_ROWS */
-    struct envelope_identity row[LIMIT_ROSTER_ROWS]; /* ascending by member_id */
+    uint64_t membership_version;
+    uint8_t count;                                       /* 1..LIMIT_ROSTER_ROWS */
+    struct envelope_identity row[LIMIT_MEMBERSHIP_ROWS]; /* ascending by member_id */
 };
 /* Returns the size written. */
 size_t envelope_identities_encode(const struct envelope_identities *i,
@@ -206,7 +206,7 @@ enum err envelope_accept(const struct envelope_pinned *pinned,
                          bool login,
                          uint64_t now,
                          struct envelope_chosen *out) MUST_USE;
-/* The same with the rules of docs/design/crypto-spec.md 8, which is what clients call: a new
+/* The same with the rules of docs/internals/formats.md 8, which is what clients call: a new
  * login key's lk_version is not above its time + 300 s, and where the pinned list names three
  * members or more it needs a second L of the same {LKpub, lk_version} by another pinned signer.
  * second: size 0 for none at hand; ERR_WRONG_STATE then says "ask another member for its L". */
@@ -222,9 +222,9 @@ enum err envelope_accept_two(const struct envelope_pinned *pinned,
 /* After a restore all members are others. heirs: the first I of then || Ed25519 signature by the
  * recovery key that the client has pinned; it takes the place of the pinned I. ERR_REFUSED:
  * not newer, or not signed by that key. */
-enum err envelope_heirs_take(struct envelope_pinned *pinned,
-                             const uint8_t cluster_id[ID_SIZE],
-                             struct bytes heirs) MUST_USE;
+enum err envelope_successors_take(struct envelope_pinned *pinned,
+                                  const uint8_t cluster_id[ID_SIZE],
+                                  struct bytes successors) MUST_USE;
 
 /* ---- Login reply, 208 bytes: newest L, roster version, SHA-256(I), under ts ---- */
 #define ENVELOPE_LOGIN_REPLY 208u

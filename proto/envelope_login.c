@@ -104,9 +104,9 @@ size_t envelope_identities_encode(const struct envelope_identities *i,
                                   uint8_t out[ENVELOPE_IDENTITIES_MAX])
 {
     uint8_t *at = out + I_HEAD;
-    assert(i->count >= 1 && i->count <= LIMIT_ROSTER_ROWS);
+    assert(i->count >= 1 && i->count <= LIMIT_MEMBERSHIP_ROWS);
     memset(out, 0, I_HEAD);
-    put_u64(out, i->roster_version);
+    put_u64(out, i->membership_version);
     out[8] = i->count;
     for (unsigned n = 0; n < i->count; n++, at += I_ROW) {
         memcpy(at, i->row[n].member_id, ID_SIZE);
@@ -121,7 +121,7 @@ enum err envelope_identities_decode(struct bytes in, struct envelope_identities 
     if (in.size < I_HEAD + I_ROW || in.size > ENVELOPE_IDENTITIES_MAX) {
         return ERR_MALFORMED;
     }
-    i.roster_version = get_u64(in.data);
+    i.membership_version = get_u64(in.data);
     i.count = in.data[8];
     if (!bytes_all_zero(bytes_of(in.data + 9, 7)) || in.size != I_HEAD + (size_t)i.count * I_ROW) {
         return ERR_MALFORMED;
@@ -152,7 +152,7 @@ const struct envelope_identity *envelope_identities_find(const struct envelope_i
 static bool same_identities(const struct envelope_identities *a,
                             const struct envelope_identities *b)
 {
-    bool same = a->roster_version == b->roster_version && a->count == b->count;
+    bool same = a->membership_version == b->membership_version && a->count == b->count;
     for (unsigned n = 0; same && n < a->count; n++) {
         same = id_order(a->row[n].member_id, b->row[n].member_id) == 0 &&
                same_pub(a->row[n].id_pub, b->row[n].id_pub);
@@ -215,15 +215,16 @@ bool envelope_wants_two(const struct envelope_pinned *pinned)
     return members >= TWO_SIGNERS_FROM;
 }
 
-enum err envelope_heirs_take(struct envelope_pinned *pinned,
-                             const uint8_t cluster_id[ID_SIZE],
-                             struct bytes heirs)
+enum err envelope_successors_take(struct envelope_pinned *pinned,
+                                  const uint8_t cluster_id[ID_SIZE],
+                                  struct bytes successors)
 {
     struct envelope_identities list;
-    if (heirs.size <= ENVELOPE_IDENTITIES_SIGNATURE) {
+    if (successors.size <= ENVELOPE_IDENTITIES_SIGNATURE) {
         return ERR_MALFORMED;
     }
-    const struct bytes i = bytes_of(heirs.data, heirs.size - ENVELOPE_IDENTITIES_SIGNATURE);
+    const struct bytes i =
+        bytes_of(successors.data, successors.size - ENVELOPE_IDENTITIES_SIGNATURE);
     const struct bytes signature = bytes_of(i.data + i.size, ENVELOPE_IDENTITIES_SIGNATURE);
     TRY(envelope_identities_decode(i, &list));
     enum err e = ERR_REFUSED;
@@ -233,7 +234,7 @@ enum err envelope_heirs_take(struct envelope_pinned *pinned,
                 ? envelope_identities_signed(pinned, cluster_id, i, id, signature)
                 : e;
     }
-    if (e != ERR_OK || list.roster_version <= pinned->identities.roster_version) {
+    if (e != ERR_OK || list.membership_version <= pinned->identities.membership_version) {
         return ERR_REFUSED;
     }
     pinned->identities = list;
@@ -246,10 +247,10 @@ enum err envelope_heirs_take(struct envelope_pinned *pinned,
 static enum err check_identities(const struct envelope_identities *pinned,
                                  const struct envelope_identities *i)
 {
-    if (i->roster_version < pinned->roster_version) {
+    if (i->membership_version < pinned->membership_version) {
         return ERR_REFUSED;
     }
-    if (i->roster_version == pinned->roster_version && !same_identities(pinned, i)) {
+    if (i->membership_version == pinned->membership_version && !same_identities(pinned, i)) {
         return ERR_REFUSED;
     }
     return ERR_OK;
@@ -393,7 +394,7 @@ enum err envelope_login_reply_seal_with(const uint8_t ts[ENVELOPE_TS],
     uint8_t *sealed = out + CRYPT_NONCE;
     TRY(envelope_identities_decode(i, &list));
     memcpy(plain, l, ENVELOPE_LOGIN_KEY);
-    put_u64(plain + ENVELOPE_LOGIN_KEY, list.roster_version);
+    put_u64(plain + ENVELOPE_LOGIN_KEY, list.membership_version);
     digest_sha256(&i, 1, plain + ENVELOPE_LOGIN_KEY + 8);
     TRY(reply_key(ts, request_id, k, aad));
     memcpy(out, nonce, CRYPT_NONCE);
@@ -438,7 +439,7 @@ enum err envelope_login_reply_open(struct bytes reply,
     if (pin.lk_version != used->lk_version || !same_pub(pin.lk_pub, used->lk_pub)) {
         return ERR_REFUSED;
     }
-    if (get_u64(plain + ENVELOPE_LOGIN_KEY) != pin.identities.roster_version ||
+    if (get_u64(plain + ENVELOPE_LOGIN_KEY) != pin.identities.membership_version ||
         !same_pub(plain + ENVELOPE_LOGIN_KEY + 8, hash)) {
         return ERR_REFUSED;
     }

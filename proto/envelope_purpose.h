@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a password in an envelope is for, and whose word a client takes for a changed list of
- * members (docs/design/crypto-spec.md 3): the part of proto/envelope.h that release 1 lacks.
+ * members (docs/internals/formats.md 3): the part of proto/envelope.h that release 1 lacks.
  * Pure functions, any thread. */
 #ifndef RINGKEEP_PROTO_ENVELOPE_PURPOSE_H
 #define RINGKEEP_PROTO_ENVELOPE_PURPOSE_H
 
 #include "proto/envelope.h"
 
-/* Verbs of PIN envelopes to a keyring, behind enum envelope_verb. Release 1 has ENVELOPE_LOGIN
+/* Verbs of PIN envelopes to a keyring, behind enum envelope_command. Release 1 has ENVELOPE_LOGIN
  * for all three: the daemon says which it is (keyring policy 57). */
 enum envelope_purpose {
     ENVELOPE_ENTER = 4,     /* a login; pin */

@@ -10,8 +10,9 @@
 #define TOKEN_PREFIX "rk1-"
 #define TOKEN_PREFIX_SIZE 4u
 #define TOKEN_FIXED 81u /* three ids, secret, count */
-#define TOKEN_POLICIES 0x80u /* flag in the count, so that a cut token is not taken for an old one */
-#define TOKEN_BYTES \
+#define TOKEN_POLICIES                                                                             \
+    0x80u /* flag in the count, so that a cut token is not taken for an old one */
+#define TOKEN_BYTES                                                                                \
     (TOKEN_FIXED + ENVELOPE_TOKEN_ADDRESSES * LIMIT_ADDRESS + 1u + LIMIT_POLICY_CHANGES)
 #define BASE32_SIZE(bytes) (((bytes)*8u + 4u) / 5u)
 
@@ -285,10 +286,10 @@ enum err envelope_words_parse(const char *text, uint8_t *out, size_t size)
 
 enum err envelope_domain_secret(char out[ENVELOPE_DOMAIN_TEXT])
 {
-    uint8_t drawn[ENVELOPE_DOMAIN_SECRET];
-    TRY(crypt_random(drawn, sizeof(drawn)));
-    envelope_words(drawn, sizeof(drawn), out);
-    bytes_wipe(drawn, sizeof(drawn));
+    uint8_t generated[ENVELOPE_DOMAIN_SECRET];
+    TRY(crypt_random(generated, sizeof(generated)));
+    envelope_words(generated, sizeof(generated), out);
+    bytes_wipe(generated, sizeof(generated));
     return ERR_OK;
 }
 

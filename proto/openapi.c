@@ -63,7 +63,8 @@ static json_t *of_name(const struct answer_name *n)
     return out;
 }
 
-/* -- answers ------------------------------------------------------------------------------------ */
+/* -- answers ------------------------------------------------------------------------------------
+ */
 
 static json_t *of_names(const char *list)
 {
@@ -78,14 +79,14 @@ static json_t *of_names(const char *list)
     return out;
 }
 
-static json_t *of_answer(const struct answer_verb *v)
+static json_t *of_answer(const struct answer_command *v)
 {
     json_t *fields = of_names(v->gives);
     (void)json_object_set_new(fields, "ok", json_pack("{s:s}", "type", "boolean"));
     if (v->rows[0] != '\0' || v->gives[0] == '\0') {
-        (void)json_object_set_new(fields, "rows",
-                                  of_list(json_pack("{s:s, s:o}", "type", "object", "properties",
-                                                    of_names(v->rows))));
+        (void)json_object_set_new(
+            fields, "rows",
+            of_list(json_pack("{s:s, s:o}", "type", "object", "properties", of_names(v->rows))));
     }
     return json_pack("{s:{s:s, s:{s:{s:{s:s, s:[s], s:o}}}}, s:{s:s}}", "200", "description",
                      "done", "content", "application/json", "schema", "type", "object", "required",
@@ -93,11 +94,12 @@ static json_t *of_answer(const struct answer_verb *v)
                      "#/components/responses/Failure");
 }
 
-/* -- requests ------------------------------------------------------------------------------------ */
+/* -- requests ------------------------------------------------------------------------------------
+ */
 
 typedef void each_name(json_t *into, const struct answer_name *n);
 
-static void each_argument(const struct answer_verb *v, json_t *into, each_name *each)
+static void each_argument(const struct answer_command *v, json_t *into, each_name *each)
 {
     const char *list = v->arguments, *takes = v->takes;
     struct answer_name n;
@@ -111,9 +113,9 @@ static void each_argument(const struct answer_verb *v, json_t *into, each_name *
 
 static void add_parameter(json_t *list, const struct answer_name *n)
 {
-    (void)json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:o}", "name", n->name, "in",
-                                                "query", "required", (int)n->needed, "schema",
-                                                of_name(n)));
+    (void)json_array_append_new(list,
+                                json_pack("{s:s, s:s, s:b, s:o}", "name", n->name, "in", "query",
+                                          "required", (int)n->needed, "schema", of_name(n)));
 }
 
 static void add_property(json_t *schema, const struct answer_name *n)
@@ -140,7 +142,7 @@ static void add_logins(json_t *schema, const char *logins)
     (void)json_object_set_new(json_object_get(schema, "properties"), "logins", list);
 }
 
-static json_t *of_body(const struct answer_verb *v)
+static json_t *of_body(const struct answer_command *v)
 {
     json_t *schema = json_pack("{s:s, s:b, s:{}, s:[]}", "type", "object", "additionalProperties",
                                0, "properties", "required");
@@ -164,29 +166,33 @@ static void replace(char *text, char from, char to)
     }
 }
 
-static json_t *of_verb(const struct answer_verb *v)
+static json_t *of_command(const struct answer_command *v)
 {
     char id[LIMIT_NAME], group[LIMIT_NAME];
     const char *summary = v->help;
-    (void)snprintf(id, sizeof id, "%s", v->verb);
-    (void)snprintf(group, sizeof group, "%.*s", (int)strcspn(v->verb, " "), v->verb);
+    (void)snprintf(id, sizeof id, "%s", v->command);
+    (void)snprintf(group, sizeof group, "%.*s", (int)strcspn(v->command, " "), v->command);
     replace(id, ' ', '_');
     replace(id, '-', '_');
     json_t *out = json_pack("{s:s, s:[s], s:s, s:o}", "operationId", id, "tags", group, "summary",
-                            summary[0] == '\0' ? v->verb : summary, "responses", of_answer(v));
-    if (v->looks) {
+                            summary[0] == '\0' ? v->command : summary, "responses", of_answer(v));
+    if (v->read_only) {
         json_t *parameters = json_array();
         each_argument(v, parameters, add_parameter);
         (void)json_object_set_new(out, "parameters", parameters);
     } else {
         (void)json_object_set_new(out, "requestBody", of_body(v));
     }
-    return json_pack("{s:o}", v->looks ? "get" : "post", out);
+    return json_pack("{s:o}", v->read_only ? "get" : "post", out);
 }
 
-/* -- what the others refer to ---------------------------------------------------------------------- */
+/* -- what the others refer to
+ * ---------------------------------------------------------------------- */
 
-static json_t *of_object(const char *description, const char *const names[], const enum answer_type types[], size_t count)
+static json_t *of_object(const char *description,
+                         const char *const names[],
+                         const enum answer_type types[],
+                         size_t count)
 {
     json_t *fields = json_object(), *needed = json_array();
     for (size_t i = 0; i < count; i++) {
@@ -196,7 +202,7 @@ static json_t *of_object(const char *description, const char *const names[], con
     return json_pack("{s:s, s:s, s:o, s:o}", "type", "object", "description", description,
                      "required", needed, "properties", fields);
 }
-#define OBJECT(description, names, types) \
+#define OBJECT(description, names, types)                                                          \
     of_object(description, names, types, sizeof(types) / sizeof((types)[0]))
 
 /* Fixes the size of a hexadecimal property. */
@@ -211,25 +217,30 @@ static json_t *with_size(json_t *object, const char *name, size_t bytes)
 static json_t *schemas(void)
 {
     static const char *const login[] = { "purpose", "challenge", "envelope" },
-                             *const lent[] = { "purpose", "lent" },
+                             *const delegation[] = { "purpose", "lent" },
                              *const keyring[] = { "label", "id" },
                              *const verdict[] = { "policy", "from", "to", "destroys", "error" },
                              *const failure[] = { "ok", "error", "code", "text" };
     static const enum answer_type login_types[] = { ANSWER_TEXT, ANSWER_HEX, ANSWER_HEX },
-                                  lent_types[] = { ANSWER_TEXT, ANSWER_TEXT },
+                                  delegation_types[] = { ANSWER_TEXT, ANSWER_TEXT },
                                   keyring_types[] = { ANSWER_TEXT, ANSWER_HEX },
-                                  verdict_types[] = { ANSWER_NUMBER, ANSWER_NUMBER, ANSWER_NUMBER, ANSWER_FLAG, ANSWER_TEXT },
-                                  failure_types[] = { ANSWER_FLAG, ANSWER_TEXT, ANSWER_NUMBER, ANSWER_TEXT };
+                                  verdict_types[] = { ANSWER_NUMBER, ANSWER_NUMBER, ANSWER_NUMBER,
+                                                      ANSWER_FLAG, ANSWER_TEXT },
+                                  failure_types[] = { ANSWER_FLAG, ANSWER_TEXT, ANSWER_NUMBER,
+                                                      ANSWER_TEXT };
     json_t *sealed =
         OBJECT("a password, sealed to the core that gave the challenge", login, login_types);
-    return json_pack("{s:{s:[o,o]}, s:o, s:o, s:o, s:{s:s, s:s, s:o}}",
-                     "Login", "anyOf",
-                     with_size(with_size(sealed, "challenge", ID_SIZE), "envelope", ENVELOPE_PIN),
-                     OBJECT("what 'ringkeep po lend' or 'co lend' gave instead of a password", lent, lent_types),
-                     "NewKeyring", OBJECT("a keyring to make; the id is 16 random bytes", keyring, keyring_types),
-                     "Verdict", OBJECT("a change of a policy, as the core judges it", verdict, verdict_types),
-                     "Failure", OBJECT("error is a name, code its number, text says what to do", failure, failure_types),
-                     "Policies", "type", "object", "description", "values by the policy's number", "additionalProperties", of_number());
+    return json_pack(
+        "{s:{s:[o,o]}, s:o, s:o, s:o, s:{s:s, s:s, s:o}}", "Login", "anyOf",
+        with_size(with_size(sealed, "challenge", ID_SIZE), "envelope", ENVELOPE_PIN),
+        OBJECT("what 'ringkeep po lend' or 'co lend' gave instead of a password", delegation,
+               delegation_types),
+        "NewKeyring",
+        OBJECT("a keyring to make; the id is 16 random bytes", keyring, keyring_types), "Verdict",
+        OBJECT("a change of a policy, as the core judges it", verdict, verdict_types), "Failure",
+        OBJECT("error is a name, code its number, text says what to do", failure, failure_types),
+        "Policies", "type", "object", "description", "values by the policy's number",
+        "additionalProperties", of_number());
 }
 
 static json_t *components(void)
@@ -244,17 +255,18 @@ static json_t *components(void)
 
 json_t *openapi_document(void)
 {
-    struct answer_verb v;
+    struct answer_command v;
     json_t *paths = json_object();
-    for (size_t n = 0; answer_verb(n, &v); n++) {
+    for (size_t n = 0; answer_command(n, &v); n++) {
         char path[LIMIT_NAME + 1];
-        (void)snprintf(path, sizeof path, "/%s", v.verb);
+        (void)snprintf(path, sizeof path, "/%s", v.command);
         replace(path, ' ', '/');
-        (void)json_object_set_new(paths, path, of_verb(&v));
+        (void)json_object_set_new(paths, path, of_command(&v));
     }
-    return json_pack("{s:s, s:{s:s, s:s, s:s, s:{s:s}}, s:[{s:s}], s:[{s:[]}], s:o, s:o}",
-                     "openapi", "3.0.3", "info", "title", "Ringkeep", "version", "1", "description",
-                     "What administrators of a cluster can do, a path for each verb of the command line.",
-                     "license", "name", "Apache-2.0", "servers", "url", OPENAPI_ROOT, "security",
-                     "token", "paths", paths, "components", components());
+    return json_pack(
+        "{s:s, s:{s:s, s:s, s:s, s:{s:s}}, s:[{s:s}], s:[{s:[]}], s:o, s:o}", "openapi", "3.0.3",
+        "info", "title", "Ringkeep", "version", "1", "description",
+        "What administrators of a cluster can do, a path for each verb of the command line.",
+        "license", "name", "Apache-2.0", "servers", "url", OPENAPI_ROOT, "security", "token",
+        "paths", paths, "components", components());
 }

@@ -22,8 +22,10 @@ static const struct policy_row rows[] = {
 static const struct {
     uint8_t keyring, hsm;
 } pairs[] = {
-    { POLICY_NON_FIPS, POLICY_HSM_NON_FIPS },      { POLICY_PRIVATE_CLONING, POLICY_HSM_CLONING },
-    { POLICY_SECRET_CLONING, POLICY_HSM_CLONING }, { POLICY_PRIVATE_MASKING, POLICY_HSM_MASKING },
+    { POLICY_NON_FIPS, POLICY_HSM_NON_FIPS },
+    { POLICY_PRIVATE_CLONING, POLICY_HSM_CLONING },
+    { POLICY_SECRET_CLONING, POLICY_HSM_CLONING },
+    { POLICY_PRIVATE_MASKING, POLICY_HSM_MASKING },
     { POLICY_SECRET_MASKING, POLICY_HSM_MASKING },
     { POLICY_SHARED_LANES, POLICY_HSM_LOW_LEVEL_MATH },
 };
@@ -179,11 +181,11 @@ enum err policy_change_decode(struct bytes b, struct policy_changes *out)
 
 /* -- judging -------------------------------------------------------------------------- */
 
-static enum err judge_one(enum policy_scope scope,
-                          const struct policy_change *c,
-                          const struct policy_set *now,
-                          const struct policy_set *hsm,
-                          struct policy_verdict *out)
+static enum err evaluate_one(enum policy_scope scope,
+                             const struct policy_change *c,
+                             const struct policy_set *now,
+                             const struct policy_set *hsm,
+                             struct policy_verdict *out)
 {
     const struct policy_row *row = policy_find(scope, c->number);
     out->number = c->number;
@@ -196,7 +198,7 @@ static enum err judge_one(enum policy_scope scope,
 }
 
 /* Lengths of passwords belong together: the one that was changed is at fault. */
-static enum err judge_lengths(struct policy_verdicts *v, const struct policy_set *after)
+static enum err evaluate_lengths(struct policy_verdicts *v, const struct policy_set *after)
 {
     if (after->value[POLICY_PIN_MIN] <= after->value[POLICY_PIN_MAX]) {
         return ERR_OK;
@@ -209,24 +211,24 @@ static enum err judge_lengths(struct policy_verdicts *v, const struct policy_set
     return ERR_REFUSED;
 }
 
-enum err policy_change_judge(enum policy_scope scope,
-                             const struct policy_changes *c,
-                             const struct policy_set *now,
-                             const struct policy_set *hsm,
-                             struct policy_verdicts *out,
-                             struct policy_set *after)
+enum err policy_change_evaluate(enum policy_scope scope,
+                                const struct policy_changes *c,
+                                const struct policy_set *now,
+                                const struct policy_set *hsm,
+                                struct policy_verdicts *out,
+                                struct policy_set *after)
 {
     enum err first = ERR_OK;
     memset(out, 0, sizeof *out);
     *after = *now;
     for (unsigned i = 0; i < c->count; i++) {
-        const enum err e = judge_one(scope, &c->row[i], now, hsm, &out->row[out->count++]);
+        const enum err e = evaluate_one(scope, &c->row[i], now, hsm, &out->row[out->count++]);
         first = first == ERR_OK ? e : first;
         if (e == ERR_OK) {
             after->value[c->row[i].number] = c->row[i].value;
         }
     }
-    const enum err e = scope == POLICY_OF_KEYRING ? judge_lengths(out, after) : ERR_OK;
+    const enum err e = scope == POLICY_OF_KEYRING ? evaluate_lengths(out, after) : ERR_OK;
     return first == ERR_OK ? e : first;
 }
 

@@ -27,8 +27,8 @@ struct policy_row {
     uint8_t number;
     const char *name, *text;
     uint32_t initial, least, most; /* initial: also what a record means that says nothing */
-    uint8_t looser, destructive; /* enum policy_way */
-    bool acts;                   /* false: cannot be set here */
+    uint8_t looser, destructive;   /* enum policy_way */
+    bool acts;                     /* false: cannot be set here */
 };
 const struct policy_row *policy_rows(size_t *count);
 const struct policy_row *policy_find(enum policy_scope scope, unsigned number); /* NULL: none */
@@ -68,9 +68,10 @@ static inline bool policy_on(uint64_t bits, enum policy policy)
 /* -- changes ----------------------------------------------------------------------------- */
 /* As bytes, for the ring, the doors and the client; and what a core says about each. Ascending by
  * number, each once, at most POLICY_NUMBERS. */
-#define POLICY_CHANGE ((size_t)5)   /* u8 number, u32 value */
-#define POLICY_VERDICT ((size_t)16) /* u8 number, u8 destructive, u16 zero, u32 error, u32 from, u32 to */
-#define POLICY_WORD 8u     /* hexadecimal digits */
+#define POLICY_CHANGE ((size_t)5) /* u8 number, u32 value */
+#define POLICY_VERDICT                                                                             \
+    ((size_t)16) /* u8 number, u8 destructive, u16 zero, u32 error, u32 from, u32 to */
+#define POLICY_CONFIRM_CODE 8u /* hexadecimal digits */
 #define POLICY_VALUES ((size_t)4 * POLICY_NUMBERS)
 
 struct policy_change {
@@ -101,12 +102,12 @@ struct policy_verdicts {
 };
 /* All changes against the values of now; `after` gets the values that result. The
  * first error, also in the rows. hsm: NULL for scope HSM. */
-enum err policy_change_judge(enum policy_scope scope,
-                             const struct policy_changes *c,
-                             const struct policy_set *now,
-                             const struct policy_set *hsm,
-                             struct policy_verdicts *out,
-                             struct policy_set *after);
+enum err policy_change_evaluate(enum policy_scope scope,
+                                const struct policy_changes *c,
+                                const struct policy_set *now,
+                                const struct policy_set *hsm,
+                                struct policy_verdicts *out,
+                                struct policy_set *after);
 bool policy_change_destroys(const struct policy_verdicts *v);
 size_t policy_change_encode_verdicts(const struct policy_verdicts *v,
                                      uint8_t out[POLICY_VERDICT * POLICY_NUMBERS]);

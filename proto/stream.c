@@ -11,7 +11,7 @@ static size_t bound(const struct frames *f)
 
 struct bytes frames_rest(const struct frames *f)
 {
-    const struct bytes all = f->lent.data != NULL ? f->lent : buf_bytes(&f->kept);
+    const struct bytes all = f->delegation.data != NULL ? f->delegation : buf_bytes(&f->kept);
     return f->at < all.size ? bytes_of(all.data + f->at, all.size - f->at) : (struct bytes){ 0 };
 }
 
@@ -30,20 +30,20 @@ static void forget(struct frames *f)
     }
 }
 
-enum err frames_lend(struct frames *f, struct bytes piece)
+enum err frames_delegate(struct frames *f, struct bytes chunk)
 {
-    assert(f->lent.data == NULL);
+    assert(f->delegation.data == NULL);
     forget(f);
     if (f->kept.size > 0) {
-        return buf_append(&f->kept, piece, bound(f));
+        return buf_append(&f->kept, chunk, bound(f));
     }
-    f->lent = piece;
+    f->delegation = chunk;
     return ERR_OK;
 }
 
-enum err frames_room(struct frames *f, size_t size, uint8_t **out)
+enum err frames_reserve(struct frames *f, size_t size, uint8_t **out)
 {
-    assert(f->lent.data == NULL);
+    assert(f->delegation.data == NULL);
     forget(f);
     return buf_reserve(&f->kept, size, bound(f), out);
 }
@@ -89,11 +89,11 @@ void frames_skip(struct frames *f, size_t size)
 enum err frames_settle(struct frames *f)
 {
     const struct bytes rest = frames_rest(f);
-    if (f->lent.data == NULL) {
+    if (f->delegation.data == NULL) {
         forget(f);
         return ERR_OK;
     }
-    f->lent = (struct bytes){ 0 };
+    f->delegation = (struct bytes){ 0 };
     f->at = 0;
     f->last = 0;
     return rest.size > 0 ? buf_append(&f->kept, rest, bound(f)) : ERR_OK;
@@ -102,7 +102,7 @@ enum err frames_settle(struct frames *f)
 void frames_drop(struct frames *f)
 {
     buf_drop(&f->kept);
-    f->lent = (struct bytes){ 0 };
+    f->delegation = (struct bytes){ 0 };
     f->at = 0;
     f->last = 0;
 }

@@ -2,9 +2,9 @@
 /* Whole frames out of bytes that come in pieces. It knows no socket and no TLS, so that every
  * door, link and client reads frames by the same rules. Bytes come in one of two ways:
  *
- *   lent    frames_lend, frames_next .. until there is none, frames_settle: frames are read where
- *           the piece lies, and only what is no whole frame yet is copied.
- *   read    frames_room and frames_came, then frames_next ..: for frames of many pieces.
+ *   lent    frames_delegate, frames_next .. until there is none, frames_settle: frames are read
+ * where the piece lies, and only what is no whole frame yet is copied. read    frames_reserve and
+ * frames_came, then frames_next ..: for frames of many pieces.
  *
  * What was given out is wiped. One thread. */
 #ifndef RINGKEEP_PROTO_STREAM_H
@@ -19,19 +19,19 @@ struct frames {
     size_t limit; /* of a frame; may change between two frames */
     size_t idle;  /* memory that it may keep while nothing waits */
     struct buf kept;
-    struct bytes lent; /* .data NULL: nothing */
-    size_t at;         /* of `kept` or `lent`: given out before that */
-    size_t last;       /* of it in the last frame */
+    struct bytes delegation; /* .data NULL: nothing */
+    size_t at;               /* of `kept` or `lent`: given out before that */
+    size_t last;             /* of it in the last frame */
 };
 
 /* Until frames_settle no other piece, and the piece stays as it is. ERR_TOO_LARGE when more waits
  * than a frame and FRAMES_AHEAD. */
-enum err frames_lend(struct frames *f, struct bytes piece) MUST_USE;
+enum err frames_delegate(struct frames *f, struct bytes chunk) MUST_USE;
 /* Room for `size` bytes, of which frames_came tells how many there are. Nothing may be lent. */
-enum err frames_room(struct frames *f, size_t size, uint8_t **out) MUST_USE;
+enum err frames_reserve(struct frames *f, size_t size, uint8_t **out) MUST_USE;
 void frames_came(struct frames *f, size_t size);
 
-/* The next whole frame, which lies there until frames_settle or frames_room. ERR_NOTFOUND: there
+/* The next whole frame, which lies there until frames_settle or frames_reserve. ERR_NOTFOUND: there
  * is none yet. Errors of frame_parse: the connection is to be closed. */
 enum err frames_next(struct frames *f, struct frame *out) MUST_USE;
 /* The last frame was not taken: it is the next one again. */

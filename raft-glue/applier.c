@@ -49,7 +49,7 @@ struct applier {
     bool answers;   /* somebody waits for what the last command does: this member leads */
     bool flush;     /* the next job commits */
     bool running, kicking, stopped;
-    bool held; /* until the adoption, or for good: a row is damaged */
+    bool held;            /* until the adoption, or for good: a row is damaged */
     struct job job, last; /* the running one; the one of applier_stop */
     struct adoption {
         struct store_staged *staged; /* waits for its turn; NULL: none */
@@ -95,8 +95,9 @@ static void drop_open(struct applier *a)
  * its place, is for the owner to find out: the others have applied the command, or not. */
 static void get_stuck(struct applier *a, const struct item *i)
 {
-    log_error("applier: %s at index %llu met a damaged row: this member applies nothing more until it is restarted, or has fetched another one's state",
-              apply_verb_name(bytes_of(i->command, i->size)), (unsigned long long)i->index);
+    log_error("applier: %s at index %llu met a damaged row: this member applies nothing more until "
+              "it is restarted, or has fetched another one's state",
+              apply_command_name(bytes_of(i->command, i->size)), (unsigned long long)i->index);
     drop_open(a); /* half of the command may be in it */
     a->stuck = i->index;
 }
@@ -115,7 +116,7 @@ static void apply_item(struct applier *a, struct item *i)
         return;
     }
     if (e != ERR_OK) {
-        die(a, apply_verb_name(command), i->index, e);
+        die(a, apply_command_name(command), i->index, e);
     }
     if (i->mine && skipped) {
         die(a, "a new command is older than the store", i->index, ERR_CORRUPT);
@@ -152,11 +153,12 @@ static void run(void *arg)
         return;
     }
     /* The outcomes do not wait for the commit: after a crash the log is applied again, with the
-     * same ones (docs/design/consistency.md 4). */
+     * same ones (docs/internals/replication.md 4). */
     if (j->items != NULL) {
         executor_complete(a->options.executor, on_applied, j);
     }
-    if (j->commit || a->txn_count >= LIMIT_GROUP_COMMIT_ENTRIES || a->txn_size >= LIMIT_GROUP_COMMIT_SIZE) {
+    if (j->commit || a->txn_count >= LIMIT_GROUP_COMMIT_ENTRIES ||
+        a->txn_size >= LIMIT_GROUP_COMMIT_SIZE) {
         commit(a);
     }
     j->dirty = a->txn_count;
@@ -251,8 +253,9 @@ static void on_time(uv_timer_t *timer)
     struct applier *a = timer->data;
     if (a->dirty >= LIMIT_GROUP_COMMIT_MANY && !a->longer) {
         a->longer = true;
-        (void)uv_timer_start(timer, on_time,
-                             a->answers ? LIMIT_GROUP_COMMIT_LEADER_MS : LIMIT_GROUP_COMMIT_FOLLOWER_MS, 0);
+        (void)uv_timer_start(
+            timer, on_time,
+            a->answers ? LIMIT_GROUP_COMMIT_LEADER_MS : LIMIT_GROUP_COMMIT_FOLLOWER_MS, 0);
     } else {
         a->due = true;
     }
@@ -505,10 +508,7 @@ static void on_visited(void *arg)
     v->done(v->arg);
 }
 
-enum err applier_visit(struct applier *a,
-                       applier_visit_cb work,
-                       void (*done)(void *arg),
-                       void *arg)
+enum err applier_visit(struct applier *a, applier_visit_cb work, void (*done)(void *arg), void *arg)
 {
     if (a->stopped || a->visit.work != NULL) {
         return ERR_BUSY;

@@ -47,7 +47,7 @@ void applier_kick(struct applier *a);
 /* What is open is committed with the next job, at once. */
 void applier_flush(struct applier *a);
 /* Every command that was added is in a durable commit: else a snapshot would let go of a log
- * that the store still needs (docs/design/consistency.md 5). */
+ * that the store still needs (docs/internals/replication.md 5). */
 bool applier_is_durable(const struct applier *a);
 uint64_t applier_added(const struct applier *a); /* the last command's index */
 /* The staged state of another member becomes the store's, between two jobs. Takes

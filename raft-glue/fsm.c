@@ -8,8 +8,8 @@
 #include <stdio.h>
 
 #include "base/mutant.h"
-#include "raft-glue/inside.h"
-#include "raft-glue/fences/payload.h"
+#include "raft-glue/internal.h"
+#include "raft-glue/workarounds/payload.h"
 
 static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
 {
@@ -17,15 +17,15 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **res
     const uint64_t index = raft_last_applied(&r->raft) + 1;
     struct bytes command;
     *result = NULL;
-    const uint64_t carried = mutant_fence(FENCE_INDEX_APPLY) ? get_u64(buf->base) : index;
+    const uint64_t carried = mutant_workaround(WORKAROUND_INDEX_APPLY) ? get_u64(buf->base) : index;
     if (payload_read(bytes_of(buf->base, buf->len), carried, &command) != ERR_OK) {
-        (void)fences_act(&r->fences, FENCE_INDEX_APPLY);
+        (void)workarounds_act(&r->workarounds, WORKAROUND_INDEX_APPLY);
         char reason[96];
         (void)snprintf(reason, sizeof(reason), "raft: entry %llu carries another index",
                        (unsigned long long)index);
         replica_die(r, reason);
     }
-    const struct raft_entry *e = fences_entry(&r->raft, index);
+    const struct raft_entry *e = workarounds_entry(&r->raft, index);
     bool mine = e != NULL && proposals_hand(&r->proposals, index, e->term);
     if (mine && mutant(answer_at_commit)) {
         const struct outcome done = { .index = index };

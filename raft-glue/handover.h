@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leadership given to another voter (docs/design/consistency.md 20): the intake is shut, what
+/* Leadership given to another voter (docs/internals/replication.md 20): the intake is shut, what
  * is in flight comes to its end, and a target whose log is the leader's own is told to
  * campaign, once. libraft keeps a pointer to the request beyond the leadership, so there is
  * one, never freed. Loop thread. */
@@ -12,8 +12,8 @@
 
 struct handover {
     struct raft_transfer req;
-    bool busy;   /* the intake is shut */
-    bool asked;  /* libraft has it */
+    bool busy;  /* the intake is shut */
+    bool asked; /* libraft has it */
     uint64_t term, deadline_ms;
     uint64_t target[LIMIT_MEMBERS]; /* the first that is level is taken */
     unsigned targets;

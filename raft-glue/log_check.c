@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "base/syserr.h"
-#include "raft-glue/fences/manifest.h"
-#include "raft-glue/fences/payload.h"
+#include "raft-glue/workarounds/manifest.h"
+#include "raft-glue/workarounds/payload.h"
 
 enum { FORMAT = 1, BATCH_HEAD = 16, ENTRY_HEAD = 16, METADATA = 32, META_HEAD = 32, FILES = 4096 };
 
@@ -29,7 +29,7 @@ struct reading {
     struct log_check *out;
     struct segment *segment; /* FILES */
     unsigned count;
-    uint64_t next; /* index of the next entry; 0: not known */
+    uint64_t next;                    /* index of the next entry; 0: not known */
     struct replica_manifest manifest; /* of the first snapshot that was read */
 };
 
@@ -37,12 +37,12 @@ struct reading {
 
 static void complain(struct log_check *out, const char *file, const char *what, uint64_t at)
 {
-    if (out->troubles < LIMIT_CHECK_TROUBLES) {
-        struct log_trouble *t = &out->trouble[out->troubles];
+    if (out->problems < LIMIT_CHECK_PROBLEMS) {
+        struct log_problem *t = &out->problem[out->problems];
         (void)snprintf(t->file, sizeof(t->file), "%s", file);
         (void)snprintf(t->what, sizeof(t->what), "%s (at %llu)", what, (unsigned long long)at);
     }
-    out->troubles++;
+    out->problems++;
 }
 
 /* CRC-32 with the polynomial 0x04c11db7, highest bit first, begun with `crc`, not
@@ -141,8 +141,7 @@ static void check_entries(
     size_t data = at + head;
     for (size_t e = at + BATCH_HEAD; e < at + head; e += ENTRY_HEAD) {
         const uint32_t size = get_u32(file.data + e + 12);
-        if (r->next != 0 &&
-            !index_is_right(file.data[e + 8], part(file, data, size), r->next)) {
+        if (r->next != 0 && !index_is_right(file.data[e + 8], part(file, data, size), r->next)) {
             complain(r->out, name, "an entry carries another index", r->next);
         }
         data += size;
@@ -224,7 +223,7 @@ static void check_snapshot(struct reading *r, const char *meta)
     } else if (r->manifest.index == 0) {
         r->manifest = m;
     } else if (memcmp(m.cluster_id, r->manifest.cluster_id, ID_SIZE) != 0 ||
-               memcmp(m.incarnation, r->manifest.incarnation, ID_SIZE) != 0) {
+               memcmp(m.recovery_epoch, r->manifest.recovery_epoch, ID_SIZE) != 0) {
         complain(r->out, name, "another cluster's or history's than the other snapshot", index);
     }
     r->out->snapshots++;
@@ -252,7 +251,8 @@ static void check_metadata(struct reading *r)
     }
 }
 
-/* -- the folder --------------------------------------------------------------------------------- */
+/* -- the folder ---------------------------------------------------------------------------------
+ */
 
 static void take_file(struct reading *r, const char *name)
 {

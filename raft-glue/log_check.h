@@ -14,11 +14,11 @@ struct log_check {
     uint64_t first, last, entries; /* 0: none */
     uint64_t snapshot;             /* the newest's index; 0: none */
     unsigned segments, snapshots;
-    unsigned troubles; /* found; the first LIMIT_CHECK_TROUBLES are told */
-    struct log_trouble {
+    unsigned problems; /* found; the first LIMIT_CHECK_PROBLEMS are told */
+    struct log_problem {
         char file[64];
         char what[96];
-    } trouble[LIMIT_CHECK_TROUBLES];
+    } problem[LIMIT_CHECK_PROBLEMS];
 };
 /* ERR_IO: the folder cannot be read. ERR_OK with troubles or without. */
 enum err log_check(const char *dir, struct log_check *out) MUST_USE;

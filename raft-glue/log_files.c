@@ -13,7 +13,7 @@
 #include "base/limits.h"
 
 #define ZEROS 65536u
-#define PIECES 16u /* of one write: each waits for the disk, and entries wait behind it */
+#define CHUNKS 16u /* of one write: each waits for the disk, and entries wait behind it */
 
 /* -- a file's beginning ----------------------------------------------------------------- */
 
@@ -21,12 +21,13 @@ static int fill(int fd, off_t at, off_t end)
 {
     static const alignas(4096) uint8_t zeros[ZEROS];
     while (at < end) {
-        struct iovec piece[PIECES];
+        struct iovec chunk[CHUNKS];
         unsigned count = 0;
-        for (off_t left = end - at; left > 0 && count < PIECES; left -= ZEROS) {
-            piece[count++] = (struct iovec){ (void *)(uintptr_t)zeros, left < ZEROS ? (size_t)left : ZEROS };
+        for (off_t left = end - at; left > 0 && count < CHUNKS; left -= ZEROS) {
+            chunk[count++] =
+                (struct iovec){ (void *)(uintptr_t)zeros, left < ZEROS ? (size_t)left : ZEROS };
         }
-        const ssize_t n = pwritev(fd, piece, (int)count, at);
+        const ssize_t n = pwritev(fd, chunk, (int)count, at);
         if (n < 0 && errno != EINTR) {
             return -errno;
         }
@@ -74,8 +75,8 @@ static void make_sums(void)
     }
 }
 
-/* libraft waits for the sum of each byte before it looks at the next. A CRC is linear, so the sums of
- * eight can be looked up side by side. zlib's is another one: it takes the lowest bit first. */
+/* libraft waits for the sum of each byte before it looks at the next. A CRC is linear, so the sums
+ * of eight can be looked up side by side. zlib's is another one: it takes the lowest bit first. */
 unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
 {
     const uint8_t *at = data;

@@ -10,8 +10,8 @@
 
 /* '#' stands for a decimal number. The last three are written by cluster/. */
 static const char *const patterns[] = {
-    "metadata#", "#-#", "open-#", "snapshot-#-#-#", "snapshot-#-#-#.meta",
-    "past",      "renew", "renew.new",
+    "metadata#",           "#-#",  "open-#", "snapshot-#-#-#",
+    "snapshot-#-#-#.meta", "past", "renew",  "renew.new",
 };
 
 static bool matches(const char *pattern, const char *name)

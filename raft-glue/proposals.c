@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/mutant.h"
-#include "raft-glue/fences/payload.h"
+#include "raft-glue/workarounds/payload.h"
 
 struct batch {
     struct raft_apply req;
@@ -53,8 +53,8 @@ enum err proposals_add(struct proposals *p, struct bytes command, replica_outcom
     return ERR_OK;
 }
 
-/* An append costs each member a write to its disk and two messages, however little is in it. So what
- * comes while one is on its way goes together behind it, unless that one takes long. */
+/* An append costs each member a write to its disk and two messages, however little is in it. So
+ * what comes while one is on its way goes together behind it, unless that one takes long. */
 bool proposals_ready(const struct proposals *p, uint64_t now_ms)
 {
     const bool gathers = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;

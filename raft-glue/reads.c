@@ -30,7 +30,7 @@ static void list_voters(struct reads *r, const struct raft *raft)
 {
     const struct raft_configuration *c = &raft->configuration;
     r->voters = 0;
-    memset(r->told, 0, sizeof r->told);
+    memset(r->reported, 0, sizeof r->reported);
     for (unsigned i = 0; i < c->n; i++) {
         if (c->servers[i].role == RAFT_VOTER) {
             assert(r->voters < LIMIT_MEMBERS);
@@ -51,18 +51,18 @@ bool reads_begin(struct reads *r, const struct raft *raft, uint64_t deadline_ms)
     r->index = raft->commit_index;
     r->deadline_ms = deadline_ms;
     r->overruled = false;
-    reads_told(r, raft->id, r->round, raft->current_term);
+    reads_reported(r, raft->id, r->round, raft->current_term);
     return true;
 }
 
-void reads_told(struct reads *r, raft_id voter, uint64_t round, uint64_t term)
+void reads_reported(struct reads *r, raft_id voter, uint64_t round, uint64_t term)
 {
     if ((round != r->round && !mutant(old_answer)) || r->flying.count == 0) {
         return;
     }
     for (unsigned i = 0; i < r->voters; i++) {
         if (r->voter[i] == voter) {
-            r->told[i] = r->told[i] || term == r->term;
+            r->reported[i] = r->reported[i] || term == r->term;
             r->overruled = r->overruled || term > r->term;
         }
     }
@@ -70,11 +70,11 @@ void reads_told(struct reads *r, raft_id voter, uint64_t round, uint64_t term)
 
 static bool is_confirmed(const struct reads *r)
 {
-    unsigned told = 0;
+    unsigned reported = 0;
     for (unsigned i = 0; i < r->voters; i++) {
-        told += r->told[i] ? 1 : 0;
+        reported += r->reported[i] ? 1 : 0;
     }
-    return told > r->voters / 2 || mutant(leader_alone);
+    return reported > r->voters / 2 || mutant(leader_alone);
 }
 
 static void finish(struct waiters *w, enum err e, uint64_t index)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Read indexes (docs/design/consistency.md 1), by rounds of questions without a write to the log
+/* Read indexes (docs/internals/replication.md 1), by rounds of questions without a write to the log
  * (Raft's dissertation, 6.4), or by barriers in it. Loop thread. */
 #ifndef RINGKEEP_RAFT_GLUE_READS_H
 #define RINGKEEP_RAFT_GLUE_READS_H
@@ -19,7 +19,7 @@ struct reads {
     uint64_t round;                /* number of the newest */
     uint64_t term, index, deadline_ms;
     raft_id voter[LIMIT_MEMBERS];
-    bool told[LIMIT_MEMBERS];
+    bool reported[LIMIT_MEMBERS];
     unsigned voters;
     bool overruled; /* a voter knows a later term */
 };
@@ -31,7 +31,7 @@ enum err reads_ask(struct reads *r, replica_index_cb cb, void *arg) MUST_USE;
  * true, and the questions are the caller's to send, to all of r->voter but itself. */
 bool reads_begin(struct reads *r, const struct raft *raft, uint64_t deadline_ms);
 /* A voter's answer to this round's question; those to earlier rounds are nothing. */
-void reads_told(struct reads *r, raft_id voter, uint64_t round, uint64_t term);
+void reads_reported(struct reads *r, raft_id voter, uint64_t round, uint64_t term);
 /* Tells those of the round how it ended, if it did. leads: ready and not handing over;
  * settled: no change of membership is under way. */
 void reads_step(

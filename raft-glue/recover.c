@@ -29,8 +29,11 @@ static enum err open_log(const char *raft_dir, char *text, size_t text_size)
     return ERR_OK;
 }
 
-enum err recover_look(
-    const char *raft_dir, uint64_t logged, struct past_point *last, char *text, size_t text_size)
+enum err recover_check(const char *raft_dir,
+                       uint64_t logged,
+                       struct rollback_point *last,
+                       char *text,
+                       size_t text_size)
 {
     struct raft_snapshot *snapshot = NULL;
     struct raft_entry *entries = NULL;
@@ -43,11 +46,11 @@ enum err recover_look(
         (void)snprintf(text, text_size, "raft: %s: %s", raft_dir, io.errmsg);
         return ERR_CORRUPT;
     }
-    *last = (struct past_point){ 0, 0 };
+    *last = (struct rollback_point){ 0, 0 };
     if (count > 0) {
-        *last = (struct past_point){ entries[count - 1].term, start + count - 1 };
+        *last = (struct rollback_point){ entries[count - 1].term, start + count - 1 };
     } else if (snapshot != NULL) {
-        *last = (struct past_point){ snapshot->term, snapshot->index };
+        *last = (struct rollback_point){ snapshot->term, snapshot->index };
     }
     if (last->index < logged) {
         (void)snprintf(text, text_size,
@@ -59,9 +62,9 @@ enum err recover_look(
     return last->index > 0 ? ERR_OK : ERR_NOTFOUND;
 }
 
-bool recover_has_more(struct past_point a, struct past_point b)
+bool recover_has_more(struct rollback_point a, struct rollback_point b)
 {
-    return mutant(by_index) ? a.index > b.index : past_before(b, a);
+    return mutant(by_index) ? a.index > b.index : rollback_before(b, a);
 }
 
 enum err recover_alone(

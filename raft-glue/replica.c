@@ -19,8 +19,8 @@
 #include "base/syserr.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
-#include "raft-glue/fences/bootstrap.h"
-#include "raft-glue/inside.h"
+#include "raft-glue/workarounds/bootstrap.h"
+#include "raft-glue/internal.h"
 #include "raft-glue/log_check.h"
 
 _Noreturn void replica_die(struct replica *r, const char *reason)
@@ -105,7 +105,7 @@ static enum replica_role role_of(const struct raft *raft)
 static void follow_role(struct replica *r)
 {
     const enum replica_role role = role_of(&r->raft);
-    const bool ready = role == REPLICA_LEADER && r->fences.leader_ready;
+    const bool ready = role == REPLICA_LEADER && r->workarounds.leader_ready;
     const bool lost = r->role == REPLICA_LEADER &&
                       (role != REPLICA_LEADER || r->role_term != r->raft.current_term);
     const bool news = role != r->role || (ready && !r->ready);
@@ -124,21 +124,21 @@ static void follow_role(struct replica *r)
 static bool is_idle(const struct replica *r)
 {
     const struct proposals *p = &r->proposals;
-    return r->fences.leader_ready && p->handed + p->logged + p->waiting == 0 &&
+    return r->workarounds.leader_ready && p->handed + p->logged + p->waiting == 0 &&
            r->barriers.in_flight + r->barriers.asking.count == 0 &&
-           change_is_free(&r->change, &r->raft) && r->fences.appends == NULL;
+           change_is_free(&r->change, &r->raft) && r->workarounds.appends == NULL;
 }
 
 /* Followers hear of a commit with the next entries, or with a heartbeat up to its whole period
  * later. They are told at once, and before the applier can answer anybody here: were this
  * member gone with its answer, a client that has seen the new index would wait at the others
  * until they have a leader. */
-static void tell_commit(struct replica *r)
+static void report_commit(struct replica *r)
 {
-    if (r->raft.state == RAFT_LEADER && r->fences.leader_ready &&
-        r->raft.commit_index > r->told_commit) {
-        r->told_commit = r->raft.commit_index;
-        fences_beat(&r->fences);
+    if (r->raft.state == RAFT_LEADER && r->workarounds.leader_ready &&
+        r->raft.commit_index > r->reported_commit) {
+        r->reported_commit = r->raft.commit_index;
+        workarounds_beat(&r->workarounds);
     }
 }
 
@@ -149,9 +149,9 @@ static void step(void *arg)
     if (!r->started || r->stopped) {
         return;
     }
-    tell_commit(r);
+    report_commit(r);
     /* Barriers and configurations never reach fsm.apply, but readers may wait for their indexes
-     * (docs/design/consistency.md 6). */
+     * (docs/internals/replication.md 6). */
     if (!mutant(no_marker)) {
         applier_mark(r->applier, raft_last_applied(&r->raft));
     }
@@ -161,7 +161,7 @@ static void step(void *arg)
     (void)change_step(&r->change, &r->raft);
     handover_step(&r->handover, &r->raft, is_idle(r), clock_mono_ms(r->options.clock));
     snapshots_step(r);
-    replica_step_past(r);
+    replica_step_rollback(r);
     applier_kick(r->applier);
     if (proposals_ready(&r->proposals, clock_mono_ms(r->options.clock)) && !r->snapshots.held) {
         ask_turn(r);
@@ -175,7 +175,7 @@ static bool is_overloaded(void *arg)
            (r->applier != NULL && applier_bytes(r->applier) > LIMIT_APPLY_QUEUE);
 }
 
-static void on_fence(void *arg, const char *reason)
+static void on_workaround(void *arg, const char *reason)
 {
     replica_die(arg, reason);
 }
@@ -237,9 +237,9 @@ static void on_damage(void *arg, uint64_t index)
 
 /* raft_uv's own is rand() without a seed: all members would draw the same election
  * timeouts. */
-static int draw(struct raft_io *io, int low, int high)
+static int generate(struct raft_io *io, int low, int high)
 {
-    const struct fences *f = (const struct fences *)(const void *)io;
+    const struct workarounds *f = (const struct workarounds *)(const void *)io;
     const struct replica *r = f->arg;
     const struct random_source *random =
         r->options.io != NULL ? r->options.io->random : random_system();
@@ -247,9 +247,9 @@ static int draw(struct raft_io *io, int low, int high)
     return low + (int)(random_u64(random) % span);
 }
 
-static raft_time tell_time(struct raft_io *io)
+static raft_time report_time(struct raft_io *io)
 {
-    const struct fences *f = (const struct fences *)(const void *)io;
+    const struct workarounds *f = (const struct workarounds *)(const void *)io;
     return clock_mono_ms(f->clock);
 }
 
@@ -259,11 +259,11 @@ static bool is_cut(void *arg, uint64_t index)
     return log_is_cut(r->raft_dir, index);
 }
 
-static void set_fences(struct replica *r)
+static void set_workarounds(struct replica *r)
 {
-    struct fences *f = &r->fences;
-    f->io.random = draw;
-    f->io.time = tell_time;
+    struct workarounds *f = &r->workarounds;
+    f->io.random = generate;
+    f->io.time = report_time;
     f->raft = &r->raft;
     f->clock = r->options.clock;
     f->step = step;
@@ -272,20 +272,20 @@ static void set_fences(struct replica *r)
     f->admits = snapshots_admit;
     f->fits = snapshots_fit;
     f->is_cut = r->options.io == NULL ? is_cut : NULL;
-    f->keep_past = replica_keep_past;
-    f->fatal = on_fence;
+    f->keep_rollback = replica_keep_rollback;
+    f->fatal = on_workaround;
     f->arg = r;
-    fences_wrap(f);
+    workarounds_wrap(f);
 }
 
 static enum err open_raft(struct replica *r)
 {
     const struct replica_options *o = &r->options;
-    struct raft_io *io = &r->fences.io;
+    struct raft_io *io = &r->workarounds.io;
     TRY(o->io != NULL ? o->io->open(o->io->impl, io)
                       : transport_open_io(&r->transport, o->raft_dir, o->election_ms / 2, io));
-    set_fences(r);
-    replica_load_past(r);
+    set_workarounds(r);
+    replica_load_rollback(r);
     fsm_init(r);
     if (raft_init(&r->raft, io, &r->fsm, o->raft_id, r->address) != 0) {
         log_error("raft: %s: %s", o->raft_dir, raft_errmsg(&r->raft));
@@ -381,17 +381,17 @@ static void on_outdated(void *arg, const char *reason)
 static enum err open_applier(struct replica *r)
 {
     uint64_t stored = 0;
-    TRY(stored_index(r, &stored, &r->fences.store_index));
-    r->fences.abstains = store_is_damaged(r->options.store);
+    TRY(stored_index(r, &stored, &r->workarounds.store_index));
+    r->workarounds.abstains = store_is_damaged(r->options.store);
     const struct applier_options o = { .loop = r->options.loop,
                                        .executor = r->options.applier,
                                        .store = r->options.store,
                                        .stored = stored,
-                                       .hold = r->fences.abstains,
+                                       .hold = r->workarounds.abstains,
                                        .on_outcome = on_outcome,
                                        .on_visible = on_visible,
                                        .on_damage = on_damage,
-                                       .fatal = on_fence,
+                                       .fatal = on_workaround,
                                        .outdated = on_outdated,
                                        .arg = r };
     return applier_open(&o, &r->applier);
@@ -406,13 +406,14 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
     }
     const int rc = raft_start(&r->raft);
     if (rc != 0) {
-        const bool fenced = r->fences.text[0] != '\0';
-        (void)snprintf(text, text_size, "%s", fenced ? r->fences.text : raft_errmsg(&r->raft));
+        const bool switchable = r->workarounds.text[0] != '\0';
+        (void)snprintf(text, text_size, "%s",
+                       switchable ? r->workarounds.text : raft_errmsg(&r->raft));
         return rc == RAFT_CORRUPT ? ERR_CORRUPT : ERR_IO;
     }
     r->started = true;
     snapshots_measure(r);
-    fences_started(&r->fences);
+    workarounds_started(&r->workarounds);
     return ERR_OK;
 }
 
@@ -435,13 +436,13 @@ static enum err check_leader(const struct replica *r)
         return ERR_CANCELLED;
     }
     const bool leads = r->started && r->raft.state == RAFT_LEADER && r->raft.transfer == NULL;
-    return leads && r->fences.leader_ready && !r->handover.busy && r->stuck_index == 0
+    return leads && r->workarounds.leader_ready && !r->handover.busy && r->stuck_index == 0
                ? ERR_OK
                : ERR_NOT_LEADER;
 }
 
 /* The store's map is never resized: a leader takes nothing that makes it grow once three
- * quarters of it are in use (docs/design/consistency.md 10). */
+ * quarters of it are in use (docs/internals/replication.md 10). */
 static enum err check_quota(const struct replica *r, struct bytes command)
 {
     size_t quota = 0;
@@ -511,10 +512,10 @@ enum err replica_read_index(struct replica *r, replica_index_cb cb, void *arg)
     return ERR_OK;
 }
 
-void replica_told_term(struct replica *r, uint64_t raft_id, uint64_t round, uint64_t term)
+void replica_reported_term(struct replica *r, uint64_t raft_id, uint64_t round, uint64_t term)
 {
     if (r->started && !r->stopped) {
-        reads_told(&r->reads, raft_id, round, term);
+        reads_reported(&r->reads, raft_id, round, term);
         step_reads(r);
     }
 }
@@ -522,7 +523,7 @@ void replica_told_term(struct replica *r, uint64_t raft_id, uint64_t round, uint
 void replica_lost(struct replica *r, uint64_t raft_id)
 {
     if (r->started && !r->stopped) {
-        fences_lost(&r->fences, raft_id);
+        workarounds_lost(&r->workarounds, raft_id);
     }
 }
 
@@ -653,7 +654,7 @@ static uint64_t contact_age(const struct replica *r)
         return 0;
     }
     const uint64_t now = clock_mono_ms(r->options.clock);
-    const uint64_t last = r->fences.contact_ms;
+    const uint64_t last = r->workarounds.contact_ms;
     return last == 0 || last > now ? UINT64_MAX : now - last;
 }
 
@@ -668,7 +669,7 @@ void replica_status(const struct replica *r, struct replica_status *out)
     const char *address = NULL;
     raft_leader(raft, &leader, &address);
     out->role = role_of(raft);
-    out->leader_ready = out->role == REPLICA_LEADER && r->fences.leader_ready;
+    out->leader_ready = out->role == REPLICA_LEADER && r->workarounds.leader_ready;
     out->term = raft->current_term;
     out->last_index = raft_last_index(raft);
     out->commit_index = raft->commit_index;
@@ -678,7 +679,7 @@ void replica_status(const struct replica *r, struct replica_status *out)
     out->contact_ms = contact_age(r);
     out->proposals = r->proposals.handed + r->proposals.logged + r->proposals.waiting;
     out->servers = raft->configuration.n;
-    const struct raft_entry *last = fences_entry(raft, out->last_index);
+    const struct raft_entry *last = workarounds_entry(raft, out->last_index);
     out->last_term = last != NULL ? last->term : raft->log.snapshot.last_term;
     out->snapshot_index = raft->log.snapshot.last_index;
     out->log_entries = log_entries(r);

@@ -9,7 +9,7 @@
  *
  * Payload of a log entry: u64 index, u32 size, u32 zero, packed Command, zero to a multiple of
  * 8 (libraft loses logs with other lengths; the index catches re-numbered tails: B6 in
- * docs/fences.md). */
+ * docs/internals/libraft-workarounds.md). */
 #ifndef RINGKEEP_RAFT_GLUE_REPLICA_H
 #define RINGKEEP_RAFT_GLUE_REPLICA_H
 
@@ -18,7 +18,7 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "keyring/apply/apply.h"
-#include "raft-glue/fences/past.h"
+#include "raft-glue/workarounds/rollback.h"
 
 struct replica;
 
@@ -47,12 +47,12 @@ struct replica_transport {
 /* What a snapshot says: this history, everything up to index, all of which a store
  * holds that has come to state_index (the last command among it). */
 struct replica_manifest {
-    uint8_t cluster_id[ID_SIZE], incarnation[ID_SIZE];
+    uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
     uint64_t index, state_index;
 };
 
 struct uv_loop_s;
-struct replica_io; /* inside.h */
+struct replica_io; /* internal.h */
 struct replica_options {
     struct uv_loop_s *loop;
     const char *raft_dir;           /* exists */
@@ -66,7 +66,7 @@ struct replica_options {
     const char *address; /* own, as others connect */
     unsigned election_ms, heartbeat_ms;
     unsigned snapshot_threshold, snapshot_trailing; /* entries; 0: LIMIT_SNAPSHOT_* */
-    size_t log_bytes; /* that the log may hold; 0: LIMIT_LOG_BYTES */
+    size_t log_bytes;                               /* that the log may hold; 0: LIMIT_LOG_BYTES */
     /* Never returns. On the loop thread or the applier's. */
     void (*fatal)(void *arg, const char *reason);
     /* The same where to start again would not help: the log holds a command of a newer
@@ -84,14 +84,14 @@ struct replica_options {
      * once and not from inside. One at a time. */
     void (*on_fetch)(void *arg, uint64_t source_raft_id, const struct replica_manifest *m);
     /* Sends this voter a question for its term that leaves now. What it says comes to
-     * replica_told_term with the same round; an answer may be lost, not come from an
+     * replica_reported_term with the same round; an answer may be lost, not come from an
      * earlier question. NULL: a read index is a barrier. */
     void (*ask_term)(void *arg, uint64_t raft_id, uint64_t round);
     /* Keeps what is known of all members, for `past` of the next process: soon, at most
-     * once in LIMIT_PAST_MS; with `now` it is durable on return. NULL: not kept. */
-    void (*keep_past)(void *arg, struct bytes past, bool now);
-    uint64_t run;      /* another in each process; 0: the clock's */
-    struct bytes past; /* as it was kept, borrowed; empty: nothing is known */
+     * once in LIMIT_ROLLBACK_MS; with `now` it is durable on return. NULL: not kept. */
+    void (*keep_rollback)(void *arg, struct bytes rollback, bool now);
+    uint64_t run;          /* another in each process; 0: the clock's */
+    struct bytes rollback; /* as it was kept, borrowed; empty: nothing is known */
     void *event_arg;
 };
 
@@ -102,7 +102,7 @@ enum err replica_bootstrap(struct replica *r) MUST_USE;
 /* ERR_CORRUPT, ERR_IO with a sentence in text. */
 enum err replica_start(struct replica *r, char *text, size_t text_size) MUST_USE;
 /* Commits the open transaction. The log is crash-safe; libraft is not closed
- * (B16 in docs/fences.md): the process exits next. */
+ * (B16 in docs/internals/libraft-workarounds.md): the process exits next. */
 void replica_stop(struct replica *r);
 
 /* The end of on_fetch: a checked state, which is taken (NULL where e is an error).
@@ -126,7 +126,7 @@ enum err replica_barrier(struct replica *r, replica_index_cb cb, void *arg) MUST
  * in a round begun after this call, shared by all that asked before it began; a barrier
  * while the membership changes. Also ERR_NO_QUORUM to cb, after an election's time. */
 enum err replica_read_index(struct replica *r, replica_index_cb cb, void *arg) MUST_USE;
-void replica_told_term(struct replica *r, uint64_t raft_id, uint64_t round, uint64_t term);
+void replica_reported_term(struct replica *r, uint64_t raft_id, uint64_t round, uint64_t term);
 /* Calls back when everything up to index is in the committed store (at once where
  * it is); asks the applier to commit now. ERR_TIMEOUT after timeout_ms, ERR_BUSY at
  * once when LIMIT_INDEX_WAITERS wait. */
@@ -209,24 +209,30 @@ struct replica_status {
 };
 void replica_status(const struct replica *r, struct replica_status *out);
 
-/* Members that went back in time (docs/design/consistency.md 12); not from inside a callback.
+/* Members that went back in time (docs/internals/replication.md 12); not from inside a callback.
  * What this member says of itself to all, and what it knows of another (false: nothing). */
-void replica_claim(struct replica *r, struct past_claim *out);
-bool replica_known(const struct replica *r, uint64_t raft_id, struct past_claim *out);
-/* Another member's claim, from itself. PAST_WENT_BACK: its votes do not count for now. */
-enum past_news replica_heard(struct replica *r, uint64_t raft_id, const struct past_claim *claim);
-/* What `from` knows of a member; of this one, then PAST_WENT_BACK: it has forgotten some
+void replica_claim(struct replica *r, struct rollback_claim *out);
+bool replica_known(const struct replica *r, uint64_t raft_id, struct rollback_claim *out);
+/* Another member's claim, from itself. ROLLBACK_WENT_BACK: its votes do not count for now. */
+enum rollback_news replica_heard(struct replica *r,
+                                 uint64_t raft_id,
+                                 const struct rollback_claim *claim);
+/* What `from` knows of a member; of this one, then ROLLBACK_WENT_BACK: it has forgotten some
  * of that and does not vote for now. */
-enum past_news replica_told(struct replica *r,
-                            uint64_t from,
-                            uint64_t raft_id,
-                            const struct past_claim *most);
+enum rollback_news replica_reported(struct replica *r,
+                                    uint64_t from,
+                                    uint64_t raft_id,
+                                    const struct rollback_claim *most);
 /* BEHIND: in quarantine until it has stored entry `until`. LEVEL: it votes again from the
  * next term on. */
-enum replica_past { REPLICA_PAST_WHOLE, REPLICA_PAST_BEHIND, REPLICA_PAST_LEVEL };
-enum replica_past replica_past(const struct replica *r,
-                               uint64_t raft_id,
-                               struct past_point *until);
+enum replica_rollback {
+    REPLICA_ROLLBACK_COMPLETE,
+    REPLICA_ROLLBACK_BEHIND,
+    REPLICA_ROLLBACK_LEVEL
+};
+enum replica_rollback replica_rollback(const struct replica *r,
+                                       uint64_t raft_id,
+                                       struct rollback_point *until);
 unsigned replica_servers(const struct replica *r, struct replica_server *out, unsigned capacity);
 
 #endif

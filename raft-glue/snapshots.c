@@ -10,10 +10,10 @@
 #include "base/log.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
-#include "raft-glue/inside.h"
-#include "raft-glue/fences/manifest.h"
+#include "raft-glue/internal.h"
+#include "raft-glue/workarounds/manifest.h"
 
-#define LEASE_LOOK_MS 100u
+#define LEASE_CHECK_MS 100u
 #define RETRY_MS 1000u
 
 static uint64_t now_ms(const struct replica *r)
@@ -36,7 +36,7 @@ void snapshots_init(struct replica *r)
 
 static size_t size_of(const struct raft *raft, raft_index index)
 {
-    const struct raft_entry *e = fences_entry(raft, index);
+    const struct raft_entry *e = workarounds_entry(raft, index);
     return e != NULL ? e->buf.len : 0;
 }
 
@@ -44,7 +44,7 @@ void snapshots_measure(struct replica *r)
 {
     struct log_size *l = &r->snapshots.size;
     const raft_index last = raft_last_index(&r->raft), offset = r->raft.log.offset;
-    const uint64_t truncations = r->fences.truncations;
+    const uint64_t truncations = r->workarounds.truncations;
     if (l->offset != offset || l->truncations != truncations || last < l->last) {
         *l = (struct log_size){ .offset = offset, .last = offset, .truncations = truncations };
     }
@@ -86,8 +86,7 @@ bool snapshots_log_is_full(const struct replica *r)
 static void set_trailing(struct replica *r)
 {
     const struct snapshots *s = &r->snapshots;
-    const unsigned fitting =
-        count_fitting(&r->raft, raft_last_applied(&r->raft), s->log_bytes / 4);
+    const unsigned fitting = count_fitting(&r->raft, raft_last_applied(&r->raft), s->log_bytes / 4);
     raft_set_snapshot_trailing(&r->raft, fitting < s->trailing ? fitting : s->trailing);
 }
 
@@ -98,11 +97,11 @@ static enum err read_history(const struct store_view *v, struct replica_manifest
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(query_cluster(v, &row));
-    if (row->cluster_id.len != ID_SIZE || row->incarnation.len != ID_SIZE) {
+    if (row->cluster_id.len != ID_SIZE || row->recovery_epoch.len != ID_SIZE) {
         return ERR_CORRUPT;
     }
     memcpy(m->cluster_id, row->cluster_id.data, ID_SIZE);
-    memcpy(m->incarnation, row->incarnation.data, ID_SIZE);
+    memcpy(m->recovery_epoch, row->recovery_epoch.data, ID_SIZE);
     return ERR_OK;
 }
 
@@ -131,7 +130,7 @@ static bool may_take(const struct replica *r, struct replica_manifest *m)
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count)
 {
     struct replica_manifest m = { 0 };
-    if (!may_take(r, &m) && fences_act(&r->fences, FENCE_DURABLE)) {
+    if (!may_take(r, &m) && workarounds_act(&r->workarounds, WORKAROUND_DURABLE)) {
         return RAFT_BUSY;
     }
     set_trailing(r); /* libraft reads it next */
@@ -162,25 +161,25 @@ static bool is_due(struct replica *r)
     const uint64_t least = is_heavy(r) ? 1 : s->threshold;
     if (raft->last_applied - raft->log.snapshot.last_index < least ||
         raft->snapshot.pending.term != 0 || raft->snapshot.put.data != NULL ||
-        raft->configuration_uncommitted_index != 0 || r->fences.truncating ||
-        now_ms(r) < s->retry_ms || (now_ms(r) < s->lease_look_ms && !is_too_heavy(r))) {
+        raft->configuration_uncommitted_index != 0 || r->workarounds.truncating ||
+        now_ms(r) < s->retry_ms || (now_ms(r) < s->lease_check_ms && !is_too_heavy(r))) {
         return false;
     }
     STORE_VIEW_SCOPED *v = NULL;
     if (store_view_open(r->options.store, &v) == ERR_OK && !is_leased(r, v)) {
         return true;
     }
-    s->lease_look_ms = now_ms(r) + LEASE_LOOK_MS;
+    s->lease_check_ms = now_ms(r) + LEASE_CHECK_MS;
     return false;
 }
 
-enum fences_due snapshots_due(void *arg)
+enum workarounds_due snapshots_due(void *arg)
 {
     struct replica *r = arg;
     if (!r->started || r->stopped || applier_is_held(r->applier) || !is_due(r)) {
-        return FENCES_NOT_DUE;
+        return WORKAROUNDS_NOT_DUE;
     }
-    return applier_is_durable(r->applier) ? FENCES_READY : FENCES_GATHER;
+    return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_GATHER;
 }
 
 static void on_asked(struct raft_barrier *req, int status)
@@ -219,13 +218,13 @@ void snapshots_step(struct replica *r)
         s->retry_ms = now_ms(r) + RETRY_MS; /* it took none: writes do not wait for it */
     }
     s->answered = false;
-    const enum fences_due due = snapshots_due(r);
-    const bool leads = r->raft.state == RAFT_LEADER && r->fences.leader_ready;
-    s->held = leads && due != FENCES_NOT_DUE;
-    if (due == FENCES_GATHER) {
+    const enum workarounds_due due = snapshots_due(r);
+    const bool leads = r->raft.state == RAFT_LEADER && r->workarounds.leader_ready;
+    s->held = leads && due != WORKAROUNDS_NOT_DUE;
+    if (due == WORKAROUNDS_GATHER) {
         applier_flush(r->applier);
     }
-    if (due != FENCES_READY || !leads || r->proposals.logged > 0 || s->asked != 0) {
+    if (due != WORKAROUNDS_READY || !leads || r->proposals.logged > 0 || s->asked != 0) {
         return;
     }
     ask(r);
@@ -278,7 +277,7 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
         return false;
     }
     if (applier_visible(r->applier) >= m.state_index ||
-        !fences_act(&r->fences, FENCE_FETCH_FIRST)) {
+        !workarounds_act(&r->workarounds, WORKAROUND_FETCH_FIRST)) {
         return true;
     }
     if (applier_applied(r->applier) >= m.state_index) {
@@ -328,7 +327,7 @@ static void on_adopted(void *arg, enum err e)
     if (e == ERR_OK) {
         log_info("raft: took over another member's state at index %llu",
                  (unsigned long long)applier_visible(r->applier));
-        r->fences.abstains = false;
+        r->workarounds.abstains = false;
     }
     end_fetch(r, false);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Section A as a list of attributes, strictly checked (docs/design/crypto-spec.md 2, "A"): TLV
+/* Section A as a list of attributes, strictly checked (docs/internals/formats.md 2, "A"): TLV
  * u32 type, u32 len, value; ascending, each once, at most 64 per list; CK_ULONG is u64,
  * CK_BBOOL one byte 0 or 1, dates 8 digits; the three templates are such lists without
  * templates in them; never a private component.

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #define WHOLE(array) bytes_of((array), sizeof(array))
-#define ROSTER_TAIL (24u + BLOB_TAG) /* nonce, tag */
+#define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
 
-/* Offsets of the object blob's header (docs/design/crypto-spec.md 2). */
+/* Offsets of the object blob's header (docs/internals/formats.md 2). */
 enum {
     AT_SMK_ID = 8,
     AT_KEYRING_ID = 24,
@@ -193,48 +193,50 @@ enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out)
 
 /* ---- Roster ---- */
 
-static enum err check_row(struct bytes roster, unsigned i)
+static enum err check_row(struct bytes membership, unsigned i)
 {
-    const uint8_t *at = roster.data + BLOB_ROSTER_HEADER + (size_t)i * BLOB_ROSTER_ROW;
+    const uint8_t *at = membership.data + BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW;
     const uint8_t state = at[112];
-    if (state != BLOB_ROSTER_ACTIVE && state != BLOB_ROSTER_REMOVED) {
+    if (state != BLOB_MEMBERSHIP_ACTIVE && state != BLOB_MEMBERSHIP_REMOVED) {
         return ERR_MALFORMED;
     }
     if (!zero(at + 114, 6)) {
         return ERR_MALFORMED;
     }
-    if (i > 0 && blob_id_order(at - BLOB_ROSTER_ROW, at) >= 0) {
+    if (i > 0 && blob_id_order(at - BLOB_MEMBERSHIP_ROW, at) >= 0) {
         return ERR_MALFORMED;
     }
     return ERR_OK;
 }
 
-enum err blob_roster_parse(struct bytes roster, struct blob_roster_header *out)
+enum err blob_membership_parse(struct bytes membership, struct blob_membership_header *out)
 {
-    struct blob_roster_header h;
-    const uint8_t *at = roster.data;
-    TRY(blob_prefix_check(roster, BLOB_ROSTER_HEADER + ROSTER_TAIL, LIMIT_ROSTER, BLOB_ROSTER));
+    struct blob_membership_header h;
+    const uint8_t *at = membership.data;
+    TRY(blob_prefix_check(membership, BLOB_MEMBERSHIP_HEADER + MEMBERSHIP_TAIL, LIMIT_MEMBERSHIP,
+                          BLOB_MEMBERSHIP));
     memcpy(h.smk_id, at + 8, ID_SIZE);
     memcpy(h.cluster_id, at + 24, ID_SIZE);
     h.version = get_u64(at + 40);
-    h.inherit_window_s = get_u32(at + 48);
+    h.peer_unseal_window_s = get_u32(at + 48);
     h.count = at[52];
-    if (!zero(at + 53, 3) || h.version == 0 || h.count == 0 || h.count > LIMIT_ROSTER_ROWS) {
+    if (!zero(at + 53, 3) || h.version == 0 || h.count == 0 || h.count > LIMIT_MEMBERSHIP_ROWS) {
         return ERR_MALFORMED;
     }
-    if (roster.size != BLOB_ROSTER_HEADER + (size_t)h.count * BLOB_ROSTER_ROW + ROSTER_TAIL) {
+    if (membership.size !=
+        BLOB_MEMBERSHIP_HEADER + (size_t)h.count * BLOB_MEMBERSHIP_ROW + MEMBERSHIP_TAIL) {
         return ERR_MALFORMED;
     }
     for (unsigned i = 0; i < h.count; i++) {
-        TRY(check_row(roster, i));
+        TRY(check_row(membership, i));
     }
     *out = h;
     return ERR_OK;
 }
 
-void blob_roster_row(struct bytes roster, unsigned i, struct blob_roster_row *out)
+void blob_membership_row(struct bytes membership, unsigned i, struct blob_membership_row *out)
 {
-    const uint8_t *at = roster.data + BLOB_ROSTER_HEADER + (size_t)i * BLOB_ROSTER_ROW;
+    const uint8_t *at = membership.data + BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW;
     memcpy(out->member_id, at, ID_SIZE);
     memcpy(out->id_pub, at + 16, 32);
     memcpy(out->ak_pub, at + 48, 32);
@@ -243,9 +245,10 @@ void blob_roster_row(struct bytes roster, unsigned i, struct blob_roster_row *ou
     out->suite = at[113];
 }
 
-void blob_roster_row_write(const struct blob_roster_row *row, uint8_t out[BLOB_ROSTER_ROW])
+void blob_membership_row_write(const struct blob_membership_row *row,
+                               uint8_t out[BLOB_MEMBERSHIP_ROW])
 {
-    memset(out, 0, BLOB_ROSTER_ROW);
+    memset(out, 0, BLOB_MEMBERSHIP_ROW);
     memcpy(out, row->member_id, ID_SIZE);
     memcpy(out + 16, row->id_pub, 32);
     memcpy(out + 48, row->ak_pub, 32);

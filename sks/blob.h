@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clear headers of the sealed formats (docs/design/crypto-spec.md): layout, parsing and
+/* The clear headers of the sealed formats (docs/internals/formats.md): layout, parsing and
  * validation without any key. The only header of sks/ that keyring/ may include, so it depends
  * on base/ alone.
  *
@@ -30,12 +30,12 @@ enum blob_kind {
     BLOB_SYSTEM = 5,
     BLOB_RECORD = 16,
     BLOB_TICKET = 17,
-    BLOB_ROSTER = 18,
+    BLOB_MEMBERSHIP = 18,
     BLOB_STATE = 19,
     BLOB_INVITE = 20,
     BLOB_CLUSTER_RECORD = 21,
     BLOB_CONTINUATION = 22, /* ours: sks/continuation.h */
-    BLOB_LENT = 24          /* ours: sks/lent.h */
+    BLOB_DELEGATION = 24    /* ours: sks/delegation.h */
 };
 
 #define BLOB_HEADER 128u
@@ -96,29 +96,31 @@ struct blob_ticket_header {
 enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out) MUST_USE;
 
 /* Roster, section 5: all clear, nonce and tag at the end. */
-#define BLOB_ROSTER_HEADER 56u
-#define BLOB_ROSTER_ROW 120u
-enum blob_roster_state { BLOB_ROSTER_ACTIVE = 1, BLOB_ROSTER_REMOVED = 2 };
-struct blob_roster_header {
+#define BLOB_MEMBERSHIP_HEADER 56u
+#define BLOB_MEMBERSHIP_ROW 120u
+enum blob_membership_state { BLOB_MEMBERSHIP_ACTIVE = 1, BLOB_MEMBERSHIP_REMOVED = 2 };
+struct blob_membership_header {
     uint8_t smk_id[ID_SIZE];
     uint8_t cluster_id[ID_SIZE];
     uint64_t version;
-    uint32_t inherit_window_s;
+    uint32_t peer_unseal_window_s;
     uint8_t count; /* 1..LIMIT_ROSTER_ROWS */
 };
-struct blob_roster_row {
+struct blob_membership_row {
     uint8_t member_id[ID_SIZE];
     uint8_t id_pub[32];
     uint8_t ak_pub[32];
     uint8_t spki_hash[32]; /* of the member's peer TLS key */
-    uint8_t state;         /* enum blob_roster_state */
+    uint8_t state;         /* enum blob_membership_state */
     uint8_t suite;         /* highest that the member opens */
 };
 /* Checks every row too (state, zero bytes, ascending, once each). */
-enum err blob_roster_parse(struct bytes roster, struct blob_roster_header *out) MUST_USE;
-/* Row i < count of a roster that blob_roster_parse accepted. */
-void blob_roster_row(struct bytes roster, unsigned i, struct blob_roster_row *out);
-void blob_roster_row_write(const struct blob_roster_row *row, uint8_t out[BLOB_ROSTER_ROW]);
+enum err blob_membership_parse(struct bytes membership,
+                               struct blob_membership_header *out) MUST_USE;
+/* Row i < count of a roster that blob_membership_parse accepted. */
+void blob_membership_row(struct bytes membership, unsigned i, struct blob_membership_row *out);
+void blob_membership_row_write(const struct blob_membership_row *row,
+                               uint8_t out[BLOB_MEMBERSHIP_ROW]);
 
 /* Sealed invite, section 6: header 80 || sealed 40 || tag 16. */
 #define BLOB_INVITE_HEADER 80u

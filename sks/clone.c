@@ -13,20 +13,20 @@
 
 #define SIGNATURE 64u
 #define MAC 32u
-#define GIFT_HEAD (CRYPT_KEY + SMK_SET_SIZE + 8u)
+#define KEY_SET_HEAD (CRYPT_KEY + SMK_SET_SIZE + 8u)
 
 /* Offsets in M1, M2, M3. */
 enum { M1_E = 250, M1_N = 282, M1_SIG = 314 };
 enum { M2_E = 0, M2_N = 32, M2_SIG = 64, M2_MAC = 128 };
 enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_TAG = 96 + 8192 };
 
-enum err clone_chance_draw(struct clone_chance *out)
+enum err clone_randomness_generate(struct clone_randomness *out)
 {
     TRY(crypt_random(out->ephemeral, sizeof(out->ephemeral)));
     return crypt_random(out->nonce, sizeof(out->nonce));
 }
 
-void clone_chance_wipe(struct clone_chance *c)
+void clone_randomness_wipe(struct clone_randomness *c)
 {
     bytes_wipe(c, sizeof(*c));
 }
@@ -47,8 +47,8 @@ static enum err ended(struct clone_run *r, enum err e)
 
 static void hash2(struct bytes a, struct bytes b, uint8_t out[32])
 {
-    const struct bytes pieces[] = { a, b };
-    digest_sha256(pieces, 2, out);
+    const struct bytes chunks[] = { a, b };
+    digest_sha256(chunks, 2, out);
 }
 
 /* ---- Signatures and MACs over label, transcript and the like ---- */
@@ -152,14 +152,14 @@ static void derive_th3(struct clone_run *r, const uint8_t m2[CLONE_M2])
     hash2(bytes_of(r->th2, 32), bytes_of(m2 + M2_SIG, SIGNATURE + MAC), r->th3);
 }
 
-static enum err take_chance(struct clone_run *r, const struct clone_chance *chance)
+static enum err take_randomness(struct clone_run *r, const struct clone_randomness *randomness)
 {
-    memcpy(r->ephemeral, chance->ephemeral, 32);
-    memcpy(r->nonce, chance->nonce, 32);
+    memcpy(r->ephemeral, randomness->ephemeral, 32);
+    memcpy(r->nonce, randomness->nonce, 32);
     return x25519_public(r->ephemeral, r->ephemeral_pub);
 }
 
-static enum err words(const struct clone_run *r, char out[CLONE_WORDS])
+static enum err words(const struct clone_run *r, char out[CLONE_FINGERPRINT])
 {
     uint8_t hash[32];
     const struct bytes th3 = bytes_of(r->th3, 32);
@@ -187,7 +187,7 @@ static bool is_reflection(const struct clone_params *p)
 static enum err donor_m1(struct clone_run *r,
                          const struct clone_params *params,
                          const uint8_t id_private[32],
-                         const struct clone_chance *chance)
+                         const struct clone_randomness *randomness)
 {
     r->params = *params;
     if (params->purpose < CLONE_JOIN || params->purpose > CLONE_PUSH) {
@@ -196,7 +196,7 @@ static enum err donor_m1(struct clone_run *r,
     if (is_reflection(params) || !invite_fits(params)) {
         return ERR_REFUSED;
     }
-    TRY(take_chance(r, chance));
+    TRY(take_randomness(r, randomness));
     clone_params_encode(params, r->m1);
     memcpy(r->m1 + M1_E, r->ephemeral_pub, 32);
     memcpy(r->m1 + M1_N, r->nonce, 32);
@@ -206,11 +206,11 @@ static enum err donor_m1(struct clone_run *r,
 enum err clone_donor_begin(struct clone_donor *d,
                            const struct clone_params *params,
                            const uint8_t id_private[32],
-                           const struct clone_chance *chance,
+                           const struct clone_randomness *randomness,
                            uint8_t m1[CLONE_M1])
 {
     run_wipe(&d->run);
-    TRY(ended(&d->run, donor_m1(&d->run, params, id_private, chance)));
+    TRY(ended(&d->run, donor_m1(&d->run, params, id_private, randomness)));
     memcpy(m1, d->run.m1, CLONE_M1);
     d->run.step = CLONE_BEGUN;
     return ERR_OK;
@@ -246,74 +246,78 @@ enum err clone_donor_check_m2(struct clone_donor *d,
 }
 
 /* A joiner is nobody that the roster knows, by id or by key, and has room. */
-static bool is_new(const struct roster *roster, const struct clone_params *p)
+static bool is_new(const struct membership *membership, const struct clone_params *p)
 {
-    for (unsigned i = 0; i < roster->count; i++) {
-        if (bytes_equal(bytes_of(roster->row[i].id_pub, 32), bytes_of(p->joiner_id_pub, 32))) {
+    for (unsigned i = 0; i < membership->count; i++) {
+        if (bytes_equal(bytes_of(membership->row[i].id_pub, 32), bytes_of(p->joiner_id_pub, 32))) {
             return false;
         }
     }
-    return !roster_knows(roster, p->joiner_id) && roster_has_room(roster);
+    return !membership_knows(membership, p->joiner_id) && membership_has_space(membership);
 }
 
-static bool is_active(const struct roster *roster, const uint8_t *member_id, const uint8_t *id_pub)
+static bool is_active(const struct membership *membership,
+                      const uint8_t *member_id,
+                      const uint8_t *id_pub)
 {
-    const struct blob_roster_row *row = roster_find_active(roster, member_id);
+    const struct blob_membership_row *row = membership_find_active(membership, member_id);
     return row != NULL && bytes_equal(bytes_of(row->id_pub, 32), bytes_of(id_pub, 32));
 }
 
 static enum err donor_rules(struct clone_run *r,
-                            const struct roster *roster,
-                            uint64_t last_beacon,
+                            const struct membership *membership,
+                            uint64_t last_signed_heartbeat,
                             uint64_t now)
 {
     const struct clone_params *p = &r->params;
     if (r->step != CLONE_PROVEN) {
         return ERR_WRONG_STATE;
     }
-    if (blob_id_order(roster->cluster_id, p->cluster_id) != 0 ||
-        roster->version != p->roster_version) {
+    if (blob_id_order(membership->cluster_id, p->cluster_id) != 0 ||
+        membership->version != p->membership_version) {
         return ERR_REFUSED;
     }
     if (p->purpose == CLONE_JOIN) {
         r->step = CLONE_ALLOWED;
-        return is_new(roster, p) ? ERR_OK : ERR_REFUSED;
+        return is_new(membership, p) ? ERR_OK : ERR_REFUSED;
     }
-    if (!is_active(roster, p->joiner_id, p->joiner_id_pub)) {
+    if (!is_active(membership, p->joiner_id, p->joiner_id_pub)) {
         return ERR_REFUSED;
     }
-    TRY(roster_beacon_fresh(last_beacon, roster->inherit_window_s, now));
+    TRY(membership_signed_heartbeat_fresh(last_signed_heartbeat, membership->peer_unseal_window_s,
+                                          now));
     r->step = CLONE_ALLOWED;
     return ERR_OK;
 }
 
 enum err clone_donor_check_rules(struct clone_donor *d,
-                                 const struct roster *roster,
-                                 uint64_t last_beacon,
+                                 const struct membership *membership,
+                                 uint64_t last_signed_heartbeat,
                                  uint64_t now)
 {
-    return ended(&d->run, donor_rules(&d->run, roster, last_beacon, now));
+    return ended(&d->run, donor_rules(&d->run, membership, last_signed_heartbeat, now));
 }
 
-enum err clone_donor_words(const struct clone_donor *d, char out[CLONE_WORDS])
+enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FINGERPRINT])
 {
     return words(&d->run, out);
 }
 
 /* CUK || SMK set || u32 len roster || u32 len cluster record || both || zero */
-static enum err encode_gift(const struct clone_gift *g, uint8_t *plain)
+static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain)
 {
-    const size_t room = CLONE_M3_PLAIN - GIFT_HEAD;
-    if (g->roster.size > room || g->cluster_record.size > room - g->roster.size) {
+    const size_t room = CLONE_M3_PLAIN - KEY_SET_HEAD;
+    if (g->membership.size > room || g->cluster_record.size > room - g->membership.size) {
         return ERR_TOO_LARGE;
     }
     memset(plain, 0, CLONE_M3_PLAIN);
     memcpy(plain, g->cuk, CRYPT_KEY);
     smk_set_encode(g->set, plain + CRYPT_KEY);
-    put_u32(plain + CRYPT_KEY + SMK_SET_SIZE, (uint32_t)g->roster.size);
+    put_u32(plain + CRYPT_KEY + SMK_SET_SIZE, (uint32_t)g->membership.size);
     put_u32(plain + CRYPT_KEY + SMK_SET_SIZE + 4, (uint32_t)g->cluster_record.size);
-    memcpy(plain + GIFT_HEAD, g->roster.data, g->roster.size);
-    memcpy(plain + GIFT_HEAD + g->roster.size, g->cluster_record.data, g->cluster_record.size);
+    memcpy(plain + KEY_SET_HEAD, g->membership.data, g->membership.size);
+    memcpy(plain + KEY_SET_HEAD + g->membership.size, g->cluster_record.data,
+           g->cluster_record.size);
     return ERR_OK;
 }
 
@@ -324,7 +328,7 @@ static void th4(struct clone_run *r, const uint8_t m3[CLONE_M3])
 
 static enum err donor_m3(struct clone_run *r,
                          const uint8_t id_private[32],
-                         const struct clone_gift *gift,
+                         const struct clone_key_set *key_set,
                          uint8_t m3[CLONE_M3])
 {
     static const uint8_t iv[12];
@@ -333,7 +337,7 @@ static enum err donor_m3(struct clone_run *r,
         return ERR_WRONG_STATE;
     }
     TRY(secret_alloc(&plain, CLONE_M3_PLAIN));
-    TRY(encode_gift(gift, plain.data));
+    TRY(encode_key_set(key_set, plain.data));
     const struct bytes th3 = bytes_of(r->th3, 32);
     TRY(sign(id_private, "ringkeep/1/clone D", th3, m3 + M3_SIG));
     TRY(mac(r->kd, r->th3, m3 + M3_SIG, m3 + M3_MAC));
@@ -345,10 +349,10 @@ static enum err donor_m3(struct clone_run *r,
 
 enum err clone_donor_make_m3(struct clone_donor *d,
                              const uint8_t id_private[32],
-                             const struct clone_gift *gift,
+                             const struct clone_key_set *key_set,
                              uint8_t m3[CLONE_M3])
 {
-    return ended(&d->run, donor_m3(&d->run, id_private, gift, m3));
+    return ended(&d->run, donor_m3(&d->run, id_private, key_set, m3));
 }
 
 static enum err donor_m4(const struct clone_run *r, struct bytes m4)
@@ -393,7 +397,7 @@ static bool is_own(const struct clone_params *p, const struct clone_own *own)
 
 enum err clone_joiner_check_m1(struct bytes m1,
                                const struct clone_own *own,
-                               const struct roster *roster,
+                               const struct membership *membership,
                                struct clone_params *out)
 {
     struct clone_params p;
@@ -405,7 +409,7 @@ enum err clone_joiner_check_m1(struct bytes m1,
         return ERR_REFUSED;
     }
     if (p.purpose != CLONE_JOIN &&
-        (roster == NULL || !is_active(roster, p.donor_id, p.donor_id_pub))) {
+        (membership == NULL || !is_active(membership, p.donor_id, p.donor_id_pub))) {
         return ERR_REFUSED;
     }
     TRY(verify(p.donor_id_pub, "ringkeep/1/clone M1", bytes_of(m1.data, M1_SIG), m1.data + M1_SIG));
@@ -416,7 +420,7 @@ enum err clone_joiner_check_m1(struct bytes m1,
 static enum err joiner_m2(struct clone_run *r,
                           struct bytes m1,
                           const struct clone_own *own,
-                          const struct roster *roster,
+                          const struct membership *membership,
                           const struct clone_proof *proof,
                           uint8_t m2[CLONE_M2])
 {
@@ -427,7 +431,7 @@ static enum err joiner_m2(struct clone_run *r,
         return ERR_WRONG_STATE;
     }
     memcpy(r->m1, m1.data, CLONE_M1);
-    TRY(clone_joiner_check_m1(bytes_of(r->m1, CLONE_M1), own, roster, &r->params));
+    TRY(clone_joiner_check_m1(bytes_of(r->m1, CLONE_M1), own, membership, &r->params));
     memcpy(m2 + M2_E, r->ephemeral_pub, 32);
     memcpy(m2 + M2_N, r->nonce, 32);
     TRY(derive_keys(r, r->m1 + M1_E, m2, proof->dk, proof->invite_secret));
@@ -440,21 +444,21 @@ static enum err joiner_m2(struct clone_run *r,
 enum err clone_joiner_begin(struct clone_joiner *j,
                             struct bytes m1,
                             const struct clone_own *own,
-                            const struct roster *roster,
+                            const struct membership *membership,
                             const struct clone_proof *proof,
-                            const struct clone_chance *chance,
+                            const struct clone_randomness *randomness,
                             uint8_t m2[CLONE_M2])
 {
     uint8_t made[CLONE_M2];
     run_wipe(&j->run);
-    TRY(ended(&j->run, take_chance(&j->run, chance)));
-    TRY(ended(&j->run, joiner_m2(&j->run, m1, own, roster, proof, made)));
+    TRY(ended(&j->run, take_randomness(&j->run, randomness)));
+    TRY(ended(&j->run, joiner_m2(&j->run, m1, own, membership, proof, made)));
     memcpy(m2, made, CLONE_M2);
     j->run.step = CLONE_PROVEN;
     return ERR_OK;
 }
 
-enum err clone_joiner_words(const struct clone_joiner *j, char out[CLONE_WORDS])
+enum err clone_joiner_fingerprint(const struct clone_joiner *j, char out[CLONE_FINGERPRINT])
 {
     return words(&j->run, out);
 }
@@ -464,28 +468,28 @@ void clone_taken_wipe(struct clone_taken *t)
     bytes_wipe(t, sizeof(*t));
 }
 
-static enum err decode_gift(const uint8_t *plain, struct clone_taken *out)
+static enum err decode_key_set(const uint8_t *plain, struct clone_taken *out)
 {
-    struct blob_roster_header roster;
+    struct blob_membership_header membership;
     struct blob_record_header record;
-    const size_t roster_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE);
+    const size_t membership_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE);
     const size_t record_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE + 4);
-    if (roster_size > LIMIT_ROSTER || record_size > LIMIT_RECORD ||
-        roster_size + record_size > CLONE_M3_PLAIN - GIFT_HEAD) {
+    if (membership_size > LIMIT_MEMBERSHIP || record_size > LIMIT_RECORD ||
+        membership_size + record_size > CLONE_M3_PLAIN - KEY_SET_HEAD) {
         return ERR_BAD_CONTENT;
     }
-    const size_t used = GIFT_HEAD + roster_size + record_size;
+    const size_t used = KEY_SET_HEAD + membership_size + record_size;
     if (!bytes_all_zero(bytes_of(plain + used, CLONE_M3_PLAIN - used))) {
         return ERR_BAD_CONTENT;
     }
     TRY(smk_set_decode(bytes_of(plain + CRYPT_KEY, SMK_SET_SIZE), &out->set));
     memcpy(out->cuk, plain, CRYPT_KEY);
-    memcpy(out->roster, plain + GIFT_HEAD, roster_size);
-    memcpy(out->cluster_record, plain + GIFT_HEAD + roster_size, record_size);
-    out->roster_size = roster_size;
+    memcpy(out->membership, plain + KEY_SET_HEAD, membership_size);
+    memcpy(out->cluster_record, plain + KEY_SET_HEAD + membership_size, record_size);
+    out->membership_size = membership_size;
     out->cluster_record_size = record_size;
     const struct bytes sealed = bytes_of(out->cluster_record, record_size);
-    if (blob_roster_parse(bytes_of(out->roster, roster_size), &roster) != ERR_OK ||
+    if (blob_membership_parse(bytes_of(out->membership, membership_size), &membership) != ERR_OK ||
         blob_record_parse(sealed, BLOB_CLUSTER_RECORD, &record) != ERR_OK) {
         return ERR_BAD_CONTENT;
     }
@@ -511,7 +515,7 @@ static enum err joiner_m3(struct clone_run *r,
     TRY(secret_alloc(&plain, CLONE_M3_PLAIN));
     TRY(gcm_unseal(r->ks, iv, th3, bytes_of(m3.data + M3_SEALED, CLONE_M3_PLAIN), m3.data + M3_TAG,
                    plain.data));
-    TRY(decode_gift(plain.data, out));
+    TRY(decode_key_set(plain.data, out));
     if (r->params.purpose != CLONE_JOIN) {
         TRY(smk_set_accept(own, &out->set));
     }

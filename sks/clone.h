@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SMK clone, core to core, in four messages (docs/design/crypto-spec.md 6): join, inherit,
+/* SMK clone, core to core, in four messages (docs/internals/formats.md 6): join, inherit,
  * push. Daemons only carry them.
  *
  * A run is one struct on each side: clone_donor begins with M1, clone_joiner
@@ -18,7 +18,7 @@
 #include "base/crypt/crypt.h"
 #include "proto/core.h"
 #include "sks/blob.h"
-#include "sks/roster/roster.h"
+#include "sks/membership/membership.h"
 #include "sks/smk/smk.h"
 
 #define CLONE_P 250u
@@ -27,7 +27,7 @@
 #define CLONE_M3_PLAIN 8192u
 #define CLONE_M3 (64u + 32u + CLONE_M3_PLAIN + CRYPT_TAG)
 #define CLONE_M4 32u
-#define CLONE_WORDS 36u /* six words with their zero */
+#define CLONE_FINGERPRINT 36u /* six words with their zero */
 
 /* J's request, in clear: laid out as proto/core.h says. invite_id: zero unless join. */
 struct clone_request {
@@ -49,21 +49,21 @@ struct clone_params {
     uint8_t suite;   /* J's */
     uint8_t cluster_id[ID_SIZE], donor_id[ID_SIZE], joiner_id[ID_SIZE];
     uint8_t donor_id_pub[32], joiner_id_pub[32], joiner_ak_pub[32], joiner_spki[32];
-    uint64_t roster_version;    /* D's */
-    uint8_t invite_id[ID_SIZE]; /* zero unless join */
+    uint64_t membership_version; /* D's */
+    uint8_t invite_id[ID_SIZE];  /* zero unless join */
     uint8_t domain_id[ID_SIZE];
 };
 void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P]);
 /* ERR_MALFORMED. */
 enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out) MUST_USE;
 
-/* The chance of one run on one side; tests give it, clone_chance_draw draws it. */
-struct clone_chance {
+/* The chance of one run on one side; tests give it, clone_randomness_generate draws it. */
+struct clone_randomness {
     uint8_t ephemeral[32]; /* X25519 private */
     uint8_t nonce[32];
 };
-enum err clone_chance_draw(struct clone_chance *out) MUST_USE;
-void clone_chance_wipe(struct clone_chance *c);
+enum err clone_randomness_generate(struct clone_randomness *out) MUST_USE;
+void clone_randomness_wipe(struct clone_randomness *c);
 
 enum clone_step {
     CLONE_IDLE,    /* nothing begun, failed, or ended */
@@ -93,7 +93,7 @@ struct clone_donor {
 enum err clone_donor_begin(struct clone_donor *d,
                            const struct clone_params *params,
                            const uint8_t id_private[32],
-                           const struct clone_chance *chance,
+                           const struct clone_randomness *randomness,
                            uint8_t m1[CLONE_M1]) MUST_USE;
 /* Checks M2's signature and MAC. dk: domain key; invite_secret: NULL unless join.
  * Afterwards D knows that J holds its ID key and the domain secret. */
@@ -106,22 +106,22 @@ enum err clone_donor_check_m2(struct clone_donor *d,
  * (0: none known) within the window. join: the roster has no such member. The
  * invite's own rules are invite_open's and invite_spend_check's. ERR_REFUSED. */
 enum err clone_donor_check_rules(struct clone_donor *d,
-                                 const struct roster *roster,
-                                 uint64_t last_beacon,
+                                 const struct membership *membership,
+                                 uint64_t last_signed_heartbeat,
                                  uint64_t now) MUST_USE;
 /* Six words of SHA-256(th3), to compare with the joiner's, before M3. */
-enum err clone_donor_words(const struct clone_donor *d, char out[CLONE_WORDS]) MUST_USE;
+enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FINGERPRINT]) MUST_USE;
 /* What M3 carries. */
-struct clone_gift {
+struct clone_key_set {
     const uint8_t *cuk;
     const struct smk_set *set;
-    struct bytes roster, cluster_record; /* both sealed */
+    struct bytes membership, cluster_record; /* both sealed */
 };
 /* Makes M3. The caller calls it only once the rules hold and, for a join, the
  * invite is spent on disk and by a committed command. ERR_TOO_LARGE. */
 enum err clone_donor_make_m3(struct clone_donor *d,
                              const uint8_t id_private[32],
-                             const struct clone_gift *gift,
+                             const struct clone_key_set *key_set,
                              uint8_t m3[CLONE_M3]) MUST_USE;
 /* Checks M4 and ends the run: J has it on disk. */
 enum err clone_donor_check_m4(struct clone_donor *d, struct bytes m4) MUST_USE;
@@ -148,23 +148,24 @@ struct clone_proof {
  * signature. */
 enum err clone_joiner_check_m1(struct bytes m1,
                                const struct clone_own *own,
-                               const struct roster *roster,
+                               const struct membership *membership,
                                struct clone_params *out) MUST_USE;
 /* Checks M1 and makes M2. */
 enum err clone_joiner_begin(struct clone_joiner *j,
                             struct bytes m1,
                             const struct clone_own *own,
-                            const struct roster *roster,
+                            const struct membership *membership,
                             const struct clone_proof *proof,
-                            const struct clone_chance *chance,
+                            const struct clone_randomness *randomness,
                             uint8_t m2[CLONE_M2]) MUST_USE;
-enum err clone_joiner_words(const struct clone_joiner *j, char out[CLONE_WORDS]) MUST_USE;
+enum err clone_joiner_fingerprint(const struct clone_joiner *j,
+                                  char out[CLONE_FINGERPRINT]) MUST_USE;
 /* What J got. Holds CUK and SMK set: clone_taken_wipe it. */
 struct clone_taken {
     uint8_t cuk[CRYPT_KEY];
     struct smk_set set;
-    size_t roster_size, cluster_record_size;
-    uint8_t roster[LIMIT_ROSTER]; /* sealed: open under the set's SMK */
+    size_t membership_size, cluster_record_size;
+    uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed: open under the set's SMK */
     uint8_t cluster_record[LIMIT_RECORD];
 };
 /* own: the set that J holds (NULL: none); for inherit and push smk_set_accept

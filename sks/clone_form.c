@@ -19,7 +19,7 @@ enum {
     AT_ID_J = 98,
     AT_AK_J = 130,
     AT_SPKI_J = 162,
-    AT_ROSTER = 194,
+    AT_MEMBERSHIP = 194,
     AT_INVITE = 202,
     AT_DOMAIN = 218,
     AT_TAIL = 234
@@ -70,7 +70,7 @@ void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P])
     memcpy(out + AT_ID_J, p->joiner_id_pub, 32);
     memcpy(out + AT_AK_J, p->joiner_ak_pub, 32);
     memcpy(out + AT_SPKI_J, p->joiner_spki, 32);
-    put_u64(out + AT_ROSTER, p->roster_version);
+    put_u64(out + AT_MEMBERSHIP, p->membership_version);
     memcpy(out + AT_INVITE, p->invite_id, ID_SIZE);
     memcpy(out + AT_DOMAIN, p->domain_id, ID_SIZE);
 }
@@ -99,7 +99,7 @@ enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out
     memcpy(out->joiner_id_pub, in + AT_ID_J, 32);
     memcpy(out->joiner_ak_pub, in + AT_AK_J, 32);
     memcpy(out->joiner_spki, in + AT_SPKI_J, 32);
-    out->roster_version = get_u64(in + AT_ROSTER);
+    out->membership_version = get_u64(in + AT_MEMBERSHIP);
     memcpy(out->invite_id, in + AT_INVITE, ID_SIZE);
     memcpy(out->domain_id, in + AT_DOMAIN, ID_SIZE);
     return ERR_OK;

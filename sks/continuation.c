@@ -4,9 +4,25 @@
 
 #include <string.h>
 
-enum { AT_SMK = 8, AT_KEYRING = 24, AT_OBJECT = 40, AT_MECHANISM = 56, AT_OPERATION = 64, AT_ZERO, AT_NONCE = 72 };
+enum {
+    AT_SMK = 8,
+    AT_KEYRING = 24,
+    AT_OBJECT = 40,
+    AT_MECHANISM = 56,
+    AT_OPERATION = 64,
+    AT_ZERO,
+    AT_NONCE = 72
+};
 /* ctx of CK */
-enum { CTX_KEYRING = 16, CTX_KK = 32, CTX_FAMILY = 48, CTX_SPKI = 64, CTX_EPOCH = 96, CTX_ROLE = 104, CTX_SIZE };
+enum {
+    CTX_KEYRING = 16,
+    CTX_KK = 32,
+    CTX_FAMILY = 48,
+    CTX_SPKI = 64,
+    CTX_EPOCH = 96,
+    CTX_ROLE = 104,
+    CTX_SIZE
+};
 
 enum err continuation_key(const struct ticket *t,
                           const uint8_t ks[CRYPT_KEY],

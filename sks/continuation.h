@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The sealed state of a multi-part operation (docs/design/crypto-spec.md 9):
+/* The sealed state of a multi-part operation (docs/internals/formats.md 9):
  *
  *    0  8 H(22)   8 16 smk_id   24 16 keyring_id   40 16 object_id (zero: a digest)
  *   56  8 mechanism (CKM_)   64 1 operation: 1 sign, 2 verify, 3 digest, 4 encrypt, 5 decrypt
@@ -13,7 +13,7 @@
 #define RINGKEEP_SKS_CONTINUATION_H
 
 #include "base/crypt/crypt.h"
-#include "sks/roster/ticket.h"
+#include "sks/membership/ticket.h"
 
 #define CONTINUATION_HEADER 96u
 #define CONTINUATION_STATE 216u

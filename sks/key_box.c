@@ -18,11 +18,15 @@ static enum err box_key(const char *label,
     uint8_t salt[64];
     memcpy(salt, e_pub, 32);
     memcpy(salt + 32, ak_pub, 32);
-    return crypt_hk(bytes_of(shared, 32), bytes_of(salt, sizeof(salt)), label, bytes_of(NULL, 0), k, CRYPT_KEY);
+    return crypt_hk(bytes_of(shared, 32), bytes_of(salt, sizeof(salt)), label, bytes_of(NULL, 0), k,
+                    CRYPT_KEY);
 }
 
-enum err key_box_seal(
-    const char *label, const uint8_t ak_pub[32], struct bytes clear, struct bytes plain, uint8_t *out)
+enum err key_box_seal(const char *label,
+                      const uint8_t ak_pub[32],
+                      struct bytes clear,
+                      struct bytes plain,
+                      uint8_t *out)
 {
     KEY_SCOPED(e_private);
     KEY_SCOPED(shared);
@@ -34,8 +38,11 @@ enum err key_box_seal(
     return gcm_seal(k, used_once, clear, plain, out + 32, out + 32 + plain.size);
 }
 
-enum err key_box_open(
-    const char *label, const uint8_t ak_private[32], struct bytes clear, struct bytes sealed, uint8_t *out)
+enum err key_box_open(const char *label,
+                      const uint8_t ak_private[32],
+                      struct bytes clear,
+                      struct bytes sealed,
+                      uint8_t *out)
 {
     KEY_SCOPED(shared);
     KEY_SCOPED(k);
@@ -44,5 +51,6 @@ enum err key_box_open(
     TRY(x25519_public(ak_private, ak_pub));
     TRY(x25519_shared(ak_private, sealed.data, shared));
     TRY(box_key(label, shared, sealed.data, ak_pub, k));
-    return gcm_unseal(k, used_once, clear, bytes_of(sealed.data + 32, size), sealed.data + 32 + size, out);
+    return gcm_unseal(k, used_once, clear, bytes_of(sealed.data + 32, size),
+                      sealed.data + 32 + size, out);
 }

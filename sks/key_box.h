@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bytes that only the owner of an X25519 key opens (docs/design/crypto-spec.md 10, 12): what
+/* Bytes that only the owner of an X25519 key opens (docs/internals/formats.md 10, 12): what
  * backups and keyrings on their way hold for a core. Any thread, no I/O. */
 #ifndef RINGKEEP_SKS_KEY_BOX_H
 #define RINGKEEP_SKS_KEY_BOX_H

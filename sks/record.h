@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyring record and cluster record (docs/design/crypto-spec.md 3), and the role rows in them
+/* Keyring record and cluster record (docs/internals/formats.md 3), and the role rows in them
  * (HSM SO and Auditor rows lie in the core's own state).
  *
  * A record is a plain struct of fixed size that holds shares (key material):
@@ -122,8 +122,8 @@ void record_row_encode(const struct record_row *row, uint8_t out[RECORD_ROW]);
 enum err record_row_decode(const uint8_t in[RECORD_ROW], struct record_row *out) MUST_USE;
 
 /* dk = scrypt(password, salt||owner_id||role, 2^logN, 8, 1, 64). ERR_PIN_LENGTH
- * unless 1..255 bytes of which the last is not 0. owner_id: kr_id, cluster_id (PO, CO), core_id (HSM SO,
- * Auditor). The caller wipes dk. */
+ * unless 1..255 bytes of which the last is not 0. owner_id: kr_id, cluster_id (PO, CO), core_id
+ * (HSM SO, Auditor). The caller wipes dk. */
 #define RECORD_DK 64u
 enum err record_derive(const struct record_row *row,
                        const uint8_t owner_id[ID_SIZE],
@@ -164,7 +164,7 @@ enum err record_row_set_with(struct record_row *row,
 /* Every verb but change (2), and a new set (3) of the row by its SO, is
  * ERR_REFUSED on a row with MUST_CHANGE, before RESERVE. Callers turn it into
  * ERR_PIN_MUST_CHANGE for the user. */
-enum err record_row_verb_check(const struct record_row *row, unsigned verb) MUST_USE;
+enum err record_row_command_check(const struct record_row *row, unsigned command) MUST_USE;
 
 /* For tests only: lets scrypt costs below logN 15 through (process-wide; no
  * other rule changes). No program calls it; a build with RINGKEEP_TEST_HOOKS

@@ -13,7 +13,7 @@
 #define SCRYPT_P 1u
 #define WRAP_AAD (2u * ID_SIZE + 1u)
 
-enum { VERB_CHANGE = 2, VERB_SET = 3 };
+enum { COMMAND_CHANGE = 2, COMMAND_SET = 3 };
 
 #ifdef RINGKEEP_TEST_HOOKS
 static atomic_bool test_scrypt = true;
@@ -243,8 +243,8 @@ enum err record_row_set(struct record_row *row,
     return record_row_set_with(row, owner_id, kk_id, password, kk, salt);
 }
 
-enum err record_row_verb_check(const struct record_row *row, unsigned verb)
+enum err record_row_command_check(const struct record_row *row, unsigned command)
 {
-    const bool lifts = verb == VERB_CHANGE || verb == VERB_SET;
+    const bool lifts = command == COMMAND_CHANGE || command == COMMAND_SET;
     return (row->flags & RECORD_MUST_CHANGE) == 0 || lifts ? ERR_OK : ERR_REFUSED;
 }

@@ -10,7 +10,8 @@
 /* CUK, DK, domain id, key of the pieces, SMK set, sizes of roster and record */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
 #define AT_SIZES (FIXED - 8u)
-_Static_assert(KEY_BOX_AROUND + FIXED + LIMIT_ROSTER + LIMIT_RECORD <= LIMIT_BACKUP_BOX, "it fits");
+_Static_assert(KEY_BOX_AROUND + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <= LIMIT_BACKUP_BOX,
+               "it fits");
 
 void recovery_key_wipe(struct recovery_key *key)
 {
@@ -49,15 +50,16 @@ void recovery_commit(const uint8_t ak_pub[32],
     memcpy(out, hash, BACKUP_COMMIT);
 }
 
-/* -- the recovery key's row in the roster (sks/roster/roster.h) --------------------------------------------- */
+/* -- the recovery key's row in the roster (sks/membership/membership.h)
+ * --------------------------------------------- */
 
 /* The heir of a backup of the SMK has an id of the same beginning (sks/smk/box.c). */
-static bool is_recovery(const struct blob_roster_row *row)
+static bool is_recovery(const struct blob_membership_row *row)
 {
     return envelope_is_recovery(row->member_id) && row->member_id[8] != 0xff;
 }
 
-const struct blob_roster_row *roster_recovery(const struct roster *r)
+const struct blob_membership_row *membership_recovery(const struct membership *r)
 {
     for (unsigned i = 0; i < r->count; i++) {
         if (is_recovery(&r->row[i])) {
@@ -67,7 +69,7 @@ const struct blob_roster_row *roster_recovery(const struct roster *r)
     return NULL;
 }
 
-static void take_out_recovery(struct roster *r)
+static void take_out_recovery(struct membership *r)
 {
     unsigned kept = 0;
     for (unsigned i = 0; i < r->count; i++) {
@@ -78,13 +80,13 @@ static void take_out_recovery(struct roster *r)
     r->count = (uint8_t)kept;
 }
 
-enum err roster_put_recovery(struct roster *r,
-                             const struct recovery_key *key,
-                             const uint8_t sheet_hash[32])
+enum err membership_put_recovery(struct membership *r,
+                                 const struct recovery_key *key,
+                                 const uint8_t share_manifest_hash[32])
 {
-    struct blob_roster_row row = { .state = BLOB_ROSTER_REMOVED, .suite = BLOB_SUITE };
+    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_REMOVED, .suite = BLOB_SUITE };
     take_out_recovery(r);
-    TRY(roster_make_room(r));
+    TRY(membership_make_space(r));
     r->version++;
     memset(row.member_id, 0xfe, 8);
     for (unsigned i = 0; i < 8; i++) { /* big-endian, as ids are ordered */
@@ -92,15 +94,16 @@ enum err roster_put_recovery(struct roster *r,
     }
     memcpy(row.id_pub, key->id_pub, 32);
     memcpy(row.ak_pub, key->ak_pub, 32);
-    memcpy(row.spki_hash, sheet_hash, 32);
-    return roster_put(r, &row);
+    memcpy(row.spki_hash, share_manifest_hash, 32);
+    return membership_put(r, &row);
 }
 
-/* -- the box ------------------------------------------------------------------------------------- */
+/* -- the box -------------------------------------------------------------------------------------
+ */
 
 size_t recovery_box_size(const struct recovery_box *b)
 {
-    return KEY_BOX_AROUND + FIXED + b->roster_size + b->record_size;
+    return KEY_BOX_AROUND + FIXED + b->membership_size + b->record_size;
 }
 
 static void encode(const struct recovery_box *b, uint8_t *out)
@@ -113,28 +116,29 @@ static void encode(const struct recovery_box *b, uint8_t *out)
     memcpy(out + 64, b->domain_id, ID_SIZE);
     memcpy(out + 80, b->rows_key, CRYPT_KEY);
     smk_set_encode(&set, out + 112);
-    put_u32(out + AT_SIZES, (uint32_t)b->roster_size);
+    put_u32(out + AT_SIZES, (uint32_t)b->membership_size);
     put_u32(out + AT_SIZES + 4, (uint32_t)b->record_size);
-    memcpy(out + FIXED, b->roster, b->roster_size);
-    memcpy(out + FIXED + b->roster_size, b->record, b->record_size);
+    memcpy(out + FIXED, b->membership, b->membership_size);
+    memcpy(out + FIXED + b->membership_size, b->record, b->record_size);
     smk_set_wipe(&set);
 }
 
 static enum err decode(struct bytes plain, struct recovery_box *out)
 {
     const uint8_t *at = plain.data;
-    const size_t roster = get_u32(at + AT_SIZES), record = get_u32(at + AT_SIZES + 4);
-    if (roster > LIMIT_ROSTER || record > LIMIT_RECORD || plain.size != FIXED + roster + record) {
+    const size_t membership = get_u32(at + AT_SIZES), record = get_u32(at + AT_SIZES + 4);
+    if (membership > LIMIT_MEMBERSHIP || record > LIMIT_RECORD ||
+        plain.size != FIXED + membership + record) {
         return ERR_BAD_CONTENT;
     }
     memcpy(out->cuk, at, CRYPT_KEY);
     memcpy(out->dk, at + 32, CRYPT_KEY);
     memcpy(out->domain_id, at + 64, ID_SIZE);
     memcpy(out->rows_key, at + 80, CRYPT_KEY);
-    out->roster_size = roster;
+    out->membership_size = membership;
     out->record_size = record;
-    memcpy(out->roster, at + FIXED, roster);
-    memcpy(out->record, at + FIXED + roster, record);
+    memcpy(out->membership, at + FIXED, membership);
+    memcpy(out->record, at + FIXED + membership, record);
     return smk_set_decode(bytes_of(at + 112, SMK_SET_SIZE), &out->set);
 }
 

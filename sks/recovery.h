@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The recovery key and what cores seal to it (docs/design/crypto-spec.md 10).
+/* The recovery key and what cores seal to it (docs/internals/formats.md 10).
  *
  * Its secret exists as shares alone, but for the moments in which a core makes or joins them. Both
  * pairs hang on cluster and SMK: shares open only what a core of this cluster has sealed. Structs
@@ -8,7 +8,7 @@
 #define RINGKEEP_SKS_RECOVERY_H
 
 #include "proto/backup/backup.h"
-#include "sks/roster/roster.h"
+#include "sks/membership/membership.h"
 #include "sks/shamir.h"
 #include "sks/smk/smk.h"
 
@@ -32,8 +32,8 @@ struct recovery_box {
     uint8_t cuk[CRYPT_KEY], dk[CRYPT_KEY], domain_id[ID_SIZE];
     uint8_t rows_key[CRYPT_KEY]; /* of the pieces */
     struct smk_set set;
-    size_t roster_size, record_size;
-    uint8_t roster[LIMIT_ROSTER], record[LIMIT_RECORD]; /* sealed, of the cluster */
+    size_t membership_size, record_size;
+    uint8_t membership[LIMIT_MEMBERSHIP], record[LIMIT_RECORD]; /* sealed, of the cluster */
 };
 void recovery_box_wipe(struct recovery_box *b);
 size_t recovery_box_size(const struct recovery_box *b); /* sealed */

@@ -30,7 +30,7 @@ static uint8_t invert(uint8_t a)
 }
 
 void shamir_split_with(const uint8_t secret[SHAMIR_SECRET],
-                       const uint8_t (*chance)[SHAMIR_SECRET],
+                       const uint8_t (*randomness)[SHAMIR_SECRET],
                        unsigned needed,
                        unsigned count,
                        struct shamir_share *out)
@@ -42,7 +42,7 @@ void shamir_split_with(const uint8_t secret[SHAMIR_SECRET],
         for (unsigned i = 0; i < SHAMIR_SECRET; i++) {
             uint8_t y = 0;
             for (unsigned k = needed - 1; k > 0; k--) {
-                y = multiply(y ^ chance[k - 1][i], x);
+                y = multiply(y ^ randomness[k - 1][i], x);
             }
             out[n].y[i] = y ^ secret[i];
         }
@@ -54,17 +54,20 @@ enum err shamir_split(const uint8_t secret[SHAMIR_SECRET],
                       unsigned count,
                       struct shamir_share *out)
 {
-    uint8_t chance[LIMIT_SHARES][SHAMIR_SECRET];
-    const enum err e = crypt_random(chance, sizeof(chance));
+    uint8_t randomness[LIMIT_SHARES][SHAMIR_SECRET];
+    const enum err e = crypt_random(randomness, sizeof(randomness));
     if (e == ERR_OK) {
-        shamir_split_with(secret, (const uint8_t(*)[SHAMIR_SECRET])chance, needed, count, out);
+        shamir_split_with(secret, (const uint8_t(*)[SHAMIR_SECRET])randomness, needed, count, out);
     }
-    bytes_wipe(chance, sizeof(chance));
+    bytes_wipe(randomness, sizeof(randomness));
     return e;
 }
 
 /* What share n counts for at 0. The x are no secret. */
-static enum err weight_of(const struct shamir_share *share, unsigned count, unsigned n, uint8_t *out)
+static enum err weight_of(const struct shamir_share *share,
+                          unsigned count,
+                          unsigned n,
+                          uint8_t *out)
 {
     uint8_t above = 1, below = 1;
     for (unsigned m = 0; m < count; m++) {
@@ -80,7 +83,9 @@ static enum err weight_of(const struct shamir_share *share, unsigned count, unsi
     return ERR_OK;
 }
 
-enum err shamir_join(const struct shamir_share *share, unsigned count, uint8_t secret[SHAMIR_SECRET])
+enum err shamir_join(const struct shamir_share *share,
+                     unsigned count,
+                     uint8_t secret[SHAMIR_SECRET])
 {
     memset(secret, 0, SHAMIR_SECRET);
     for (unsigned n = 0; n < count; n++) {

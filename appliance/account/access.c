@@ -13,7 +13,7 @@
 /* What no person types goes with each verb whose command asks it; NULL: with any. A row here widens
  * stored roles too; what only new definitions get belongs into custom_role.c. */
 static const struct {
-    const char *verb, *with;
+    const char *command, *with;
 } companions[] = {
     { "challenge", NULL }, /* every password is sealed for one */
     { "whoami", NULL },
@@ -27,25 +27,25 @@ static const struct {
     { "backup put", "keyring import" },
 };
 
-static bool names(const Ringkeep__AccountRoleRow *role, const char *verb)
+static bool names(const Ringkeep__AccountRoleRow *role, const char *command)
 {
-    for (size_t i = 0; i < role->n_verbs; i++) {
-        if (strcmp(role->verbs[i], verb) == 0) {
+    for (size_t i = 0; i < role->n_commands; i++) {
+        if (strcmp(role->commands[i], command) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static bool made_role_may(const Ringkeep__AccountRoleRow *role, const char *verb)
+static bool made_role_may(const Ringkeep__AccountRoleRow *role, const char *command)
 {
     for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++) {
-        if (strcmp(companions[i].verb, verb) == 0 &&
+        if (strcmp(companions[i].command, command) == 0 &&
             (companions[i].with == NULL || names(role, companions[i].with))) {
             return true;
         }
     }
-    return names(role, verb);
+    return names(role, command);
 }
 
 bool access_role_may(const struct store_view *view, const char *role, const struct admin_row *row)
@@ -55,7 +55,7 @@ bool access_role_may(const struct store_view *view, const char *role, const stru
     if (known != ACCOUNT_ROLES) {
         return (row->may & 1u << known) != 0;
     }
-    return query_account_role(view, role, &made) == ERR_OK && made_role_may(made, row->verb);
+    return query_account_role(view, role, &made) == ERR_OK && made_role_may(made, row->command);
 }
 
 /* "operator or admin may do this": the least first. */
@@ -88,7 +88,8 @@ static enum err find_account(const struct store_view *view,
     }
     const enum err e = query_account(view, who->account, out);
     if (e != ERR_OK) {
-        (void)snprintf(text, text_size, "there is no account %s: an admin can make it (ringkeep account create)",
+        (void)snprintf(text, text_size,
+                       "there is no account %s: an admin can make it (ringkeep account create)",
                        who->account);
         return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
     }
@@ -147,7 +148,8 @@ bool access_reads_backups(struct store *s, const struct admin_who *who)
     if (who->kind == ADMIN_LOCAL) {
         return true;
     }
-    if (store_view_open(s, &view) != ERR_OK || query_account(view, who->account, &account) != ERR_OK) {
+    if (store_view_open(s, &view) != ERR_OK ||
+        query_account(view, who->account, &account) != ERR_OK) {
         return false;
     }
     return account_role_find(account->role) != ACCOUNT_ROLES ||

@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_APPLIANCE_ACCOUNT_ACCESS_H
 #define RINGKEEP_APPLIANCE_ACCOUNT_ACCESS_H
 
-#include "appliance/admin/door.h"
+#include "appliance/admin/listener.h"
 #include "keyring/store/store.h"
 #include "proto/account.h"
 
@@ -33,11 +33,12 @@ enum err access_check(struct store *s,
 bool access_revoked(struct store *s, const struct admin_who *who);
 
 /* The holder that this caller's delegation tokens must be sealed for (accounts_holder). */
-enum err access_holder(struct store *s, const struct admin_who *who, uint8_t holder[LIMIT_ACCOUNT])
-    MUST_USE;
+enum err access_holder(struct store *s,
+                       const struct admin_who *who,
+                       uint8_t holder[LIMIT_ACCOUNT]) MUST_USE;
 
-/* For who may `backup read` by the table. False: it is there for the keyrings that a made role exports, and
- * backups of the whole cluster are not. */
+/* For who may `backup read` by the table. False: it is there for the keyrings that a made role
+ * exports, and backups of the whole cluster are not. */
 bool access_reads_backups(struct store *s, const struct admin_who *who);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* account create, delete, role, add-key, add-token, remove-key, define-role, delete-role. An account
- * opens a door at every member, so each is a command behind the PO's password. Loop thread. */
+/* account create, delete, role, add-key, add-token, remove-key, define-role, delete-role. An
+ * account opens a door at every member, so each is a command behind the PO's password. Loop thread.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,8 @@
 
 #include "appliance/task/wire.h"
 
-#define NAME_RULE "1 to 32 characters: a lower-case letter, then lower-case letters, digits, - and _"
+#define NAME_RULE                                                                                  \
+    "1 to 32 characters: a lower-case letter, then lower-case letters, digits, - and _"
 #define PO(next) admin_act(r, "po", ROLE_PO, (next))
 
 static void on_put(struct admin_request *r, const struct outcome *outcome)
@@ -32,8 +34,8 @@ static void on_put(struct admin_request *r, const struct outcome *outcome)
  * False: the request has ended. */
 static bool may_grant(struct admin_request *r)
 {
-    if (r->lent) {
-        admin_fail(r, ERR_ROLE, admin_lent_words(ERR_ROLE));
+    if (r->delegation) {
+        admin_fail(r, ERR_ROLE, admin_delegation_error_text(ERR_ROLE));
         return false;
     }
     return true;
@@ -46,8 +48,9 @@ static bool is_name(struct admin_request *r, const char *argument)
     if (name != NULL && account_name_valid(name)) {
         return true;
     }
-    admin_fail(r, ERR_USAGE, strcmp(argument, "account") == 0 ? "an account's name has " NAME_RULE
-                                                              : "a role's name has " NAME_RULE);
+    admin_fail(r, ERR_USAGE,
+               strcmp(argument, "account") == 0 ? "an account's name has " NAME_RULE
+                                                : "a role's name has " NAME_RULE);
     return false;
 }
 
@@ -75,7 +78,8 @@ static bool role_is_there(struct admin_request *r)
     if (!is_name(r, "role") || !admin_view(r, &view, NULL)) {
         return false;
     }
-    if (account_role_find(role) != ACCOUNT_ROLES || query_account_role(view, role, &made) == ERR_OK) {
+    if (account_role_find(role) != ACCOUNT_ROLES ||
+        query_account_role(view, role, &made) == ERR_OK) {
         return true;
     }
     admin_fail(r, ERR_NOTFOUND, "no such role: see ringkeep account roles");
@@ -95,14 +99,15 @@ static void put_account(struct admin_request *r, bool create)
         m.name = wire_text(admin_argument(r, "account"));
         m.role = wire_text(admin_argument(r, "role"));
         m.create = create;
-        admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_PUT, &m, "the account", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "the account", on_put);
     }
 }
 
 static void create(struct admin_request *r)
 {
     char text[160];
-    (void)snprintf(text, sizeof text, "run: ringkeep account add-key %s KEY, with the line of the person's .pub file",
+    (void)snprintf(text, sizeof text,
+                   "run: ringkeep account add-key %s KEY, with the line of the person's .pub file",
                    admin_argument(r, "account"));
     admin_text(r, "next", text);
     put_account(r, true);
@@ -131,7 +136,7 @@ static void delete_account(struct admin_request *r)
 {
     Ringkeep__AccountDelete m = RINGKEEP__ACCOUNT_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "account"));
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_DELETE, &m, "the account", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "the account", on_put);
 }
 
 void admin_account_delete(struct admin_request *r)
@@ -178,7 +183,7 @@ static void put_proof(struct admin_request *r)
     m.name = wire_text(admin_argument(r, "account"));
     m.key = &key;
     admin_text(r, "id", account_key_text(p->kind, p->id, id));
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_KEY_PUT, &m, "the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "the key", on_put);
 }
 
 void admin_account_add_key(struct admin_request *r)
@@ -189,7 +194,8 @@ void admin_account_add_key(struct admin_request *r)
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
-    if (key != NULL && strlen(key) == (size_t)2 * sizeof p->id && hex_to(key, p->id, sizeof p->id) == ERR_OK) {
+    if (key != NULL && strlen(key) == (size_t)2 * sizeof p->id &&
+        hex_to(key, p->id, sizeof p->id) == ERR_OK) {
         p->kind = ACCOUNT_CERTIFICATE;
     } else if (key == NULL || account_ssh_key_parse(key, &p->ssh, &why) != ERR_OK) {
         (void)snprintf(text, sizeof text, "the key %s", why == NULL ? "is missing" : why);
@@ -249,7 +255,8 @@ void admin_account_add_token(struct admin_request *r)
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
-    if (days == 0 || days > DAYS_MOST || (text != NULL && (*text < '0' || *text > '9' || *end != '\0'))) {
+    if (days == 0 || days > DAYS_MOST ||
+        (text != NULL && (*text < '0' || *text > '9' || *end != '\0'))) {
         admin_fail(r, ERR_USAGE, "days: a number from 1 to 3650");
         return;
     }
@@ -266,7 +273,8 @@ static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, con
     for (size_t i = 0; i < row->n_keys; i++) {
         const Ringkeep__AccountKey *key = row->keys[i];
         if (key->id.len == ACCOUNT_KEY_ID &&
-            strncmp(account_key_text((enum account_proof)key->kind, key->id.data, text), begin, strlen(begin)) == 0) {
+            strncmp(account_key_text((enum account_proof)key->kind, key->id.data, text), begin,
+                    strlen(begin)) == 0) {
             if (found != NULL) {
                 return NULL;
             }
@@ -286,7 +294,8 @@ static void remove_key(struct admin_request *r)
     }
     const Ringkeep__AccountKey *key = find_key(row, admin_argument(r, "id"));
     if (key == NULL) {
-        admin_fail(r, ERR_NOTFOUND, "no key's id begins so, or several do: see ringkeep account keys");
+        admin_fail(r, ERR_NOTFOUND,
+                   "no key's id begins so, or several do: see ringkeep account keys");
         return;
     }
     if (r->dry_run) {
@@ -297,14 +306,15 @@ static void remove_key(struct admin_request *r)
     }
     m.name = wire_text(admin_argument(r, "account"));
     m.id = key->id;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_KEY_DELETE, &m, "the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "the key", on_put);
 }
 
 void admin_account_remove_key(struct admin_request *r)
 {
     const char *id = admin_argument(r, "id");
     if (id == NULL || id[0] == '\0') {
-        admin_fail(r, ERR_USAGE, "name the key by its id, or how that begins: see ringkeep account keys");
+        admin_fail(r, ERR_USAGE,
+                   "name the key by its id, or how that begins: see ringkeep account keys");
     } else if (r->dry_run) {
         remove_key(r);
     } else if (is_name(r, "account")) {
@@ -328,10 +338,10 @@ static void define_role(struct admin_request *r)
         return;
     }
     m.name = wire_text(admin_argument(r, "role"));
-    m.n_verbs = d->count;
-    m.verbs = d->verbs;
+    m.n_commands = d->count;
+    m.commands = d->commands;
     admin_text(r, "may", custom_role_text(d, text));
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_ROLE_PUT, &m, "the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "the role", on_put);
 }
 
 void admin_account_define_role(struct admin_request *r)
@@ -368,7 +378,7 @@ static void delete_role(struct admin_request *r)
 {
     Ringkeep__AccountRoleDelete m = RINGKEEP__ACCOUNT_ROLE_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "role"));
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ACCOUNT_ROLE_DELETE, &m, "the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "the role", on_put);
 }
 
 void admin_account_delete_role(struct admin_request *r)

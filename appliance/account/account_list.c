@@ -34,7 +34,7 @@ void admin_whoami(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRow *account = NULL;
     size_t count = 0;
-    const struct admin_row *row = admin_door_rows(&count);
+    const struct admin_row *row = admin_listener_rows(&count);
     const bool all = r->who->kind == ADMIN_LOCAL;
     if (!all && !admin_view(r, &view, NULL)) {
         return;
@@ -51,7 +51,7 @@ void admin_whoami(struct admin_request *r)
     for (size_t i = 0; i < count; i++) {
         if (row[i].help[0] != '\0' && (all || access_role_may(view, account->role, &row[i]))) {
             admin_row_begin(r);
-            admin_text(r, "may", row[i].verb);
+            admin_text(r, "may", row[i].command);
         }
     }
     admin_row_end(r);
@@ -92,15 +92,16 @@ static void list_accounts(struct admin_request *r)
 
 void admin_account_list(struct admin_request *r)
 {
-    admin_look(r, list_accounts);
+    admin_read_barrier(r, list_accounts);
 }
 
 /* -- one account's keys ------------------------------------------------------------------------ */
 
 static void put_key(struct admin_request *r, const Ringkeep__AccountKey *key)
 {
-    static const char *const kinds[] = { [ACCOUNT_SSH] = "ssh", [ACCOUNT_CERTIFICATE] = "certificate",
-                                         [ACCOUNT_TOKEN] = "token" };
+    static const char *const kinds[] = {
+        [ACCOUNT_SSH] = "ssh", [ACCOUNT_CERTIFICATE] = "certificate", [ACCOUNT_TOKEN] = "token"
+    };
     char id[ACCOUNT_KEY_TEXT], end[32] = "";
     const time_t when = (time_t)key->end_s;
     struct tm tm;
@@ -108,7 +109,8 @@ static void put_key(struct admin_request *r, const Ringkeep__AccountKey *key)
         (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
     }
     admin_row_begin(r);
-    admin_text(r, "kind", key->kind <= ACCOUNT_TOKEN && key->kind > 0 ? kinds[key->kind] : "unknown");
+    admin_text(r, "kind",
+               key->kind <= ACCOUNT_TOKEN && key->kind > 0 ? kinds[key->kind] : "unknown");
     admin_text(r, "id", account_key_text((enum account_proof)key->kind, key->id.data, id));
     admin_text(r, "note", key->note == NULL ? "" : key->note);
     admin_text(r, "ends", end);
@@ -136,10 +138,11 @@ static void list_keys(struct admin_request *r)
 
 void admin_account_keys(struct admin_request *r)
 {
-    admin_look(r, list_keys);
+    admin_read_barrier(r, list_keys);
 }
 
-/* -- roles -------------------------------------------------------------------------------------- */
+/* -- roles --------------------------------------------------------------------------------------
+ */
 
 /* "status, keyring list, .." */
 static void put_role(struct admin_request *r, const struct store_view *view, const char *role)
@@ -182,5 +185,5 @@ static void list_roles(struct admin_request *r)
 
 void admin_account_roles(struct admin_request *r)
 {
-    admin_look(r, list_roles);
+    admin_read_barrier(r, list_roles);
 }

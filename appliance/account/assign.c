@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring assign, of one client or of many behind one login of the PO. Of many each is done or not by
- * itself: those that may use the keyring already are no trouble, so the same list does again. Loop
- * thread. */
+/* keyring assign, of one client or of many behind one login of the PO. Of many each is done or not
+ * by itself: those that may use the keyring already are no trouble, so the same list does again.
+ * Loop thread. */
 #include <string.h>
 
 #include "appliance/admin/find.h"
@@ -12,9 +12,9 @@
 
 #include "appliance/task/wire.h"
 
-#define CLIENTS 1000u  /* of one request */
-#define UNDER_WAY 64u  /* proposals */
-#define NAMED 100u     /* of those that it did not come to */
+#define CLIENTS 1000u /* of one request */
+#define UNDER_WAY 64u /* proposals */
+#define NAMED 100u    /* of those that it did not come to */
 
 struct item {
     struct admin_request *r;
@@ -59,7 +59,7 @@ static void assign_one(struct admin_request *r)
     if (admin_view(r, &view, NULL) && admin_find_keyring(r, view, m->keyring_id) &&
         admin_find_client(r, view, m->item[0].spki_hash)) {
         fill(m, &m->item[0], &message);
-        admin_propose(r, RINGKEEP__COMMAND__VERB_ASSIGN, &message, "the assignment", on_one);
+        admin_propose(r, RINGKEEP__COMMAND__OP_ASSIGN, &message, "the assignment", on_one);
     }
 }
 
@@ -109,7 +109,8 @@ static void go_on(struct admin_request *r)
         Ringkeep__Assign message = RINGKEEP__ASSIGN__INIT;
         if (i->error == ERR_OK) {
             fill(m, i, &message);
-            i->error = task_send(&r->task, NULL, RINGKEEP__COMMAND__VERB_ASSIGN, &message, on_many, i);
+            i->error =
+                task_send(&r->task, NULL, RINGKEEP__COMMAND__OP_ASSIGN, &message, on_many, i);
             m->running += i->error == ERR_OK ? 1 : 0;
         }
     }

@@ -41,12 +41,12 @@ enum {
 #define ADMIN(...) +1 /* NOLINT(bugprone-macro-parentheses) */
 #include "proto/table/admin.def"
 };
-_Static_assert(COMMANDS <= LIMIT_ROLE_VERBS, "a role can hold every command");
+_Static_assert(COMMANDS <= LIMIT_ROLE_COMMANDS, "a role can hold every command");
 
-static bool listed(const char *const *list, size_t count, const char *verb)
+static bool listed(const char *const *list, size_t count, const char *command)
 {
     for (size_t i = 0; i < count && list[i] != NULL; i++) {
-        if (strcmp(list[i], verb) == 0) {
+        if (strcmp(list[i], command) == 0) {
             return true;
         }
     }
@@ -55,15 +55,15 @@ static bool listed(const char *const *list, size_t count, const char *verb)
 
 /* -- defining -------------------------------------------------------------------------------- */
 
-static bool has(const struct custom_role *role, const char *verb)
+static bool has(const struct custom_role *role, const char *command)
 {
-    return listed((const char *const *)role->verbs, role->count, verb);
+    return listed((const char *const *)role->commands, role->count, command);
 }
 
-static void add(struct custom_role *role, const char *verb)
+static void add(struct custom_role *role, const char *command)
 {
-    if (!has(role, verb) && admin_door_find(verb) != NULL) {
-        role->verbs[role->count++] = wire_text(verb);
+    if (!has(role, command) && admin_listener_find(command) != NULL) {
+        role->commands[role->count++] = wire_text(command);
     }
 }
 
@@ -79,11 +79,11 @@ static bool selects(const char *word, size_t size, const char *command)
 bool custom_role_add(struct custom_role *role, const char *word, size_t size)
 {
     size_t count = 0;
-    const struct admin_row *rows = admin_door_rows(&count);
+    const struct admin_row *rows = admin_listener_rows(&count);
     bool found = false;
     for (size_t i = 0; i < count; i++) {
-        if (selects(word, size, rows[i].verb)) {
-            add(role, rows[i].verb);
+        if (selects(word, size, rows[i].command)) {
+            add(role, rows[i].command);
             found = true;
         }
     }
@@ -121,15 +121,15 @@ static bool has_all(const struct custom_role *role, const struct composite *c)
 const char *custom_role_text(const struct custom_role *role, char out[CUSTOM_ROLE_TEXT])
 {
     size_t count = 0;
-    const struct admin_row *rows = admin_door_rows(&count);
+    const struct admin_row *rows = admin_listener_rows(&count);
     out[0] = '\0';
     for (size_t i = 0; i < count; i++) {
-        if (rows[i].help[0] != '\0' && has(role, rows[i].verb)) {
-            append(out, rows[i].verb);
+        if (rows[i].help[0] != '\0' && has(role, rows[i].command)) {
+            append(out, rows[i].command);
         }
     }
     for (size_t i = 0; i < COUNT(composites); i++) {
-        const struct admin_row *own = admin_door_find(composites[i].command);
+        const struct admin_row *own = admin_listener_find(composites[i].command);
         if ((own == NULL || own->help[0] == '\0') && has_all(role, &composites[i])) {
             append(out, composites[i].command);
         }
@@ -143,10 +143,10 @@ const char *custom_role_stored_text(const struct store_view *view,
 {
     struct custom_role role = { .count = 0 };
     size_t count = 0;
-    const struct admin_row *rows = admin_door_rows(&count);
+    const struct admin_row *rows = admin_listener_rows(&count);
     for (size_t i = 0; i < count; i++) {
         if (access_role_may(view, name, &rows[i])) {
-            role.verbs[role.count++] = wire_text(rows[i].verb);
+            role.commands[role.count++] = wire_text(rows[i].command);
         }
     }
     return custom_role_text(&role, out);
@@ -158,27 +158,27 @@ const char *custom_role_stored_text(const struct store_view *view,
 
 /* What release 4db5461 stored for the group words that mean something else now. */
 static const struct {
-    const char *finding, *verbs[GROUP];
+    const char *finding, *commands[GROUP];
 } old_groups[] = {
     { "'keyring' gave it keyring export and import",
-      { "keyring create", "keyring delete", "keyring undelete", "keyring request",
-        "keyring export", "keyring import", "keyring list", "keyring assign", "keyring unassign",
-        "keyring roles", "keyring clients" } },
+      { "keyring create", "keyring delete", "keyring undelete", "keyring request", "keyring export",
+        "keyring import", "keyring list", "keyring assign", "keyring unassign", "keyring roles",
+        "keyring clients" } },
     { "'audit' does not let it read the log",
       { "audit status", "audit classes", "audit rotate", "audit note", "audit heads" } },
     { "'backup' does not let it restore",
       { "backup key", "backup create", "backup list", "backup delete" } },
 };
 
-static bool stores(const Ringkeep__AccountRoleRow *row, const char *verb)
+static bool stores(const Ringkeep__AccountRoleRow *row, const char *command)
 {
-    return listed((const char *const *)row->verbs, row->n_verbs, verb);
+    return listed((const char *const *)row->commands, row->n_commands, command);
 }
 
-static bool stores_all(const Ringkeep__AccountRoleRow *row, const char *const *verbs)
+static bool stores_all(const Ringkeep__AccountRoleRow *row, const char *const *commands)
 {
-    for (; *verbs != NULL; verbs++) {
-        if (!stores(row, *verbs)) {
+    for (; *commands != NULL; commands++) {
+        if (!stores(row, *commands)) {
             return false;
         }
     }
@@ -191,7 +191,7 @@ static enum err review(void *arg, struct bytes name, const Ringkeep__AccountRole
     char findings[CUSTOM_ROLE_TEXT] = "", text[512];
     const int size = (int)name.size;
     for (size_t i = 0; i < COUNT(old_groups) && !stores(row, MARK); i++) {
-        if (stores_all(row, old_groups[i].verbs)) {
+        if (stores_all(row, old_groups[i].commands)) {
             append(findings, old_groups[i].finding);
         }
     }

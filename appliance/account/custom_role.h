@@ -11,7 +11,7 @@
 #define CUSTOM_ROLE_TEXT 4096u
 
 struct custom_role {
-    char *verbs[LIMIT_ROLE_VERBS]; /* static strings, each once */
+    char *commands[LIMIT_ROLE_COMMANDS]; /* static strings, each once */
     size_t count;
 };
 

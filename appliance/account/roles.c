@@ -10,7 +10,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/task/core_port.h"
-#include "appliance/state/tries.h"
+#include "appliance/state/attempts.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
@@ -62,7 +62,9 @@ static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
         admin_row_begin(r);
         admin_text(r, "role", role_name(role.role));
         admin_text(r, "state", role_state(&role));
-        admin_number(r, "tries_left", exists && role.failures < role.most ? (uint64_t)(role.most - role.failures) : 0);
+        admin_number(r, "tries_left",
+                     exists && role.failures < role.most ? (uint64_t)(role.most - role.failures)
+                                                         : 0);
         admin_number(r, "wait_s", role.wait_s);
         admin_text(r, "note", exists ? role_warning(&role) : "");
         admin_row_end(r);
@@ -72,7 +74,7 @@ static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
 
 void admin_hsm_roles(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_ROLE_STATUS };
+    const struct core_request q = { .command = CORE_ROLE_STATUS };
     admin_core(r, &q, "asking the core", on_hsm_roles);
 }
 
@@ -91,7 +93,9 @@ static void show_fact(struct admin_request *r, const struct roles_fact *fact)
     admin_number(r, "tries_left", fact->tries_left);
     admin_number(r, "wait_s", fact->wait_s);
     admin_text(r, "reset_by",
-               !fact->resettable ? "" : fact->role == ROLE_KRCO ? role_name(ROLE_KRSO) : role_name(ROLE_KRCO));
+               !fact->resettable         ? ""
+               : fact->role == ROLE_KRCO ? role_name(ROLE_KRSO)
+                                         : role_name(ROLE_KRCO));
     admin_row_end(r);
 }
 
@@ -103,7 +107,7 @@ static enum err show_facts(struct admin_request *r, const uint8_t id[ID_SIZE], s
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     TRY(store_view_open(r->a->store, &view));
     TRY(query_keyring(view, id, &row));
-    TRY(roles_facts(view, row, rows, clock_wall_s(r->a->clock), fact, &count));
+    TRY(roles_info(view, row, rows, clock_wall_s(r->a->clock), fact, &count));
     for (size_t i = 0; i < count; i++) {
         show_fact(r, &fact[i]);
     }
@@ -115,8 +119,8 @@ static void on_keyring_roles(struct admin_request *r, const struct core_reply *c
     const uint8_t *id = r->state;
     const unsigned mode = (unsigned)(core->number & 0xffu);
     admin_hex(r, "keyring", bytes_of(id, ID_SIZE));
-    admin_text(r, "identity", mode == KEEPER_IDENTITY_SINGLE ? "single" : "dual");
-    admin_text(r, "full_counter", (core->number & KEEPER_ROLES_DELAY) != 0 ? "delays" : "locks");
+    admin_text(r, "identity", mode == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
+    admin_text(r, "full_counter", (core->number & KEYMGR_ROLES_DELAY) != 0 ? "delays" : "locks");
     const enum err e = show_facts(r, id, core->section[0]);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
@@ -144,14 +148,14 @@ static void show_roles(struct admin_request *r)
         admin_fail(r, e, NULL);
         return;
     }
-    const struct core_request q = { .verb = CORE_KEYRING_ROLES,
+    const struct core_request q = { .command = CORE_KEYRING_ROLES,
                                     .section = { wire_bytes(row->record) } };
     admin_core(r, &q, "asking the core", on_keyring_roles);
 }
 
 void admin_keyring_roles(struct admin_request *r)
 {
-    admin_look(r, show_roles);
+    admin_read_barrier(r, show_roles);
 }
 
 /* -- passwords of the core and the cluster ------------------------------------------------ */
@@ -175,21 +179,21 @@ static void on_changed(struct admin_request *r, const struct core_reply *core)
 }
 
 /* Committed: this core takes it home at once, those of the others as they hear of it. */
-static void tell_core(struct admin_request *r)
+static void report_core(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     if (!admin_view(r, &view, &row)) {
         return;
     }
-    const struct core_request q = { .verb = CORE_CLUSTER_RECORD_SEEN,
+    const struct core_request q = { .command = CORE_CLUSTER_RECORD_SEEN,
                                     .section = { wire_bytes(row->cluster_record) } };
     admin_core(r, &q, "showing the new record to the core", on_changed);
 }
 
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, tell_core);
+    admin_visible(r, outcome->index, report_core);
 }
 
 static void on_record(struct admin_request *r, const struct core_reply *core)
@@ -202,7 +206,8 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     }
     m.record = wire_data(core->section[0]);
     m.version = h.version;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_CLUSTER_RECORD_PUT, &m, "the new cluster record", on_committed);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "the new cluster record",
+                  on_committed);
 }
 
 static bool take_envelope(struct admin_request *r, const char *purpose, struct core_request *q)
@@ -217,14 +222,14 @@ static bool take_envelope(struct admin_request *r, const char *purpose, struct c
 /* The core's own roles are changed in the core; PO and CO by a command. */
 static void change_password(struct admin_request *r, const char *purpose, unsigned role)
 {
-    struct core_request q = { .verb = CORE_ROLE_PASSWORD, .number = role };
+    struct core_request q = { .command = CORE_ROLE_PASSWORD, .number = role };
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     if (admin_argument(r, "sessions") != NULL) {
         if (strcmp(admin_argument(r, "sessions"), "end") != 0) {
             admin_fail(r, ERR_USAGE, "sessions: give 'end', or nothing to let them run on");
             return;
         }
-        q.number |= KEEPER_END_SESSIONS;
+        q.number |= KEYMGR_END_SESSIONS;
     }
     r->role = role;
     if (!take_envelope(r, purpose, &q) || (role >= ROLE_PO && !admin_cluster_record(r, &q, &row))) {
@@ -265,7 +270,7 @@ void admin_co_password(struct admin_request *r)
 
 static void reset_co(struct admin_request *r)
 {
-    struct core_request q = { .verb = CORE_ROLE_RESET, .handle = r->handle };
+    struct core_request q = { .command = CORE_ROLE_RESET, .handle = r->handle };
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     if (!take_envelope(r, "co", &q) || !admin_cluster_record(r, &q, &row)) {
         return;
@@ -282,7 +287,7 @@ void admin_co_reset(struct admin_request *r)
 
 void admin_auditor_init(struct admin_request *r)
 {
-    struct core_request q = { .verb = CORE_AUDITOR_INIT };
+    struct core_request q = { .command = CORE_AUDITOR_INIT };
     if (take_envelope(r, "auditor", &q)) {
         admin_core(r, &q, "making the auditor", on_done);
     }
@@ -302,7 +307,7 @@ static void on_log_status(struct admin_request *r, const struct core_reply *core
 
 static void ask_log_status(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_LOG_STATUS, .handle = r->handle };
+    const struct core_request q = { .command = CORE_LOG_STATUS, .handle = r->handle };
     admin_core(r, &q, "asking the core", on_log_status);
 }
 
@@ -311,7 +316,8 @@ void admin_auditor_status(struct admin_request *r)
     admin_login(r, "auditor", ROLE_AUDITOR, ask_log_status);
 }
 
-/* -- zeroize ------------------------------------------------------------------------------------- */
+/* -- zeroize -------------------------------------------------------------------------------------
+ */
 
 static void zeroized(struct admin_request *r)
 {
@@ -330,22 +336,25 @@ static void on_zeroized(struct admin_request *r, const struct core_reply *core)
 static void zeroize(struct admin_request *r, unsigned how)
 {
     const char *word = admin_argument(r, "word");
-    struct core_request q = { .verb = CORE_ZEROIZE, .handle = r->handle, .number = how };
+    struct core_request q = { .command = CORE_ZEROIZE, .handle = r->handle, .number = how };
     q.section[0] = word == NULL ? bytes_of(NULL, 0) : bytes_of_text(word);
-    admin_core(r, &q, how == KEEPER_FACTORY_RESET ? "the factory reset" : "zeroize", on_zeroized);
+    admin_core(r, &q, how == KEYMGR_FACTORY_RESET ? "the factory reset" : "zeroize", on_zeroized);
 }
 
 static void zeroize_logged_in(struct admin_request *r)
 {
-    zeroize(r, KEEPER_ZEROIZE);
+    zeroize(r, KEYMGR_ZEROIZE);
 }
 
 static void factory_logged_in(struct admin_request *r)
 {
-    zeroize(r, KEEPER_FACTORY_RESET);
+    zeroize(r, KEYMGR_FACTORY_RESET);
 }
 
-static void begin_zeroize(struct admin_request *r, const char *word, const char *advice, admin_cb next)
+static void begin_zeroize(struct admin_request *r,
+                          const char *word,
+                          const char *advice,
+                          admin_cb next)
 {
     const char *given = admin_argument(r, "word");
     char fate[256], text[512];
@@ -360,16 +369,19 @@ static void begin_zeroize(struct admin_request *r, const char *word, const char 
 
 void admin_hsm_zeroize(struct admin_request *r)
 {
-    begin_zeroize(r, KEEPER_ZEROIZE_WORD,
-                  "this destroys the SMK, the roles and the identity of this core; its policies stay. "
-                  "Confirm it with the word: zeroize", zeroize_logged_in);
+    begin_zeroize(
+        r, KEYMGR_ZEROIZE_CONFIRM,
+        "this destroys the SMK, the roles and the identity of this core; its policies stay. "
+        "Confirm it with the word: zeroize",
+        zeroize_logged_in);
 }
 
 void admin_hsm_factory_reset(struct admin_request *r)
 {
-    begin_zeroize(r, KEEPER_FACTORY_WORD,
+    begin_zeroize(r, KEYMGR_FACTORY_CONFIRM,
                   "this destroys the SMK, the roles, the identity and the policies of this core. "
-                  "Confirm it with the word: factory-reset", factory_logged_in);
+                  "Confirm it with the word: factory-reset",
+                  factory_logged_in);
 }
 
 /* -- clock
@@ -384,7 +396,7 @@ static void on_clock(struct admin_request *r, const struct core_reply *core)
 
 static void accept_clock(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_CLOCK_ACCEPT, .handle = r->handle };
+    const struct core_request q = { .command = CORE_CLOCK_ACCEPT, .handle = r->handle };
     admin_core(r, &q, "setting the core's time", on_clock);
 }
 

@@ -5,7 +5,7 @@
 #define RINGKEEP_APPLIANCE_ACCOUNT_SLOTS_H
 
 #include "appliance/account/who.h"
-#include "appliance/door/server.h"
+#include "appliance/listener/server.h"
 #include "keyring/store/store.h"
 
 /* The server_user of an admin connection. */
@@ -16,7 +16,8 @@ struct slot {
 
 /* Closes another connection if `who` would otherwise find no slot. ERR_BUSY: the account has its
  * share, or nothing can be closed. */
-enum err slots_make_room(struct server *server, struct store *store, const struct admin_who *who)
-    MUST_USE;
+enum err slots_make_room(struct server *server,
+                         struct store *store,
+                         const struct admin_who *who) MUST_USE;
 
 #endif

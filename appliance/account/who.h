@@ -10,7 +10,7 @@
 #include "base/limits.h"
 #include "proto/account.h"
 
-enum admin_door_kind {
+enum admin_listener_kind {
     ADMIN_LOCAL, /* the machine's root, or the service user: may ask for all */
     ADMIN_SSH,   /* an account that is a user of this machine */
     ADMIN_HTTPS
@@ -20,7 +20,7 @@ struct admin_who {
     char account[LIMIT_ACCOUNT + 1]; /* "root" where it is ADMIN_LOCAL, and nowhere else */
     char origin[64];                 /* for people: "local", "ssh 192.0.2.7", "https 192.0.2.7" */
     uint8_t address[16];             /* as struct core_origin has it */
-    enum admin_door_kind kind;
+    enum admin_listener_kind kind;
     /* The rest is for ADMIN_SSH. */
     const char *refusal; /* why this process is no account; NULL: it is one */
     unsigned number;     /* the account's, which a later account of its name does not share */

@@ -51,7 +51,7 @@ static void create(struct admin_request *r)
     Ringkeep__AffinityPut m = RINGKEEP__AFFINITY_PUT__INIT;
     if (is_name(r, admin_argument(r, "group"))) {
         m.name = wire_text(admin_argument(r, "group"));
-        admin_propose(r, RINGKEEP__COMMAND__VERB_AFFINITY_PUT, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_PUT, &m, "the affinity group", on_put);
     }
 }
 
@@ -60,7 +60,7 @@ static void rename_group(struct admin_request *r)
     Ringkeep__AffinityRename m = RINGKEEP__AFFINITY_RENAME__INIT;
     if (is_name(r, admin_argument(r, "name")) && find_group(r, &m.affinity)) {
         m.name = wire_text(admin_argument(r, "name"));
-        admin_propose(r, RINGKEEP__COMMAND__VERB_AFFINITY_RENAME, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_RENAME, &m, "the affinity group", on_put);
     }
 }
 
@@ -68,7 +68,7 @@ static void delete_group(struct admin_request *r)
 {
     Ringkeep__AffinityDelete m = RINGKEEP__AFFINITY_DELETE__INIT;
     if (find_group(r, &m.affinity)) {
-        admin_propose(r, RINGKEEP__COMMAND__VERB_AFFINITY_DELETE, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_DELETE, &m, "the affinity group", on_put);
     }
 }
 
@@ -84,7 +84,7 @@ static void add(struct admin_request *r)
     if (find_group(r, &m.affinity) && admin_find_member(r, &member)) {
         m.member_id = wire_array(member.member_id, ID_SIZE);
         m.standby = standby != NULL;
-        admin_propose(r, RINGKEEP__COMMAND__VERB_AFFINITY_ADD, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_ADD, &m, "the affinity group", on_put);
     }
 }
 
@@ -94,7 +94,7 @@ static void remove_member(struct admin_request *r)
     struct cluster_member member;
     if (find_group(r, &m.affinity) && admin_find_member(r, &member)) {
         m.member_id = wire_array(member.member_id, ID_SIZE);
-        admin_propose(r, RINGKEEP__COMMAND__VERB_AFFINITY_REMOVE, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_REMOVE, &m, "the affinity group", on_put);
     }
 }
 
@@ -109,24 +109,25 @@ static void prefer(struct admin_request *r)
     if (admin_find_client(r, view, spki_hash) &&
         admin_find_affinity(r, view, admin_argument(r, "group"), &m.affinity)) {
         m.spki_hash = wire_array(spki_hash, sizeof spki_hash);
-        admin_propose(r, RINGKEEP__COMMAND__VERB_CLIENT_AFFINITY, &m, "the client's affinity", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_AFFINITY, &m, "the client's affinity",
+                      on_put);
     }
 }
 
 /* -- behind the password and the quorum ------------------------------------------------- */
 
-#define VERB(name, act)                                    \
-    void admin_##name(struct admin_request *r)             \
-    {                                                      \
-        admin_act(r, "po", ROLE_PO, act);                  \
+#define COMMAND(name, act)                                                                         \
+    void admin_##name(struct admin_request *r)                                                     \
+    {                                                                                              \
+        admin_act(r, "po", ROLE_PO, act);                                                          \
     }
 
-VERB(affinity_create, create)
-VERB(affinity_rename, rename_group)
-VERB(affinity_delete, delete_group)
-VERB(affinity_add, add)
-VERB(affinity_remove, remove_member)
-VERB(client_affinity, prefer)
+COMMAND(affinity_create, create)
+COMMAND(affinity_rename, rename_group)
+COMMAND(affinity_delete, delete_group)
+COMMAND(affinity_add, add)
+COMMAND(affinity_remove, remove_member)
+COMMAND(client_affinity, prefer)
 
 /* -- dry runs ------------------------------------------------------------------------------ */
 
@@ -162,7 +163,7 @@ void admin_affinity_remove_preview(struct admin_request *r)
 
 /* -- list --------------------------------------------------------------------------------- */
 
-#define PIECE 512u /* clients looked at in one turn of the loop */
+#define CHUNK 512u /* clients looked at in one turn of the loop */
 
 /* Clients are counted for all groups in one walk. */
 struct counting {
@@ -197,15 +198,16 @@ static uint64_t *count_of(struct counting *c, uint64_t affinity)
 }
 
 /* ERR_NOTFOUND: the walk is at its end. */
-static enum err count_piece(struct counting *c, const struct store_view *view)
+static enum err count_chunk(struct counting *c, const struct store_view *view)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
-    TRY(store_cursor_open(view, STORE_CLIENTS, bytes_of(NULL, 0), bytes_of(c->next, sizeof c->next), &cursor));
-    for (unsigned i = 0; i <= PIECE; i++) {
+    TRY(store_cursor_open(view, STORE_CLIENTS, bytes_of(NULL, 0), bytes_of(c->next, sizeof c->next),
+                          &cursor));
+    for (unsigned i = 0; i <= CHUNK; i++) {
         ROW_SCOPED Ringkeep__ClientRow *row = NULL;
         TRY(store_cursor_next(cursor, &key, &value));
-        if (i == PIECE) {
+        if (i == CHUNK) {
             memcpy(c->next, key.data, sizeof c->next);
             break;
         }
@@ -230,8 +232,8 @@ static void put_members(struct listing *l, const Ringkeep__AffinityRow *group)
             query_member(l->view, m->member_id.data, &member) != ERR_OK) {
             continue;
         }
-        const int n = snprintf(text + at, sizeof text - at, "%s%s%s", at > 0 ? " " : "", member->name,
-                               m->standby ? "(standby)" : "");
+        const int n = snprintf(text + at, sizeof text - at, "%s%s%s", at > 0 ? " " : "",
+                               member->name, m->standby ? "(standby)" : "");
         at += n > 0 ? (size_t)n : 0;
     }
     admin_text(l->r, "members", text);
@@ -265,7 +267,7 @@ static void count_clients(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     enum err e = store_view_open(r->a->store, &view);
     if (e == ERR_OK) {
-        e = count_piece(r->state, view);
+        e = count_chunk(r->state, view);
     }
     if (e == ERR_OK) {
         admin_later(r, 0, count_clients);
@@ -296,5 +298,5 @@ static void begin_list(struct admin_request *r)
 
 void admin_affinity_list(struct admin_request *r)
 {
-    admin_look(r, begin_list);
+    admin_read_barrier(r, begin_list);
 }

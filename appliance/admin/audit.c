@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit log at the admin door (docs/audit.md): how it stands and what is recorded.
+/* The audit log at the admin door (docs/operations/audit.md): how it stands and what is recorded.
  * Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,12 +8,12 @@
 #include "appliance/admin/audit.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
-#include "appliance/duty/export.h"
+#include "appliance/periodic/export.h"
 #include "proto/audit/audit.h"
 
 /* -- how it stands -------------------------------------------------------------------------- */
 
-static void put_core(struct admin_request *r, const struct audit_export_facts *f)
+static void put_core(struct admin_request *r, const struct audit_export_status *f)
 {
     char classes[AUDIT_CHOICE_TEXT];
     audit_choice_text(f->core.choice, classes);
@@ -28,9 +28,11 @@ static void put_core(struct admin_request *r, const struct audit_export_facts *f
 
 void admin_audit_status(struct admin_request *r)
 {
-    const struct audit_export_facts *f = r->a->audit == NULL ? NULL : audit_export_facts(r->a->audit);
+    const struct audit_export_status *f =
+        r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
     if (f == NULL || !f->known) {
-        admin_fail(r, ERR_BUSY, "the core has not said yet how its audit log stands: ask again in a second");
+        admin_fail(r, ERR_BUSY,
+                   "the core has not said yet how its audit log stands: ask again in a second");
         return;
     }
     put_core(r, f);
@@ -38,13 +40,17 @@ void admin_audit_status(struct admin_request *r)
     if (f->interrupted[0] != '\0') {
         admin_text(r, "interrupted", f->interrupted);
     }
-    admin_text(r, "export", f->trouble == ERR_OK ? "goes on" : "STOPS: the file cannot be written, or its disk is nearly full");
+    admin_text(r, "export",
+               f->problem == ERR_OK
+                   ? "goes on"
+                   : "STOPS: the file cannot be written, or its disk is nearly full");
     admin_done(r);
 }
 
 void admin_audit_put(struct admin_request *r)
 {
-    const struct audit_export_facts *f = r->a->audit == NULL ? NULL : audit_export_facts(r->a->audit);
+    const struct audit_export_status *f =
+        r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
     if (f != NULL && f->known) {
         admin_number(r, "audit_log_percent", f->percent);
     }
@@ -52,15 +58,19 @@ void admin_audit_put(struct admin_request *r)
 
 void admin_audit_put_next(struct admin_request *r)
 {
-    const struct audit_export_facts *f = r->a->audit == NULL ? NULL : audit_export_facts(r->a->audit);
+    const struct audit_export_status *f =
+        r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
     char text[256];
     if (f != NULL && f->known && f->percent >= AUDIT_EXPORT_WARN) {
-        (void)snprintf(text, sizeof text, "the core's audit log is %u %% full, %s; full, it stops what HSM policy 59 says", f->percent,
-                       (f->core.choice & AUDIT_HOLD) != 0 && f->trouble == ERR_OK
-                           ? "since the auditor holds it: run ringkeep audit rotate"
-                           : "since its files are not written: make room where they lie");
+        (void)snprintf(
+            text, sizeof text,
+            "the core's audit log is %u %% full, %s; full, it stops what HSM policy 59 says",
+            f->percent,
+            (f->core.choice & AUDIT_HOLD) != 0 && f->problem == ERR_OK
+                ? "since the auditor holds it: run ringkeep audit rotate"
+                : "since its files are not written: make room where they lie");
         admin_text(r, "next", text);
-    } else if (f != NULL && f->known && f->trouble != ERR_OK) {
+    } else if (f != NULL && f->known && f->problem != ERR_OK) {
         admin_text(r, "next", "the audit log is not being exported: see ringkeep audit status");
     }
     if (f != NULL && f->known && f->core.lost > 0) {
@@ -71,7 +81,8 @@ void admin_audit_put_next(struct admin_request *r)
     admin_audit_put_classes(r);
 }
 
-/* -- another file ---------------------------------------------------------------------------------- */
+/* -- another file
+ * ---------------------------------------------------------------------------------- */
 
 static void on_released(struct admin_request *r, const struct core_reply *core)
 {
@@ -83,13 +94,14 @@ static void on_released(struct admin_request *r, const struct core_reply *core)
 /* Where the Auditor holds the log, this lets go of what the files have. */
 static void rotate(struct admin_request *r)
 {
-    if (r->a->audit == NULL || !audit_export_facts(r->a->audit)->known) {
-        admin_fail(r, ERR_BUSY, "the core has not said yet how its audit log stands: ask again in a second");
+    if (r->a->audit == NULL || !audit_export_status(r->a->audit)->known) {
+        admin_fail(r, ERR_BUSY,
+                   "the core has not said yet how its audit log stands: ask again in a second");
         return;
     }
-    const struct core_request q = { .verb = CORE_AUDIT_RELEASE,
+    const struct core_request q = { .command = CORE_AUDIT_RELEASE,
                                     .handle = r->handle,
-                                    .number = audit_export_facts(r->a->audit)->position };
+                                    .number = audit_export_status(r->a->audit)->position };
     audit_export_rotate(r->a->audit);
     admin_core(r, &q, "releasing what was exported", on_released);
 }
@@ -99,7 +111,8 @@ void admin_audit_rotate(struct admin_request *r)
     admin_login(r, "auditor", ROLE_AUDITOR, rotate);
 }
 
-/* -- notes ---------------------------------------------------------------------------------------------- */
+/* -- notes
+ * ---------------------------------------------------------------------------------------------- */
 
 static void on_noted(struct admin_request *r, const struct core_reply *core)
 {
@@ -115,6 +128,6 @@ void admin_audit_note(struct admin_request *r)
         admin_fail(r, ERR_DATA_LENGTH, "a note has 1 to 256 bytes");
         return;
     }
-    const struct core_request q = { .verb = CORE_AUDIT_NOTE, .section = { note } };
+    const struct core_request q = { .command = CORE_AUDIT_NOTE, .section = { note } };
     admin_core(r, &q, "the note", on_noted);
 }

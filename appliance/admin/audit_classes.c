@@ -7,7 +7,7 @@
 #include "appliance/admin/audit.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
-#include "appliance/duty/export.h"
+#include "appliance/periodic/export.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
@@ -52,7 +52,8 @@ void admin_audit_put_classes(struct admin_request *r)
     if (own != 0 && find_differing(r, own, names) > 0) {
         (void)snprintf(text, sizeof text,
                        "the audit classes of %s differ from this member's: the auditor sets them "
-                       "for all members with ringkeep audit classes", names);
+                       "for all members with ringkeep audit classes",
+                       names);
         admin_text(r, "next", text);
     }
 }
@@ -99,7 +100,8 @@ static void await_members(struct admin_request *r)
         (void)snprintf(text, sizeof text,
                        "the audit classes of %s still differ: a sealed member applies them once it "
                        "is authorized, and a member with another auditor only adds classes; run "
-                       "this command there, too", names);
+                       "this command there, too",
+                       names);
         admin_text(r, "next", text);
     }
     put_members(r);
@@ -120,7 +122,7 @@ static void on_applied(struct admin_request *r, const struct core_reply *core)
 static void apply_here(struct admin_request *r)
 {
     const struct classes *c = r->state;
-    const struct core_request q = { .verb = CORE_AUDIT_CLASSES_SEEN,
+    const struct core_request q = { .command = CORE_AUDIT_CLASSES_SEEN,
                                     .section = { bytes_of(c->setting, sizeof c->setting) } };
     admin_core(r, &q, "applying the cluster's audit classes", on_applied);
 }
@@ -140,7 +142,7 @@ static void on_issued(struct admin_request *r, const struct core_reply *core)
     }
     memcpy(c->setting, core->section[0].data, sizeof c->setting);
     m.setting = wire_array(c->setting, sizeof c->setting);
-    admin_propose(r, RINGKEEP__COMMAND__VERB_AUDIT_CLASSES, &m,
+    admin_propose(r, RINGKEEP__COMMAND__OP_AUDIT_CLASSES, &m,
                   "this member has the classes, but setting them on the others", on_committed);
 }
 
@@ -148,7 +150,7 @@ static void issue(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    struct core_request q = { .verb = CORE_AUDIT_CLASSES_ISSUE, .handle = r->handle };
+    struct core_request q = { .command = CORE_AUDIT_CLASSES_ISSUE, .handle = r->handle };
     if (admin_view(r, &view, &row)) {
         q.number = audit_setting_generation(wire_bytes(row->audit_classes));
         admin_core(r, &q, "this member has the classes, but issuing them", on_issued);
@@ -186,7 +188,7 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
         admin_text(r, "next", reason);
         answer(r, "member");
     } else {
-        admin_look(r, issue);
+        admin_read_barrier(r, issue);
     }
 }
 
@@ -209,9 +211,9 @@ static void choose(struct admin_request *r)
         admin_fail(r, ERR_USAGE, advice);
         return;
     }
-    const struct core_request q = {
-        .verb = CORE_AUDIT_CHOOSE, .handle = r->handle, .number = c->choice
-    };
+    const struct core_request q = { .command = CORE_AUDIT_CHOOSE,
+                                    .handle = r->handle,
+                                    .number = c->choice };
     admin_core(r, &q, "choosing classes", on_chosen);
 }
 

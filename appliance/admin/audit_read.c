@@ -10,7 +10,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
-#include "appliance/duty/audit_query.h"
+#include "appliance/periodic/audit_query.h"
 #include "base/syserr.h"
 #include "proto/audit/audit.h"
 #include "sks/blob.h"
@@ -93,8 +93,11 @@ static uint64_t address_of(const struct cluster_member *m)
     return m->self ? 0 : m->raft_id;
 }
 
-static void refresh(struct admin_request *r, const struct cluster_member *members, unsigned count,
-                    struct outcomes *out, admin_cb next)
+static void refresh(struct admin_request *r,
+                    const struct cluster_member *members,
+                    unsigned count,
+                    struct outcomes *out,
+                    admin_cb next)
 {
     struct refresh *f = calloc(1, sizeof *f);
     if (f == NULL) {
@@ -185,8 +188,10 @@ void admin_audit_read(struct admin_request *r)
 
 /* -- heads ------------------------------------------------------------------------------------ */
 
-static void begin_row(struct admin_request *r, const Ringkeep__MemberRow *m,
-                      const uint8_t core[ID_SIZE], const uint8_t identity[32])
+static void begin_row(struct admin_request *r,
+                      const Ringkeep__MemberRow *m,
+                      const uint8_t core[ID_SIZE],
+                      const uint8_t identity[32])
 {
     admin_row_begin(r);
     admin_text(r, "member", m == NULL ? "(removed)" : m->name);
@@ -213,7 +218,8 @@ static void put_freshness(struct admin_request *r, const uint8_t core[ID_SIZE])
     }
 }
 
-static void put_member(struct admin_request *r, const struct blob_roster_row *core,
+static void put_member(struct admin_request *r,
+                       const struct blob_membership_row *core,
                        const Ringkeep__MemberRow *m)
 {
     struct audit_seal s;
@@ -230,7 +236,8 @@ static void put_member(struct admin_request *r, const struct blob_roster_row *co
     }
 }
 
-static void put_kept(struct admin_request *r, const struct store_view *view,
+static void put_kept(struct admin_request *r,
+                     const struct store_view *view,
                      const struct audit_kept *k)
 {
     ROW_SCOPED Ringkeep__MemberRow *m = NULL;
@@ -265,21 +272,21 @@ static void show_heads(struct admin_request *r)
     static const uint8_t no_member[8] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
-    struct blob_roster_header header;
+    struct blob_membership_header header;
     if (!admin_view(r, &view, &cluster)) {
         return;
     }
-    const struct bytes roster = wire_bytes(cluster->roster);
+    const struct bytes membership = wire_bytes(cluster->membership);
     const struct audit_kept *kept = (const void *)cluster->audit_kept.data;
     const size_t kept_count = cluster->audit_kept.len / sizeof *kept;
-    if (blob_roster_parse(roster, &header) != ERR_OK) {
+    if (blob_membership_parse(membership, &header) != ERR_OK) {
         admin_fail(r, ERR_CORRUPT, NULL);
         return;
     }
     for (unsigned i = 0; i < header.count; i++) {
         ROW_SCOPED Ringkeep__MemberRow *m = NULL;
-        struct blob_roster_row core;
-        blob_roster_row(roster, i, &core);
+        struct blob_membership_row core;
+        blob_membership_row(membership, i, &core);
         if (query_member(view, core.member_id, &m) == ERR_OK) {
             put_member(r, &core, m);
         } else if (memcmp(core.member_id, no_member, sizeof no_member) != 0 &&
@@ -296,7 +303,7 @@ static void show_heads(struct admin_request *r)
 
 static void look(struct admin_request *r)
 {
-    admin_look(r, show_heads);
+    admin_read_barrier(r, show_heads);
 }
 
 /* With the argument `stored`, the members are not asked for newer heads. */

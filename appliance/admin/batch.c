@@ -35,7 +35,7 @@ struct item {
 struct batch {
     struct item item[KEYRINGS];
     unsigned count, next, running, made;
-    unsigned identity; /* enum keeper_identity */
+    unsigned identity; /* enum keymgr_identity */
     uint64_t keyrings; /* in the store, when it began */
     uint64_t index;    /* of the last one */
     enum err error;    /* no further one is begun */
@@ -45,9 +45,9 @@ struct batch {
 
 static void say(struct admin_request *r)
 {
-    static const char *const texts[] = { [ITEM_WAITS] = "not made",
-                                         [ITEM_MADE] = "made",
-                                         [ITEM_THERE] = "there already" };
+    static const char *const texts[] = {
+        [ITEM_WAITS] = "not made", [ITEM_MADE] = "made", [ITEM_THERE] = "there already"
+    };
     const struct batch *b = r->state;
     admin_number(r, "made", b->made);
     if (b->error != ERR_OK) {
@@ -102,8 +102,9 @@ static enum err propose(struct item *i, const struct core_reply *core)
     struct new_record record = { 0 };
     TRY(new_record_take(&record, core, 0));
     new_record_put(&record, &m);
-    admin_keyring_fill(i->r, core->number, b->identity == KEEPER_IDENTITY_SINGLE, i->label, &m);
-    const enum err e = task_send(&i->r->task, NULL, RINGKEEP__COMMAND__VERB_KEYRING_PUT, &m, on_put, i);
+    admin_keyring_fill(i->r, core->number, b->identity == KEYMGR_IDENTITY_SINGLE, i->label, &m);
+    const enum err e =
+        task_send(&i->r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put, i);
     new_record_drop(&record);
     return e;
 }
@@ -123,7 +124,9 @@ static enum err begin(struct item *i)
 {
     const struct batch *b = i->r->state;
     uint8_t there_are[8]; /* policy 33 bounds them; those before this one count */
-    struct core_request q = { .verb = CORE_KEYRING_CREATE, .handle = i->r->handle, .number = b->identity };
+    struct core_request q = { .command = CORE_KEYRING_CREATE,
+                              .handle = i->r->handle,
+                              .number = b->identity };
     put_u64(there_are, b->keyrings + (uint64_t)(i - b->item));
     q.section[0] = bytes_of(i->id, ID_SIZE);
     q.section[1] = wire_bytes(i->envelope->challenge);
@@ -155,7 +158,7 @@ static void go_on(struct admin_request *r)
     }
 }
 
-static void look_and_begin(struct admin_request *r)
+static void check_and_begin(struct admin_request *r)
 {
     struct batch *b = r->state;
     STORE_VIEW_SCOPED *view = NULL;
@@ -209,8 +212,10 @@ void admin_keyring_batch(struct admin_request *r)
         return;
     }
     if (!take_items(r, b) || !admin_keyring_identity(r, &b->identity)) {
-        admin_fail(r, ERR_USAGE, "each keyring needs a label of 1 to 32 characters, an id and a first password; 64 at a time");
+        admin_fail(r, ERR_USAGE,
+                   "each keyring needs a label of 1 to 32 characters, an id and a first password; "
+                   "64 at a time");
         return;
     }
-    admin_act(r, "co", ROLE_CO, look_and_begin);
+    admin_act(r, "co", ROLE_CO, check_and_begin);
 }

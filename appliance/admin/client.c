@@ -5,7 +5,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
-#include "appliance/duty/certificate.h"
+#include "appliance/periodic/certificate.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 
@@ -39,8 +39,8 @@ static void put_members(struct admin_request *r)
     size_t at = 0;
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
-        const int n = snprintf(
-            all + at, sizeof all - at, "%s%s", i > 0 ? " " : "", members[i].client_address);
+        const int n = snprintf(all + at, sizeof all - at, "%s%s", i > 0 ? " " : "",
+                               members[i].client_address);
         at += n > 0 ? (size_t)n : 0;
     }
     admin_text(r, "members", all);
@@ -98,13 +98,13 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
     m.cert = wire_data(buf_bytes(&g->certificate));
     m.has_affinity = admin_argument(r, "affinity") != NULL;
     m.affinity = g->affinity;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_CLIENT_PUT, &m, "the registration", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "the registration", on_put);
 }
 
 static void on_issued(struct admin_request *r, const struct core_reply *core)
 {
     struct registration *g = r->state;
-    const struct core_request q = { .verb = CORE_CHALLENGE }; /* for L and I */
+    const struct core_request q = { .command = CORE_CHALLENGE }; /* for L and I */
     if (buf_append(&g->certificate, core->section[0], LIMIT_BLOB) != ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
@@ -123,11 +123,10 @@ static void issue(struct admin_request *r)
     if (!admin_find_affinity(r, view, admin_argument(r, "affinity"), &g->affinity)) {
         return;
     }
-    const struct core_request q = { .verb = CORE_ISSUE,
+    const struct core_request q = { .command = CORE_ISSUE,
                                     .handle = r->handle,
-                                    .number = KEEPER_SYS_CLIENT,
-                                    .section = { wire_bytes(row->ca_blob),
-                                                 wire_bytes(row->ca_cert),
+                                    .number = KEYMGR_SYS_CLIENT,
+                                    .section = { wire_bytes(row->ca_blob), wire_bytes(row->ca_cert),
                                                  buf_bytes(&g->spki),
                                                  bytes_of_text(admin_argument(r, "name")) } };
     admin_core(r, &q, "issuing the certificate", on_issued);

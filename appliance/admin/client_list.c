@@ -15,7 +15,7 @@
 
 #include "appliance/task/wire.h"
 
-#define PIECE 256u
+#define CHUNK 256u
 #define DAY_S INT64_C(86400)
 
 /* Which clients are shown. */
@@ -29,7 +29,9 @@ struct walk {
 /* -- one client ---------------------------------------------------------------------------- */
 
 /* The name of the group that it prefers; one that was deleted is none. */
-static void put_affinity(struct admin_request *r, const struct store_view *view, const Ringkeep__ClientRow *row)
+static void put_affinity(struct admin_request *r,
+                         const struct store_view *view,
+                         const Ringkeep__ClientRow *row)
 {
     ROW_SCOPED Ringkeep__AffinityRow *group = NULL;
     const bool there = row->has_affinity && query_affinity(view, row->affinity, &group) == ERR_OK;
@@ -47,19 +49,27 @@ static void put_end(struct admin_request *r, int64_t left_s)
     admin_text(r, "certificate_ends", text);
 }
 
-static bool is_shown(struct admin_request *r, const struct store_view *view, struct bytes key, const Ringkeep__ClientRow *row, int64_t *left_s)
+static bool is_shown(struct admin_request *r,
+                     const struct store_view *view,
+                     struct bytes key,
+                     const Ringkeep__ClientRow *row,
+                     int64_t *left_s)
 {
     const struct walk *w = r->state;
     if (w->of_keyring && query_assigned(view, key.data, w->keyring_id) != ERR_OK) {
         return false;
     }
-    const bool known = x509_cert_remaining_s(wire_bytes(row->cert), clock_wall_s(r->a->clock), left_s) == ERR_OK;
+    const bool known =
+        x509_cert_remaining_s(wire_bytes(row->cert), clock_wall_s(r->a->clock), left_s) == ERR_OK;
     *left_s = known ? *left_s : 0;
     return w->within_s == 0 || (!row->revoked && *left_s < w->within_s);
 }
 
 /* ERR_NOTFOUND: the reply is full. */
-static enum err take_client(struct admin_request *r, const struct store_view *view, struct bytes key, const Ringkeep__ClientRow *row)
+static enum err take_client(struct admin_request *r,
+                            const struct store_view *view,
+                            struct bytes key,
+                            const Ringkeep__ClientRow *row)
 {
     bool stop = false;
     int64_t left_s = 0;
@@ -79,16 +89,17 @@ static enum err take_client(struct admin_request *r, const struct store_view *vi
 /* -- all of them ------------------------------------------------------------------------------ */
 
 /* ERR_NOTFOUND: that was the last, or the reply is full. */
-static enum err take_piece(struct admin_request *r, const struct store_view *view)
+static enum err take_chunk(struct admin_request *r, const struct store_view *view)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct walk *w = r->state;
     struct bytes key, value;
-    TRY(store_cursor_open(view, STORE_CLIENTS, bytes_of(NULL, 0), bytes_of(w->next, sizeof w->next), &cursor));
-    for (unsigned i = 0; i <= PIECE; i++) {
+    TRY(store_cursor_open(view, STORE_CLIENTS, bytes_of(NULL, 0), bytes_of(w->next, sizeof w->next),
+                          &cursor));
+    for (unsigned i = 0; i <= CHUNK; i++) {
         ROW_SCOPED Ringkeep__ClientRow *row = NULL;
         TRY(store_cursor_next(cursor, &key, &value));
-        if (i == PIECE) {
+        if (i == CHUNK) {
             memcpy(w->next, key.data, sizeof w->next);
             break;
         }
@@ -104,7 +115,7 @@ static void go_on(struct admin_request *r)
     if (!admin_view(r, &view, NULL)) {
         return;
     }
-    const enum err e = take_piece(r, view);
+    const enum err e = take_chunk(r, view);
     if (e == ERR_OK) {
         admin_later(r, 0, go_on);
     } else if (e == ERR_NOTFOUND) {
@@ -119,7 +130,8 @@ static void begin_walk(struct admin_request *r)
 {
     struct walk *w = r->state;
     const char *after = admin_argument(r, "after");
-    if (after != NULL && strlen(after) == 2 * sizeof w->next && hex_to(after, w->next, sizeof w->next) != ERR_OK) {
+    if (after != NULL && strlen(after) == 2 * sizeof w->next &&
+        hex_to(after, w->next, sizeof w->next) != ERR_OK) {
         memset(w->next, 0, sizeof w->next);
     }
     go_on(r);
@@ -139,7 +151,7 @@ void admin_client_list(struct admin_request *r)
         return;
     }
     w->within_s = (int64_t)days * DAY_S;
-    admin_look(r, begin_walk);
+    admin_read_barrier(r, begin_walk);
 }
 
 static void list_of_keyring(struct admin_request *r)
@@ -157,11 +169,12 @@ void admin_keyring_clients(struct admin_request *r)
     struct walk *w = admin_state(r, sizeof *w, NULL);
     if (w != NULL) {
         w->of_keyring = true;
-        admin_look(r, list_of_keyring);
+        admin_read_barrier(r, list_of_keyring);
     }
 }
 
-/* -- a client's keyrings ------------------------------------------------------------------------- */
+/* -- a client's keyrings -------------------------------------------------------------------------
+ */
 
 struct listing {
     struct admin_request *r;
@@ -197,7 +210,8 @@ static void list_keyrings(struct admin_request *r)
         return;
     }
     struct listing l = { r, view };
-    const enum err e = query_each_assignment(view, bytes_of(spki_hash, sizeof spki_hash), take_assignment, &l);
+    const enum err e =
+        query_each_assignment(view, bytes_of(spki_hash, sizeof spki_hash), take_assignment, &l);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
         return;
@@ -207,5 +221,5 @@ static void list_keyrings(struct admin_request *r)
 
 void admin_client_keyrings(struct admin_request *r)
 {
-    admin_look(r, list_keyrings);
+    admin_read_barrier(r, list_keyrings);
 }

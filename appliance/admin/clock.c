@@ -19,7 +19,9 @@ static void say(struct admin_request *r)
     log_security("cluster", "clock", "the cluster's time was set back", "OK");
     admin_number(r, "time", clock_wall_s(r->a->clock));
     admin_number(r, "back_s", *back_s);
-    admin_text(r, "next", "each core keeps a time of its own: where one refuses because of its clock, ringkeep hsm clock there");
+    admin_text(r, "next",
+               "each core keeps a time of its own: where one refuses because of its clock, "
+               "ringkeep hsm clock there");
     admin_done(r);
 }
 
@@ -38,9 +40,11 @@ static void set_back(struct admin_request *r)
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
     } else if (store_view_stamp(view) <= m.to_s) {
-        admin_fail(r, ERR_WRONG_STATE, "the cluster's time is not ahead of this member's clock: there is nothing to set back");
+        admin_fail(
+            r, ERR_WRONG_STATE,
+            "the cluster's time is not ahead of this member's clock: there is nothing to set back");
     } else {
-        admin_propose(r, RINGKEEP__COMMAND__VERB_CLUSTER_CLOCK, &m, "the cluster's time", on_set);
+        admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_CLOCK, &m, "the cluster's time", on_set);
     }
 }
 

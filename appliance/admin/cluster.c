@@ -7,9 +7,9 @@
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/preflight.h"
-#include "appliance/request/client_door.h"
+#include "appliance/request/client_listener.h"
 #include "appliance/task/core_port.h"
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/periodic.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/x509.h"
 #include "proto/envelope.h"
@@ -68,7 +68,7 @@ static void on_challenge(struct admin_request *r, const struct core_reply *core)
 
 static void ask_challenge(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_CHALLENGE };
+    const struct core_request q = { .command = CORE_CHALLENGE };
     if (!core_port_answering(r->a->port)) {
         admin_fail(r, ERR_TIMEOUT, "the core does not answer: is ringkeep-hsm running?");
         return;
@@ -94,14 +94,16 @@ static void on_first_policies(struct admin_request *r, const struct core_reply *
               "can be reset by "
               "nobody. To have it otherwise, say so before cluster create or member join: ringkeep "
               "policy set --policy 15=1");
-    admin_text(r, "next", "run: ringkeep cluster create LABEL (or, for a cluster that there is: ringkeep member join TOKEN, with the token of ringkeep member invite there)");
+    admin_text(r, "next",
+               "run: ringkeep cluster create LABEL (or, for a cluster that there is: ringkeep "
+               "member join TOKEN, with the token of ringkeep member invite there)");
     admin_done(r);
 }
 
 static void init_done(struct admin_request *r)
 {
     const struct core_status *s = core_port_status(r->a->port);
-    const struct core_request q = { .verb = CORE_POLICIES };
+    const struct core_request q = { .command = CORE_POLICIES };
     admin_hex(r, "core", bytes_of(s->core_id, sizeof s->core_id));
     admin_put_fingerprint(r);
     admin_core(r, &q, "reading the policies in the core", on_first_policies);
@@ -115,7 +117,7 @@ static void on_init(struct admin_request *r, const struct core_reply *core)
 
 void admin_init(struct admin_request *r)
 {
-    struct core_request q = { .verb = CORE_INIT };
+    struct core_request q = { .command = CORE_INIT };
     const char *label = NULL;
     if (!label_of(r, LIMIT_LABEL, &label)) {
         admin_fail(r, ERR_USAGE, "give a label of 1 to 32 characters");
@@ -135,52 +137,54 @@ void admin_init(struct admin_request *r)
 /* An earlier one was cut off, or not waited for. */
 static const char *half_made(void)
 {
-    return "the core has a cluster but the log has none: move raft/, store/ and core/ away, restart, "
+    return "the core has a cluster but the log has none: move raft/, store/ and core/ away, "
+           "restart, "
            "run ringkeep init again";
 }
 
 struct create {
-    uint8_t cluster_id[ID_SIZE], domain_id[ID_SIZE], incarnation[ID_SIZE], member_id[ID_SIZE];
-    struct buf roster, record;
+    uint8_t cluster_id[ID_SIZE], domain_id[ID_SIZE], recovery_epoch[ID_SIZE], member_id[ID_SIZE];
+    struct buf membership, record;
     Ringkeep__MemberRow member;
 };
 
 static void drop_create(void *state)
 {
     struct create *c = state;
-    buf_drop(&c->roster);
+    buf_drop(&c->membership);
     buf_drop(&c->record);
 }
 
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
-    admin_text(r, "resets",
-               admin_find_resets(core)
-                   ? "on (HSM policy 15): the PO can set a forgotten password of the CO anew, and "
-                     "nobody the PO's"
-                   : "off (HSM policy 15), for good: nobody can set a forgotten password of PO or CO "
-                     "anew. While the cluster holds no key, nothing is lost by beginning anew with "
-                     "a PO who can for the CO: ringkeep policy set --policy 15=1");
     admin_text(
-        r, "next",
-        "keep the domain secret, each joining member needs it; then run: ringkeep client register NAME --out FOLDER");
+        r, "resets",
+        admin_find_resets(core)
+            ? "on (HSM policy 15): the PO can set a forgotten password of the CO anew, and "
+              "nobody the PO's"
+            : "off (HSM policy 15), for good: nobody can set a forgotten password of PO or CO "
+              "anew. While the cluster holds no key, nothing is lost by beginning anew with "
+              "a PO who can for the CO: ringkeep policy set --policy 15=1");
+    admin_text(r, "next",
+               "keep the domain secret, each joining member needs it; then run: ringkeep client "
+               "register NAME --out FOLDER");
     admin_done(r);
 }
 
 static void created(struct admin_request *r)
 {
     const struct create *c = r->state;
-    const struct core_request q = { .verb = CORE_POLICIES };
+    const struct core_request q = { .command = CORE_POLICIES };
     admin_hex(r, "cluster_id", bytes_of(c->cluster_id, ID_SIZE));
     admin_hex(r, "domain_id", bytes_of(c->domain_id, ID_SIZE));
     admin_hex(r, "member_id", bytes_of(c->member_id, ID_SIZE));
     admin_put_fingerprint(r);
-    const bool open = r->a->clients != NULL && client_door_listening(r->a->clients);
+    const bool open = r->a->clients != NULL && client_listener_listening(r->a->clients);
     admin_text(r, "client_door", open ? "open" : "not open yet: see ringkeep status");
     admin_core(r, &q, "reading the policies in the core", on_policies);
 }
 
-/* The cluster stands; a certificate that failed is tried again by duties.c. */
+/* The cluster stands; a certificate that failed is tried again by periodic.c. */
 static void on_certificate(void *arg, enum err e)
 {
     (void)e;
@@ -189,11 +193,11 @@ static void on_certificate(void *arg, enum err e)
 
 static void make_certificate(struct admin_request *r)
 {
-    if (r->a->duties == NULL) {
+    if (r->a->periodic == NULL) {
         created(r);
         return;
     }
-    certificate_renew(duties_certificate(r->a->duties), on_certificate, r);
+    certificate_renew(periodic_certificate(r->a->periodic), on_certificate, r);
 }
 
 static void on_created(void *arg, enum err e, const char *text)
@@ -211,13 +215,13 @@ static void on_ca(struct admin_request *r, const struct core_reply *core)
 {
     struct create *c = r->state;
     Ringkeep__ClusterInit m = RINGKEEP__CLUSTER_INIT__INIT;
-    random_fill(r->a->random, c->incarnation, ID_SIZE);
+    random_fill(r->a->random, c->recovery_epoch, ID_SIZE);
     ringkeep__member_row__init(&c->member);
     cluster_self_row(r->a->cluster, c->member_id, &c->member);
     m.cluster_id = wire_array(c->cluster_id, ID_SIZE);
-    m.incarnation = wire_array(c->incarnation, ID_SIZE);
+    m.recovery_epoch = wire_array(c->recovery_epoch, ID_SIZE);
     m.domain_id = wire_array(c->domain_id, ID_SIZE);
-    m.roster = wire_data(buf_bytes(&c->roster));
+    m.membership = wire_data(buf_bytes(&c->membership));
     m.cluster_record = wire_data(buf_bytes(&c->record));
     m.member = &c->member;
     m.ca_blob = wire_data(core->section[0]);
@@ -239,12 +243,12 @@ static void on_cluster(struct admin_request *r, const struct core_reply *core)
     }
     memcpy(c->cluster_id, core->section[0].data, ID_SIZE);
     memcpy(c->domain_id, core->section[1].data, ID_SIZE);
-    if (buf_append(&c->roster, core->section[2], LIMIT_ROSTER) != ERR_OK ||
+    if (buf_append(&c->membership, core->section[2], LIMIT_MEMBERSHIP) != ERR_OK ||
         buf_append(&c->record, core->section[3], LIMIT_RECORD) != ERR_OK) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
-    const struct core_request q = { .verb = CORE_CA_CREATE,
+    const struct core_request q = { .command = CORE_CA_CREATE,
                                     .section = { bytes_of_text(admin_argument(r, "label")) } };
     admin_core(r, &q, "making the cluster's CA", on_ca);
 }
@@ -252,7 +256,7 @@ static void on_cluster(struct admin_request *r, const struct core_reply *core)
 static void create_logged_in(struct admin_request *r)
 {
     static const char *const purposes[] = { "po", "co", "domain" };
-    struct core_request q = { .verb = CORE_CLUSTER_CREATE, .handle = r->handle };
+    struct core_request q = { .command = CORE_CLUSTER_CREATE, .handle = r->handle };
     uint8_t hash[X509_SPKI_HASH];
     enum err e = admin_find_own_spki(r, hash);
     for (size_t i = 0; i < 3 && e == ERR_OK; i++) {
@@ -308,8 +312,8 @@ static void authorized(struct admin_request *r)
     const bool is = core->authorized(core->impl);
     admin_text(r, "state", is ? "authorized" : "sealed");
     admin_put_fingerprint(r);
-    if (is && r->a->duties != NULL) {
-        duties_run(r->a->duties);
+    if (is && r->a->periodic != NULL) {
+        periodic_run(r->a->periodic);
     }
     admin_done(r);
 }
@@ -327,13 +331,13 @@ void admin_authorize(struct admin_request *r)
 /* -- inherit ---------------------------------------------------------------------------------- */
 
 /* Gives nothing by itself: the donors' cores decide (roster, beacon, window). */
-void admin_inherit(struct admin_request *r)
+void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const bool is = core->authorized(core->impl);
     admin_text(r, "state", is ? "authorized" : "sealed");
     if (!is) {
-        cluster_inherit(r->a->cluster);
+        cluster_peer_unseal(r->a->cluster);
         admin_text(r, "next", "the others are asked; run: ringkeep status");
     }
     admin_done(r);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keyrings are deleted, taken back, and destroyed. With the word "delete" a keyring goes to the
- * shelf (keyring/apply/shelf.c), unless its policy 62 is 0; with "destroy" it is gone at once, and
- * so is one that lies there. Loop thread. */
+ * shelf (keyring/apply/soft_delete.c), unless its policy 62 is 0; with "destroy" it is gone at
+ * once, and so is one that lies there. Loop thread. */
 #include "appliance/admin/deletion.h"
 
 #include <stdio.h>
@@ -18,8 +18,8 @@
 
 #include "appliance/task/wire.h"
 
-#define DELETE_WORD "delete"
-#define DESTROY_WORD "destroy"
+#define DELETE_CONFIRM "delete"
+#define DESTROY_CONFIRM "destroy"
 #define DAY_S 86400u
 #define HOUR_S 3600u
 
@@ -27,17 +27,20 @@ struct deletion {
     uint8_t keyring_id[ID_SIZE];
     char label[LIMIT_LABEL + 1];
     uint64_t objects;
-    uint32_t days; /* of the shelf; 0: it is destroyed at once */
-    bool shelved;  /* it lies there */
+    uint32_t days;     /* of the shelf; 0: it is destroyed at once */
+    bool soft_deleted; /* it lies there */
 };
 
 /* -- the shelf ------------------------------------------------------------------------------ */
 
-const char *admin_deletion_left(const struct admin_request *r, uint64_t until_s, char out[DELETION_LEFT])
+const char *admin_deletion_left(const struct admin_request *r,
+                                uint64_t until_s,
+                                char out[DELETION_LEFT])
 {
     const uint64_t now = clock_wall_s(r->a->clock), left = until_s > now ? until_s - now : 0;
     const bool days = left >= 2 * (uint64_t)DAY_S;
-    (void)snprintf(out, DELETION_LEFT, "%llu %s", (unsigned long long)((left + HOUR_S) / (days ? DAY_S : HOUR_S)),
+    (void)snprintf(out, DELETION_LEFT, "%llu %s",
+                   (unsigned long long)((left + HOUR_S) / (days ? DAY_S : HOUR_S)),
                    days ? "days" : "hours");
     return out;
 }
@@ -48,7 +51,7 @@ struct search {
     unsigned count;
 };
 
-static enum err match(void *arg, struct bytes key, const Ringkeep__ShelfRow *row)
+static enum err match(void *arg, struct bytes key, const Ringkeep__SoftDeletedRow *row)
 {
     struct search *s = arg;
     char hex[2 * ID_SIZE + 1];
@@ -60,28 +63,31 @@ static enum err match(void *arg, struct bytes key, const Ringkeep__ShelfRow *row
     memcpy(s->found->keyring_id, key.data, ID_SIZE);
     (void)snprintf(s->found->label, sizeof s->found->label, "%s", row->keyring->label);
     s->found->objects = row->keyring->object_count;
-    s->found->shelved = true;
+    s->found->soft_deleted = true;
     return same ? ERR_NOTFOUND : ERR_OK;
 }
 
 /* ERR_NOTFOUND; ERR_USAGE: several had this label. */
-static enum err find_shelved(const struct admin_request *r, const struct store_view *view, struct deletion *d)
+static enum err find_soft_deleted(const struct admin_request *r,
+                                  const struct store_view *view,
+                                  struct deletion *d)
 {
     struct search s = { .text = admin_argument(r, "keyring"), .found = d };
     if (s.text == NULL) {
         return ERR_NOTFOUND;
     }
-    TRY(query_each_shelf(view, bytes_of(NULL, 0), match, &s));
+    TRY(query_each_soft_deleted(view, bytes_of(NULL, 0), match, &s));
     return s.count == 0 ? ERR_NOTFOUND : s.count > 1 ? ERR_USAGE : ERR_OK;
 }
 
-#define SEVERAL "several deleted keyrings had this label: name one by its id (ringkeep keyring list)"
+#define SEVERAL                                                                                    \
+    "several deleted keyrings had this label: name one by its id (ringkeep keyring list)"
 
 /* -- delete ----------------------------------------------------------------------------------- */
 
 static uint32_t days_of(const struct admin_request *r, const Ringkeep__KeyringRow *row)
 {
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_SHELF) {
+    if (cluster_version(r->a->cluster) < COMMAND_WITH_SOFT_DELETED) {
         return 0;
     }
     return row->has_grace_days ? row->grace_days : LIMIT_GRACE_DAYS;
@@ -94,7 +100,7 @@ static bool has_word(const struct admin_request *r, const char *wanted)
 }
 
 /* Behind the quorum again: the label may have gone to another keyring. */
-static bool find_doomed(struct admin_request *r, struct deletion *d)
+static bool find_purging(struct admin_request *r, struct deletion *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
@@ -102,7 +108,8 @@ static bool find_doomed(struct admin_request *r, struct deletion *d)
         return false;
     }
     const bool live = admin_find_is_keyring(view, admin_argument(r, "keyring"), d->keyring_id);
-    enum err e = live || !has_word(r, DESTROY_WORD) ? ERR_NOTFOUND : find_shelved(r, view, d);
+    enum err e =
+        live || !has_word(r, DESTROY_CONFIRM) ? ERR_NOTFOUND : find_soft_deleted(r, view, d);
     if (e == ERR_OK) {
         return true;
     }
@@ -119,7 +126,7 @@ static bool find_doomed(struct admin_request *r, struct deletion *d)
         return false;
     }
     d->objects = row->object_count;
-    d->days = has_word(r, DESTROY_WORD) ? 0 : days_of(r, row);
+    d->days = has_word(r, DESTROY_CONFIRM) ? 0 : days_of(r, row);
     return true;
 }
 
@@ -132,7 +139,8 @@ static void deleted(struct admin_request *r)
     if (d->days == 0) {
         admin_text(r, "state", "deleted, with its keys, roles and assignments");
     } else {
-        (void)snprintf(text, sizeof text, "deleted; for %u days 'ringkeep keyring undelete' brings it back", d->days);
+        (void)snprintf(text, sizeof text,
+                       "deleted; for %u days 'ringkeep keyring undelete' brings it back", d->days);
         admin_text(r, "state", text);
         admin_number(r, "days_left", d->days);
     }
@@ -151,38 +159,43 @@ static void propose_delete(struct admin_request *r)
 {
     struct deletion *d = r->state;
     Ringkeep__KeyringDelete gone = RINGKEEP__KEYRING_DELETE__INIT;
-    Ringkeep__KeyringShelve shelve = RINGKEEP__KEYRING_SHELVE__INIT;
+    Ringkeep__KeyringSoftDelete soft_delete = RINGKEEP__KEYRING_SOFT_DELETE__INIT;
     Ringkeep__KeyringEnd end = RINGKEEP__KEYRING_END__INIT;
-    if (!find_doomed(r, d)) {
+    if (!find_purging(r, d)) {
         return;
     }
-    gone.keyring_id = shelve.keyring_id = end.keyring_id = wire_array(d->keyring_id, ID_SIZE);
+    gone.keyring_id = soft_delete.keyring_id = end.keyring_id = wire_array(d->keyring_id, ID_SIZE);
     gone.keep_slots = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
     gone.has_keep_slots = end.has_keep_slots = end.keep_slots = gone.keep_slots;
     end.has_now = 1;
     end.now = 1;
-    if (d->shelved) {
-        admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_END, &end, "the destruction", on_deleted);
+    if (d->soft_deleted) {
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_END, &end, "the destruction", on_deleted);
     } else if (d->days == 0) {
-        admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_DELETE, &gone, "the deletion", on_deleted);
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &gone, "the deletion", on_deleted);
     } else {
-        admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_SHELVE, &shelve, "the deletion", on_deleted);
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, &soft_delete, "the deletion",
+                      on_deleted);
     }
 }
 
-static void ask_for_word(struct admin_request *r, const struct deletion *d)
+static void require_confirmation(struct admin_request *r, const struct deletion *d)
 {
     char advice[400];
     const unsigned long long objects = d->objects;
     if (d->days == 0) {
         (void)snprintf(advice, sizeof advice,
-                       "this destroys the keyring with its %llu objects, for good. Confirm it with the word: " DELETE_WORD, objects);
+                       "this destroys the keyring with its %llu objects, for good. Confirm it with "
+                       "the word: " DELETE_CONFIRM,
+                       objects);
     } else {
-        (void)snprintf(advice, sizeof advice,
-                       "this takes the keyring with its %llu objects from all clients, and destroys it after %u days; until then "
-                       "'ringkeep keyring undelete' brings it back. Confirm it with the word: " DELETE_WORD
-                       ". To destroy it now, for good, use the word: " DESTROY_WORD,
-                       objects, d->days);
+        (void)snprintf(
+            advice, sizeof advice,
+            "this takes the keyring with its %llu objects from all clients, and destroys it after "
+            "%u days; until then "
+            "'ringkeep keyring undelete' brings it back. Confirm it with the word: " DELETE_CONFIRM
+            ". To destroy it now, for good, use the word: " DESTROY_CONFIRM,
+            objects, d->days);
     }
     admin_fail(r, ERR_CONFIRM, advice);
 }
@@ -190,11 +203,11 @@ static void ask_for_word(struct admin_request *r, const struct deletion *d)
 void admin_keyring_delete(struct admin_request *r)
 {
     struct deletion *d = admin_state(r, sizeof *d, NULL);
-    if (d == NULL || !find_doomed(r, d)) {
+    if (d == NULL || !find_purging(r, d)) {
         return;
     }
-    if (!has_word(r, DELETE_WORD) && !has_word(r, DESTROY_WORD)) {
-        ask_for_word(r, d);
+    if (!has_word(r, DELETE_CONFIRM) && !has_word(r, DESTROY_CONFIRM)) {
+        require_confirmation(r, d);
         return;
     }
     admin_act(r, "co", ROLE_CO, propose_delete);
@@ -203,13 +216,13 @@ void admin_keyring_delete(struct admin_request *r)
 void admin_keyring_delete_preview(struct admin_request *r)
 {
     struct deletion d = { .days = 0 };
-    if (!find_doomed(r, &d)) {
+    if (!find_purging(r, &d)) {
         return;
     }
     const char *name = admin_argument(r, "keyring");
     const unsigned long long objects = d.objects;
-    if (!has_word(r, DELETE_WORD) && !has_word(r, DESTROY_WORD)) {
-        ask_for_word(r, &d);
+    if (!has_word(r, DELETE_CONFIRM) && !has_word(r, DESTROY_CONFIRM)) {
+        require_confirmation(r, &d);
     } else if (d.days == 0) {
         admin_preview(r, "destroy keyring %s and its %llu objects permanently", name, objects);
     } else {
@@ -218,7 +231,8 @@ void admin_keyring_delete_preview(struct admin_request *r)
     }
 }
 
-/* -- undelete ------------------------------------------------------------------------------------ */
+/* -- undelete ------------------------------------------------------------------------------------
+ */
 
 static void returned(struct admin_request *r)
 {
@@ -242,9 +256,13 @@ static bool find_deleted(struct admin_request *r, struct deletion *d)
     if (!admin_view(r, &view, NULL)) {
         return false;
     }
-    const enum err e = find_shelved(r, view, d);
+    const enum err e = find_soft_deleted(r, view, d);
     if (e != ERR_OK) {
-        admin_fail(r, e, e == ERR_USAGE ? SEVERAL : "no such keyring was deleted, or its time is over: see ringkeep keyring list");
+        admin_fail(
+            r, e,
+            e == ERR_USAGE
+                ? SEVERAL
+                : "no such keyring was deleted, or its time is over: see ringkeep keyring list");
     }
     return e == ERR_OK;
 }
@@ -257,7 +275,7 @@ static void propose_return(struct admin_request *r)
     if (find_deleted(r, d)) {
         m.keyring_id = wire_array(d->keyring_id, ID_SIZE);
         m.label = wire_text(label != NULL ? label : d->label);
-        admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_RETURN, &m, "bringing it back", on_returned);
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RETURN, &m, "bringing it back", on_returned);
     }
 }
 
@@ -269,7 +287,8 @@ void admin_keyring_undelete(struct admin_request *r)
     }
 }
 
-/* -- status -------------------------------------------------------------------------------------- */
+/* -- status --------------------------------------------------------------------------------------
+ */
 
 struct summary {
     const struct admin_request *r;
@@ -278,7 +297,7 @@ struct summary {
     unsigned unnamed; /* no room was left for them */
 };
 
-static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__ShelfRow *row)
+static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDeletedRow *row)
 {
     struct summary *s = arg;
     char left[DELETION_LEFT];
@@ -287,8 +306,9 @@ static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__ShelfRo
         s->unnamed++;
         return ERR_OK;
     }
-    s->used += (size_t)snprintf(s->text + s->used, sizeof s->text - s->used, "%s%s (%s left)", s->used == 0 ? "" : ", ",
-                                row->keyring->label, admin_deletion_left(s->r, row->until_s, left));
+    s->used += (size_t)snprintf(s->text + s->used, sizeof s->text - s->used, "%s%s (%s left)",
+                                s->used == 0 ? "" : ", ", row->keyring->label,
+                                admin_deletion_left(s->r, row->until_s, left));
     return ERR_OK;
 }
 
@@ -296,8 +316,9 @@ void admin_deletion_status(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct summary s = { .r = r };
-    if (store_view_open(r->a->store, &view) != ERR_OK || store_count(view, STORE_SHELF) == 0 ||
-        query_each_shelf(view, bytes_of(NULL, 0), add_deleted, &s) != ERR_OK) {
+    if (store_view_open(r->a->store, &view) != ERR_OK ||
+        store_count(view, STORE_SOFT_DELETED) == 0 ||
+        query_each_soft_deleted(view, bytes_of(NULL, 0), add_deleted, &s) != ERR_OK) {
         return;
     }
     if (s.unnamed > 0) {

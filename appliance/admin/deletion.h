@@ -8,7 +8,9 @@
 
 /* "6 days", "3 hours": until then. */
 #define DELETION_LEFT 32u
-const char *admin_deletion_left(const struct admin_request *r, uint64_t until_s, char out[DELETION_LEFT]);
+const char *admin_deletion_left(const struct admin_request *r,
+                                uint64_t until_s,
+                                char out[DELETION_LEFT]);
 /* Of status: their names, and how long they can be taken back. Nothing where there are none. */
 void admin_deletion_status(struct admin_request *r);
 

@@ -46,7 +46,9 @@ bool admin_find_keyring(struct admin_request *r, const struct store_view *view, 
     return false;
 }
 
-bool admin_find_client(struct admin_request *r, const struct store_view *view, uint8_t spki_hash[32])
+bool admin_find_client(struct admin_request *r,
+                       const struct store_view *view,
+                       uint8_t spki_hash[32])
 {
     const char *text = admin_argument(r, "client");
     if (text == NULL || text[0] == '\0') {
@@ -63,7 +65,10 @@ bool admin_find_client(struct admin_request *r, const struct store_view *view, u
     return false;
 }
 
-bool admin_find_affinity(struct admin_request *r, const struct store_view *view, const char *name, uint64_t *out)
+bool admin_find_affinity(struct admin_request *r,
+                         const struct store_view *view,
+                         const char *name,
+                         uint64_t *out)
 {
     *out = 0;
     if (name == NULL || query_affinity_by_name(view, name, out) == ERR_OK) {
@@ -96,7 +101,7 @@ bool admin_find_last_voter(const struct admin_request *r, const struct cluster_m
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     unsigned others = 0;
     for (unsigned i = 0; i < count; i++) {
-        others += members[i].reader || members[i].raft_id == m->raft_id ? 0 : 1;
+        others += members[i].non_voting || members[i].raft_id == m->raft_id ? 0 : 1;
     }
     return others == 0;
 }

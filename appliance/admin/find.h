@@ -9,15 +9,24 @@
 
 /* From the arguments `keyring` and `client`. Each writes the refusal itself and
  * returns false. */
-bool admin_find_is_keyring(const struct store_view *view, const char *text, uint8_t id[ID_SIZE]); /* writes none */
-bool admin_find_keyring(struct admin_request *r, const struct store_view *view, uint8_t id[ID_SIZE]);
-bool admin_find_client(struct admin_request *r, const struct store_view *view, uint8_t spki_hash[32]);
+bool admin_find_is_keyring(const struct store_view *view,
+                           const char *text,
+                           uint8_t id[ID_SIZE]); /* writes none */
+bool admin_find_keyring(struct admin_request *r,
+                        const struct store_view *view,
+                        uint8_t id[ID_SIZE]);
+bool admin_find_client(struct admin_request *r,
+                       const struct store_view *view,
+                       uint8_t spki_hash[32]);
 /* The member of the argument `member`, by its name or id. */
 bool admin_find_member(struct admin_request *r, struct cluster_member *out);
 /* No other member than this one votes: all others are readers. */
 bool admin_find_last_voter(const struct admin_request *r, const struct cluster_member *m);
 /* An affinity group by its name; NULL: 0, none. */
-bool admin_find_affinity(struct admin_request *r, const struct store_view *view, const char *name, uint64_t *out);
+bool admin_find_affinity(struct admin_request *r,
+                         const struct store_view *view,
+                         const char *name,
+                         uint64_t *out);
 /* SPKI hash of this member's own TLS key. */
 enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32]) MUST_USE;
 /* May this row be shown: after the argument `after` (hex of a key), and there is

@@ -4,7 +4,7 @@
 #define RINGKEEP_APPLIANCE_ADMIN_HANDLERS_H
 
 struct admin_request;
-#define ADMIN(verb, handler, ...)                                                                  \
+#define ADMIN(command, handler, ...)                                                               \
     void handler(struct admin_request *r);                                                         \
     void handler##_preview(struct admin_request *r);
 #include "proto/table/admin.def"

@@ -10,7 +10,7 @@
 #include "appliance/admin/keyring.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/new_record.h"
-#include "appliance/state/tries.h"
+#include "appliance/state/attempts.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "proto/policy.h"
@@ -24,14 +24,14 @@
 
 struct creation {
     uint8_t keyring_id[ID_SIZE];
-    unsigned identity; /* enum keeper_identity */
+    unsigned identity; /* enum keymgr_identity */
 };
 
 /* Who can set a forgotten password anew, and how to choose that: said while nothing is lost by
  * another choice. What decided is decided for good. */
 static const char *reset_warning(const struct creation *c, bool resets)
 {
-    if (c->identity == KEEPER_IDENTITY_SINGLE) {
+    if (c->identity == KEYMGR_IDENTITY_SINGLE) {
         return resets ? "nobody can set a forgotten password of this keyring anew, and its keys "
                         "would be out of reach: for a KRSO who can, make it with --identity dual"
                       : "nobody can set a forgotten password of this keyring anew, and its keys "
@@ -51,7 +51,7 @@ static void say_next(struct admin_request *r)
     char text[3 * LIMIT_LABEL + 256];
     const struct creation *c = r->state;
     const char *label = admin_argument(r, "label");
-    const bool dual = c->identity != KEEPER_IDENTITY_SINGLE;
+    const bool dual = c->identity != KEYMGR_IDENTITY_SINGLE;
     (void)snprintf(text, sizeof text,
                    "run: ringkeep keyring assign '%s' CLIENT; then, as that client, change the "
                    "first password: ringkeep keyring passwd '%s'%s%s%s",
@@ -65,7 +65,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
     const struct creation *c = r->state;
     admin_hex(r, "keyring", bytes_of(c->keyring_id, ID_SIZE));
     admin_text(r, "label", admin_argument(r, "label"));
-    admin_text(r, "identity", c->identity == KEEPER_IDENTITY_SINGLE ? "single" : "dual");
+    admin_text(r, "identity", c->identity == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     admin_text(r, "warning", reset_warning(c, admin_find_resets(core)));
     say_next(r);
     admin_done(r);
@@ -73,7 +73,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
 
 static void keyring_made(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_POLICIES };
+    const struct core_request q = { .command = CORE_POLICIES };
     admin_core(r, &q, "reading the policies in the core", on_policies);
 }
 
@@ -82,8 +82,11 @@ static void on_keyring_put(struct admin_request *r, const struct outcome *outcom
     admin_visible(r, outcome->index, keyring_made);
 }
 
-void admin_keyring_fill(
-    const struct admin_request *r, uint64_t number, bool single, const char *label, void *keyring_put)
+void admin_keyring_fill(const struct admin_request *r,
+                        uint64_t number,
+                        bool single,
+                        const char *label,
+                        void *keyring_put)
 {
     Ringkeep__KeyringPut *m = keyring_put;
     m->label = wire_text(label);
@@ -105,9 +108,9 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
         return;
     }
     new_record_put(&record, &m);
-    admin_keyring_fill(r, core->number, c->identity == KEEPER_IDENTITY_SINGLE,
+    admin_keyring_fill(r, core->number, c->identity == KEYMGR_IDENTITY_SINGLE,
                        admin_argument(r, "label"), &m);
-    admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_PUT, &m, "the keyring", on_keyring_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "the keyring", on_keyring_put);
     new_record_drop(&record);
 }
 
@@ -125,7 +128,9 @@ static bool count_keyrings(struct admin_request *r, uint8_t out[8])
 static void make_record(struct admin_request *r)
 {
     const struct creation *c = r->state;
-    struct core_request q = { .verb = CORE_KEYRING_CREATE, .handle = r->handle, .number = c->identity };
+    struct core_request q = { .command = CORE_KEYRING_CREATE,
+                              .handle = r->handle,
+                              .number = c->identity };
     uint8_t there_are[8];
     if (!count_keyrings(r, there_are)) {
         return;
@@ -150,13 +155,15 @@ static bool take_id(struct admin_request *r, struct creation *c)
         memcpy(c->keyring_id, id.data, ID_SIZE);
         return true;
     }
-    return text != NULL && strlen(text) == (size_t)2 * ID_SIZE && hex_to(text, c->keyring_id, ID_SIZE) == ERR_OK;
+    return text != NULL && strlen(text) == (size_t)2 * ID_SIZE &&
+           hex_to(text, c->keyring_id, ID_SIZE) == ERR_OK;
 }
 
 bool admin_keyring_identity(const struct admin_request *r, unsigned *identity)
 {
     const char *text = admin_argument(r, "identity");
-    *identity = text != NULL && strcmp(text, "dual") == 0 ? KEEPER_IDENTITY_DUAL : KEEPER_IDENTITY_SINGLE;
+    *identity =
+        text != NULL && strcmp(text, "dual") == 0 ? KEYMGR_IDENTITY_DUAL : KEYMGR_IDENTITY_SINGLE;
     return text == NULL || strcmp(text, "single") == 0 || strcmp(text, "dual") == 0;
 }
 
@@ -176,7 +183,9 @@ void admin_keyring_create(struct admin_request *r)
         return;
     }
     if (!take_id(r, c)) {
-        admin_fail(r, ERR_USAGE, "the keyring's id (16 random bytes, to which the password is sealed) is missing");
+        admin_fail(
+            r, ERR_USAGE,
+            "the keyring's id (16 random bytes, to which the password is sealed) is missing");
         return;
     }
     admin_act(r, "co", ROLE_CO, make_record);
@@ -198,8 +207,9 @@ static void renamed(struct admin_request *r)
 {
     admin_hex(r, "keyring", bytes_of(r->state, ID_SIZE));
     admin_text(r, "label", admin_argument(r, "label"));
-    admin_text(r, "next", "change the label wherever applications name the keyring (token= in a "
-                          "PKCS#11 URI); its id, slots and open sessions are unchanged");
+    admin_text(r, "next",
+               "change the label wherever applications name the keyring (token= in a "
+               "PKCS#11 URI); its id, slots and open sessions are unchanged");
     admin_done(r);
 }
 
@@ -223,7 +233,7 @@ static void propose_rename(struct admin_request *r)
     }
     m.keyring_id = wire_array(r->state, ID_SIZE);
     m.label = wire_text(label);
-    admin_propose(r, RINGKEEP__COMMAND__VERB_KEYRING_RENAME, &m, "the rename", on_renamed);
+    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RENAME, &m, "the rename", on_renamed);
 }
 
 void admin_keyring_rename(struct admin_request *r)
@@ -278,7 +288,10 @@ struct listing {
     bool full;             /* the reply */
 };
 
-static void put_keyring(struct admin_request *r, struct bytes key, const Ringkeep__KeyringRow *row, const char *state)
+static void put_keyring(struct admin_request *r,
+                        struct bytes key,
+                        const Ringkeep__KeyringRow *row,
+                        const char *state)
 {
     admin_row_begin(r);
     admin_text(r, "label", row->label);
@@ -295,9 +308,9 @@ static void put_keyring(struct admin_request *r, struct bytes key, const Ringkee
 
 static enum err put_deleted(struct listing *l, struct bytes key, struct bytes value)
 {
-    ROW_SCOPED Ringkeep__ShelfRow *row = NULL;
+    ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     char left[DELETION_LEFT], state[DELETION_LEFT + 64];
-    TRY(rows_unpack(STORE_SHELF, value, &row));
+    TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     (void)snprintf(state, sizeof state, "deleted, can be taken back for %s",
                    admin_deletion_left(l->r, row->until_s, left));
     put_keyring(l->r, key, row->keyring, state);
@@ -309,9 +322,10 @@ static enum err put_deleted_until(struct listing *l, struct bytes until)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
-    enum err e = store_count(l->view, STORE_SHELF) == 0 ? ERR_NOTFOUND : ERR_OK;
+    enum err e = store_count(l->view, STORE_SOFT_DELETED) == 0 ? ERR_NOTFOUND : ERR_OK;
     if (e == ERR_OK) {
-        e = store_cursor_open(l->view, STORE_SHELF, bytes_of(NULL, 0), bytes_of(l->from, ID_SIZE), &cursor);
+        e = store_cursor_open(l->view, STORE_SOFT_DELETED, bytes_of(NULL, 0),
+                              bytes_of(l->from, ID_SIZE), &cursor);
     }
     while (e == ERR_OK && !l->full) {
         e = store_cursor_next(cursor, &key, &value);
@@ -351,7 +365,7 @@ static void list_keyrings(struct admin_request *r)
 
 void admin_keyring_list(struct admin_request *r)
 {
-    admin_look(r, list_keyrings);
+    admin_read_barrier(r, list_keyrings);
 }
 
 /* -- unassign ------------------------------------------------------------------- */
@@ -397,7 +411,7 @@ static void unassign(struct admin_request *r)
     if (p != NULL) {
         m.keyring_id = wire_array(p->keyring_id, ID_SIZE);
         m.spki_hash = wire_array(p->spki_hash, 32);
-        admin_propose(r, RINGKEEP__COMMAND__VERB_UNASSIGN, &m, "the unassignment", on_pair);
+        admin_propose(r, RINGKEEP__COMMAND__OP_UNASSIGN, &m, "the unassignment", on_pair);
     }
 }
 
@@ -406,7 +420,8 @@ void admin_keyring_unassign(struct admin_request *r)
     admin_act(r, "po", ROLE_PO, unassign);
 }
 
-/* -- objects ------------------------------------------------------------------------------------ */
+/* -- objects ------------------------------------------------------------------------------------
+ */
 
 #define OBJECT_ROWS 1500u /* of about 64 bytes in one frame */
 
@@ -415,7 +430,10 @@ struct page {
     uint64_t last; /* handle shown last */
 };
 
-static enum err take_object(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, struct bytes blob)
+static enum err take_object(void *arg,
+                            const uint8_t object_id[ID_SIZE],
+                            uint64_t handle,
+                            struct bytes blob)
 {
     struct page *page = arg;
     struct admin_request *r = page->r;

@@ -7,7 +7,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/preflight.h"
 #include "appliance/task/core_port.h"
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/periodic.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
@@ -43,7 +43,9 @@ static void on_invite_put(struct admin_request *r, const struct outcome *outcome
     (void)outcome;
     admin_text(r, "token", i->text);
     admin_number(r, "expires", i->expiry);
-    admin_text(r, "next", "on the new member, after ringkeep init LABEL there: ringkeep member join TOKEN, with this token; it asks for the domain secret");
+    admin_text(r, "next",
+               "on the new member, after ringkeep init LABEL there: ringkeep member join TOKEN, "
+               "with this token; it asks for the domain secret");
     admin_done(r);
 }
 
@@ -59,7 +61,8 @@ static bool answers(const struct addresses *x, struct bytes id)
     bool found = x->all;
     for (unsigned i = 0; i < x->count && !found; i++) {
         const struct cluster_member *m = &x->members[i];
-        found = (m->alive || m->self) && id.size == ID_SIZE && memcmp(m->member_id, id.data, ID_SIZE) == 0;
+        found = (m->alive || m->self) && id.size == ID_SIZE &&
+                memcmp(m->member_id, id.data, ID_SIZE) == 0;
     }
     return found;
 }
@@ -69,12 +72,15 @@ static enum err take_address(void *arg, struct bytes key, const Ringkeep__Member
     struct addresses *x = arg;
     const bool fits = strlen(row->join_address) < LIMIT_ADDRESS;
     if (fits && x->token->count < ENVELOPE_TOKEN_ADDRESSES && answers(x, key)) {
-        memcpy(x->token->address[x->token->count++], row->join_address, strlen(row->join_address) + 1);
+        memcpy(x->token->address[x->token->count++], row->join_address,
+               strlen(row->join_address) + 1);
     }
     return ERR_OK;
 }
 
-static enum err fill_token(const struct admin_request *r, struct invite_state *i, const struct core_reply *core)
+static enum err fill_token(const struct admin_request *r,
+                           struct invite_state *i,
+                           const struct core_reply *core)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     STORE_VIEW_SCOPED *view = NULL;
@@ -90,7 +96,8 @@ static enum err fill_token(const struct admin_request *r, struct invite_state *i
     TRY(query_cluster(view, &row));
     TRY(wire_copy(row->cluster_id, i->token.cluster_id, ID_SIZE));
     TRY(wire_copy(row->domain_id, i->token.domain_id, ID_SIZE));
-    struct addresses x = { &i->token, members, cluster_members(r->a->cluster, members, LIMIT_MEMBERS), false };
+    struct addresses x = { &i->token, members,
+                           cluster_members(r->a->cluster, members, LIMIT_MEMBERS), false };
     TRY(query_each_member(view, bytes_of(NULL, 0), take_address, &x));
     if (i->token.count == 0) { /* a cluster that was made just now does not know yet who is alive */
         x.all = true;
@@ -111,12 +118,12 @@ static void on_invite(struct admin_request *r, const struct core_reply *core)
     m.invite_id = wire_array(i->token.invite_id, ID_SIZE);
     m.sealed = wire_data(buf_bytes(&i->sealed));
     m.expiry = i->expiry;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_INVITE_PUT, &m, "the invite", on_invite_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_INVITE_PUT, &m, "the invite", on_invite_put);
 }
 
 static void create_invite(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_INVITE_CREATE,
+    const struct core_request q = { .command = CORE_INVITE_CREATE,
                                     .handle = r->handle,
                                     .number = (uint64_t)LIMIT_INVITE_S };
     admin_core(r, &q, "making the invite", on_invite);
@@ -149,7 +156,7 @@ static bool all_read_policies(const struct admin_request *r)
 
 static void invite_with_quorum(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_POLICIES };
+    const struct core_request q = { .command = CORE_POLICIES };
     if (all_read_policies(r)) {
         admin_core(r, &q, "reading the policies in the core", on_invite_policies);
     } else {
@@ -169,7 +176,7 @@ void admin_invite(struct admin_request *r)
 struct join_state {
     struct envelope_token token;
     uint8_t member_id[ID_SIZE];
-    bool reader;
+    bool non_voting;
 };
 
 static void drop_join(void *state)
@@ -207,8 +214,8 @@ void admin_arrival(struct admin_request *r)
 static void joined(struct admin_request *r)
 {
     put_joined(r);
-    if (r->a->duties != NULL) {
-        duties_run(r->a->duties);
+    if (r->a->periodic != NULL) {
+        periodic_run(r->a->periodic);
     }
     admin_done(r);
 }
@@ -216,7 +223,8 @@ static void joined(struct admin_request *r)
 static void on_joined(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
-    const bool lags = e == ERR_LAGGING && cluster_is_member(r->a->cluster); /* see `member arrival` */
+    const bool lags =
+        e == ERR_LAGGING && cluster_is_member(r->a->cluster); /* see `member arrival` */
     if (e != ERR_OK && !lags) {
         admin_fail(r, e, text != NULL && text[0] != '\0' ? text : NULL);
         return;
@@ -232,8 +240,8 @@ static void on_request(struct admin_request *r, const struct core_reply *core)
                                              .member_id = j->member_id,
                                              .addresses = j->token.address,
                                              .count = j->token.count,
-                                             .reader = j->reader,
-                                             .patience_ms = LIMIT_LOOK_MS };
+                                             .non_voting = j->non_voting,
+                                             .patience_ms = LIMIT_READ_BARRIER_MS };
     const enum err e = cluster_join(r->a->cluster, &joining, on_joined, r);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
@@ -243,7 +251,7 @@ static void on_request(struct admin_request *r, const struct core_reply *core)
 static void join_logged_in(struct admin_request *r)
 {
     const struct join_state *j = r->state;
-    struct core_request q = { .verb = CORE_JOIN_BEGIN, .handle = r->handle };
+    struct core_request q = { .command = CORE_JOIN_BEGIN, .handle = r->handle };
     uint8_t ids[TOKEN_IDS], hash[X509_SPKI_HASH];
     enum err e = admin_find_own_spki(r, hash);
     if (e == ERR_OK) {
@@ -307,7 +315,7 @@ static void join_checked(struct admin_request *r)
     }
     memcpy(j->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);
     if (j->token.has_policies) {
-        const struct core_request q = { .verb = CORE_POLICIES };
+        const struct core_request q = { .command = CORE_POLICIES };
         admin_core(r, &q, "reading the policies in the core", on_join_policies);
         return;
     }
@@ -325,7 +333,7 @@ void admin_join(struct admin_request *r)
         admin_fail(r, ERR_TOKEN, "the token is not whole: copy all of it, it begins with rk1-");
         return;
     }
-    j->reader = admin_argument(r, "reader") != NULL;
+    j->non_voting = admin_argument(r, "reader") != NULL;
     admin_refresh(r, join_checked);
 }
 
@@ -336,7 +344,7 @@ static const char *vote_text(const struct cluster_member *m)
     static const char *const texts[] = {
         [REPLICA_VOTER] = "voter", [REPLICA_STANDBY] = "standby", [REPLICA_SPARE] = "joining"
     };
-    return m->reader && m->vote == REPLICA_STANDBY ? "reader" : texts[m->vote];
+    return m->non_voting && m->vote == REPLICA_STANDBY ? "reader" : texts[m->vote];
 }
 
 static void list_members(struct admin_request *r)
@@ -359,7 +367,7 @@ static void list_members(struct admin_request *r)
 
 void admin_member_list(struct admin_request *r)
 {
-    admin_look(r, list_members);
+    admin_read_barrier(r, list_members);
 }
 
 /* -- address --------------------------------------------------------------------------------- */
@@ -373,14 +381,20 @@ void admin_member_address(struct admin_request *r)
         return;
     }
     if (m.self) {
-        admin_fail(r, ERR_USAGE, "this member's own addresses are those of its ringkeepd.conf: change them there and start it again, it tells the others");
+        admin_fail(r, ERR_USAGE,
+                   "this member's own addresses are those of its ringkeepd.conf: change them there "
+                   "and start it again, it tells the others");
         return;
     }
     const enum err e = r->a->find_at == NULL || address == NULL
                            ? ERR_UNSUPPORTED
                            : r->a->find_at(r->a->cluster, m.raft_id, address);
     if (e != ERR_OK) {
-        admin_fail(r, e, e == ERR_CONFIG ? "the address must be host:port, as [member] peer in that member's ringkeepd.conf" : NULL);
+        admin_fail(
+            r, e,
+            e == ERR_CONFIG
+                ? "the address must be host:port, as [member] peer in that member's ringkeepd.conf"
+                : NULL);
         return;
     }
     admin_text(r, "member", m.name);

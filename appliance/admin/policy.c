@@ -29,7 +29,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
 static void list_policies(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct core_request q = { .verb = CORE_POLICIES };
+    struct core_request q = { .command = CORE_POLICIES };
     uint8_t id[ID_SIZE];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     if (admin_argument(r, "keyring") != NULL) {
@@ -50,7 +50,7 @@ static void list_policies(struct admin_request *r)
 void admin_policy_list(struct admin_request *r)
 {
     if (admin_argument(r, "keyring") != NULL) {
-        admin_look(r, list_policies);
+        admin_read_barrier(r, list_policies);
     } else {
         list_policies(r);
     }
@@ -88,7 +88,7 @@ static void on_set(struct admin_request *r, const struct core_reply *core)
 
 static void ask_core(struct admin_request *r, unsigned flags, admin_core_cb cb)
 {
-    struct core_request q = { .verb = CORE_POLICY_CORE, .handle = r->handle, .number = flags };
+    struct core_request q = { .command = CORE_POLICY_CORE, .handle = r->handle, .number = flags };
     (void)admin_argument_data(r, "changes", &q.section[0]);
     if (admin_argument(r, "word") != NULL) {
         q.section[1] = bytes_of_text(admin_argument(r, "word"));
@@ -107,7 +107,7 @@ static bool is_possible(const struct core_reply *core)
 }
 
 /* First judged, so that the answer can say each line's fault and what would be lost. */
-static void on_judged(struct admin_request *r, const struct core_reply *core)
+static void on_evaluated(struct admin_request *r, const struct core_reply *core)
 {
     const bool destroys = (core->number & CORE_DESTROYS) != 0;
     if (admin_argument(r, "dry_run") != NULL || !is_possible(core) ||
@@ -121,7 +121,7 @@ static void on_judged(struct admin_request *r, const struct core_reply *core)
 
 static void set_logged_in(struct admin_request *r)
 {
-    ask_core(r, CORE_DRY_RUN, on_judged);
+    ask_core(r, CORE_DRY_RUN, on_evaluated);
 }
 
 void admin_policy_set(struct admin_request *r)
@@ -129,8 +129,10 @@ void admin_policy_set(struct admin_request *r)
     struct bytes changes;
     const char *word = admin_argument(r, "word");
     if (!admin_argument_data(r, "changes", &changes) || changes.size == 0 ||
-        changes.size > LIMIT_POLICY_CHANGES || (word != NULL && strlen(word) > POLICY_WORD)) {
-        admin_fail(r, ERR_USAGE, "say which policies: --policy 33=10, or --policy 33,37 --value 10,0");
+        changes.size > LIMIT_POLICY_CHANGES ||
+        (word != NULL && strlen(word) > POLICY_CONFIRM_CODE)) {
+        admin_fail(r, ERR_USAGE,
+                   "say which policies: --policy 33=10, or --policy 33,37 --value 10,0");
         return;
     }
     admin_login(r, "so", ROLE_HSM_SO, set_logged_in);

@@ -87,16 +87,16 @@ static void append_policies(struct command_record *c, struct bytes data)
 static void describe_arguments(const struct admin_request *r, struct command_record *c)
 {
     const Ringkeep__AdminRequest *m = r->message;
-    struct answer_verb verb;
+    struct answer_command command;
     struct answer_name declared;
-    if (!answer_find(r->row->verb, ' ', &verb)) {
+    if (!answer_find(r->row->command, ' ', &command)) {
         return;
     }
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < m->n_arguments; i++) {
             const Ringkeep__AdminArgument *a = m->arguments[i];
             if (is_object(a->name) != (pass == 0) || is_secret(a->name) ||
-                !answer_takes(&verb, a->name, &declared)) {
+                !answer_takes(&command, a->name, &declared)) {
                 continue;
             }
             if (a->text != NULL) {
@@ -158,7 +158,7 @@ static void describe(struct admin_request *r)
         return;
     }
     c->task = r->task;
-    c->command = r->row->verb;
+    c->command = r->row->command;
     c->flags |= r->dry_run ? AUDIT_COMMAND_DRY_RUN : 0u;
     random_fill(r->a->random, c->id, sizeof c->id);
     describe_arguments(r, c);
@@ -192,17 +192,17 @@ static void describe_field(struct admin_request *r, const Ringkeep__AdminField *
 
 /* -- the core --------------------------------------------------------------------------------- */
 
-static enum err ask(struct command_record *c, unsigned verb, core_reply_cb cb)
+static enum err ask(struct command_record *c, unsigned command, core_reply_cb cb)
 {
-    struct core_request q = { .verb = verb,
-                              .handle = c->handle,
-                              .mechanism = c->flags,
-                              .number = (uint64_t)c->result,
-                              .section = { bytes_of_text(c->command),
-                                           bytes_of(c->keyring, sizeof c->keyring),
-                                           bytes_of(c->client, sizeof c->client),
-                                           bytes_of(c->object, sizeof c->object),
-                                           bytes_of_text(c->note) } };
+    struct core_request q = {
+        .command = command,
+        .handle = c->handle,
+        .mechanism = c->flags,
+        .number = (uint64_t)c->result,
+        .section = { bytes_of_text(c->command), bytes_of(c->keyring, sizeof c->keyring),
+                     bytes_of(c->client, sizeof c->client), bytes_of(c->object, sizeof c->object),
+                     bytes_of_text(c->note) }
+    };
     memcpy(q.request_id, c->id, sizeof c->id);
     return task_ask(&c->task, &q, cb, c);
 }
@@ -212,8 +212,8 @@ static enum err ask(struct command_record *c, unsigned verb, core_reply_cb cb)
 static bool is_covered(const struct admin_request *r)
 {
     const char *offset = admin_argument(r, "offset");
-    return strcmp(r->row->verb, "audit note") == 0 ||
-           (strcmp(r->row->verb, "backup put") == 0 && offset != NULL &&
+    return strcmp(r->row->command, "audit note") == 0 ||
+           (strcmp(r->row->command, "backup put") == 0 && offset != NULL &&
             strtoull(offset, NULL, 10) != 0);
 }
 
@@ -228,7 +228,7 @@ static void on_admitted(void *arg, enum err e, const struct core_reply *reply)
 void command_record_admit(struct admin_request *r, command_record_cb cb)
 {
     struct command_record *c = &r->record;
-    if (r->row->looks || is_covered(r)) {
+    if (r->row->read_only || is_covered(r)) {
         cb(r, ERR_OK);
         return;
     }
@@ -272,7 +272,7 @@ void command_record_finish(struct admin_request *r, enum err e, command_record_c
     struct command_record *c = &r->record;
     const Ringkeep__AdminReply *reply = r->reply;
     const bool denied = e == ERR_ROLE || e == ERR_IDENTITY;
-    if ((r->row->looks && !denied) || (e == ERR_OK && is_covered(r))) {
+    if ((r->row->read_only && !denied) || (e == ERR_OK && is_covered(r))) {
         cb(r, ERR_OK);
         return;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit record of an administrative command (docs/audit.md). The dispatch makes one for every
- * command that changes something, so handlers need not: the core reserves space before the handler
- * runs, and has the outcome on disk before the answer is sent. Loop thread. */
+/* The audit record of an administrative command (docs/operations/audit.md). The dispatch makes one
+ * for every command that changes something, so handlers need not: the core reserves space before
+ * the handler runs, and has the outcome on disk before the answer is sent. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_RECORD_H
 #define RINGKEEP_APPLIANCE_ADMIN_RECORD_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* member remove, for cause too, and member delete: the roster with the member's row in state removed is
- * made by this member's core with the PO logged in, and committed; from that commit on
+/* member remove, for cause too, and member delete: the roster with the member's row in state
+ * removed is made by this member's core with the PO logged in, and committed; from that commit on
  * the others refuse the member at every door. Loop thread. */
 #include <stdio.h>
 #include <string.h>
@@ -26,12 +26,12 @@ struct removal {
     bool for_cause; /* in wrong hands: not asked, refused at once */
     bool renews;    /* the cores draw new ticket and login keys */
     uint64_t version;
-    struct buf roster;
+    struct buf membership;
 };
 
 static void drop_removal(void *state)
 {
-    buf_drop(&((struct removal *)state)->roster);
+    buf_drop(&((struct removal *)state)->membership);
 }
 
 /* -- after the core -------------------------------------------------------------------- */
@@ -48,13 +48,17 @@ static const char *done_text(const struct removal *m)
 static const char *next_text(const struct removal *m)
 {
     if (m->orderly) {
-        return "to use that machine again: stop the member there, delete its folders store and raft, start it; then there: "
-               "ringkeep hsm zeroize zeroize; ringkeep init LABEL; ringkeep member join TOKEN, of ringkeep member invite here";
+        return "to use that machine again: stop the member there, delete its folders store and "
+               "raft, start it; then there: "
+               "ringkeep hsm zeroize zeroize; ringkeep init LABEL; ringkeep member join TOKEN, of "
+               "ringkeep member invite here";
     }
     if (!m->for_cause) {
         return "its core was not asked and keeps its copy of the SMK, which opens what was stored "
-               "until now; nothing takes that back. Where the machine may be in wrong hands: change the "
-               "passwords of the PO, the CO and of the keyrings used there, ending their sessions, and "
+               "until now; nothing takes that back. Where the machine may be in wrong hands: "
+               "change the "
+               "passwords of the PO, the CO and of the keyrings used there, ending their sessions, "
+               "and "
                "make new keys for what must not be known";
     }
     return m->renews
@@ -78,7 +82,8 @@ static void say_removed(struct admin_request *r)
 {
     const struct removal *m = r->state;
     char hex[2 * ID_SIZE + 1];
-    log_security("member", hex_from(bytes_of(m->member.member_id, ID_SIZE), hex), done_text(m), "OK");
+    log_security("member", hex_from(bytes_of(m->member.member_id, ID_SIZE), hex), done_text(m),
+                 "OK");
     admin_text(r, "removed", m->member.name);
     admin_number(r, "roster_version", m->version);
     admin_text(r, "core", m->orderly ? "it erased its keys" : "it may hold the SMK still");
@@ -94,10 +99,10 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
 static void commit(struct admin_request *r)
 {
     const struct removal *m = r->state;
-    Ringkeep__RosterPut put = RINGKEEP__ROSTER_PUT__INIT;
-    put.roster = wire_data(buf_bytes(&m->roster));
+    Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
+    put.membership = wire_data(buf_bytes(&m->membership));
     put.version = m->version;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ROSTER_PUT, &put, "the new roster", on_committed);
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "the new roster", on_committed);
 }
 
 static void on_retired(void *arg, enum err e, const char *text)
@@ -109,19 +114,21 @@ static void on_retired(void *arg, enum err e, const char *text)
         return;
     }
     (void)snprintf(say, sizeof say,
-                   "the member did not leave by itself (%s): try again, or stop it and run ringkeep member delete",
+                   "the member did not leave by itself (%s): try again, or stop it and run "
+                   "ringkeep member delete",
                    text != NULL ? text : "no answer");
     admin_fail(r, e, say);
 }
 
-static void on_roster(struct admin_request *r, const struct core_reply *core)
+static void on_membership(struct admin_request *r, const struct core_reply *core)
 {
     struct removal *m = r->state;
     m->version = core->number;
-    enum err e = buf_append(&m->roster, core->section[0], LIMIT_ROSTER);
+    enum err e = buf_append(&m->membership, core->section[0], LIMIT_MEMBERSHIP);
     if (e == ERR_OK && m->orderly) {
         r->doing = "asking the member to leave";
-        e = cluster_retire(r->a->cluster, m->member.raft_id, buf_bytes(&m->roster), on_retired, r);
+        e = cluster_retire(r->a->cluster, m->member.raft_id, buf_bytes(&m->membership), on_retired,
+                           r);
     } else if (e == ERR_OK) {
         commit(r);
     }
@@ -132,7 +139,7 @@ static void on_roster(struct admin_request *r, const struct core_reply *core)
 
 /* -- before it ----------------------------------------------------------------------------- */
 
-static void make_roster(struct admin_request *r)
+static void make_membership(struct admin_request *r)
 {
     struct removal *m = r->state;
     STORE_VIEW_SCOPED *view = NULL;
@@ -144,12 +151,12 @@ static void make_roster(struct admin_request *r)
             "this member's store cannot be read: stop it and run ringkeep check on its folder");
         return;
     }
-    const struct core_request q = { .verb = CORE_MEMBER_REMOVE,
+    const struct core_request q = { .command = CORE_MEMBER_REMOVE,
                                     .handle = r->handle,
-                                    .number = m->renews ? KEEPER_RENEW : 0,
+                                    .number = m->renews ? KEYMGR_RENEW : 0,
                                     .section = { bytes_of(m->member.member_id, ID_SIZE),
-                                                 wire_bytes(row->roster) } };
-    admin_core(r, &q, "taking the member from the roster", on_roster);
+                                                 wire_bytes(row->membership) } };
+    admin_core(r, &q, "taking the member from the roster", on_membership);
 }
 
 /* The cluster keeps the last head of the member's audit log, so it should cover all records. */
@@ -157,9 +164,9 @@ static void publish_head(struct admin_request *r)
 {
     const struct removal *m = r->state;
     if (m->orderly) {
-        admin_audit_refresh(r, &m->member, make_roster);
+        admin_audit_refresh(r, &m->member, make_membership);
     } else {
-        make_roster(r);
+        make_membership(r);
     }
 }
 
@@ -182,7 +189,8 @@ static const char *objection(const struct admin_request *r, const struct removal
     *e = ERR_BUSY;
     return cluster_members_settled(r->a->cluster)
                ? NULL
-               : "another member is joining or leaving: try again when ringkeep member list shows no joining one";
+               : "another member is joining or leaving: try again when ringkeep member list shows "
+                 "no joining one";
 }
 
 /* NULL: the request has ended. */

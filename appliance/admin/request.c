@@ -20,7 +20,7 @@
 #include "proto/answer.h"
 #include "proto/audit/audit.h"
 #include "proto/envelope.h"
-#include "proto/lent.h"
+#include "proto/delegation.h"
 
 #include <admin.pb-c.h>
 #include <command.pb-c.h>
@@ -78,10 +78,12 @@ static void end(struct admin_request *r)
 /* The security log has who and from where, the verb, and what it was done to. */
 static void log_act(const struct admin_request *r, const char *class_name, enum err e)
 {
-    static const char *const objects[] = { "keyring", "client", "member", "group", "account", "role", "label", "name" };
+    static const char *const objects[] = { "keyring", "client", "member", "group",
+                                           "account", "role",   "label",  "name" };
     char who[LIMIT_ACCOUNT + sizeof r->who->origin + 2], what[512];
     (void)snprintf(who, sizeof who, "%s %s", r->who->account, r->who->origin);
-    (void)snprintf(what, sizeof what, "%s", r->row == NULL ? "a request that cannot be read" : r->row->verb);
+    (void)snprintf(what, sizeof what, "%s",
+                   r->row == NULL ? "a request that cannot be read" : r->row->command);
     if (r->dry_run) {
         (void)snprintf(what + strlen(what), sizeof what - strlen(what), " (dry run)");
     }
@@ -92,7 +94,8 @@ static void log_act(const struct admin_request *r, const char *class_name, enum 
             (void)snprintf(what + at, sizeof what - at, " %s=%.64s", objects[i], object);
         }
     }
-    log_event(&(struct log_event){ .op = r->number, .class_name = class_name, .who = who, .what = what, .code = err_name(e) });
+    log_event(&(struct log_event){
+        .op = r->number, .class_name = class_name, .who = who, .what = what, .code = err_name(e) });
 }
 
 static bool is_question(const struct admin_row *row)
@@ -133,17 +136,12 @@ void admin_fail(struct admin_request *r, enum err e, const char *text)
     char sentence[256];
     const char *cause = e == ERR_IO ? explain_io(&e) : NULL;
     text = cause != NULL && (text == NULL || e == ERR_FULL) ? cause : text;
-    text = text != NULL ? text : admin_words(r->row->verb, e);
+    text = text != NULL ? text : admin_error_text(r->row->command, e);
     const char *advice = text != NULL ? text : appliance_advice(e);
     assert(e != ERR_OK);
     if (text == NULL && r->doing != NULL) {
-        (void)snprintf(sentence,
-                       sizeof sentence,
-                       "%s failed: %s%s%s",
-                       r->doing,
-                       err_text(e),
-                       advice != NULL ? "; " : "",
-                       advice != NULL ? advice : "");
+        (void)snprintf(sentence, sizeof sentence, "%s failed: %s%s%s", r->doing, err_text(e),
+                       advice != NULL ? "; " : "", advice != NULL ? advice : "");
         advice = sentence;
     }
     r->error = e;
@@ -208,8 +206,8 @@ static enum err open_request(struct admin_request *r, const struct frame *frame)
     const Ringkeep__AdminRequest *m = message;
     r->message = message;
     const size_t prefix = strlen(ANSWER_DRY_RUN);
-    const bool prefixed = strncmp(m->verb, ANSWER_DRY_RUN, prefix) == 0;
-    r->row = admin_door_find(m->verb + (prefixed ? prefix : 0));
+    const bool prefixed = strncmp(m->command, ANSWER_DRY_RUN, prefix) == 0;
+    r->row = admin_listener_find(m->command + (prefixed ? prefix : 0));
     r->dry_run = prefixed || admin_argument(r, "dry_run") != NULL;
     if (prefixed && r->row != NULL && r->row->preview == NULL) {
         r->row = NULL;
@@ -246,14 +244,14 @@ static void note_origin(struct admin_request *r)
 static enum err check_arguments(const struct admin_request *r, char *text, size_t text_size)
 {
     const Ringkeep__AdminRequest *m = r->message;
-    struct answer_verb v;
+    struct answer_command v;
     struct answer_name name;
-    if (r->row->looks || !answer_find(r->row->verb, ' ', &v)) {
+    if (r->row->read_only || !answer_find(r->row->command, ' ', &v)) {
         return ERR_OK;
     }
     for (size_t i = 0; i < m->n_arguments; i++) {
         if (!answer_takes(&v, m->arguments[i]->name, &name)) {
-            (void)snprintf(text, text_size, "%s has no argument '%.64s' at this member", v.verb,
+            (void)snprintf(text, text_size, "%s has no argument '%.64s' at this member", v.command,
                            m->arguments[i]->name);
             return ERR_USAGE;
         }
@@ -277,7 +275,7 @@ static void on_admitted(void *arg, enum err e)
         return;
     }
     if (r->dry_run && r->row->preview != NULL) {
-        admin_look(r, r->row->preview);
+        admin_read_barrier(r, r->row->preview);
     } else {
         r->row->handler(r);
     }
@@ -370,10 +368,14 @@ enum err admin_envelope(const struct admin_request *r,
 static const char *full_counter(unsigned role)
 {
     switch (role) {
-        case ROLE_HSM_SO: return "then this core is zeroized: every key and role in it is destroyed";
+        case ROLE_HSM_SO:
+            return "then this core is zeroized: every key and role in it is destroyed";
         case ROLE_AUDITOR: return "then the role takes no try for ten minutes";
-        case ROLE_PO: return "then each further try waits, or with HSM policy 58 the cluster partition here is zeroized";
-        default: return "then each further try waits, or with HSM policy 58 the role is locked here";
+        case ROLE_PO:
+            return "then each further try waits, or with HSM policy 58 the cluster partition here "
+                   "is zeroized";
+        default:
+            return "then each further try waits, or with HSM policy 58 the role is locked here";
     }
 }
 
@@ -384,7 +386,8 @@ static void fail_password(struct admin_request *r, enum err e, uint64_t number)
     if (e == ERR_PIN_WAIT) {
         (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
     } else if (number == 0) {
-        (void)snprintf(text, sizeof text, "%s; it was the last try: ringkeep hsm roles", err_text(e));
+        (void)snprintf(text, sizeof text, "%s; it was the last try: ringkeep hsm roles",
+                       err_text(e));
     } else {
         (void)snprintf(text, sizeof text, "%s; %llu %s left, %s", err_text(e), n,
                        n == 1 ? "try is" : "tries are", full_counter(r->role));
@@ -400,13 +403,17 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     if (e != ERR_OK || reply == NULL) {
-        admin_fail(r, e != ERR_OK ? e : ERR_PROTOCOL, r->lent ? admin_lent_words(e) : NULL);
+        admin_fail(r, e != ERR_OK ? e : ERR_PROTOCOL,
+                   r->delegation ? admin_delegation_error_text(e) : NULL);
         return;
     }
     r->core_cb(r, reply);
 }
 
-void admin_core(struct admin_request *r, const struct core_request *q, const char *doing, admin_core_cb cb)
+void admin_core(struct admin_request *r,
+                const struct core_request *q,
+                const char *doing,
+                admin_core_cb cb)
 {
     r->doing = doing;
     r->core_cb = cb;
@@ -473,8 +480,8 @@ bool admin_cluster_record(struct admin_request *r,
 static struct bytes purpose_of(const struct admin_request *r, char out[LIMIT_AUDIT_TEXT])
 {
     const Ringkeep__AdminRequest *m = r->message;
-    size_t used = (size_t)snprintf(out, LIMIT_AUDIT_TEXT, "%s%s",
-                                   r->dry_run ? "dry run: " : "", r->row->verb);
+    size_t used = (size_t)snprintf(out, LIMIT_AUDIT_TEXT, "%s%s", r->dry_run ? "dry run: " : "",
+                                   r->row->command);
     for (size_t i = 0; i < m->n_arguments && used < LIMIT_AUDIT_TEXT; i++) {
         const Ringkeep__AdminArgument *a = m->arguments[i];
         if (a->text != NULL && strcmp(a->name, "token") != 0) {
@@ -485,11 +492,12 @@ static struct bytes purpose_of(const struct admin_request *r, char out[LIMIT_AUD
 }
 
 /* A power that the officer lent stands in the place of the password's envelope. */
-static bool find_lent(const struct admin_request *r, const char *purpose, struct bytes *out)
+static bool find_delegation(const struct admin_request *r, const char *purpose, struct bytes *out)
 {
     const Ringkeep__AdminRequest *m = r->message;
     for (size_t i = 0; i < m->n_envelopes; i++) {
-        if (strcmp(m->envelopes[i]->purpose, purpose) == 0 && m->envelopes[i]->envelope.len == LENT_SIZE) {
+        if (strcmp(m->envelopes[i]->purpose, purpose) == 0 &&
+            m->envelopes[i]->envelope.len == DELEGATION_SIZE) {
             *out = wire_bytes(m->envelopes[i]->envelope);
             return true;
         }
@@ -497,18 +505,19 @@ static bool find_lent(const struct admin_request *r, const char *purpose, struct
     return false;
 }
 
-static void login_by_lent(struct admin_request *r, unsigned role, struct bytes lent)
+static void login_by_delegation(struct admin_request *r, unsigned role, struct bytes delegation)
 {
     uint8_t holder[LIMIT_ACCOUNT];
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     char what[LIMIT_AUDIT_TEXT];
-    struct core_request q = { .verb = CORE_LENT_LOGIN,
+    struct core_request q = { .command = CORE_DELEGATION_LOGIN,
                               .number = role,
-                              .section = { lent, bytes_of(holder, sizeof holder) } };
+                              .section = { delegation, bytes_of(holder, sizeof holder) } };
     if (role < ROLE_PO) {
         admin_fail(r, ERR_USAGE, "this role lends no power: give its password");
     } else if (role == ROLE_CO && core_port_holds(r->a->port)) {
-        admin_fail(r, ERR_TICKET_EXPIRED, "the cluster was recovered: a CO logs in with his password first");
+        admin_fail(r, ERR_TICKET_EXPIRED,
+                   "the cluster was recovered: a CO logs in with his password first");
     } else if (access_holder(r->a->store, r->who, holder) != ERR_OK) {
         admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the request began */
     } else if (admin_cluster_record(r, &q, &row)) {
@@ -519,19 +528,19 @@ static void login_by_lent(struct admin_request *r, unsigned role, struct bytes l
 
 void admin_login(struct admin_request *r, const char *purpose, unsigned role, admin_cb next)
 {
-    struct bytes lent;
-    struct core_request q = { .verb = CORE_LOGIN_CORE, .number = role };
+    struct bytes delegation;
+    struct core_request q = { .command = CORE_LOGIN_CORE, .number = role };
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     char what[LIMIT_AUDIT_TEXT];
     r->next = next;
     r->role = role;
-    if (find_lent(r, purpose, &lent)) {
-        r->lent = true;
-        login_by_lent(r, role, lent);
+    if (find_delegation(r, purpose, &delegation)) {
+        r->delegation = true;
+        login_by_delegation(r, role, delegation);
         return;
     }
     if (role == ROLE_CO && core_port_holds(r->a->port)) {
-        q.number |= KEEPER_RENEW;
+        q.number |= KEYMGR_RENEW;
     }
     if (admin_envelope(r, purpose, &q.section[0], &q.section[1]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the password's envelope is missing or has the wrong size");
@@ -567,13 +576,13 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 
 void admin_propose(struct admin_request *r,
                    unsigned field,
-                   const void *verb_message,
+                   const void *op_message,
                    const char *doing,
                    admin_outcome_cb cb)
 {
     r->doing = doing;
     r->outcome_cb = cb;
-    task_propose(&r->task, NULL, field, verb_message, on_outcome);
+    task_propose(&r->task, NULL, field, op_message, on_outcome);
 }
 
 /* Index 0: no majority answered. */
@@ -624,10 +633,10 @@ static void on_seen(void *arg, enum err e, uint64_t index)
     r->next(r);
 }
 
-void admin_look(struct admin_request *r, admin_cb next)
+void admin_read_barrier(struct admin_request *r, admin_cb next)
 {
     r->next = next;
-    task_see(&r->task, cluster_read_index, 0, LIMIT_LOOK_MS, on_seen);
+    task_see(&r->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_seen);
 }
 
 static void on_next(void *arg)

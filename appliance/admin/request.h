@@ -9,7 +9,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_REQUEST_H
 #define RINGKEEP_APPLIANCE_ADMIN_REQUEST_H
 
-#include "appliance/admin/door.h"
+#include "appliance/admin/listener.h"
 #include "appliance/admin/record.h"
 #include "appliance/task/task.h"
 #include "proto/frame.h"
@@ -33,7 +33,7 @@ struct admin_request {
     void *into;          /* the Ringkeep__AdminRow that fields go to; NULL: the reply */
     uint64_t handle;     /* core handle of the login; 0: none */
     unsigned role;       /* whose password the core compares; 0: none */
-    bool lent;           /* the login is by a power that the officer lent */
+    bool delegation;     /* the login is by a power that the officer lent */
     bool dry_run;        /* it only reports what it would do */
     bool failed_memory;  /* a field did not fit into memory: the end fails */
     void *state;
@@ -52,10 +52,10 @@ void admin_request_begin(struct appliance *a, struct server_conn *conn, const st
 void admin_done(struct admin_request *r) FREES_FIRST;
 /* text: what to do; NULL: appliance_advice. */
 void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
-/* What e means for this verb; NULL: what it says in general (appliance/admin/words.c). */
-const char *admin_words(const char *verb, enum err e);
+/* What e means for this verb; NULL: what it says in general (appliance/admin/error_text.c). */
+const char *admin_error_text(const char *command, enum err e);
 /* The same for a lent power. */
-const char *admin_lent_words(enum err e);
+const char *admin_delegation_error_text(enum err e);
 void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state));
 
 /* Fields of the reply, or of the row begun last. Copied. */
@@ -91,10 +91,13 @@ bool admin_view(struct admin_request *r,
 bool admin_cluster_record(struct admin_request *r,
                           struct core_request *q,
                           struct Ringkeep__ClusterRow **row) MUST_USE;
-void admin_core(struct admin_request *r, const struct core_request *q, const char *doing, admin_core_cb cb);
+void admin_core(struct admin_request *r,
+                const struct core_request *q,
+                const char *doing,
+                admin_core_cb cb);
 void admin_propose(struct admin_request *r,
                    unsigned field,
-                   const void *verb_message,
+                   const void *op_message,
                    const char *doing,
                    admin_outcome_cb cb);
 /* What gives power stands behind a quorum: a barrier, seen here. */
@@ -103,7 +106,7 @@ void admin_quorum(struct admin_request *r, admin_cb next);
 void admin_act(struct admin_request *r, const char *purpose, unsigned role, admin_cb act);
 /* Before a list: what any member had acknowledged by now is seen. Where no majority
  * answers, the list is of what this member has, and its field `as_of` says so. */
-void admin_look(struct admin_request *r, admin_cb next);
+void admin_read_barrier(struct admin_request *r, admin_cb next);
 /* Waits until this member's store shows the index. */
 void admin_visible(struct admin_request *r, uint64_t index, admin_cb next);
 void admin_later(struct admin_request *r, unsigned delay_ms, admin_cb next);

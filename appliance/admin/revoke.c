@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* client revoke: the client's key is worth nothing from now on, at every member that has heard
  * of it. The reply says which have, and until when the others may go on serving it
- * (docs/design/consistency.md 14). Loop thread. */
+ * (docs/internals/replication.md 14). Loop thread. */
 #include <stdio.h>
 #include <time.h>
 
@@ -13,7 +13,7 @@
 
 #include "appliance/task/wire.h"
 
-#define LOOK_MS 100u
+#define POLL_MS 100u
 #define CONFIRM_MS 3000u /* members say each second what they have */
 
 struct revocation {
@@ -27,19 +27,20 @@ struct revocation {
 
 /* -- how long a member that is cut off would serve it ---------------------------------- */
 
-/* A member that is cut off may not have heard of a deletion either, so a keyring on the shelf counts as
- * before. 0: it is gone for good. */
+/* A member that is cut off may not have heard of a deletion either, so a keyring on the shelf
+ * counts as before. 0: it is gone for good. */
 static enum err hours_of(const struct store_view *view, struct bytes keyring_id, uint32_t *out)
 {
     struct query_uses uses;
-    ROW_SCOPED Ringkeep__ShelfRow *shelf = NULL;
+    ROW_SCOPED Ringkeep__SoftDeletedRow *soft_deleted = NULL;
     enum err e = query_uses(view, keyring_id.data, &uses);
     *out = e == ERR_OK ? uses.max_stale_h : 0;
     if (e == ERR_NOTFOUND) {
-        e = rows_get_shelf(view, keyring_id, &shelf);
+        e = rows_get_soft_deleted(view, keyring_id, &soft_deleted);
     }
-    if (e == ERR_OK && shelf != NULL) {
-        *out = shelf->keyring->has_max_stale ? shelf->keyring->max_stale : LIMIT_MAX_STALE_H;
+    if (e == ERR_OK && soft_deleted != NULL) {
+        *out = soft_deleted->keyring->has_max_stale ? soft_deleted->keyring->max_stale
+                                                    : LIMIT_MAX_STALE_H;
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -121,7 +122,7 @@ static void look(struct admin_request *r)
         answer(r, members, count);
         return;
     }
-    admin_later(r, LOOK_MS, look);
+    admin_later(r, POLL_MS, look);
 }
 
 /* -- the act --------------------------------------------------------------------------------------
@@ -156,7 +157,7 @@ static void propose(struct admin_request *r)
         return;
     }
     m.spki_hash = wire_array(v->spki_hash, X509_SPKI_HASH);
-    admin_propose(r, RINGKEEP__COMMAND__VERB_CLIENT_REVOKE, &m, "the revocation", on_revoked);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_REVOKE, &m, "the revocation", on_revoked);
 }
 
 void admin_client_revoke(struct admin_request *r)

@@ -5,18 +5,18 @@
 #include <string.h>
 
 #include "appliance/account/custom_role.h"
-#include "appliance/admin/access.h"
+#include "appliance/admin/reachability.h"
 #include "appliance/admin/deletion.h"
 #include "appliance/admin/audit.h"
 #include "appliance/admin/handlers.h"
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/periodic.h"
 #include "appliance/admin/request.h"
 #include "appliance/backup/backup.h"
 #include "appliance/state/catalogue.h"
-#include "appliance/request/client_door.h"
+#include "appliance/request/client_listener.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/logins.h"
-#include "appliance/state/tries.h"
+#include "appliance/state/attempts.h"
 #include "appliance/state/sessions.h"
 #include "base/crypt/tls.h"
 #include "keyring/store/query.h"
@@ -27,8 +27,8 @@
 #include "appliance/task/wire.h"
 
 #define DIGEST_SHOWN 8u
-#define MTK_TEXT                                                                                  \
-    "the MTK lies beside the core's state: stop the member, move its file core/mtk to another "   \
+#define MTK_TEXT                                                                                   \
+    "the MTK lies beside the core's state: stop the member, move its file core/mtk to another "    \
     "medium, and start ringkeep-run with --mtk and the file's new place"
 
 /* -- words ------------------------------------------------------------------------- */
@@ -52,7 +52,8 @@ static const char *state_text(const struct admin_request *r)
         return "restoring";
     }
     if (state < CORE_MEMBER) {
-        return backups_smk_is_lost(r->a) ? "without SMK" : "removed"; /* its core has nothing of the cluster */
+        return backups_smk_is_lost(r->a) ? "without SMK"
+                                         : "removed"; /* its core has nothing of the cluster */
     }
     return state == CORE_AUTHORIZED ? "authorized" : "sealed";
 }
@@ -62,7 +63,7 @@ static const char *role_text(const struct cluster_member *m)
     static const char *const votes[] = {
         [REPLICA_VOTER] = "follower", [REPLICA_STANDBY] = "standby", [REPLICA_SPARE] = "joining"
     };
-    if (m->reader && m->vote == REPLICA_STANDBY) {
+    if (m->non_voting && m->vote == REPLICA_STANDBY) {
         return "reader";
     }
     return m->leader ? "leader" : votes[m->vote];
@@ -100,7 +101,7 @@ static void put_stale(struct admin_request *r, uint64_t stale_s)
     }
 }
 
-/* Each core enforces its own (docs/policies.md). */
+/* Each core enforces its own (docs/reference/policies.md). */
 static const char *policies_text(const struct admin_request *r, const struct cluster_member *m)
 {
     const uint64_t own = core_port_status(r->a->port)->policies;
@@ -111,22 +112,22 @@ static const char *policies_text(const struct admin_request *r, const struct clu
 }
 
 /* Who went back in time has forgotten votes that it gave, so it gives none until it has caught
- * up (docs/design/consistency.md 12). */
+ * up (docs/internals/replication.md 12). */
 static const char *votes_text(const struct cluster_member *m, char *out, size_t size)
 {
     if (m->vote != REPLICA_VOTER) {
         return "no";
     }
-    if (m->past == REPLICA_PAST_BEHIND) {
+    if (m->rollback == REPLICA_ROLLBACK_BEHIND) {
         (void)snprintf(out, size, "no: quarantine until entry %llu",
-                       (unsigned long long)m->past_until);
+                       (unsigned long long)m->rollback_until);
         return out;
     }
-    return m->past == REPLICA_PAST_LEVEL ? "from the next term on" : "yes";
+    return m->rollback == REPLICA_ROLLBACK_LEVEL ? "from the next term on" : "yes";
 }
 
 /* Its copy of the replicated state, which is replaced where it differs from a majority's
- * (docs/design/consistency.md 22). */
+ * (docs/internals/replication.md 22). */
 static const char *copy_text(const struct admin_request *r, const struct cluster_member *m)
 {
     if (m->damaged) {
@@ -135,7 +136,7 @@ static const char *copy_text(const struct admin_request *r, const struct cluster
     if (m->differs) {
         return "DIFFERS from the majority's";
     }
-    return cluster_in_doubt(r->a->cluster) ? "in doubt" : "sound";
+    return cluster_in_divergence(r->a->cluster) ? "in doubt" : "sound";
 }
 
 #define NAMES 256u
@@ -147,7 +148,10 @@ static void add_name(char names[NAMES], const char *name, const char *more)
 }
 
 /* The TLS group of its links; where they differ, that of each. */
-static const char *links_text(const struct cluster_member *m, const struct cluster_member *all, unsigned count, char out[NAMES])
+static const char *links_text(const struct cluster_member *m,
+                              const struct cluster_member *all,
+                              unsigned count,
+                              char out[NAMES])
 {
     unsigned first = 0;
     bool differ = false;
@@ -175,7 +179,11 @@ static const char *algorithms_text(const struct cluster_member *m, char *out, si
     return out[0] == '\0' ? "none" : out + 1;
 }
 
-static void put_member(struct admin_request *r, const struct cluster_member *all, unsigned count, unsigned at, bool authorized)
+static void put_member(struct admin_request *r,
+                       const struct cluster_member *all,
+                       unsigned count,
+                       unsigned at,
+                       bool authorized)
 {
     const struct cluster_member *m = &all[at];
     char votes[64], links[NAMES], algorithms[32];
@@ -208,9 +216,9 @@ static void put_member(struct admin_request *r, const struct cluster_member *all
 struct tally {
     unsigned voters, alive, behind; /* behind: alive and in quarantine */
     unsigned standbys;
-    char voter[LIMIT_NAME + 1];     /* one of them */
-    uint32_t newest;                /* version that some member knows */
-    char old[NAMES];                /* those that do not */
+    char voter[LIMIT_NAME + 1]; /* one of them */
+    uint32_t newest;            /* version that some member knows */
+    char old[NAMES];            /* those that do not */
     char away[NAMES], full[NAMES], low[NAMES], differing[NAMES];
 };
 
@@ -227,7 +235,7 @@ static void note_versions(struct tally *t, const struct cluster_member *members,
     }
 }
 
-static void note_trouble(struct tally *t, const struct cluster_member *m)
+static void note_problem(struct tally *t, const struct cluster_member *m)
 {
     if (!m->self && !m->alive) {
         add_name(t->away, m->name, "");
@@ -255,13 +263,13 @@ static void put_members(struct admin_request *r, struct tally *t)
         const bool voter = m->vote == REPLICA_VOTER;
         const bool alive = voter && (m->self || m->alive);
         t->voters += voter ? 1 : 0;
-        t->standbys += !voter && !m->reader ? 1 : 0;
-        note_trouble(t, m);
+        t->standbys += !voter && !m->non_voting ? 1 : 0;
+        note_problem(t, m);
         if (voter) {
             memcpy(t->voter, m->name, sizeof t->voter);
         }
         t->alive += alive ? 1 : 0;
-        t->behind += alive && m->past == REPLICA_PAST_BEHIND ? 1 : 0;
+        t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
         if (m->self) {
             m->applied_index = raft.visible_index;
             m->last_index = raft.last_index;
@@ -277,11 +285,19 @@ static void put_members(struct admin_request *r, struct tally *t)
 static void put_next_votes(struct admin_request *r, const struct tally *t)
 {
     if (t->alive * 2 <= t->voters) {
-        admin_text(r, "next", "no majority of the voters answers: start members; signing goes on, writes and logins wait");
+        admin_text(r, "next",
+                   "no majority of the voters answers: start members; signing goes on, writes and "
+                   "logins wait");
     } else if ((t->alive - t->behind) * 2 <= t->voters) {
-        admin_text(r, "next", "members in quarantine went back in time, and the others are no majority: start the members that are away or, where none has what was lost, put the newest disks back or recover from the newest member (docs/admin.md); writes and logins wait");
+        admin_text(
+            r, "next",
+            "members in quarantine went back in time, and the others are no majority: start the "
+            "members that are away or, where none has what was lost, put the newest disks back or "
+            "recover from the newest member (docs/operations/install.md); writes and logins wait");
     } else if (t->behind > 0) {
-        admin_text(r, "next", "a member in quarantine went back in time (an old disk image, or a faulty disk); it catches up by itself: look at its disk");
+        admin_text(r, "next",
+                   "a member in quarantine went back in time (an old disk image, or a faulty "
+                   "disk); it catches up by itself: look at its disk");
     }
 }
 
@@ -289,11 +305,17 @@ static void put_next_votes(struct admin_request *r, const struct tally *t)
 static void put_next_pair(struct admin_request *r, const struct tally *t)
 {
     if (t->voters == 2) {
-        admin_text(r, "next", "two members vote: what is acknowledged lies on both disks, and writes stop when either is down: join a third");
+        admin_text(r, "next",
+                   "two members vote: what is acknowledged lies on both disks, and writes stop "
+                   "when either is down: join a third");
     }
     if (t->voters == 1 && t->standbys == 1) {
         char text[256];
-        (void)snprintf(text, sizeof text, "of two members only %s votes: what is acknowledged may lie on its disk alone, and writes stop when it is down: join a third, or have both vote (ringkeep cluster pair)", t->voter);
+        (void)snprintf(
+            text, sizeof text,
+            "of two members only %s votes: what is acknowledged may lie on its disk alone, and "
+            "writes stop when it is down: join a third, or have both vote (ringkeep cluster pair)",
+            t->voter);
         admin_text(r, "next", text);
     }
 }
@@ -350,15 +372,19 @@ static void put_next_members(struct admin_request *r, const struct tally *t)
     const struct {
         const char *names, *before, *after;
     } rows[] = {
-        { t->away, "these members do not answer: ", ": start them, or look at their network; one that is lost for good: ringkeep member delete NAME" },
+        { t->away, "these members do not answer: ",
+          ": start them, or look at their network; one that is lost for good: ringkeep member "
+          "delete NAME" },
         { t->full, "the disk is full: ", ": make room there, no entries are taken until then" },
         { t->low, "the disk is nearly full: ", ": make room there" },
-        { t->differing, "the state differs from the majority's: ", ": run ringkeep check there, on the stopped member's folder" },
+        { t->differing, "the state differs from the majority's: ",
+          ": run ringkeep check there, on the stopped member's folder" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         char text[NAMES + 256];
         if (rows[i].names[0] != '\0') {
-            (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names, rows[i].after);
+            (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names,
+                           rows[i].after);
             admin_text(r, "next", text);
         }
     }
@@ -375,7 +401,8 @@ static void put_next_clock(struct admin_request *r)
         return;
     }
     (void)snprintf(text, sizeof text,
-                   "the cluster's time is %llu seconds ahead of this member's clock: set the clocks right, then run: ringkeep cluster clock",
+                   "the cluster's time is %llu seconds ahead of this member's clock: set the "
+                   "clocks right, then run: ringkeep cluster clock",
                    (unsigned long long)(store_view_stamp(view) - now));
     admin_text(r, "next", text);
 }
@@ -383,17 +410,19 @@ static void put_next_clock(struct admin_request *r)
 /* An update of the members' packages that is not through: what is new is offered once the last
  * member has it. */
 /* Whose end cuts off programs: known for a month before. */
-static void put_next_endings(struct admin_request *r)
+static void put_next_expiry(struct admin_request *r)
 {
     char text[LIMIT_NAME + 256];
-    const struct endings_found *f = r->a->duties == NULL ? NULL : duties_endings(r->a->duties);
+    const struct expiry_found *f = r->a->periodic == NULL ? NULL : periodic_expiry(r->a->periodic);
     if (f == NULL || f->clients == 0) {
         return;
     }
     (void)snprintf(text, sizeof text,
-                   "certificates of %u clients end within %u days, the first that of %s in %lld: ringkeep client list --ending %u "
+                   "certificates of %u clients end within %u days, the first that of %s in %lld: "
+                   "ringkeep client list --ending %u "
                    "names them; there, run ringkeep client renew",
-                   f->clients, LIMIT_ENDING_DAYS, f->first, (long long)(f->first_s / 86400), LIMIT_ENDING_DAYS);
+                   f->clients, LIMIT_ENDING_DAYS, f->first, (long long)(f->first_s / 86400),
+                   LIMIT_ENDING_DAYS);
     admin_text(r, "next", text);
 }
 
@@ -402,7 +431,10 @@ static void put_next_version(struct admin_request *r, const struct tally *t)
     const uint32_t version = cluster_version(r->a->cluster);
     char text[512];
     if (t->newest > version && t->old[0] != '\0') {
-        (void)snprintf(text, sizeof text, "the cluster stays at version %u until these members have the new release, too: %s", version, t->old);
+        (void)snprintf(
+            text, sizeof text,
+            "the cluster stays at version %u until these members have the new release, too: %s",
+            version, t->old);
         admin_text(r, "next", text);
     }
 }
@@ -416,8 +448,10 @@ static void put_next(struct admin_request *r, const struct tally *t)
         admin_text(r, "next", "the core does not answer: look at ringkeep-hsm and its log");
         return;
     }
-    if (s->unfit != 0) {
-        admin_text(r, "next", "the core failed its self-test and serves nothing: see ringkeep-hsm's log, then its library and machine");
+    if (s->unhealthy != 0) {
+        admin_text(r, "next",
+                   "the core failed its self-test and serves nothing: see ringkeep-hsm's log, then "
+                   "its library and machine");
         return;
     }
     if (state == CORE_UNINITIALISED) {
@@ -425,49 +459,70 @@ static void put_next(struct admin_request *r, const struct tally *t)
         return;
     }
     if (!member && state >= CORE_MEMBER) {
-        admin_text(r, "next", "the core belongs to a cluster but this member's log does not: empty the core and join again; run: ringkeep hsm zeroize zeroize");
+        admin_text(r, "next",
+                   "the core belongs to a cluster but this member's log does not: empty the core "
+                   "and join again; run: ringkeep hsm zeroize zeroize");
         return;
     }
     if (!member) {
-        admin_text(r, "next", "run: ringkeep cluster create LABEL (or, for a cluster that there is: ringkeep member join TOKEN, with the token of ringkeep member invite there)");
+        admin_text(r, "next",
+                   "run: ringkeep cluster create LABEL (or, for a cluster that there is: ringkeep "
+                   "member join TOKEN, with the token of ringkeep member invite there)");
         return;
     }
     if (r->a->restoring) {
-        admin_text(r, "next", "a backup is being restored: if that fails, this member starts again, as empty as before");
+        admin_text(r, "next",
+                   "a backup is being restored: if that fails, this member starts again, as empty "
+                   "as before");
         return;
     }
     if (state < CORE_MEMBER && backups_cut_off(r->a)) {
         return; /* which is said */
     }
     if (backups_smk_is_lost(r->a)) {
-        admin_text(r, "next", "this core has not the SMK of the data that are here. If another member has it, delete this one there and join it anew; if none has it, run: ringkeep smk restore SLOT");
+        admin_text(
+            r, "next",
+            "this core has not the SMK of the data that are here. If another member has it, delete "
+            "this one there and join it anew; if none has it, run: ringkeep smk restore SLOT");
         return;
     }
     if (state < CORE_MEMBER) {
-        admin_text(r, "next", "this member was removed from the cluster; to use it again: stop it, delete its folders store and raft, start it; then ringkeep hsm zeroize zeroize; ringkeep init LABEL; ringkeep member join TOKEN, of ringkeep member invite at another member");
+        admin_text(
+            r, "next",
+            "this member was removed from the cluster; to use it again: stop it, delete its "
+            "folders store and raft, start it; then ringkeep hsm zeroize zeroize; ringkeep init "
+            "LABEL; ringkeep member join TOKEN, of ringkeep member invite at another member");
         return;
     }
     if (state != CORE_AUTHORIZED) {
-        admin_text(r, "next", "run: ringkeep cluster authorize (an active member may also give the SMK by itself)");
+        admin_text(
+            r, "next",
+            "run: ringkeep cluster authorize (an active member may also give the SMK by itself)");
     }
     put_next_votes(r, t);
     put_next_members(r, t);
     admin_access_put_next(r);
     put_next_clock(r);
     put_next_logins(r);
-    if (cluster_in_doubt(r->a->cluster)) {
-        admin_text(r, "next", "the members' states differ and no majority says which is right; writes wait: start the members that are down, or run ringkeep check on each");
+    if (cluster_in_divergence(r->a->cluster)) {
+        admin_text(r, "next",
+                   "the members' states differ and no majority says which is right; writes wait: "
+                   "start the members that are down, or run ringkeep check on each");
     }
     if (cluster_is_damaged(r->a->cluster)) {
-        admin_text(r, "next", "this member's state was damaged: it fetches another member's and serves nobody meanwhile");
+        admin_text(r, "next",
+                   "this member's state was damaged: it fetches another member's and serves nobody "
+                   "meanwhile");
     }
-    if (r->a->clients != NULL && !client_door_listening(r->a->clients)) {
-        admin_text(r, "next", "the client door opens once this member is authorized and has a server certificate");
+    if (r->a->clients != NULL && !client_listener_listening(r->a->clients)) {
+        admin_text(
+            r, "next",
+            "the client door opens once this member is authorized and has a server certificate");
     }
     admin_audit_put_next(r);
     put_next_pair(r, t);
     put_next_version(r, t);
-    put_next_endings(r);
+    put_next_expiry(r);
     custom_role_put_next(r);
     backups_put_next(r);
     if (s->mtk_in_state != 0) {
@@ -483,7 +538,7 @@ static void put_core(struct admin_request *r)
     if (!core_port_answering(r->a->port)) {
         return;
     }
-    admin_text(r, "self_test", s->unfit != 0 ? "FAILED" : "passed");
+    admin_text(r, "self_test", s->unhealthy != 0 ? "FAILED" : "passed");
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
     admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : "elsewhere");
@@ -491,7 +546,7 @@ static void put_core(struct admin_request *r)
     if (s->state != CORE_UNINITIALISED) {
         admin_put_fingerprint(r);
     }
-    admin_number(r, "roster_version", s->roster_version);
+    admin_number(r, "roster_version", s->membership_version);
     admin_number(r, "login_key_version", s->lk_version);
     admin_number(r, "handles", s->handles);
     admin_number(r, "password_checks_waiting", s->scrypt_waiting);
@@ -504,7 +559,7 @@ static void put_counters(struct admin_request *r)
         stats = core_rings_stats(r->a->rings);
     }
     admin_number(r, "workers", stats.workers);
-    admin_number(r, "lanes", stats.lanes);
+    admin_number(r, "lanes", stats.multibuf);
     admin_number(r, "worker_deaths", stats.worker_deaths);
     admin_number(r, "quarantined", stats.quarantined);
     admin_number(r, "lost_wakeups", stats.lost_wakeups);
@@ -512,10 +567,11 @@ static void put_counters(struct admin_request *r)
     admin_number(r, "sessions", sessions_count(r->a->sessions));
     admin_number(r, "logins_waiting", logins_waiting(r->a->logins));
     admin_number(r, "catalogue_bytes", catalogue_size(r->a->catalogue));
-    admin_number(r, "connections", r->a->clients == NULL ? 0 : client_door_connections(r->a->clients));
-    admin_text(r,
-               "client_door",
-               r->a->clients != NULL && client_door_listening(r->a->clients) ? "open" : "not open");
+    admin_number(r, "connections",
+                 r->a->clients == NULL ? 0 : client_listener_connections(r->a->clients));
+    admin_text(r, "client_door",
+               r->a->clients != NULL && client_listener_listening(r->a->clients) ? "open"
+                                                                                 : "not open");
 }
 
 /* State on its way to this member, or from it. */
@@ -589,7 +645,7 @@ static void put_store(struct admin_request *r)
     admin_hex(r, "digest", bytes_of(digest, sizeof digest));
     cluster_id(r->a->cluster, id);
     admin_hex(r, "cluster_id", bytes_of(id, ID_SIZE));
-    cluster_incarnation(r->a->cluster, id);
+    cluster_recovery_epoch(r->a->cluster, id);
     admin_hex(r, "incarnation", bytes_of(id, ID_SIZE));
     admin_number(r, "cluster_version", cluster_version(r->a->cluster));
     if (query_cluster(view, &row) == ERR_OK) {
@@ -604,8 +660,9 @@ static void put_reload(struct admin_request *r)
     if (r->a->reload_error[0] != '\0') {
         (void)snprintf(text, sizeof text, "failed: %s", r->a->reload_error);
         admin_text(r, "reload", text);
-        admin_text(r, "next", "the last reload failed, and a restart may fail too: correct "
-                              "ringkeepd.conf, verify it with ringkeep check, and reload");
+        admin_text(r, "next",
+                   "the last reload failed, and a restart may fail too: correct "
+                   "ringkeepd.conf, verify it with ringkeep check, and reload");
     }
 }
 

@@ -14,7 +14,7 @@
 
 struct voting {
     struct cluster_member member;
-    bool reader;
+    bool non_voting;
 };
 
 static void say(struct admin_request *r)
@@ -22,10 +22,12 @@ static void say(struct admin_request *r)
     const struct voting *v = r->state;
     char hex[2 * ID_SIZE + 1];
     log_security("member", hex_from(bytes_of(v->member.member_id, ID_SIZE), hex),
-                 v->reader ? "made a reader" : "made one that votes", "OK");
+                 v->non_voting ? "made a reader" : "made one that votes", "OK");
     admin_text(r, "member", v->member.name);
-    admin_text(r, "vote", v->reader ? "reader" : "voter or standby");
-    admin_text(r, "next", "ringkeep member list shows when the voters have followed: 1, 3, 5, 7 or 9 vote, one more is a standby");
+    admin_text(r, "vote", v->non_voting ? "reader" : "voter or standby");
+    admin_text(r, "next",
+               "ringkeep member list shows when the voters have followed: 1, 3, 5, 7 or 9 vote, "
+               "one more is a standby");
     admin_done(r);
 }
 
@@ -37,21 +39,22 @@ static void on_put(struct admin_request *r, const struct outcome *outcome)
 static void put(struct admin_request *r)
 {
     const struct voting *v = r->state;
-    Ringkeep__MemberReader m = RINGKEEP__MEMBER_READER__INIT;
+    Ringkeep__MemberNonVoting m = RINGKEEP__MEMBER_NON_VOTING__INIT;
     m.member_id = wire_array(v->member.member_id, ID_SIZE);
-    m.reader = v->reader;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_MEMBER_READER, &m, "the member's row", on_put);
+    m.non_voting = v->non_voting;
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBER_NON_VOTING, &m, "the member's row", on_put);
 }
 
-static void begin(struct admin_request *r, bool reader)
+static void begin(struct admin_request *r, bool non_voting)
 {
     struct voting *v = admin_state(r, sizeof *v, NULL);
     if (v == NULL || !admin_find_member(r, &v->member)) {
         return;
     }
-    v->reader = reader;
-    if (reader && admin_find_last_voter(r, &v->member)) {
-        admin_fail(r, ERR_LAST_VOTER, "it is the only member that is no reader: promote another first");
+    v->non_voting = non_voting;
+    if (non_voting && admin_find_last_voter(r, &v->member)) {
+        admin_fail(r, ERR_LAST_VOTER,
+                   "it is the only member that is no reader: promote another first");
         return;
     }
     admin_act(r, "po", ROLE_PO, put);
@@ -72,9 +75,13 @@ void admin_member_demote(struct admin_request *r)
 static void say_pair(struct admin_request *r)
 {
     const bool *pair = r->state;
-    log_security("cluster", "pair", *pair ? "both of two members vote" : "one of two members votes", "OK");
+    log_security("cluster", "pair", *pair ? "both of two members vote" : "one of two members votes",
+                 "OK");
     admin_text(r, "pair", *pair ? "on" : "off");
-    admin_text(r, "next", *pair ? "while there are two members writes stop when either is down: join a third" : "while there are two members what is acknowledged may lie on one disk alone: join a third");
+    admin_text(r, "next",
+               *pair ? "while there are two members writes stop when either is down: join a third"
+                     : "while there are two members what is acknowledged may lie on one disk "
+                       "alone: join a third");
     admin_done(r);
 }
 
@@ -87,7 +94,7 @@ static void put_pair(struct admin_request *r)
 {
     Ringkeep__ClusterPair m = RINGKEEP__CLUSTER_PAIR__INIT;
     m.pair = *(const bool *)r->state;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_CLUSTER_PAIR, &m, "the cluster's row", on_pair_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_PAIR, &m, "the cluster's row", on_pair_put);
 }
 
 void admin_cluster_pair(struct admin_request *r)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The one job, the results of earlier ones, and the threads (backup.h). */
 #include "appliance/admin/request.h"
-#include "appliance/backup/inside.h"
+#include "appliance/backup/internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,12 +14,12 @@
 #include "base/log.h"
 #include "base/random.h"
 
-#define NICE 10       /* a tenth of the weight of the threads that serve clients */
-#define AGAIN_S 600u  /* between two reads of the directory */
+#define NICE 10      /* a tenth of the weight of the threads that serve clients */
+#define AGAIN_S 600u /* between two reads of the directory */
 #define HOUR_S 3600u
-#define LOOK_MS 1000u
-#define JOBS 4u     /* that wait for the job's thread */
-#define ERRANDS 64u /* that wait for the folder's */
+#define POLL_MS 1000u
+#define JOBS 4u       /* that wait for the job's thread */
+#define FILE_JOBS 64u /* that wait for the folder's */
 
 enum err backup_job_begin(struct backups *b, const char *what)
 {
@@ -40,8 +40,11 @@ enum err backup_job_begin(struct backups *b, const char *what)
 
 static void copy_job(const struct backups *b, struct backup_job *out)
 {
-    *out = (struct backup_job){ .what = b->what, .busy = b->busy, .error = b->error,
-                                .done = atomic_load(&b->done), .total = atomic_load(&b->total) };
+    *out = (struct backup_job){ .what = b->what,
+                                .busy = b->busy,
+                                .error = b->error,
+                                .done = atomic_load(&b->done),
+                                .total = atomic_load(&b->total) };
     (void)snprintf(out->id, sizeof out->id, "%s", b->job_id);
     (void)snprintf(out->text, sizeof out->text, "%s", b->text);
     (void)snprintf(out->name, sizeof out->name, "%s", b->name);
@@ -82,7 +85,7 @@ void backup_job_end(struct backups *b, enum err e, const char *text)
     if (e != ERR_OK) {
         log_warn("backup: %s failed: %s", b->what, b->text);
     }
-    backup_folder_look(b);
+    backup_directory_scan(b);
 }
 
 enum err backup_job_post(struct backups *b, executor_work_cb work, executor_done_cb done, void *arg)
@@ -93,10 +96,13 @@ enum err backup_job_post(struct backups *b, executor_work_cb work, executor_done
 
 /* -- the folder, and the schedule -------------------------------------------------------------- */
 
-enum err backup_folder_post(struct backups *b, executor_work_cb work, executor_done_cb done, void *arg)
+enum err backup_directory_post(struct backups *b,
+                               executor_work_cb work,
+                               executor_done_cb done,
+                               void *arg)
 {
     TRY(backup_job_stopped(b));
-    return executor_post(executor_thread_executor(b->folder), work, done, arg);
+    return executor_post(executor_thread_executor(b->directory), work, done, arg);
 }
 
 static void sweep(const struct backups *b, uint64_t older_s)
@@ -106,22 +112,22 @@ static void sweep(const struct backups *b, uint64_t older_s)
     backup_sweep(b->a->settings, &owner, older_s);
 }
 
-static void run_look(void *arg)
+static void run_check(void *arg)
 {
     struct backups *b = arg;
     if (b->sweeps) {
         sweep(b, HOUR_S);
     }
-    backups_look(b->a, &b->seen);
+    backups_scan(b->a, &b->seen);
 }
 
 /* A backup begins only where the folder has just answered. */
 static void on_looked(void *arg)
 {
     struct backups *b = arg;
-    b->looks = false;
+    b->read_only = false;
     if (b->stale) {
-        backup_folder_look(b);
+        backup_directory_scan(b);
         return;
     }
     b->known = b->seen;
@@ -131,12 +137,12 @@ static void on_looked(void *arg)
     }
 }
 
-void backup_folder_look(struct backups *b)
+void backup_directory_scan(struct backups *b)
 {
-    b->stale = b->looks;
-    if (!b->looks) {
+    b->stale = b->read_only;
+    if (!b->read_only) {
         b->sweeps = !b->busy && backup_clock_is_steady(b);
-        b->looks = backup_folder_post(b, run_look, on_looked, b) == ERR_OK;
+        b->read_only = backup_directory_post(b, run_check, on_looked, b) == ERR_OK;
     }
 }
 
@@ -148,15 +154,16 @@ void backups_known(const struct backups *b, struct backups_known *out)
 static void on_timer(uv_timer_t *timer)
 {
     struct backups *b = timer->data;
-    half_look(b);
+    partial_restore_check(b);
     backup_schedule_tick(b);
     const bool old = clock_mono_ms(b->a->clock) >= b->looked_ms + AGAIN_S * UINT64_C(1000);
-    if (!b->looks && (old || backup_schedule_is_due(b))) {
-        backup_folder_look(b);
+    if (!b->read_only && (old || backup_schedule_is_due(b))) {
+        backup_directory_scan(b);
     }
 }
 
-/* -- its life ------------------------------------------------------------------------------------ */
+/* -- its life ------------------------------------------------------------------------------------
+ */
 
 static void settle_down(void *arg)
 {
@@ -167,9 +174,9 @@ static void settle_down(void *arg)
 static enum err open_threads(struct backups *b)
 {
     TRY(executor_thread_open(b->a->loop, JOBS, &b->thread));
-    TRY(executor_thread_open(b->a->loop, ERRANDS, &b->folder));
+    TRY(executor_thread_open(b->a->loop, FILE_JOBS, &b->directory));
     TRY(backup_job_post(b, settle_down, NULL, NULL));
-    return backup_folder_post(b, settle_down, NULL, NULL);
+    return backup_directory_post(b, settle_down, NULL, NULL);
 }
 
 enum err backups_open(struct appliance *a, struct backups **out)
@@ -180,16 +187,16 @@ enum err backups_open(struct appliance *a, struct backups **out)
     }
     b->a = a;
     b->what = "";
-    a->restoring = half_is_there(a->settings);
+    a->restoring = partial_restore_is_there(a->settings);
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
-    (void)mkdir(a->settings->backup_folder, 0700); /* what lacks is said when one is made */
+    (void)mkdir(a->settings->backup_directory, 0700); /* what lacks is said when one is made */
     backup_schedule_open(b);
     sweep(b, 0);
-    backups_look(a, &b->known);
+    backups_scan(a, &b->known);
     b->looked_ms = clock_mono_ms(a->clock);
     b->timer.data = b;
     (void)uv_timer_init(a->loop, &b->timer); /* neither fails for a new timer */
-    (void)uv_timer_start(&b->timer, on_timer, LOOK_MS, LOOK_MS);
+    (void)uv_timer_start(&b->timer, on_timer, POLL_MS, POLL_MS);
     const enum err e = open_threads(b);
     if (e != ERR_OK) {
         backups_close(b);
@@ -199,8 +206,8 @@ enum err backups_open(struct appliance *a, struct backups **out)
     return ERR_OK;
 }
 
-/* A job that waits for the cluster or the core still gets its answer, and ends by itself then. Where none
- * comes, what it has belongs to the process, which ends next. */
+/* A job that waits for the cluster or the core still gets its answer, and ends by itself then.
+ * Where none comes, what it has belongs to the process, which ends next. */
 static void on_closed(uv_handle_t *handle)
 {
     struct backups *b = handle->data;
@@ -214,7 +221,7 @@ void backups_close(struct backups *b)
     if (b != NULL) {
         atomic_store(&b->stop, true);
         executor_thread_close(b->thread);
-        executor_thread_close(b->folder);
+        executor_thread_close(b->directory);
         uv_close((uv_handle_t *)&b->timer, on_closed);
     }
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The KRCO of a live keyring consents to a restore by logging in to the core. The attempt is
- * reserved and resolved in the log like an application's (docs/design/consistency.md 3), so this
+ * reserved and resolved in the log like an application's (docs/internals/replication.md 3), so this
  * gives nobody extra guesses. Loop thread. */
 #include "appliance/backup/restore.h"
 
@@ -73,7 +73,7 @@ static void on_session(struct admin_request *r, const struct core_reply *core)
 static void open_session(struct restore *x, unsigned i, struct bytes record)
 {
     const struct core_request q = {
-        .verb = CORE_OPEN,
+        .command = CORE_OPEN,
         .section = { buf_bytes(&x->consent.ticket[i]), record,
                      bytes_of(no_client, sizeof no_client) },
     };
@@ -108,7 +108,7 @@ static void resolve(struct restore *x, enum err result)
     m.ok = c->right;
     m.has_not_compared = m.not_compared = c->not_compared;
     task_extend(&x->request->task, LIMIT_CALL_MS);
-    task_propose(&x->request->task, NULL, RINGKEEP__COMMAND__VERB_LOGIN_RESOLVE, &m, on_resolved);
+    task_propose(&x->request->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
 }
 
 /* -- compare ----------------------------------------------------------------------------------- */
@@ -149,7 +149,7 @@ static void compare(void *arg, enum err e, uint64_t index)
     struct admin_request *r = arg;
     struct restore *x = restore_of(r);
     ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
-    struct core_request q = { .verb = CORE_LOGIN, .number = ROLE_KRCO };
+    struct core_request q = { .command = CORE_LOGIN, .number = ROLE_KRCO };
     uint8_t start[8], count[8];
     uint64_t keyrings = 0;
     (void)index;
@@ -167,7 +167,7 @@ static void compare(void *arg, enum err e, uint64_t index)
     q.section[4] = bytes_of(x->consent.attempt_id, ID_SIZE);
     q.section[5] = bytes_of(start, sizeof start);
     if (x->kind == RESTORE_COPY) {
-        q.verb = CORE_KEYRING_COPY;
+        q.command = CORE_KEYRING_COPY;
         q.handle = r->handle;
         q.section[6] = bytes_of(count, sizeof count);
     }
@@ -208,5 +208,5 @@ void restore_consent_begin(struct restore *x)
     m.member_id = wire_array(member, ID_SIZE);
     r->doing = "the KRCO login";
     task_extend(&r->task, LIMIT_CALL_MS);
-    task_propose(&r->task, NULL, RINGKEEP__COMMAND__VERB_LOGIN_RESERVE, &m, on_reserved);
+    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
 }

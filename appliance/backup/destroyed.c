@@ -87,7 +87,7 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
 {
     static const uint8_t all[ID_SIZE];
     /* An exported keyring has no tombstones that could place it before or after a reset. */
-    return find(x, object_id) != NULL || (x->kind != RESTORE_HOUSE && find(x, all) != NULL);
+    return find(x, object_id) != NULL || (x->kind != RESTORE_MIGRATION && find(x, all) != NULL);
 }
 
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out)

@@ -53,16 +53,16 @@ static enum rank rank_of(const struct restore *x, const Ringkeep__KeyringRow *k,
 
 enum err restore_keyring_choose(struct restore *x, const struct backup_row *row)
 {
-    ROW_SCOPED Ringkeep__ShelfRow *shelf = NULL;
+    ROW_SCOPED Ringkeep__SoftDeletedRow *soft_deleted = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
-    if (row->table == EXPORT_SHELF) {
-        TRY(rows_unpack(STORE_SHELF, row->value, &shelf));
-        k = shelf->keyring;
-        shelf->keyring = NULL;
+    if (row->table == EXPORT_SOFT_DELETED) {
+        TRY(rows_unpack(STORE_SOFT_DELETED, row->value, &soft_deleted));
+        k = soft_deleted->keyring;
+        soft_deleted->keyring = NULL;
     } else if (row->table == EXPORT_KEYRING) {
         TRY(rows_unpack(STORE_KEYRINGS, row->value, &k));
     }
-    const unsigned rank = k != NULL ? rank_of(x, k, shelf != NULL) : RANK_NONE;
+    const unsigned rank = k != NULL ? rank_of(x, k, soft_deleted != NULL) : RANK_NONE;
     if (rank > x->rank) {
         rows_drop(x->keyring);
         x->keyring = k;
@@ -104,7 +104,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
 
 static void restore_record(struct restore *x)
 {
-    const struct core_request q = { .verb = CORE_KEYRING_RESTORE,
+    const struct core_request q = { .command = CORE_KEYRING_RESTORE,
                                     .handle = x->request->handle,
                                     .section = { wire_bytes(x->keyring->record) } };
     admin_core(x->request, &q, "restoring the keyring's record", on_record);
@@ -140,7 +140,7 @@ static void undelete(struct restore *x)
     }
     m.keyring_id = x->keyring->keyring_id;
     m.label = wire_text(label_of(x));
-    admin_propose(x->request, RINGKEEP__COMMAND__VERB_KEYRING_RETURN, &m, "undeleting the keyring",
+    admin_propose(x->request, RINGKEEP__COMMAND__OP_KEYRING_RETURN, &m, "undeleting the keyring",
                   on_undeleted);
 }
 
@@ -243,7 +243,7 @@ static enum err decide(struct restore *x, void (**next)(struct restore *x))
                       "--key adds keys to a live keyring, and this one of the backup was deleted: "
                       "restore it without --key first");
     }
-    e = rows_exist(view, STORE_SHELF, wire_bytes(x->keyring->keyring_id));
+    e = rows_exist(view, STORE_SOFT_DELETED, wire_bytes(x->keyring->keyring_id));
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     *next = e == ERR_OK ? undelete : restore_record;
     return check_label(x, view);
@@ -252,7 +252,7 @@ static enum err decide(struct restore *x, void (**next)(struct restore *x))
 static void authorized(struct admin_request *r)
 {
     struct restore *x = restore_of(r);
-    void (*next)(struct restore *x) = restore_record;
+    void (*next)(struct restore * x) = restore_record;
     const enum err e = decide(x, &next);
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);

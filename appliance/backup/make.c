@@ -2,7 +2,7 @@
 /* Making a backup: one view of the store, while writes go on; the core seals what a new core would
  * need, and signs the end. The rows lie under a key of this job, which the core seals, too. The
  * thread has the file and the view, the loop thread asks the core. */
-#include "appliance/backup/inside.h"
+#include "appliance/backup/internal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,7 +32,7 @@ struct make {
     char part[BACKUP_PATH]; /* empty once the file has its final name */
     char name[BACKUP_NAME];
     int fd;
-    uint64_t size; /* at most, about */
+    uint64_t size;         /* at most, about */
     backup_begun_cb begun; /* NULL: nobody waits for it */
     void *asker;
     bool unconfirmed; /* no majority confirmed that the view is current */
@@ -111,9 +111,9 @@ static enum err put(struct make *m, struct bytes data)
 static enum err flush(struct make *m, bool last)
 {
     TRY(backup_job_stopped(m->b));
-    TRY(backup_piece_seal(m->key.data, m->head.backup_id, m->end.pieces++, last,
+    TRY(backup_chunk_seal(m->key.data, m->head.backup_id, m->end.chunks++, last,
                           bytes_of(m->plain, m->used), m->sealed));
-    const size_t size = m->used + BACKUP_PIECE_OVERHEAD;
+    const size_t size = m->used + BACKUP_CHUNK_OVERHEAD;
     m->used = 0;
     return put(m, bytes_of(m->sealed, size));
 }
@@ -122,8 +122,8 @@ static enum err flush(struct make *m, bool last)
 static enum err append(struct make *m, struct bytes data)
 {
     while (data.size > 0) {
-        TRY(m->used == LIMIT_BACKUP_PIECE ? flush(m, false) : ERR_OK);
-        const size_t room = LIMIT_BACKUP_PIECE - m->used;
+        TRY(m->used == LIMIT_BACKUP_CHUNK ? flush(m, false) : ERR_OK);
+        const size_t room = LIMIT_BACKUP_CHUNK - m->used;
         const size_t n = data.size < room ? data.size : room;
         memcpy(m->plain + m->used, data.data, n);
         m->used += n;
@@ -152,8 +152,8 @@ static enum err take_row(void *arg, unsigned table, struct bytes key, struct byt
 
 static enum err write_all(struct make *m)
 {
-    m->plain = malloc(LIMIT_BACKUP_PIECE);
-    m->sealed = malloc(LIMIT_BACKUP_PIECE + BACKUP_PIECE_OVERHEAD);
+    m->plain = malloc(LIMIT_BACKUP_CHUNK);
+    m->sealed = malloc(LIMIT_BACKUP_CHUNK + BACKUP_CHUNK_OVERHEAD);
     m->hash = digest_begin();
     m->rows = digest_begin();
     if (m->plain == NULL || m->sealed == NULL) {
@@ -164,7 +164,8 @@ static enum err write_all(struct make *m)
         return fail_writing(m);
     }
     TRY(put(m, buf_bytes(&m->front)));
-    TRY(m->head.house ? export_keyring(m->view, m->keyring_id, take_row, m) : export_rows(m->view, take_row, m));
+    TRY(m->head.migration ? export_keyring(m->view, m->keyring_id, take_row, m)
+                          : export_rows(m->view, take_row, m));
     TRY(flush(m, true));
     digest_end(m->hash, m->end.hash);
     digest_end(m->rows, m->end.digest);
@@ -183,7 +184,8 @@ static void run_write(void *arg)
     m->view = NULL;
 }
 
-/* -- the thread: the end ------------------------------------------------------------------------ */
+/* -- the thread: the end ------------------------------------------------------------------------
+ */
 
 static enum err complete(struct make *m)
 {
@@ -202,7 +204,7 @@ static enum err complete(struct make *m)
     }
     m->part[0] = '\0';
     /* Old backups go only once the new one survives a crash. Not every file system syncs names. */
-    const bool durable = file_sync_folder(s->backup_folder) == ERR_OK || errno == EINVAL;
+    const bool durable = file_sync_directory(s->backup_directory) == ERR_OK || errno == EINVAL;
     if (m->rotate && durable) {
         backup_rotate(s, &m->owner, &m->head);
     }
@@ -225,7 +227,7 @@ static void on_complete(void *arg)
     if (m->error == ERR_OK) {
         (void)snprintf(m->b->name, sizeof m->b->name, "%s", m->name);
     }
-    if (m->error == ERR_OK && !m->head.house) {
+    if (m->error == ERR_OK && !m->head.migration) {
         m->b->made = true;
         m->b->known.last_s = m->head.time;
         m->b->known.scheduled_s = m->scheduled ? m->head.time : m->b->known.scheduled_s;
@@ -233,7 +235,8 @@ static void on_complete(void *arg)
     finish(m, m->error, m->text[0] != '\0' ? m->text : NULL);
 }
 
-/* -- the loop thread --------------------------------------------------------------------------------- */
+/* -- the loop thread
+ * --------------------------------------------------------------------------------- */
 
 static void on_signed(void *arg, enum err e, const struct core_reply *reply)
 {
@@ -254,7 +257,7 @@ static void on_written(void *arg)
 {
     struct make *m = arg;
     backup_end_write(&m->end, m->last);
-    const struct core_request q = { .verb = CORE_BACKUP_SIGN,
+    const struct core_request q = { .command = CORE_BACKUP_SIGN,
                                     .section = { bytes_of(m->head.backup_id, ID_SIZE),
                                                  bytes_of(m->last, BACKUP_END_SAID) } };
     task_extend(&m->b->task, LIMIT_REQUEST_MS);
@@ -277,7 +280,9 @@ static void on_front(void *arg, enum err e, const struct core_reply *reply)
     struct make *m = arg;
     e = e == ERR_OK ? begin_writing(m, reply->section[0]) : e;
     if (e != ERR_OK) {
-        finish(m, e, e == ERR_POLICY ? "HSM policies 7 and 16 keep the SMK in this core" : "the core did not begin it");
+        finish(m, e,
+               e == ERR_POLICY ? "HSM policies 7 and 16 keep the SMK in this core"
+                               : "the core did not begin it");
     }
 }
 
@@ -288,15 +293,17 @@ static enum err ask_core(struct make *m)
     struct backups *b = m->b;
     TRY(query_cluster(m->view, &row));
     if (!row->has_recovery) {
-        return say(m, ERR_NOTFOUND, "there is no recovery key, so nobody could open a backup: make one first: ringkeep backup key");
+        return say(m, ERR_NOTFOUND,
+                   "there is no recovery key, so nobody could open a backup: make one first: "
+                   "ringkeep backup key");
     }
-    const struct core_request q = { .verb = CORE_BACKUP_BEGIN,
-                                    .number = store_view_index(m->view),
-                                    .mechanism = m->unconfirmed ? 1 : 0,
-                                    .section = { wire_bytes(row->roster),
-                                                 wire_bytes(row->cluster_record),
-                                                 wire_bytes(row->recovery), secret_bytes(&m->key),
-                                                 bytes_of_text(row->label) } };
+    const struct core_request q = {
+        .command = CORE_BACKUP_BEGIN,
+        .number = store_view_index(m->view),
+        .mechanism = m->unconfirmed ? 1 : 0,
+        .section = { wire_bytes(row->membership), wire_bytes(row->cluster_record),
+                     wire_bytes(row->recovery), secret_bytes(&m->key), bytes_of_text(row->label) }
+    };
     task_extend(&b->task, LIMIT_REQUEST_MS);
     return task_ask(&b->task, &q, on_front, m);
 }
@@ -309,8 +316,9 @@ static enum err prepare(struct make *m)
     TRY(crypt_random(m->key.data, CRYPT_KEY));
     backup_owner_read(a, &m->owner);
     TRY(store_view_open(a->store, &m->view));
-    atomic_store(&m->b->total, store_count(m->view, STORE_OBJECTS) + store_count(m->view, STORE_KEYRINGS) +
-                                   store_count(m->view, STORE_CLIENTS) + store_count(m->view, STORE_ASSIGNMENTS));
+    atomic_store(&m->b->total,
+                 store_count(m->view, STORE_OBJECTS) + store_count(m->view, STORE_KEYRINGS) +
+                     store_count(m->view, STORE_CLIENTS) + store_count(m->view, STORE_ASSIGNMENTS));
     return ask_core(m);
 }
 
@@ -328,11 +336,12 @@ static enum err begin(struct backups *b, const char *what, struct make **out)
     return ERR_OK;
 }
 
-static void run_room(void *arg)
+static void run_space(void *arg)
 {
     struct make *m = arg;
     const struct settings *s = m->b->a->settings;
-    m->error = backup_room(s->backup_folder, m->size, s->disk_floor, m->text, sizeof m->text);
+    m->error =
+        backup_free_space(s->backup_directory, m->size, s->disk_floor, m->text, sizeof m->text);
 }
 
 static void on_current(void *arg, enum err confirmation, uint64_t index)
@@ -354,19 +363,22 @@ static void on_read_index(void *arg, enum err e, uint64_t index)
 {
     const struct make *m = arg;
     e = e == ERR_OK ? backup_job_stopped(m->b) : e;
-    e = e == ERR_OK ? cluster_wait_visible(m->b->a->cluster, index, LIMIT_LOOK_MS, on_current, arg)
-                    : e;
+    e = e == ERR_OK
+            ? cluster_wait_visible(m->b->a->cluster, index, LIMIT_READ_BARRIER_MS, on_current, arg)
+            : e;
     if (e != ERR_OK) {
         on_current(arg, e, 0);
     }
 }
 
 /* A member without a majority still makes its backup, which may be the last copy, but marks it. */
-static void on_room(void *arg)
+static void on_space(void *arg)
 {
     const struct make *m = arg;
     enum err e = m->error == ERR_OK ? backup_job_stopped(m->b) : m->error;
-    e = e == ERR_OK ? cluster_read_index(m->b->a->cluster, LIMIT_LOOK_MS, on_read_index, arg) : e;
+    e = e == ERR_OK
+            ? cluster_read_index(m->b->a->cluster, LIMIT_READ_BARRIER_MS, on_read_index, arg)
+            : e;
     if (e != ERR_OK) {
         on_current(arg, e, 0);
     }
@@ -376,7 +388,7 @@ static enum err check_room(struct make *m)
 {
     size_t quota = 0;
     m->size = store_size(m->b->a->store, &quota);
-    const enum err e = backup_job_post(m->b, run_room, on_room, m);
+    const enum err e = backup_job_post(m->b, run_space, on_space, m);
     if (e != ERR_OK) {
         finish(m, e, NULL);
     }
@@ -401,16 +413,18 @@ enum err backup_make_scheduled(struct backups *b, bool rotate)
     return check_room(m);
 }
 
-enum err backup_make_house(struct backups *b, struct backup_house *house, struct bytes front)
+enum err backup_make_migration(struct backups *b,
+                               struct backup_migration *migration,
+                               struct bytes front)
 {
     struct make *m = NULL;
     TRY(begin(b, "export", &m));
-    m->view = house->view;
-    m->key = house->key;
-    house->view = NULL;
-    house->key = (struct secret){ 0 };
-    memcpy(m->keyring_id, house->keyring_id, ID_SIZE);
-    atomic_store(&b->total, house->objects + 1);
+    m->view = migration->view;
+    m->key = migration->key;
+    migration->view = NULL;
+    migration->key = (struct secret){ 0 };
+    memcpy(m->keyring_id, migration->keyring_id, ID_SIZE);
+    atomic_store(&b->total, migration->objects + 1);
     const enum err e = begin_writing(m, front);
     if (e != ERR_OK) {
         finish(m, e, NULL);

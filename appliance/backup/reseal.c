@@ -55,13 +55,13 @@ static void step(struct restore *x, enum err e)
     next_object(x);
 }
 
-static void ask(struct restore *x, unsigned verb, core_reply_cb cb)
+static void ask(struct restore *x, unsigned command, core_reply_cb cb)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     enum err e = backup_job_stopped(x->b);
     e = e == ERR_OK ? unpack_current(x, &row) : e;
     if (e == ERR_OK) {
-        const struct core_request q = { .verb = verb,
+        const struct core_request q = { .command = command,
                                         .handle = x->consent.handle[0],
                                         .number = x->consent.handle[1],
                                         .section = { wire_bytes(row->blob) } };
@@ -134,7 +134,7 @@ static void write_object(void *arg)
         m.failed = old->failed;
         m.has_destroyed_s = restore_destroyed_at(x, current_id(x), &m.destroyed_s);
         task_extend(&x->b->task, LIMIT_CALL_MS);
-        e = task_send(&x->b->task, NULL, RINGKEEP__COMMAND__VERB_OBJECT_RESTORE, &m, on_written, x);
+        e = task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m, on_written, x);
     }
     if (e != ERR_OK && !restore_again(x, e, write_object)) {
         fail(x, e);

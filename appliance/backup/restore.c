@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A backup that was uploaded, opened by its shares: to look into it, to begin a cluster anew with it,
- * or to bring one keyring back. The whole file is read first; only then anything is written, and a
- * core gets the SMK when all rows are there. The thread reads, the loop thread asks core and log. */
+/* A backup that was uploaded, opened by its shares: to look into it, to begin a cluster anew with
+ * it, or to bring one keyring back. The whole file is read first; only then anything is written,
+ * and a core gets the SMK when all rows are there. The thread reads, the loop thread asks core and
+ * log. */
 #include "appliance/backup/restore.h"
 
 #include <fcntl.h>
@@ -12,7 +13,7 @@
 
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/find.h"
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
@@ -49,16 +50,16 @@ static void run_unlink(void *arg)
     (void)unlink(path);
 }
 
-/* The folder's thread does all in order: what is sent next comes after this. Where it takes nothing more, a
- * sweep does it. */
+/* The folder's thread does all in order: what is sent next comes after this. Where it takes nothing
+ * more, a sweep does it. */
 void restore_end(struct restore *x, enum err e, const char *text)
 {
     struct backups *b = x->b;
     const bool said = text == NULL && x->text[0] != '\0';
-    (void)!backup_folder_post(b, run_unlink, NULL, b);
+    (void)!backup_directory_post(b, run_unlink, NULL, b);
     backup_job_end(b, e, said ? x->text : text);
     if (e != ERR_OK && x->kind == RESTORE_CLUSTER && b->a->restoring) {
-        half_leave(b);
+        partial_restore_leave(b);
     }
     drop(x);
 }
@@ -80,7 +81,10 @@ static void drop_holder(void *state)
 void restore_fail(struct restore *x, enum err e, const char *text)
 {
     char copy[256];
-    (void)snprintf(copy, sizeof copy, "%s", text != NULL ? text : x->text[0] != '\0' ? x->text : err_text(e));
+    (void)snprintf(copy, sizeof copy, "%s",
+                   text != NULL         ? text
+                   : x->text[0] != '\0' ? x->text
+                                        : err_text(e));
     (void)snprintf(x->text, sizeof x->text, "%s", copy);
     if (x->request != NULL) {
         admin_fail(x->request, e, copy);
@@ -103,7 +107,8 @@ void restore_let_go(struct restore *x)
     admin_done(r);
 }
 
-/* -- the whole file is read before anything is written ------------------------------------------ */
+/* -- the whole file is read before anything is written ------------------------------------------
+ */
 
 static enum err note_row(struct restore *x, const struct backup_row *row)
 {
@@ -111,8 +116,9 @@ static enum err note_row(struct restore *x, const struct backup_row *row)
         return rows_unpack(STORE_CLUSTER, row->value, &x->cluster);
     }
     x->keyrings += row->table == EXPORT_KEYRING ? 1 : 0;
-    if (x->kind == RESTORE_HOUSE && x->keyring == NULL) {
-        return row->table == EXPORT_KEYRING ? rows_unpack(STORE_KEYRINGS, row->value, &x->keyring) : ERR_DATA_INVALID;
+    if (x->kind == RESTORE_MIGRATION && x->keyring == NULL) {
+        return row->table == EXPORT_KEYRING ? rows_unpack(STORE_KEYRINGS, row->value, &x->keyring)
+                                            : ERR_DATA_INVALID;
     }
     return x->kind == RESTORE_KEYRING ? restore_keyring_choose(x, row) : ERR_OK;
 }
@@ -129,11 +135,13 @@ static enum err scan(struct restore *x)
     }
     backup_rows_close(x->rows);
     x->rows = NULL;
-    if (e == ERR_NOTFOUND && (x->kind == RESTORE_HOUSE ? x->keyring != NULL : x->cluster != NULL)) {
+    if (e == ERR_NOTFOUND &&
+        (x->kind == RESTORE_MIGRATION ? x->keyring != NULL : x->cluster != NULL)) {
         return ERR_OK;
     }
     (void)snprintf(x->text, sizeof x->text, "the %s is not used: %s",
-                   x->kind == RESTORE_HOUSE ? "keyring" : "backup", why != NULL ? why : "it was changed");
+                   x->kind == RESTORE_MIGRATION ? "keyring" : "backup",
+                   why != NULL ? why : "it was changed");
     return e == ERR_NOTFOUND || e == ERR_OK ? ERR_DATA_INVALID : e;
 }
 
@@ -153,13 +161,13 @@ static void on_scanned(void *arg)
     }
     admin_number(r, "rows", atomic_load(&x->b->done));
     admin_number(r, "keyrings", x->keyrings);
-    if (x->kind == RESTORE_LOOK) {
+    if (x->kind == RESTORE_INSPECT) {
         restore_let_go(x);
         restore_end(x, ERR_OK, "the backup opens, and all of it is right");
     } else if (x->kind == RESTORE_KEYRING) {
         restore_keyring_begin(x);
-    } else if (x->kind == RESTORE_HOUSE) {
-        restore_house_begin(x);
+    } else if (x->kind == RESTORE_MIGRATION) {
+        restore_migration_begin(x);
     } else {
         restore_let_go(x);
         restore_cluster_begin(x);
@@ -171,15 +179,17 @@ enum err restore_scan(struct restore *x)
     return backup_job_post(x->b, run_scan, on_scanned, x);
 }
 
-/* -- the shares ------------------------------------------------------------------------------------ */
+/* -- the shares
+ * ------------------------------------------------------------------------------------ */
 
 /* Whose share the core did not take. */
 static void name_holder(struct restore *x, uint64_t number)
 {
     const unsigned i = (unsigned)number - 1;
     (void)snprintf(x->text, sizeof x->text,
-                   "the share of %s is not of this backup's recovery key, or its PIN is wrong; nothing was changed",
-                   i < x->sheet.count ? x->sheet.row[i].holder : "nobody");
+                   "the share of %s is not of this backup's recovery key, or its PIN is wrong; "
+                   "nothing was changed",
+                   i < x->share_manifest.count ? x->share_manifest.row[i].holder : "nobody");
 }
 
 static const char *open_text(enum err e)
@@ -189,9 +199,12 @@ static const char *open_text(enum err e)
         const char *text;
     } rows[] = {
         { ERR_DATA_LENGTH, "as many shares are needed as the backup says: ringkeep backup verify" },
-        { ERR_WRONG_KEY, "the shares do not open it: it was made for another cluster, or changed since" },
-        { ERR_BAD_TAG, "the shares do not open it: it was made for another cluster, or changed since" },
-        { ERR_EXISTS, "this core was a member of that cluster: give it a new identity first: ringkeep hsm zeroize zeroize, then ringkeep init" },
+        { ERR_WRONG_KEY,
+          "the shares do not open it: it was made for another cluster, or changed since" },
+        { ERR_BAD_TAG,
+          "the shares do not open it: it was made for another cluster, or changed since" },
+        { ERR_EXISTS, "this core was a member of that cluster: give it a new identity first: "
+                      "ringkeep hsm zeroize zeroize, then ringkeep init" },
         { ERR_POLICY, "HSM policies 7 and 16 let no SMK into this core" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -210,13 +223,15 @@ static void on_open(void *arg, enum err e, const struct core_reply *reply)
         name_holder(x, reply->number);
     }
     if (e != ERR_OK) {
-        restore_fail(x, e == ERR_PIN_INCORRECT ? ERR_KEY_AUTH : e, x->text[0] != '\0' ? NULL : open_text(e));
+        restore_fail(x, e == ERR_PIN_INCORRECT ? ERR_KEY_AUTH : e,
+                     x->text[0] != '\0' ? NULL : open_text(e));
         return;
     }
     x->run = reply->number;
-    e = reply->section[0].size == CRYPT_KEY ? secret_copy(&x->key, reply->section[0]) : ERR_PROTOCOL;
+    e = reply->section[0].size == CRYPT_KEY ? secret_copy(&x->key, reply->section[0])
+                                            : ERR_PROTOCOL;
     for (unsigned i = 0; i < RESTORE_PARTS && e == ERR_OK; i++) {
-        e = buf_append(&x->part[i], reply->section[i + 1], LIMIT_KEEPER_FRAME);
+        e = buf_append(&x->part[i], reply->section[i + 1], LIMIT_KEYMGR_FRAME);
     }
     e = e == ERR_OK ? restore_scan(x) : e;
     if (e != ERR_OK) {
@@ -228,9 +243,9 @@ static void logged_in(struct admin_request *r)
 {
     const struct restore *x = restore_of(r);
     uint8_t spki[32];
-    struct core_request q = { .verb = CORE_RESTORE_OPEN,
+    struct core_request q = { .command = CORE_RESTORE_OPEN,
                               .handle = r->handle,
-                              .number = x->kind == RESTORE_CLUSTER ? 0 : KEEPER_ROWS_ONLY,
+                              .number = x->kind == RESTORE_CLUSTER ? 0 : KEYMGR_ROWS_ONLY,
                               .section = { [2] = bytes_of(x->front, x->front_size),
                                            [3] = bytes_of(x->end, BACKUP_END),
                                            [4] = bytes_of(spki, sizeof spki) } };
@@ -244,16 +259,20 @@ static void logged_in(struct admin_request *r)
     task_core(&r->task, &q, on_open);
 }
 
-/* -- the beginning ------------------------------------------------------------------------------------ */
+/* -- the beginning
+ * ------------------------------------------------------------------------------------ */
 
 static enum err read_ends(struct restore *x)
 {
     const int fd = open(x->path, O_RDONLY | O_CLOEXEC);
     const ssize_t n = fd < 0 ? -1 : read(fd, x->front, sizeof x->front);
     enum err e = n > 0 ? backup_head_parse(bytes_of(x->front, (size_t)n), &x->head) : ERR_NOTFOUND;
-    const size_t size = BACKUP_HEAD + (size_t)x->head.sheet_size + x->head.box_size;
+    const size_t size = BACKUP_HEAD + (size_t)x->head.share_manifest_size + x->head.box_size;
     e = e == ERR_OK && (size_t)n < size ? ERR_MALFORMED : e;
-    e = e == ERR_OK && !x->head.house ? backup_sheet_parse(bytes_of(x->front + BACKUP_HEAD, x->head.sheet_size), &x->sheet) : e;
+    e = e == ERR_OK && !x->head.migration
+            ? backup_share_manifest_parse(
+                  bytes_of(x->front + BACKUP_HEAD, x->head.share_manifest_size), &x->share_manifest)
+            : e;
     e = e == ERR_OK ? backup_read_end(fd, x->end) : e;
     x->front_size = size;
     x->size = fd < 0 ? 0 : (uint64_t)lseek(fd, 0, SEEK_END);
@@ -307,13 +326,15 @@ void restore_read_ends(struct restore *x, void (*next)(struct restore *x))
 {
     backup_path(x->b->a->settings, BACKUP_UPLOAD, x->path);
     x->next = next;
-    const enum err e = backup_folder_post(x->b, run_ends, on_ends, x);
+    const enum err e = backup_directory_post(x->b, run_ends, on_ends, x);
     if (e != ERR_OK) {
         restore_fail(x, e, e == ERR_BUSY ? BACKUP_SILENT : NULL);
     }
 }
 
-static const char *const kinds[] = { [RESTORE_LOOK] = "look", [RESTORE_CLUSTER] = "cluster", [RESTORE_KEYRING] = "keyring" };
+static const char *const kinds[] = {
+    [RESTORE_INSPECT] = "look", [RESTORE_CLUSTER] = "cluster", [RESTORE_KEYRING] = "keyring"
+};
 
 /* Into an empty member, and none that has a newer backup of that cluster. */
 static enum err check_cluster(struct restore *x)
@@ -321,12 +342,14 @@ static enum err check_cluster(struct restore *x)
     const struct appliance *a = x->b->a;
     if (cluster_is_member(a->cluster) || appliance_state(a) >= CORE_MEMBER) {
         (void)snprintf(x->text, sizeof x->text,
-                       "this member belongs to a cluster: a whole backup is restored into an empty one, a keyring by --keyring");
+                       "this member belongs to a cluster: a whole backup is restored into an empty "
+                       "one, a keyring by --keyring");
         return ERR_WRONG_STATE;
     }
     if (x->newer[0] != '\0') {
         (void)snprintf(x->text, sizeof x->text,
-                       "this member has a newer backup of the cluster, %s: restore that one, or delete it first: ringkeep backup delete",
+                       "this member has a newer backup of the cluster, %s: restore that one, or "
+                       "delete it first: ringkeep backup delete",
                        x->newer);
         return ERR_REFUSED;
     }
@@ -339,7 +362,8 @@ static enum err check_keyring(struct restore *x)
     cluster_id(x->b->a->cluster, id);
     if (memcmp(id, x->head.cluster_id, ID_SIZE) != 0) {
         (void)snprintf(x->text, sizeof x->text,
-                       "the backup is of another cluster, %s: its keyrings open there alone", x->head.label);
+                       "the backup is of another cluster, %s: its keyrings open there alone",
+                       x->head.label);
         return ERR_REFUSED;
     }
     return restore_keyring_find_live(x);
@@ -347,25 +371,29 @@ static enum err check_keyring(struct restore *x)
 
 static enum err prepare(struct restore *x)
 {
-    static enum err (*const checks[])(struct restore *) = { [RESTORE_CLUSTER] = check_cluster, [RESTORE_KEYRING] = check_keyring };
+    static enum err (*const checks[])(struct restore *) = {
+        [RESTORE_CLUSTER] = check_cluster, [RESTORE_KEYRING] = check_keyring
+    };
     const struct appliance *a = x->b->a;
-    if (x->error != ERR_OK || x->head.house) {
+    if (x->error != ERR_OK || x->head.migration) {
         (void)snprintf(x->text, sizeof x->text, "no backup was sent");
         return ERR_USAGE;
     }
     struct bytes id;
     if (admin_argument_data(x->request, "backup_id", &id) &&
         !bytes_equal(id, bytes_of(x->head.backup_id, ID_SIZE))) {
-        (void)snprintf(x->text, sizeof x->text, "another command replaced the uploaded backup; "
-                                                "nothing was changed: try again");
+        (void)snprintf(x->text, sizeof x->text,
+                       "another command replaced the uploaded backup; "
+                       "nothing was changed: try again");
         return ERR_BUSY;
     }
-    if (x->kind == RESTORE_LOOK) {
+    if (x->kind == RESTORE_INSPECT) {
         return ERR_OK;
     }
     x->drill = x->kind == RESTORE_CLUSTER && admin_argument(x->request, "drill") != NULL;
     TRY(checks[x->kind](x));
-    return backup_room(a->settings->store, RESTORE_TIMES * x->size, a->settings->disk_floor, x->text, sizeof x->text);
+    return backup_free_space(a->settings->store, RESTORE_TIMES * x->size, a->settings->disk_floor,
+                             x->text, sizeof x->text);
 }
 
 static void begin_login(struct restore *x)
@@ -397,7 +425,9 @@ struct restore *restore_begin(struct admin_request *r, const char *what)
     }
     const enum err e = b == NULL ? ERR_UNSUPPORTED : backup_job_begin(b, what);
     if (e != ERR_OK) {
-        admin_fail(r, e, e == ERR_BUSY ? "another backup or restore is under way: ringkeep backup list" : NULL);
+        admin_fail(r, e,
+                   e == ERR_BUSY ? "another backup or restore is under way: ringkeep backup list"
+                                 : NULL);
         return NULL;
     }
     struct restore *x = calloc(1, sizeof *x);

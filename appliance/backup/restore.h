@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A restore under way: restore.c opens and reads the backup, feed.c writes its rows. */
+/* A restore under way: restore.c opens and reads the backup, restore_apply.c writes its rows. */
 #ifndef RINGKEEP_APPLIANCE_BACKUP_RESTORE_H
 #define RINGKEEP_APPLIANCE_BACKUP_RESTORE_H
 
 #include "appliance/admin/request.h"
-#include "appliance/backup/inside.h"
+#include "appliance/backup/internal.h"
 #include "keyring/store/export.h"
 #include "keyring/store/rows.h"
 
@@ -13,16 +13,22 @@ struct Ringkeep__KeyringRow;
 struct Ringkeep__RestoredRow;
 
 enum restore_kind {
-    RESTORE_LOOK,
+    RESTORE_INSPECT,
     RESTORE_CLUSTER,
     RESTORE_KEYRING,
-    RESTORE_HOUSE, /* a keyring of another cluster */
+    RESTORE_MIGRATION, /* a keyring of another cluster */
     /* What RESTORE_KEYRING becomes when the keyring is live: */
     RESTORE_KEYS, /* destroyed objects return to it */
     RESTORE_COPY  /* a new keyring gets the backup's objects */
 };
 /* What the core gave for a new beginning. */
-enum restore_part { RESTORE_DOMAIN, RESTORE_ROSTER, RESTORE_RECORD, RESTORE_HEIRS, RESTORE_PARTS };
+enum restore_part {
+    RESTORE_DOMAIN,
+    RESTORE_MEMBERSHIP,
+    RESTORE_RECORD,
+    RESTORE_SUCCESSORS,
+    RESTORE_PARTS
+};
 
 #define RESTORE_TIMES 3u /* room that store and log take, by the size of a file */
 
@@ -38,8 +44,8 @@ struct restore_consent {
 
 /* Objects on their way through the core: reseal.c. */
 struct restore_reseal {
-    size_t at; /* row of the batch */
-    char *names; /* owned; separated by newlines. NULL: every destroyed object */
+    size_t at;        /* row of the batch */
+    char *names;      /* owned; separated by newlines. NULL: every destroyed object */
     uint64_t matched; /* a bit for each name */
     bool writing;     /* RESTORE_KEYS: the second pass; the first only checks */
     struct buf blob;  /* resealed, until it is committed */
@@ -47,7 +53,7 @@ struct restore_reseal {
 };
 
 struct tombstone; /* destroyed.c */
-struct batch; /* rows on their way: feed.c */
+struct batch;     /* rows on their way: restore_apply.c */
 struct restore {
     struct backups *b;
     struct admin_request *request; /* until it is answered */
@@ -60,7 +66,7 @@ struct restore {
     uint8_t front[LIMIT_BACKUP_FRONT], end[BACKUP_END];
     size_t front_size;
     struct backup_head head;
-    struct backup_sheet sheet;
+    struct backup_share_manifest share_manifest;
     uint64_t run; /* of the core */
     struct secret key;
     struct buf part[RESTORE_PARTS];
@@ -85,9 +91,9 @@ struct restore {
     struct tombstone *destroyed; /* of the keyring; NULL: not read yet */
     size_t destroyed_count;
     uint64_t reassigned; /* clients that got the keyring back */
-    unsigned lost; /* writes whose outcome nobody told */
+    unsigned lost;       /* writes whose outcome nobody told */
     char label[LIMIT_LABEL + 1];
-    uint8_t member_id[ID_SIZE], incarnation[ID_SIZE];
+    uint8_t member_id[ID_SIZE], recovery_epoch[ID_SIZE];
 };
 
 /* The job of a request about the file that was sent. NULL: the request has ended. */
@@ -138,8 +144,8 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
 /* The stamp of the object's newest tombstone. False: it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 
-/* -- of another cluster: house.c -- */
-void restore_house_begin(struct restore *x); /* the file was read, the request is open */
-void restore_house_take(struct restore *x);  /* all objects wait */
+/* -- of another cluster: migration.c -- */
+void restore_migration_begin(struct restore *x); /* the file was read, the request is open */
+void restore_migration_take(struct restore *x);  /* all objects wait */
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Everything that the daemon deletes from the backup directory on its own. Other clusters and
  * members may share the directory, so each file must first prove to be ours. Any thread. */
-#include "appliance/backup/inside.h"
+#include "appliance/backup/internal.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -47,7 +47,8 @@ static int highest_index_first(const void *left, const void *right)
     return strcmp(b->name, a->name);
 }
 
-void backup_rotate(const struct settings *s, const struct backup_owner *owner,
+void backup_rotate(const struct settings *s,
+                   const struct backup_owner *owner,
                    const struct backup_head *made)
 {
     char newest[BACKUP_NAME], path[BACKUP_PATH];
@@ -82,7 +83,8 @@ void backup_rotate(const struct settings *s, const struct backup_owner *owner,
 
 /* -- temporary files ------------------------------------------------------------------------- */
 
-/* Locks an open file and checks that the path still names it. A file system without locks passes. */
+/* Locks an open file and checks that the path still names it. A file system without locks passes.
+ */
 static bool claim(int fd, const char *path)
 {
     struct stat opened, named;
@@ -115,13 +117,14 @@ static bool is_part(const char *name)
 {
     const size_t size = strlen(BACKUP_PART);
     return strncmp(name, BACKUP_PART, size) == 0 &&
-           (name[size] == '\0' || (name[size] == '.' && strlen(name) == size + 1 + (size_t)2 * ID_SIZE));
+           (name[size] == '\0' ||
+            (name[size] == '.' && strlen(name) == size + 1 + (size_t)2 * ID_SIZE));
 }
 
 static int is_temporary(const struct dirent *entry)
 {
     const char *name = entry->d_name;
-    return backup_is_house(name) || strcmp(name, BACKUP_UPLOAD) == 0 || is_part(name) ? 1 : 0;
+    return backup_is_migration(name) || strcmp(name, BACKUP_UPLOAD) == 0 || is_part(name) ? 1 : 0;
 }
 
 /* Leaves a file that a daemon is still writing, and a keyring that another cluster exported. */
@@ -137,7 +140,7 @@ static void sweep_file(const char *path, const char *name, const struct backup_o
     if (fd < 0 || !claim(fd, path)) {
         return;
     }
-    const bool foreign = backup_is_house(name) &&
+    const bool foreign = backup_is_migration(name) &&
                          read(fd, bytes, sizeof bytes) == (ssize_t)sizeof bytes &&
                          backup_head_parse(bytes_of(bytes, sizeof bytes), &head) == ERR_OK &&
                          !backup_is_own(&head, owner);
@@ -149,7 +152,7 @@ static void sweep_file(const char *path, const char *name, const struct backup_o
 void backup_sweep(const struct settings *s, const struct backup_owner *owner, uint64_t older_s)
 {
     struct dirent **found = NULL;
-    const int n = scandir(s->backup_folder, &found, is_temporary, alphasort);
+    const int n = scandir(s->backup_directory, &found, is_temporary, alphasort);
     const time_t now = time(NULL);
     for (int i = 0; i < n; i++) {
         char path[BACKUP_PATH], name[BACKUP_NAME];

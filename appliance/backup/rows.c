@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of a backup's file, one after the other, from pieces that may end anywhere. The thread's. */
-#include "appliance/backup/inside.h"
+/* The rows of a backup's file, one after the other, from pieces that may end anywhere. The
+ * thread's. */
+#include "appliance/backup/internal.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@ struct backup_rows {
     int fd;
     struct backup_reader *file;
     uint8_t key[CRYPT_KEY];
-    uint64_t pieces;
+    uint64_t chunks;
     bool ended; /* the last piece was opened */
     struct buf plain;
     size_t at;
@@ -24,7 +25,10 @@ struct backup_rows {
     uint64_t rows, objects;
 };
 
-void backup_row_head(unsigned table, struct bytes key, struct bytes value, uint8_t out[BACKUP_ROW_HEAD])
+void backup_row_head(unsigned table,
+                     struct bytes key,
+                     struct bytes value,
+                     uint8_t out[BACKUP_ROW_HEAD])
 {
     out[0] = (uint8_t)table;
     out[1] = (uint8_t)key.size;
@@ -49,8 +53,8 @@ enum err backup_rows_open(const char *path,
     memcpy(r->key, key, CRYPT_KEY);
     r->digest = digest_begin();
     r->fd = open(path, O_RDONLY | O_CLOEXEC);
-    const enum err e =
-        r->fd >= 0 ? backup_reader_open(r->fd, &r->file, why) : say(why, ERR_IO, "it cannot be read");
+    const enum err e = r->fd >= 0 ? backup_reader_open(r->fd, &r->file, why)
+                                  : say(why, ERR_IO, "it cannot be read");
     if (e != ERR_OK) {
         backup_rows_close(r);
         return e;
@@ -74,7 +78,7 @@ void backup_rows_close(struct backup_rows *r)
     free(r);
 }
 
-static enum err open_piece(struct backup_rows *r, const char **why)
+static enum err open_chunk(struct backup_rows *r, const char **why)
 {
     struct bytes sealed;
     uint8_t *room = NULL;
@@ -82,10 +86,10 @@ static enum err open_piece(struct backup_rows *r, const char **why)
     buf_consume(&r->plain, r->at);
     r->at = 0;
     TRY(backup_reader_next(r->file, &sealed, &r->ended, why));
-    if (buf_reserve(&r->plain, sealed.size, ROW_MOST + 2 * LIMIT_BACKUP_PIECE, &room) != ERR_OK) {
+    if (buf_reserve(&r->plain, sealed.size, ROW_MOST + 2 * LIMIT_BACKUP_CHUNK, &room) != ERR_OK) {
         return say(why, ERR_NOMEM, "there is too little memory for it");
     }
-    if (backup_piece_open(r->key, id, r->pieces++, r->ended, sealed, room) != ERR_OK) {
+    if (backup_chunk_open(r->key, id, r->chunks++, r->ended, sealed, room) != ERR_OK) {
         return say(why, ERR_DATA_INVALID, CHANGED);
     }
     r->plain.size += sealed.size - CRYPT_TAG;
@@ -99,7 +103,7 @@ static enum err want(struct backup_rows *r, size_t size, const char **why)
         if (r->ended) {
             return r->plain.size == r->at ? ERR_NOTFOUND : say(why, ERR_DATA_INVALID, CHANGED);
         }
-        TRY(open_piece(r, why));
+        TRY(open_chunk(r, why));
     }
     return ERR_OK;
 }
@@ -117,8 +121,9 @@ static enum err check_end(struct backup_rows *r, const char **why)
     const struct backup_end *end = backup_reader_end(r->file);
     digest_end(r->digest, digest);
     r->digest = NULL;
-    const bool same = end->rows == r->rows && end->objects == r->objects &&
-                      bytes_equal(bytes_of(digest, sizeof digest), bytes_of(end->digest, sizeof digest));
+    const bool same =
+        end->rows == r->rows && end->objects == r->objects &&
+        bytes_equal(bytes_of(digest, sizeof digest), bytes_of(end->digest, sizeof digest));
     return same ? ERR_NOTFOUND : say(why, ERR_DATA_INVALID, CHANGED);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Scheduled backups: when one is due, whether the schedule works, and whether the wall clock can be
  * trusted to expire files. Also tells the cluster that it has a backup. Loop thread. */
-#include "appliance/backup/inside.h"
+#include "appliance/backup/internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,7 +111,8 @@ static bool seen_here(const struct backups *b)
 
 bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *cluster)
 {
-    return cluster->backed_up || cluster->has_heirs || seen_here(b); /* heirs: it was restored */
+    return cluster->backed_up || cluster->has_successors ||
+           seen_here(b); /* heirs: it was restored */
 }
 
 static void on_announced(void *arg, enum err e, const struct outcome *outcome)
@@ -134,8 +135,7 @@ static void announce(struct backups *b)
     if (store_view_open(b->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
         !row->backed_up) {
         task_extend(&b->task, LIMIT_REQUEST_MS);
-        (void)!task_send(&b->task, NULL, RINGKEEP__COMMAND__VERB_BACKUP_MADE, &m, on_announced,
-                         NULL);
+        (void)!task_send(&b->task, NULL, RINGKEEP__COMMAND__OP_BACKUP_MADE, &m, on_announced, NULL);
     }
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* smk backup and smk restore: the master key by itself, to a Backup HSM and back, where this member's
- * data are there and no core has it any more. The restored core is the cluster's only member; all
- * others join anew. Loop thread. */
+/* smk backup and smk restore: the master key by itself, to a Backup HSM and back, where this
+ * member's data are there and no core has it any more. The restored core is the cluster's only
+ * member; all others join anew. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
 #include "appliance/backup/backup.h"
-#include "appliance/duty/duties.h"
+#include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/backup/smk.h"
@@ -26,11 +26,12 @@ static void drop_file(void *state)
     buf_drop(state);
 }
 
-/* Programs that log in from now on shall know that key, too: the core is told of the roster at once. */
+/* Programs that log in from now on shall know that key, too: the core is told of the roster at
+ * once. */
 static void give_file(struct admin_request *r)
 {
-    if (r->a->duties != NULL) {
-        duties_run(r->a->duties);
+    if (r->a->periodic != NULL) {
+        periodic_run(r->a->periodic);
     }
     admin_data(r, "file", buf_bytes(r->state));
     admin_done(r);
@@ -44,14 +45,15 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
 /* The file leaves once every member will know the key that is in it. */
 static void on_file(struct admin_request *r, const struct core_reply *core)
 {
-    Ringkeep__RosterPut put = RINGKEEP__ROSTER_PUT__INIT;
+    Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
     if (buf_append(r->state, core->section[1], SMK_BACKUP) != ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }
-    put.roster = wire_data(core->section[0]);
+    put.membership = wire_data(core->section[0]);
     put.version = core->number;
-    admin_propose(r, RINGKEEP__COMMAND__VERB_ROSTER_PUT, &put, "writing the new roster", on_committed);
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "writing the new roster",
+                  on_committed);
 }
 
 static void make_file(struct admin_request *r)
@@ -62,11 +64,12 @@ static void make_file(struct admin_request *r)
     if (!admin_view(r, &view, &row)) {
         return;
     }
-    const struct core_request q = { .verb = CORE_SMK_BACKUP,
-                                    .handle = r->handle,
-                                    .section = { wire_bytes(row->roster), wire_bytes(row->cluster_record),
-                                                 bytes_of_text(row->label),
-                                                 bytes_of_text(label != NULL ? label : row->label) } };
+    const struct core_request q = {
+        .command = CORE_SMK_BACKUP,
+        .handle = r->handle,
+        .section = { wire_bytes(row->membership), wire_bytes(row->cluster_record),
+                     bytes_of_text(row->label), bytes_of_text(label != NULL ? label : row->label) }
+    };
     admin_core(r, &q, "giving the SMK to a Backup HSM", on_file);
 }
 
@@ -80,7 +83,8 @@ void admin_smk_backup(struct admin_request *r)
     }
 }
 
-/* -- who may go on with these data ----------------------------------------------------------------- */
+/* -- who may go on with these data
+ * ----------------------------------------------------------------- */
 
 static enum err find_own(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
@@ -102,8 +106,8 @@ bool backups_smk_is_lost(const struct appliance *a)
            query_each_member(view, bytes_of(NULL, 0), find_own, &raft_id) == ERR_OK && raft_id == 0;
 }
 
-/* Others that run would be cut off from their own cluster, or still have the SMK. Lost ones leave no
- * majority. */
+/* Others that run would be cut off from their own cluster, or still have the SMK. Lost ones leave
+ * no majority. */
 static const char *find_other(const struct appliance *a, char out[256])
 {
     static struct cluster_member members[LIMIT_MEMBERS]; /* the loop thread's */
@@ -114,17 +118,24 @@ static const char *find_other(const struct appliance *a, char out[256])
         leads = leads || (m->self && m->leader);
         if (!m->self && m->alive) {
             (void)snprintf(out, 256,
-                           m->authorized ? "%s has the SMK: remove this member there (ringkeep member delete), and join it anew"
-                                         : "%s runs: stop all members, choose the one to go on with by ringkeep cluster recover, and restore there",
+                           m->authorized ? "%s has the SMK: remove this member there (ringkeep "
+                                           "member delete), and join it anew"
+                                         : "%s runs: stop all members, choose the one to go on "
+                                           "with by ringkeep cluster recover, and restore there",
                            m->name);
             return out;
         }
     }
-    return leads || count < 2 ? NULL : "no other member answers, and this one alone is no majority: if the others are lost, stop this one and run ringkeep cluster recover before";
+    return leads || count < 2
+               ? NULL
+               : "no other member answers, and this one alone is no majority: if the others are "
+                 "lost, stop this one and run ringkeep cluster recover before";
 }
 
 /* What can be told without a password. */
-static const char *find_obstacle(const struct appliance *a, const Ringkeep__ClusterRow *row, struct bytes file)
+static const char *find_obstacle(const struct appliance *a,
+                                 const Ringkeep__ClusterRow *row,
+                                 struct bytes file)
 {
     static const struct {
         enum err error;
@@ -135,7 +146,7 @@ static const char *find_obstacle(const struct appliance *a, const Ringkeep__Clus
         { ERR_MALFORMED, "this is no backup of an SMK, or it is cut off" },
     };
     struct smk_backup said;
-    struct blob_roster_header h;
+    struct blob_membership_header h;
     const enum err e = smk_backup_read(file, &said);
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         if (e == reasons[i].error) {
@@ -145,14 +156,17 @@ static const char *find_obstacle(const struct appliance *a, const Ringkeep__Clus
     if (!bytes_equal(wire_bytes(row->cluster_id), bytes_of(said.cluster_id, ID_SIZE))) {
         return "the file is of another cluster than this member's data";
     }
-    if (blob_roster_parse(wire_bytes(row->roster), &h) != ERR_OK ||
+    if (blob_membership_parse(wire_bytes(row->membership), &h) != ERR_OK ||
         !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(said.smk_id, ID_SIZE))) {
         return "this member's data lie under another SMK than the file has";
     }
-    return backups_smk_is_lost(a) ? NULL : "this member was removed from the cluster: its data are of no use";
+    return backups_smk_is_lost(a)
+               ? NULL
+               : "this member was removed from the cluster: its data are of no use";
 }
 
-/* -- smk restore --------------------------------------------------------------------------------------- */
+/* -- smk restore
+ * --------------------------------------------------------------------------------------- */
 
 struct restoring {
     uint64_t run;
@@ -162,9 +176,12 @@ struct restoring {
 static void restored(struct admin_request *r)
 {
     admin_text(r, "state", appliance_state(r->a) == CORE_AUTHORIZED ? "authorized" : "sealed");
-    admin_text(r, "next", "programs log in again; one that had not since the backup was made is registered again (ringkeep client register). Let the other members join anew, with empty folders: ringkeep member invite");
-    if (r->a->duties != NULL) {
-        duties_run(r->a->duties);
+    admin_text(r, "next",
+               "programs log in again; one that had not since the backup was made is registered "
+               "again (ringkeep client register). Let the other members join anew, with empty "
+               "folders: ringkeep member invite");
+    if (r->a->periodic != NULL) {
+        periodic_run(r->a->periodic);
     }
     admin_done(r);
 }
@@ -181,7 +198,8 @@ static void on_member(struct admin_request *r, const struct core_reply *core)
 
 static void take_keys(struct admin_request *r)
 {
-    const struct core_request q = { .verb = CORE_RESTORE, .number = ((struct restoring *)r->state)->run };
+    const struct core_request q = { .command = CORE_RESTORE,
+                                    .number = ((struct restoring *)r->state)->run };
     admin_core(r, &q, "taking the SMK", on_member);
 }
 
@@ -196,19 +214,20 @@ static void on_open(struct admin_request *r, const struct core_reply *core)
     struct restoring *x = r->state;
     Ringkeep__SmkRestored put = RINGKEEP__SMK_RESTORED__INIT;
     Ringkeep__MemberRow member = RINGKEEP__MEMBER_ROW__INIT;
-    struct blob_roster_header h;
-    if (blob_roster_parse(core->section[0], &h) != ERR_OK) {
+    struct blob_membership_header h;
+    if (blob_membership_parse(core->section[0], &h) != ERR_OK) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
     x->run = core->number;
     memcpy(x->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);
     cluster_self_row(r->a->cluster, x->member_id, &member);
-    put.roster = wire_data(core->section[0]);
+    put.membership = wire_data(core->section[0]);
     put.version = h.version;
     put.member = &member;
-    put.heirs = wire_data(core->section[1]);
-    admin_propose(r, RINGKEEP__COMMAND__VERB_SMK_RESTORED, &put, "beginning the cluster anew", on_data_ready);
+    put.successors = wire_data(core->section[1]);
+    admin_propose(r, RINGKEEP__COMMAND__OP_SMK_RESTORED, &put, "beginning the cluster anew",
+                  on_data_ready);
 }
 
 static void open_file(struct admin_request *r)
@@ -216,7 +235,7 @@ static void open_file(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     uint8_t spki[32];
-    struct core_request q = { .verb = CORE_SMK_OPEN, .handle = r->handle };
+    struct core_request q = { .command = CORE_SMK_OPEN, .handle = r->handle };
     if (!admin_view(r, &view, &row)) {
         return;
     }
@@ -224,11 +243,12 @@ static void open_file(struct admin_request *r)
     e = e == ERR_OK ? admin_envelope(r, "co", &q.section[2], &q.section[3]) : e;
     e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
     if (e != ERR_OK || !admin_argument_data(r, "file", &q.section[4])) {
-        admin_fail(r, e != ERR_OK ? e : ERR_USAGE, e == ERR_USAGE ? "a password's envelope is missing" : NULL);
+        admin_fail(r, e != ERR_OK ? e : ERR_USAGE,
+                   e == ERR_USAGE ? "a password's envelope is missing" : NULL);
         return;
     }
     q.section[5] = bytes_of(spki, sizeof spki);
-    q.section[6] = wire_bytes(row->roster);
+    q.section[6] = wire_bytes(row->membership);
     q.section[7] = wire_bytes(row->cluster_record);
     admin_core(r, &q, "opening the backup of the SMK", on_open);
 }
@@ -240,15 +260,19 @@ static void check_restore(struct admin_request *r)
     struct bytes file = { NULL, 0 };
     char text[256];
     if (r->a->restoring) {
-        admin_fail(r, ERR_WRONG_STATE, "a whole cluster is being restored here: it brings its SMK along");
+        admin_fail(r, ERR_WRONG_STATE,
+                   "a whole cluster is being restored here: it brings its SMK along");
         return;
     }
     if (appliance_state(r->a) >= CORE_MEMBER) {
-        admin_fail(r, ERR_WRONG_STATE, "this core has its SMK: where it is sealed, run ringkeep cluster authorize");
+        admin_fail(r, ERR_WRONG_STATE,
+                   "this core has its SMK: where it is sealed, run ringkeep cluster authorize");
         return;
     }
     if (!cluster_is_member(r->a->cluster)) {
-        admin_fail(r, ERR_WRONG_STATE, "this member has no data that the SMK could open: a whole cluster comes back by ringkeep backup restore");
+        admin_fail(r, ERR_WRONG_STATE,
+                   "this member has no data that the SMK could open: a whole cluster comes back by "
+                   "ringkeep backup restore");
         return;
     }
     if (!admin_view(r, &view, &row)) {

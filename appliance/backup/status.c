@@ -29,34 +29,36 @@ static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
     return out;
 }
 
-/* -- the SMK by itself --------------------------------------------------------------------------- */
+/* -- the SMK by itself ---------------------------------------------------------------------------
+ */
 
 /* When the newest backup of it was made: the roster has a row for it (sks/smk/box.c). */
 static uint64_t smk_backup_time(const Ringkeep__ClusterRow *cluster)
 {
-    static const uint8_t heir[9] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xff };
-    const struct bytes roster = wire_bytes(cluster->roster);
-    struct blob_roster_header h;
-    struct blob_roster_row row;
-    for (unsigned i = 0; blob_roster_parse(roster, &h) == ERR_OK && i < h.count; i++) {
-        blob_roster_row(roster, i, &row);
-        if (memcmp(row.member_id, heir, sizeof heir) == 0) {
+    static const uint8_t successor[9] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xff };
+    const struct bytes membership = wire_bytes(cluster->membership);
+    struct blob_membership_header h;
+    struct blob_membership_row row;
+    for (unsigned i = 0; blob_membership_parse(membership, &h) == ERR_OK && i < h.count; i++) {
+        blob_membership_row(membership, i, &row);
+        if (memcmp(row.member_id, successor, sizeof successor) == 0) {
             return get_u64(row.ak_pub);
         }
     }
     return 0;
 }
 
-static const char *smk_backup_text(const struct backups *b, const Ringkeep__ClusterRow *cluster,
+static const char *smk_backup_text(const struct backups *b,
+                                   const Ringkeep__ClusterRow *cluster,
                                    char out[DATE_TEXT])
 {
     const uint64_t at = smk_backup_time(cluster);
     if (at != 0) {
         return date_of(at, "", out);
     }
-    return backups_exist(b, cluster)
-               ? "none by itself: whole backups have it"
-               : "none: if every core loses the SMK, all keys are lost for good (ringkeep smk backup)";
+    return backups_exist(b, cluster) ? "none by itself: whole backups have it"
+                                     : "none: if every core loses the SMK, all keys are lost for "
+                                       "good (ringkeep smk backup)";
 }
 
 static void put_next_dates(struct admin_request *r)
@@ -70,8 +72,9 @@ static void put_next_dates(struct admin_request *r)
         admin_text(r, "next", text);
     }
     if (known.future_dated && known.last_s == 0) {
-        admin_text(r, "next", "this member's backups are dated in the future, so their age is "
-                              "unknown: check the clock, then run: ringkeep backup create");
+        admin_text(r, "next",
+                   "this member's backups are dated in the future, so their age is "
+                   "unknown: check the clock, then run: ringkeep backup create");
     }
 }
 
@@ -85,10 +88,14 @@ void backups_put_next(struct admin_request *r)
         return;
     }
     if (row->has_recovery) {
-        admin_text(r, "next", "there is a recovery key but no backup yet: if all members are lost, "
-                              "so are all keys; run: ringkeep backup create --out FILE");
+        admin_text(r, "next",
+                   "there is a recovery key but no backup yet: if all members are lost, "
+                   "so are all keys; run: ringkeep backup create --out FILE");
     } else if (smk_backup_time(row) == 0) {
-        admin_text(r, "next", "no backup has the SMK: if every core loses it, all keys are lost for good; run: ringkeep smk backup FOLDER/SLOT (or ringkeep backup key, for whole backups)");
+        admin_text(
+            r, "next",
+            "no backup has the SMK: if every core loses it, all keys are lost for good; run: "
+            "ringkeep smk backup FOLDER/SLOT (or ringkeep backup key, for whole backups)");
     }
 }
 
@@ -100,7 +107,8 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
     char date[DATE_TEXT];
     out[0] = '\0';
-    if (appliance_state(a) < CORE_MEMBER || store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
+    if (appliance_state(a) < CORE_MEMBER || store_view_open(a->store, &view) != ERR_OK ||
+        query_cluster(view, &row) != ERR_OK) {
         return;
     }
     for (unsigned i = 0; i < count; i++) {
@@ -110,10 +118,16 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
     }
     const uint64_t at = smk_backup_time(row);
     if (at == 0 && !backups_exist(a->backups, row)) {
-        (void)snprintf(out, size, "no other member answers that has the SMK, and there is no backup of it: ALL KEYS OF THE CLUSTER WOULD BE LOST FOR GOOD; make one first: ringkeep smk backup; ");
+        (void)snprintf(
+            out, size,
+            "no other member answers that has the SMK, and there is no backup of it: ALL KEYS OF "
+            "THE CLUSTER WOULD BE LOST FOR GOOD; make one first: ringkeep smk backup; ");
     } else {
-        (void)snprintf(out, size, "no other member answers that has the SMK: only a backup would bring the keys back%s%s; ",
-                       at != 0 ? ", the newest of the SMK of " : "", at != 0 ? date_of(at, "", date) : "");
+        (void)snprintf(out, size,
+                       "no other member answers that has the SMK: only a backup would bring the "
+                       "keys back%s%s; ",
+                       at != 0 ? ", the newest of the SMK of " : "",
+                       at != 0 ? date_of(at, "", date) : "");
     }
 }
 
@@ -122,8 +136,8 @@ bool backups_cut_off(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    return store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK && row->restoring &&
-           !backups_busy(a->backups) && !a->restoring;
+    return store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+           row->restoring && !backups_busy(a->backups) && !a->restoring;
 }
 
 static void put_cluster(struct admin_request *r)
@@ -133,22 +147,27 @@ static void put_cluster(struct admin_request *r)
     if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
         return;
     }
-    admin_text(r, "recovery_key", row->has_recovery ? "there is one"
-                                                    : "none: if all members are lost, so are all keys (ringkeep backup key)");
+    admin_text(r, "recovery_key",
+               row->has_recovery
+                   ? "there is one"
+                   : "none: if all members are lost, so are all keys (ringkeep backup key)");
     char text[DATE_TEXT];
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
     if (backups_cut_off(r->a)) {
-        admin_text(r, "next", "a restore was cut off: stop this member, delete its folders store and raft, start it, and restore the backup again");
+        admin_text(r, "next",
+                   "a restore was cut off: stop this member, delete its folders store and raft, "
+                   "start it, and restore the backup again");
     }
 }
 
 static const char *drill_text(const struct backups_known *known, char out[DRILL_TEXT])
 {
-    const char *result = known->drill_well ? ": well" : ": FAILED";
+    const char *result = known->drill_succeeded ? ": well" : ": FAILED";
     if (known->drill_objects == 0) {
         return result; /* none was tried */
     }
-    (void)snprintf(out, DRILL_TEXT, "%s, %llu of %llu objects opened", result, (unsigned long long)known->drill_opened,
+    (void)snprintf(out, DRILL_TEXT, "%s, %llu of %llu objects opened", result,
+                   (unsigned long long)known->drill_opened,
                    (unsigned long long)known->drill_objects);
     return out;
 }

@@ -66,7 +66,7 @@ static void resolve(struct request *r)
     m.ok = op->right;
     m.has_not_compared = op->not_compared;
     m.not_compared = op->not_compared;
-    request_propose(r, &op->resolve, RINGKEEP__COMMAND__VERB_KEY_RESOLVE, &m, on_resolved);
+    request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_KEY_RESOLVE, &m, on_resolved);
 }
 
 static void begin_resolve(struct request *r, enum err result)
@@ -100,7 +100,7 @@ static enum err compare(struct request *r)
     const struct authorize_op *op = r->state;
     OP_REF_SCOPED key = { 0 };
     TRY(op_ref_stored(r, bytes_of(op->object_id, ID_SIZE), &key));
-    const struct core_request q = { .verb = CORE_KEY_AUTH,
+    const struct core_request q = { .command = CORE_KEY_AUTH,
                                     .handle = r->session.handle,
                                     .number = ENVELOPE_KEY_USE,
                                     .mechanism = op->failed,
@@ -155,7 +155,7 @@ static void reserve(struct request *r)
     m.object_id = wire_array(op->object_id, ID_SIZE);
     m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
-    request_propose(r, NULL, RINGKEEP__COMMAND__VERB_KEY_RESERVE, &m, on_reserved);
+    request_propose(r, NULL, RINGKEEP__COMMAND__OP_KEY_RESERVE, &m, on_reserved);
 }
 
 static void wipe(void *state)
@@ -172,7 +172,8 @@ void op_key_authorize(struct request *r)
         return;
     }
     enum err e = wire_copy(m->object_id, op->object_id, sizeof op->object_id);
-    if (e == ERR_OK && (m->challenge.len != ID_SIZE || m->envelope.len < ENVELOPE_IMPORT_OVERHEAD)) {
+    if (e == ERR_OK &&
+        (m->challenge.len != ID_SIZE || m->envelope.len < ENVELOPE_IMPORT_OVERHEAD)) {
         e = ERR_MALFORMED;
     }
     e = e == ERR_OK ? op_ref_stored(r, wire_bytes(m->object_id), &key) : e;
@@ -184,7 +185,8 @@ void op_key_authorize(struct request *r)
     reserve(r);
 }
 
-/* -- release ------------------------------------------------------------------------------------ */
+/* -- release ------------------------------------------------------------------------------------
+ */
 
 static void on_released(struct request *r, enum err e, const struct core_reply *core)
 {
@@ -200,7 +202,7 @@ static void on_released(struct request *r, enum err e, const struct core_reply *
 void op_key_release(struct request *r)
 {
     const Ringkeep__KeyRelease *m = r->message;
-    const struct core_request q = { .verb = CORE_GRANT_END,
+    const struct core_request q = { .command = CORE_GRANT_END,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->authorization) } };
     request_core(r, &q, on_released);
@@ -211,7 +213,7 @@ void op_key_release(struct request *r)
 void op_audit_note(struct request *r)
 {
     const Ringkeep__AuditNote *m = r->message;
-    const struct core_request q = { .verb = CORE_AUDIT_NOTE,
+    const struct core_request q = { .command = CORE_AUDIT_NOTE,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->text) } };
     request_core(r, &q, on_released);

@@ -40,7 +40,7 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
     m.generation = h.generation;
     m.has_tags = op_create_tagged(r, &op->object[0]);
     m.tags = wire_array(op->object[0].tags, SEARCH_TAGS);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__VERB_OBJECT_UPDATE, &m, op_create_outcome);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_UPDATE, &m, op_create_outcome);
 }
 
 /* q: the core's verb that makes the next generation of the stored object's blob. */
@@ -67,8 +67,8 @@ static enum err parse(struct request *r, struct create_op *op)
     TRY(template_check(wire_bytes(m->template_)));
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
     op->count = 1;
-    const struct bytes pieces[] = { wire_bytes(m->object_id), wire_bytes(m->template_) };
-    return op_create_origin(r, m->write, pieces, sizeof pieces / sizeof pieces[0], &op->origin);
+    const struct bytes chunks[] = { wire_bytes(m->object_id), wire_bytes(m->template_) };
+    return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
 /* A session object: its next generation goes back to its holder. */
@@ -97,7 +97,7 @@ void op_set_attributes(struct request *r)
 {
     const Ringkeep__SetAttributes *m = r->message;
     struct create_op *op = request_state(r, sizeof *op, op_create_drop);
-    struct core_request q = { .verb = CORE_SET_ATTRIBUTES };
+    struct core_request q = { .command = CORE_SET_ATTRIBUTES };
     if (op == NULL) {
         return;
     }
@@ -126,15 +126,15 @@ static enum err parse_assign(struct request *r, struct create_op *op)
     const Ringkeep__KeyAssign *m = r->message;
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
     op->count = 1;
-    const struct bytes pieces[] = { wire_bytes(m->object_id) };
-    return op_create_origin(r, m->write, pieces, sizeof pieces / sizeof pieces[0], &op->origin);
+    const struct bytes chunks[] = { wire_bytes(m->object_id) };
+    return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
 void op_key_assign(struct request *r)
 {
     const Ringkeep__KeyAssign *m = r->message;
     struct create_op *op = request_state(r, sizeof *op, op_create_drop);
-    struct core_request q = { .verb = CORE_KEY_AUTH, .number = ENVELOPE_KEY_ASSIGN };
+    struct core_request q = { .command = CORE_KEY_AUTH, .number = ENVELOPE_KEY_ASSIGN };
     if (op == NULL) {
         return;
     }
@@ -181,7 +181,7 @@ static void propose_destroy(struct request *r)
     Ringkeep__ObjectDestroy m = RINGKEEP__OBJECT_DESTROY__INIT;
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.object_id = wire_array(op->object_id, ID_SIZE);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__VERB_OBJECT_DESTROY, &m, on_destroyed);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
 
 /* The core says whether it may go; an object that no core can open may. */
@@ -199,10 +199,12 @@ void op_destroy(struct request *r)
 {
     const Ringkeep__Destroy *m = r->message;
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-    const enum err found = m->object_id.len == ID_SIZE
-                               ? query_object(r->view, r->session.keyring_id, m->object_id.data, &row)
-                               : ERR_MALFORMED;
-    if (found == ERR_NOTFOUND && !r->confirmed) { /* too new for this member? Then the core is asked */
+    const enum err found =
+        m->object_id.len == ID_SIZE
+            ? query_object(r->view, r->session.keyring_id, m->object_id.data, &row)
+            : ERR_MALFORMED;
+    if (found == ERR_NOTFOUND &&
+        !r->confirmed) { /* too new for this member? Then the core is asked */
         dispatch_confirm(r);
         return;
     }
@@ -210,10 +212,10 @@ void op_destroy(struct request *r)
     if (op == NULL) {
         return;
     }
-    const struct bytes piece = wire_bytes(m->object_id);
+    const struct bytes chunk = wire_bytes(m->object_id);
     enum err e = wire_copy(m->object_id, op->object_id, ID_SIZE);
     if (e == ERR_OK) {
-        e = op_create_origin(r, m->write, &piece, 1, &op->origin);
+        e = op_create_origin(r, m->write, &chunk, 1, &op->origin);
     }
     if (e != ERR_OK) {
         request_fail(r, e);
@@ -227,7 +229,7 @@ void op_destroy(struct request *r)
         request_fail(r, found); /* it is there, and the core has not said that it may go */
         return;
     }
-    struct core_request q = { .verb = CORE_DESTROY_CHECK,
+    struct core_request q = { .command = CORE_DESTROY_CHECK,
                               .handle = r->session.handle,
                               .section = { wire_bytes(row->blob) } };
     if (m->has_authorization) {

@@ -20,7 +20,7 @@
 
 #include "appliance/task/wire.h"
 
-#define HASH_PIECES 8u
+#define HASH_CHUNKS 8u
 
 void op_create_drop(void *state)
 {
@@ -53,23 +53,23 @@ static unsigned needs_of(struct bytes attributes)
 
 enum err op_create_origin(struct request *r,
                           const void *write,
-                          const struct bytes *pieces,
+                          const struct bytes *chunks,
                           unsigned count,
                           struct command_origin *out)
 {
     const Ringkeep__Write *w = write;
-    struct bytes all[2 * HASH_PIECES + 2];
-    uint8_t sizes[HASH_PIECES][4], type[2];
+    struct bytes all[2 * HASH_CHUNKS + 2];
+    uint8_t sizes[HASH_CHUNKS][4], type[2];
     unsigned n = 0;
-    assert(count <= HASH_PIECES);
+    assert(count <= HASH_CHUNKS);
     TRY(wire_copy(w->request_id, out->request_id, ID_SIZE));
     put_u16(type, (uint16_t)r->type);
     all[n++] = bytes_of(type, sizeof type);
     all[n++] = bytes_of(r->session.keyring_id, ID_SIZE);
     for (unsigned i = 0; i < count; i++) {
-        put_u32(sizes[i], (uint32_t)pieces[i].size);
+        put_u32(sizes[i], (uint32_t)chunks[i].size);
         all[n++] = bytes_of(sizes[i], sizeof sizes[i]);
-        all[n++] = pieces[i];
+        all[n++] = chunks[i];
     }
     digest_sha256(all, n, out->request_hash);
     memcpy(out->client, r->client->spki_hash, sizeof out->client);
@@ -177,7 +177,7 @@ static void ask_attributes(struct request *r)
         answer(r, false);
         return;
     }
-    const struct core_request q = { .verb = CORE_ATTRIBUTES,
+    const struct core_request q = { .command = CORE_ATTRIBUTES,
                                     .handle = r->session.handle,
                                     .section = { buf_bytes(&op->object[op->next].blob) } };
     request_core(r, &q, on_attributes);
@@ -185,7 +185,9 @@ static void ask_attributes(struct request *r)
 
 /* Compares with what the store has; an object destroyed since stays without
  * attributes. */
-static enum err load(const struct request *r, const struct store_view *view, struct create_object *o)
+static enum err load(const struct request *r,
+                     const struct store_view *view,
+                     struct create_object *o)
 {
     struct blob_header h;
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
@@ -234,7 +236,7 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
 }
 
 /* What was stored is what this request made: the answer needs no look into the store, whose
- * commit may come later (docs/design/consistency.md 4 and 18; a read that names the index waits
+ * commit may come later (docs/internals/replication.md 4 and 18; a read that names the index waits
  * for it). */
 static bool answer_fresh(struct request *r, const struct outcome *outcome)
 {
@@ -285,11 +287,12 @@ void op_create_propose(struct request *r)
     m.objects = pointers;
     m.has_needs = op->needs != 0;
     m.needs = op->needs;
-    request_propose(
-        r, &op->origin, RINGKEEP__COMMAND__VERB_OBJECTS_CREATE, &m, op_create_outcome);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, op_create_outcome);
 }
 
-bool op_create_find(const struct request *r, const struct command_origin *origin, struct outcome *out)
+bool op_create_find(const struct request *r,
+                    const struct command_origin *origin,
+                    struct outcome *out)
 {
     MESSAGE_SCOPED *arena = NULL;
     struct bytes value;
@@ -318,7 +321,7 @@ bool op_create_remembered(struct request *r)
     if (op->creates) {
         op_create_outcome(r, known.error, &known);
     } else {
-        request_recall(r, &known, op_create_outcome);
+        request_rollback_sync(r, &known, op_create_outcome);
     }
     return true;
 }

@@ -10,7 +10,7 @@
 
 struct create_object {
     uint8_t object_id[ID_SIZE];
-    struct buf blob;       /* made by the core for this request; empty: none */
+    struct buf blob; /* made by the core for this request; empty: none */
     struct buf attributes;
     uint64_t handle, generation;
     bool is_private;
@@ -22,10 +22,10 @@ struct create_op { /* the request's state */
     struct create_object object[LIMIT_OBJECTS_PER_COMMAND];
     unsigned section; /* of the core's reply: first attributes */
     struct command_origin origin;
-    bool creates;  /* not a change */
-    unsigned needs; /* of each member's core, by what was made (proto/key/pqc.h) */
+    bool creates;    /* not a change */
+    unsigned needs;  /* of each member's core, by what was made (proto/key/pqc.h) */
     struct buf sent; /* of an encapsulation, for the other side */
-    unsigned next; /* object whose attributes are asked for */
+    unsigned next;   /* object whose attributes are asked for */
 };
 void op_create_drop(void *state);
 
@@ -34,13 +34,15 @@ void op_create_drop(void *state);
  * Ringkeep__Write *. */
 enum err op_create_origin(struct request *r,
                           const void *write,
-                          const struct bytes *pieces,
+                          const struct bytes *chunks,
                           unsigned count,
                           struct command_origin *out) MUST_USE;
 /* A request that this member's store remembers is answered from there: true. */
 bool op_create_remembered(struct request *r);
 /* The outcome that this member's store remembers of a write, if any. */
-bool op_create_find(const struct request *r, const struct command_origin *origin, struct outcome *out);
+bool op_create_find(const struct request *r,
+                    const struct command_origin *origin,
+                    struct outcome *out);
 /* May a key of this type be made? All members must be able to use it: ERR_ABILITY. */
 enum err op_create_able(struct request *r, unsigned needs) MUST_USE;
 /* Takes blobs and attributes out of a core reply: count blobs, then attributes. */

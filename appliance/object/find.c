@@ -38,19 +38,19 @@ struct find_row {
 struct find_op {
     struct find_row row[LIMIT_FIND_ROWS];
     unsigned count;
-    unsigned next;       /* first row not yet asked for */
+    unsigned next; /* first row not yet asked for */
     unsigned in_flight;
-    unsigned looked;     /* rows of this piece, shown or not */
-    uint64_t last;       /* handle looked at last */
+    unsigned looked; /* rows of this piece, shown or not */
+    uint64_t last;   /* handle looked at last */
     bool full, more;
     enum err error;
-    unsigned unreadable; /* objects of this page that the core cannot open */
-    uint64_t index;      /* of the first view: what changed later may be missing */
-    bool by_change;      /* what changed after `last`, which is an index then */
-    uint64_t at;         /* the index whose changes are being taken */
+    unsigned unreadable;                /* objects of this page that the core cannot open */
+    uint64_t index;                     /* of the first view: what changed later may be missing */
+    bool by_change;                     /* what changed after `last`, which is an index then */
+    uint64_t at;                        /* the index whose changes are being taken */
     uint64_t gone[2 * LIMIT_FIND_ROWS]; /* and rows that went while they were being read */
     unsigned gone_count;
-    bool paused;         /* the piece ended before the page */
+    bool paused;                   /* the piece ended before the page */
     const struct store_view *view; /* while changes are taken */
     struct search search;
     uint64_t record_version;
@@ -229,12 +229,8 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
         return ERR_OK;
     }
     /* A catalogue that is full or out of memory only costs the next find time. */
-    const enum err cached = catalogue_put(r->a->catalogue,
-                                          r->session.keyring_id,
-                                          row->object_id,
-                                          row->generation,
-                                          attributes,
-                                          clock_mono_ms(r->a->clock));
+    const enum err cached = catalogue_put(r->a->catalogue, r->session.keyring_id, row->object_id,
+                                          row->generation, attributes, clock_mono_ms(r->a->clock));
     return cached == ERR_NOMEM || cached == ERR_TOO_LARGE ? ERR_OK : cached;
 }
 
@@ -252,9 +248,10 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
         /* One object that cannot be opened must not hide the others; of a blob's
          * faults the core tells no more. */
         if (op->unreadable++ == 0) { /* a keyring of them would fill the log */
-            security_say(at.r, "stored object cannot be opened", e);
-            log_warn("object %s cannot be opened and is left out: ringkeep key destroy takes it away",
-                     hex_from(bytes_of(row->object_id, ID_SIZE), hex));
+            security_log(at.r, "stored object cannot be opened", e);
+            log_warn(
+                "object %s cannot be opened and is left out: ringkeep key destroy takes it away",
+                hex_from(bytes_of(row->object_id, ID_SIZE), hex));
         }
         row->gone = true;
         e = ERR_OK;
@@ -283,7 +280,7 @@ static enum err ask_row(struct request *r, const struct store_view *view, unsign
     if (result == ERR_OK) {
         row->generation = h.generation;
         *asked = (struct asked){ r, i };
-        const struct core_request q = { .verb = CORE_ATTRIBUTES,
+        const struct core_request q = { .command = CORE_ATTRIBUTES,
                                         .handle = r->session.handle,
                                         .section = { wire_bytes(object->blob) },
                                         .share = r->client->share };
@@ -341,7 +338,10 @@ static bool is_hidden(const struct request *r, bool is_private)
 }
 
 /* There is room for it. */
-static enum err add_row(struct request *r, const uint8_t object_id[ID_SIZE], uint64_t handle, const struct blob_header *h)
+static enum err add_row(struct request *r,
+                        const uint8_t object_id[ID_SIZE],
+                        uint64_t handle,
+                        const struct blob_header *h)
 {
     struct find_op *op = r->state;
     struct bytes attributes;
@@ -351,12 +351,8 @@ static enum err add_row(struct request *r, const uint8_t object_id[ID_SIZE], uin
     row->generation = h->generation;
     row->changed = op->at;
     row->is_private = h->kind != BLOB_PUBLIC;
-    if (catalogue_get(r->a->catalogue,
-                      r->session.keyring_id,
-                      object_id,
-                      h->generation,
-                      clock_mono_ms(r->a->clock),
-                      &attributes) == ERR_OK) {
+    if (catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, h->generation,
+                      clock_mono_ms(r->a->clock), &attributes) == ERR_OK) {
         row->known = true;
         return buf_append(&row->attributes, attributes, LIMIT_BLOB);
     }
@@ -373,7 +369,10 @@ static enum err count_row(struct request *r)
     return over ? ERR_NOTFOUND : ERR_OK;
 }
 
-static enum err take_row(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, struct bytes blob)
+static enum err take_row(void *arg,
+                         const uint8_t object_id[ID_SIZE],
+                         uint64_t handle,
+                         struct bytes blob)
 {
     struct request *r = arg;
     struct find_op *op = r->state;
@@ -436,7 +435,7 @@ static enum err take_change(void *arg, const struct change *c)
 }
 
 /* What changed after op->last; everything by handle, where that is not remembered. */
-static enum err look_at_changes(struct request *r, const struct store_view *view)
+static enum err check_at_changes(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     op->view = view;
@@ -451,7 +450,7 @@ static enum err look_at_changes(struct request *r, const struct store_view *view
 }
 
 /* The filter's candidates above op->last. */
-static enum err look_at_candidates(struct request *r, const struct store_view *view)
+static enum err check_at_candidates(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     const uint8_t *keyring_id = r->session.keyring_id;
@@ -470,11 +469,11 @@ static enum err look_at_candidates(struct request *r, const struct store_view *v
     return ERR_OK;
 }
 
-static void look_again(struct request *r);
+static void check_again(struct request *r);
 
 static void on_turn(void *arg)
 {
-    look_again(arg);
+    check_again(arg);
 }
 
 static void wait_for_turn(struct request *r)
@@ -496,7 +495,7 @@ static void look(struct request *r, const struct store_view *view)
     op->paused = false;
     op->index = op->index == 0 ? store_view_index(view) : op->index;
     if (op->by_change) {
-        e = look_at_changes(r, view);
+        e = check_at_changes(r, view);
     }
     if (e == ERR_TOO_OLD && op->count + op->gone_count > 0) {
         op->more = true; /* forgotten since the first piece: the next page tells */
@@ -506,7 +505,7 @@ static void look(struct request *r, const struct store_view *view)
         op->last = 0;
     }
     if (op->filter.kind != FILTER_NONE) {
-        e = look_at_candidates(r, view);
+        e = check_at_candidates(r, view);
     } else if (!op->by_change) {
         e = query_objects_by_handle(view, r->session.keyring_id, op->last, UINT_MAX, take_row, r);
     }
@@ -520,7 +519,7 @@ static void look(struct request *r, const struct store_view *view)
     }
 }
 
-static void look_again(struct request *r)
+static void check_again(struct request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     const enum err e = op_view(r, r->session.keyring_id, &view);
@@ -575,7 +574,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
         wait_for_turn(r);
         return;
     }
-    const struct core_request q = { .verb = CORE_SEARCH_TAGS,
+    const struct core_request q = { .command = CORE_SEARCH_TAGS,
                                     .handle = r->session.handle,
                                     .section = { op->filter.value } };
     request_core(r, &q, on_tags);
@@ -610,7 +609,7 @@ static void ask_trusted(struct request *r, const Ringkeep__KeyringRow *row)
 {
     struct find_op *op = r->state;
     op->record_version = row->version;
-    const struct core_request q = { .verb = CORE_TRUSTED_LIST,
+    const struct core_request q = { .command = CORE_TRUSTED_LIST,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(row->record) } };
     request_core(r, &q, on_trusted);

@@ -45,13 +45,14 @@ static void on_stored_blobs(struct request *r, enum err e, const struct core_rep
 /* As far as the request tells; what was made is looked at once more. */
 static unsigned needs_of(const struct core_request *q)
 {
-    const bool bare = q->verb == CORE_IMPORT || q->verb == CORE_CREATE_PUBLIC;
+    const bool bare = q->command == CORE_IMPORT || q->command == CORE_CREATE_PUBLIC;
     uint64_t type = 0;
-    if (q->verb == CORE_GENERATE_PAIR) {
+    if (q->command == CORE_GENERATE_PAIR) {
         return mechanism_needs(q->mechanism);
     }
-    return template_get_u64(q->section[bare ? 0 : 1], CKA_KEY_TYPE, &type) == ERR_OK ? pqc_needs(type)
-                                                                                     : 0;
+    return template_get_u64(q->section[bare ? 0 : 1], CKA_KEY_TYPE, &type) == ERR_OK
+               ? pqc_needs(type)
+               : 0;
 }
 
 /* Asks the core, unless the store knows the answer to this request id. */
@@ -96,12 +97,14 @@ static enum err parse_generate(struct request *r, struct create_op *op)
     }
     put_u64(mechanism, m->mechanism);
     mechanism[8] = (uint8_t)op->count;
-    const struct bytes pieces[] = {
-        bytes_of(mechanism, sizeof mechanism), template,
-        public_template,                       wire_bytes(m->object_id),
+    const struct bytes chunks[] = {
+        bytes_of(mechanism, sizeof mechanism),
+        template,
+        public_template,
+        wire_bytes(m->object_id),
         m->has_public_object_id ? wire_bytes(m->public_object_id) : nothing,
     };
-    return op_create_origin(r, m->write, pieces, sizeof pieces / sizeof pieces[0], &op->origin);
+    return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
 /* Long RSA keys are made one at a time: those before it count, too. */
@@ -125,12 +128,12 @@ void op_generate(struct request *r)
         return;
     }
     const struct bytes template = m->has_template_ ? wire_bytes(m->template_) : nothing;
-    struct core_request q = { .verb = CORE_GENERATE_KEY,
+    struct core_request q = { .command = CORE_GENERATE_KEY,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .number = m->token ? BLOB_TOKEN : BLOB_SESSION };
     if (op->count == 2) {
-        q.verb = CORE_GENERATE_PAIR;
+        q.command = CORE_GENERATE_PAIR;
         q.section[0] = m->has_public_template ? wire_bytes(m->public_template) : nothing;
         q.section[1] = template;
         q.section[2] = wire_bytes(m->public_object_id);
@@ -161,8 +164,8 @@ static enum err parse_import(struct request *r, struct create_op *op)
     if (!m->token) {
         return ERR_OK;
     }
-    const struct bytes pieces[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
-    return op_create_origin(r, m->write, pieces, sizeof pieces / sizeof pieces[0], &op->origin);
+    const struct bytes chunks[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
+    return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
 void op_import(struct request *r)
@@ -177,11 +180,10 @@ void op_import(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .verb = CORE_IMPORT,
+    const struct core_request q = { .command = CORE_IMPORT,
                                     .handle = r->session.handle,
                                     .number = m->token ? BLOB_TOKEN : BLOB_SESSION,
-                                    .section = { wire_bytes(m->template_),
-                                                 wire_bytes(m->challenge),
+                                    .section = { wire_bytes(m->template_), wire_bytes(m->challenge),
                                                  wire_bytes(m->envelope),
                                                  wire_bytes(m->object_id) } };
     make(r, &q, m->token);
@@ -195,8 +197,8 @@ static enum err parse_public(struct request *r, struct create_op *op)
     TRY(template_check(wire_bytes(m->template_)));
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
     op->count = 1;
-    const struct bytes pieces[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
-    return op_create_origin(r, m->write, pieces, sizeof pieces / sizeof pieces[0], &op->origin);
+    const struct bytes chunks[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
+    return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
 void op_create_public(struct request *r)
@@ -211,9 +213,10 @@ void op_create_public(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .verb = CORE_CREATE_PUBLIC,
+    const struct core_request q = { .command = CORE_CREATE_PUBLIC,
                                     .handle = r->session.handle,
-                                    .section = { wire_bytes(m->template_), wire_bytes(m->object_id) } };
+                                    .section = { wire_bytes(m->template_),
+                                                 wire_bytes(m->object_id) } };
     make(r, &q, true);
 }
 
@@ -248,9 +251,13 @@ static enum err parse_from(struct request *r, const struct from_key *f, struct c
         return ERR_OK;
     }
     put_u64(mechanism, f->mechanism);
-    const struct bytes pieces[] = { f->template_list, f->object_id, f->parameter, f->wrapped,
-                                    bytes_of(mechanism, sizeof mechanism), ref_bytes(f->key) };
-    return op_create_origin(r, f->write, pieces, sizeof pieces / sizeof pieces[0], &op->origin);
+    const struct bytes chunks[] = { f->template_list,
+                                    f->object_id,
+                                    f->parameter,
+                                    f->wrapped,
+                                    bytes_of(mechanism, sizeof mechanism),
+                                    ref_bytes(f->key) };
+    return op_create_origin(r, f->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
 /* q's sections but the key's blob are set. */
@@ -285,7 +292,7 @@ void op_unwrap(struct request *r)
                           .wrapped = wire_bytes(m->wrapped),
                           .token = m->token,
                           .write = m->write };
-    struct core_request q = { .verb = CORE_UNWRAP };
+    struct core_request q = { .command = CORE_UNWRAP };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
     q.section[2] = f.parameter;
     q.section[3] = f.wrapped;
@@ -303,7 +310,7 @@ void op_derive(struct request *r)
                           .mechanism = m->mechanism,
                           .token = m->token,
                           .write = m->write };
-    struct core_request q = { .verb = CORE_DERIVE };
+    struct core_request q = { .command = CORE_DERIVE };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
     q.section[2] = f.parameter;
     q.section[3] = f.object_id;
@@ -318,7 +325,7 @@ void op_encapsulate(struct request *r)
                           .template_list = wire_bytes(m->template_),
                           .object_id = wire_bytes(m->object_id),
                           .mechanism = m->mechanism };
-    struct core_request q = { .verb = CORE_ENCAPSULATE };
+    struct core_request q = { .command = CORE_ENCAPSULATE };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
     q.section[2] = f.parameter;
     q.section[3] = f.object_id;
@@ -335,7 +342,7 @@ void op_decapsulate(struct request *r)
                           .wrapped = wire_bytes(m->encapsulated),
                           .token = m->token,
                           .write = m->write };
-    struct core_request q = { .verb = CORE_DECAPSULATE };
+    struct core_request q = { .command = CORE_DECAPSULATE };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
     q.section[2] = f.parameter;
     q.section[3] = f.object_id;
@@ -352,7 +359,7 @@ void op_copy(struct request *r)
                                 .object_id = wire_bytes(m->object_id),
                                 .token = m->token,
                                 .write = m->write };
-    struct core_request q = { .verb = CORE_COPY };
+    struct core_request q = { .command = CORE_COPY };
     q.section[2] = f.object_id;
     make_from(r, &f, &q);
 }

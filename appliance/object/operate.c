@@ -15,7 +15,7 @@
 #include "appliance/task/wire.h"
 
 struct operation {
-    unsigned verb;
+    unsigned command;
     bool verify;
 };
 static const struct operation operations[] = {
@@ -42,7 +42,7 @@ static void on_result(struct request *r, enum err e, const struct core_reply *co
 static void ask_core(struct request *r, struct bytes blob)
 {
     const Ringkeep__Operate *m = r->message;
-    struct core_request q = { .verb = operations[r->type].verb,
+    struct core_request q = { .command = operations[r->type].command,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .section = { blob, { 0 }, wire_bytes(m->data) } };
@@ -101,7 +101,7 @@ static enum err ask_wrap(struct request *r, const Ringkeep__Wrap *m)
     TRY(op_ref_open(r, m->wrapping, &wrapping));
     TRY(op_ref_open(r, m->key, &key));
     TRY(query_keyring(r->view, r->session.keyring_id, &keyring));
-    struct core_request q = { .verb = CORE_WRAP,
+    struct core_request q = { .command = CORE_WRAP,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .section = { wrapping.blob, key.blob } };
@@ -128,7 +128,7 @@ void op_reveal(struct request *r)
 {
     const Ringkeep__Reveal *m = r->message;
     OP_REF_SCOPED key = { 0 };
-    struct core_request q = { .verb = CORE_REVEAL,
+    struct core_request q = { .command = CORE_REVEAL,
                               .handle = r->session.handle,
                               .number = m->type };
     enum err e = wire_copy(m->request_id, q.request_id, sizeof q.request_id);

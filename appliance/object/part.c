@@ -11,7 +11,7 @@ void op_part(struct request *r)
 {
     const Ringkeep__Part *m = r->message;
     OP_REF_SCOPED key = { 0 };
-    struct core_request q = { .verb = CORE_PART,
+    struct core_request q = { .command = CORE_PART,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .number = m->operation };
@@ -38,7 +38,7 @@ void op_digest(struct request *r)
 {
     const Ringkeep__Digest *m = r->message;
     OP_REF_SCOPED key = { 0 };
-    struct core_request q = { .verb = CORE_DIGEST,
+    struct core_request q = { .command = CORE_DIGEST,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .number = m->end ? WORKER_DIGEST_END : WORKER_DIGEST_ON };

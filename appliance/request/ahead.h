@@ -2,7 +2,7 @@
 /* Requests whose client has seen more than this member has: they wait for it. How much that is
  * the client says, so such a wait may be in vain, and there are LIMIT_INDEX_WAITERS places for
  * all who wait for an index. One client has a quarter of them at most, and all clients together
- * leave a quarter to the member itself (docs/design/load.md 7). Loop thread. */
+ * leave a quarter to the member itself (docs/internals/load-balancing.md 7). Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_AHEAD_H
 #define RINGKEEP_APPLIANCE_REQUEST_AHEAD_H
 

@@ -35,12 +35,12 @@ static const ProtobufCMessageDescriptor *const descriptors[] = {
 };
 
 static const struct op_row rows[DISPATCH_TYPES] = {
-#define OP(frame, handler_, roles_, state_, audit_, deadline_, largest_) \
-    [FRAME_##frame] = { .handler = handler_,                             \
-                        .roles = ROLES_##roles_,                         \
-                        .state = (enum core_state)NEEDS_##state_,        \
-                        .audit = audit_,                                 \
-                        .deadline_ms = deadline_,                        \
+#define OP(frame, handler_, roles_, state_, audit_, deadline_, largest_)                           \
+    [FRAME_##frame] = { .handler = handler_,                                                       \
+                        .roles = ROLES_##roles_,                                                   \
+                        .state = (enum core_state)NEEDS_##state_,                                  \
+                        .audit = audit_,                                                           \
+                        .deadline_ms = deadline_,                                                  \
                         .largest = largest_ },
 #include "appliance/request/ops.def"
 #undef OP
@@ -127,8 +127,8 @@ bool dispatch_writes(const struct request *r)
 static uint64_t least_index(const struct request *r)
 {
     uint64_t index = 0;
-    const bool changes = r->type == FRAME_SET_ATTRIBUTES || r->type == FRAME_DESTROY ||
-                         r->type == FRAME_KEY_ASSIGN;
+    const bool changes =
+        r->type == FRAME_SET_ATTRIBUTES || r->type == FRAME_DESTROY || r->type == FRAME_KEY_ASSIGN;
     const Ringkeep__Write *write = changes ? write_of(r) : NULL;
     if (write != NULL) {
         return write->base_index;
@@ -240,7 +240,7 @@ static enum err open_view(const struct appliance *a, uint64_t *shown, struct sto
 }
 
 /* A view opened now is fresh enough, though its own index may be lower: an index can be that of
- * a barrier, which changes nothing in the store (docs/design/consistency.md 6). */
+ * a barrier, which changes nothing in the store (docs/internals/replication.md 6). */
 static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -278,8 +278,8 @@ static const uint64_t asked_twice = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << F
                                     UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
                                     UINT64_C(1) << FRAME_PART;
 
-/* All else, a search too, is asked of one member alone: a client that has seen more than this one has is to
- * hear so soon, and goes on to the next. */
+/* All else, a search too, is asked of one member alone: a client that has seen more than this one
+ * has is to hear so soon, and goes on to the next. */
 static unsigned lag_ms(const struct request *r)
 {
     return (asked_twice >> r->type & 1) != 0 ? UINT_MAX : LIMIT_HEDGE_LAST_MS;
@@ -357,13 +357,15 @@ static enum err check(struct request *r, const struct frame *frame)
         return ERR_TOO_LARGE;
     }
     TRY(appliance_state_check(r->a, r->row->state));
-    const uint64_t came_ms = r->task.deadline_ms - r->row->deadline_ms; /* spares a look at the clock */
+    const uint64_t came_ms =
+        r->task.deadline_ms - r->row->deadline_ms; /* spares a look at the clock */
     if (r->row->roles != ROLES_ANYONE &&
         poison_paused(&r->a->poison, r->client->spki_hash, came_ms)) {
         return ERR_QUARANTINED;
     }
     /* A hello only tells: a newer client's may tell more. */
-    TRY((r->type == FRAME_HELLO ? message_hear : message_unpack)(descriptors[r->type], frame->payload, &r->arena, &message));
+    TRY((r->type == FRAME_HELLO ? message_hear : message_unpack)(
+        descriptors[r->type], frame->payload, &r->arena, &message));
     r->message = message;
     return check_session(r);
 }
@@ -372,7 +374,7 @@ static void unknown_type(const struct appliance *a, struct client *c, const stru
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     reply.error = ERR_UNSUPPORTED;
-    security_say_frame(a, c, frame->request, "request of unknown type", ERR_UNSUPPORTED);
+    security_log_frame(a, c, frame->request, "request of unknown type", ERR_UNSUPPORTED);
     const unsigned type = (frame->type & ~FRAME_REPLY) | FRAME_REPLY;
     if (server_send(c->conn, type, frame->request, &reply) != ERR_OK) {
         server_drop(c->conn);

@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 #define RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 
-#include "appliance/request/client_door.h"
+#include "appliance/request/client_listener.h"
 
 struct request;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Login and change of password: reserve (raft), compare (core), resolve (raft), and only then
- * the answer (docs/design/consistency.md 3). Without a quorum no reservation commits, so
+ * the answer (docs/internals/replication.md 3). Without a quorum no reservation commits, so
  * nothing is compared and the right password is answered like a wrong one.
  *
  * What is unsure is counted as a failure: once a reservation stands, every way out
@@ -21,20 +21,21 @@
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
-#include "sks/roster/ticket.h"
+#include "sks/membership/ticket.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
 
-#define COMPARE_MS (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core begins none later, and scrypt */
+#define COMPARE_MS (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core begins none later, and scrypt  \
+                                                         */
 
 struct login_op {
     struct logins_turn turn;
     struct request *earlier; /* the login before it in its round: it was right, and waits */
-    bool change;  /* of the password, not a login */
-    bool context; /* the login of the session once more, for one use of one key */
+    bool change;             /* of the password, not a login */
+    bool context;            /* the login of the session once more, for one use of one key */
     uint8_t attempt_id[ID_SIZE];
     uint64_t start_ms; /* boot clock, when the reservation was asked for */
     uint64_t round_ms; /* and when the first comparison under it began */
@@ -42,7 +43,7 @@ struct login_op {
     enum err result;   /* of the comparison, what the client will hear */
     bool right;        /* the core said that the password is right */
     bool active;       /* the KRCO of the changed record has chosen its password */
-    bool anew;         /* the keyring got another key: logins of before are over */
+    bool again;        /* the keyring got another key: logins of before are over */
     bool not_compared; /* the core refused before it looked at the password */
     struct command_origin resolve;
     struct command_origin put;
@@ -81,8 +82,8 @@ static void answer(struct request *r, enum err e)
         reply.has_data = 1;
         reply.data = wire_data(buf_bytes(&op->ticket));
     } else if (op->change) {
-        reply.has_logged_out = op->anew;
-        reply.logged_out = op->anew;
+        reply.has_logged_out = op->again;
+        reply.logged_out = op->again;
     } else {
         reply.has_ticket = 1;
         reply.ticket = wire_data(buf_bytes(&op->ticket));
@@ -140,7 +141,7 @@ static void resolve(struct request *r)
     m.ok = op->right || op->earlier != NULL;
     m.has_not_compared = op->not_compared && !m.ok;
     m.not_compared = m.has_not_compared;
-    request_propose(r, &op->resolve, RINGKEEP__COMMAND__VERB_LOGIN_RESOLVE, &m, on_resolved);
+    request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
 }
 
 /* -- a wrong one behind right ones ----------------------------------------------------------- */
@@ -169,7 +170,7 @@ static void count_wrong(struct request *r)
     m.keyring_id = wire_array(op->turn.keyring_id, ID_SIZE);
     m.role = op->turn.role;
     m.attempt_id = wire_array(op->resolve.request_id, ID_SIZE);
-    request_propose(r, &op->resolve, RINGKEEP__COMMAND__VERB_LOGIN_RESOLVE, &m, on_counted);
+    request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_counted);
 }
 
 static void begin_resolve(struct request *r, enum err result)
@@ -206,7 +207,7 @@ static void put_record(struct request *r)
     new_record_put(&op->record, &m);
     m.has_active = 1;
     m.active = op->active;
-    request_propose(r, &op->put, RINGKEEP__COMMAND__VERB_KEYRING_PUT, &m, on_put);
+    request_propose(r, &op->put, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
 }
 
 /* -- the comparison ------------------------------------------------------------------------ */
@@ -215,7 +216,7 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
 {
     if (op->change) {
         op->active = (core->number & CORE_ACTIVE) != 0;
-        op->anew = (core->number & CORE_KEY_ANEW) != 0;
+        op->again = (core->number & CORE_KEY_RENEW) != 0;
         TRY(new_record_take(&op->record, core, 0));
     } else {
         TRY(buf_append(&op->ticket, core->section[0], BLOB_TICKET_SIZE));
@@ -271,13 +272,13 @@ static enum err compare(struct request *r, const struct store_view *view)
     const struct login_op *op = r->state;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     uint8_t start[8];
-    struct core_request q = { .verb = op->change ? CORE_PASSWORD : CORE_LOGIN,
+    struct core_request q = { .command = op->change ? CORE_PASSWORD : CORE_LOGIN,
                               .number = op->turn.role };
     TRY(query_keyring(view, op->turn.keyring_id, &keyring));
     if (op->change) {
-        q.number |= m->end_sessions ? KEEPER_END_SESSIONS : 0;
+        q.number |= m->end_sessions ? KEYMGR_END_SESSIONS : 0;
         /* Only where apply knows its key: an object that comes meanwhile stops the record. */
-        q.number |= keyring->has_kk_id && keyring->object_count == 0 ? KEEPER_EMPTY : 0;
+        q.number |= keyring->has_kk_id && keyring->object_count == 0 ? KEYMGR_EMPTY : 0;
     }
     /* Whoever waited long for his turn has little time left, and an answer of the core
      * that comes too late would count a right password as wrong. */
@@ -291,7 +292,7 @@ static enum err compare(struct request *r, const struct store_view *view)
     q.section[4] = wire_bytes(m->request_id);
     q.section[5] = bytes_of(start, sizeof start);
     if (op->context) {
-        q.verb = CORE_CONTEXT;
+        q.command = CORE_CONTEXT;
         q.handle = r->session.handle;
         q.section[6] = wire_bytes(m->object_id);
     }
@@ -332,7 +333,7 @@ static void on_reserved_visible(struct request *r, enum err e, uint64_t index)
 
 static void reserve(struct request *r);
 
-static void reserve_anew(struct request *r)
+static void reserve_again(struct request *r)
 {
     struct login_op *op = r->state;
     random_fill(r->a->random, op->attempt_id, ID_SIZE);
@@ -351,7 +352,8 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
     }
     /* Unknown: the same attempt, ERR_EXISTS then says that it stands. Busy: it does not stand,
      * and the clock of the next one starts anew. */
-    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome, outcome == NULL ? reserve : reserve_anew)) {
+    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome,
+                      outcome == NULL ? reserve : reserve_again)) {
         return;
     }
     if (outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT)) {
@@ -373,7 +375,7 @@ static void reserve(struct request *r)
     m.role = op->turn.role;
     m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
-    request_propose(r, NULL, RINGKEEP__COMMAND__VERB_LOGIN_RESERVE, &m, on_reserved);
+    request_propose(r, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
 }
 
 static void on_turn(void *arg, enum err e)
@@ -383,7 +385,7 @@ static void on_turn(void *arg, enum err e)
         request_fail(r, e);
         return;
     }
-    reserve_anew(r);
+    reserve_again(r);
 }
 
 /* A first password opens nothing: refused before any reservation. In dual identity the
@@ -407,9 +409,9 @@ static enum err begin(struct request *r, struct login_op *op)
         m->request_id.len != ID_SIZE) {
         return ERR_MALFORMED;
     }
-    if (op->context && (!m->has_object_id || m->object_id.len != ID_SIZE ||
-                        m->role != r->session.role ||
-                        memcmp(op->turn.keyring_id, r->session.keyring_id, ID_SIZE) != 0)) {
+    if (op->context &&
+        (!m->has_object_id || m->object_id.len != ID_SIZE || m->role != r->session.role ||
+         memcmp(op->turn.keyring_id, r->session.keyring_id, ID_SIZE) != 0)) {
         return ERR_MALFORMED;
     }
     memcpy(op->turn.client, r->client->spki_hash, X509_SPKI_HASH);

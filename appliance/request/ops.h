@@ -59,6 +59,8 @@ void op_key_assign(struct request *r);
 
 /* Opens a new view for the later part of a handler, notes its index for the reply
  * and checks client and assignment once more. *out is closed by the caller. */
-enum err op_view(struct request *r, const uint8_t keyring_id[ID_SIZE], struct store_view **out) MUST_USE;
+enum err op_view(struct request *r,
+                 const uint8_t keyring_id[ID_SIZE],
+                 struct store_view **out) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies of a keyring, shown and set (docs/policies.md). The core judges and makes
+/* Policies of a keyring, shown and set (docs/reference/policies.md). The core judges and makes
  * the new record; one command puts it, and where it destroys takes the objects with
  * it. The answer comes when this member's core has seen the new record and its workers
  * have asked for policies anew: whatever is asked of it afterwards is under the new
@@ -24,7 +24,7 @@ struct policy_op {
     struct new_record record;
     char label[LIMIT_LABEL + 1];
     uint64_t objects;
-    uint8_t word[POLICY_WORD];
+    uint8_t word[POLICY_CONFIRM_CODE];
     size_t word_size;
     uint64_t number; /* of the core's answer */
     uint64_t index;  /* of the command */
@@ -76,7 +76,8 @@ void op_policy_list(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .verb = CORE_POLICIES, .section = { wire_bytes(row->record) } };
+    const struct core_request q = { .command = CORE_POLICIES,
+                                    .section = { wire_bytes(row->record) } };
     request_core(r, &q, on_policies);
 }
 
@@ -136,7 +137,7 @@ static void on_put_visible(struct request *r, enum err e, uint64_t index)
         finish(r); /* a retry of what had been done */
         return;
     }
-    const struct core_request q = { .verb = CORE_RECORD_SEEN,
+    const struct core_request q = { .command = CORE_RECORD_SEEN,
                                     .section = { buf_bytes(&op->record.sealed) } };
     request_core(r, &q, on_record_seen);
 }
@@ -162,7 +163,7 @@ static void propose_reset(struct request *r)
     new_record_reset(&op->record, &m);
     m.label = wire_text(op->label);
     new_record_reset_policies(op->number, cluster_version(r->a->cluster), &m);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__VERB_KEYRING_RESET, &m, on_put);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_RESET, &m, on_put);
 }
 
 static void propose_put(struct request *r)
@@ -171,7 +172,7 @@ static void propose_put(struct request *r)
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
     new_record_put_policies(op->number, cluster_version(r->a->cluster), &m);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__VERB_KEYRING_PUT, &m, on_put);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
 }
 
 static enum err take_verdicts(struct policy_op *op, const struct core_reply *core)
@@ -179,13 +180,13 @@ static enum err take_verdicts(struct policy_op *op, const struct core_reply *cor
     op->number = core->number;
     op->word_size = core->section[1].size;
     if (op->word_size > 0) {
-        TRY(op->word_size == POLICY_WORD ? ERR_OK : ERR_PROTOCOL);
+        TRY(op->word_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
         memcpy(op->word, core->section[1].data, op->word_size);
     }
     return buf_append(&op->verdicts, core->section[0], POLICY_VERDICT * POLICY_NUMBERS);
 }
 
-static void on_judged(struct request *r, enum err e, const struct core_reply *core)
+static void on_evaluated(struct request *r, enum err e, const struct core_reply *core)
 {
     const Ringkeep__PolicySet *m = r->message;
     struct policy_op *op = r->state;
@@ -204,11 +205,11 @@ static void on_judged(struct request *r, enum err e, const struct core_reply *co
     }
 }
 
-static void judge(struct request *r, const Ringkeep__KeyringRow *row)
+static void evaluate(struct request *r, const Ringkeep__KeyringRow *row)
 {
     const Ringkeep__PolicySet *m = r->message;
     struct policy_op *op = r->state;
-    struct core_request q = { .verb = CORE_POLICY_KEYRING, .handle = r->session.handle };
+    struct core_request q = { .command = CORE_POLICY_KEYRING, .handle = r->session.handle };
     op->objects = row->object_count;
     (void)snprintf(op->label, sizeof op->label, "%s", row->label);
     q.section[0] = wire_bytes(row->record);
@@ -217,26 +218,26 @@ static void judge(struct request *r, const Ringkeep__KeyringRow *row)
         q.section[2] = wire_bytes(m->word);
     }
     q.number = m->dry_run ? CORE_DRY_RUN : 0;
-    request_core(r, &q, on_judged);
+    request_core(r, &q, on_evaluated);
 }
 
 static enum err parse(struct request *r, struct policy_op *op)
 {
     const Ringkeep__PolicySet *m = r->message;
     struct policy_changes changes;
-    const struct bytes pieces[] = { wire_bytes(m->changes) };
+    const struct bytes chunks[] = { wire_bytes(m->changes) };
     TRY(policy_change_decode(wire_bytes(m->changes), &changes));
     for (unsigned i = 0; i < changes.count; i++) {
-        op->binds = op->binds ||
-                    (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);
+        op->binds =
+            op->binds || (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);
     }
-    if (m->has_word && m->word.len > POLICY_WORD) {
+    if (m->has_word && m->word.len > POLICY_CONFIRM_CODE) {
         return ERR_MALFORMED;
     }
     if (m->dry_run) {
         return ERR_OK;
     }
-    return m->write == NULL ? ERR_MALFORMED : op_create_origin(r, m->write, pieces, 1, &op->origin);
+    return m->write == NULL ? ERR_MALFORMED : op_create_origin(r, m->write, chunks, 1, &op->origin);
 }
 
 void op_policy_set(struct request *r)
@@ -250,7 +251,7 @@ void op_policy_set(struct request *r)
     }
     enum err e = parse(r, op);
     if (e == ERR_OK && !m->dry_run && op_create_find(r, &op->origin, &known)) {
-        request_recall(r, &known, on_put);
+        request_rollback_sync(r, &known, on_put);
         return;
     }
     e = e == ERR_OK ? query_keyring(r->view, r->session.keyring_id, &row) : e;
@@ -258,5 +259,5 @@ void op_policy_set(struct request *r)
         request_fail(r, e);
         return;
     }
-    judge(r, row);
+    evaluate(r, row);
 }

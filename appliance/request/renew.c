@@ -46,7 +46,7 @@ static enum err propose(struct request *r)
     m.spki_hash = wire_array(r->client->spki_hash, X509_SPKI_HASH);
     m.name = row->name;
     m.cert = wire_data(buf_bytes(&n->certificate));
-    request_propose(r, NULL, RINGKEEP__COMMAND__VERB_CLIENT_PUT, &m, on_put);
+    request_propose(r, NULL, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, on_put);
     return ERR_OK;
 }
 
@@ -77,9 +77,11 @@ void op_renew(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .verb = CORE_ISSUE,
-                                    .number = KEEPER_SYS_CLIENT,
-                                    .section = { wire_bytes(cluster->ca_blob), wire_bytes(cluster->ca_cert),
-                                                 [5] = wire_bytes(row->cert) } };
+    const struct core_request q = {
+        .command = CORE_ISSUE,
+        .number = KEYMGR_SYS_CLIENT,
+        .section = { wire_bytes(cluster->ca_blob),
+                     wire_bytes(cluster->ca_cert), [5] = wire_bytes(row->cert) }
+    };
     request_core(r, &q, on_issued);
 }

@@ -42,7 +42,8 @@ static const uint64_t uses_keys = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRA
 static void count_use(const struct request *r)
 {
     struct bytes id;
-    if ((uses_keys >> r->type & 1) != 0 && r->a->uses != NULL && dispatch_key(r, &id) && id.size == ID_SIZE) {
+    if ((uses_keys >> r->type & 1) != 0 && r->a->uses != NULL && dispatch_key(r, &id) &&
+        id.size == ID_SIZE) {
         uses_add(r->a->uses, r->session.keyring_id, id.data, clock_wall_s(r->a->clock));
     }
 }
@@ -74,9 +75,9 @@ static void end(struct request *r)
 
 static void fill(struct request *r, Ringkeep__Reply *reply)
 {
-    cluster_incarnation(r->a->cluster, r->incarnation);
-    reply->has_incarnation = 1;
-    reply->incarnation = wire_array(r->incarnation, ID_SIZE);
+    cluster_recovery_epoch(r->a->cluster, r->recovery_epoch);
+    reply->has_recovery_epoch = 1;
+    reply->recovery_epoch = wire_array(r->recovery_epoch, ID_SIZE);
     reply->has_map_epoch = 1;
     reply->map_epoch = cluster_map_epoch(r->a->cluster);
     if (r->type == FRAME_HELLO) {
@@ -177,7 +178,7 @@ void request_core(struct request *r, const struct core_request *q, request_core_
 {
     struct core_request own = *q;
     own.share = r->client->share;
-    if (q->verb == CORE_CHALLENGE) {
+    if (q->command == CORE_CHALLENGE) {
         own.number = own.share; /* the core keeps each client its share of these, too */
     }
     r->core_cb = cb;
@@ -198,17 +199,17 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 void request_propose(struct request *r,
                      const struct command_origin *origin,
                      unsigned field,
-                     const void *verb_message,
+                     const void *op_message,
                      request_outcome_cb cb)
 {
     r->outcome_cb = cb;
-    task_propose(&r->task, origin, field, verb_message, on_outcome);
+    task_propose(&r->task, origin, field, op_message, on_outcome);
 }
 
-void request_recall(struct request *r, const struct outcome *outcome, request_outcome_cb cb)
+void request_rollback_sync(struct request *r, const struct outcome *outcome, request_outcome_cb cb)
 {
     r->outcome_cb = cb;
-    task_recall(&r->task, outcome, r->strict == POLICY_STRICT_LEASE, on_outcome);
+    task_rollback_sync(&r->task, outcome, r->strict == POLICY_STRICT_LEASE, on_outcome);
 }
 
 static void on_index(void *arg, enum err e, uint64_t index)
@@ -229,7 +230,10 @@ void request_see(struct request *r, task_confirm *confirm, uint64_t least, reque
     task_see(&r->task, confirm, least, UINT_MAX, on_index);
 }
 
-void request_visible_within(struct request *r, uint64_t index, unsigned most_ms, request_index_cb cb)
+void request_visible_within(struct request *r,
+                            uint64_t index,
+                            unsigned most_ms,
+                            request_index_cb cb)
 {
     r->index_cb = cb;
     task_visible(&r->task, index, most_ms, on_index);
@@ -258,9 +262,9 @@ void request_later(struct request *r, unsigned delay_ms, request_cb cb)
 
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb)
 {
-    const bool unknown = outcome == NULL &&
-                         (e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM ||
-                          e == ERR_BUSY || e == ERR_TIMEOUT || e == ERR_UNREACHABLE);
+    const bool unknown =
+        outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM ||
+                            e == ERR_BUSY || e == ERR_TIMEOUT || e == ERR_UNREACHABLE);
     if (!unknown || task_expired(&r->task)) {
         return false;
     }
@@ -278,9 +282,9 @@ void request_origin(const struct request *r,
                     uint64_t reserved_index,
                     struct command_origin *out)
 {
-    const struct bytes piece = bytes_of(attempt_id, ID_SIZE);
+    const struct bytes chunk = bytes_of(attempt_id, ID_SIZE);
     out->present = true;
     out->base_index = reserved_index;
     random_fill(r->a->random, out->request_id, ID_SIZE);
-    digest_sha256(&piece, 1, out->request_hash);
+    digest_sha256(&chunk, 1, out->request_hash);
 }

@@ -9,7 +9,7 @@
 #ifndef RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 #define RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 
-#include "appliance/request/client_door.h"
+#include "appliance/request/client_listener.h"
 #include "appliance/task/task.h"
 #include "proto/frame.h"
 
@@ -27,20 +27,20 @@ typedef void (*request_cb)(struct request *r);
 
 struct request {
     struct task task;
-    struct appliance *a;            /* the task's */
-    struct client *client;          /* lives as long as the request */
+    struct appliance *a;   /* the task's */
+    struct client *client; /* lives as long as the request */
     const struct op_row *row;
-    uint64_t number;                /* of the frame */
-    uint64_t came_ns;               /* state/counts.h */
+    uint64_t number;  /* of the frame */
+    uint64_t came_ns; /* state/counts.h */
     unsigned type;
     struct message_arena *arena;
-    const void *message;            /* unpacked, of the row's type */
-    struct session session;         /* copy; id 0: the request names none */
-    const struct store_view *view;  /* only while the handler runs first */
-    uint64_t shown;                 /* the view has everything up to there */
-    bool confirmed;                 /* the view holds all that was acknowledged before the request */
-    uint64_t index;                 /* of the view the answer's data came from */
-    void *state;                    /* the handler's, ends with state_drop */
+    const void *message;           /* unpacked, of the row's type */
+    struct session session;        /* copy; id 0: the request names none */
+    const struct store_view *view; /* only while the handler runs first */
+    uint64_t shown;                /* the view has everything up to there */
+    bool confirmed;                /* the view holds all that was acknowledged before the request */
+    uint64_t index;                /* of the view the answer's data came from */
+    void *state;                   /* the handler's, ends with state_drop */
     void (*state_drop)(void *state);
     request_core_cb core_cb;
     request_outcome_cb outcome_cb;
@@ -49,7 +49,7 @@ struct request {
     uint64_t awaited; /* strict.c */
     bool counts_uses; /* policy 63 of that keyring */
     uint32_t strict;  /* policy 52 of the session's keyring when the checks were made */
-    uint8_t incarnation[ID_SIZE]; /* as the reply names it */
+    uint8_t recovery_epoch[ID_SIZE]; /* as the reply names it */
 };
 
 /* `reply` is an unpacked Ringkeep__Reply *; error, index, incarnation and map_epoch
@@ -63,16 +63,19 @@ void request_core(struct request *r, const struct core_request *q, request_core_
 void request_propose(struct request *r,
                      const struct command_origin *origin,
                      unsigned field,
-                     const void *verb_message,
+                     const void *op_message,
                      request_outcome_cb cb);
 /* An outcome that the store remembers of what takes something away: cb once it is settled. */
-void request_recall(struct request *r, const struct outcome *outcome, request_outcome_cb cb);
+void request_rollback_sync(struct request *r, const struct outcome *outcome, request_outcome_cb cb);
 /* An index that a majority confirms after this call. */
 void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb);
 /* The same by `confirm`, and until the store shows it and `least`. */
 void request_see(struct request *r, task_confirm *confirm, uint64_t least, request_index_cb cb);
 void request_visible(struct request *r, uint64_t index, request_index_cb cb);
-void request_visible_within(struct request *r, uint64_t index, unsigned most_ms, request_index_cb cb);
+void request_visible_within(struct request *r,
+                            uint64_t index,
+                            unsigned most_ms,
+                            request_index_cb cb);
 void request_later(struct request *r, unsigned delay_ms, request_cb cb);
 
 /* Of a try that is counted in the log before and after the core compares (login.c, authorize.c):

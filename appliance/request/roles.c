@@ -6,7 +6,7 @@
 
 #include "appliance/state/new_record.h"
 #include "appliance/request/ops.h"
-#include "appliance/state/tries.h"
+#include "appliance/state/attempts.h"
 #include "base/crypt/digest.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
@@ -19,7 +19,7 @@
 #define RETRY_MS 150u
 
 struct roles_op {
-    unsigned verb; /* of the core */
+    unsigned command; /* of the core */
     unsigned role;
     const char *label; /* InitToken; of the message */
     bool active;
@@ -72,9 +72,9 @@ static void put_record(struct request *r)
     new_record_put(&op->record, &m);
     m.n_clear_roles = op->role != ROLE_PUBLIC ? 1 : 0;
     m.clear_roles = &op->role;
-    m.has_active = op->verb == CORE_KEYRING_ROLE_SET;
+    m.has_active = op->command == CORE_KEYRING_ROLE_SET;
     m.active = op->active;
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__VERB_KEYRING_PUT, &m, on_put);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
 }
 
 static void put_reset(struct request *r)
@@ -83,13 +83,13 @@ static void put_reset(struct request *r)
     Ringkeep__KeyringReset m = RINGKEEP__KEYRING_RESET__INIT;
     new_record_reset(&op->record, &m);
     m.label = wire_text(op->label);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__VERB_KEYRING_RESET, &m, on_put);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_RESET, &m, on_put);
 }
 
 static void propose(struct request *r)
 {
     const struct roles_op *op = r->state;
-    if (op->verb == CORE_KEYRING_INIT_TOKEN) {
+    if (op->command == CORE_KEYRING_INIT_TOKEN) {
         put_reset(r);
     } else {
         put_record(r);
@@ -106,12 +106,12 @@ static void on_record(struct request *r, enum err e, const struct core_reply *co
         request_fail(r, e);
         return;
     }
-    const struct bytes piece = buf_bytes(&op->record.sealed);
+    const struct bytes chunk = buf_bytes(&op->record.sealed);
     op->active = core->number == CORE_ACTIVE;
     op->origin.present = true;
     op->origin.base_index = r->index;
     random_fill(r->a->random, op->origin.request_id, ID_SIZE);
-    digest_sha256(&piece, 1, op->origin.request_hash);
+    digest_sha256(&chunk, 1, op->origin.request_hash);
     propose(r);
 }
 
@@ -128,11 +128,11 @@ static void ask(struct request *r, struct core_request *q, unsigned record)
     request_core(r, q, on_record);
 }
 
-static struct roles_op *begin(struct request *r, unsigned verb, unsigned role)
+static struct roles_op *begin(struct request *r, unsigned command, unsigned role)
 {
     struct roles_op *op = request_state(r, sizeof *op, drop_roles);
     if (op != NULL) {
-        op->verb = verb;
+        op->command = command;
         op->role = role;
     }
     return op;
@@ -141,18 +141,18 @@ static struct roles_op *begin(struct request *r, unsigned verb, unsigned role)
 void op_role_set(struct request *r)
 {
     const Ringkeep__RoleSet *m = r->message;
-    struct core_request q = { .verb = CORE_KEYRING_ROLE_SET, .number = m->role };
+    struct core_request q = { .command = CORE_KEYRING_ROLE_SET, .number = m->role };
     if (m->challenge.len != ID_SIZE || m->envelope.len != ENVELOPE_PIN || m->role < ROLE_KRCO ||
         m->role > ROLE_CU) {
         request_fail(r, ERR_MALFORMED);
         return;
     }
     if (m->end_sessions) {
-        q.number |= KEEPER_END_SESSIONS;
+        q.number |= KEYMGR_END_SESSIONS;
     }
     q.section[0] = wire_bytes(m->challenge);
     q.section[1] = wire_bytes(m->envelope);
-    if (begin(r, q.verb, m->role) != NULL) {
+    if (begin(r, q.command, m->role) != NULL) {
         ask(r, &q, 2);
     }
 }
@@ -160,12 +160,12 @@ void op_role_set(struct request *r)
 void op_role_remove(struct request *r)
 {
     const Ringkeep__RoleRemove *m = r->message;
-    struct core_request q = { .verb = CORE_KEYRING_ROLE_REMOVE, .number = m->role };
+    struct core_request q = { .command = CORE_KEYRING_ROLE_REMOVE, .number = m->role };
     if (m->role < ROLE_LCO || m->role > ROLE_CU) {
         request_fail(r, ERR_ROLE);
         return;
     }
-    if (begin(r, q.verb, m->role) != NULL) {
+    if (begin(r, q.command, m->role) != NULL) {
         ask(r, &q, 0);
     }
 }
@@ -173,12 +173,12 @@ void op_role_remove(struct request *r)
 void op_init_token(struct request *r)
 {
     const Ringkeep__InitToken *m = r->message;
-    struct core_request q = { .verb = CORE_KEYRING_INIT_TOKEN };
+    struct core_request q = { .command = CORE_KEYRING_INIT_TOKEN };
     if (m->challenge.len != ID_SIZE || m->envelope.len != ENVELOPE_PIN) {
         request_fail(r, ERR_MALFORMED);
         return;
     }
-    struct roles_op *op = begin(r, q.verb, ROLE_KRSO);
+    struct roles_op *op = begin(r, q.command, ROLE_KRSO);
     q.section[0] = wire_bytes(m->challenge);
     q.section[1] = wire_bytes(m->envelope);
     if (op != NULL) {
@@ -191,13 +191,13 @@ void op_init_token(struct request *r)
 void op_trust(struct request *r)
 {
     const Ringkeep__Trust *m = r->message;
-    struct core_request q = { .verb = CORE_TRUST, .number = m->trusted ? 1 : 0 };
+    struct core_request q = { .command = CORE_TRUST, .number = m->trusted ? 1 : 0 };
     if (m->object_id.len != ID_SIZE) {
         request_fail(r, ERR_MALFORMED);
         return;
     }
     q.section[1] = wire_bytes(m->object_id);
-    if (begin(r, q.verb, ROLE_PUBLIC) != NULL) {
+    if (begin(r, q.command, ROLE_PUBLIC) != NULL) {
         ask(r, &q, 0);
     }
 }
@@ -244,7 +244,7 @@ static void on_roles(struct request *r, enum err e, const struct core_reply *cor
         e = query_keyring(view, r->session.keyring_id, &row);
     }
     if (e == ERR_OK) {
-        e = roles_facts(view, row, core->section[0], clock_wall_s(r->a->clock), l.fact, &l.count);
+        e = roles_info(view, row, core->section[0], clock_wall_s(r->a->clock), l.fact, &l.count);
     }
     if (e != ERR_OK) {
         request_fail(r, e);
@@ -269,7 +269,7 @@ void op_roles(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .verb = CORE_KEYRING_ROLES,
+    const struct core_request q = { .command = CORE_KEYRING_ROLES,
                                     .section = { wire_bytes(row->record) } };
     request_core(r, &q, on_roles);
 }

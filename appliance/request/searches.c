@@ -8,7 +8,7 @@
 
 struct searches {
     const struct clock *clock;
-    struct turns *turns;
+    struct fair_queue *fair_queue;
     uv_idle_t idle; /* active while searches wait: then the loop does not sleep */
     uint64_t until_ns;
 };
@@ -21,29 +21,31 @@ static uint64_t now_ns(const struct searches *s)
 static void on_idle(uv_idle_t *idle)
 {
     struct searches *s = idle->data;
-    struct turns_call *next;
+    struct fair_queue_call *next;
     uint64_t now = now_ns(s);
     s->until_ns = now + UINT64_C(1000) * LIMIT_SEARCH_TURN_US;
-    while (now < s->until_ns && (next = turns_next(s->turns, 1u << TURNS_SMALL)) != NULL) {
+    while (now < s->until_ns &&
+           (next = fair_queue_next(s->fair_queue, 1u << FAIR_QUEUE_SMALL)) != NULL) {
         struct search *one = (struct search *)next;
         const uint64_t began = now;
-        turns_take(s->turns, next);
-        struct turns_call turn = *next; /* the search may end, and its memory with it */
+        fair_queue_take(s->fair_queue, next);
+        struct fair_queue_call turn = *next; /* the search may end, and its memory with it */
         one->go(one->arg);
         now = now_ns(s);
-        turns_end(s->turns, &turn, now - began < UINT32_MAX ? (uint32_t)(now - began) : UINT32_MAX);
+        fair_queue_end(s->fair_queue, &turn,
+                       now - began < UINT32_MAX ? (uint32_t)(now - began) : UINT32_MAX);
     }
-    if (turns_waiting(s->turns) == 0) {
-        turns_sweep(s->turns, true);
+    if (fair_queue_waiting(s->fair_queue) == 0) {
+        fair_queue_sweep(s->fair_queue, true);
         (void)uv_idle_stop(&s->idle);
     }
 }
 
 enum err searches_open(uv_loop_t *loop, const struct clock *clock, struct searches **out)
 {
-    const struct turns_bounds bounds = { LIMIT_SEARCHES_WAITING, 0 };
+    const struct fair_queue_bounds bounds = { LIMIT_SEARCHES_WAITING, 0 };
     struct searches *s = calloc(1, sizeof *s);
-    if (s == NULL || turns_open(&bounds, &s->turns) != ERR_OK) {
+    if (s == NULL || fair_queue_open(&bounds, &s->fair_queue) != ERR_OK) {
         free(s);
         return ERR_NOMEM;
     }
@@ -57,7 +59,7 @@ enum err searches_open(uv_loop_t *loop, const struct clock *clock, struct search
 static void on_closed(uv_handle_t *handle)
 {
     struct searches *s = handle->data;
-    turns_close(s->turns);
+    fair_queue_close(s->fair_queue);
     free(s);
 }
 
@@ -68,10 +70,11 @@ void searches_close(struct searches *s)
     }
 }
 
-enum err searches_wait(struct searches *s, struct search *one, uint64_t share, void (*go)(void *arg), void *arg)
+enum err searches_wait(
+    struct searches *s, struct search *one, uint64_t share, void (*go)(void *arg), void *arg)
 {
-    *one = (struct search){ .turn = { .kind = TURNS_SMALL }, .go = go, .arg = arg };
-    TRY(turns_put(s->turns, share, &one->turn));
+    *one = (struct search){ .turn = { .kind = FAIR_QUEUE_SMALL }, .go = go, .arg = arg };
+    TRY(fair_queue_put(s->fair_queue, share, &one->turn));
     (void)uv_idle_start(&s->idle, on_idle);
     return ERR_OK;
 }

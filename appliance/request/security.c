@@ -21,7 +21,7 @@ static bool may_say(struct client *c, uint64_t now_ms)
         c->log_lines = 0;
     }
     if (c->log_lines == LIMIT_CLIENT_LINES) {
-        c->log_unsaid++;
+        c->log_unreported++;
         return false;
     }
     c->log_lines++;
@@ -63,7 +63,7 @@ static const char *or_none(const char *text)
     return text[0] == '\0' ? NULL : text;
 }
 
-void security_say(const struct request *r, const char *what, enum err e)
+void security_log(const struct request *r, const char *what, enum err e)
 {
     struct client *c = r->client;
     char keyring[LIMIT_LABEL + 1], keys[KEYS_TEXT];
@@ -73,28 +73,29 @@ void security_say(const struct request *r, const char *what, enum err e)
     find_keyring(r, keyring);
     find_keys(r, keys);
     log_event(&(struct log_event){ .op = r->number,
-                               .class_name = r->row->audit,
-                               .who = c->who,
-                               .client = or_none(c->name),
-                               .keyring = or_none(keyring),
-                               .key = or_none(keys),
-                               .unsaid = c->log_unsaid,
-                               .code = err_name(e),
-                               .what = what });
-    c->log_unsaid = 0;
+                                   .class_name = r->row->audit,
+                                   .who = c->who,
+                                   .client = or_none(c->name),
+                                   .keyring = or_none(keyring),
+                                   .key = or_none(keys),
+                                   .unreported = c->log_unreported,
+                                   .code = err_name(e),
+                                   .what = what });
+    c->log_unreported = 0;
 }
 
-void security_say_frame(const struct appliance *a, struct client *c, uint64_t number, const char *what, enum err e)
+void security_log_frame(
+    const struct appliance *a, struct client *c, uint64_t number, const char *what, enum err e)
 {
     if (may_say(c, clock_mono_ms(a->clock))) {
         log_event(&(struct log_event){ .op = number,
-                                   .class_name = "session",
-                                   .who = c->who,
-                                   .client = or_none(c->name),
-                                   .unsaid = c->log_unsaid,
-                                   .code = err_name(e),
-                                   .what = what });
-        c->log_unsaid = 0;
+                                       .class_name = "session",
+                                       .who = c->who,
+                                       .client = or_none(c->name),
+                                       .unreported = c->log_unreported,
+                                       .code = err_name(e),
+                                       .what = what });
+        c->log_unreported = 0;
     }
 }
 
@@ -110,19 +111,19 @@ void security_note(const struct request *r, enum err e)
 {
     const bool login = r->type == FRAME_LOGIN || r->type == FRAME_PASSWORD;
     if (login || err_is_refusal(e) || changes_keys(r, e)) {
-        security_say(r, frame_name(r->type), e);
+        security_log(r, frame_name(r->type), e);
     }
 }
 
-void security_tell_unsaid(struct client *c)
+void security_report_unreported(struct client *c)
 {
-    if (c->log_unsaid > 0) {
+    if (c->log_unreported > 0) {
         log_event(&(struct log_event){ .class_name = "session",
-                                   .who = c->who,
-                                   .client = or_none(c->name),
-                                   .unsaid = c->log_unsaid,
-                                   .code = err_name(ERR_OK),
-                                   .what = "more lines in a second than one client may have" });
-        c->log_unsaid = 0;
+                                       .who = c->who,
+                                       .client = or_none(c->name),
+                                       .unreported = c->log_unreported,
+                                       .code = err_name(ERR_OK),
+                                       .what = "more lines in a second than one client may have" });
+        c->log_unreported = 0;
     }
 }

@@ -10,10 +10,11 @@
 /* The request ends so; whether that has a line is decided here. */
 void security_note(const struct request *r, enum err e);
 /* A line about the request beside that. */
-void security_say(const struct request *r, const char *what, enum err e);
+void security_log(const struct request *r, const char *what, enum err e);
 /* One about a frame, by its number, that became no request. */
-void security_say_frame(const struct appliance *a, struct client *c, uint64_t number, const char *what, enum err e);
+void security_log_frame(
+    const struct appliance *a, struct client *c, uint64_t number, const char *what, enum err e);
 /* Says what no later line has said of those that were left out. Once a second, and at the end. */
-void security_tell_unsaid(struct client *c);
+void security_report_unreported(struct client *c);
 
 #endif

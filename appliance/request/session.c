@@ -139,7 +139,8 @@ static enum err take_slot(void *arg, struct bytes key, const Ringkeep__Assignmen
     struct slots *s = arg;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     assert(key.size == X509_SPKI_HASH + ID_SIZE);
-    if (s->after.size == ID_SIZE && memcmp(key.data + X509_SPKI_HASH, s->after.data, ID_SIZE) <= 0) {
+    if (s->after.size == ID_SIZE &&
+        memcmp(key.data + X509_SPKI_HASH, s->after.data, ID_SIZE) <= 0) {
         return ERR_OK;
     }
     if (s->count == SLOT_ROWS) {
@@ -189,12 +190,14 @@ void op_slots(struct request *r)
 /* -- challenge ------------------------------------------------------------------------ */
 
 /* After a restore a client knows none of the members: the recovery key has signed who they are. */
-static void put_heirs(const struct request *r, Ringkeep__ClusterRow **row, Ringkeep__Reply *reply)
+static void put_successors(const struct request *r,
+                           Ringkeep__ClusterRow **row,
+                           Ringkeep__Reply *reply)
 {
     STORE_VIEW_SCOPED *view = NULL;
     if (store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, row) == ERR_OK) {
-        reply->has_heirs = (*row)->has_heirs;
-        reply->heirs = (*row)->heirs;
+        reply->has_successors = (*row)->has_successors;
+        reply->successors = (*row)->successors;
     }
 }
 
@@ -214,13 +217,13 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
     reply.identities = wire_data(core->section[2]);
     reply.has_data = core->section[3].size > 0; /* the core's signature of the list */
     reply.data = wire_data(core->section[3]);
-    put_heirs(r, &row, &reply);
+    put_successors(r, &row, &reply);
     request_reply(r, &reply);
 }
 
 void op_challenge(struct request *r)
 {
-    const struct core_request q = { .verb = CORE_CHALLENGE };
+    const struct core_request q = { .command = CORE_CHALLENGE };
     request_core(r, &q, on_challenge);
 }
 
@@ -249,8 +252,8 @@ static void note_shown(struct request *r)
 {
     const struct open_op *op = r->state;
     struct session_keyring *k = sessions_keyring(r->a->sessions, op->keyring_id);
-    if (k != NULL && k->sessions == 1 && k->sure.version == 0) {
-        k->sure.version = op->version;
+    if (k != NULL && k->sessions == 1 && k->strict_sync.version == 0) {
+        k->strict_sync.version = op->version;
     }
 }
 
@@ -274,11 +277,7 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
         sessions_close_handle(r->a->sessions, core->number);
         e = ERR_CANCELLED;
     } else if (e == ERR_OK) {
-        e = sessions_add(r->a->sessions,
-                         &r->client->sessions,
-                         op->keyring_id,
-                         core->number,
-                         role,
+        e = sessions_add(r->a->sessions, &r->client->sessions, op->keyring_id, core->number, role,
                          &id);
     }
     if (e != ERR_OK) {
@@ -304,9 +303,9 @@ static void open_in(struct request *r, const struct store_view *view)
     }
     const struct bytes spki = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
     op->version = keyring->version;
-    struct core_request q = { .verb = CORE_OPEN_PUBLIC };
+    struct core_request q = { .command = CORE_OPEN_PUBLIC };
     if (open->has_ticket) {
-        q.verb = CORE_OPEN;
+        q.command = CORE_OPEN;
         q.section[0] = wire_bytes(open->ticket);
         q.section[1] = wire_bytes(keyring->record);
         q.section[2] = spki;
@@ -364,7 +363,7 @@ static void on_ticket(struct request *r, enum err e, const struct core_reply *co
 
 void op_refresh(struct request *r)
 {
-    const struct core_request q = { .verb = CORE_REFRESH, .handle = r->session.handle };
+    const struct core_request q = { .command = CORE_REFRESH, .handle = r->session.handle };
     request_core(r, &q, on_ticket);
 }
 
@@ -382,6 +381,6 @@ void op_random(struct request *r)
         request_fail(r, ERR_DATA_LENGTH);
         return;
     }
-    const struct core_request q = { .verb = CORE_RANDOM, .number = random->size };
+    const struct core_request q = { .command = CORE_RANDOM, .number = random->size };
     request_core(r, &q, request_reply_data);
 }

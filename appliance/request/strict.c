@@ -14,7 +14,7 @@
 #include "appliance/task/wire.h"
 
 #define RETRY_MS 20u
-#define LOOK_MS 100u
+#define POLL_MS 100u
 #define REPLY_MS 500u /* kept of the client's time for the answer */
 
 /* -- the core ------------------------------------------------------------------------ */
@@ -23,7 +23,7 @@ void strict_note_seen(struct request *r, const struct core_reply *core)
 {
     struct session_keyring *k = sessions_keyring(r->a->sessions, r->session.keyring_id);
     if (k != NULL) {
-        sure_note(&k->sure, core->number, clock_mono_ms(r->a->clock));
+        strict_sync_note(&k->strict_sync, core->number, clock_mono_ms(r->a->clock));
     }
 }
 
@@ -40,9 +40,9 @@ static void on_record_seen(struct request *r, enum err e, const struct core_repl
     request_later(r, RETRY_MS, dispatch_again);
 }
 
-static void tell_core(struct request *r, const Ringkeep__KeyringRow *row)
+static void report_core(struct request *r, const Ringkeep__KeyringRow *row)
 {
-    const struct core_request q = { .verb = CORE_RECORD_SEEN,
+    const struct core_request q = { .command = CORE_RECORD_SEEN,
                                     .section = { wire_bytes(row->record) } };
     request_core(r, &q, on_record_seen);
 }
@@ -57,20 +57,20 @@ static bool core_passes(struct request *r, const struct store_view *view)
         request_fail(r, e != ERR_OK ? e : ERR_LOGIN_REQUIRED);
         return false;
     }
-    const enum sure_step step =
-        sure_look(&k->sure, row->version, clock_mono_ms(r->a->clock), &wait_ms);
-    if (step == SURE_TELL) {
-        tell_core(r, row);
-    } else if (step == SURE_WAIT) {
+    const enum strict_sync_step step =
+        strict_sync_check(&k->strict_sync, row->version, clock_mono_ms(r->a->clock), &wait_ms);
+    if (step == STRICT_SYNC_REPORT) {
+        report_core(r, row);
+    } else if (step == STRICT_SYNC_WAIT) {
         request_later(r, (unsigned)wait_ms, dispatch_again);
     }
-    return step == SURE_PASSES;
+    return step == STRICT_SYNC_PASSES;
 }
 
 /* -- the gate ------------------------------------------------------------------------ */
 
 /* A keyring that is not strict: a member that is cut off hears of no destroyed key, so how old
- * its state may be is bounded all the same (docs/design/consistency.md 14). */
+ * its state may be is bounded all the same (docs/internals/replication.md 14). */
 static bool is_fresh_enough(const struct request *r, const struct query_uses *uses)
 {
     return uses->max_stale_h == LIMIT_STALE_FOR_EVER ||
@@ -125,7 +125,7 @@ static void look(struct request *r)
     } else if (task_remaining_ms(&r->task) < REPLY_MS) {
         r->index_cb(r, ERR_NOT_EVERYWHERE, r->awaited);
     } else {
-        request_later(r, LOOK_MS, look);
+        request_later(r, POLL_MS, look);
     }
 }
 
@@ -134,5 +134,5 @@ void strict_everywhere(struct request *r, uint64_t index, request_index_cb cb)
 {
     r->index_cb = cb;
     r->awaited = index;
-    request_later(r, 2 * LOOK_MS, look);
+    request_later(r, 2 * POLL_MS, look);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Strict keyrings (policy 52, docs/design/consistency.md 1 and 2): a request at an open session
+/* Strict keyrings (policy 52, docs/internals/replication.md 1 and 2): a request at an open session
  * is judged in a view that a majority has confirmed after it came (confirm, and lease while
  * there is none) or that this member's lease covers, and by a core that has seen the keyring's
  * record of that view. One read index serves all that ask in one turn. When a command against

@@ -6,9 +6,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "appliance/admin/door.h"
+#include "appliance/admin/listener.h"
 #include "appliance/rest/form.h"
-#include "appliance/rest/inside.h"
+#include "appliance/rest/internal.h"
 #include "proto/answer_json.h"
 #include "proto/stream.h"
 
@@ -20,26 +20,33 @@
 struct rest_call {
     struct rest *r;
     struct quota *quota;
-    struct answer_verb verb;
+    struct answer_command command;
     int fd;
     struct frames in;
 };
 
 /* The socket's buffer takes a whole request of LIMIT_FRAME_ADMIN at once. */
-static enum err connect_and_send(struct rest_call *c, const struct admin_who *who, struct bytes frame)
+static enum err connect_and_send(struct rest_call *c,
+                                 const struct admin_who *who,
+                                 struct bytes frame)
 {
-    TRY(admin_door_connect(c->r->a->admins, who, &c->fd));
+    TRY(admin_listener_connect(c->r->a->admins, who, &c->fd));
     const ssize_t n = send(c->fd, frame.data, frame.size, MSG_NOSIGNAL | MSG_DONTWAIT);
     return n == (ssize_t)frame.size ? ERR_OK : ERR_BUSY;
 }
 
-static enum err open_call(struct rest *r, const struct rest_visit *v, struct bytes frame, struct rest_call **out)
+static enum err open_call(struct rest *r,
+                          const struct rest_visit *v,
+                          struct bytes frame,
+                          struct rest_call **out)
 {
     struct rest_call *c = calloc(1, sizeof *c);
     if (c == NULL) {
         return ERR_NOMEM;
     }
-    *c = (struct rest_call){ .r = r, .verb = v->verb, .fd = -1, .in = { .limit = LIMIT_FRAME_ADMIN } };
+    *c = (struct rest_call){
+        .r = r, .command = v->command, .fd = -1, .in = { .limit = LIMIT_FRAME_ADMIN }
+    };
     enum err e = quota_begin(&r->quotas, v->who.account, &c->quota);
     e = e == ERR_OK ? connect_and_send(c, &v->who, frame) : e;
     if (e != ERR_OK) {
@@ -50,17 +57,21 @@ static enum err open_call(struct rest *r, const struct rest_visit *v, struct byt
     return ERR_OK;
 }
 
-struct rest_call *rest_ask(struct rest *r, const struct rest_visit *v, struct buf *text, struct rest_answer *out)
+struct rest_call *rest_ask(struct rest *r,
+                           const struct rest_visit *v,
+                           struct buf *text,
+                           struct rest_answer *out)
 {
     BUF_SCOPED frame = { 0 };
     char wrong[FORM_WRONG] = "";
     struct rest_call *c = NULL;
-    enum err e = form_frame(&v->verb, text, &frame, wrong);
+    enum err e = form_frame(&v->command, text, &frame, wrong);
     if (e == ERR_OK) {
         e = open_call(r, v, buf_bytes(&frame), &c);
     }
     if (e != ERR_OK) {
-        rest_refuse(e, e == ERR_BUSY ? "too many requests at once: wait for their answers" : wrong, out);
+        rest_refuse(e, e == ERR_BUSY ? "too many requests at once: wait for their answers" : wrong,
+                    out);
     }
     return c;
 }
@@ -70,13 +81,15 @@ int rest_call_fd(const struct rest_call *c)
     return c->fd;
 }
 
-/* -- the answer --------------------------------------------------------------------------------- */
+/* -- the answer ---------------------------------------------------------------------------------
+ */
 
 static void take_reply(const struct rest_call *c, struct bytes payload, struct rest_answer *out)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    const enum err heard = message_hear(&ringkeep__admin_reply__descriptor, payload, &arena, &message);
+    const enum err heard =
+        message_hear(&ringkeep__admin_reply__descriptor, payload, &arena, &message);
     if (heard != ERR_OK) {
         rest_refuse(heard, NULL, out);
         return;
@@ -89,14 +102,14 @@ static void take_reply(const struct rest_call *c, struct bytes payload, struct r
         rest_refuse(e, text, out);
         return;
     }
-    reply_json(200, answer_json(c->verb.verb, reply), out);
+    reply_json(200, answer_json(c->command.command, reply), out);
 }
 
 /* ERR_NOTFOUND: more is to come. */
 static enum err read_some(struct rest_call *c, struct frame *f)
 {
     uint8_t *at = NULL;
-    TRY(frames_room(&c->in, CHUNK, &at));
+    TRY(frames_reserve(&c->in, CHUNK, &at));
     const ssize_t n = recv(c->fd, at, CHUNK, MSG_DONTWAIT);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
         return ERR_NOTFOUND;
@@ -116,7 +129,10 @@ bool rest_call_hear(struct rest_call *c, struct rest_answer *out)
         return false;
     }
     if (e != ERR_OK) {
-        rest_refuse(e, "the member ended this without an answer: look what has happened before you repeat it", out);
+        rest_refuse(
+            e,
+            "the member ended this without an answer: look what has happened before you repeat it",
+            out);
     } else {
         take_reply(c, f.payload, out);
     }

@@ -10,7 +10,7 @@
 #include "appliance/task/wire.h"
 #include "base/text.h"
 #include "proto/frame.h"
-#include "proto/lent.h"
+#include "proto/delegation.h"
 #include "proto/policy.h"
 
 #include <admin.pb-c.h>
@@ -19,7 +19,7 @@
 #define ENVELOPES 72u
 
 struct form {
-    const struct answer_verb *verb;
+    const struct answer_command *command;
     Ringkeep__AdminRequest request;
     Ringkeep__AdminArgument argument[ARGUMENTS], *arguments[ARGUMENTS];
     Ringkeep__AdminEnvelope envelope[ENVELOPES], *envelopes[ENVELOPES];
@@ -40,7 +40,7 @@ static enum err wrong(struct form *f, const char *format, ...)
 }
 
 /* Room for so many bytes more, which stays where it is. */
-static uint8_t *take_room(const struct form *f, size_t size)
+static uint8_t *take_space(const struct form *f, size_t size)
 {
     uint8_t *at = f->bytes->data + f->bytes->size;
     if (size > f->size - f->bytes->size) {
@@ -54,7 +54,7 @@ static enum err open_form(struct form *f, size_t size)
 {
     uint8_t *at = NULL;
     f->request = (Ringkeep__AdminRequest)RINGKEEP__ADMIN_REQUEST__INIT;
-    f->request.verb = wire_text(f->verb->verb);
+    f->request.command = wire_text(f->command->command);
     f->request.arguments = f->arguments;
     f->request.envelopes = f->envelopes;
     f->size = size + 1;
@@ -86,10 +86,13 @@ static enum err add_text(struct form *f, const char *name, const char *text)
     return ERR_OK;
 }
 
-static enum err take_hex(struct form *f, const char *name, const char *text, ProtobufCBinaryData *out)
+static enum err take_hex(struct form *f,
+                         const char *name,
+                         const char *text,
+                         ProtobufCBinaryData *out)
 {
     const size_t size = text == NULL ? 0 : strlen(text) / 2;
-    uint8_t *at = text == NULL || 2 * size != strlen(text) ? NULL : take_room(f, size);
+    uint8_t *at = text == NULL || 2 * size != strlen(text) ? NULL : take_space(f, size);
     if (at == NULL || hex_to(text, at, size) != ERR_OK) {
         return wrong(f, "'%.64s' must be text of hexadecimal digits, two for each byte", name);
     }
@@ -122,9 +125,10 @@ static enum err add_policies(struct form *f, const char *name, const json_t *val
             return wrong(f, "policy %u in '%.64s' must have a number", n, name);
         }
     }
-    uint8_t *at = take_room(f, POLICY_CHANGE * changes.count);
+    uint8_t *at = take_space(f, POLICY_CHANGE * changes.count);
     if (a == NULL || at == NULL || changes.count == 0 || changes.count != json_object_size(value)) {
-        return wrong(f, "'%.64s' must be an object of policies by their numbers: {\"33\": 10}", name);
+        return wrong(f, "'%.64s' must be an object of policies by their numbers: {\"33\": 10}",
+                     name);
     }
     a->has_data = 1;
     a->data = wire_array(at, policy_change_encode(&changes, at));
@@ -144,8 +148,7 @@ static enum err add_keyrings(struct form *f, const char *name, const json_t *val
         f->argument[f->request.n_arguments - 1].text = wire_text(label);
         more = i + 1 < json_array_size(value);
     }
-    return !more ? ERR_OK
-                 : wrong(f, "'%.64s' must be a list of objects with label and id", name);
+    return !more ? ERR_OK : wrong(f, "'%.64s' must be a list of objects with label and id", name);
 }
 
 /* Handlers read numbers as text, which earlier releases also demanded of the request. */
@@ -156,7 +159,7 @@ static enum err add_number(struct form *f, const char *name, const json_t *value
         return add_text(f, name, json_string_value(value));
     }
     const size_t size = (size_t)snprintf(digits, sizeof digits, "%lld", json_integer_value(value));
-    uint8_t *at = take_room(f, size + 1);
+    uint8_t *at = take_space(f, size + 1);
     if (!json_is_integer(value) || json_integer_value(value) < 0 || at == NULL) {
         return wrong(f, "'%.64s' must be a whole number, 0 or more", name);
     }
@@ -164,7 +167,10 @@ static enum err add_number(struct form *f, const char *name, const json_t *value
     return add_text(f, name, (const char *)at);
 }
 
-static enum err add_value(struct form *f, const char *name, const json_t *value, enum answer_type type)
+static enum err add_value(struct form *f,
+                          const char *name,
+                          const json_t *value,
+                          enum answer_type type)
 {
     const char *text = json_string_value(value);
     switch (type) {
@@ -184,20 +190,23 @@ static enum err add_value(struct form *f, const char *name, const json_t *value,
         case ANSWER_VALUES:
         case ANSWER_VERDICTS:
         default:
-            return text != NULL ? add_text(f, name, text) : wrong(f, "'%.64s' must be a text", name);
+            return text != NULL ? add_text(f, name, text)
+                                : wrong(f, "'%.64s' must be a text", name);
     }
 }
 
-/* -- passwords -------------------------------------------------------------------------------------- */
+/* -- passwords
+ * -------------------------------------------------------------------------------------- */
 
 /* A power that the officer lent, as `po lend` shows it, instead of his password. */
-static enum err take_lent(struct form *f, const char *text, ProtobufCBinaryData *out)
+static enum err take_delegation(struct form *f, const char *text, ProtobufCBinaryData *out)
 {
-    uint8_t *at = text == NULL ? NULL : take_room(f, LENT_SIZE);
-    if (at == NULL || !lent_from_text(bytes_of_text(text), at)) {
-        return wrong(f, "'lent' must be what 'ringkeep po lend' or 'co lend' shows as power: rkl_..");
+    uint8_t *at = text == NULL ? NULL : take_space(f, DELEGATION_SIZE);
+    if (at == NULL || !delegation_from_text(bytes_of_text(text), at)) {
+        return wrong(f,
+                     "'lent' must be what 'ringkeep po lend' or 'co lend' shows as power: rkl_..");
     }
-    *out = wire_array(at, LENT_SIZE);
+    *out = wire_array(at, DELEGATION_SIZE);
     return ERR_OK;
 }
 
@@ -206,18 +215,21 @@ static enum err add_login(struct form *f, const json_t *login)
     const size_t n = f->request.n_envelopes;
     const char *purpose = json_string_value(json_object_get(login, "purpose"));
     if (n == ENVELOPES || purpose == NULL) {
-        return wrong(f, "each of 'logins' needs purpose, challenge and envelope, or purpose and lent: see 'ringkeep seal'");
+        return wrong(f, "each of 'logins' needs purpose, challenge and envelope, or purpose and "
+                        "lent: see 'ringkeep seal'");
     }
-    const bool lent = json_object_get(login, "lent") != NULL;
-    if (json_object_size(login) > (lent ? 2u : 3u)) {
-        return wrong(f, "each of 'logins' has only purpose, challenge and envelope, or purpose and lent");
+    const bool delegation = json_object_get(login, "lent") != NULL;
+    if (json_object_size(login) > (delegation ? 2u : 3u)) {
+        return wrong(
+            f, "each of 'logins' has only purpose, challenge and envelope, or purpose and lent");
     }
     f->envelope[n] = (Ringkeep__AdminEnvelope)RINGKEEP__ADMIN_ENVELOPE__INIT;
     f->envelope[n].purpose = wire_text(purpose);
     f->envelopes[n] = &f->envelope[n];
     f->request.n_envelopes++;
-    if (lent) {
-        return take_lent(f, json_string_value(json_object_get(login, "lent")), &f->envelope[n].envelope);
+    if (delegation) {
+        return take_delegation(f, json_string_value(json_object_get(login, "lent")),
+                               &f->envelope[n].envelope);
     }
     TRY(take_hex(f, "challenge", json_string_value(json_object_get(login, "challenge")),
                  &f->envelope[n].challenge));
@@ -236,25 +248,26 @@ static enum err add_logins(struct form *f, const json_t *logins)
     return ERR_OK;
 }
 
-/* -- all of it ------------------------------------------------------------------------------------------ */
+/* -- all of it
+ * ------------------------------------------------------------------------------------------ */
 
 /* What the verb takes, for who named something else. */
 static enum err unknown(struct form *f, const char *name)
 {
-    const char *list = f->verb->arguments, *takes = f->verb->takes;
+    const char *list = f->command->arguments, *takes = f->command->takes;
     struct answer_name n;
     char all[256] = "";
     while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
         const size_t used = strlen(all);
         (void)snprintf(all + used, sizeof all - used, "%s%s", used == 0 ? "" : ", ", n.name);
     }
-    return wrong(f, "'%s' does not take '%.64s', but %s", f->verb->verb, name,
+    return wrong(f, "'%s' does not take '%.64s', but %s", f->command->command, name,
                  all[0] == '\0' ? "nothing" : all);
 }
 
 static enum err check_needed(struct form *f)
 {
-    const char *list = f->verb->arguments, *takes = f->verb->takes;
+    const char *list = f->command->arguments, *takes = f->command->takes;
     struct answer_name n;
     while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
         bool has = !n.needed;
@@ -262,7 +275,7 @@ static enum err check_needed(struct form *f)
             has = strcmp(f->argument[i].name, n.name) == 0;
         }
         if (!has) {
-            return wrong(f, "'%s' needs '%s'", f->verb->verb, n.name);
+            return wrong(f, "'%s' needs '%s'", f->command->command, n.name);
         }
     }
     return ERR_OK;
@@ -271,10 +284,11 @@ static enum err check_needed(struct form *f)
 static enum err take_member(struct form *f, const char *name, const json_t *value)
 {
     struct answer_name n;
-    if (f->verb->logins[0] != '\0' && strcmp(name, "logins") == 0) {
+    if (f->command->logins[0] != '\0' && strcmp(name, "logins") == 0) {
         return add_logins(f, value);
     }
-    return answer_takes(f->verb, name, &n) ? add_value(f, name, value, n.type) : unknown(f, name);
+    return answer_takes(f->command, name, &n) ? add_value(f, name, value, n.type)
+                                              : unknown(f, name);
 }
 
 static enum err take_object(struct form *f, json_t *object)
@@ -296,7 +310,7 @@ static enum err take_query(struct form *f, struct buf *text)
             return wrong(f, "a query is name=value: '%.64s' has no value", name);
         }
         *value++ = '\0';
-        if (!answer_takes(f->verb, name, &n)) {
+        if (!answer_takes(f->command, name, &n)) {
             return unknown(f, name);
         }
         TRY(add_text(f, name, value));
@@ -327,17 +341,21 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
     if (*out == NULL) {
         return wrong(f, "the body is no JSON: %s, in line %d", error.text, error.line);
     }
-    return json_is_object(*out) ? ERR_OK : wrong(f, "the body must be a JSON object: {\"label\": \"a\"}");
+    return json_is_object(*out) ? ERR_OK
+                                : wrong(f, "the body must be a JSON object: {\"label\": \"a\"}");
 }
 
-enum err form_frame(const struct answer_verb *v, struct buf *text, struct buf *out, char wrong_text[FORM_WRONG])
+enum err form_frame(const struct answer_command *v,
+                    struct buf *text,
+                    struct buf *out,
+                    char wrong_text[FORM_WRONG])
 {
     BUF_SCOPED bytes = { 0 };
-    struct form f = { .verb = v, .bytes = &bytes, .wrong = wrong_text };
+    struct form f = { .command = v, .bytes = &bytes, .wrong = wrong_text };
     json_t *object = NULL;
     wrong_text[0] = '\0';
     TRY(open_form(&f, text->size));
-    if (v->looks) {
+    if (v->read_only) {
         TRY(take_query(&f, text));
         return finish(&f, out);
     }

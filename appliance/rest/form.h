@@ -10,7 +10,7 @@
 
 /* Appends the frame of the request to `out`. text: as of rest_ask. ERR_USAGE and such with a
  * sentence in wrong. */
-enum err form_frame(const struct answer_verb *v,
+enum err form_frame(const struct answer_command *v,
                     struct buf *text,
                     struct buf *out,
                     char wrong[FORM_WRONG]) MUST_USE;

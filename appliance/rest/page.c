@@ -2,20 +2,21 @@
 /* The files of the page in the browser are a part of the program, so that they fit it. */
 #include <string.h>
 
-#include "appliance/rest/inside.h"
+#include "appliance/rest/internal.h"
 #include "proto/openapi.h"
 
-#define FILE_IN(name, path)                             \
-    __asm__(".pushsection .rodata\n"                    \
-            ".global page_" name ", page_" name "_end\n" \
-            ".hidden page_" name ", page_" name "_end\n" \
-            "page_" name ": .incbin \"" path "\"\n"      \
-            "page_" name "_end: .byte 0\n"               \
+#define FILE_IN(name, path)                                                                        \
+    __asm__(".pushsection .rodata\n"                                                               \
+            ".global page_" name ", page_" name "_end\n"                                           \
+            ".hidden page_" name ", page_" name "_end\n"                                           \
+            "page_" name ": .incbin \"" path "\"\n"                                                \
+            "page_" name "_end: .byte 0\n"                                                         \
             ".popsection\n")
 FILE_IN("html", "appliance/rest/page/index.html");
 FILE_IN("css", "appliance/rest/page/page.css");
 FILE_IN("js", "appliance/rest/page/page.js");
-extern const uint8_t page_html[], page_html_end[], page_css[], page_css_end[], page_js[], page_js_end[];
+extern const uint8_t page_html[], page_html_end[], page_css[], page_css_end[], page_js[],
+    page_js_end[];
 
 static const struct {
     const char *path, *type;

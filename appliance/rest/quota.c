@@ -2,9 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/rest/inside.h"
+#include "appliance/rest/internal.h"
 
-/* Its own, or that of the account which has been silent for longest. NULL: all have calls under way. */
+/* Its own, or that of the account which has been silent for longest. NULL: all have calls under
+ * way. */
 static struct quota *find(struct quotas *s, const char *account, uint64_t now_ms)
 {
     struct quota *free_one = NULL;

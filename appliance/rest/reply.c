@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/rest/inside.h"
+#include "appliance/rest/internal.h"
 #include "proto/answer_json.h"
 
 #define JSON "application/json"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "appliance/rest/inside.h"
+#include "appliance/rest/internal.h"
 #include "appliance/state/accounts.h"
 #include "base/crypt/digest.h"
 #include "base/log.h"
@@ -45,11 +45,14 @@ void rest_close(struct rest *r)
 static void address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
 {
     const bool mapped = IN6_IS_ADDR_V4MAPPED((const struct in6_addr *)(const void *)address);
-    (void)inet_ntop(mapped ? AF_INET : AF_INET6, mapped ? address + 12 : address, out, INET6_ADDRSTRLEN);
+    (void)inet_ntop(mapped ? AF_INET : AF_INET6, mapped ? address + 12 : address, out,
+                    INET6_ADDRSTRLEN);
 }
 
 /* A token where there is one; else the certificate. */
-static enum err find_account(struct rest *r, const struct rest_head *h, char account[LIMIT_ACCOUNT + 1])
+static enum err find_account(struct rest *r,
+                             const struct rest_head *h,
+                             char account[LIMIT_ACCOUNT + 1])
 {
     STORE_VIEW_SCOPED *view = NULL;
     uint8_t hash[DIGEST_SIZE];
@@ -81,7 +84,10 @@ static void log_refusal(struct rest *r, const char *from, enum err e)
     }
 }
 
-bool rest_who(struct rest *r, const struct rest_head *h, struct admin_who *who, struct rest_answer *out)
+bool rest_who(struct rest *r,
+              const struct rest_head *h,
+              struct admin_who *who,
+              struct rest_answer *out)
 {
     char from[INET6_ADDRSTRLEN] = "";
     *who = (struct admin_who){ .kind = ADMIN_HTTPS };
@@ -90,19 +96,26 @@ bool rest_who(struct rest *r, const struct rest_head *h, struct admin_who *who, 
     memcpy(who->address, h->address, sizeof who->address);
     enum err e = find_account(r, h, who->account);
     if (e == ERR_LOGIN_REQUIRED) {
-        rest_refuse(e, "this needs the header 'Authorization: Bearer TOKEN' with a token of an account, or a client certificate that an account names", out);
+        rest_refuse(e,
+                    "this needs the header 'Authorization: Bearer TOKEN' with a token of an "
+                    "account, or a client certificate that an account names",
+                    out);
         return false;
     }
     if (e == ERR_NOTFOUND) {
         log_refusal(r, who->origin, ERR_IDENTITY);
-        rest_refuse(ERR_IDENTITY, "no account has this token or certificate, or its time is over: see 'ringkeep account keys'", out);
+        rest_refuse(ERR_IDENTITY,
+                    "no account has this token or certificate, or its time is over: see 'ringkeep "
+                    "account keys'",
+                    out);
         return false;
     }
     if (e == ERR_OK) {
         e = quota_take(&r->quotas, who->account, clock_mono_ms(r->a->clock));
     }
     if (e != ERR_OK) {
-        rest_refuse(e, e == ERR_BUSY ? "too many requests of this account: wait a second" : NULL, out);
+        rest_refuse(e, e == ERR_BUSY ? "too many requests of this account: wait a second" : NULL,
+                    out);
         out->status = e == ERR_BUSY ? 429 : out->status;
         return false;
     }
@@ -118,25 +131,32 @@ static bool refuse(unsigned status, enum err e, const char *text, struct rest_an
     return false;
 }
 
-bool rest_meet(struct rest *r, const struct rest_head *h, struct rest_visit *v, struct rest_answer *out)
+bool rest_meet(struct rest *r,
+               const struct rest_head *h,
+               struct rest_visit *v,
+               struct rest_answer *out)
 {
     static const char root[] = OPENAPI_ROOT "/";
     if (h->gets && page_answer(h->path, out)) {
         return false;
     }
     if (strncmp(h->path, root, sizeof root - 1) != 0 ||
-        !answer_find(h->path + sizeof root - 1, '/', &v->verb)) {
+        !answer_find(h->path + sizeof root - 1, '/', &v->command)) {
         return refuse(404, ERR_NOTFOUND, "there is no such path: see /api/openapi.json", out);
     }
-    if (v->verb.looks ? !h->gets : !h->posts) {
-        return refuse(405, ERR_UNSUPPORTED, v->verb.looks ? "this path takes GET" : "this path takes POST", out);
+    if (v->command.read_only ? !h->gets : !h->posts) {
+        return refuse(405, ERR_UNSUPPORTED,
+                      v->command.read_only ? "this path takes GET" : "this path takes POST", out);
     }
     if (h->posts && h->query) {
-        return refuse(400, ERR_USAGE, "a POST takes its arguments in the body, not in the URL", out);
+        return refuse(400, ERR_USAGE, "a POST takes its arguments in the body, not in the URL",
+                      out);
     }
     /* A page of another site can make a browser send other types without asking. */
     if (h->posts && !h->json) {
-        return refuse(415, ERR_UNSUPPORTED, "the body must be JSON, with the header 'Content-Type: application/json'", out);
+        return refuse(415, ERR_UNSUPPORTED,
+                      "the body must be JSON, with the header 'Content-Type: application/json'",
+                      out);
     }
     return rest_who(r, h, &v->who, out);
 }

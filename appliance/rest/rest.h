@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* REST: the verbs of admin.def over HTTP, for accounts. It takes a request that the HTTP door has
- * read, finds out who asks, makes of it what `ringkeep` would send, and hands that to the admin door
- * as any other. It knows no verb by name: the tables say what each takes and answers. So it can do
- * what the command line can, and passwords come sealed to the core here as well.
+ * read, finds out who asks, makes of it what `ringkeep` would send, and hands that to the admin
+ * door as any other. It knows no verb by name: the tables say what each takes and answers. So it
+ * can do what the command line can, and passwords come sealed to the core here as well.
  *
  * On the thread of the HTTP door, but for opening and closing. */
 #ifndef RINGKEEP_APPLIANCE_REST_REST_H
@@ -23,8 +23,8 @@ struct rest_head {
     bool query;       /* its URL has parameters */
     const char *path;
     const char *authorization; /* "": none */
-    const uint8_t *spki;       /* SHA-256 of the public key that its certificate proved; NULL: none */
-    uint8_t address[16];       /* as struct core_origin has it */
+    const uint8_t *spki; /* SHA-256 of the public key that its certificate proved; NULL: none */
+    uint8_t address[16]; /* as struct core_origin has it */
 };
 struct rest_answer {
     unsigned status; /* of HTTP */
@@ -34,13 +34,19 @@ struct rest_answer {
 /* A request between its head and its end. */
 struct rest_visit {
     struct admin_who who;
-    struct answer_verb verb;
+    struct answer_command command;
 };
 
 /* The account that asks; false: *out says why there is none. */
-bool rest_who(struct rest *r, const struct rest_head *h, struct admin_who *who, struct rest_answer *out);
+bool rest_who(struct rest *r,
+              const struct rest_head *h,
+              struct admin_who *who,
+              struct rest_answer *out);
 /* Looks at a request before its body is read. True: it may go on; false: *out is the answer. */
-bool rest_meet(struct rest *r, const struct rest_head *h, struct rest_visit *v, struct rest_answer *out);
+bool rest_meet(struct rest *r,
+               const struct rest_head *h,
+               struct rest_visit *v,
+               struct rest_answer *out);
 
 /* Asks the member. text, which may be changed: the body or, of GET, "name=value" with a zero behind
  * each. NULL: *out is the answer; else it comes by the call's descriptor. */

@@ -146,7 +146,7 @@ static void add_text(netsnmp_variable_list **list,
     (void)snmp_varlist_add_variable(list, name, size, ASN_OCTET_STR, text, strlen(text));
 }
 
-void snmp_agent_tell(const struct snmp_alert *a)
+void snmp_agent_report(const struct snmp_alert *a)
 {
     const oid what[] = { ROOT, 0, a->raised ? 1 : 2 };
     const oid trap[] = { 1, 3, 6, 1, 6, 3, 1, 1, 4, 1, 0 };

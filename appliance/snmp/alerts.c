@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The alerts of the table, as deploy/watch/alerts.yml has them for Prometheus. */
+/* The alerts of the table, as deploy/monitoring/alerts.yml has them for Prometheus. */
 #include "appliance/snmp/snmp.h"
 
 #define MINUTE_MS 60000u
@@ -25,7 +25,7 @@ static struct snmp_alert alerts[] = {
 #define VALUE(name, type, object, source, help)
 #define SERIES(name, type, labels, writer, help)
 #define ALERT(name, severity, metric, test, bound, seconds, text) { #name, severity, text, false },
-#include "appliance/watch/metric.def"
+#include "appliance/monitoring/metric.def"
 #undef ALERT
 };
 #define ALERTS (sizeof alerts / sizeof alerts[0])
@@ -33,7 +33,7 @@ static struct snmp_alert alerts[] = {
 static struct rule rules[ALERTS] = {
 #define ALERT(name, severity, metric, test, bound, seconds, text)                                  \
     { #metric, test, bound, UINT64_C(1000) * (seconds), 0, { 0 }, 0, 0, 0 },
-#include "appliance/watch/metric.def"
+#include "appliance/monitoring/metric.def"
 #undef VALUE
 #undef SERIES
 #undef ALERT
@@ -70,9 +70,9 @@ static bool holds(struct rule *r, double value, uint64_t now_ms)
 }
 
 /* Of what is not known nothing is news. */
-void snmp_alerts_look(const struct snmp_numbers *n,
-                      uint64_t now_ms,
-                      void (*turned)(const struct snmp_alert *a))
+void snmp_alerts_check(const struct snmp_numbers *n,
+                       uint64_t now_ms,
+                       void (*turned)(const struct snmp_alert *a))
 {
     for (unsigned i = 0; i < ALERTS; i++) {
         double value = 0;

@@ -11,7 +11,7 @@ static struct snmp_value values[] = {
 #define VALUE(name, type, object, source, help) { #name, type, object, false, 0 },
 #define SERIES(name, type, labels, writer, help)
 #define ALERT(name, severity, metric, test, bound, seconds, text)
-#include "appliance/watch/metric.def"
+#include "appliance/monitoring/metric.def"
 #undef VALUE
 #undef SERIES
 #undef ALERT

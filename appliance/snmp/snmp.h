@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-snmp, a program of its own beside a member: reads the member's /metrics, as Prometheus
  * does, and tells net-snmp's snmpd by AgentX, which alone speaks SNMP. So the daemon links nothing
- * of it. The rows are those of appliance/watch/metric.def; RINGKEEP-MIB is made of them, too. One
- * thread. */
+ * of it. The rows are those of appliance/monitoring/metric.def; RINGKEEP-MIB is made of them, too.
+ * One thread. */
 #ifndef RINGKEEP_APPLIANCE_SNMP_SNMP_H
 #define RINGKEEP_APPLIANCE_SNMP_SNMP_H
 
@@ -49,9 +49,9 @@ struct snmp_alert {
 };
 const struct snmp_alert *snmp_alerts(unsigned *count); /* count may be NULL */
 /* Looks at all of them; `turned` is told of each that was raised or has passed. */
-void snmp_alerts_look(const struct snmp_numbers *n,
-                      uint64_t now_ms,
-                      void (*turned)(const struct snmp_alert *a));
+void snmp_alerts_check(const struct snmp_numbers *n,
+                       uint64_t now_ms,
+                       void (*turned)(const struct snmp_alert *a));
 
 /* -- the ways out and in ------------------------------------------------------------------------
  */
@@ -69,7 +69,7 @@ enum err snmp_fetch(const struct snmp_source *s,
 enum err snmp_agent_open(const char *socket) MUST_USE;
 /* What was read is other than before. */
 void snmp_agent_renew(void);
-void snmp_agent_tell(const struct snmp_alert *a);
+void snmp_agent_report(const struct snmp_alert *a);
 /* Answers snmpd for at most a second, and connects again where it was away. */
 void snmp_agent_turn(void);
 void snmp_agent_close(void);

@@ -67,7 +67,7 @@ static unsigned seconds(const char *text)
 static void on_alert(const struct snmp_alert *a)
 {
     log_info("alert %s %s", a->name, a->raised ? "raised" : "has passed");
-    snmp_agent_tell(a);
+    snmp_agent_report(a);
 }
 
 /* first: whatever it is, it is news. */
@@ -85,7 +85,7 @@ static void look(const struct snmp_source *source, struct buf *page, bool first)
         log_info("the member %s%s", n->up ? "answers" : "does not answer: ", text);
     }
     snmp_agent_renew();
-    snmp_alerts_look(n, clock_mono_ms(clock_system()), on_alert);
+    snmp_alerts_check(n, clock_mono_ms(clock_system()), on_alert);
 }
 
 int main(int argc, char **argv)

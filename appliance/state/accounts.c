@@ -53,14 +53,19 @@ enum err accounts_by_key(const struct store_view *view,
                          uint64_t now_s,
                          char account[LIMIT_ACCOUNT + 1])
 {
-    struct wanted w = { .kind = kind, .id = bytes_of(id, ACCOUNT_KEY_ID), .now_s = now_s, .account = account };
+    struct wanted w = {
+        .kind = kind, .id = bytes_of(id, ACCOUNT_KEY_ID), .now_s = now_s, .account = account
+    };
     return find(view, &w);
 }
 
-enum err accounts_by_uid(const struct store_view *view, unsigned uid, char account[LIMIT_ACCOUNT + 1])
+enum err accounts_by_uid(const struct store_view *view,
+                         unsigned uid,
+                         char account[LIMIT_ACCOUNT + 1])
 {
     struct wanted w = { .number = uid - ACCOUNT_UID_FIRST, .account = account };
-    return uid < ACCOUNT_UID_FIRST || w.number >= LIMIT_ACCOUNT_NUMBERS ? ERR_NOTFOUND : find(view, &w);
+    return uid < ACCOUNT_UID_FIRST || w.number >= LIMIT_ACCOUNT_NUMBERS ? ERR_NOTFOUND
+                                                                        : find(view, &w);
 }
 
 _Static_assert(DIGEST_SIZE == LIMIT_ACCOUNT, "a hash takes the place of the name");
@@ -76,9 +81,9 @@ enum err accounts_holder(const struct store_view *view,
         memcpy(holder, account, strnlen(account, LIMIT_ACCOUNT));
         return ERR_OK;
     }
-    const struct bytes pieces[] = { bytes_of_text("ringkeep/1/holder"), wire_bytes(row->instance),
+    const struct bytes chunks[] = { bytes_of_text("ringkeep/1/holder"), wire_bytes(row->instance),
                                     bytes_of_text(account) };
-    digest_sha256(pieces, sizeof pieces / sizeof pieces[0], holder);
+    digest_sha256(chunks, sizeof chunks / sizeof chunks[0], holder);
     holder[0] |= 0x80u; /* never zero, and never the first letter of a name */
     return ERR_OK;
 }

@@ -14,8 +14,9 @@ enum err accounts_by_key(const struct store_view *view,
                          uint64_t now_s,
                          char account[LIMIT_ACCOUNT + 1]) MUST_USE;
 /* The user of this machine (ACCOUNT_UID_FIRST). ERR_NOTFOUND. */
-enum err accounts_by_uid(const struct store_view *view, unsigned uid, char account[LIMIT_ACCOUNT + 1])
-    MUST_USE;
+enum err accounts_by_uid(const struct store_view *view,
+                         unsigned uid,
+                         char account[LIMIT_ACCOUNT + 1]) MUST_USE;
 
 /* The holder that a delegation token is sealed for: a hash of the account's name and instance id,
  * so that a later account of the same name cannot use the token. Root and accounts without an

@@ -78,7 +78,9 @@ static struct row **bucket_of(struct catalogue *c, const uint8_t object_id[ID_SI
     return &c->bucket[(get_u64(object_id) ^ get_u64(object_id + 8)) % BUCKETS];
 }
 
-static struct row **row_find(struct catalogue *c, const struct ring *ring, const uint8_t object_id[ID_SIZE])
+static struct row **row_find(struct catalogue *c,
+                             const struct ring *ring,
+                             const uint8_t object_id[ID_SIZE])
 {
     struct row **at = bucket_of(c, object_id);
     while (*at != NULL &&

@@ -2,7 +2,7 @@
 /* Attributes of stored objects, as a core gave them, so that FIND need not open each blob
  * again. A row is valid for one generation of one object: which objects there are always comes
  * from a view of the store, so a find can never show a state older than its view
- * (docs/design/consistency.md 18).
+ * (docs/internals/replication.md 18).
  *
  * It holds attributes only, never a key's or private datum's CKA_VALUE (the core gives none),
  * since whoever takes the daemon over reads it. When it goes, wiped: the last login of the

@@ -109,7 +109,9 @@ static void take_out(struct logins *l, struct logins_turn *t)
 }
 
 /* May have the next free turn, or where `of` is given the reservation that it holds. */
-static bool may_have(const struct logins *l, const struct logins_turn *t, const struct logins_turn *of)
+static bool may_have(const struct logins *l,
+                     const struct logins_turn *t,
+                     const struct logins_turn *of)
 {
     return !t->holding && (of != NULL ? t->joins && same(t, of) : !held(l, t));
 }
@@ -125,8 +127,8 @@ static struct logins_turn *choose(struct logins *l, const struct logins_turn *of
     }
     for (struct logins_turn *at = l->first; at != NULL; at = at->next) {
         const unsigned before = at->who->seen++;
-        const bool sooner = best == NULL || before < least ||
-                            (before == least && at->who->had < best->who->had);
+        const bool sooner =
+            best == NULL || before < least || (before == least && at->who->had < best->who->had);
         if (sooner && may_have(l, at, of)) {
             least = before;
             best = at;
@@ -157,7 +159,7 @@ static void give_turns(struct logins *l)
 
 /* The queue is full: the last one of the client that has the most in it goes, unless that is
  * who comes. */
-static bool make_room(struct logins *l, const struct logins_client *who)
+static bool make_space(struct logins *l, const struct logins_client *who)
 {
     struct logins_turn *last = NULL;
     for (struct logins_turn *at = l->first; at != NULL; at = at->next) {
@@ -182,7 +184,7 @@ enum err logins_enter(struct logins *l, struct logins_turn *t)
     }
     who->turns++;
     const bool waits = held(l, t) || l->rounds >= LIMIT_LOGIN_ROUNDS;
-    if (waits && l->waiting >= LIMIT_LOGIN_WAITING && !make_room(l, who)) {
+    if (waits && l->waiting >= LIMIT_LOGIN_WAITING && !make_space(l, who)) {
         leave_client(l, who);
         return ERR_BUSY;
     }

@@ -51,15 +51,16 @@ void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset 
         (out)->has_max_fail = 1;                                                                   \
         (out)->max_fail = core_max_fail(number);                                                   \
         (out)->has_delay = 1;                                                                      \
-        (out)->delay = ((number) & CORE_DELAYS) != 0;                                              \
+        (out)->delay = ((number)&CORE_DELAYS) != 0;                                                \
         (out)->has_strict = 1;                                                                     \
         (out)->strict = core_strict(number);                                                       \
         (out)->max_stale = core_max_stale(number);                                                 \
         (out)->has_max_stale = (out)->max_stale != 0;                                              \
         (out)->grace_days = core_grace_days(number);                                               \
-        (out)->has_grace_days = (version) >= COMMAND_WITH_SHELF || (out)->grace_days != LIMIT_GRACE_DAYS; \
-        (out)->count_uses = ((number) & CORE_COUNTS_USES) != 0;                                    \
-        (out)->has_count_uses = (version) >= COMMAND_WITH_SHELF || (out)->count_uses;              \
+        (out)->has_grace_days =                                                                    \
+            (version) >= COMMAND_WITH_SOFT_DELETED || (out)->grace_days != LIMIT_GRACE_DAYS;       \
+        (out)->count_uses = ((number)&CORE_COUNTS_USES) != 0;                                      \
+        (out)->has_count_uses = (version) >= COMMAND_WITH_SOFT_DELETED || (out)->count_uses;       \
     } while (0)
 
 void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out)
@@ -67,7 +68,9 @@ void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep_
     POLICIES(number, version, out);
 }
 
-void new_record_reset_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringReset *out)
+void new_record_reset_policies(uint64_t number,
+                               uint32_t version,
+                               struct Ringkeep__KeyringReset *out)
 {
     POLICIES(number, version, out);
 }

@@ -26,6 +26,8 @@ void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset 
 /* What members go by themselves of a keyring's policies: `number` is the core's (CORE_DELAYS ..),
  * `version` the cluster's, which may be too old for what is new. */
 void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out);
-void new_record_reset_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringReset *out);
+void new_record_reset_policies(uint64_t number,
+                               uint32_t version,
+                               struct Ringkeep__KeyringReset *out);
 
 #endif

@@ -158,7 +158,7 @@ static void on_closed(void *arg, enum err e, const struct core_reply *reply)
 
 static void close_handle(struct sessions *s, uint64_t share, uint64_t handle)
 {
-    const struct core_request request = { .verb = CORE_CLOSE, .handle = handle, .share = share };
+    const struct core_request request = { .command = CORE_CLOSE, .handle = handle, .share = share };
     const enum err e = core_call(s->core, &request, LIMIT_CALL_MS, on_closed, NULL);
     if (e != ERR_OK) {
         /* The core drops its oldest idle handle at its bound: nothing leaks for good. */
@@ -171,7 +171,7 @@ void sessions_close_handle(struct sessions *s, uint64_t handle)
     close_handle(s, 0, handle);
 }
 
-static enum err make_room(struct session_table *table)
+static enum err make_space(struct session_table *table)
 {
     if (table->count == LIMIT_SESSIONS_PER_CONNECTION) {
         return ERR_FULL;
@@ -198,7 +198,7 @@ enum err sessions_add(struct sessions *s,
 {
     struct session row = { .handle = handle, .login = role != ROLE_PUBLIC, .role = role };
     memcpy(row.keyring_id, keyring_id, ID_SIZE);
-    enum err e = make_room(table);
+    enum err e = make_space(table);
     if (e == ERR_OK) {
         e = enter(s, &row);
     }

@@ -7,7 +7,7 @@
 #define RINGKEEP_APPLIANCE_STATE_SESSIONS_H
 
 #include "appliance/state/catalogue.h"
-#include "appliance/state/sure.h"
+#include "appliance/state/strict_sync.h"
 #include "base/random.h"
 #include "hsm-sim/boundary/core_client.h"
 
@@ -53,12 +53,12 @@ void sessions_close_handle(struct sessions *s, uint64_t handle);
 unsigned sessions_count(const struct sessions *s);
 
 /* Keyrings with a session here: `seen` is the record version that the core was
- * told of (duties.c writes it), `sure` what it is known to know (strict.c). */
+ * told of (periodic.c writes it), `sure` what it is known to know (strict.c). */
 struct session_keyring {
     uint8_t keyring_id[ID_SIZE];
     unsigned sessions, logins;
     uint64_t seen;
-    struct sure sure;
+    struct strict_sync strict_sync;
     uint64_t reseal_ms; /* when the resealer is to look at it next */
 };
 typedef void (*sessions_keyring_cb)(void *arg, struct session_keyring *k);

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define WAYS 8u
-#define PIECE 4096u /* places that are looked at under the lock */
+#define CHUNK 4096u /* places that are looked at under the lock */
 
 struct uses {
     pthread_mutex_t lock;
@@ -53,7 +53,10 @@ static struct use *find(struct uses *u, const uint8_t object_id[ID_SIZE])
     return oldest;
 }
 
-void uses_add(struct uses *u, const uint8_t keyring_id[ID_SIZE], const uint8_t object_id[ID_SIZE], uint64_t now_s)
+void uses_add(struct uses *u,
+              const uint8_t keyring_id[ID_SIZE],
+              const uint8_t object_id[ID_SIZE],
+              uint64_t now_s)
 {
     (void)pthread_mutex_lock(&u->lock);
     struct use *row = find(u, object_id);
@@ -66,14 +69,16 @@ void uses_add(struct uses *u, const uint8_t keyring_id[ID_SIZE], const uint8_t o
 
 static bool is_wanted(const struct use *row, const uint8_t *keyring_id)
 {
-    return row->count > 0 && (keyring_id == NULL || memcmp(row->keyring_id, keyring_id, ID_SIZE) == 0);
+    return row->count > 0 &&
+           (keyring_id == NULL || memcmp(row->keyring_id, keyring_id, ID_SIZE) == 0);
 }
 
-unsigned uses_copy(struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from)
+unsigned uses_copy(
+    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from)
 {
     unsigned at = *from, count = 0;
     while (at < LIMIT_USES && count < most) {
-        const unsigned end = at / PIECE * PIECE + PIECE;
+        const unsigned end = at / CHUNK * CHUNK + CHUNK;
         (void)pthread_mutex_lock(&u->lock);
         for (; at < end && count < most; at++) {
             if (is_wanted(&u->row[at], keyring_id)) {

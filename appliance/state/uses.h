@@ -17,9 +17,13 @@ struct use {
 
 enum err uses_open(const struct random_source *random, struct uses **out) MUST_USE;
 void uses_close(struct uses *u); /* NULL is fine */
-void uses_add(struct uses *u, const uint8_t keyring_id[ID_SIZE], const uint8_t object_id[ID_SIZE], uint64_t now_s);
+void uses_add(struct uses *u,
+              const uint8_t keyring_id[ID_SIZE],
+              const uint8_t object_id[ID_SIZE],
+              uint64_t now_s);
 /* Rows from place *from on, at most `most`; of one keyring, or (NULL) of all. *from becomes the
  * place to go on at; 0: that was all. */
-unsigned uses_copy(struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from);
+unsigned uses_copy(
+    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from);
 
 #endif

@@ -22,9 +22,9 @@ struct core_port;
 struct sessions;
 struct catalogue;
 struct logins;
-struct client_door;
-struct admin_door;
-struct duties;
+struct client_listener;
+struct admin_listener;
+struct periodic;
 struct audit_export;
 struct audit_heads;
 struct resealer;
@@ -48,18 +48,20 @@ struct appliance {
     struct catalogue *catalogue;
     struct logins *logins;
     struct poison poison;
-    struct client_door *clients; /* NULL until opened */
-    struct admin_door *admins;
-    struct duties *duties; /* NULL in most tests */
+    struct client_listener *clients; /* NULL until opened */
+    struct admin_listener *admins;
+    struct periodic *periodic;  /* NULL in most tests */
     struct audit_export *audit; /* of the duties; the same */
     struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
     /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
-    void (*wake_resealer)(struct resealer *s, const struct store_view *v, const uint8_t *keyring_id);
-    struct counts *counts; /* NULL: nobody watches */
-    struct uses *uses;     /* NULL in most tests */
-    struct web *web;             /* the same */
-    struct backups *backups;     /* NULL in most tests */
+    void (*wake_resealer)(struct resealer *s,
+                          const struct store_view *v,
+                          const uint8_t *keyring_id);
+    struct counts *counts;   /* NULL: nobody watches */
+    struct uses *uses;       /* NULL in most tests */
+    struct web *web;         /* the same */
+    struct backups *backups; /* NULL in most tests */
     /* cluster_find_at; NULL where the members are a test's. */
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
     /* A restore of the whole cluster has not come to its end: this member serves nobody. */

@@ -32,7 +32,7 @@ struct core_port {
 
 struct question {
     struct core_port *port;
-    unsigned verb;
+    unsigned command;
     cluster_core_cb cb;
     void *arg;
 };
@@ -44,13 +44,13 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
     free(arg);
     const bool ok = e == ERR_OK && reply != NULL;
     q.cb(q.arg, e, ok ? reply->number : 0, ok ? reply->section : nothing);
-    if (ok && q.verb == CORE_CLONE_M4) {
+    if (ok && q.command == CORE_CLONE_M4) {
         core_port_refresh(q.port, NULL, NULL);
     }
 }
 
 static enum err ask(void *impl,
-                    unsigned verb,
+                    unsigned command,
                     uint64_t handle,
                     uint64_t number,
                     const struct bytes *sections,
@@ -59,7 +59,7 @@ static enum err ask(void *impl,
                     void *arg)
 {
     struct core_port *p = impl;
-    struct core_request request = { .verb = verb, .handle = handle, .number = number };
+    struct core_request request = { .command = command, .handle = handle, .number = number };
     assert(count <= CORE_SECTIONS && cb != NULL);
     for (unsigned i = 0; i < count; i++) {
         request.section[i] = sections[i];
@@ -68,7 +68,7 @@ static enum err ask(void *impl,
     if (q == NULL) {
         return ERR_NOMEM;
     }
-    *q = (struct question){ p, verb, cb, arg };
+    *q = (struct question){ p, command, cb, arg };
     const enum err e = core_call(&p->gate, &request, LIMIT_CALL_MS, on_answer, q);
     if (e != ERR_OK) {
         free(q);
@@ -116,7 +116,7 @@ static enum err pass(void *impl,
                      void *arg)
 {
     const struct core_port *p = impl;
-    const struct core_verb_row *row = core_verb_find(request->verb);
+    const struct core_command_row *row = core_command_find(request->command);
     if (p->holds && row != NULL && row->state == CORE_AUTHORIZED) {
         return ERR_SEALED;
     }
@@ -131,7 +131,7 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     }
     p->core = core;
     p->gate = (struct core){ pass, p };
-    p->cluster = (struct cluster_core){ ask, is_authorized, p, policies_of, is_healthy,
+    p->cluster = (struct cluster_core){ ask,          is_authorized,   p, policies_of, is_healthy,
                                         abilities_of, audit_classes_of };
     *out = p;
     return ERR_OK;
@@ -239,7 +239,7 @@ void core_port_refresh(struct core_port *p, core_port_cb done, void *arg)
     if (p->asking) {
         return;
     }
-    const struct core_request request = { .verb = CORE_STATUS };
+    const struct core_request request = { .command = CORE_STATUS };
     p->asking = true;
     p->asked_ms = clock_mono_ms(clock_system());
     if (core_call(p->core, &request, LIMIT_REQUEST_MS, on_status, p) != ERR_OK) {

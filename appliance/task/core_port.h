@@ -18,7 +18,7 @@ const struct core *core_port_core(const struct core_port *p);
 
 /* After a recovery the core still takes tickets of before: while this holds, it counts as
  * sealed, whatever it is, and what only an authorized core does is ERR_SEALED without
- * asking it. A Crypto Officer's login with KEEPER_RENEW ends it. */
+ * asking it. A Crypto Officer's login with KEYMGR_RENEW ends it. */
 void core_port_hold(struct core_port *p, bool holds);
 bool core_port_holds(const struct core_port *p);
 /* What the core records, as the export last read it: the other members are told. */

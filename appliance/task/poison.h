@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients whose requests ended a core worker (docs/design/consistency.md 11): after three
+/* Clients whose requests ended a core worker (docs/internals/replication.md 11): after three
  * deaths within a minute the client's uses are refused for a minute, so that it does not end
  * one worker after the other. The request itself is refused by core_client's quarantine.
  * Bounded; the oldest row goes first. Loop thread. */

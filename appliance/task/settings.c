@@ -34,7 +34,7 @@ static void set_defaults(struct settings *s)
     (void)snprintf(s->tls, sizeof s->tls, "tls");
     (void)snprintf(s->socket, sizeof s->socket, SOCKET);
     (void)snprintf(s->audit, sizeof s->audit, "audit");
-    (void)snprintf(s->backup_folder, sizeof s->backup_folder, "backup");
+    (void)snprintf(s->backup_directory, sizeof s->backup_directory, "backup");
     (void)snprintf(s->level, sizeof s->level, "info");
 }
 
@@ -132,8 +132,9 @@ static bool is_place(const char *address)
     char host[LIMIT_ADDRESS];
     unsigned char binary[16];
     unsigned port = 0;
-    return address[0] == '\0' || (settings_address(address, host, sizeof host, &port) == ERR_OK &&
-                                  (inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, host, binary) == 1));
+    return address[0] == '\0' ||
+           (settings_address(address, host, sizeof host, &port) == ERR_OK &&
+            (inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, host, binary) == 1));
 }
 
 /* Adds a host once, without an IPv6 zone or a final dot. ERR_TOO_LARGE: there is no room. */
@@ -199,17 +200,21 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
         (void)snprintf(error, size, "[rest] certificate and [rest] key must be given together");
         return ERR_CONFIG;
     }
-    if (!is_place(s->watch_listen)) {
-        (void)snprintf(error, size, "[watch] listen must be an IP address and a port, such as 127.0.0.1:9410");
+    if (!is_place(s->monitoring_listen)) {
+        (void)snprintf(error, size,
+                       "[watch] listen must be an IP address and a port, such as 127.0.0.1:9410");
         return ERR_CONFIG;
     }
     if (!is_place(s->rest_listen)) {
-        (void)snprintf(error, size, "[rest] listen must be an IP address and a port, such as 192.0.2.1:8443");
+        (void)snprintf(error, size,
+                       "[rest] listen must be an IP address and a port, such as 192.0.2.1:8443");
         return ERR_CONFIG;
     }
-    if (s->watch_listen[0] != '\0' && !settings_is_local(s->watch_listen) && s->watch_token[0] == '\0' &&
-        s->watch_clients[0] == '\0') {
-        (void)snprintf(error, size, "[watch] listen is open to other machines: say who may read, by token or clients, or listen at 127.0.0.1");
+    if (s->monitoring_listen[0] != '\0' && !settings_is_local(s->monitoring_listen) &&
+        s->monitoring_token[0] == '\0' && s->monitoring_clients[0] == '\0') {
+        (void)snprintf(error, size,
+                       "[watch] listen is open to other machines: say who may read, by token or "
+                       "clients, or listen at 127.0.0.1");
         return ERR_CONFIG;
     }
     return ERR_OK;
@@ -219,12 +224,12 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
  * the daemon's socket. */
 static void choose_socket(const char *path, struct settings *s)
 {
-    char folder[SETTINGS_PATH] = ".";
+    char directory[SETTINGS_PATH] = ".";
     const char *slash = strrchr(path, '/');
     if (slash != NULL) {
-        (void)snprintf(folder, sizeof folder, "%.*s", (int)(slash - path + 1), path);
+        (void)snprintf(directory, sizeof directory, "%.*s", (int)(slash - path + 1), path);
     }
-    if (strcmp(s->socket, SOCKET) == 0 && access(folder, W_OK) != 0) {
+    if (strcmp(s->socket, SOCKET) == 0 && access(directory, W_OK) != 0) {
         (void)snprintf(s->socket, sizeof s->socket, SOCKET_OF_ROOT);
     }
 }
@@ -233,9 +238,9 @@ static void choose_socket(const char *path, struct settings *s)
 #define KEYS_MOST 64u
 static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
 {
-#define TEXT(section_name, key_name, field)                                         \
-    {                                                                               \
-        section_name, key_name, CONFIG_TEXT, s->field, sizeof s->field, 0, 0, NULL  \
+#define TEXT(section_name, key_name, field)                                                        \
+    {                                                                                              \
+        section_name, key_name, CONFIG_TEXT, s->field, sizeof s->field, 0, 0, NULL                 \
     }
     const struct config_key keys[] = {
         TEXT("member", "name", name),
@@ -251,24 +256,26 @@ static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
         TEXT("paths", "socket", socket),
         { "raft", "election_ms", CONFIG_NUMBER, &s->election_ms, 0, 50, 60000, NULL },
         { "raft", "heartbeat_ms", CONFIG_NUMBER, &s->heartbeat_ms, 0, 10, 10000, NULL },
-        { "raft", "snapshot_threshold", CONFIG_NUMBER, &s->snapshot_threshold, 0, 16, 1000000, NULL },
+        { "raft", "snapshot_threshold", CONFIG_NUMBER, &s->snapshot_threshold, 0, 16, 1000000,
+          NULL },
         { "raft", "snapshot_trailing", CONFIG_NUMBER, &s->snapshot_trailing, 0, 16, 1000000, NULL },
         { "raft", "disk_floor", CONFIG_NUMBER, &s->disk_floor, 0, 1048576, UINT64_MAX / 4, NULL },
         { "raft", "transfer_rate", CONFIG_NUMBER, &s->transfer_rate, 0, 1024, UINT32_MAX, NULL },
         TEXT("log", "level", level),
         { "log", "json", CONFIG_BOOL, &s->json, 0, 0, 0, NULL },
         TEXT("audit", "folder", audit),
-        { "audit", "rotate_size", CONFIG_NUMBER, &s->audit_rotate_size, 0, 65536, UINT64_MAX / 4, NULL },
+        { "audit", "rotate_size", CONFIG_NUMBER, &s->audit_rotate_size, 0, 65536, UINT64_MAX / 4,
+          NULL },
         { "audit", "rotate_hours", CONFIG_NUMBER, &s->audit_rotate_hours, 0, 1, 87600, NULL },
-        TEXT("watch", "listen", watch_listen),
-        TEXT("watch", "token", watch_token),
-        TEXT("watch", "clients", watch_clients),
-        { "watch", "keyrings", CONFIG_BOOL, &s->watch_keyrings, 0, 0, 0, NULL },
+        TEXT("watch", "listen", monitoring_listen),
+        TEXT("watch", "token", monitoring_token),
+        TEXT("watch", "clients", monitoring_clients),
+        { "watch", "keyrings", CONFIG_BOOL, &s->monitoring_keyrings, 0, 0, 0, NULL },
         TEXT("rest", "listen", rest_listen),
         TEXT("rest", "names", rest_names),
         TEXT("rest", "certificate", rest_certificate),
         TEXT("rest", "key", rest_key),
-        TEXT("backup", "folder", backup_folder),
+        TEXT("backup", "folder", backup_directory),
         { "backup", "every_hours", CONFIG_NUMBER, &s->backup_every_h, 0, 0, 8760, NULL },
         { "backup", "keep", CONFIG_NUMBER, &s->backup_keep, 0, 1, LIMIT_BACKUPS, NULL },
     };
@@ -297,7 +304,8 @@ static bool is_same(const struct config_key *a, const struct config_key *b)
     if (a->kind == CONFIG_TEXT) {
         return strcmp(a->target, b->target) == 0;
     }
-    return memcmp(a->target, b->target, a->kind == CONFIG_BOOL ? sizeof(bool) : sizeof(uint64_t)) == 0;
+    return memcmp(a->target, b->target, a->kind == CONFIG_BOOL ? sizeof(bool) : sizeof(uint64_t)) ==
+           0;
 }
 
 void settings_compare(struct settings *a, struct settings *b, settings_differ differs, void *arg)

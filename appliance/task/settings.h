@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeepd.conf as values (docs/configuration.md). Read at start, and at SIGHUP (reload.h). */
+/* ringkeepd.conf as values (docs/reference/configuration.md). Read at start, and at SIGHUP
+ * (reload.h). */
 #ifndef RINGKEEP_APPLIANCE_TASK_SETTINGS_H
 #define RINGKEEP_APPLIANCE_TASK_SETTINGS_H
 
@@ -21,20 +22,23 @@ struct settings {
     uint64_t snapshot_threshold, snapshot_trailing, transfer_rate, disk_floor;
     char level[16];
     bool json;
-    char watch_listen[LIMIT_ADDRESS]; /* empty: nobody watches */
-    char watch_token[SETTINGS_PATH], watch_clients[SETTINGS_PATH];
-    bool watch_keyrings;
+    char monitoring_listen[LIMIT_ADDRESS]; /* empty: nobody watches */
+    char monitoring_token[SETTINGS_PATH], monitoring_clients[SETTINGS_PATH];
+    bool monitoring_keyrings;
     char rest_listen[LIMIT_ADDRESS]; /* empty: no REST */
     char rest_names[LIMIT_CERT_NAMES_TEXT];
     char rest_certificate[SETTINGS_PATH], rest_key[SETTINGS_PATH]; /* empty: tls/server.crt */
     char audit[SETTINGS_PATH]; /* folder of the exported audit log */
     uint64_t audit_rotate_size, audit_rotate_hours;
-    char backup_folder[SETTINGS_PATH];
+    char backup_directory[SETTINGS_PATH];
     uint64_t backup_every_h, backup_keep; /* 0: only when asked for */
 };
 
 /* Fills defaults, then the file. ERR_CONFIG or ERR_NOTFOUND with a sentence. */
-enum err settings_read(const char *path, struct settings *out, char *error, size_t error_size) MUST_USE;
+enum err settings_read(const char *path,
+                       struct settings *out,
+                       char *error,
+                       size_t error_size) MUST_USE;
 /* Calls for each key whose values are not the same. */
 typedef void (*settings_differ)(void *arg, const char *section, const char *key);
 void settings_compare(struct settings *a, struct settings *b, settings_differ differs, void *arg);

@@ -12,12 +12,12 @@ static bool concerns_leases(const struct task *t, bool absent)
 {
     STORE_VIEW_SCOPED *view = NULL;
     return !cluster_is_confirmed(t->a->cluster) || store_view_open(t->a->store, &view) != ERR_OK ||
-           taking_concerns_leases(view, &t->taking, absent);
+           revocation_concerns_leases(view, &t->taking, absent);
 }
 
-void settle_note(struct task *t, unsigned field, const void *verb_message)
+void settle_note(struct task *t, unsigned field, const void *op_message)
 {
-    t->taking = taking_note(field, verb_message);
+    t->taking = revocation_note(field, op_message);
     t->leased = t->taking.takes != TAKES_NOTHING && concerns_leases(t, false);
 }
 

@@ -58,7 +58,7 @@ void task_core(struct task *t, const struct core_request *q, core_reply_cb cb)
 enum err task_send(const struct task *t,
                    const struct command_origin *origin,
                    unsigned field,
-                   const void *verb_message,
+                   const void *op_message,
                    replica_outcome_cb cb,
                    void *arg)
 {
@@ -67,8 +67,8 @@ enum err task_send(const struct task *t,
     if (origin != NULL) {
         from = *origin;
     }
-    cluster_incarnation(t->a->cluster, from.incarnation);
-    TRY(command_build(&command, &from, field, verb_message));
+    cluster_recovery_epoch(t->a->cluster, from.recovery_epoch);
+    TRY(command_build(&command, &from, field, op_message));
     return cluster_propose(t->a->cluster, buf_bytes(&command), task_remaining_ms(t), cb, arg);
 }
 
@@ -95,18 +95,21 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 void task_propose(struct task *t,
                   const struct command_origin *origin,
                   unsigned field,
-                  const void *verb_message,
+                  const void *op_message,
                   replica_outcome_cb cb)
 {
     t->cb.outcome = cb;
-    settle_note(t, field, verb_message);
-    const enum err e = task_send(t, origin, field, verb_message, on_outcome, t);
+    settle_note(t, field, op_message);
+    const enum err e = task_send(t, origin, field, op_message, on_outcome, t);
     if (e != ERR_OK) {
         cb(t->owner, e, NULL);
     }
 }
 
-void task_recall(struct task *t, const struct outcome *outcome, bool leased, replica_outcome_cb cb)
+void task_rollback_sync(struct task *t,
+                        const struct outcome *outcome,
+                        bool leased,
+                        replica_outcome_cb cb)
 {
     t->cb.outcome = cb;
     t->outcome = *outcome;
@@ -129,7 +132,8 @@ void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_inde
 {
     t->index = index;
     t->cb.index = cb;
-    const enum err e = cluster_wait_visible(t->a->cluster, index, within(t, most_ms), on_visible, t);
+    const enum err e =
+        cluster_wait_visible(t->a->cluster, index, within(t, most_ms), on_visible, t);
     if (e != ERR_OK) {
         cb(t->owner, e, index);
     }
@@ -153,7 +157,8 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
     task_visible(t, index > t->index ? index : t->index, t->most_ms, t->cb.index);
 }
 
-void task_see(struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb)
+void task_see(
+    struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb)
 {
     t->cb.index = cb;
     t->index = least;

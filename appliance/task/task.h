@@ -9,15 +9,15 @@
 #define RINGKEEP_APPLIANCE_TASK_TASK_H
 
 #include "appliance/task/appliance.h"
-#include "keyring/apply/taking.h"
+#include "keyring/apply/revocation.h"
 #include "keyring/store/command.h"
 
 struct task {
     struct appliance *a;
-    void *owner;          /* the `arg` of all callbacks of tail calls */
-    uint64_t deadline_ms; /* monotonic */
+    void *owner;               /* the `arg` of all callbacks of tail calls */
+    uint64_t deadline_ms;      /* monotonic */
     struct core_origin origin; /* for what the core records; zero: the member's own doing */
-    bool asked;           /* by the last task_core: false where the core never got it */
+    bool asked;                /* by the last task_core: false where the core never got it */
     /* task.c and settle.c, of the one wait that is under way: */
     bool leased; /* a keyring with leases was concerned before the proposal */
     unsigned most_ms;
@@ -38,13 +38,16 @@ bool task_expired(const struct task *t);
 
 /* Single questions, of which several may be under way: cb once with arg where this is ERR_OK,
  * else never. */
-enum err task_ask(const struct task *t, const struct core_request *q, core_reply_cb cb, void *arg) MUST_USE;
+enum err task_ask(const struct task *t,
+                  const struct core_request *q,
+                  core_reply_cb cb,
+                  void *arg) MUST_USE;
 /* Builds the command (verb message, its field in Command's oneof) and proposes it. origin may
  * be NULL; its incarnation is filled in here. */
 enum err task_send(const struct task *t,
                    const struct command_origin *origin,
                    unsigned field,
-                   const void *verb_message,
+                   const void *op_message,
                    replica_outcome_cb cb,
                    void *arg) MUST_USE;
 
@@ -56,17 +59,24 @@ void task_core(struct task *t, const struct core_request *q, core_reply_cb cb);
 void task_propose(struct task *t,
                   const struct command_origin *origin,
                   unsigned field,
-                  const void *verb_message,
+                  const void *op_message,
                   replica_outcome_cb cb);
 /* The same for an outcome that the store remembers; leased: of a keyring that has leases. */
-void task_recall(struct task *t, const struct outcome *outcome, bool leased, replica_outcome_cb cb);
+void task_rollback_sync(struct task *t,
+                        const struct outcome *outcome,
+                        bool leased,
+                        replica_outcome_cb cb);
 /* Until this member's store shows the index, ERR_LAGGING after most_ms at the latest. */
 void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_index_cb cb);
 /* An index that a majority confirms after this call, within most_ms. */
-typedef enum err task_confirm(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg);
+typedef enum err task_confirm(struct cluster *c,
+                              unsigned timeout_ms,
+                              replica_index_cb cb,
+                              void *arg);
 void task_index(struct task *t, task_confirm *confirm, unsigned most_ms, replica_index_cb cb);
 /* Until this member's store shows that index, and `least`. An error with index 0: no majority
  * has confirmed one. most_ms is for each of the two waits. */
-void task_see(struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb);
+void task_see(
+    struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb);
 
 #endif

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "appliance/web/inside.h"
+#include "appliance/web/internal.h"
 #include "base/file.h"
 #include "base/syserr.h"
 #include "base/text.h"
@@ -62,15 +62,15 @@ enum err web_token(const struct settings *s, struct secret *out)
     BUF_SCOPED text = { 0 };
     const char *why = "";
     struct stat st;
-    FD_SCOPED fd = open(s->watch_token, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    FD_SCOPED fd = open(s->monitoring_token, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 || fstat(fd, &st) != 0) {
-        return syserr("open %s", s->watch_token);
+        return syserr("open %s", s->monitoring_token);
     }
     if (!S_ISREG(st.st_mode) || !file_is_private(&st)) {
         return ERR_CONFIG;
     }
     enum err e = buf_read(&text, fd, TOKEN_FILE);
-    e = e == ERR_IO ? syserr("read %s", s->watch_token) : e;
+    e = e == ERR_IO ? syserr("read %s", s->monitoring_token) : e;
     TRY(e == ERR_OK ? text_clean(&text, TOKEN_FILE, &why) : e);
     while (text.size > 0 && strchr("\r\n \t", text.data[text.size - 1]) != NULL) {
         text.size--;
@@ -83,7 +83,7 @@ enum err web_token(const struct settings *s, struct secret *out)
 static bool may_read(const struct settings *s, const char *authorization)
 {
     SECRET_SCOPED token = { 0 };
-    if (s->watch_token[0] == '\0') {
+    if (s->monitoring_token[0] == '\0') {
         return true;
     }
     return strncasecmp(authorization, BEARER, sizeof BEARER - 1) == 0 &&
@@ -96,9 +96,9 @@ static bool may_read(const struct settings *s, const char *authorization)
 static enum err answer_live(struct web *w, struct web_answer *out)
 {
     char text[96];
-    watch_look(w->watch, &w->facts);
-    const uint64_t since_ms = clock_mono_ms(w->a->clock) - w->facts.told.told_ms;
-    if (w->facts.told.told_ms == 0 || since_ms <= LIMIT_LIVE_MS) {
+    monitoring_check(w->monitoring, &w->snapshot);
+    const uint64_t since_ms = clock_mono_ms(w->a->clock) - w->snapshot.reported.reported_ms;
+    if (w->snapshot.reported.reported_ms == 0 || since_ms <= LIMIT_LIVE_MS) {
         return say(out, 200, "live");
     }
     (void)snprintf(text, sizeof text, "the daemon has not looked up for %llu seconds",
@@ -113,8 +113,8 @@ static enum err answer_ready(struct web *w, struct web_answer *out)
         return ERR_OK;
     }
     web_text_release(out->text);
-    const struct watch_told *t = &w->facts.told;
-    if (t->told_ms == 0) {
+    const struct monitoring_reported *t = &w->snapshot.reported;
+    if (t->reported_ms == 0) {
         return say(out, 503, "the daemon is starting");
     }
     return t->unready[0] == '\0' ? say(out, 200, "ready") : say(out, 503, t->unready);
@@ -128,8 +128,8 @@ static enum err answer_metrics(struct web *w, struct web_answer *out)
         if (t == NULL) {
             return ERR_NOMEM;
         }
-        watch_look(w->watch, &w->facts);
-        const enum err e = watch_text(w->watch, &w->facts, &t->data);
+        monitoring_check(w->monitoring, &w->snapshot);
+        const enum err e = monitoring_text(w->monitoring, &w->snapshot, &t->data);
         if (e != ERR_OK) {
             web_text_release(t);
             return e;

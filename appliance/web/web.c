@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "appliance/rest/rest.h"
-#include "appliance/web/inside.h"
+#include "appliance/web/internal.h"
 #include "base/crypt/tls.h"
 #include "base/log.h"
 #include "base/syserr.h"
@@ -18,13 +18,13 @@
 #define NICE 10 /* a tenth of the weight of the threads that serve clients */
 #define AGAIN_S 1
 
-static const char *const names[] = { [WEB_WATCH] = "watch", [WEB_REST] = "rest" };
+static const char *const names[] = { [WEB_MONITORING] = "watch", [WEB_REST] = "rest" };
 
 /* False: it is time to end. */
-static bool publish(struct web *w, struct web_door *door)
+static bool publish(struct web *w, struct web_listener *listener)
 {
     (void)pthread_mutex_lock(&w->lock);
-    w->door = door;
+    w->listener = listener;
     const bool goes_on = !w->stopping;
     (void)pthread_mutex_unlock(&w->lock);
     return goes_on;
@@ -54,7 +54,7 @@ static void pause_before_next(struct web *w)
 
 const char *web_address(const struct settings *s, enum web_site site)
 {
-    return site == WEB_WATCH ? s->watch_listen : s->rest_listen;
+    return site == WEB_MONITORING ? s->monitoring_listen : s->rest_listen;
 }
 
 /* It is tried each second, and said once. */
@@ -68,20 +68,21 @@ static bool is_to_say(struct web *w, enum web_site site)
 bool web_ready(struct web *w, enum web_site site)
 {
     const char *address = web_address(w->a->settings, site);
-    if (address[0] == '\0' || !web_door_may(w->a->settings, site)) {
+    if (address[0] == '\0' || !web_listener_may(w->a->settings, site)) {
         return false;
     }
-    if (!web_door_knows(w->a->settings, site)) {
+    if (!web_listener_knows(w->a->settings, site)) {
         if (is_to_say(w, site)) {
-            log_error("%s: [watch] clients: %s must be a file with the certificate of a CA, in PEM; trying on",
-                      names[site], w->a->settings->watch_clients);
+            log_error("%s: [watch] clients: %s must be a file with the certificate of a CA, in "
+                      "PEM; trying on",
+                      names[site], w->a->settings->monitoring_clients);
         }
         return false;
     }
-    if (w->listener[site] >= 0) {
+    if (w->listen_fd[site] >= 0) {
         return true;
     }
-    const enum err e = web_listen(address, &w->listener[site]);
+    const enum err e = web_listen(address, &w->listen_fd[site]);
     if (e != ERR_OK) {
         if (is_to_say(w, site)) {
             log_error("%s: %s; trying on", names[site], syserr_text(e));
@@ -92,13 +93,13 @@ bool web_ready(struct web *w, enum web_site site)
     return true;
 }
 
-static enum err open_door(struct web *w, struct web_door **out)
+static enum err open_listener(struct web *w, struct web_listener **out)
 {
     unsigned sites = 0;
     for (unsigned i = 0; i < WEB_SITES; i++) {
         sites |= web_ready(w, (enum web_site)i) ? 1u << i : 0;
     }
-    const enum err e = sites == 0 ? ERR_NOTFOUND : web_door_open(w, sites, out);
+    const enum err e = sites == 0 ? ERR_NOTFOUND : web_listener_open(w, sites, out);
     if (e == ERR_TLS && !w->unloadable) {
         log_error("https: cannot load the certificate and its key; trying again each second");
     }
@@ -111,15 +112,15 @@ static void *run(void *arg)
     struct web *w = arg;
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
     while (publish(w, NULL)) {
-        struct web_door *door = NULL;
-        if (open_door(w, &door) != ERR_OK) {
+        struct web_listener *listener = NULL;
+        if (open_listener(w, &listener) != ERR_OK) {
             pause_before_next(w);
             continue;
         }
-        while (publish(w, door) && stays(w) && web_door_turn(door)) {
+        while (publish(w, listener) && stays(w) && web_listener_turn(listener)) {
         }
         (void)publish(w, NULL);
-        web_door_close(door);
+        web_listener_close(listener);
     }
     return NULL;
 }
@@ -137,12 +138,12 @@ static int start(struct web *w)
 
 static void drop(struct web *w)
 {
-    watch_close(w->watch);
+    monitoring_close(w->monitoring);
     rest_close(w->rest);
     web_text_release(w->metrics);
     for (unsigned i = 0; i < WEB_SITES; i++) {
-        if (w->listener[i] >= 0) {
-            (void)close(w->listener[i]);
+        if (w->listen_fd[i] >= 0) {
+            (void)close(w->listen_fd[i]);
         }
     }
     (void)pthread_cond_destroy(&w->ends);
@@ -196,7 +197,7 @@ static enum err check_certificate(const struct settings *s, char *text, size_t t
 enum err web_check(const struct settings *s, char *text, size_t text_size)
 {
     SECRET_SCOPED token = { 0 };
-    const enum err e = s->watch_token[0] == '\0' ? ERR_OK : web_token(s, &token);
+    const enum err e = s->monitoring_token[0] == '\0' ? ERR_OK : web_token(s, &token);
     if (e == ERR_IO) {
         (void)snprintf(text, text_size, "[watch] token: %s", syserr_text(e));
         return ERR_CONFIG;
@@ -205,7 +206,7 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
         (void)snprintf(
             text, text_size,
             "[watch] token: %s must be a file with the token, that nobody else may read: chmod 600",
-            s->watch_token);
+            s->monitoring_token);
         return ERR_CONFIG;
     }
     return s->rest_certificate[0] == '\0' ? ERR_OK : check_certificate(s, text, text_size);
@@ -215,7 +216,7 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
 {
     *out = NULL;
     const bool rest = a->settings->rest_listen[0] != '\0';
-    if (a->settings->watch_listen[0] == '\0' && !rest) {
+    if (a->settings->monitoring_listen[0] == '\0' && !rest) {
         return ERR_OK;
     }
     TRY(web_check(a->settings, text, text_size));
@@ -224,10 +225,10 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
         return ERR_NOMEM;
     }
     w->a = a;
-    w->listener[WEB_WATCH] = w->listener[WEB_REST] = -1;
+    w->listen_fd[WEB_MONITORING] = w->listen_fd[WEB_REST] = -1;
     (void)pthread_mutex_init(&w->lock, NULL);
     (void)pthread_cond_init(&w->ends, NULL);
-    enum err e = watch_open(a, &w->watch);
+    enum err e = monitoring_open(a, &w->monitoring);
     e = e == ERR_OK && rest ? rest_open(a, &w->rest) : e;
     if (e != ERR_OK || start(w) != 0) {
         drop(w);
@@ -244,8 +245,8 @@ void web_renew(struct web *w)
     }
     (void)pthread_mutex_lock(&w->lock);
     w->renews = true;
-    if (w->door != NULL) {
-        web_door_wake(w->door);
+    if (w->listener != NULL) {
+        web_listener_wake(w->listener);
     }
     (void)pthread_mutex_unlock(&w->lock);
 }
@@ -257,8 +258,8 @@ void web_close(struct web *w)
     }
     (void)pthread_mutex_lock(&w->lock);
     w->stopping = true;
-    if (w->door != NULL) {
-        web_door_wake(w->door);
+    if (w->listener != NULL) {
+        web_listener_wake(w->listener);
     }
     (void)pthread_cond_signal(&w->ends);
     (void)pthread_mutex_unlock(&w->lock);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The HTTP door: /live, /ready, /metrics where [watch] listen says, and where [rest] listen says these
- * and the REST interface (appliance/rest/rest.h) with its page for the browser. It has a thread of its own with
- * little weight, and asks the loop thread nothing, so whatever comes in here delays neither clients
- * nor consensus. libwebsockets reads and writes HTTP and TLS; docs/watching.md says why that one.
+/* The HTTP door: /live, /ready, /metrics where [watch] listen says, and where [rest] listen says
+ * these and the REST interface (appliance/rest/rest.h) with its page for the browser. It has a
+ * thread of its own with little weight, and asks the loop thread nothing, so whatever comes in here
+ * delays neither clients nor consensus. libwebsockets reads and writes HTTP and TLS;
+ * docs/operations/monitoring.md says why that one.
  */
 #ifndef RINGKEEP_APPLIANCE_WEB_WEB_H
 #define RINGKEEP_APPLIANCE_WEB_WEB_H

@@ -17,7 +17,8 @@ char *base64_from(struct bytes b, char *out)
 
 enum err base64_to(const char *text, size_t size, struct buf *out, size_t limit)
 {
-    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    static const char alphabet[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     uint8_t *at = NULL;
     size_t pad = 0;
     while (pad < 2 && pad < size && text[size - 1 - pad] == '=') {

@@ -31,16 +31,19 @@ static EVP_PKEY *key_of(const struct keyfile_objects *k)
     return k->certificate != NULL ? X509_get0_pubkey(k->certificate) : k->key;
 }
 
-enum err cms_key_load(struct bytes file, bool is_private, keyfile_password_cb ask, void *arg,
+enum err cms_key_load(struct bytes file,
+                      bool is_private,
+                      keyfile_password_cb ask,
+                      void *arg,
                       struct keyfile_objects *out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     TRY(crypt_init());
     TRY(x509_keyfile_objects(file, is_private, ask, arg, out));
     const EVP_PKEY *key = key_of(out);
-    if (key != NULL && (EVP_PKEY_is_a(key, "EC") == 1 ||
-                        (EVP_PKEY_is_a(key, "RSA") == 1 &&
-                         EVP_PKEY_get_bits(key) >= RSA_LEAST_BITS))) {
+    if (key != NULL &&
+        (EVP_PKEY_is_a(key, "EC") == 1 ||
+         (EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) >= RSA_LEAST_BITS))) {
         return ERR_OK;
     }
     cms_key_drop(out);
@@ -124,8 +127,8 @@ enum err cms_writer_put(struct cms_writer *w, struct bytes plain)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     size_t written = 0;
-    const bool done = plain.size == 0 ||
-                      BIO_write_ex(w->stream, plain.data, plain.size, &written) == 1;
+    const bool done =
+        plain.size == 0 || BIO_write_ex(w->stream, plain.data, plain.size, &written) == 1;
     return done && written == plain.size ? ERR_OK : ERR_IO;
 }
 
@@ -155,8 +158,10 @@ bool cms_is_encrypted(struct bytes start)
            memmem(start.data, header, oid, sizeof oid) != NULL;
 }
 
-enum err cms_decrypt(const struct keyfile_objects *key, struct buf *message,
-                     enum err (*cb)(void *arg, struct bytes plain), void *arg)
+enum err cms_decrypt(const struct keyfile_objects *key,
+                     struct buf *message,
+                     enum err (*cb)(void *arg, struct bytes plain),
+                     void *arg)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     BIO_SCOPED *plain = BIO_new(BIO_s_mem());

@@ -11,14 +11,18 @@
 
 /* Loads a private key, or a certificate or public key to encrypt to. ERR_DATA_INVALID: the file
  * has none; ERR_ALGORITHM: it is neither RSA of 2048 bits or more nor EC; ERR_PIN_INCORRECT. */
-enum err cms_key_load(struct bytes file, bool is_private, keyfile_password_cb ask, void *arg,
+enum err cms_key_load(struct bytes file,
+                      bool is_private,
+                      keyfile_password_cb ask,
+                      void *arg,
                       struct keyfile_objects *out) MUST_USE;
 void cms_key_drop(struct keyfile_objects *key);
 
 /* Encrypts as a stream, in constant memory. ERR_IO, ERR_CRYPTO. */
 struct cms_writer;
-enum err cms_writer_open(const struct keyfile_objects *to, FILE *file, struct cms_writer **out)
-    MUST_USE;
+enum err cms_writer_open(const struct keyfile_objects *to,
+                         FILE *file,
+                         struct cms_writer **out) MUST_USE;
 enum err cms_writer_put(struct cms_writer *w, struct bytes plain) MUST_USE;
 /* Writes the authentication tag; without it nobody can open the file. */
 enum err cms_writer_finish(struct cms_writer *w) MUST_USE;
@@ -28,7 +32,9 @@ void cms_writer_close(struct cms_writer *w); /* NULL is fine */
 bool cms_is_encrypted(struct bytes start);
 /* Gives cb the plaintext only after all of it is authenticated. Drops `message` on the way, to
  * halve the memory needed. ERR_BAD_TAG: the key is wrong or the message is damaged. */
-enum err cms_decrypt(const struct keyfile_objects *key, struct buf *message,
-                     enum err (*cb)(void *arg, struct bytes plain), void *arg) MUST_USE;
+enum err cms_decrypt(const struct keyfile_objects *key,
+                     struct buf *message,
+                     enum err (*cb)(void *arg, struct bytes plain),
+                     void *arg) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The primitives of suite 1 (docs/design/crypto-spec.md) over OpenSSL, in one place: HKDF,
+/* The primitives of suite 1 (docs/internals/formats.md) over OpenSSL, in one place: HKDF,
  * XAES-256-GCM, plain GCM with a once-used key, X25519, Ed25519, scrypt, and the two sources of
  * chance for keys and nonces.
  *
@@ -34,8 +34,10 @@ enum err crypt_hk(struct bytes key,
                   size_t n) MUST_USE;
 /* Bare RFC 5869 steps for the clone handshake. */
 enum err crypt_hkdf_extract(struct bytes salt, struct bytes ikm, uint8_t prk[32]) MUST_USE;
-enum err crypt_hkdf_expand(const uint8_t prk[32], struct bytes info, uint8_t *out, size_t n)
-    MUST_USE;
+enum err crypt_hkdf_expand(const uint8_t prk[32],
+                           struct bytes info,
+                           uint8_t *out,
+                           size_t n) MUST_USE;
 enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32]) MUST_USE;
 
 /* XAES-256-GCM. One struct per key and thread: keeps the AES schedule for the
@@ -49,8 +51,9 @@ struct xaes_seal_key {
     uint8_t kx[CRYPT_KEY];
     uint8_t iv[12];
 };
-enum err xaes_derive(struct xaes *x, const uint8_t nonce[CRYPT_NONCE], struct xaes_seal_key *out)
-    MUST_USE;
+enum err xaes_derive(struct xaes *x,
+                     const uint8_t nonce[CRYPT_NONCE],
+                     struct xaes_seal_key *out) MUST_USE;
 /* One section under a derived key; x lends its context. The sections of one seal
  * differ in the last byte of k->iv. As below: ERR_BAD_TAG wipes out. */
 enum err xaes_section_seal(struct xaes *x,
@@ -113,17 +116,18 @@ enum err x25519_shared(const uint8_t priv[32], const uint8_t pub[32], uint8_t ou
 /* Ed25519 (RFC 8032); priv is the 32-byte seed. verify: ERR_BAD_TAG. */
 enum err ed25519_public(const uint8_t priv[32], uint8_t pub[32]) MUST_USE;
 enum err ed25519_sign(const uint8_t priv[32], struct bytes message, uint8_t sig[64]) MUST_USE;
-enum err ed25519_verify(const uint8_t pub[32], struct bytes message, const uint8_t sig[64])
-    MUST_USE;
+enum err ed25519_verify(const uint8_t pub[32],
+                        struct bytes message,
+                        const uint8_t sig[64]) MUST_USE;
 /* RFC 7914, r=8, p=1; memory limit is given so that log_n up to 20 works;
  * ERR_UNSUPPORTED outside 1..20. */
-enum err crypt_scrypt(struct bytes password, struct bytes salt, unsigned log_n, uint8_t *out, size_t n)
-    MUST_USE;
+enum err crypt_scrypt(
+    struct bytes password, struct bytes salt, unsigned log_n, uint8_t *out, size_t n) MUST_USE;
 
 /* OpenSSL's private generator with fresh bytes of the kernel in each draw (base/crypt/fresh.h). */
 enum err crypt_random(void *out, size_t size) MUST_USE;
 /* A nonce of a seal: crypt_random with the first 8 bytes XORed with CLOCK_REALTIME in ns
- * (docs/design/crypto-spec.md, "Notation"). size is 23 or 24. */
+ * (docs/internals/formats.md, "Notation"). size is 23 or 24. */
 enum err crypt_nonce(uint8_t *out, size_t size) MUST_USE;
 /* The mixing step alone, for the known answer. */
 void crypt_nonce_mix(uint8_t *nonce, uint64_t realtime_ns);

@@ -31,9 +31,9 @@ static EVP_MD_CTX *begin_sha256(void)
     return begin(crypt_ossl_sha256());
 }
 
-static void add(EVP_MD_CTX *ctx, struct bytes piece)
+static void add(EVP_MD_CTX *ctx, struct bytes chunk)
 {
-    must(piece.size == 0 || EVP_DigestUpdate(ctx, piece.data, piece.size) == 1);
+    must(chunk.size == 0 || EVP_DigestUpdate(ctx, chunk.data, chunk.size) == 1);
 }
 
 static void end(EVP_MD_CTX *ctx, uint8_t *out)
@@ -43,11 +43,11 @@ static void end(EVP_MD_CTX *ctx, uint8_t *out)
 
 /* -- SHA-256 ------------------------------------------------------------------------------ */
 
-void digest_sha256(const struct bytes *pieces, size_t count, uint8_t out[DIGEST_SIZE])
+void digest_sha256(const struct bytes *chunks, size_t count, uint8_t out[DIGEST_SIZE])
 {
     MD_SCOPED *ctx = begin_sha256();
     for (size_t i = 0; i < count; i++) {
-        add(ctx, pieces[i]);
+        add(ctx, chunks[i]);
     }
     end(ctx, out);
 }
@@ -57,9 +57,9 @@ struct digest *digest_begin(void)
     return (struct digest *)begin_sha256();
 }
 
-void digest_add(struct digest *d, struct bytes piece)
+void digest_add(struct digest *d, struct bytes chunk)
 {
-    add((EVP_MD_CTX *)d, piece);
+    add((EVP_MD_CTX *)d, chunk);
 }
 
 void digest_end(struct digest *d, uint8_t out[DIGEST_SIZE])
@@ -101,9 +101,9 @@ struct digest_run *digest_run_begin(enum digest_kind kind)
     return (struct digest_run *)ctx;
 }
 
-void digest_run_add(struct digest_run *d, struct bytes piece)
+void digest_run_add(struct digest_run *d, struct bytes chunk)
 {
-    add((EVP_MD_CTX *)d, piece);
+    add((EVP_MD_CTX *)d, chunk);
 }
 
 void digest_run_end(struct digest_run *d, uint8_t *out)
@@ -126,9 +126,9 @@ static void hash_row(const char *table,
 {
     uint8_t size[4];
     put_u32(size, (uint32_t)key.size);
-    const struct bytes pieces[] = { bytes_of_text(table), bytes_of(size, sizeof(size)), key,
+    const struct bytes chunks[] = { bytes_of_text(table), bytes_of(size, sizeof(size)), key,
                                     value };
-    digest_sha256(pieces, 4, out);
+    digest_sha256(chunks, 4, out);
 }
 
 void digest_sum_add(uint8_t sum[DIGEST_SIZE],

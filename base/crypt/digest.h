@@ -9,11 +9,11 @@
 #define DIGEST_SIZE 32u
 
 /* SHA-256 (FIPS 180-4) over the pieces one after the other. */
-void digest_sha256(const struct bytes *pieces, size_t count, uint8_t out[DIGEST_SIZE]);
+void digest_sha256(const struct bytes *chunks, size_t count, uint8_t out[DIGEST_SIZE]);
 /* The same bit by bit. digest_end and digest_drop free it; NULL is fine for drop. */
 struct digest;
 struct digest *digest_begin(void);
-void digest_add(struct digest *d, struct bytes piece);
+void digest_add(struct digest *d, struct bytes chunk);
 void digest_end(struct digest *d, uint8_t out[DIGEST_SIZE]);
 void digest_drop(struct digest *d);
 
@@ -30,14 +30,20 @@ enum digest_kind {
 struct digest_run;
 size_t digest_kind_size(enum digest_kind kind); /* bytes of its result */
 struct digest_run *digest_run_begin(enum digest_kind kind);
-void digest_run_add(struct digest_run *d, struct bytes piece);
+void digest_run_add(struct digest_run *d, struct bytes chunk);
 /* Writes digest_kind_size bytes and frees; drop frees, too, and takes NULL. */
 void digest_run_end(struct digest_run *d, uint8_t *out);
 void digest_run_drop(struct digest_run *d);
 
-/* The incremental digest of replicated state (docs/design/consistency.md 22): a sum modulo 2^256
+/* The incremental digest of replicated state (docs/internals/replication.md 22): a sum modulo 2^256
  * of SHA-256(table || key size u32 || key || value). It guards against faults, not attackers. */
-void digest_sum_add(uint8_t sum[DIGEST_SIZE], const char *table, struct bytes key, struct bytes value);
-void digest_sum_sub(uint8_t sum[DIGEST_SIZE], const char *table, struct bytes key, struct bytes value);
+void digest_sum_add(uint8_t sum[DIGEST_SIZE],
+                    const char *table,
+                    struct bytes key,
+                    struct bytes value);
+void digest_sum_sub(uint8_t sum[DIGEST_SIZE],
+                    const char *table,
+                    struct bytes key,
+                    struct bytes value);
 
 #endif

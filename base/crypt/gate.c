@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 
-#define LOOK_US 100u
+#define POLL_US 100u
 
 static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
 static atomic_bool watched, closed;
@@ -60,7 +60,7 @@ void crypt_gate_close(void)
     closed = true;
     const uint64_t end_ms = clock_mono_ms(clock_system()) + LIMIT_FORK_WAIT_MS;
     while (inside > own_count() && clock_mono_ms(clock_system()) < end_ms) {
-        (void)usleep(LOOK_US);
+        (void)usleep(POLL_US);
     }
 }
 

@@ -18,7 +18,7 @@ struct fresh {
     struct timespec now, up;
 };
 
-static enum err draw_fresh(struct fresh *f)
+static enum err generate_fresh(struct fresh *f)
 {
     random_fill(random_system(), f->kernel, sizeof(f->kernel));
     return clock_gettime(CLOCK_REALTIME, &f->now) == 0 && clock_gettime(CLOCK_BOOTTIME, &f->up) == 0
@@ -27,10 +27,10 @@ static enum err draw_fresh(struct fresh *f)
 }
 
 /* What is given beside goes into the generator's state before it draws (SP 800-90A). */
-static enum err draw(EVP_RAND_CTX *from, void *out, size_t size)
+static enum err generate(EVP_RAND_CTX *from, void *out, size_t size)
 {
     struct fresh f = { 0 };
-    TRY(draw_fresh(&f));
+    TRY(generate_fresh(&f));
     const int rc =
         from == NULL ? 0 : EVP_RAND_generate(from, out, size, 0, 0, (const uint8_t *)&f, sizeof(f));
     bytes_wipe(&f, sizeof(f));
@@ -41,22 +41,22 @@ enum err crypt_random(void *out, size_t size)
 {
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    return size == 0 ? ERR_OK : draw(RAND_get0_private(crypt_ossl_library()), out, size);
+    return size == 0 ? ERR_OK : generate(RAND_get0_private(crypt_ossl_library()), out, size);
 }
 
 enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use)
 {
-    uint8_t drawn[16];
+    uint8_t generated[16];
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    TRY(draw(use == CRYPT_FOR_KEYS ? RAND_get0_private(library) : RAND_get0_public(library), drawn,
-             sizeof(drawn)));
-    bytes_wipe(drawn, sizeof(drawn));
+    TRY(generate(use == CRYPT_FOR_KEYS ? RAND_get0_private(library) : RAND_get0_public(library),
+                 generated, sizeof(generated)));
+    bytes_wipe(generated, sizeof(generated));
     return ERR_OK;
 }
 
 /* A nonce must only never come again: both sources and the time are XORed, which costs half as
  * much as an additional input. */
-static enum err draw_nonce(uint8_t *out, size_t size)
+static enum err generate_nonce(uint8_t *out, size_t size)
 {
     uint8_t kernel[CRYPT_NONCE];
     struct timespec now = { 0 };
@@ -79,12 +79,12 @@ static enum err draw_nonce(uint8_t *out, size_t size)
 enum err crypt_nonce(uint8_t *out, size_t size)
 {
     assert(size == CRYPT_NONCE || size == CRYPT_NONCE - 1);
-    return draw_nonce(out, size);
+    return generate_nonce(out, size);
 }
 
 enum err crypt_iv(uint8_t out[CRYPT_IV])
 {
-    return draw_nonce(out, CRYPT_IV);
+    return generate_nonce(out, CRYPT_IV);
 }
 
 void crypt_nonce_mix(uint8_t *nonce, uint64_t realtime_ns)

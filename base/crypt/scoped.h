@@ -11,8 +11,8 @@
 #include <openssl/kdf.h>
 #include <openssl/x509.h>
 
-#define SCOPED_RELEASE(verb, type, release)                                                        \
-    static inline void verb(type **p)                                                              \
+#define SCOPED_RELEASE(command, type, release)                                                     \
+    static inline void command(type **p)                                                           \
     {                                                                                              \
         release(*p);                                                                               \
     }

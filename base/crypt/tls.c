@@ -39,9 +39,9 @@ struct tls_context {
 };
 
 struct tls_conn {
-    SSL *ssl;  /* owned, owns both BIOs */
-    BIO *from; /* borrowed: what the network gave */
-    BIO *to;   /* borrowed: what the network shall get */
+    SSL *ssl;             /* owned, owns both BIOs */
+    BIO *from;            /* borrowed: what the network gave */
+    BIO *to;              /* borrowed: what the network shall get */
     SSL_SESSION *session; /* owned: the newest ticket */
     bool dated;           /* may be resumed: we look at dates by ourselves */
     bool checked;         /* the handshake is done, and so are our own checks */
@@ -102,9 +102,8 @@ static bool set_protocol(SSL_CTX *ctx, bool classical)
     SSL_CTX_set_default_passwd_cb(ctx, no_password);
     return SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) == 1 &&
            SSL_CTX_set_max_proto_version(ctx, TLS1_3_VERSION) == 1 &&
-           SSL_CTX_set_ciphersuites(ctx, CIPHERSUITES) == 1 &&
-           set_groups(ctx, classical) && SSL_CTX_set_num_tickets(ctx, 0) == 1 &&
-           SSL_CTX_set_max_early_data(ctx, 0) == 1;
+           SSL_CTX_set_ciphersuites(ctx, CIPHERSUITES) == 1 && set_groups(ctx, classical) &&
+           SSL_CTX_set_num_tickets(ctx, 0) == 1 && SSL_CTX_set_max_early_data(ctx, 0) == 1;
 }
 
 /* A client's new ticket; the connection keeps it for its owner. */
@@ -129,7 +128,8 @@ static enum err set_resumption(SSL_CTX *ctx, const struct tls_options *o)
     }
     (void)SSL_CTX_set_timeout(ctx, LIMIT_RESUME_S);
     if (o->server) {
-        return SSL_CTX_set_num_tickets(ctx, 1) == 1 && SSL_CTX_set_session_id_context(ctx, context, sizeof(context) - 1) == 1
+        return SSL_CTX_set_num_tickets(ctx, 1) == 1 &&
+                       SSL_CTX_set_session_id_context(ctx, context, sizeof(context) - 1) == 1
                    ? ERR_OK
                    : ERR_CRYPTO;
     }
@@ -236,7 +236,8 @@ static void renew_key(struct tls_context *context)
     if (!context->resumes || now - context->keyed_ms < (uint64_t)LIMIT_RESUME_S * 1000u) {
         return;
     }
-    if (crypt_random(key, sizeof(key)) == ERR_OK && SSL_CTX_set_tlsext_ticket_keys(context->ssl_ctx, key, sizeof(key)) == 1) {
+    if (crypt_random(key, sizeof(key)) == ERR_OK &&
+        SSL_CTX_set_tlsext_ticket_keys(context->ssl_ctx, key, sizeof(key)) == 1) {
         context->keyed_ms = now;
     }
     bytes_wipe(key, sizeof(key));

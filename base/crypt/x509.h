@@ -16,8 +16,9 @@ void x509_spki_hash(struct bytes spki_der, uint8_t out[X509_SPKI_HASH]);
  * key hash, so their dates are wide. */
 enum err x509_make_identity(const char *key_path, const char *cert_path, const char *name) MUST_USE;
 /* SPKI in DER and its hash of the key in a PEM private key file. */
-enum err x509_key_spki(const char *key_path, struct buf *spki_der, uint8_t hash[X509_SPKI_HASH])
-    MUST_USE;
+enum err x509_key_spki(const char *key_path,
+                       struct buf *spki_der,
+                       uint8_t hash[X509_SPKI_HASH]) MUST_USE;
 /* PEM <-> DER of one certificate file. */
 enum err x509_cert_write(const char *path, struct bytes der) MUST_USE;
 enum err x509_cert_read(const char *path, struct buf *der) MUST_USE;

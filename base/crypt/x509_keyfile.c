@@ -38,7 +38,8 @@ static void *guarded_malloc(size_t size, const char *file, int line)
     struct secret s = { 0 };
     struct guarded *g = NULL;
     (void)file, (void)line;
-    if (size == 0 || size > SIZE_MAX - sizeof(*g) || secret_alloc(&s, size + sizeof(*g)) != ERR_OK) {
+    if (size == 0 || size > SIZE_MAX - sizeof(*g) ||
+        secret_alloc(&s, size + sizeof(*g)) != ERR_OK) {
         return NULL;
     }
     g = (void *)s.data;
@@ -87,15 +88,21 @@ static bool has(struct bytes file, const char *word)
 static const struct {
     const char *begins, *has, *why;
 } others[] = {
-    { NULL, "-----BEGIN CERTIFICATE REQUEST", "is a certificate request: a CA makes the certificate of it" },
-    { NULL, "-----BEGIN NEW CERTIFICATE REQUEST", "is a certificate request: a CA makes the certificate of it" },
+    { NULL, "-----BEGIN CERTIFICATE REQUEST",
+      "is a certificate request: a CA makes the certificate of it" },
+    { NULL, "-----BEGIN NEW CERTIFICATE REQUEST",
+      "is a certificate request: a CA makes the certificate of it" },
     { NULL, "-----BEGIN PGP", "is a PGP file: export its key in another form" },
     { NULL, "-----BEGIN PKCS7", "is PKCS#7: openssl pkcs7 -print_certs -in FILE -out NEW" },
-    { NULL, "---- BEGIN SSH2", "is a public key of SSH: ssh-keygen -i -f FILE gives OpenSSH's form, then -e -m PKCS8 the one for here" },
+    { NULL, "---- BEGIN SSH2",
+      "is a public key of SSH: ssh-keygen -i -f FILE gives OpenSSH's form, then -e -m PKCS8 the "
+      "one for here" },
     { "PuTTY-User-Key-File", NULL, "is a key of PuTTY: puttygen FILE -O private-openssh -o NEW" },
     { "ssh-", NULL, "is a public key of OpenSSH: ssh-keygen -e -m PKCS8 -f FILE > NEW" },
     { "ecdsa-sha2-", NULL, "is a public key of OpenSSH: ssh-keygen -e -m PKCS8 -f FILE > NEW" },
-    { "\xfe\xed\xfe\xed", NULL, "is a Java keystore: keytool -importkeystore -srckeystore FILE -destkeystore NEW.p12 -deststoretype PKCS12" },
+    { "\xfe\xed\xfe\xed", NULL,
+      "is a Java keystore: keytool -importkeystore -srckeystore FILE -destkeystore NEW.p12 "
+      "-deststoretype PKCS12" },
     { NULL, "-----BEGIN", "is PEM, but has no key and no certificate that can be read" },
 };
 
@@ -103,8 +110,9 @@ static const char *what_else(struct bytes file)
 {
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         const char *begins = others[i].begins;
-        if (begins != NULL ? file.size > strlen(begins) && memcmp(file.data, begins, strlen(begins)) == 0
-                           : has(file, others[i].has)) {
+        if (begins != NULL
+                ? file.size > strlen(begins) && memcmp(file.data, begins, strlen(begins)) == 0
+                : has(file, others[i].has)) {
             return others[i].why;
         }
     }
@@ -119,7 +127,8 @@ static bool names_young(struct bytes der)
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
     const uint8_t *at = memmem(der.data, der.size, arc, sizeof(arc));
     const size_t left = at == NULL ? 0 : der.size - (size_t)(at - der.data) - sizeof(arc);
-    return left >= 2 && ((at[sizeof(arc)] == 3 && at[sizeof(arc) + 1] >= 17) || at[sizeof(arc)] == 4);
+    return left >= 2 &&
+           ((at[sizeof(arc)] == 3 && at[sizeof(arc) + 1] >= 17) || at[sizeof(arc)] == 4);
 }
 
 static bool is_too_young(struct bytes file)
@@ -213,9 +222,15 @@ static enum err take_info(OSSL_STORE_INFO *info, struct keyfile *f)
     struct keyfile_item *item = &f->item[f->count];
     enum err e = ERR_OK;
     switch (OSSL_STORE_INFO_get_type(info)) {
-        case OSSL_STORE_INFO_PKEY: e = keyparts_key(OSSL_STORE_INFO_get0_PKEY(info), true, item); break;
-        case OSSL_STORE_INFO_PUBKEY: e = keyparts_key(OSSL_STORE_INFO_get0_PUBKEY(info), false, item); break;
-        case OSSL_STORE_INFO_CERT: e = keyparts_certificate(OSSL_STORE_INFO_get0_CERT(info), item); break;
+        case OSSL_STORE_INFO_PKEY:
+            e = keyparts_key(OSSL_STORE_INFO_get0_PKEY(info), true, item);
+            break;
+        case OSSL_STORE_INFO_PUBKEY:
+            e = keyparts_key(OSSL_STORE_INFO_get0_PUBKEY(info), false, item);
+            break;
+        case OSSL_STORE_INFO_CERT:
+            e = keyparts_certificate(OSSL_STORE_INFO_get0_CERT(info), item);
+            break;
         default: return ERR_OK; /* parameters, revocation lists */
     }
     f->count++; /* also what is half filled: dropped with the others */
@@ -243,14 +258,18 @@ static enum err take_all(const struct reader *r, struct keyfile *f)
 static bool wants_old_cipher(void)
 {
     for (unsigned long code = ERR_get_error(); code != 0; code = ERR_get_error()) {
-        if (ERR_GET_REASON(code) == ERR_R_UNSUPPORTED || ERR_GET_REASON(code) == ERR_R_FETCH_FAILED) {
+        if (ERR_GET_REASON(code) == ERR_R_UNSUPPORTED ||
+            ERR_GET_REASON(code) == ERR_R_FETCH_FAILED) {
             return true;
         }
     }
     return false;
 }
 
-static enum err explain(const struct reader *r, const struct asking *a, struct bytes file, struct keyfile *f)
+static enum err explain(const struct reader *r,
+                        const struct asking *a,
+                        struct bytes file,
+                        struct keyfile *f)
 {
     const char *why = what_else(file);
     enum err e = ERR_DATA_INVALID;
@@ -258,14 +277,16 @@ static enum err explain(const struct reader *r, const struct asking *a, struct b
         return a->error;
     }
     if (r->legacy == NULL && a->asked && wants_old_cipher()) {
-        why = "is encrypted in a way that this OpenSSL has no module for: openssl pkcs12 -legacy -in FILE -nodes | "
+        why = "is encrypted in a way that this OpenSSL has no module for: openssl pkcs12 -legacy "
+              "-in FILE -nodes | "
               "openssl pkcs12 -export -out NEW, where the legacy provider is installed";
     } else if (a->asked) {
         why = "is encrypted, and the password does not open it";
         e = ERR_PIN_INCORRECT;
     }
     if (e == ERR_DATA_INVALID && is_too_young(file)) {
-        why = "is of ML-KEM, ML-DSA or SLH-DSA, which the OpenSSL of this machine cannot read: " SINCE;
+        why = "is of ML-KEM, ML-DSA or SLH-DSA, which the OpenSSL of this machine cannot "
+              "read: " SINCE;
     }
     (void)snprintf(f->why, sizeof(f->why), "%s", why);
     return e;
@@ -277,10 +298,13 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
     TRY(reader_open(&r, file, a));
     const enum err e = take_all(&r, f);
     if (e == ERR_TOO_LARGE) {
-        (void)snprintf(f->why, sizeof(f->why), "has more than %u keys and certificates", KEYFILE_ITEMS);
+        (void)snprintf(f->why, sizeof(f->why), "has more than %u keys and certificates",
+                       KEYFILE_ITEMS);
     }
     if (e == ERR_DATA_INVALID && is_too_young(file)) {
-        (void)snprintf(f->why, sizeof(f->why), "has a key without its seed, and the seed is needed: openssl genpkey writes it");
+        (void)snprintf(
+            f->why, sizeof(f->why),
+            "has a key without its seed, and the seed is needed: openssl genpkey writes it");
     }
     if (e != ERR_OK) {
         return e;
@@ -288,7 +312,8 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
     return f->count == 0 || (a->asked && a->error != ERR_OK) ? explain(&r, a, file, f) : ERR_OK;
 }
 
-/* -- the whole ----------------------------------------------------------------------------------- */
+/* -- the whole -----------------------------------------------------------------------------------
+ */
 
 /* DER begins with a SEQUENCE. All else is text, whatever an editor made of it. */
 static enum err clean_pem(struct bytes *file, struct buf *text)
@@ -314,8 +339,11 @@ static void take_object(const OSSL_STORE_INFO *info, bool is_private, struct key
     }
 }
 
-enum err x509_keyfile_objects(struct bytes file, bool is_private, keyfile_password_cb ask,
-                              void *arg, struct keyfile_objects *out)
+enum err x509_keyfile_objects(struct bytes file,
+                              bool is_private,
+                              keyfile_password_cb ask,
+                              void *arg,
+                              struct keyfile_objects *out)
 {
     BUF_SCOPED text = { 0 };
     struct asking a = { .ask = ask, .arg = arg };
@@ -351,8 +379,9 @@ enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg
         return ERR_DATA_INVALID;
     }
     TRY(clean_pem(&file, &text));
-    const enum err e = has(file, "-----BEGIN OPENSSH PRIVATE KEY-----") ? keyparts_openssh(file, f)
-                                                                       : read_by_openssl(file, &a, f);
+    const enum err e = has(file, "-----BEGIN OPENSSH PRIVATE KEY-----")
+                           ? keyparts_openssh(file, f)
+                           : read_by_openssl(file, &a, f);
     bytes_wipe(a.password, sizeof(a.password));
     return e;
 }
@@ -365,7 +394,8 @@ enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *
     f->count = 1;
     const enum err e = keyparts_seeded(name, seed, &f->item[0]);
     if (e == ERR_ALGORITHM) {
-        (void)snprintf(f->why, sizeof(f->why), "the OpenSSL of this machine makes no key of %s from it: " SINCE, name);
+        (void)snprintf(f->why, sizeof(f->why),
+                       "the OpenSSL of this machine makes no key of %s from it: " SINCE, name);
     }
     return e;
 }

@@ -21,7 +21,8 @@ struct keyfile_public {
 };
 struct keyfile_item {
     enum keyfile_kind kind;
-    uint8_t id[KEYFILE_ID]; /* SHA-1 of the public key as certificates count it (RFC 5280, 4.2.1.2) */
+    uint8_t
+        id[KEYFILE_ID]; /* SHA-1 of the public key as certificates count it (RFC 5280, 4.2.1.2) */
     struct keyfile_public pub;
     /* RSA: n, e (8 bytes), d, p, q, dp, dq, qi, each as long as n or half of it. Curves: the
      * private value and the point. ML-KEM, ML-DSA, SLH-DSA: the seed or key, and the public key. */
@@ -46,7 +47,10 @@ typedef enum err (*keyfile_password_cb)(void *arg, uint8_t *out, size_t capacity
 void x509_keyfile_guard(void);
 /* ERR_DATA_INVALID: nothing of use is in it; ERR_PIN_INCORRECT; ERR_TOO_LARGE; f->why says more.
  * What the callback fails with comes back. */
-enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg, struct keyfile *f) MUST_USE;
+enum err x509_keyfile_read(struct bytes file,
+                           keyfile_password_cb ask,
+                           void *arg,
+                           struct keyfile *f) MUST_USE;
 /* For base/crypt only: the file's first private key, or else its first certificate and first
  * public key, as OpenSSL's objects. Either may be NULL; the caller frees both. Errors as above. */
 struct evp_pkey_st;
@@ -55,8 +59,11 @@ struct keyfile_objects {
     struct evp_pkey_st *key;
     struct x509_st *certificate;
 };
-enum err x509_keyfile_objects(struct bytes file, bool is_private, keyfile_password_cb ask,
-                              void *arg, struct keyfile_objects *out) MUST_USE;
+enum err x509_keyfile_objects(struct bytes file,
+                              bool is_private,
+                              keyfile_password_cb ask,
+                              void *arg,
+                              struct keyfile_objects *out) MUST_USE;
 /* A key of ML-KEM, ML-DSA or SLH-DSA by what it is made from; name: OpenSSL's, as ML-DSA-65. */
 enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *f) MUST_USE;
 /* The key as "BEGIN PUBLIC KEY". ERR_CURVE, ERR_CRYPTO. */

@@ -49,7 +49,10 @@ static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EV
 static const struct {
     const char *name;
     int nid;
-} strings[] = { { "ED25519", NID_ED25519 }, { "ED448", NID_ED448 }, { "X25519", NID_X25519 }, { "X448", NID_X448 } };
+} strings[] = { { "ED25519", NID_ED25519 },
+                { "ED448", NID_ED448 },
+                { "X25519", NID_X25519 },
+                { "X448", NID_X448 } };
 #define STRINGS (sizeof(strings) / sizeof(strings[0]))
 
 static enum err put_oid(int nid, struct buf *out)
@@ -85,7 +88,8 @@ static enum err take_string(EVP_PKEY *key, bool private, int nid, struct keyfile
     }
     TRY(secret_alloc(&out->material, private_size + size));
     memcpy(out->material.data + private_size, at, size);
-    return EVP_PKEY_get_raw_private_key(key, out->material.data, &private_size) == 1 ? ERR_OK : ERR_CRYPTO;
+    return EVP_PKEY_get_raw_private_key(key, out->material.data, &private_size) == 1 ? ERR_OK
+                                                                                     : ERR_CRYPTO;
 }
 
 /* -- ML-KEM, ML-DSA, SLH-DSA: OpenSSL has them since 3.5 -------------------------------------- */
@@ -134,10 +138,12 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
 {
     PKEY_SCOPED *key = NULL;
     if (strncmp(name, "SLH-", 4) == 0) {
-        key = EVP_PKEY_new_raw_private_key_ex(crypt_ossl_library(), name, NULL, seed.data, seed.size);
+        key =
+            EVP_PKEY_new_raw_private_key_ex(crypt_ossl_library(), name, NULL, seed.data, seed.size);
     } else {
         BUILDER_SCOPED *parts = OSSL_PARAM_BLD_new();
-        if (parts == NULL || OSSL_PARAM_BLD_push_octet_string(parts, SEED, seed.data, seed.size) != 1) {
+        if (parts == NULL ||
+            OSSL_PARAM_BLD_push_octet_string(parts, SEED, seed.data, seed.size) != 1) {
             return ERR_NOMEM;
         }
         (void)!build(name, parts, EVP_PKEY_KEYPAIR, &key);
@@ -158,8 +164,9 @@ static enum err write_plain(const struct keyfile_public *key, BIO *bio)
     ASN1_OBJECT *oid = d2i_ASN1_OBJECT(NULL, &at, (long)key->params.size);
     X509_PUBKEY *info = X509_PUBKEY_new();
     unsigned char *point = OPENSSL_memdup(key->point.data, key->point.size);
-    const bool set = oid != NULL && info != NULL && point != NULL &&
-                     X509_PUBKEY_set0_param(info, oid, V_ASN1_UNDEF, NULL, point, (int)key->point.size) == 1;
+    const bool set =
+        oid != NULL && info != NULL && point != NULL &&
+        X509_PUBKEY_set0_param(info, oid, V_ASN1_UNDEF, NULL, point, (int)key->point.size) == 1;
     if (!set) {
         ASN1_OBJECT_free(oid);
         OPENSSL_free(point);
@@ -196,7 +203,8 @@ static enum err take_whole(EVP_PKEY *key, const char *name, struct buf *out)
 static enum err take_rsa(EVP_PKEY *key, bool private, struct keyfile_item *out)
 {
     static const char *const halves[] = { OSSL_PKEY_PARAM_RSA_FACTOR1, OSSL_PKEY_PARAM_RSA_FACTOR2,
-                                          OSSL_PKEY_PARAM_RSA_EXPONENT1, OSSL_PKEY_PARAM_RSA_EXPONENT2,
+                                          OSSL_PKEY_PARAM_RSA_EXPONENT1,
+                                          OSSL_PKEY_PARAM_RSA_EXPONENT2,
                                           OSSL_PKEY_PARAM_RSA_COEFFICIENT1 };
     TRY(take_whole(key, OSSL_PKEY_PARAM_RSA_N, &out->pub.modulus));
     TRY(take_whole(key, OSSL_PKEY_PARAM_RSA_E, &out->pub.exponent));
@@ -238,7 +246,8 @@ static enum err take_ec(EVP_PKEY *key, bool private, struct keyfile_item *out)
     return take_number(key, OSSL_PKEY_PARAM_PRIV_KEY, out->material.data, size);
 }
 
-/* -- any key ------------------------------------------------------------------------------------ */
+/* -- any key ------------------------------------------------------------------------------------
+ */
 
 static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out)
 {
@@ -283,11 +292,13 @@ enum err keyparts_key(EVP_PKEY *key, bool private, struct keyfile_item *out)
     return make_id(key, out);
 }
 
-/* -- certificates --------------------------------------------------------------------------------- */
+/* -- certificates ---------------------------------------------------------------------------------
+ */
 
 static enum err put_der(int size, unsigned char *der, struct buf *out)
 {
-    const enum err e = size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
+    const enum err e =
+        size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
     OPENSSL_free(der);
     return e;
 }
@@ -302,7 +313,8 @@ enum err keyparts_certificate(X509 *cert, struct keyfile_item *out)
         (void)X509_pubkey_digest(cert, EVP_sha1(), out->id, &size);
     }
     out->kind = KEYFILE_CERTIFICATE;
-    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, out->name, sizeof(out->name));
+    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, out->name,
+                                    sizeof(out->name));
     int size = i2d_X509(cert, &der);
     TRY(put_der(size, der, &out->der));
     size = i2d_X509_NAME(X509_get_subject_name(cert), &subject);
@@ -313,7 +325,8 @@ enum err keyparts_certificate(X509 *cert, struct keyfile_item *out)
     return put_der(size, serial, &out->serial);
 }
 
-/* -- a key of its parts ------------------------------------------------------------------------------ */
+/* -- a key of its parts
+ * ------------------------------------------------------------------------------ */
 
 static bool push(OSSL_PARAM_BLD *parts, const char *name, const BIGNUM *n)
 {
@@ -352,7 +365,8 @@ static enum err build_public(const struct keyfile_public *key, EVP_PKEY **out)
     const char *name = curve_name(buf_bytes(&key->params), &nid);
     for (size_t i = 0; i < STRINGS; i++) {
         if (strings[i].nid == nid) {
-            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), strings[i].name, NULL, key->point.data, key->point.size);
+            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), strings[i].name, NULL,
+                                                  key->point.data, key->point.size);
             return *out == NULL ? ERR_CRYPTO : ERR_OK;
         }
     }
@@ -360,7 +374,8 @@ static enum err build_public(const struct keyfile_public *key, EVP_PKEY **out)
         return ERR_CURVE;
     }
     return OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME, name, 0) == 1 &&
-                   OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, key->point.data, key->point.size) == 1
+                   OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, key->point.data,
+                                                    key->point.size) == 1
                ? build("EC", parts, EVP_PKEY_PUBLIC_KEY, out)
                : ERR_CRYPTO;
 }
@@ -385,7 +400,8 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     return buf_append(out, bytes_of(text, (size_t)size), PART_MAX);
 }
 
-/* -- OpenSSH's own form --------------------------------------------------------------------------------- */
+/* -- OpenSSH's own form
+ * --------------------------------------------------------------------------------- */
 /* "openssh-key-v1\0", then strings (u32 size, bytes; big-endian): cipher, kdf, its options;
  * u32 1; the public key; the private part: two equal u32, the type's name, its parts. */
 
@@ -422,18 +438,24 @@ static enum err build_ssh_rsa(struct bytes rest, EVP_PKEY **out)
     if (parts == NULL || !next_strings(&rest, part, 6)) {
         return ERR_DATA_INVALID;
     }
-    BN_SCOPED *n = number_of(part[0]), *e = number_of(part[1]), *d = number_of(part[2]), *qi = number_of(part[3]);
-    BN_SCOPED *p = number_of(part[4]), *q = number_of(part[5]), *dp = BN_secure_new(), *dq = BN_secure_new();
+    BN_SCOPED *n = number_of(part[0]), *e = number_of(part[1]), *d = number_of(part[2]),
+              *qi = number_of(part[3]);
+    BN_SCOPED *p = number_of(part[4]), *q = number_of(part[5]), *dp = BN_secure_new(),
+              *dq = BN_secure_new();
     BN_SCOPED *less = BN_secure_new();
     BN_CTX *context = BN_CTX_secure_new();
-    const bool good = n != NULL && d != NULL && p != NULL && q != NULL && dp != NULL && dq != NULL && less != NULL && context != NULL &&
+    const bool good = n != NULL && d != NULL && p != NULL && q != NULL && dp != NULL &&
+                      dq != NULL && less != NULL && context != NULL &&
                       BN_sub(less, p, BN_value_one()) == 1 && BN_mod(dp, d, less, context) == 1 &&
                       BN_sub(less, q, BN_value_one()) == 1 && BN_mod(dq, d, less, context) == 1;
     BN_CTX_free(context);
     return good && push(parts, OSSL_PKEY_PARAM_RSA_N, n) && push(parts, OSSL_PKEY_PARAM_RSA_E, e) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_D, d) && push(parts, OSSL_PKEY_PARAM_RSA_FACTOR1, p) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_FACTOR2, q) && push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT1, dp) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT2, dq) && push(parts, OSSL_PKEY_PARAM_RSA_COEFFICIENT1, qi)
+                   push(parts, OSSL_PKEY_PARAM_RSA_D, d) &&
+                   push(parts, OSSL_PKEY_PARAM_RSA_FACTOR1, p) &&
+                   push(parts, OSSL_PKEY_PARAM_RSA_FACTOR2, q) &&
+                   push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT1, dp) &&
+                   push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT2, dq) &&
+                   push(parts, OSSL_PKEY_PARAM_RSA_COEFFICIENT1, qi)
                ? build("RSA", parts, EVP_PKEY_KEYPAIR, out)
                : ERR_CRYPTO;
 }
@@ -443,7 +465,9 @@ static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
 {
     static const struct {
         const char *ssh, *name;
-    } curves[] = { { "nistp256", "prime256v1" }, { "nistp384", "secp384r1" }, { "nistp521", "secp521r1" } };
+    } curves[] = { { "nistp256", "prime256v1" },
+                   { "nistp384", "secp384r1" },
+                   { "nistp521", "secp521r1" } };
     struct bytes part[3];
     BUILDER_SCOPED *parts = OSSL_PARAM_BLD_new();
     if (parts == NULL || !next_strings(&rest, part, 3)) {
@@ -452,8 +476,10 @@ static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
     BN_SCOPED *d = number_of(part[2]);
     for (size_t i = 0; i < sizeof(curves) / sizeof(curves[0]); i++) {
         if (bytes_equal(part[0], bytes_of_text(curves[i].ssh))) {
-            return OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME, curves[i].name, 0) == 1 &&
-                           OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, part[1].data, part[1].size) == 1 &&
+            return OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME,
+                                                   curves[i].name, 0) == 1 &&
+                           OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY,
+                                                            part[1].data, part[1].size) == 1 &&
                            push(parts, OSSL_PKEY_PARAM_PRIV_KEY, d)
                        ? build("EC", parts, EVP_PKEY_KEYPAIR, out)
                        : ERR_CRYPTO;
@@ -475,7 +501,8 @@ static enum err build_ssh_ed25519(struct bytes rest, EVP_PKEY **out)
     if (*out == NULL || EVP_PKEY_get_raw_public_key(*out, public, &size) != 1) {
         return ERR_CRYPTO;
     }
-    const bool same = memcmp(public, part[0].data, 32) == 0 && memcmp(public, part[1].data + 32, 32) == 0;
+    const bool same =
+        memcmp(public, part[0].data, 32) == 0 && memcmp(public, part[1].data + 32, 32) == 0;
     return same ? ERR_OK : ERR_DATA_INVALID;
 }
 
@@ -495,12 +522,14 @@ static enum err build_ssh(struct bytes private, EVP_PKEY **out)
     if (bytes_equal(type, bytes_of_text("ssh-ed25519"))) {
         return build_ssh_ed25519(rest, out);
     }
-    return type.size > 6 && memcmp(type.data, "ecdsa-", 6) == 0 ? build_ssh_ecdsa(rest, out) : ERR_KEY_TYPE;
+    return type.size > 6 && memcmp(type.data, "ecdsa-", 6) == 0 ? build_ssh_ecdsa(rest, out)
+                                                                : ERR_KEY_TYPE;
 }
 
 static enum err decode_pem(struct bytes text, struct secret *out)
 {
-    static const char first[] = "-----BEGIN OPENSSH PRIVATE KEY-----", last[] = "-----END OPENSSH PRIVATE KEY-----";
+    static const char first[] = "-----BEGIN OPENSSH PRIVATE KEY-----",
+                      last[] = "-----END OPENSSH PRIVATE KEY-----";
     const uint8_t *from = memmem(text.data, text.size, first, sizeof(first) - 1);
     const uint8_t *to = memmem(text.data, text.size, last, sizeof(last) - 1);
     int got = 0, end = 0;
@@ -537,7 +566,9 @@ enum err keyparts_openssh(struct bytes text, struct keyfile *f)
         return ERR_DATA_INVALID;
     }
     if (!bytes_equal(head[0], bytes_of_text("none"))) {
-        (void)snprintf(f->why, sizeof(f->why), "is an encrypted OpenSSH key: take the password off a copy of it with ssh-keygen -p -N '' -f COPY");
+        (void)snprintf(f->why, sizeof(f->why),
+                       "is an encrypted OpenSSH key: take the password off a copy of it with "
+                       "ssh-keygen -p -N '' -f COPY");
         return ERR_UNSUPPORTED;
     }
     rest = bytes_of(rest.data + 4, rest.size - 4);

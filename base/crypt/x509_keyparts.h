@@ -8,7 +8,8 @@
 struct evp_pkey_st;
 struct x509_st;
 
-/* ERR_KEY_TYPE, ERR_CURVE: not a key that Ringkeep has. ERR_DATA_INVALID: parts of it are missing. */
+/* ERR_KEY_TYPE, ERR_CURVE: not a key that Ringkeep has. ERR_DATA_INVALID: parts of it are missing.
+ */
 enum err keyparts_key(struct evp_pkey_st *key, bool private, struct keyfile_item *out) MUST_USE;
 enum err keyparts_certificate(struct x509_st *cert, struct keyfile_item *out) MUST_USE;
 /* Of ML-KEM and ML-DSA by the seed, of SLH-DSA by the whole key. name: OpenSSL's. ERR_ALGORITHM:

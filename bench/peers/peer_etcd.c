@@ -111,10 +111,14 @@ static int on_stream_close(nghttp2_session *session, int32_t stream, uint32_t co
     return 0;
 }
 
-static void connect_to(struct etcd *e, struct endpoint *at, const char *port, nghttp2_session_callbacks *callbacks)
+static void connect_to(struct etcd *e,
+                       struct endpoint *at,
+                       const char *port,
+                       nghttp2_session_callbacks *callbacks)
 {
     const int on = 1;
-    struct sockaddr_in to = { .sin_family = AF_INET, .sin_port = htons((uint16_t)strtoul(port, NULL, 10)) };
+    struct sockaddr_in to = { .sin_family = AF_INET,
+                              .sin_port = htons((uint16_t)strtoul(port, NULL, 10)) };
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     at->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (at->fd < 0 || connect(at->fd, (struct sockaddr *)&to, sizeof(to)) != 0) {
@@ -134,7 +138,8 @@ static void send_some(struct endpoint *at)
     for (;;) {
         const uint8_t *data = NULL;
         ssize_t n = 0;
-        while (at->out_size <= CHUNK - 17000 && (n = nghttp2_session_mem_send(at->session, &data)) > 0) {
+        while (at->out_size <= CHUNK - 17000 &&
+               (n = nghttp2_session_mem_send(at->session, &data)) > 0) {
             memcpy(at->out + at->out_size, data, (size_t)n);
             at->out_size += (size_t)n;
         }
@@ -203,12 +208,18 @@ static void make_body(struct etcd *e, struct put *p)
 
 static void submit(struct etcd *e, struct put *p)
 {
-#define HEADER(n, v) { (uint8_t *)(n), (uint8_t *)(v), sizeof(n) - 1, sizeof(v) - 1, NGHTTP2_NV_FLAG_NONE }
-    static char method[] = ":method", post[] = "POST", scheme[] = ":scheme", http[] = "http", path[] = ":path",
-                put[] = "/etcdserverpb.KV/Put", authority[] = ":authority", host[] = "127.0.0.1", te[] = "te",
-                trailers[] = "trailers", type[] = "content-type", grpc[] = "application/grpc";
-    const nghttp2_nv headers[] = { HEADER(method, post),    HEADER(scheme, http), HEADER(path, put),
-                                   HEADER(authority, host), HEADER(te, trailers), HEADER(type, grpc) };
+#define HEADER(n, v)                                                                               \
+    {                                                                                              \
+        (uint8_t *)(n), (uint8_t *)(v), sizeof(n) - 1, sizeof(v) - 1, NGHTTP2_NV_FLAG_NONE         \
+    }
+    static char method[] = ":method", post[] = "POST", scheme[] = ":scheme", http[] = "http",
+                path[] = ":path", put[] = "/etcdserverpb.KV/Put", authority[] = ":authority",
+                host[] = "127.0.0.1", te[] = "te", trailers[] = "trailers", type[] = "content-type",
+                grpc[] = "application/grpc";
+    const nghttp2_nv headers[] = {
+        HEADER(method, post),    HEADER(scheme, http), HEADER(path, put),
+        HEADER(authority, host), HEADER(te, trailers), HEADER(type, grpc)
+    };
 #undef HEADER
     struct endpoint *best = &e->endpoint[0];
     for (unsigned i = 1; i < e->count; i++) {
@@ -219,7 +230,8 @@ static void submit(struct etcd *e, struct put *p)
     p->good = false;
     p->endpoint = best;
     p->began_us = bench_now_us();
-    if (nghttp2_submit_request(best->session, NULL, headers, sizeof(headers) / sizeof(headers[0]), &body, p) < 0) {
+    if (nghttp2_submit_request(best->session, NULL, headers, sizeof(headers) / sizeof(headers[0]),
+                               &body, p) < 0) {
         bench_fail("HTTP/2: no stream");
     }
     best->in_flight++;
@@ -268,17 +280,24 @@ static void measure(struct etcd *e, const struct bench_pids *pids, double second
     e->measuring = false;
     e->figure.seconds = (bench_now_us() - begin) / 1e6;
     bench_cpu_read(pids, &after);
-    e->figure.cpu = (struct bench_cpu){ after.client_us - before.client_us, after.daemon_us - before.daemon_us, 0 };
+    e->figure.cpu = (struct bench_cpu){ after.client_us - before.client_us,
+                                        after.daemon_us - before.daemon_us, 0 };
     while (e->pending > 0) {
         turn(e, false);
     }
 }
 
-void peer_etcd(const char *const *ports, unsigned count, const struct bench_pids *pids, double seconds, unsigned depth, size_t size)
+void peer_etcd(const char *const *ports,
+               unsigned count,
+               const struct bench_pids *pids,
+               double seconds,
+               unsigned depth,
+               size_t size)
 {
     static struct etcd e;
     nghttp2_session_callbacks *callbacks = NULL;
-    if (count > ENDPOINTS || depth == 0 || depth > BENCH_DEPTH_MAX || size == 0 || size > BODY_MAX - 64) {
+    if (count > ENDPOINTS || depth == 0 || depth > BENCH_DEPTH_MAX || size == 0 ||
+        size > BODY_MAX - 64) {
         bench_fail("1 to 8 endpoints, 1 to 1024 in flight, 1 to 8128 bytes");
     }
     struct put *puts = calloc(depth, sizeof(*puts));

@@ -64,7 +64,10 @@ static bool is_work(const struct peer *p, const char *name)
 
 /* -- keys --------------------------------------------------------------------------- */
 
-#define ATTRIBUTE(t, v) { t, &(v), sizeof(v) }
+#define ATTRIBUTE(t, v)                                                                            \
+    {                                                                                              \
+        t, &(v), sizeof(v)                                                                         \
+    }
 static CK_BBOOL yes = CK_TRUE;
 
 static void make_pair(struct peer *p, CK_SESSION_HANDLE session, bool rsa, CK_OBJECT_HANDLE out[2])
@@ -72,23 +75,34 @@ static void make_pair(struct peer *p, CK_SESSION_HANDLE session, bool rsa, CK_OB
     static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
     static CK_BYTE exponent[] = { 1, 0, 1 };
     static CK_ULONG bits = 2048;
-    CK_ATTRIBUTE ec_public[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_VERIFY, yes), ATTRIBUTE(CKA_EC_PARAMS, p256) };
-    CK_ATTRIBUTE rsa_public[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_VERIFY, yes), ATTRIBUTE(CKA_MODULUS_BITS, bits),
+    CK_ATTRIBUTE ec_public[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_VERIFY, yes),
+                                 ATTRIBUTE(CKA_EC_PARAMS, p256) };
+    CK_ATTRIBUTE rsa_public[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_VERIFY, yes),
+                                  ATTRIBUTE(CKA_MODULUS_BITS, bits),
                                   ATTRIBUTE(CKA_PUBLIC_EXPONENT, exponent) };
-    CK_ATTRIBUTE private[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_SIGN, yes), ATTRIBUTE(CKA_PRIVATE, yes) };
+    CK_ATTRIBUTE private[] = { ATTRIBUTE(CKA_TOKEN, yes), ATTRIBUTE(CKA_SIGN, yes),
+                               ATTRIBUTE(CKA_PRIVATE, yes) };
     CK_MECHANISM mechanism = { rsa ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN, NULL, 0 };
-    need(p->f->C_GenerateKeyPair(session, &mechanism, rsa ? rsa_public : ec_public, rsa ? 4 : 3, private, 3, &out[0], &out[1]),
+    need(p->f->C_GenerateKeyPair(session, &mechanism, rsa ? rsa_public : ec_public, rsa ? 4 : 3,
+                                 private, 3, &out[0], &out[1]),
          "C_GenerateKeyPair");
 }
 
-static void read_public(struct peer *p, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, bool rsa, struct bench_public *out)
+static void read_public(struct peer *p,
+                        CK_SESSION_HANDLE session,
+                        CK_OBJECT_HANDLE handle,
+                        bool rsa,
+                        struct bench_public *out)
 {
     uint8_t a[512], b[16];
     BUF_SCOPED list = { 0 };
-    CK_ATTRIBUTE wanted[] = { { rsa ? CKA_MODULUS : CKA_EC_POINT, a, sizeof(a) }, { CKA_PUBLIC_EXPONENT, b, sizeof(b) } };
+    CK_ATTRIBUTE wanted[] = { { rsa ? CKA_MODULUS : CKA_EC_POINT, a, sizeof(a) },
+                              { CKA_PUBLIC_EXPONENT, b, sizeof(b) } };
     need(p->f->C_GetAttributeValue(session, handle, wanted, rsa ? 2 : 1), "C_GetAttributeValue");
-    bool good = template_put(&list, (uint32_t)wanted[0].type, bytes_of(a, wanted[0].ulValueLen)) == ERR_OK;
-    good = good && (!rsa || template_put(&list, CKA_PUBLIC_EXPONENT, bytes_of(b, wanted[1].ulValueLen)) == ERR_OK);
+    bool good =
+        template_put(&list, (uint32_t)wanted[0].type, bytes_of(a, wanted[0].ulValueLen)) == ERR_OK;
+    good = good && (!rsa || template_put(&list, CKA_PUBLIC_EXPONENT,
+                                         bytes_of(b, wanted[1].ulValueLen)) == ERR_OK);
     if (!good || !bench_public_read(list.data, list.size, out)) {
         bench_fail("SoftHSM: a public key without its numbers");
     }
@@ -101,8 +115,9 @@ static void make_aes(struct peer *p, CK_SESSION_HANDLE session, struct key *k)
     for (unsigned i = 0; i < sizeof(k->bytes); i++) {
         k->bytes[i] = (uint8_t)(k - p->key + (long)i);
     }
-    CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type), ATTRIBUTE(CKA_TOKEN, yes),
-                            ATTRIBUTE(CKA_ENCRYPT, yes), ATTRIBUTE(CKA_PRIVATE, yes),   ATTRIBUTE(CKA_VALUE, k->bytes) };
+    CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_CLASS, class), ATTRIBUTE(CKA_KEY_TYPE, type),
+                            ATTRIBUTE(CKA_TOKEN, yes),   ATTRIBUTE(CKA_ENCRYPT, yes),
+                            ATTRIBUTE(CKA_PRIVATE, yes), ATTRIBUTE(CKA_VALUE, k->bytes) };
     need(p->f->C_CreateObject(session, list, 6, &k->handle), "C_CreateObject");
 }
 
@@ -146,7 +161,7 @@ static CK_RV call_once(struct thread *t, struct sample *s)
     return rv != CKR_OK ? rv : f->C_Sign(t->session, s->data, 32, s->out, &s->size);
 }
 
-static bool judge(const struct thread *t, const struct sample *s)
+static bool evaluate(const struct thread *t, const struct sample *s)
 {
     const struct key *k = &t->peer->key[s->key];
     if (is_work(t->peer, "aes_gcm_1k")) {
@@ -172,7 +187,8 @@ static void keep_going(struct thread *t, double us)
         if (t->measuring) {
             bench_figure_note(&t->figure, now - began, rv == CKR_OK);
         }
-        if (t->measuring && rv == CKR_OK && t->sampled < SAMPLES && t->figure.ops % SAMPLE_EVERY == 0) {
+        if (t->measuring && rv == CKR_OK && t->sampled < SAMPLES &&
+            t->figure.ops % SAMPLE_EVERY == 0) {
             t->samples[t->sampled++] = s;
         }
     }
@@ -182,7 +198,8 @@ static double thread_us(void)
 {
     struct rusage r;
     (void)getrusage(RUSAGE_THREAD, &r);
-    return (double)(r.ru_utime.tv_sec + r.ru_stime.tv_sec) * 1e6 + (double)(r.ru_utime.tv_usec + r.ru_stime.tv_usec);
+    return (double)(r.ru_utime.tv_sec + r.ru_stime.tv_sec) * 1e6 +
+           (double)(r.ru_utime.tv_usec + r.ru_stime.tv_usec);
 }
 
 static void *run(void *arg)
@@ -227,7 +244,8 @@ static void start(struct peer *p, const char *module, const char *pin, CK_SESSIO
     }
     need(p->f->C_Initialize(&args), "C_Initialize");
     p->slot = find_token(p->f);
-    need(p->f->C_OpenSession(p->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, session), "C_OpenSession");
+    need(p->f->C_OpenSession(p->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, session),
+         "C_OpenSession");
     (void)snprintf(copy, sizeof(copy), "%s", pin);
     need(p->f->C_Login(*session, CKU_USER, (CK_UTF8CHAR *)copy, strlen(copy)), "C_Login");
 }
@@ -244,7 +262,7 @@ static void sum_up(struct thread *t, struct bench_figure *all)
         all->errors += t[i].figure.errors;
         all->cpu.client_us += t[i].figure.cpu.client_us;
         for (unsigned n = 0; n < t[i].sampled; n++) {
-            if (!judge(&t[i], &t[i].samples[n])) {
+            if (!evaluate(&t[i], &t[i].samples[n])) {
                 bench_fail("SoftHSM: a sampled result is wrong");
             }
         }
@@ -274,10 +292,13 @@ void peer_softhsm(const char *module, const char *pin, const char *work, double 
         t->number = i;
         t->samples = calloc(SAMPLES, sizeof(*t->samples));
         bench_figure_begin(&t->figure, name);
-        need(p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &t->session), "C_OpenSession");
+        need(p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+                                &t->session),
+             "C_OpenSession");
     }
     for (unsigned i = 0; i < THREADS; i++) {
-        if (threads[i].samples == NULL || pthread_create(&threads[i].id, NULL, run, &threads[i]) != 0) {
+        if (threads[i].samples == NULL ||
+            pthread_create(&threads[i].id, NULL, run, &threads[i]) != 0) {
             bench_fail("no thread");
         }
     }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The same work on systems of others. Each prints a "figure" line as ringkeep-bench
  * does, and ends the program where anything fails. */
-#ifndef RINGKEEP_BENCH_PEERS_H
-#define RINGKEEP_BENCH_PEERS_H
+#ifndef RINGKEEP_BENCH_PEERS_PEERS_H
+#define RINGKEEP_BENCH_PEERS_PEERS_H
 
 #include "bench/bench.h"
 
@@ -11,6 +11,11 @@
 void peer_softhsm(const char *module, const char *pin, const char *work, double seconds);
 /* Puts of `size` bytes, `depth` in flight, gRPC over one clear HTTP/2 connection to
  * each endpoint (127.0.0.1:PORT). */
-void peer_etcd(const char *const *ports, unsigned count, const struct bench_pids *pids, double seconds, unsigned depth, size_t size);
+void peer_etcd(const char *const *ports,
+               unsigned count,
+               const struct bench_pids *pids,
+               double seconds,
+               unsigned depth,
+               size_t size);
 
 #endif

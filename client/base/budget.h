@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a client may ask beyond its calls: token buckets, so that a cluster in trouble is not
- * asked more the worse it answers (docs/design/load.md 3). With the client's lock. */
-#ifndef RINGKEEP_CLIENT_BUDGET_H
-#define RINGKEEP_CLIENT_BUDGET_H
+ * asked more the worse it answers (docs/internals/load-balancing.md 3). With the client's lock. */
+#ifndef RINGKEEP_CLIENT_BASE_BUDGET_H
+#define RINGKEEP_CLIENT_BASE_BUDGET_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Small helps for protobuf-c's bytes fields; knows no message. */
-#ifndef RINGKEEP_CLIENT_PB_H
-#define RINGKEEP_CLIENT_PB_H
+#ifndef RINGKEEP_CLIENT_BASE_PB_H
+#define RINGKEEP_CLIENT_BASE_PB_H
 
 #include <protobuf-c/protobuf-c.h>
 

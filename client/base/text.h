@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What to tell people about the last failure, one sentence a thread; and the
  * lines of RINGKEEP_DEBUG. Never a secret. */
-#ifndef RINGKEEP_CLIENT_TEXT_H
-#define RINGKEEP_CLIENT_TEXT_H
+#ifndef RINGKEEP_CLIENT_BASE_TEXT_H
+#define RINGKEEP_CLIENT_BASE_TEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>

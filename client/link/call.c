@@ -9,7 +9,7 @@
 #include "client/base/text.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"
-#include "client/link/tries.h"
+#include "client/link/hedge.h"
 
 #define PAUSE_FIRST_MS 25u
 #define PAUSE_LAST_MS 400u
@@ -22,7 +22,7 @@ enum verdict {
     AGAIN /* may pass: the others, and again while time lasts */
 };
 
-static enum verdict judge_class(enum err e)
+static enum verdict evaluate_class(enum err e)
 {
     switch (err_class_of(e)) {
         case ERR_CLASS_RETRY: return AGAIN;
@@ -33,33 +33,34 @@ static enum verdict judge_class(enum err e)
     }
 }
 
-/* Another member can, and this one is fit for all else: it is neither held nor is a budget spent. */
+/* Another member can, and this one is fit for all else: it is neither held nor is a budget spent.
+ */
 static bool is_elsewhere(enum err e)
 {
     return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_ALGORITHM;
 }
 
-static enum verdict judge(enum err e)
+static enum verdict evaluate(enum err e)
 {
-    static const enum err unfit[] = { ERR_PROTOCOL, ERR_IDENTITY, ERR_UNINITIALISED, ERR_WRONG_STATE,
-                               ERR_NOMEM };
+    static const enum err unhealthy[] = { ERR_PROTOCOL, ERR_IDENTITY, ERR_UNINITIALISED,
+                                          ERR_WRONG_STATE, ERR_NOMEM };
     if (e == ERR_OK || e == ERR_WORKER_DIED || e == ERR_QUARANTINED) {
         return DONE; /* never elsewhere: it would end a worker there too */
     }
     if (is_elsewhere(e)) {
         return NEXT;
     }
-    for (size_t i = 0; i < sizeof(unfit) / sizeof(unfit[0]); i++) {
-        if (e == unfit[i]) {
+    for (size_t i = 0; i < sizeof(unhealthy) / sizeof(unhealthy[0]); i++) {
+        if (e == unhealthy[i]) {
             return NEXT;
         }
     }
-    return judge_class(e);
+    return evaluate_class(e);
 }
 
 bool client_call_may_pass(enum err e)
 {
-    return judge(e) != DONE;
+    return evaluate(e) != DONE;
 }
 
 /* A failure to reach says less than any member's answer. */
@@ -68,13 +69,13 @@ static bool is_transport(enum err e)
     return e == ERR_UNREACHABLE || e == ERR_TIMEOUT || e == ERR_TLS;
 }
 
-void client_call_judge_member(struct ringkeep_client *c, unsigned member, enum err e)
+void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enum err e)
 {
     if (e == ERR_TIMEOUT || e == ERR_PROTOCOL || e == ERR_IDENTITY) {
         client_pool_failed(c, member);
     } else if (is_transport(e)) {
         return; /* client/link/mux.c told it */
-    } else if (judge(e) != DONE && !is_elsewhere(e)) {
+    } else if (evaluate(e) != DONE && !is_elsewhere(e)) {
         client_pool_hold(c, member);
     } else {
         client_pool_worked(c, member);
@@ -86,18 +87,19 @@ void client_call_judge_member(struct ringkeep_client *c, unsigned member, enum e
 void client_call_note(struct ringkeep_client *c, unsigned member, const Ringkeep__Reply *reply)
 {
     struct client_member *from = &c->members[member];
-    if (reply->has_incarnation && reply->incarnation.len == ID_SIZE) {
-        if (c->have_incarnation && memcmp(c->incarnation, reply->incarnation.data, ID_SIZE) != 0) {
+    if (reply->has_recovery_epoch && reply->recovery_epoch.len == ID_SIZE) {
+        if (c->have_recovery_epoch &&
+            memcmp(c->recovery_epoch, reply->recovery_epoch.data, ID_SIZE) != 0) {
             client_cut_history(c);
         }
-        memcpy(c->incarnation, reply->incarnation.data, ID_SIZE);
-        c->have_incarnation = true;
+        memcpy(c->recovery_epoch, reply->recovery_epoch.data, ID_SIZE);
+        c->have_recovery_epoch = true;
         if (reply->has_index && reply->index > c->index) {
             c->index = reply->index;
         }
     }
-    if (reply->has_map_epoch && reply->map_epoch > from->map_told) {
-        from->map_told = reply->map_epoch;
+    if (reply->has_map_epoch && reply->map_epoch > from->map_reported) {
+        from->map_reported = reply->map_epoch;
     }
 }
 
@@ -111,24 +113,25 @@ uint64_t client_call_index(struct ringkeep_client *c)
 
 /* -- one member ------------------------------------------------------------------------- */
 
-static void note_doubt(struct client_call *call, enum err e)
+static void note_divergence(struct client_call *call, enum err e)
 {
     const bool writes = call->request->changes || call->request->write != NULL;
-    call->in_doubt = call->in_doubt || (writes && (call->lost || e == ERR_UNKNOWN_OUTCOME));
+    call->in_divergence =
+        call->in_divergence || (writes && (call->lost || e == ERR_UNKNOWN_OUTCOME));
 }
 
 static enum err ask_member(struct client_call *call)
 {
     for (;;) {
-        enum err e = client_tries_step(call);
+        enum err e = client_hedge_step(call);
         if (e == CLIENT_WAITS || e == ERR_OK) {
             return e;
         }
-        note_doubt(call, e);
+        note_divergence(call, e);
         if (!client_session_again(call, &e)) {
             return e;
         }
-        client_tries_clear(call);
+        client_hedge_clear(call);
     }
 }
 
@@ -143,13 +146,13 @@ static enum err attempt(struct client_call *call)
     client_unlock(call->client);
     const enum err e = r->attempt(call, r->arg);
     client_lock(call->client);
-    note_doubt(call, e);
+    note_divergence(call, e);
     return e;
 }
 
 /* -- the walk ----------------------------------------------------------------------------- */
 
-void client_call_look_around(struct ringkeep_client *c)
+void client_call_probe_members(struct ringkeep_client *c)
 {
     unsigned member = client_pool_due(c);
     if (member == CLIENT_NO_MEMBER) {
@@ -222,14 +225,14 @@ static bool goes_on_after_cut(struct client_call *call, enum err e)
 static bool end_attempt(struct client_call *call, enum err e)
 {
     const unsigned member = call->first.member;
-    client_call_judge_member(call->client, member, e);
+    client_call_evaluate_member(call->client, member, e);
     client_try_end(call, &call->first);
     const bool again = goes_on_after_cut(call, e);
-    if (!again && judge(e) == DONE) {
+    if (!again && evaluate(e) == DONE) {
         return true;
     }
     call->tried = again ? call->request->never : call->tried;
-    call->may_pass = call->may_pass || again || judge(e) == AGAIN;
+    call->may_pass = call->may_pass || again || evaluate(e) == AGAIN;
     call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
     call->failed += again || is_elsewhere(e) ? 0 : 1;
     call->client->counters.failovers++;
@@ -248,7 +251,7 @@ static enum err choose_member(struct client_call *call)
         }
         call->may_pass = call->may_pass || !may;
         if (!pause_call(call)) {
-            return call->in_doubt ? ERR_UNKNOWN_OUTCOME : call->kept;
+            return call->in_divergence ? ERR_UNKNOWN_OUTCOME : call->kept;
         }
     }
     call->wake_ms = call->again_ms;
@@ -264,12 +267,14 @@ enum err client_call_step(struct client_call *call)
             return e;
         }
         if (end_attempt(call, e)) { /* a full disk now does not say what came of the first try */
-            return e == ERR_FULL && call->in_doubt ? ERR_UNKNOWN_OUTCOME : e;
+            return e == ERR_FULL && call->in_divergence ? ERR_UNKNOWN_OUTCOME : e;
         }
     }
 }
 
-void client_call_begin(struct client_call *call, struct ringkeep_client *c, struct client_request *r)
+void client_call_begin(struct client_call *call,
+                       struct ringkeep_client *c,
+                       struct client_request *r)
 {
     uint64_t call_ms = c->call_ms > r->whole_ms ? c->call_ms : r->whole_ms;
     call_ms = r->most_ms > 0 ? r->most_ms : call_ms;
@@ -280,7 +285,7 @@ void client_call_begin(struct client_call *call, struct ringkeep_client *c, stru
     call->avoid = call->again_ms = call->op = 0;
     call->pause_ms = PAUSE_FIRST_MS;
     call->failed = 0;
-    call->packed = call->may_pass = call->history_cut = call->lost = call->in_doubt = false;
+    call->packed = call->may_pass = call->history_cut = call->lost = call->in_divergence = false;
     call->kept = ERR_UNREACHABLE;
     r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;
     c->counters.calls++;
@@ -288,7 +293,7 @@ void client_call_begin(struct client_call *call, struct ringkeep_client *c, stru
 
 void client_call_cancel(struct client_call *call)
 {
-    client_waiter_look(&call->waiter);
+    client_waiter_check(&call->waiter);
     if (call->second.begun) {
         client_try_end(call, &call->second);
     }
@@ -304,7 +309,7 @@ static enum err drive(struct client_call *call, enum err (*step)(struct client_c
     struct client_sleeper *s = call->waiter.sleeper;
     for (;;) {
         s->short_of = false;
-        client_waiter_look(&call->waiter);
+        client_waiter_check(&call->waiter);
         call->wake_ms = call->deadline_ms;
         const enum err e = step(call);
         if (e != CLIENT_WAITS) {
@@ -321,15 +326,15 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
     client_text_clear();
     client_lock(c);
     client_pool_save(c);
-    client_look_at_clock(c);
-    client_call_look_around(c);
+    client_check_clock(c);
+    client_call_probe_members(c);
     client_call_begin(&call, c, r);
     const enum err e = drive(&call, client_call_step);
     client_unlock(c);
     return e;
 }
 
-enum err client_call_tell(struct ringkeep_client *c, struct client_request *r)
+enum err client_call_report(struct ringkeep_client *c, struct client_request *r)
 {
     const enum err e = client_call_run(c, r);
     message_drop(&r->arena);
@@ -340,11 +345,11 @@ enum err client_call_ask(struct client_call *call, struct client_request *r)
 {
     struct client_request *outer = call->request;
     client_lock(call->client);
-    client_look_at_clock(call->client);
+    client_check_clock(call->client);
     call->request = r;
     r->request_ms = r->request_ms == 0 ? outer->request_ms : r->request_ms;
     const enum err e = drive(call, ask_member);
-    client_tries_clear(call);
+    client_hedge_clear(call);
     call->request = outer;
     client_unlock(call->client);
     return e;
@@ -385,16 +390,17 @@ enum err client_call_other(struct client_call *call, uint64_t *tried, struct cli
                                  .request = call->request,
                                  .deadline_ms = call->deadline_ms };
     client_lock(c);
-    client_look_at_clock(c);
+    client_check_clock(c);
     while (e != ERR_OK && e != ERR_NOTFOUND) {
         const unsigned member = client_pool_choose(c, tried);
         const bool last = !client_pool_has_other(c, *tried);
         out->first = (struct client_try){ .begun = member != CLIENT_NO_MEMBER,
                                           .member = member,
-                                          .by_ms = last ? call->deadline_ms : c->now_ms + LIMIT_HEDGE_LAST_MS };
+                                          .by_ms = last ? call->deadline_ms
+                                                        : c->now_ms + LIMIT_HEDGE_LAST_MS };
         e = out->first.begun ? drive(out, connect_first) : ERR_NOTFOUND;
         if (e != ERR_OK && out->first.begun) {
-            client_call_judge_member(c, member, e);
+            client_call_evaluate_member(c, member, e);
             client_try_end(out, &out->first);
         }
     }

@@ -133,14 +133,16 @@ enum err client_catalogue_add(struct client_catalogue *k, const struct ringkeep_
     if (o->handle <= k->last) {
         return ERR_PROTOCOL;
     }
-    if (k->count >= LIMIT_OBJECTS_PER_KEYRING || k->size + o->attributes_size > LIMIT_CLIENT_CATALOGUE) {
+    if (k->count >= LIMIT_OBJECTS_PER_KEYRING ||
+        k->size + o->attributes_size > LIMIT_CLIENT_CATALOGUE) {
         return ERR_TOO_LARGE;
     }
     TRY(open_page(k));
     struct client_page *p = k->pages[k->page_count - 1];
     const size_t at = p->attributes.size;
     if (o->attributes_size > 0) {
-        TRY(buf_append(&p->attributes, bytes_of(o->attributes, o->attributes_size), (size_t)PAGE_ROWS * LIMIT_BLOB));
+        TRY(buf_append(&p->attributes, bytes_of(o->attributes, o->attributes_size),
+                       (size_t)PAGE_ROWS * LIMIT_BLOB));
     }
     struct row *row = &p->rows[p->count++];
     memcpy(row->object_id, o->object_id, ID_SIZE);
@@ -191,7 +193,8 @@ enum err client_changes_put(struct client_changes *c, const struct ringkeep_obje
     row.at = c->attributes.size;
     row.size = o->attributes_size;
     if (row.size > 0) {
-        TRY(buf_append(&c->attributes, bytes_of(o->attributes, row.size), (size_t)LIMIT_CLIENT_CATALOGUE));
+        TRY(buf_append(&c->attributes, bytes_of(o->attributes, row.size),
+                       (size_t)LIMIT_CLIENT_CATALOGUE));
     }
     return add_change(c, &row);
 }
@@ -231,7 +234,9 @@ static void settle_changes(struct client_changes *c)
     c->count = kept;
 }
 
-static enum err add_changed(const struct client_changes *c, const struct client_change *row, struct client_catalogue *out)
+static enum err add_changed(const struct client_changes *c,
+                            const struct client_change *row,
+                            struct client_catalogue *out)
 {
     struct ringkeep_object o = { .handle = row->handle, .is_private = row->is_private };
     if (row->gone) {
@@ -280,10 +285,12 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
     for (size_t i = 0; i < before->page_count; i++) {
         const bool last = i + 1 == before->page_count;
         size_t to = from;
-        while (to < c->count && (last || c->rows[to].handle < before->pages[i + 1]->rows[0].handle)) {
+        while (to < c->count &&
+               (last || c->rows[to].handle < before->pages[i + 1]->rows[0].handle)) {
             to++;
         }
-        TRY(from == to ? share_page(out, before->pages[i]) : merge_page(before->pages[i], c, from, to, out));
+        TRY(from == to ? share_page(out, before->pages[i])
+                       : merge_page(before->pages[i], c, from, to, out));
         from = to;
     }
     return merge_page(&none, c, from, c->count, out);
@@ -329,7 +336,8 @@ static void step(struct place *p)
 /* Both begin the same page: nothing changed in it. */
 static bool skip_page(struct place *a, struct place *b)
 {
-    if (at_end(a) || at_end(b) || a->row != 0 || b->row != 0 || a->k->pages[a->page] != b->k->pages[b->page]) {
+    if (at_end(a) || at_end(b) || a->row != 0 || b->row != 0 ||
+        a->k->pages[a->page] != b->k->pages[b->page]) {
         return false;
     }
     a->page++;
@@ -340,7 +348,8 @@ static bool skip_page(struct place *a, struct place *b)
 static bool is_same(const struct ringkeep_object *a, const struct ringkeep_object *b)
 {
     return a->is_private == b->is_private &&
-           bytes_equal(bytes_of(a->attributes, a->attributes_size), bytes_of(b->attributes, b->attributes_size));
+           bytes_equal(bytes_of(a->attributes, a->attributes_size),
+                       bytes_of(b->attributes, b->attributes_size));
 }
 
 void ringkeep_compare(const struct client_catalogue *before,

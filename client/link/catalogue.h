@@ -2,8 +2,8 @@
 /* The objects of one keyring as one answer of Find: built by one thread, then never changed,
  * shared by references. Its pages are shared, too: a catalogue that is a few changes newer has
  * the others' pages of the one before. Any thread. */
-#ifndef RINGKEEP_CLIENT_CATALOGUE_H
-#define RINGKEEP_CLIENT_CATALOGUE_H
+#ifndef RINGKEEP_CLIENT_LINK_CATALOGUE_H
+#define RINGKEEP_CLIENT_LINK_CATALOGUE_H
 
 #include "base/bytes.h"
 #include "base/limits.h"
@@ -12,17 +12,17 @@
 struct client_page;
 struct client_catalogue {
     _Atomic unsigned references;
-    uint64_t serial; /* of the login it was seen with; 0 public */
-    uint64_t index;  /* "unchanged since" */
-    uint64_t record; /* version of the keyring's record; 0: not said */
-    uint64_t changed; /* of ringkeep_look_up: the last index that changed the keyring */
-    uint8_t incarnation[ID_SIZE]; /* that the index belongs to */
+    uint64_t serial;  /* of the login it was seen with; 0 public */
+    uint64_t index;   /* "unchanged since" */
+    uint64_t record;  /* version of the keyring's record; 0: not said */
+    uint64_t changed; /* of ringkeep_check_up: the last index that changed the keyring */
+    uint8_t recovery_epoch[ID_SIZE]; /* that the index belongs to */
     struct client_page **pages;
     size_t page_count, page_capacity;
-    size_t count;    /* objects */
-    uint64_t size;   /* of their attributes */
-    uint64_t last;   /* handle */
-    bool open;       /* the last page is still being filled */
+    size_t count;  /* objects */
+    uint64_t size; /* of their attributes */
+    uint64_t last; /* handle */
+    bool open;     /* the last page is still being filled */
 };
 
 /* One reference. NULL: no memory. */

@@ -100,7 +100,7 @@ static bool split_address(char *address, const char **host, const char **port)
     return true;
 }
 
-static enum err look_up(const char *address, struct addrinfo **out)
+static enum err check_up(const char *address, struct addrinfo **out)
 {
     char copy[LIMIT_ADDRESS];
     const char *host = NULL, *port = NULL;
@@ -147,7 +147,8 @@ static enum err dial_next(struct client_conn *c)
             continue;
         }
         set_options(c->fd);
-        if (connect(c->fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS || errno == EINTR) {
+        if (connect(c->fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS ||
+            errno == EINTR) {
             c->dialed_ms = client_now_ms();
             c->ready_by_ms = c->dialed_ms;
             c->ready_by_ms += c->dial_next != NULL ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
@@ -175,13 +176,14 @@ enum err client_conn_begin(struct tls_context *tls, const char *address, struct 
         return ERR_NOMEM;
     }
     c->fd = -1;
-    c->request = random_u64(random_system()) >> 1; /* a member's log has the numbers of all its clients */
+    c->request =
+        random_u64(random_system()) >> 1; /* a member's log has the numbers of all its clients */
     c->in = (struct frames){ .limit = LIMIT_FRAME_CLIENT, .idle = (size_t)4 * READ_CHUNK };
     (void)snprintf(c->address, sizeof(c->address), "%s", address);
     (void)snprintf(c->why, sizeof(c->why), "%s: no such host", c->address);
     enum err e = tls_conn_open(tls, &c->tls);
     if (e == ERR_OK) {
-        e = look_up(address, &c->dial);
+        e = check_up(address, &c->dial);
     }
     c->dial_next = c->dial;
     if (e == ERR_OK) {
@@ -289,7 +291,8 @@ static enum err pull_once(struct client_conn *c, bool *more)
     if (came.size > 0) {
         return tls_feed(c->tls, bytes_of(came.chunk, (size_t)came.size));
     }
-    return came.size < 0 && (came.error == EAGAIN || came.error == EINTR) ? ERR_OK : ERR_UNREACHABLE;
+    return came.size < 0 && (came.error == EAGAIN || came.error == EINTR) ? ERR_OK
+                                                                          : ERR_UNREACHABLE;
 }
 
 enum err client_conn_pull(struct client_conn *c)
@@ -312,7 +315,7 @@ static enum err read_record(struct client_conn *c)
     if (!tls_has_part(c->tls)) {
         return ERR_NOTFOUND;
     }
-    TRY(frames_room(&c->in, READ_CHUNK, &at));
+    TRY(frames_reserve(&c->in, READ_CHUNK, &at));
     TRY(tls_read(c->tls, at, READ_CHUNK, &got, &closed));
     frames_came(&c->in, got);
     return closed ? ERR_UNREACHABLE : (got > 0 ? ERR_OK : ERR_NOTFOUND);
@@ -434,7 +437,8 @@ static enum err shake(struct client_conn *c)
         end_dialing(c);
         return pushed;
     }
-    (void)snprintf(c->why, sizeof(c->why), "%s: the connection ended during the TLS handshake", c->address);
+    (void)snprintf(c->why, sizeof(c->why), "%s: the connection ended during the TLS handshake",
+                   c->address);
     return pulled != ERR_OK ? pulled : pushed;
 }
 

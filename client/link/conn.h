@@ -3,8 +3,8 @@
  * without waiting, where client/link/mux.c does that; or one at a time, by one thread
  * (client_conn_exchange). Every wait ends at a deadline in milliseconds of the monotonic
  * clock. Never raises SIGPIPE. */
-#ifndef RINGKEEP_CLIENT_CONN_H
-#define RINGKEEP_CLIENT_CONN_H
+#ifndef RINGKEEP_CLIENT_LINK_CONN_H
+#define RINGKEEP_CLIENT_LINK_CONN_H
 
 #include "base/bytes.h"
 #include "base/limits.h"
@@ -72,8 +72,9 @@ struct client_conn {
     bool retired; /* takes no more calls */
     unsigned member;
     unsigned users; /* calls that have it */
-    struct client_slot *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* a request's number names its place, */
-    uint64_t in_flight;                                         /* and this those that are taken */
+    struct client_slot
+        *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* a request's number names its place, */
+    uint64_t in_flight;                          /* and this those that are taken */
     struct client_late late[LIMIT_REQUESTS_PER_CONNECTION];
     unsigned late_count;
     struct client_slot greeting; /* its hello */
@@ -91,7 +92,9 @@ uint64_t client_now_ms(void);
 
 /* Begins to connect; client_conn_advance goes on whenever client_conn_watch was told, until the
  * phase is CLIENT_CONN_OPEN. A failure breaks the connection, `why` says more. */
-enum err client_conn_begin(struct tls_context *tls, const char *address, struct client_conn **out) MUST_USE; /* tls_conn_resume may follow */
+enum err client_conn_begin(struct tls_context *tls,
+                           const char *address,
+                           struct client_conn **out) MUST_USE; /* tls_conn_resume may follow */
 enum err client_conn_advance(struct client_conn *c) MUST_USE;
 /* ready_by_ms has passed: dials the next address of the host. ERR_TIMEOUT: there is none. */
 enum err client_conn_expire(struct client_conn *c) MUST_USE;
@@ -128,12 +131,13 @@ enum err client_conn_exchange(struct client_conn *c,
                               struct Ringkeep__Reply **out) MUST_USE;
 
 bool client_conn_ended(struct client_conn *c); /* by the member, also where nobody has looked */
-void client_conn_cut(struct client_conn *c); /* ends its socket; it stays to be asked why */
+void client_conn_cut(struct client_conn *c);   /* ends its socket; it stays to be asked why */
 /* Polite: says goodbye if that needs no waiting. NULL is fine. */
 void client_conn_close(struct client_conn *c, bool polite);
 void client_conn_abandon(struct client_conn *c); /* after fork: closes without a byte */
 
-struct client_session *client_conn_session(struct client_conn *c, const uint8_t keyring_id[ID_SIZE]);
+struct client_session *client_conn_session(struct client_conn *c,
+                                           const uint8_t keyring_id[ID_SIZE]);
 /* The one least recently wanted of those that no request under way needs; NULL: none. */
 struct client_session *client_conn_idle_session(struct client_conn *c);
 /* Adds or replaces. */

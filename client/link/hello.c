@@ -45,14 +45,18 @@ static void learn(struct ringkeep_client *c, unsigned member, const Ringkeep__Re
 
 static bool is_other_cluster(const struct ringkeep_client *c, const Ringkeep__Reply *reply)
 {
-    return reply->has_cluster_id &&
-           !bytes_equal(client_pb_bytes(reply->cluster_id), bytes_of(c->config.cluster_id, ID_SIZE));
+    return reply->has_cluster_id && !bytes_equal(client_pb_bytes(reply->cluster_id),
+                                                 bytes_of(c->config.cluster_id, ID_SIZE));
 }
 
-static enum err take(struct ringkeep_client *c, struct client_conn *conn, const Ringkeep__Reply *reply)
+static enum err take(struct ringkeep_client *c,
+                     struct client_conn *conn,
+                     const Ringkeep__Reply *reply)
 {
     if (is_other_cluster(c, reply)) {
-        (void)snprintf(conn->why, sizeof(conn->why), "%s: the member belongs to another cluster than [cluster] id says", conn->address);
+        (void)snprintf(conn->why, sizeof(conn->why),
+                       "%s: the member belongs to another cluster than [cluster] id says",
+                       conn->address);
         return ERR_IDENTITY;
     }
     conn->minor = reply->has_minor ? reply->minor : 0;
@@ -64,7 +68,8 @@ static enum err take(struct ringkeep_client *c, struct client_conn *conn, const 
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
 {
     const Ringkeep__Reply *reply = conn->greeting.reply;
-    const enum err e = conn->greeting.error != ERR_OK ? conn->greeting.error : err_from_wire(reply->error);
+    const enum err e =
+        conn->greeting.error != ERR_OK ? conn->greeting.error : err_from_wire(reply->error);
     if (e != ERR_OK) {
         (void)snprintf(conn->why, sizeof(conn->why), "%s: %s", conn->address, err_text(e));
         return e;
@@ -87,5 +92,5 @@ enum err client_hello_ask(struct ringkeep_client *c, struct client_conn *conn)
     static const struct client_late late = { .take = take_again };
     Ringkeep__Hello hello;
     fill(c, &hello);
-    return client_mux_tell(c, conn, FRAME_HELLO, &hello, &late);
+    return client_mux_report(c, conn, FRAME_HELLO, &hello, &late);
 }

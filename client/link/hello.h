@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The greeting of a connection: what is asked first, and what its answer tells of the
  * member, its cluster and the map. */
-#ifndef RINGKEEP_CLIENT_HELLO_H
-#define RINGKEEP_CLIENT_HELLO_H
+#ifndef RINGKEEP_CLIENT_LINK_HELLO_H
+#define RINGKEEP_CLIENT_LINK_HELLO_H
 
 #include "client/link/state.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* For the PKCS#11 module, the command line and tests: what libringkeep knows
  * beyond its public header. Not installed, not exported. */
-#ifndef RINGKEEP_CLIENT_INTERNAL_H
-#define RINGKEEP_CLIENT_INTERNAL_H
+#ifndef RINGKEEP_CLIENT_LINK_INTERNAL_H
+#define RINGKEEP_CLIENT_LINK_INTERNAL_H
 
 #include "client/ringkeep.h"
 
@@ -13,7 +13,7 @@ const char *ringkeep_last_text(void);
 void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms);
 /* Role of the login that is held, 0 for none. */
 unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16]);
-/* ringkeep_slots for who has a list already: LIMIT_LOOK_MS for each cluster. */
+/* ringkeep_slots for who has a list already: LIMIT_READ_BARRIER_MS for each cluster. */
 int ringkeep_slots_again(struct ringkeep_client *c,
                          struct ringkeep_slot *out,
                          size_t capacity,
@@ -44,7 +44,8 @@ struct ringkeep_use_count {
     uint8_t object_id[16];
     uint64_t count, last_s; /* by one member since it started; Unix time */
 };
-typedef bool (*ringkeep_use_count_cb)(void *arg, const struct ringkeep_use_count *use); /* false: no memory */
+typedef bool (*ringkeep_use_count_cb)(void *arg,
+                                      const struct ringkeep_use_count *use); /* false: no memory */
 /* One row for each member that used a key. ERR_POLICY: they do not count. silent: members that
  * gave no answer. */
 int ringkeep_uses(struct ringkeep_client *c,
@@ -54,10 +55,13 @@ int ringkeep_uses(struct ringkeep_client *c,
                   unsigned *silent);
 
 /* -- what a keyring holds, for who keeps a table of it ------------------------------- */
-/* One answer of the cluster, shared and never changed: ringkeep_look_end when done (NULL is fine). */
+/* One answer of the cluster, shared and never changed: ringkeep_check_end when done (NULL is fine).
+ */
 struct client_catalogue;
-int ringkeep_look(struct ringkeep_client *c, const uint8_t keyring_id[16], struct client_catalogue **out);
-void ringkeep_look_end(struct client_catalogue *k);
+int ringkeep_check(struct ringkeep_client *c,
+                   const uint8_t keyring_id[16],
+                   struct client_catalogue **out);
+void ringkeep_check_end(struct client_catalogue *k);
 /* One of the three. */
 struct ringkeep_filter {
     const void *attributes; /* a template; only its class, label and id count */
@@ -65,14 +69,14 @@ struct ringkeep_filter {
     const uint8_t *object_id;
     uint64_t handle;
 };
-/* ringkeep_look for every object that passes the filter, and possibly a few others. ERR_UNSUPPORTED:
- * the index cannot answer this, and ringkeep_look has to. */
-int ringkeep_look_up(struct ringkeep_client *c,
-                     const uint8_t keyring_id[16],
-                     const struct ringkeep_filter *filter,
-                     struct client_catalogue **out);
-/* What `now` has that `before` (NULL: nothing) had not or otherwise, until `changed` says false, and
- * what it has no more. Costs what changed, not what there is. */
+/* ringkeep_check for every object that passes the filter, and possibly a few others.
+ * ERR_UNSUPPORTED: the index cannot answer this, and ringkeep_check has to. */
+int ringkeep_check_up(struct ringkeep_client *c,
+                      const uint8_t keyring_id[16],
+                      const struct ringkeep_filter *filter,
+                      struct client_catalogue **out);
+/* What `now` has that `before` (NULL: nothing) had not or otherwise, until `changed` says false,
+ * and what it has no more. Costs what changed, not what there is. */
 struct ringkeep_news {
     ringkeep_object_cb changed;
     void (*gone)(void *arg, uint64_t handle);

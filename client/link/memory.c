@@ -55,7 +55,8 @@ void client_memory_save(const char *path, char (*addresses)[LIMIT_ADDRESS], size
         client_debug("%s", syserr_text(syserr("write %s", path)));
         return;
     }
-    if (!write_lines(fd, addresses, count) || chmod(temporary, S_IRUSR | S_IWUSR) != 0 || rename(temporary, path) != 0) {
+    if (!write_lines(fd, addresses, count) || chmod(temporary, S_IRUSR | S_IWUSR) != 0 ||
+        rename(temporary, path) != 0) {
         client_debug("%s", syserr_text(syserr("write %s", path)));
         (void)unlink(temporary);
     }

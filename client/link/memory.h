@@ -2,8 +2,8 @@
 /* Members that a map named, remembered for the next start: a client that was registered
  * with one entry member finds the others when that one is away. Addresses alone; whoever
  * answers there must show the cluster's certificate and id. */
-#ifndef RINGKEEP_CLIENT_MEMORY_H
-#define RINGKEEP_CLIENT_MEMORY_H
+#ifndef RINGKEEP_CLIENT_LINK_MEMORY_H
+#define RINGKEEP_CLIENT_LINK_MEMORY_H
 
 #include "client/link/state.h"
 

@@ -19,12 +19,13 @@
 #include "client/link/pool.h"
 
 #define TURN_EVENTS 64
-#define TURN_MS 250u   /* the reader looks around at least so often */
-#define LATE_MOST 16u  /* a connection that owes more answers, and is silent, ends */
-#define LOOKED_MS 5u   /* so long an answer says that the connection is alive */
+#define TURN_MS 250u  /* the reader looks around at least so often */
+#define LATE_MOST 16u /* a connection that owes more answers, and is silent, ends */
+#define LOOKED_MS 5u  /* so long an answer says that the connection is alive */
 #define PLACES LIMIT_REQUESTS_PER_CONNECTION
 
-_Static_assert(CLIENT_CONN_FULL < CLIENT_CONN_REQUESTS, "another connection before there is no room");
+_Static_assert(CLIENT_CONN_FULL < CLIENT_CONN_REQUESTS,
+               "another connection before there is no room");
 _Static_assert(CLIENT_CONN_REQUESTS + LATE_MOST <= LIMIT_REQUESTS_PER_CONNECTION,
                "a member takes what we send, what nobody waits for and all");
 _Static_assert(CLIENT_MEMBERS == 64, "dialing has a place for each");
@@ -47,7 +48,7 @@ void client_mux_drop(struct ringkeep_client *c)
         tls_session_drop(c->mux.resume[i].session);
         c->mux.resume[i].session = NULL;
     }
-    client_belfry_drop(&c->mux.belfry);
+    client_wakeup_set_drop(&c->mux.wakeup_set);
     if (c->mux.epoll >= 0) {
         (void)close(c->mux.epoll);
     }
@@ -66,8 +67,8 @@ static void wake_elsewhere(const struct client_sleeper *s)
 
 static void wake(struct ringkeep_client *c, struct client_sleeper *s)
 {
-    if (s->bell != NULL) {
-        client_bell_mark(s->bell, &c->mux.bells);
+    if (s->wakeup != NULL) {
+        client_wakeup_mark(s->wakeup, &c->mux.wakeups);
     } else if (s->event >= 0 && !s->woken) {
         wake_elsewhere(s);
     }
@@ -82,17 +83,17 @@ void client_sleeper_leave(struct client_sleeper *s, int event)
     }
 }
 
-static void tell(struct ringkeep_client *c, struct client_waiter *w)
+static void report(struct ringkeep_client *c, struct client_waiter *w)
 {
     if (w == NULL) {
         return;
     }
     struct client_sleeper *s = w->sleeper;
-    if (!w->told) {
-        w->told = true;
+    if (!w->reported) {
+        w->reported = true;
         w->next = NULL;
-        *(s->told == NULL ? &s->told : s->told_end) = w;
-        s->told_end = &w->next;
+        *(s->reported == NULL ? &s->reported : s->reported_end) = w;
+        s->reported_end = &w->next;
     }
     wake(c, s);
 }
@@ -103,22 +104,22 @@ void client_waiter_short_of(struct client_waiter *w)
     w->sleeper->short_of = true;
 }
 
-void client_waiter_look(struct client_waiter *w)
+void client_waiter_check(struct client_waiter *w)
 {
-    struct client_waiter **at = &w->sleeper->told;
+    struct client_waiter **at = &w->sleeper->reported;
     w->short_of = false;
-    if (!w->told) {
+    if (!w->reported) {
         return;
     }
     while (*at != w) {
         at = &(*at)->next;
     }
     *at = w->next;
-    w->sleeper->told_end = w->next == NULL ? at : w->sleeper->told_end;
-    w->told = false;
+    w->sleeper->reported_end = w->next == NULL ? at : w->sleeper->reported_end;
+    w->reported = false;
 }
 
-void client_mux_say_changed(struct ringkeep_client *c)
+void client_mux_notify_changed(struct ringkeep_client *c)
 {
     for (struct client_sleeper *s = c->mux.sleepers; s != NULL; s = s->next) {
         if (s->short_of) {
@@ -139,7 +140,7 @@ static void take_off(struct client_slot *slot, enum err e)
 static void finish(struct ringkeep_client *c, struct client_slot *slot, enum err e)
 {
     take_off(slot, e);
-    tell(c, slot->waiter);
+    report(c, slot->waiter);
 }
 
 /* A member is not to blame for the end of a connection that nobody used. */
@@ -161,7 +162,7 @@ static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum e
     while (conn->in_flight != 0) {
         finish(c, conn->waiting[__builtin_ctzll(conn->in_flight)], e);
     }
-    client_mux_say_changed(c);
+    client_mux_notify_changed(c);
 }
 
 void client_mux_break(struct ringkeep_client *c, struct client_conn *conn, enum err e)
@@ -172,9 +173,11 @@ void client_mux_break(struct ringkeep_client *c, struct client_conn *conn, enum 
 static void end_conn(struct ringkeep_client *c, struct client_conn *conn, enum err e)
 {
     if (e == ERR_TLS) {
-        (void)snprintf(conn->why, sizeof(conn->why), "%s: TLS: %s", conn->address, tls_reason(conn->tls));
+        (void)snprintf(conn->why, sizeof(conn->why), "%s: TLS: %s", conn->address,
+                       tls_reason(conn->tls));
     } else if (e == ERR_PROTOCOL) {
-        (void)snprintf(conn->why, sizeof(conn->why), "%s: a member's reply breaks the protocol", conn->address);
+        (void)snprintf(conn->why, sizeof(conn->why), "%s: a member's reply breaks the protocol",
+                       conn->address);
     } else if (e == ERR_UNREACHABLE) {
         (void)snprintf(conn->why, sizeof(conn->why), "%s: the connection ended", conn->address);
     }
@@ -197,7 +200,9 @@ static enum err hand_late(struct ringkeep_client *c,
     return late->take(c, conn, &late->about, reply);
 }
 
-static enum err take_late(struct ringkeep_client *c, struct client_conn *conn, const struct frame *f)
+static enum err take_late(struct ringkeep_client *c,
+                          struct client_conn *conn,
+                          const struct frame *f)
 {
     for (unsigned i = 0; i < conn->late_count; i++) {
         const struct client_late late = conn->late[i];
@@ -211,7 +216,9 @@ static enum err take_late(struct ringkeep_client *c, struct client_conn *conn, c
 }
 
 /* The slot is looked at after the reply: until then its memory has come. */
-static enum err take_frame(struct ringkeep_client *c, struct client_conn *conn, const struct frame *f)
+static enum err take_frame(struct ringkeep_client *c,
+                           struct client_conn *conn,
+                           const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
@@ -246,7 +253,7 @@ static enum err settle_greeting(struct ringkeep_client *c, struct client_conn *c
     keep_session(c, conn);
     message_drop(&conn->greeting.arena);
     client_pool_worked(c, conn->member);
-    client_mux_say_changed(c);
+    client_mux_notify_changed(c);
     return ERR_OK;
 }
 
@@ -362,7 +369,7 @@ static void expire(struct ringkeep_client *c, struct client_conn *conn)
 
 /* Those end that are not ready in time, and go that nobody has any more; closing says goodbye
  * without waiting. */
-static void look_after(struct ringkeep_client *c)
+static void check_after(struct ringkeep_client *c)
 {
     struct client_conn **at = &c->mux.all;
     const bool any = c->mux.odd;
@@ -390,44 +397,46 @@ static void read_turn(struct ringkeep_client *c, uint64_t until_ms)
     const uint64_t left = until_ms > c->now_ms ? until_ms - c->now_ms : 0;
     c->mux.reading = true;
     client_unlock(c);
-    const int count = epoll_wait(c->mux.epoll, events, TURN_EVENTS, (int)(left < TURN_MS ? left : TURN_MS));
+    const int count =
+        epoll_wait(c->mux.epoll, events, TURN_EVENTS, (int)(left < TURN_MS ? left : TURN_MS));
     client_conn_receive(count > 0 && brings(&events[0]) ? events[0].data.ptr : NULL);
     client_lock(c);
-    client_look_at_clock(c);
+    client_check_clock(c);
     for (int i = 0; i < count; i++) {
         serve(c, &events[i]);
     }
     c->mux.reading = false;
-    look_after(c);
+    check_after(c);
 }
 
-/* -- waiting -------------------------------------------------------------------------------------- */
+/* -- waiting --------------------------------------------------------------------------------------
+ */
 
 /* While another thread reads. */
 static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
-    struct client_bell *bell = client_bell_take(&c->mux.belfry);
-    if (bell == NULL) {
+    struct client_wakeup *wakeup = client_wakeup_take(&c->mux.wakeup_set);
+    if (wakeup == NULL) {
         client_unlock(c);
         (void)sched_yield(); /* as woken without a reason */
         client_lock(c);
         return;
     }
-    s->bell = bell;
+    s->wakeup = wakeup;
     s->next = c->mux.sleepers;
     c->mux.sleepers = s;
-    client_bell_hang(bell);
+    client_wakeup_hang(wakeup);
     client_unlock(c);
-    client_bell_sleep(bell, until_ms);
+    client_wakeup_sleep(wakeup, until_ms);
     client_lock(c);
-    client_look_at_clock(c);
+    client_check_clock(c);
     struct client_sleeper **at = &c->mux.sleepers;
     while (*at != s) {
         at = &(*at)->next;
     }
     *at = s->next;
-    s->bell = NULL;
-    client_bell_give(&c->mux.belfry, bell);
+    s->wakeup = NULL;
+    client_wakeup_give(&c->mux.wakeup_set, wakeup);
 }
 
 /* Threads that were woken together ask again one after the other, and one write serves them as well
@@ -438,7 +447,7 @@ static bool another_sends(const struct ringkeep_client *c)
     if (c->mux.unsent == 0 || c->mux.unsent >= LIMIT_SEND_TOGETHER) {
         return false;
     }
-    while (s != NULL && !client_bell_is_marked(s->bell)) {
+    while (s != NULL && !client_wakeup_is_marked(s->wakeup)) {
         s = s->next;
     }
     return s != NULL;
@@ -459,7 +468,8 @@ static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint6
 
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
-    const uint64_t send_by_ms = c->now_ms + LIMIT_SEND_TOGETHER_MS; /* the other one may get no processor */
+    const uint64_t send_by_ms =
+        c->now_ms + LIMIT_SEND_TOGETHER_MS; /* the other one may get no processor */
     do {
         const bool holds = c->now_ms < send_by_ms && send_by_ms < until_ms && another_sends(c);
         if (!holds) {
@@ -470,7 +480,8 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
         }
     } while (!s->woken && c->now_ms < until_ms);
     if (!c->mux.reading && c->mux.sleepers != NULL) {
-        client_bell_mark(c->mux.sleepers->bell, &c->mux.bells); /* that one reads from now on */
+        client_wakeup_mark(c->mux.sleepers->wakeup,
+                           &c->mux.wakeups); /* that one reads from now on */
     }
     if (!another_sends(c)) {
         client_mux_flush(c);
@@ -478,11 +489,15 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
     s->woken = false;
 }
 
-/* -- sending -------------------------------------------------------------------------------------- */
+/* -- sending --------------------------------------------------------------------------------------
+ */
 
 /* at: the place of who waits for the answer. */
-static enum err append(
-    struct ringkeep_client *c, struct client_conn *conn, unsigned type, const void *message, unsigned at)
+static enum err append(struct ringkeep_client *c,
+                       struct client_conn *conn,
+                       unsigned type,
+                       const void *message,
+                       unsigned at)
 {
     const uint64_t number = (conn->request / PLACES + 1) * PLACES + at;
     if (conn->broken) {
@@ -512,9 +527,13 @@ enum err client_mux_send(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-static void owe(struct ringkeep_client *c, struct client_conn *conn, uint64_t number, const struct client_late *late)
+static void owe(struct ringkeep_client *c,
+                struct client_conn *conn,
+                uint64_t number,
+                const struct client_late *late)
 {
-    const bool silent = conn->late_count >= LATE_MOST && c->now_ms >= conn->heard_ms + LIMIT_SILENCE_MS;
+    const bool silent =
+        conn->late_count >= LATE_MOST && c->now_ms >= conn->heard_ms + LIMIT_SILENCE_MS;
     if (silent || conn->late_count == LIMIT_REQUESTS_PER_CONNECTION) {
         fail_all(c, conn, ERR_TIMEOUT);
         return;
@@ -527,7 +546,9 @@ static void owe(struct ringkeep_client *c, struct client_conn *conn, uint64_t nu
     l->number = number;
 }
 
-void client_mux_forget(struct ringkeep_client *c, struct client_slot *slot, const struct client_late *late)
+void client_mux_forget(struct ringkeep_client *c,
+                       struct client_slot *slot,
+                       const struct client_late *late)
 {
     if (slot->conn != NULL && !slot->done) {
         take_off(slot, ERR_TIMEOUT);
@@ -537,11 +558,11 @@ void client_mux_forget(struct ringkeep_client *c, struct client_slot *slot, cons
     *slot = (struct client_slot){ 0 };
 }
 
-enum err client_mux_tell(struct ringkeep_client *c,
-                         struct client_conn *conn,
-                         unsigned type,
-                         const void *message,
-                         const struct client_late *late)
+enum err client_mux_report(struct ringkeep_client *c,
+                           struct client_conn *conn,
+                           unsigned type,
+                           const void *message,
+                           const struct client_late *late)
 {
     TRY(append(c, conn, type, message, 0));
     owe(c, conn, conn->request, late);
@@ -570,7 +591,8 @@ static void resume(struct ringkeep_client *c, struct client_conn *conn)
     }
 }
 
-/* -- connections ------------------------------------------------------------------------------------ */
+/* -- connections
+ * ------------------------------------------------------------------------------------ */
 
 /* Begins one. The lock is let go meanwhile: a name may have to be looked up. CLIENT_WAITS:
  * another thread is at it. */
@@ -587,9 +609,9 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     client_unlock(c);
     enum err e = client_conn_begin(c->tls, address, &conn);
     client_lock(c);
-    client_look_at_clock(c);
+    client_check_clock(c);
     c->mux.dialing[member] = false;
-    client_mux_say_changed(c);
+    client_mux_notify_changed(c);
     if (e == ERR_OK) {
         conn->member = member;
         resume(c, conn);
@@ -610,7 +632,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     return ERR_OK;
 }
 
-static bool has_room(const struct client_conn *conn)
+static bool has_space(const struct client_conn *conn)
 {
     return conn->users + conn->late_count < CLIENT_CONN_REQUESTS;
 }
@@ -618,7 +640,8 @@ static bool has_room(const struct client_conn *conn)
 /* Nobody has looked at a connection on which nothing is awaited. */
 static bool died_idle(struct ringkeep_client *c, struct client_conn *conn)
 {
-    const bool looked = conn->in_flight > 0 || c->mux.reading || c->now_ms < conn->heard_ms + LOOKED_MS;
+    const bool looked =
+        conn->in_flight > 0 || c->mux.reading || c->now_ms < conn->heard_ms + LOOKED_MS;
     if (looked || !client_conn_ended(conn)) {
         return false;
     }
@@ -641,14 +664,17 @@ static struct choice choose(struct ringkeep_client *c, unsigned member, bool pac
         x.count++;
         if (!conn->ready) {
             x.pending = conn;
-        } else if (has_room(conn) && (x.best == NULL || (conn->users > x.best->users) == packed)) {
+        } else if (has_space(conn) && (x.best == NULL || (conn->users > x.best->users) == packed)) {
             x.best = conn;
         }
     }
     return x;
 }
 
-enum err client_mux_take(struct ringkeep_client *c, unsigned member, bool packed, struct client_conn **out)
+enum err client_mux_take(struct ringkeep_client *c,
+                         unsigned member,
+                         bool packed,
+                         struct client_conn **out)
 {
     struct choice x = choose(c, member, packed);
     while (x.best != NULL && died_idle(c, x.best)) {
@@ -666,7 +692,7 @@ enum err client_mux_take(struct ringkeep_client *c, unsigned member, bool packed
     if (may_more) {
         TRY(dial(c, member, &x.pending));
     }
-    if (x.pending == NULL || !has_room(x.pending)) {
+    if (x.pending == NULL || !has_space(x.pending)) {
         return CLIENT_WAITS;
     }
     x.pending->users++;
@@ -678,9 +704,9 @@ void client_mux_give(struct ringkeep_client *c, struct client_conn *conn)
 {
     assert(conn->users > 0);
     conn->users--;
-    client_mux_say_changed(c);
+    client_mux_notify_changed(c);
     if (conn->users == 0 && (conn->broken || conn->retired) && !c->mux.reading) {
-        look_after(c);
+        check_after(c);
     }
 }
 
@@ -698,11 +724,12 @@ void client_mux_retire(struct ringkeep_client *c, unsigned member, const uint8_t
 {
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
         const bool meant = member == CLIENT_MEMBERS || conn->member == member;
-        conn->retired = conn->retired ||
-                        (meant && (keyring_id == NULL || client_conn_session(conn, keyring_id) != NULL));
+        conn->retired =
+            conn->retired ||
+            (meant && (keyring_id == NULL || client_conn_session(conn, keyring_id) != NULL));
     }
     c->mux.odd = true;
     if (!c->mux.reading) {
-        look_after(c);
+        check_after(c);
     }
 }

@@ -42,7 +42,7 @@ enum err client_pins_decode(struct bytes in, struct envelope_pinned *out)
 /* Whoever owns the folder can put another file there anyway. */
 static bool is_trusted(const char *path, uid_t owner)
 {
-    struct stat folder;
+    struct stat directory;
     char name[1100];
     const char *slash = strrchr(path, '/');
     const int size = slash == NULL ? 0 : (int)(slash - path) + 1;
@@ -50,7 +50,8 @@ static bool is_trusted(const char *path, uid_t owner)
         return true;
     }
     const int n = snprintf(name, sizeof(name), "%.*s.", size, path);
-    return n > 0 && (size_t)n < sizeof(name) && stat(name, &folder) == 0 && folder.st_uid == owner;
+    return n > 0 && (size_t)n < sizeof(name) && stat(name, &directory) == 0 &&
+           directory.st_uid == owner;
 }
 
 enum err client_pins_load(const char *path, struct envelope_pinned *out)
@@ -78,7 +79,8 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
 
 bool client_pins_older(const struct envelope_pinned *a, const struct envelope_pinned *b)
 {
-    return a->lk_version < b->lk_version || a->identities.roster_version < b->identities.roster_version;
+    return a->lk_version < b->lk_version ||
+           a->identities.membership_version < b->identities.membership_version;
 }
 
 static enum err write_new(int fd, struct bytes data)

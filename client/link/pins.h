@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* login.state: the login key and the identities that this client pins
- * (docs/design/crypto-spec.md 3), first from its registration.
+ * (docs/internals/formats.md 3), first from its registration.
  *
  *   "RKLS" u8 format=1, 3 zero, LKpub 32, lk_version u64, I (16 + 48 n) */
-#ifndef RINGKEEP_CLIENT_PINS_H
-#define RINGKEEP_CLIENT_PINS_H
+#ifndef RINGKEEP_CLIENT_LINK_PINS_H
+#define RINGKEEP_CLIENT_LINK_PINS_H
 
 #include "proto/envelope.h"
 

@@ -15,15 +15,16 @@
 #define ASIDE_FIRST_MS 200u
 #define ASIDE_LAST_MS 5000u
 #define HOLD_MS 250u
-#define STALL_TIMES 20u        /* a slow failed lookup rests this many times its duration */
-#define FAILED_ONCE_MS 50u     /* connections of one member that break together count once */
-#define EVEN_US 1000u          /* latencies below it are alike */
-#define TOGETHER 16u           /* calls that a member takes before the next one: its core computes many at once */
-#define SLOW_MOST 8u           /* a slow member gets at least so many times fewer requests */
-#define LATENCY_PART 8u        /* a new latency's part of the mean */
-#define FADE_MS 1000u          /* halves what is remembered of one that is not asked */
-#define SILENCE_DOUBLED 6u     /* times, at most: longer than a request may take */
-#define HEDGE_TIMES 8u         /* the usual latency, before a second try */
+#define STALL_TIMES 20u    /* a slow failed lookup rests this many times its duration */
+#define FAILED_ONCE_MS 50u /* connections of one member that break together count once */
+#define EVEN_US 1000u      /* latencies below it are alike */
+#define TOGETHER                                                                                   \
+    16u /* calls that a member takes before the next one: its core computes many at once */
+#define SLOW_MOST 8u       /* a slow member gets at least so many times fewer requests */
+#define LATENCY_PART 8u    /* a new latency's part of the mean */
+#define FADE_MS 1000u      /* halves what is remembered of one that is not asked */
+#define SILENCE_DOUBLED 6u /* times, at most: longer than a request may take */
+#define HEDGE_TIMES 8u     /* the usual latency, before a second try */
 
 /* -- the table ------------------------------------------------------------------ */
 
@@ -57,7 +58,7 @@ static struct client_member *add_member(struct ringkeep_client *c, const char *a
             m->used = true;
             m->authorized = true;
             m->preferred = true;
-            m->draw = random_u64(random_system());
+            m->generate = random_u64(random_system());
             (void)snprintf(m->address, sizeof(m->address), "%s", address);
             c->rated_ms = 0;
             c->member_end = i < c->member_end ? c->member_end : i + 1;
@@ -158,7 +159,9 @@ static bool is_grouped(const Ringkeep__Map *map)
     return any && map->affinity != NULL;
 }
 
-uint64_t client_pool_take_map(struct ringkeep_client *c, unsigned member, const struct Ringkeep__Map *map)
+uint64_t client_pool_take_map(struct ringkeep_client *c,
+                              unsigned member,
+                              const struct Ringkeep__Map *map)
 {
     uint64_t gone = 0;
     const bool grouped = is_grouped(map);
@@ -172,7 +175,8 @@ uint64_t client_pool_take_map(struct ringkeep_client *c, unsigned member, const 
         }
     }
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
-        c->members_changed = c->members_changed || (c->members[i].remembered && !c->members[i].mapped);
+        c->members_changed =
+            c->members_changed || (c->members[i].remembered && !c->members[i].mapped);
         c->members[i].remembered = c->members[i].remembered && c->members[i].mapped;
         gone |= (uint64_t)drop_unlisted(&c->members[i]) << i;
     }
@@ -206,7 +210,8 @@ static uint64_t even_latency(const struct ringkeep_client *c)
     uint64_t best = UINT64_MAX;
     for (unsigned i = 0; i < c->member_end; i++) {
         const struct client_member *m = &c->members[i];
-        const uint64_t latency = is_candidate(m) && m->latency_us > 0 ? latency_of(c, m) : UINT64_MAX;
+        const uint64_t latency =
+            is_candidate(m) && m->latency_us > 0 ? latency_of(c, m) : UINT64_MAX;
         best = latency < best ? latency : best;
     }
     return best == UINT64_MAX || best < EVEN_US ? EVEN_US : best;
@@ -253,7 +258,7 @@ static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
             continue;
         }
         const uint64_t rank = m->rank | (idle ? 0 : (m->outstanding / m->together + 1) * m->weight);
-        if (rank < best_rank || (rank == best_rank && m->draw < c->members[best].draw)) {
+        if (rank < best_rank || (rank == best_rank && m->generate < c->members[best].generate)) {
             best = i;
             best_rank = rank;
         }
@@ -381,12 +386,16 @@ void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us)
 uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned member)
 {
     const uint64_t usual_ms = HEDGE_TIMES * latency_of(c, &c->members[member]) / 1000;
-    return usual_ms < LIMIT_HEDGE_MS ? LIMIT_HEDGE_MS : (usual_ms > LIMIT_HEDGE_LAST_MS ? LIMIT_HEDGE_LAST_MS : usual_ms);
+    return usual_ms < LIMIT_HEDGE_MS
+               ? LIMIT_HEDGE_MS
+               : (usual_ms > LIMIT_HEDGE_LAST_MS ? LIMIT_HEDGE_LAST_MS : usual_ms);
 }
 
 /* -- what is known, for people -------------------------------------------------------- */
 
-static void show(const struct ringkeep_client *c, const struct client_member *m, struct ringkeep_member *out)
+static void show(const struct ringkeep_client *c,
+                 const struct client_member *m,
+                 struct ringkeep_member *out)
 {
     memcpy(out->name, m->name, sizeof(out->name));
     memcpy(out->address, m->address, sizeof(out->address));
@@ -400,10 +409,13 @@ static void show(const struct ringkeep_client *c, const struct client_member *m,
     out->cluster = c->index_of_cluster;
 }
 
-static void show_all(struct ringkeep_client *c, struct ringkeep_member *out, size_t capacity, size_t *count)
+static void show_all(struct ringkeep_client *c,
+                     struct ringkeep_member *out,
+                     size_t capacity,
+                     size_t *count)
 {
     client_lock(c);
-    client_look_at_clock(c);
+    client_check_clock(c);
     for (unsigned i = 0; i < c->member_end; i++) {
         if (is_candidate(&c->members[i])) {
             if (*count < capacity) {
@@ -415,7 +427,11 @@ static void show_all(struct ringkeep_client *c, struct ringkeep_member *out, siz
     client_unlock(c);
 }
 
-int ringkeep_members(struct ringkeep_client *c, struct ringkeep_member *out, size_t capacity, size_t *count, char *affinity)
+int ringkeep_members(struct ringkeep_client *c,
+                     struct ringkeep_member *out,
+                     size_t capacity,
+                     size_t *count,
+                     char *affinity)
 {
     *count = 0;
     if (affinity != NULL) {

@@ -2,8 +2,8 @@
 /* Steering: which member a request goes to, what is known of each member's health and
  * speed, and how long one that failed is set aside. Connections are client/link/mux.h's.
  * All of it wants the client's lock. */
-#ifndef RINGKEEP_CLIENT_POOL_H
-#define RINGKEEP_CLIENT_POOL_H
+#ifndef RINGKEEP_CLIENT_LINK_POOL_H
+#define RINGKEEP_CLIENT_LINK_POOL_H
 
 #include "client/link/state.h"
 
@@ -13,9 +13,11 @@ struct Ringkeep__Map;
 
 /* Takes the members of the configuration file. Before any other thread. */
 void client_pool_init(struct ringkeep_client *c);
-/* Replaces the members that the last map named, by that of this member; gives the set of places that are free
- * now. Ignores what breaks a rule. */
-uint64_t client_pool_take_map(struct ringkeep_client *c, unsigned member, const struct Ringkeep__Map *map);
+/* Replaces the members that the last map named, by that of this member; gives the set of places
+ * that are free now. Ignores what breaks a rule. */
+uint64_t client_pool_take_map(struct ringkeep_client *c,
+                              unsigned member,
+                              const struct Ringkeep__Map *map);
 /* Writes the members that the last map named to the file for the next start, if they are others
  * than it has; lets the lock go meanwhile. */
 void client_pool_save(struct ringkeep_client *c);

@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/pb.h"
-#include "client/link/tries.h"
+#include "client/link/hedge.h"
 
 #define REFRESH_AGAIN_MS 60000u /* after one that failed */
 /* On one connection; the others that a member holds are for what calls under way open. */
@@ -75,7 +75,7 @@ static enum err refresh(struct ringkeep_client *c,
     Ringkeep__Refresh m = RINGKEEP__REFRESH__INIT;
     m.session = s->number;
     login->refresh_at_ms = now + REFRESH_AGAIN_MS;
-    return client_mux_tell(c, conn, FRAME_REFRESH, &m, &late);
+    return client_mux_report(c, conn, FRAME_REFRESH, &m, &late);
 }
 
 /* -- opening ------------------------------------------------------------------------ */
@@ -102,10 +102,12 @@ static enum err take_session(struct ringkeep_client *c,
     s.used = conn->request;
     const Ringkeep__Close m = close_of(&s);
     const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
-    const bool wanted = (k == NULL ? 0 : k->login.serial) == s.serial && (have == NULL || have->number == 0);
-    client_mux_say_changed(c);
-    return wanted && client_conn_keep_session(conn, &s) == ERR_OK ? ERR_OK
-                                                                   : client_mux_tell(c, conn, FRAME_CLOSE, &m, NULL);
+    const bool wanted =
+        (k == NULL ? 0 : k->login.serial) == s.serial && (have == NULL || have->number == 0);
+    client_mux_notify_changed(c);
+    return wanted && client_conn_keep_session(conn, &s) == ERR_OK
+               ? ERR_OK
+               : client_mux_report(c, conn, FRAME_CLOSE, &m, NULL);
 }
 
 void client_session_leave(struct ringkeep_client *c, struct client_try *t)
@@ -118,17 +120,20 @@ void client_session_leave(struct ringkeep_client *c, struct client_try *t)
     const struct client_session *have = client_conn_session(t->conn, t->session.keyring_id);
     if (have != NULL && have->number == 0 && have->serial == t->session.serial) {
         client_conn_forget_session(t->conn, t->session.keyring_id);
-        client_mux_say_changed(c);
+        client_mux_notify_changed(c);
     }
     client_mux_forget(c, &t->slot, &late);
 }
 
-static enum err open_session(struct client_call *call, struct client_try *t, const struct client_login *login)
+static enum err open_session(struct client_call *call,
+                             struct client_try *t,
+                             const struct client_login *login)
 {
     Ringkeep__Open m = RINGKEEP__OPEN__INIT;
     m.keyring_id = client_pb_of(t->session.keyring_id, ID_SIZE);
     m.has_ticket = login != NULL;
-    m.ticket = login == NULL ? client_pb_of(NULL, 0) : client_pb_of(login->ticket.data, login->ticket.size);
+    m.ticket = login == NULL ? client_pb_of(NULL, 0)
+                             : client_pb_of(login->ticket.data, login->ticket.size);
     m.min_index = call->client->index;
     m.has_min_index = m.min_index != 0;
     t->fresh = true;
@@ -142,7 +147,8 @@ static enum err open_session(struct client_call *call, struct client_try *t, con
 /* Out of *old where there are as many as may stay. */
 static bool take_oldest(struct client_conn *conn, struct client_session *old)
 {
-    const struct client_session *s = conn->session_count < SESSIONS_KEPT ? NULL : client_conn_idle_session(conn);
+    const struct client_session *s =
+        conn->session_count < SESSIONS_KEPT ? NULL : client_conn_idle_session(conn);
     if (s != NULL) {
         *old = *s;
         client_conn_forget_session(conn, old->keyring_id);
@@ -161,7 +167,7 @@ static enum err ask_member(struct client_call *call, struct client_try *t)
         const Ringkeep__Close m = close_of(have);
         const bool open = have->number != 0;
         client_conn_forget_session(t->conn, t->session.keyring_id);
-        TRY(open ? client_mux_tell(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
+        TRY(open ? client_mux_report(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
     }
     if (take_oldest(t->conn, &old)) {
         const Ringkeep__Close m = close_of(&old);
@@ -186,7 +192,8 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
         client_mux_break(c, t->conn, e);
     } else if (answered && e == ERR_OK) {
         e = take_session(c, t->conn, &t->session, t->slot.reply);
-    } else if (answered && t->session.serial != 0 && (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
+    } else if (answered && t->session.serial != 0 &&
+               (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
         void_ticket(c, &t->session);
         e = ERR_LOGIN_REQUIRED;
     }
@@ -225,7 +232,7 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
  * it was on its way only this once it had none, and goes on as another write. */
 static bool renew(struct client_call *call, struct client_request *r)
 {
-    if (r->write == NULL || r->sent != 1 || call->in_doubt || call->lost) {
+    if (r->write == NULL || r->sent != 1 || call->in_divergence || call->lost) {
         return false;
     }
     random_fill(random_system(), r->write->request_id.data, ID_SIZE);
@@ -241,7 +248,8 @@ bool client_session_again(struct client_call *call, enum err *e)
     if (*e == ERR_TOO_OLD) {
         return renew(call, r);
     }
-    if (r->keyring_id == NULL || r->reply == NULL || (*e != ERR_LOGIN_REQUIRED && *e != ERR_TICKET_EXPIRED)) {
+    if (r->keyring_id == NULL || r->reply == NULL ||
+        (*e != ERR_LOGIN_REQUIRED && *e != ERR_TICKET_EXPIRED)) {
         return false;
     }
     /* The member no longer holds the session: its core restarted, or dropped it. */

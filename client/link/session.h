@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions of a connection: opened when first needed, with the keyring's ticket where there is
  * one; the ticket is renewed at half its life. With the client's lock but for the last one. */
-#ifndef RINGKEEP_CLIENT_SESSION_H
-#define RINGKEEP_CLIENT_SESSION_H
+#ifndef RINGKEEP_CLIENT_LINK_SESSION_H
+#define RINGKEEP_CLIENT_LINK_SESSION_H
 
 #include "client/link/call.h"
 

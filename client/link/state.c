@@ -7,20 +7,22 @@
 
 #include "base/clock.h"
 
-#define BOOT_LOOK_MS 1000u
+#define BOOT_CHECK_MS 1000u
 
-void client_look_at_clock(struct ringkeep_client *c)
+void client_check_clock(struct ringkeep_client *c)
 {
     const struct clock *clock = clock_system();
     c->now_us = clock->mono_ns(clock->impl) / 1000u;
     c->now_ms = c->now_us / 1000u;
-    if (c->now_ms >= c->boot_look_ms) {
-        c->boot_look_ms = c->now_ms + BOOT_LOOK_MS;
+    if (c->now_ms >= c->boot_check_ms) {
+        c->boot_check_ms = c->now_ms + BOOT_CHECK_MS;
         c->boot_ahead_ms = clock_boot_ms(clock) - c->now_ms;
     }
 }
 
-struct client_keyring *client_keyring_find(struct ringkeep_client *c, const uint8_t id[ID_SIZE], bool make)
+struct client_keyring *client_keyring_find(struct ringkeep_client *c,
+                                           const uint8_t id[ID_SIZE],
+                                           bool make)
 {
     size_t count = 0;
     for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
@@ -49,11 +51,11 @@ void client_login_forget(struct client_login *l)
 
 void client_cut_history(struct ringkeep_client *c)
 {
-    c->have_incarnation = false;
+    c->have_recovery_epoch = false;
     c->index = 0;
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) { /* the map is asked for anew */
         c->members[i].map_taken = 0;
-        c->members[i].map_told = 1;
+        c->members[i].map_reported = 1;
     }
     for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
         client_catalogue_drop(k->catalogue);

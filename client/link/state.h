@@ -2,10 +2,10 @@
 /* What one ringkeep_client holds. Private to client/.
  *
  * `mutex` guards everything below it. It is never held while anything is waited for, so that a
- * fork handler can take it (client/fork.c). All of client/link but text.h and the connections of one thread wants it,
- * unless a header says otherwise. */
-#ifndef RINGKEEP_CLIENT_STATE_H
-#define RINGKEEP_CLIENT_STATE_H
+ * fork handler can take it (client/fork.c). All of client/link but text.h and the connections of
+ * one thread wants it, unless a header says otherwise. */
+#ifndef RINGKEEP_CLIENT_LINK_STATE_H
+#define RINGKEEP_CLIENT_LINK_STATE_H
 
 #include <pthread.h>
 
@@ -35,20 +35,21 @@ struct client_member {
     uint8_t member_id[ID_SIZE]; /* zero: not known yet */
     bool preferred;             /* of the client's affinity group, or there is none */
     bool standby;               /* serves when no other does */
-    uint64_t draw;              /* of equals the least is chosen: programs begin at different ones */
+    uint64_t generate; /* of equals the least is chosen: programs begin at different ones */
     unsigned outstanding;
     uint64_t weight, rank; /* of one of those; of the member without them (client/link/pool.c) */
     unsigned together;     /* so many of those weigh as one */
-    unsigned failures; /* in a row, of the connection; above 0: down */
+    unsigned failures;     /* in a row, of the connection; above 0: down */
     uint64_t failed_at_ms, aside_until_ms;
-    uint64_t map_told, map_taken; /* epochs, which each member counts by itself: its newest; of its last map */
+    uint64_t map_reported,
+        map_taken; /* epochs, which each member counts by itself: its newest; of its last map */
     uint64_t requests, latency_us, latency_at_ms; /* of what is the same at every member */
 };
 
 /* A login to one keyring. serial 0: none. */
 struct client_login {
     uint64_t serial;
-    uint64_t got_ms; /* clock_boot_ms when the ticket came */
+    uint64_t got_ms;        /* clock_boot_ms when the ticket came */
     uint64_t refresh_at_ms; /* of the ticket */
     unsigned role;
     struct buf ticket;
@@ -81,7 +82,7 @@ struct ringkeep_client {
     pthread_mutex_t mutex;
     uint64_t now_ms, now_us; /* when a thread that has the lock last looked at the clock */
     uint64_t boot_ahead_ms;  /* so far CLOCK_BOOTTIME is before that; looked at once a second, */
-    uint64_t boot_look_ms;   /* and next then */
+    uint64_t boot_check_ms;  /* and next then */
     struct client_mux mux;
     uint64_t call_ms;
     struct client_member members[CLIENT_MEMBERS];
@@ -94,14 +95,14 @@ struct ringkeep_client {
     bool spare_wanted;             /* a second member is to be connected to */
     struct client_budget budget;
     uint64_t map_ask_at_ms;
-    bool have_incarnation;
-    uint8_t incarnation[ID_SIZE];
+    bool have_recovery_epoch;
+    uint8_t recovery_epoch[ID_SIZE];
     uint64_t index; /* highest seen of this incarnation */
     unsigned writes;
     uint8_t id_start[2]; /* of the ids of its latest writes */
     bool have_pins;
     struct envelope_pinned pins;
-    struct client_slots slots; /* as last told */
+    struct client_slots slots;    /* as last told */
     struct client_batch *batches; /* client/batch.c: kept for the next ones */
     struct client_keyring *keyrings;
     uint64_t next_serial;
@@ -115,16 +116,16 @@ static inline void client_lock(struct ringkeep_client *c)
 /* Wakes those who were told of something. */
 static inline void client_unlock(struct ringkeep_client *c)
 {
-    if (c->mux.bells.count == 0) {
+    if (c->mux.wakeups.count == 0) {
         (void)pthread_mutex_unlock(&c->mutex);
         return;
     }
-    const struct client_bells bells = c->mux.bells;
-    c->mux.bells.count = 0;
+    const struct client_wakeups wakeups = c->mux.wakeups;
+    c->mux.wakeups.count = 0;
     (void)pthread_mutex_unlock(&c->mutex);
-    client_bells_ring(&bells);
+    client_wakeups_ring(&wakeups);
 }
-void client_look_at_clock(struct ringkeep_client *c);
+void client_check_clock(struct ringkeep_client *c);
 
 /* -- keyrings; call with the lock held ------------------------------------------ */
 /* NULL: none, and with make: no memory. */

@@ -95,9 +95,9 @@ CK_RV p11_GenerateRandom(CK_SESSION_HANDLE session, CK_BYTE_PTR out, CK_ULONG si
         rv = CKR_ARGUMENTS_BAD;
     }
     for (CK_ULONG done = 0; rv == CKR_OK && done < size;) {
-        const CK_ULONG piece = size - done < LIMIT_DATA ? size - done : LIMIT_DATA;
-        rv = rv_from_err(ringkeep_random(p11_client(), out + done, piece));
-        done += piece;
+        const CK_ULONG chunk = size - done < LIMIT_DATA ? size - done : LIMIT_DATA;
+        rv = rv_from_err(ringkeep_random(p11_client(), out + done, chunk));
+        done += chunk;
     }
     return rv;
 }

@@ -54,13 +54,8 @@ typedef CK_RV p11_message_crypt_next(CK_SESSION_HANDLE,
                                      CK_BYTE_PTR,
                                      CK_ULONG_PTR,
                                      CK_FLAGS);
-typedef CK_RV p11_message_sign(CK_SESSION_HANDLE,
-                               CK_VOID_PTR,
-                               CK_ULONG,
-                               CK_BYTE_PTR,
-                               CK_ULONG,
-                               CK_BYTE_PTR,
-                               CK_ULONG_PTR);
+typedef CK_RV p11_message_sign(
+    CK_SESSION_HANDLE, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR);
 typedef CK_RV p11_message_verify(
     CK_SESSION_HANDLE, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG);
 typedef CK_RV p11_message_begin(CK_SESSION_HANDLE, CK_VOID_PTR, CK_ULONG);
@@ -71,7 +66,7 @@ struct p11_functions_three {
     CK_FUNCTION_LIST first;
     CK_RV (*C_GetInterfaceList)(CK_INTERFACE_PTR, CK_ULONG_PTR);
     CK_RV (*C_GetInterface)(CK_UTF8CHAR_PTR, CK_VERSION_PTR, CK_INTERFACE_PTR_PTR, CK_FLAGS);
-    CK_RV (*C_LoginUser)
+    CK_RV(*C_LoginUser)
     (CK_SESSION_HANDLE, CK_USER_TYPE, CK_UTF8CHAR_PTR, CK_ULONG, CK_UTF8CHAR_PTR, CK_ULONG);
     CK_RV (*C_SessionCancel)(CK_SESSION_HANDLE, CK_FLAGS);
     p11_message_init *C_MessageEncryptInit;
@@ -99,23 +94,25 @@ struct p11_functions_three {
 /* CK_FUNCTION_LIST_3_2: begins as that of 3.0. */
 struct p11_functions_three_two {
     struct p11_functions_three three;
-    CK_RV (*C_EncapsulateKey)(CK_SESSION_HANDLE,
-                              CK_MECHANISM_PTR,
-                              CK_OBJECT_HANDLE,
-                              CK_ATTRIBUTE_PTR,
-                              CK_ULONG,
-                              CK_BYTE_PTR,
-                              CK_ULONG_PTR,
-                              CK_OBJECT_HANDLE_PTR);
-    CK_RV (*C_DecapsulateKey)(CK_SESSION_HANDLE,
-                              CK_MECHANISM_PTR,
-                              CK_OBJECT_HANDLE,
-                              CK_ATTRIBUTE_PTR,
-                              CK_ULONG,
-                              CK_BYTE_PTR,
-                              CK_ULONG,
-                              CK_OBJECT_HANDLE_PTR);
-    CK_RV (*C_VerifySignatureInit)
+    CK_RV (*C_EncapsulateKey)
+    (CK_SESSION_HANDLE,
+     CK_MECHANISM_PTR,
+     CK_OBJECT_HANDLE,
+     CK_ATTRIBUTE_PTR,
+     CK_ULONG,
+     CK_BYTE_PTR,
+     CK_ULONG_PTR,
+     CK_OBJECT_HANDLE_PTR);
+    CK_RV (*C_DecapsulateKey)
+    (CK_SESSION_HANDLE,
+     CK_MECHANISM_PTR,
+     CK_OBJECT_HANDLE,
+     CK_ATTRIBUTE_PTR,
+     CK_ULONG,
+     CK_BYTE_PTR,
+     CK_ULONG,
+     CK_OBJECT_HANDLE_PTR);
+    CK_RV(*C_VerifySignatureInit)
     (CK_SESSION_HANDLE, CK_MECHANISM_PTR, CK_OBJECT_HANDLE, CK_BYTE_PTR, CK_ULONG);
     CK_RV (*C_VerifySignature)(CK_SESSION_HANDLE, CK_BYTE_PTR, CK_ULONG);
     CK_RV (*C_VerifySignatureUpdate)(CK_SESSION_HANDLE, CK_BYTE_PTR, CK_ULONG);
@@ -124,24 +121,26 @@ struct p11_functions_three_two {
     CK_RV (*C_AsyncComplete)(CK_SESSION_HANDLE, CK_UTF8CHAR_PTR, CK_VOID_PTR);
     CK_RV (*C_AsyncGetID)(CK_SESSION_HANDLE, CK_UTF8CHAR_PTR, CK_ULONG_PTR);
     CK_RV (*C_AsyncJoin)(CK_SESSION_HANDLE, CK_UTF8CHAR_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG);
-    CK_RV (*C_WrapKeyAuthenticated)(CK_SESSION_HANDLE,
-                                    CK_MECHANISM_PTR,
-                                    CK_OBJECT_HANDLE,
-                                    CK_OBJECT_HANDLE,
-                                    CK_BYTE_PTR,
-                                    CK_ULONG,
-                                    CK_BYTE_PTR,
-                                    CK_ULONG_PTR);
-    CK_RV (*C_UnwrapKeyAuthenticated)(CK_SESSION_HANDLE,
-                                      CK_MECHANISM_PTR,
-                                      CK_OBJECT_HANDLE,
-                                      CK_BYTE_PTR,
-                                      CK_ULONG,
-                                      CK_ATTRIBUTE_PTR,
-                                      CK_ULONG,
-                                      CK_BYTE_PTR,
-                                      CK_ULONG,
-                                      CK_OBJECT_HANDLE_PTR);
+    CK_RV (*C_WrapKeyAuthenticated)
+    (CK_SESSION_HANDLE,
+     CK_MECHANISM_PTR,
+     CK_OBJECT_HANDLE,
+     CK_OBJECT_HANDLE,
+     CK_BYTE_PTR,
+     CK_ULONG,
+     CK_BYTE_PTR,
+     CK_ULONG_PTR);
+    CK_RV (*C_UnwrapKeyAuthenticated)
+    (CK_SESSION_HANDLE,
+     CK_MECHANISM_PTR,
+     CK_OBJECT_HANDLE,
+     CK_BYTE_PTR,
+     CK_ULONG,
+     CK_ATTRIBUTE_PTR,
+     CK_ULONG,
+     CK_BYTE_PTR,
+     CK_ULONG,
+     CK_OBJECT_HANDLE_PTR);
 };
 
 #endif

@@ -61,7 +61,7 @@ static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
     p11_busy();
     p11_unlock();
     const int error = ringkeep_roles_bounds(p11_client(), slot->info.keyring_id, row, ROWS, &count,
-                                            &out->bounds, LIMIT_LOOK_MS);
+                                            &out->bounds, LIMIT_READ_BARRIER_MS);
     p11_lock();
     p11_idle();
     for (size_t i = 0; error == 0 && i < count && i < ROWS; i++) {
@@ -353,7 +353,7 @@ static void trim(const CK_UTF8CHAR *label, char out[LABEL + 1])
     out[size] = '\0';
 }
 
-static CK_RV begin_anew(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const char *label)
+static CK_RV restart(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const char *label)
 {
     struct ringkeep_client *c = p11_client();
     if (pin.size == 0 || pin.size > LIMIT_PASSWORD) {
@@ -388,7 +388,7 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
         return rv;
     }
     trim(label, text);
-    rv = begin_anew(keyring_id, bytes_of(pin, size), text);
+    rv = restart(keyring_id, bytes_of(pin, size), text);
     p11_lock();
     p11_forget_slots(); /* its label may be another */
     p11_idle();

@@ -7,13 +7,14 @@
 
 /* Each function under the program's own mutex, with a word about its refusals. */
 #define FUNCTION(name, parameters, arguments, ...)                                                 \
-    static CK_RV told_##name parameters                                                            \
+    static CK_RV reported_##name parameters                                                        \
     {                                                                                              \
         const bool taken = p11_guard_take();                                                       \
         p11_reason_set(0);                                                                         \
         const CK_RV rv = p11_##name arguments;                                                     \
         p11_guard_give(taken);                                                                     \
-        return rv == CKR_OK ? rv : p11_told("C_" #name, rv, &(struct p11_asked){ __VA_ARGS__ });   \
+        return rv == CKR_OK ? rv                                                                   \
+                            : p11_reported("C_" #name, rv, &(struct p11_asked){ __VA_ARGS__ });    \
     }
 #define FUNCTION_3 FUNCTION
 #define FUNCTION_3_2 FUNCTION
@@ -44,16 +45,31 @@ static CK_RV info_3_2(CK_INFO_PTR info)
 
 /* None of these is offered: messages, validations, calls that are answered later. */
 #define NOT_OFFERED(name, ...)                                                                     \
-    static CK_RV no_##name(CK_SESSION_HANDLE session, ##__VA_ARGS__)                       \
+    static CK_RV no_##name(CK_SESSION_HANDLE session, ##__VA_ARGS__)                               \
     {                                                                                              \
         return p11_not_offered(session);                                                           \
     }
 
 NOT_OFFERED(message_init, CK_MECHANISM_PTR, CK_OBJECT_HANDLE)
 /* NOLINTNEXTLINE(readability-function-size): the standard's parameters */
-NOT_OFFERED(message_crypt, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR)
+NOT_OFFERED(message_crypt,
+            CK_VOID_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG_PTR)
 NOT_OFFERED(message_crypt_begin, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG)
-NOT_OFFERED(message_crypt_next, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR, CK_FLAGS)
+NOT_OFFERED(message_crypt_next,
+            CK_VOID_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG_PTR,
+            CK_FLAGS)
 NOT_OFFERED(message_sign, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR)
 NOT_OFFERED(message_verify, CK_VOID_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG)
 NOT_OFFERED(message_begin, CK_VOID_PTR, CK_ULONG)
@@ -62,42 +78,47 @@ NOT_OFFERED(validation, CK_ULONG, CK_FLAGS *)
 NOT_OFFERED(async_complete, CK_UTF8CHAR_PTR, CK_VOID_PTR)
 NOT_OFFERED(async_id, CK_UTF8CHAR_PTR, CK_ULONG_PTR)
 NOT_OFFERED(async_join, CK_UTF8CHAR_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG)
-NOT_OFFERED(wrap, CK_MECHANISM_PTR, CK_OBJECT_HANDLE, CK_OBJECT_HANDLE, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR)
+NOT_OFFERED(wrap,
+            CK_MECHANISM_PTR,
+            CK_OBJECT_HANDLE,
+            CK_OBJECT_HANDLE,
+            CK_BYTE_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG_PTR)
 /* NOLINTNEXTLINE(readability-function-size): the standard's parameters */
-NOT_OFFERED(unwrap, CK_MECHANISM_PTR, CK_OBJECT_HANDLE, CK_BYTE_PTR, CK_ULONG, CK_ATTRIBUTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG, CK_OBJECT_HANDLE_PTR)
+NOT_OFFERED(unwrap,
+            CK_MECHANISM_PTR,
+            CK_OBJECT_HANDLE,
+            CK_BYTE_PTR,
+            CK_ULONG,
+            CK_ATTRIBUTE_PTR,
+            CK_ULONG,
+            CK_BYTE_PTR,
+            CK_ULONG,
+            CK_OBJECT_HANDLE_PTR)
 
 /* What 3.0 adds. */
 #define FUNCTIONS_3                                                                                \
-    .C_GetInterfaceList = C_GetInterfaceList,                                                      \
-    .C_GetInterface = C_GetInterface,                                                              \
-    .C_LoginUser = told_LoginUser,                                                                 \
-    .C_SessionCancel = told_SessionCancel,                                                         \
-    .C_MessageEncryptInit = no_message_init,                                                       \
-    .C_EncryptMessage = no_message_crypt,                                                          \
+    .C_GetInterfaceList = C_GetInterfaceList, .C_GetInterface = C_GetInterface,                    \
+    .C_LoginUser = reported_LoginUser, .C_SessionCancel = reported_SessionCancel,                  \
+    .C_MessageEncryptInit = no_message_init, .C_EncryptMessage = no_message_crypt,                 \
     .C_EncryptMessageBegin = no_message_crypt_begin,                                               \
-    .C_EncryptMessageNext = no_message_crypt_next,                                                 \
-    .C_MessageEncryptFinal = no_message_final,                                                     \
-    .C_MessageDecryptInit = no_message_init,                                                       \
-    .C_DecryptMessage = no_message_crypt,                                                          \
+    .C_EncryptMessageNext = no_message_crypt_next, .C_MessageEncryptFinal = no_message_final,      \
+    .C_MessageDecryptInit = no_message_init, .C_DecryptMessage = no_message_crypt,                 \
     .C_DecryptMessageBegin = no_message_crypt_begin,                                               \
-    .C_DecryptMessageNext = no_message_crypt_next,                                                 \
-    .C_MessageDecryptFinal = no_message_final,                                                     \
-    .C_MessageSignInit = no_message_init,                                                          \
-    .C_SignMessage = no_message_sign,                                                              \
-    .C_SignMessageBegin = no_message_begin,                                                        \
-    .C_SignMessageNext = no_message_sign,                                                          \
-    .C_MessageSignFinal = no_message_final,                                                        \
-    .C_MessageVerifyInit = no_message_init,                                                        \
-    .C_VerifyMessage = no_message_verify,                                                          \
-    .C_VerifyMessageBegin = no_message_begin,                                                      \
-    .C_VerifyMessageNext = no_message_verify,                                                      \
-    .C_MessageVerifyFinal = no_message_final
+    .C_DecryptMessageNext = no_message_crypt_next, .C_MessageDecryptFinal = no_message_final,      \
+    .C_MessageSignInit = no_message_init, .C_SignMessage = no_message_sign,                        \
+    .C_SignMessageBegin = no_message_begin, .C_SignMessageNext = no_message_sign,                  \
+    .C_MessageSignFinal = no_message_final, .C_MessageVerifyInit = no_message_init,                \
+    .C_VerifyMessage = no_message_verify, .C_VerifyMessageBegin = no_message_begin,                \
+    .C_VerifyMessageNext = no_message_verify, .C_MessageVerifyFinal = no_message_final
 
 /* The 68 of every list; C_GetInfo tells the version of its own. */
 #define BEGINNING(major, minor)                                                                    \
     .version = { major, minor }, .C_GetInfo = info_##major##_##minor,                              \
     .C_GetFunctionList = C_GetFunctionList
-#define FUNCTION(name, ...) .C_##name = told_##name,
+#define FUNCTION(name, ...) .C_##name = reported_##name,
 #define FUNCTION_3(...)
 #define FUNCTION_3_2(...)
 static CK_FUNCTION_LIST list_2_40 = {
@@ -126,12 +147,12 @@ static struct p11_functions_three_two list_3_2 = {
         },
         FUNCTIONS_3
     },
-    .C_EncapsulateKey = told_EncapsulateKey,
-    .C_DecapsulateKey = told_DecapsulateKey,
-    .C_VerifySignatureInit = told_VerifySignatureInit,
-    .C_VerifySignature = told_VerifySignature,
-    .C_VerifySignatureUpdate = told_VerifySignatureUpdate,
-    .C_VerifySignatureFinal = told_VerifySignatureFinal,
+    .C_EncapsulateKey = reported_EncapsulateKey,
+    .C_DecapsulateKey = reported_DecapsulateKey,
+    .C_VerifySignatureInit = reported_VerifySignatureInit,
+    .C_VerifySignature = reported_VerifySignature,
+    .C_VerifySignatureUpdate = reported_VerifySignatureUpdate,
+    .C_VerifySignatureFinal = reported_VerifySignatureFinal,
     .C_GetSessionValidationFlags = no_validation,
     .C_AsyncComplete = no_async_complete,
     .C_AsyncGetID = no_async_id,
@@ -186,8 +207,7 @@ static bool is_wanted(const CK_INTERFACE *i,
 {
     const CK_VERSION *own = i->pFunctionList; /* every list begins with it */
     return (wanted == NULL || strcmp((const char *)wanted, i->pInterfaceName) == 0) &&
-           (version == NULL ||
-            (version->major == own->major && version->minor == own->minor)) &&
+           (version == NULL || (version->major == own->major && version->minor == own->minor)) &&
            (flags & ~i->flags) == 0;
 }
 

@@ -54,8 +54,8 @@ struct p11_bounds {
 struct p11_slot {
     struct ringkeep_slot info;
     bool logged_in, logging_in;
-    uint64_t login;       /* how many there were */
-    struct p11_pins pins; /* as last told */
+    uint64_t login;           /* how many there were */
+    struct p11_pins pins;     /* as last told */
     struct p11_bounds bounds; /* the same */
     bool policies_known;
     CK_USER_TYPE user;
@@ -70,9 +70,9 @@ struct p11_slot {
     uint64_t changed_index, record_version, outdated;
     bool some_gone, some_made; /* of the objects, that the end of a refresh looks at */
     unsigned sessions, rw_sessions;
-    bool told;    /* in the cluster's latest list */
-    bool gone;    /* was taken from this client: no token, no sessions */
-    bool changed; /* came, went or was renamed since the last C_WaitForSlotEvent */
+    bool reported; /* in the cluster's latest list */
+    bool gone;     /* was taken from this client: no token, no sessions */
+    bool changed;  /* came, went or was renamed since the last C_WaitForSlotEvent */
 };
 
 enum p11_operation {
@@ -200,7 +200,7 @@ static inline void p11_session_left(struct p11_session **s)
         return s##_rv;                                                                             \
     }
 
-/* Vendor user types of C_Login beside CKU_SO (KRSO) and CKU_USER (KRCO); docs/roles.md. */
+/* Vendor user types of C_Login beside CKU_SO (KRSO) and CKU_USER (KRCO); docs/concepts/roles.md. */
 #define CKU_RK_LCO 0x80000007ul
 #define CKU_RK_CU 0x80000008ul
 /* With the lock, which it gives up meanwhile: asked of the cluster, or as it said last. */
@@ -223,11 +223,11 @@ void p11_objects_free(struct p11_slot *slot); /* all, profiles too */
 void p11_objects_end_session(struct p11_slot *slot, CK_SESSION_HANDLE session);
 /* Without the lock: asks the cluster for the slot's objects. */
 CK_RV p11_objects_refresh(struct p11_session *s);
-/* Makes the table current for the objects that pass the filter. *found (for ringkeep_look_end) has
+/* Makes the table current for the objects that pass the filter. *found (for ringkeep_check_end) has
  * every token object that does; NULL: the whole table is current, and any of it may. */
-CK_RV p11_objects_look_up(struct p11_session *s,
-                          const struct ringkeep_filter *filter,
-                          struct client_catalogue **found);
+CK_RV p11_objects_check_up(struct p11_session *s,
+                           const struct ringkeep_filter *filter,
+                           struct client_catalogue **found);
 /* With the lock: the first place in the table with a profile or session object. */
 size_t p11_objects_first_local(const struct p11_slot *slot);
 /* Without the lock: copies the object's attributes (and blob, id). Refreshes once
@@ -346,7 +346,7 @@ struct p11_value {
 };
 #define P11_VALUE_SCOPED __attribute__((cleanup(p11_value_drop))) struct p11_value
 void p11_value_drop(struct p11_value *v);
-bool p11_value_told(struct p11_session *s, const struct p11_object *o, struct p11_value *v);
+bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struct p11_value *v);
 /* CKU_CONTEXT_SPECIFIC: for the operation of the session that waits for it. */
 CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size);
 
@@ -387,7 +387,7 @@ size_t p11_size_of_result(enum p11_operation kind,
 /* Of a wrapped key, as the attributes of both keys tell it; 0: the core says. */
 size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct bytes key);
 bool p11_size_halves(CK_MECHANISM_TYPE mechanism); /* of ECDSA: two numbers of one size */
-/* object/material.c: key material of a C_CreateObject template, docs/design/crypto-spec.md 2. */
+/* object/material.c: key material of a C_CreateObject template, docs/internals/formats.md 2. */
 CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct buf *out);
 bool p11_material_attribute(CK_ATTRIBUTE_TYPE type);
 

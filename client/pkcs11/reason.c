@@ -145,7 +145,7 @@ static void put_value(const CK_ATTRIBUTE *a, char out[VALUE])
 
 /* -- lists --------------------------------------------------------------------------------- */
 
-static void tell_list(const char *function, const struct look *l)
+static void report_list(const char *function, const struct look *l)
 {
     char value[VALUE], number[32];
     for (CK_ULONG i = 0; l->list != NULL && i < l->count && i < LIMIT_ATTRIBUTES; i++) {
@@ -177,6 +177,6 @@ static unsigned class_of(const struct p11_asked *asked)
 
 void p11_why(const char *function, const struct p11_asked *asked)
 {
-    tell_list(function, &(struct look){ asked, asked->list, asked->count, class_of(asked) });
-    tell_list(function, &(struct look){ asked, asked->second, asked->second_count, S });
+    report_list(function, &(struct look){ asked, asked->list, asked->count, class_of(asked) });
+    report_list(function, &(struct look){ asked, asked->second, asked->second_count, S });
 }

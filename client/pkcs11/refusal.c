@@ -69,7 +69,7 @@ static const char *name_of(CK_RV rv)
     return "an error";
 }
 
-static void tell_mechanism(const char *function, CK_RV rv, const CK_MECHANISM *m)
+static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM *m)
 {
     const struct mechanism_row *row = mechanism_find(m->mechanism);
     if (row == NULL) {
@@ -77,15 +77,17 @@ static void tell_mechanism(const char *function, CK_RV rv, const CK_MECHANISM *m
                      m->mechanism);
         return;
     }
-    const char *rule = rv != CKR_MECHANISM_INVALID ? ""
-                       : mechanism_needs(row->number) != 0
-                           ? "; not for this function or this key, or a member's OpenSSL lacks it: 3.5 has it (Debian 13)"
-                           : "; not for this function or this key, or a policy of the keyring forbids it";
+    const char *rule =
+        rv != CKR_MECHANISM_INVALID ? ""
+        : mechanism_needs(row->number) != 0
+            ? "; not for this function or this key, or a member's OpenSSL lacks it: 3.5 has it "
+              "(Debian 13)"
+            : "; not for this function or this key, or a policy of the keyring forbids it";
     client_debug("%s: %s, parameter of %lu bytes; for keys of %u to %u%s", function, row->name,
                  m->ulParameterLen, (unsigned)row->minimum, (unsigned)row->maximum, rule);
 }
 
-CK_RV p11_told(const char *function, CK_RV rv, const struct p11_asked *asked)
+CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked)
 {
     if (!client_debugs()) {
         return rv;
@@ -94,7 +96,7 @@ CK_RV p11_told(const char *function, CK_RV rv, const struct p11_asked *asked)
     client_debug("%s: %s (0x%lx)%s%s%s%s", function, name_of(rv), rv, reason == 0 ? "" : ": ",
                  reason == 0 ? "" : ringkeep_error_text(reason), text[0] == '\0' ? "" : ": ", text);
     if (asked->mechanism != NULL) {
-        tell_mechanism(function, rv, asked->mechanism);
+        report_mechanism(function, rv, asked->mechanism);
     }
     p11_why(function, asked);
     return rv;

@@ -22,7 +22,7 @@ void p11_complain(const char *text);
 /* At a function's beginning, and by rv.c: the library's reason. */
 void p11_reason_set(int error);
 /* Returns rv. */
-CK_RV p11_told(const char *function, CK_RV rv, const struct p11_asked *asked);
+CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked);
 /* reason.c: lines about each attribute of the list. */
 void p11_why(const char *function, const struct p11_asked *asked);
 

@@ -225,16 +225,16 @@ struct p11_slot *p11_slot_find(CK_SLOT_ID id)
 }
 
 /* Number and keyring never change and are read without the lock. */
-static void renew(struct p11_slot *known, const struct ringkeep_slot *told)
+static void renew(struct p11_slot *known, const struct ringkeep_slot *reported)
 {
-    known->changed = known->changed || strcmp(known->info.label, told->label) != 0;
-    memcpy(known->info.label, told->label, sizeof(known->info.label));
-    known->info.active = told->active;
-    known->info.strict = told->strict;
+    known->changed = known->changed || strcmp(known->info.label, reported->label) != 0;
+    memcpy(known->info.label, reported->label, sizeof(known->info.label));
+    known->info.active = reported->active;
+    known->info.strict = reported->strict;
     known->policies_known = false;
     known->changed = known->changed || known->gone;
     known->gone = false;
-    known->told = true;
+    known->reported = true;
 }
 
 /* The keyring was taken from this client, or is no more. */
@@ -253,7 +253,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
 {
     const bool first = state.slot_count == 0;
     for (size_t i = 0; i < state.slot_count; i++) {
-        state.slots[i]->told = false;
+        state.slots[i]->reported = false;
     }
     for (size_t i = 0; i < count; i++) {
         struct p11_slot *known = p11_slot_find(slots[i].slot);
@@ -270,7 +270,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
         }
         fresh->info = slots[i];
         fresh->changed = !first;
-        fresh->told = true;
+        fresh->reported = true;
         state.slots[state.slot_count++] = fresh;
         const CK_RV rv = p11_profiles_add(fresh);
         if (rv != CKR_OK) {
@@ -278,7 +278,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
         }
     }
     for (size_t i = 0; i < state.slot_count; i++) {
-        if (!state.slots[i]->told && !state.slots[i]->gone) {
+        if (!state.slots[i]->reported && !state.slots[i]->gone) {
             take_token_out(state.slots[i]);
         }
     }

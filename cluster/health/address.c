@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "peer.pb-c.h"
@@ -44,7 +44,7 @@ static const struct directory_row *other_at(const struct cluster *c)
     return NULL;
 }
 
-static void on_told(void *arg, enum err e, const struct outcome *outcome)
+static void on_reported(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
     c->health->moving.busy = false;
@@ -62,7 +62,7 @@ static void on_reply(void *arg, enum err e, const void *reply)
 {
     const Ringkeep__PeerReply *r = reply;
     const struct outcome outcome = { .error = r == NULL ? e : err_from_wire(r->error) };
-    on_told(arg, e, &outcome);
+    on_reported(arg, e, &outcome);
 }
 
 /* The leader looks for this member where it was, so nobody says here who leads: each member
@@ -73,8 +73,8 @@ static enum err ask_in_turn(struct cluster *c, const Ringkeep__MemberPut *put)
     Ringkeep__PeerPropose propose = RINGKEEP__PEER_PROPOSE__INIT;
     BUF_SCOPED command = { 0 };
     enum err e = ERR_UNREACHABLE;
-    memcpy(origin.incarnation, c->self.incarnation, ID_SIZE);
-    TRY(command_build(&command, &origin, RINGKEEP__COMMAND__VERB_MEMBER_PUT, put));
+    memcpy(origin.recovery_epoch, c->self.recovery_epoch, ID_SIZE);
+    TRY(command_build(&command, &origin, RINGKEEP__COMMAND__OP_MEMBER_PUT, put));
     propose.command.data = command.data;
     propose.command.len = command.size;
     for (unsigned i = 0; i < c->peer_count && e != ERR_OK; i++) {
@@ -84,7 +84,7 @@ static enum err ask_in_turn(struct cluster *c, const Ringkeep__MemberPut *put)
     return e;
 }
 
-static enum err tell(struct cluster *c, const struct directory_row *row)
+static enum err report(struct cluster *c, const struct directory_row *row)
 {
     struct replica_status s;
     Ringkeep__MemberPut put = RINGKEEP__MEMBER_PUT__INIT;
@@ -96,7 +96,7 @@ static enum err tell(struct cluster *c, const struct directory_row *row)
     if (s.role != REPLICA_LEADER && s.leader_id == 0) {
         return ask_in_turn(c, &put);
     }
-    return forward_command(c, RINGKEEP__COMMAND__VERB_MEMBER_PUT, &put, LIMIT_REQUEST_MS, on_told,
+    return forward_command(c, RINGKEEP__COMMAND__OP_MEMBER_PUT, &put, LIMIT_REQUEST_MS, on_reported,
                            c);
 }
 
@@ -120,7 +120,7 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
     }
     m->busy = true;
     cluster_hold(c);
-    if (tell(c, row) != ERR_OK) {
+    if (report(c, row) != ERR_OK) {
         m->busy = false;
         cluster_release(c);
     }

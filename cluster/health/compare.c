@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Equal indexes must have equal digests (docs/design/consistency.md 22). Members tell each
+/* Equal indexes must have equal digests (docs/internals/replication.md 22). Members tell each
  * other their digest at the last multiples of LIMIT_MARK_EVERY and at the index where they are.
  * Where a majority of the voters agrees, whoever says something else is damaged: that member
  * marks its own store, ends, and comes back applying nothing, serving nobody and leading nobody
@@ -10,9 +10,9 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 
-#define RENEW_LOOK_MS 500u
+#define RENEW_CHECK_MS 500u
 
 /* What voters say of one index. */
 struct tally {
@@ -80,17 +80,17 @@ static const uint8_t *majority_of(const struct tally *t)
 }
 
 struct verdict {
-    uint64_t own_at, doubt_at;       /* an index; 0: none */
+    uint64_t own_at, divergence_at;  /* an index; 0: none */
     uint64_t peer_at[LIMIT_MEMBERS]; /* of c->peers */
 };
 
-static void judge(struct cluster *c, const struct store_mark *own, struct verdict *v)
+static void evaluate(struct cluster *c, const struct store_mark *own, struct verdict *v)
 {
     struct tally t;
     count_all(c, own, &t);
     const uint8_t *right = majority_of(&t);
     if (right == NULL) {
-        v->doubt_at = t.count > 1 ? own->index : v->doubt_at;
+        v->divergence_at = t.count > 1 ? own->index : v->divergence_at;
         return;
     }
     if (memcmp(own->digest, right, DIGEST_SIZE) != 0) {
@@ -111,15 +111,15 @@ static bool others_suffice(struct cluster *c, uint64_t applied)
 {
     struct replica_server server[LIMIT_MEMBERS];
     const unsigned n = replica_servers(c->replica, server, LIMIT_MEMBERS);
-    unsigned voters = 0, sound = 0;
+    unsigned voters = 0, consistent = 0;
     for (unsigned i = 0; i < n; i++) {
         const struct peer *p = peer_find(c, server[i].raft_id);
         const bool votes = server[i].vote == REPLICA_VOTER;
         voters += votes ? 1 : 0;
         const bool whole = peer_is_alive(p) && !p->damaged && !p->differs;
-        sound += votes && whole && p->applied_index >= applied ? 1 : 0;
+        consistent += votes && whole && p->applied_index >= applied ? 1 : 0;
     }
-    return sound > 0 && sound * 2 >= voters;
+    return consistent > 0 && consistent * 2 >= voters;
 }
 
 bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
@@ -160,24 +160,24 @@ static void say_peers(struct cluster *c, const struct verdict *v)
     }
 }
 
-static void say_doubt(struct cluster *c, uint64_t index)
+static void say_divergence(struct cluster *c, uint64_t index)
 {
     struct compare *k = &c->health->compare;
     const uint64_t now_ms = cluster_now_ms(c);
     if (index == 0) {
-        if (k->doubt) {
+        if (k->divergence) {
             log_info("the members' states agree again: writes are taken");
             replica_refuse(c->replica, ERR_OK);
         }
-        k->doubt = false;
-        k->doubt_since_ms = 0;
+        k->divergence = false;
+        k->divergence_since_ms = 0;
         return;
     }
-    if (k->doubt_since_ms == 0) {
-        k->doubt_since_ms = now_ms; /* the others may not have spoken yet */
+    if (k->divergence_since_ms == 0) {
+        k->divergence_since_ms = now_ms; /* the others may not have spoken yet */
     }
-    if (!k->doubt && now_ms - k->doubt_since_ms >= LIMIT_DOUBT_MS) {
-        k->doubt = true;
+    if (!k->divergence && now_ms - k->divergence_since_ms >= LIMIT_DIVERGENCE_MS) {
+        k->divergence = true;
         log_error("the members' states differ at index %llu and no majority says which is right: "
                   "no writes are taken; start the members that are down, or run ringkeep check "
                   "on each",
@@ -191,15 +191,15 @@ static void compare_all(struct cluster *c)
     struct compare *k = &c->health->compare;
     struct verdict v = { 0 };
     for (unsigned i = 0; i < k->own_count; i++) {
-        judge(c, &k->own[i], &v);
+        evaluate(c, &k->own[i], &v);
     }
     for (unsigned i = 0; i < COMPARE_RECENT; i++) {
         if (k->recent[i].index != 0) {
-            judge(c, &k->recent[i], &v);
+            evaluate(c, &k->recent[i], &v);
         }
     }
     say_peers(c, &v);
-    say_doubt(c, v.doubt_at);
+    say_divergence(c, v.divergence_at);
     if (v.own_at != 0) {
         char why[CLUSTER_TEXT];
         (void)snprintf(why, sizeof why, "its state at index %llu is not the majority's",
@@ -260,7 +260,7 @@ void compare_tick(struct cluster *c, uint64_t now_ms)
     if (!is_held(c) || now_ms < c->health->compare.next_ms) {
         return;
     }
-    c->health->compare.next_ms = now_ms + RENEW_LOOK_MS;
+    c->health->compare.next_ms = now_ms + RENEW_CHECK_MS;
     const struct peer *p = find_source(c);
     const enum err e =
         p != NULL ? replica_renew(c->replica, p->row.raft_id, c->self.cluster_id) : ERR_BUSY;

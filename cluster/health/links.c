@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key exchange of each link between members, for operators. It follows from the libraries
  * of both processes, so that all connections between two members have the same one. */
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 #include "peer.pb-c.h"
 
 /* 0: no link. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The leader makes raft's servers follow the MEMBERS rows, one change at a time: adds what raft
- * lacks, removes what has no row, and keeps as many voters as docs/design/consistency.md 24
+ * lacks, removes what has no row, and keeps as many voters as docs/internals/replication.md 24
  * says (the largest odd number of members that are no readers, at most 9; both of two where the
  * PO wants a pair); the rest are standbys that are promoted once they have caught up. A reader
  * replicates as a standby does and is never promoted. Loop thread. */
@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 
 #define STEP_MS 200u
 #define RETRY_MS 1000u
@@ -51,10 +51,10 @@ static const struct replica_server *server_of(const struct plan *p, uint64_t raf
     return NULL;
 }
 
-static bool is_reader(const struct cluster *c, uint64_t raft_id)
+static bool is_non_voting(const struct cluster *c, uint64_t raft_id)
 {
     const struct directory_row *row = directory_by_raft_id(&c->directory, raft_id);
-    return row != NULL && row->reader;
+    return row != NULL && row->non_voting;
 }
 
 /* The voters that rule 24 wants of these members. */
@@ -64,7 +64,7 @@ static unsigned count_wanted(const struct cluster *c, bool leaving)
     for (unsigned i = 0; i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
         const bool goes = leaving && row->raft_id == c->self.raft_id;
-        members += row->reader || goes ? 0 : 1;
+        members += row->non_voting || goes ? 0 : 1;
     }
     if (members == 2 && c->directory.pair) {
         return 2;
@@ -82,7 +82,7 @@ static void read_plan(struct cluster *c, const struct replica_status *s, struct 
     p->wanted = count_wanted(c, p->leaving);
     for (unsigned i = 0; i < p->count; i++) {
         const uint64_t raft_id = p->server[i].raft_id;
-        const bool goes = (p->leaving && raft_id == c->self.raft_id) || is_reader(c, raft_id);
+        const bool goes = (p->leaving && raft_id == c->self.raft_id) || is_non_voting(c, raft_id);
         const bool votes = p->server[i].vote == REPLICA_VOTER;
         p->voting += votes ? 1 : 0;
         p->voters += votes && !goes ? 1 : 0;
@@ -100,7 +100,7 @@ static const struct replica_server *standby_of(struct cluster *c, const struct p
     const struct replica_server *first = NULL;
     unsigned ready = 0;
     for (unsigned i = 0; i < p->count; i++) {
-        if (has_caught_up(c, p, &p->server[i]) && !is_reader(c, p->server[i].raft_id)) {
+        if (has_caught_up(c, p, &p->server[i]) && !is_non_voting(c, p->server[i].raft_id)) {
             first = first != NULL ? first : &p->server[i];
             ready++;
         }
@@ -126,12 +126,13 @@ static const struct replica_server *surplus_of(struct cluster *c, const struct p
     return best;
 }
 
-/* A reader that votes still; we ourselves hand over first (watch.c). */
+/* A reader that votes still; we ourselves hand over first (leadership.c). */
 static const struct replica_server *voting_reader(const struct cluster *c, const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {
         const struct replica_server *s = &p->server[i];
-        if (s->vote == REPLICA_VOTER && s->raft_id != c->self.raft_id && is_reader(c, s->raft_id)) {
+        if (s->vote == REPLICA_VOTER && s->raft_id != c->self.raft_id &&
+            is_non_voting(c, s->raft_id)) {
             return s;
         }
     }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The cluster version: the leader raises it once every member's binary knows a higher one
- * (docs/design/consistency.md 8). What each knows is said in its hello, so it is known of
+ * (docs/internals/replication.md 8). What each knows is said in its hello, so it is known of
  * whoever is connected; a member that is away holds it back. What is missed here, a member that
  * joins at this moment, is refused in apply. Loop thread. */
 #include "base/log.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 #include "command.pb-c.h"
 
-#define LOOK_MS 1000u
+#define POLL_MS 1000u
 
 /* What all members know, readers and standbys too. */
 static uint32_t known_to_all(struct cluster *c)
@@ -43,17 +43,17 @@ void raise_tick(struct cluster *c, uint64_t now_ms)
     if (r->busy || now_ms < r->next_ms || !s.leader_ready) {
         return;
     }
-    r->next_ms = now_ms + LOOK_MS;
+    r->next_ms = now_ms + POLL_MS;
     cluster_refresh(c);
     m.version = known_to_all(c);
-    m.roster_version = c->directory.roster_version;
+    m.membership_version = c->directory.membership_version;
     if (!c->directory.complete || m.version <= c->directory.version || c->health->membership.busy ||
         !membership_is_settled(c)) {
         return;
     }
     r->busy = true;
     cluster_hold(c);
-    if (forward_command(c, RINGKEEP__COMMAND__VERB_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
+    if (forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
                         c) != ERR_OK) {
         r->busy = false;
         cluster_release(c);

@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "proto/core.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 #include "peer.pb-c.h"
 
 #define RETIRE_MS 10000u
@@ -45,10 +45,10 @@ static void on_erased(void *arg, enum err e, uint64_t number, const struct bytes
 static void erase(struct cluster *c)
 {
     struct retire *r = &c->health->retire;
-    const struct bytes roster = bytes_of(r->roster, r->size);
+    const struct bytes membership = bytes_of(r->membership, r->size);
     cluster_hold(c);
     const enum err e =
-        c->o.core->ask(c->o.core->impl, CORE_ROSTER_SEEN, 0, 0, &roster, 1, on_erased, c);
+        c->o.core->ask(c->o.core->impl, CORE_MEMBERSHIP_SEEN, 0, 0, &membership, 1, on_erased, c);
     if (e != ERR_OK) {
         cluster_release(c);
         answer(c, e, "its core does not answer");
@@ -70,12 +70,12 @@ void retire_frame(struct guest *g, const struct frame *f)
     const enum err e =
         message_unpack(&ringkeep__peer_retire__descriptor, f->payload, &arena, &message);
     const Ringkeep__PeerRetire *m = message;
-    if (e != ERR_OK || m->roster.len > sizeof r->roster) {
+    if (e != ERR_OK || m->membership.len > sizeof r->membership) {
         link_end(g->link, ERR_MALFORMED, "a retirement that cannot be parsed");
         return;
     }
-    memcpy(r->roster, m->roster.data, m->roster.len);
-    r->size = m->roster.len;
+    memcpy(r->membership, m->membership.data, m->membership.len);
+    r->size = m->membership.len;
     r->request = f->request;
     r->deadline_ms = cluster_now_ms(c) + RETIRE_MS;
     r->guest = g;
@@ -100,7 +100,7 @@ void retire_tick(struct cluster *c, uint64_t now_ms)
     } else if (s.role != REPLICA_LEADER) {
         erase(c);
     } else {
-        (void)watch_hand_over(c, "this member is removed"); /* again until one is level */
+        (void)leadership_hand_over(c, "this member is removed"); /* again until one is level */
     }
 }
 
@@ -132,7 +132,7 @@ static void on_reply(void *arg, enum err e, const void *reply)
 }
 
 enum err retire_ask(
-    struct cluster *c, uint64_t raft_id, struct bytes roster, cluster_done_cb cb, void *arg)
+    struct cluster *c, uint64_t raft_id, struct bytes membership, cluster_done_cb cb, void *arg)
 {
     Ringkeep__PeerRetire m = RINGKEEP__PEER_RETIRE__INIT;
     struct asked *a = malloc(sizeof *a);
@@ -140,8 +140,8 @@ enum err retire_ask(
         return ERR_NOMEM;
     }
     *a = (struct asked){ cb, arg };
-    m.roster.data = (uint8_t *)(uintptr_t)roster.data;
-    m.roster.len = roster.size;
+    m.membership.data = (uint8_t *)(uintptr_t)membership.data;
+    m.membership.len = membership.size;
     const enum err e =
         peer_call(c, raft_id, FRAME_PEER_RETIRE, &m, RETIRE_MS + LIMIT_CONNECT_MS, on_reply, a);
     if (e != ERR_OK) {

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The store is read again in the background, a piece each LIMIT_SCRUB_MS on the applier's
  * thread (keyring/store/scrub.h). What does not fit is said, shown in status, and ends this member
- * where the others suffice. Loop thread, but for read_piece. */
+ * where the others suffice. Loop thread, but for read_chunk. */
 #include <stdio.h>
 
 #include "base/log.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 
-static void read_piece(void *arg, struct store_txn *open)
+static void read_chunk(void *arg, struct store_txn *open)
 {
     struct cluster *c = arg;
-    scrub_piece(c->o.store, open, LIMIT_SCRUB_PIECE, &c->health->scrubbing.now,
+    scrub_chunk(c->o.store, open, LIMIT_SCRUB_CHUNK, &c->health->scrubbing.now,
                 &c->health->scrubbing.ended);
 }
 
-static void say_rows(const struct scrub *g)
+static void show_rows(const struct scrub *g)
 {
     char text[2 * STORE_KEY_MAX + 32];
     for (unsigned i = 0; i < g->damaged && i < LIMIT_SCRUB_ROWS; i++) {
@@ -29,16 +29,16 @@ static bool is_damaged(const struct scrub *g)
 }
 
 /* Of the walk that ended, and each second again until the others suffice. */
-static void judge(struct cluster *c, bool first)
+static void evaluate(struct cluster *c, bool first)
 {
     const struct scrub *g = &c->health->scrubbing.last;
     char why[CLUSTER_TEXT];
     if (!is_damaged(g) || store_is_damaged(c->o.store)) {
         return;
     }
-    c->health->scrubbing.judge_ms = cluster_now_ms(c) + LIMIT_SCRUB_JUDGE_MS;
+    c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
     if (first) {
-        say_rows(g);
+        show_rows(g);
     }
     (void)snprintf(why, sizeof why, "%llu rows of its state are damaged%s%s",
                    (unsigned long long)g->damaged,
@@ -50,8 +50,9 @@ static void judge(struct cluster *c, bool first)
 }
 
 /* A command came to a damaged row before the walk did. Where the others have applied it, this state
- * is to blame. Else it may be the command, and every member that gave up its state would be lost. */
-static void judge_stuck(struct cluster *c)
+ * is to blame. Else it may be the command, and every member that gave up its state would be lost.
+ */
+static void evaluate_stuck(struct cluster *c)
 {
     char why[CLUSTER_TEXT];
     struct replica_status s;
@@ -59,7 +60,7 @@ static void judge_stuck(struct cluster *c)
     if (s.stuck_index == 0 || store_is_damaged(c->o.store)) {
         return;
     }
-    c->health->scrubbing.judge_ms = cluster_now_ms(c) + LIMIT_SCRUB_JUDGE_MS;
+    c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
     (void)snprintf(why, sizeof why, "the command at index %llu met a damaged row of its state",
                    (unsigned long long)s.stuck_index);
     (void)compare_give_up(c, s.stuck_index, why);
@@ -74,7 +75,7 @@ static void on_read(void *arg)
         s->last = s->now;
         s->next_ms = cluster_now_ms(c) + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
         if (!c->stopped) {
-            judge(c, true);
+            evaluate(c, true);
         }
     }
     cluster_release(c);
@@ -83,10 +84,10 @@ static void on_read(void *arg)
 void scrubbing_tick(struct cluster *c, uint64_t now_ms)
 {
     struct scrubbing *s = &c->health->scrubbing;
-    const bool soon = c->health->compare.doubt_since_ms != 0; /* whose fault? */
-    if (now_ms >= s->judge_ms) {
-        judge(c, false);
-        judge_stuck(c);
+    const bool soon = c->health->compare.divergence_since_ms != 0; /* whose fault? */
+    if (now_ms >= s->evaluate_ms) {
+        evaluate(c, false);
+        evaluate_stuck(c);
     }
     if (s->busy || store_is_damaged(c->o.store) || (now_ms < s->next_ms && !soon)) {
         return;
@@ -94,7 +95,7 @@ void scrubbing_tick(struct cluster *c, uint64_t now_ms)
     cluster_hold(c);
     s->busy = true;
     s->next_ms = now_ms + LIMIT_SCRUB_MS;
-    if (replica_visit(c->replica, read_piece, on_read, c) != ERR_OK) {
+    if (replica_visit(c->replica, read_chunk, on_read, c) != ERR_OK) {
         s->busy = false;
         cluster_release(c);
     }

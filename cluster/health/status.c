@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/health/inside.h"
+#include "cluster/health/internal.h"
 #include "keyring/store/query.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
@@ -63,9 +63,9 @@ static void send_status(struct cluster *c)
     m.damaged = store_is_damaged(c->o.store) || s.stuck_index != 0;
     m.member_id.data = c->self.member_id;
     m.member_id.len = ID_SIZE;
-    m.authorized = watch_core_is_well(c);
+    m.authorized = leadership_core_is_healthy(c);
     m.has_space = 1;
-    m.space = c->health->watch.space;
+    m.space = c->health->leadership.space;
     m.applied_index = store_view_index(view);
     m.digest.data = digest;
     m.digest.len = DIGEST_SIZE;
@@ -79,7 +79,7 @@ static void send_status(struct cluster *c)
     m.audit_classes = own_audit_classes(c);
     m.has_stale_s = 1;
     m.stale_s = contact_stale_s(&c->log->contact, c->o.clock);
-    recall_fill_status(c, &m);
+    rollback_sync_fill_status(c, &m);
     links_fill_status(c, &m);
     peer_send_all(c, FRAME_PEER_STATUS, &m);
 }
@@ -126,7 +126,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->audit_classes = m->audit_classes;
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
-    recall_status(c, p, m);
+    rollback_sync_status(c, p, m);
     p->space = m->space > CLUSTER_SPACE_SHORT ? CLUSTER_SPACE_SHORT : (enum cluster_space)m->space;
     hear_marks(p, m);
     links_heard(p, m);
@@ -163,8 +163,8 @@ static void fill_self(const struct cluster *c,
 {
     m->self = true;
     m->alive = true;
-    m->authorized = watch_core_is_well(c);
-    m->space = c->health->watch.space;
+    m->authorized = leadership_core_is_healthy(c);
+    m->space = c->health->leadership.space;
     m->last_index = s->last_index;
     m->policies = own_policies(c);
     m->audit_classes = own_audit_classes(c);
@@ -191,9 +191,9 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->audit_classes = p->audit_classes;
     m->stale_s = p->stale_s;
     m->space = p->space;
-    if (m->past == REPLICA_PAST_WHOLE) {
-        m->past = p->past;
-        m->past_until = p->past_until;
+    if (m->rollback == REPLICA_ROLLBACK_COMPLETE) {
+        m->rollback = p->rollback;
+        m->rollback_until = p->rollback_until;
     }
     m->damaged = p->damaged;
     m->differs = p->differs;
@@ -217,9 +217,9 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
         (void)snprintf(m->client_address, sizeof m->client_address, "%s", row->client_address);
         (void)snprintf(m->peer_address, sizeof m->peer_address, "%s", row->peer_address);
         m->vote = vote_of(servers, count, row->raft_id);
-        m->reader = row->reader;
+        m->non_voting = row->non_voting;
         m->leader = s.leader_id == row->raft_id;
-        m->past = recall_past(c, row->raft_id, &m->past_until);
+        m->rollback = rollback_sync_rollback(c, row->raft_id, &m->rollback_until);
         m->knows = peer_knows(c, row->raft_id);
         m->abilities = row->abilities;
         m->listed_index = c->listed_index;
@@ -249,7 +249,7 @@ static uint64_t affinity_index(struct cluster *c)
 static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
 {
     struct cluster_member member[LIMIT_MEMBERS];
-    struct bytes pieces[LIMIT_MEMBERS + 1];
+    struct bytes chunks[LIMIT_MEMBERS + 1];
     const uint64_t affinity = affinity_index(c);
     const unsigned n = status_members(c, member, LIMIT_MEMBERS);
     for (unsigned i = 0; i < n; i++) {
@@ -261,15 +261,15 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->policies = 0;
         m->audit_classes = 0;
         m->stale_s = 0;
-        m->past_until = 0;
+        m->rollback_until = 0;
         m->knows = 0;
         memset(m->groups, 0, sizeof m->groups);
         m->damaged = m->differs = false; /* it is not authorized then, or dead */
         memset(m->digest, 0, sizeof m->digest);
-        pieces[i] = bytes_of(m, sizeof *m);
+        chunks[i] = bytes_of(m, sizeof *m);
     }
-    pieces[n] = bytes_of(&affinity, sizeof affinity);
-    digest_sha256(pieces, n + 1, out);
+    chunks[n] = bytes_of(&affinity, sizeof affinity);
+    digest_sha256(chunks, n + 1, out);
 }
 
 void status_check_map(struct cluster *c)
@@ -296,9 +296,9 @@ void status_check_map(struct cluster *c)
 void status_tick(struct cluster *c, uint64_t now_ms)
 {
     struct status *s = &c->health->status;
-    const bool well = watch_core_is_well(c);
-    if (now_ms >= s->next_ms || well != s->was_well) {
-        s->was_well = well;
+    const bool ok = leadership_core_is_healthy(c);
+    if (now_ms >= s->next_ms || ok != s->was_ok) {
+        s->was_ok = ok;
         s->next_ms = now_ms + STATUS_MS;
         send_status(c);
     }

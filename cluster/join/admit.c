@@ -14,7 +14,7 @@ static bool read_claim(const Ringkeep__MemberRowJoin *m, struct directory_row *o
     Ringkeep__MemberRow row = RINGKEEP__MEMBER_ROW__INIT;
     DIRECTORY_COPY(&row, m);
     row.has_data_uuid = 1;
-    row.reader = m->reader;
+    row.non_voting = m->non_voting;
     memset(out, 0, sizeof *out);
     return m->raft_id != 0 && directory_read(&row, out) && out->name[0] != '\0' &&
            out->client_address[0] != '\0' && out->peer_address[0] != '\0' &&
@@ -93,7 +93,7 @@ static enum err check_join(struct cluster *c,
     return check_free(c, &a->member, text);
 }
 
-static enum err check_inherit(const struct applicant *a, const char **text)
+static enum err check_peer_unseal(const struct applicant *a, const char **text)
 {
     *text = "the request is not that of the member at this link";
     const bool own = in_request(a, CLONE_REQUEST_JOINER, a->member.member_id, ID_SIZE) &&
@@ -112,7 +112,7 @@ enum err admit_check(struct cluster *c,
     *text = "the request cannot be parsed";
     TRY(message_hear(&ringkeep__clone_begin__descriptor, f->payload, &arena, &message));
     const Ringkeep__CloneBegin *b = message;
-    const uint32_t purpose = a->join ? CLONE_JOIN : CLONE_INHERIT;
+    const uint32_t purpose = a->join ? CLONE_JOIN : CLONE_PEER_UNSEAL;
     if (b->purpose != purpose || b->request.len != sizeof a->request) {
         return ERR_MALFORMED;
     }
@@ -129,7 +129,7 @@ enum err admit_check(struct cluster *c,
     if (!c->o.core->authorized(c->o.core->impl)) {
         return ERR_SEALED;
     }
-    return a->join ? check_join(c, l, b, a, text) : check_inherit(a, text);
+    return a->join ? check_join(c, l, b, a, text) : check_peer_unseal(a, text);
 }
 
 /* -- a new member -------------------------------------------------------------------------------
@@ -149,32 +149,32 @@ static void describe(const struct directory_row *row, Ringkeep__MemberRowJoin *m
     m->spki_hash.len = X509_SPKI_HASH;
     m->data_uuid.data = (uint8_t *)(uintptr_t)row->data_uuid;
     m->data_uuid.len = row->has_uuid ? ID_SIZE : 0;
-    m->has_reader = row->reader;
-    m->reader = row->reader;
+    m->has_non_voting = row->non_voting;
+    m->non_voting = row->non_voting;
 }
 
 enum err admit_enter(struct cluster *c,
                      const struct applicant *a,
-                     struct bytes roster,
+                     struct bytes membership,
                      uint64_t version,
                      replica_outcome_cb cb,
                      void *arg)
 {
-    Ringkeep__RosterPut put = RINGKEEP__ROSTER_PUT__INIT;
+    Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
     Ringkeep__MemberRow row = RINGKEEP__MEMBER_ROW__INIT;
     Ringkeep__MemberRowJoin m;
     describe(&a->member, &m);
     DIRECTORY_COPY(&row, &m);
     row.has_data_uuid = 1;
-    row.has_reader = m.has_reader;
-    row.reader = m.reader;
-    put.roster.data = (uint8_t *)(uintptr_t)roster.data;
-    put.roster.len = roster.size;
+    row.has_non_voting = m.has_non_voting;
+    row.non_voting = m.non_voting;
+    put.membership.data = (uint8_t *)(uintptr_t)membership.data;
+    put.membership.len = membership.size;
     put.version = version;
     put.member = &row;
     put.has_knows = 1;
     put.knows = a->knows;
-    return forward_command(c, RINGKEEP__COMMAND__VERB_ROSTER_PUT, &put, LIMIT_CALL_MS, cb, arg);
+    return forward_command(c, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, LIMIT_CALL_MS, cb, arg);
 }
 
 enum err admit_welcome(
@@ -199,8 +199,8 @@ enum err admit_welcome(
     w.has_cluster_id = 1;
     w.cluster_id.data = c->self.cluster_id;
     w.cluster_id.len = ID_SIZE;
-    w.has_incarnation = 1;
-    w.incarnation.data = c->self.incarnation;
-    w.incarnation.len = ID_SIZE;
+    w.has_recovery_epoch = 1;
+    w.recovery_epoch.data = c->self.recovery_epoch;
+    w.recovery_epoch.len = ID_SIZE;
     return link_send(l, type | FRAME_REPLY, request, &w);
 }

@@ -4,12 +4,12 @@
 #define RINGKEEP_CLUSTER_JOIN_ADMIT_H
 
 #include "proto/core.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 
 struct applicant {
-    bool join;                           /* else it is a member */
-    struct directory_row member;         /* of a join as it claims */
-    uint32_t knows;                      /* of a join: the highest command version of its binary */
+    bool join;                      /* else it is a member */
+    struct directory_row member;    /* of a join as it claims */
+    uint32_t knows;                 /* of a join: the highest command version of its binary */
     uint8_t request[CLONE_REQUEST]; /* its core's */
 };
 
@@ -22,7 +22,7 @@ enum err admit_check(struct cluster *c,
 /* Its row goes into the log, together with the roster of this version that names it. */
 enum err admit_enter(struct cluster *c,
                      const struct applicant *a,
-                     struct bytes roster,
+                     struct bytes membership,
                      uint64_t version,
                      replica_outcome_cb cb,
                      void *arg) MUST_USE;

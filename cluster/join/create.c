@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 
@@ -41,7 +41,8 @@ static void on_raised_visible(void *arg, enum err e, uint64_t index)
 static void on_raised(void *arg, enum err e, const struct outcome *outcome)
 {
     struct create *k = arg;
-    if (e != ERR_OK || visible_wait(k->c, outcome->index, LIMIT_REQUEST_MS, on_raised_visible, k) != ERR_OK) {
+    if (e != ERR_OK ||
+        visible_wait(k->c, outcome->index, LIMIT_REQUEST_MS, on_raised_visible, k) != ERR_OK) {
         finish(k, ERR_OK, "cluster created");
     }
 }
@@ -60,9 +61,10 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     }
     cluster_refresh(c);
     m.version = store_knows(c->o.store);
-    m.roster_version = c->directory.roster_version;
+    m.membership_version = c->directory.membership_version;
     if (m.version <= c->directory.version ||
-        forward_command(c, RINGKEEP__COMMAND__VERB_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised, k) != ERR_OK) {
+        forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
+                        k) != ERR_OK) {
         finish(k, ERR_OK, "cluster created");
     }
 }
@@ -84,12 +86,12 @@ static enum err take_ids(struct cluster *c,
                          const uint8_t member_id[ID_SIZE],
                          const Ringkeep__ClusterInit *init)
 {
-    if (init->cluster_id.len != ID_SIZE || init->incarnation.len != ID_SIZE ||
+    if (init->cluster_id.len != ID_SIZE || init->recovery_epoch.len != ID_SIZE ||
         init->member == NULL) {
         return ERR_USAGE;
     }
     memcpy(c->self.cluster_id, init->cluster_id.data, ID_SIZE);
-    memcpy(c->self.incarnation, init->incarnation.data, ID_SIZE);
+    memcpy(c->self.recovery_epoch, init->recovery_epoch.data, ID_SIZE);
     memcpy(c->self.member_id, member_id, ID_SIZE);
     return ERR_OK;
 }
@@ -116,7 +118,7 @@ enum err create_begin(struct cluster *c,
         return ERR_WRONG_STATE;
     }
     TRY(start_is_fresh(c));
-    TRY(command_build(&command, NULL, RINGKEEP__COMMAND__VERB_CLUSTER_INIT, cluster_init));
+    TRY(command_build(&command, NULL, RINGKEEP__COMMAND__OP_CLUSTER_INIT, cluster_init));
     TRY(take_ids(c, member_id, cluster_init));
     struct create *k = calloc(1, sizeof *k);
     if (k == NULL) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Donor's side of a join or an inheritance: carries M1 to M4 for our core and gives it what it
  * asks of the replicated state. What gives power needs a quorum
- * (docs/design/consistency.md 13): a barrier before M1; for a join the spending of the invite
+ * (docs/internals/replication.md 13): a barrier before M1; for a join the spending of the invite
  * is committed before M3 is asked for. Loop thread.
  *
  * begin -> barrier -> visible -> M1 | M2 -> check -> [spend] -> M3 | M4 -> done ->
@@ -32,7 +32,7 @@ struct donor {
     uint64_t frame, run, begun_ms;
     uint8_t message[MESSAGE_MAX];
     size_t message_size;
-    uint64_t roster_version;
+    uint64_t membership_version;
 };
 
 /* -- answers ---------------------------------------------------------------------------- */
@@ -134,14 +134,14 @@ static bool core_agrees(struct donor *d, enum err e)
 }
 
 static enum err ask(struct donor *d,
-                    unsigned verb,
+                    unsigned command,
                     uint64_t number,
                     const struct bytes *sections,
                     unsigned count,
                     cluster_core_cb cb)
 {
     const struct cluster_core *core = d->c->o.core;
-    return core->ask(core->impl, verb, 0, number, sections, count, cb, d);
+    return core->ask(core->impl, command, 0, number, sections, count, cb, d);
 }
 
 /* -- M1 ----------------------------------------------------------------------------------- */
@@ -176,8 +176,7 @@ static enum err read_rows(struct donor *d, struct known_rows *k)
     TRY(store_view_open(d->c->o.store, &view));
     TRY(query_cluster(view, &k->cluster));
     if (d->who.join) {
-        const enum err e =
-            query_invite(view, d->who.request + CLONE_REQUEST_INVITE, &k->invite);
+        const enum err e = query_invite(view, d->who.request + CLONE_REQUEST_INVITE, &k->invite);
         return e == ERR_NOTFOUND ? ERR_TOKEN : e;
     }
     const enum err e = query_member(view, d->who.member.member_id, &k->member);
@@ -187,16 +186,18 @@ static enum err read_rows(struct donor *d, struct known_rows *k)
 static enum err ask_m1(struct donor *d, const struct known_rows *k)
 {
     const uint8_t spent = k->invite != NULL && k->invite->spent ? 1 : 0;
-    const bool beacon = k->member != NULL && k->member->has_beacon;
+    const bool signed_heartbeat = k->member != NULL && k->member->has_signed_heartbeat;
     const struct bytes none = bytes_of(NULL, 0);
     const struct bytes sections[5] = {
         bytes_of(d->who.request, sizeof d->who.request),
         k->invite != NULL ? bytes_of(k->invite->sealed.data, k->invite->sealed.len) : none,
         k->invite != NULL ? bytes_of(&spent, 1) : none,
-        beacon ? bytes_of(k->member->beacon.data, k->member->beacon.len) : none,
-        bytes_of(k->cluster->roster.data, k->cluster->roster.len),
+        signed_heartbeat
+            ? bytes_of(k->member->signed_heartbeat.data, k->member->signed_heartbeat.len)
+            : none,
+        bytes_of(k->cluster->membership.data, k->cluster->membership.len),
     };
-    const uint64_t purpose = d->who.join ? CLONE_JOIN : CLONE_INHERIT;
+    const uint64_t purpose = d->who.join ? CLONE_JOIN : CLONE_PEER_UNSEAL;
     return ask(d, CORE_CLONE_M1, purpose, sections, 5, on_m1);
 }
 
@@ -301,7 +302,7 @@ static void spend(struct donor *d)
     Ringkeep__InviteSpend m = RINGKEEP__INVITE_SPEND__INIT;
     m.invite_id.data = d->who.request + CLONE_REQUEST_INVITE;
     m.invite_id.len = ID_SIZE;
-    const enum err e = forward_command(d->c, RINGKEEP__COMMAND__VERB_INVITE_SPEND, &m,
+    const enum err e = forward_command(d->c, RINGKEEP__COMMAND__OP_INVITE_SPEND, &m,
                                        LIMIT_REQUEST_MS, on_spent, d);
     await(d, e, NULL);
 }
@@ -353,7 +354,7 @@ static void on_row_visible(void *arg, enum err e, uint64_t index)
     sent(d, admit_welcome(d->c, &d->who, d->link, d->type, d->frame));
 }
 
-static void on_rostered(void *arg, enum err e, const struct outcome *outcome)
+static void on_listed(void *arg, enum err e, const struct outcome *outcome)
 {
     struct donor *d = arg;
     e = e == ERR_OK ? outcome->error : e;
@@ -372,9 +373,9 @@ static void on_rostered(void *arg, enum err e, const struct outcome *outcome)
     }
 }
 
-static void put_roster(struct donor *d, struct bytes roster)
+static void put_membership(struct donor *d, struct bytes membership)
 {
-    await(d, admit_enter(d->c, &d->who, roster, d->roster_version + 1, on_rostered, d),
+    await(d, admit_enter(d->c, &d->who, membership, d->membership_version + 1, on_listed, d),
           "the new roster could not be proposed: make a new invite and join anew");
 }
 
@@ -390,7 +391,7 @@ static void on_done(void *arg, enum err e, uint64_t number, const struct bytes *
         return;
     }
     if (d->who.join) {
-        put_roster(d, sections[0]);
+        put_membership(d, sections[0]);
         return;
     }
     log_security("inherit", cluster_hex(d->who.member.member_id, hex),
@@ -410,7 +411,7 @@ static void finish(struct donor *d)
     await(d, e, NULL);
 }
 
-static void on_roster_seen(void *arg, enum err e, uint64_t number, const struct bytes *sections)
+static void on_membership_seen(void *arg, enum err e, uint64_t number, const struct bytes *sections)
 {
     struct donor *d = arg;
     (void)e; /* an equal or older roster is no failure here */
@@ -421,14 +422,14 @@ static void on_roster_seen(void *arg, enum err e, uint64_t number, const struct 
 }
 
 /* The core adds J to the newest roster that it knows: make that ours. */
-static void show_roster(struct donor *d)
+static void show_membership(struct donor *d)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     enum err e = read_cluster(d->c->o.store, &row);
     if (e == ERR_OK) {
-        const struct bytes roster = bytes_of(row->roster.data, row->roster.len);
-        d->roster_version = row->roster_version;
-        e = ask(d, CORE_ROSTER_SEEN, 0, &roster, 1, on_roster_seen);
+        const struct bytes membership = bytes_of(row->membership.data, row->membership.len);
+        d->membership_version = row->membership_version;
+        e = ask(d, CORE_MEMBERSHIP_SEEN, 0, &membership, 1, on_membership_seen);
     }
     await(d, e, NULL);
 }
@@ -472,7 +473,7 @@ static void on_m4(struct donor *d, const struct frame *f)
         return;
     }
     if (d->who.join) {
-        show_roster(d);
+        show_membership(d);
     } else {
         finish(d);
     }

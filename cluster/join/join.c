@@ -11,7 +11,7 @@
 
 #include "base/log.h"
 #include "proto/core.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
@@ -24,13 +24,13 @@ struct join {
     cluster_done_cb cb;
     void *arg;
     enum join_step step;
-    bool ended, reader;
+    bool ended, non_voting;
     uint8_t request[CLONE_REQUEST];
     uint8_t member_id[ID_SIZE];
     char addresses[JOIN_ADDRESSES][LIMIT_ADDRESS];
     unsigned count, at, patience_ms;
     struct link *link;
-    struct taker *taker;
+    struct joiner *joiner;
     uint64_t deadline_ms, next_frame;
     enum err error; /* of the last address */
     char text[CLUSTER_TEXT];
@@ -58,14 +58,14 @@ static void finish(struct join *j, enum err e, const char *text)
     j->ended = true;
     c->join->join = NULL;
     c->phase = c->has_facts ? CLUSTER_MEMBER : CLUSTER_IDLE;
-    taker_close(j->taker);
-    j->taker = NULL;
+    joiner_close(j->joiner);
+    j->joiner = NULL;
     if (j->link != NULL) {
         link_close(j->link, ERR_CANCELLED, "the join has ended");
     } else {
         drop(j);
     }
-    inherit_later(c);
+    peer_unseal_later(c);
     if (has_smk && !c->stopped && c->o.on_authorized != NULL) {
         c->o.on_authorized(c->o.arg);
     }
@@ -82,8 +82,8 @@ static void next_address(struct join *j, enum err e, const char *text)
     j->error = e;
     (void)snprintf(j->text, sizeof j->text, "%s: %s", j->addresses[j->at], text);
     log_info("join: %s", j->text);
-    taker_close(j->taker);
-    j->taker = NULL;
+    joiner_close(j->joiner);
+    j->joiner = NULL;
     j->step = JOIN_DIAL;
     j->at++;
     link_close(j->link, ERR_CANCELLED, "another address is tried");
@@ -110,16 +110,16 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
 
 /* -- the welcome --------------------------------------------------------------------- */
 
-static enum err read_welcome(struct join *j, const Ringkeep__JoinWelcome *w, struct facts *f)
+static enum err read_welcome(struct join *j, const Ringkeep__JoinWelcome *w, struct local_state *f)
 {
-    if (!w->has_cluster_id || w->cluster_id.len != ID_SIZE || !w->has_incarnation ||
-        w->incarnation.len != ID_SIZE ||
+    if (!w->has_cluster_id || w->cluster_id.len != ID_SIZE || !w->has_recovery_epoch ||
+        w->recovery_epoch.len != ID_SIZE ||
         memcmp(w->cluster_id.data, j->request + CLONE_REQUEST_CLUSTER, ID_SIZE) != 0 ||
         w->n_members == 0) {
         return ERR_PROTOCOL;
     }
     memcpy(f->cluster_id, w->cluster_id.data, ID_SIZE);
-    memcpy(f->incarnation, w->incarnation.data, ID_SIZE);
+    memcpy(f->recovery_epoch, w->recovery_epoch.data, ID_SIZE);
     memcpy(f->member_id, j->member_id, ID_SIZE);
     return ERR_OK;
 }
@@ -164,8 +164,8 @@ static enum err send_clone(void *arg, unsigned type, const void *message)
 static void on_given(void *arg)
 {
     struct join *j = arg;
-    taker_close(j->taker);
-    j->taker = NULL;
+    joiner_close(j->joiner);
+    j->joiner = NULL;
     j->step = JOIN_WELCOME;
     link_set_deadline(j->link, LIMIT_CLONE_S * 1000u);
 }
@@ -179,8 +179,8 @@ static void describe_self(struct join *j, Ringkeep__MemberRowJoin *m)
     m->wall_s = clock_wall_s(c->o.clock);
     m->has_knows = 1;
     m->knows = store_knows(c->o.store);
-    m->has_reader = j->reader;
-    m->reader = j->reader;
+    m->has_non_voting = j->non_voting;
+    m->non_voting = j->non_voting;
 }
 
 static void on_ready(void *arg, struct link *l)
@@ -188,7 +188,7 @@ static void on_ready(void *arg, struct link *l)
     struct join *j = arg;
     Ringkeep__CloneBegin b = RINGKEEP__CLONE_BEGIN__INIT;
     Ringkeep__MemberRowJoin m = RINGKEEP__MEMBER_ROW_JOIN__INIT;
-    const struct taker_options o = {
+    const struct joiner_options o = {
         .c = j->c, .send = send_clone, .given = on_given, .failed = on_failed, .arg = j
     };
     describe_self(j, &m);
@@ -197,9 +197,9 @@ static void on_ready(void *arg, struct link *l)
     b.request.len = sizeof j->request;
     b.member = &m;
     link_set_deadline(l, LIMIT_CLONE_S * 1000u);
-    enum err e = taker_open(&o, &j->taker);
+    enum err e = joiner_open(&o, &j->joiner);
     if (e == ERR_OK) {
-        e = taker_begin(j->taker, &b);
+        e = joiner_begin(j->joiner, &b);
     }
     if (e != ERR_OK) {
         link_close(l, e, err_text(e));
@@ -215,13 +215,13 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
         on_welcome(j, f);
         return;
     }
-    if (j->taker == NULL || (f->type & FRAME_REPLY) == 0 || f->request != j->next_frame) {
+    if (j->joiner == NULL || (f->type & FRAME_REPLY) == 0 || f->request != j->next_frame) {
         link_close(l, ERR_PROTOCOL, "the donor answered out of turn");
         return;
     }
     const enum err e =
         message_hear(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
-    taker_reply(j->taker, e, message);
+    joiner_reply(j->joiner, e, message);
 }
 
 static void on_closed(void *arg, struct link *l, enum err e, const char *why)
@@ -232,8 +232,8 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     e = e == ERR_OK ? ERR_UNREACHABLE : e;
     if (j->ended) {
         drop(j);
-    } else if (j->taker != NULL) {
-        taker_reply(j->taker, e, NULL);
+    } else if (j->joiner != NULL) {
+        joiner_reply(j->joiner, e, NULL);
     } else if (j->step == JOIN_HANDSHAKE) {
         next_address(j, e, why);
     } else if (j->step == JOIN_WELCOME) {
@@ -328,7 +328,7 @@ enum err join_begin(struct cluster *c,
     j->arg = arg;
     j->patience_ms = joining->patience_ms;
     j->count = count;
-    j->reader = joining->reader;
+    j->non_voting = joining->non_voting;
     memcpy(j->request, joining->request.data, joining->request.size);
     memcpy(j->member_id, joining->member_id, ID_SIZE);
     for (unsigned i = 0; i < count; i++) {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* After a majority was lost for good (docs/design/consistency.md 9; the log was made anew by
+/* After a majority was lost for good (docs/internals/replication.md 9; the log was made anew by
  * cluster/remains.c). When this member leads, its first command names the history anew; from then
  * on everything that was asked for, or handed out, under the old name is refused, as are members
  * of the old one. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
@@ -14,15 +14,15 @@
 #define PROPOSE_MS LIMIT_CALL_MS
 #define AGAIN_MS 1000u
 
-enum err recover_incarnation(struct store *store, uint8_t out[ID_SIZE])
+enum err recover_recovery_epoch(struct store *store, uint8_t out[ID_SIZE])
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(store_view_open(store, &view));
     TRY(query_cluster(view, &row));
-    const bool good = row->incarnation.len == ID_SIZE;
+    const bool good = row->recovery_epoch.len == ID_SIZE;
     if (good) {
-        memcpy(out, row->incarnation.data, ID_SIZE);
+        memcpy(out, row->recovery_epoch.data, ID_SIZE);
     }
     return good ? ERR_OK : ERR_CORRUPT;
 }
@@ -30,8 +30,8 @@ enum err recover_incarnation(struct store *store, uint8_t out[ID_SIZE])
 void recover_start(struct cluster *c)
 {
     struct recovery *r = &c->join->recovery;
-    r->pending = recover_incarnation(c->o.store, r->from) == ERR_OK &&
-                 memcmp(r->from, c->self.incarnation, ID_SIZE) != 0;
+    r->pending = recover_recovery_epoch(c->o.store, r->from) == ERR_OK &&
+                 memcmp(r->from, c->self.recovery_epoch, ID_SIZE) != 0;
     if (r->pending) {
         log_warn("this member was recovered: it begins a new incarnation; other members join "
                  "anew");
@@ -46,7 +46,7 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
     c->join->recovery.busy = false;
     if (e == ERR_OK || e == ERR_EXISTS) {
         c->join->recovery.pending = false;
-        log_security("cluster", cluster_hex(c->self.incarnation, hex),
+        log_security("cluster", cluster_hex(c->self.recovery_epoch, hex),
                      "recovered after a lost majority: history goes on as this incarnation",
                      err_name(ERR_OK));
     } else if (!c->stopped) {
@@ -60,12 +60,12 @@ static enum err propose(struct cluster *c)
     Ringkeep__ClusterRecover m = RINGKEEP__CLUSTER_RECOVER__INIT;
     struct command_origin origin = { .present = false };
     BUF_SCOPED command = { 0 };
-    memcpy(origin.incarnation, c->self.incarnation, ID_SIZE);
+    memcpy(origin.recovery_epoch, c->self.recovery_epoch, ID_SIZE);
     m.from.data = c->join->recovery.from;
     m.from.len = ID_SIZE;
-    m.incarnation.data = c->self.incarnation;
-    m.incarnation.len = ID_SIZE;
-    TRY(command_build(&command, &origin, RINGKEEP__COMMAND__VERB_CLUSTER_RECOVER, &m));
+    m.recovery_epoch.data = c->self.recovery_epoch;
+    m.recovery_epoch.len = ID_SIZE;
+    TRY(command_build(&command, &origin, RINGKEEP__COMMAND__OP_CLUSTER_RECOVER, &m));
     return forward_propose(c, buf_bytes(&command), PROPOSE_MS, on_outcome, c);
 }
 

@@ -11,21 +11,21 @@
 
 #include "base/file.h"
 #include "base/syserr.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 
 static void path_of(const char *raft_dir, const char *name, char out[CLUSTER_PATH + 16])
 {
     (void)snprintf(out, CLUSTER_PATH + 16, "%s/%s", raft_dir, name);
 }
 
-enum err renew_mark(const char *raft_dir, const uint8_t incarnation[ID_SIZE])
+enum err renew_mark(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE])
 {
     char path[CLUSTER_PATH + 16];
     path_of(raft_dir, "renew", path);
-    return file_replace(path, bytes_of(incarnation, ID_SIZE), 0600);
+    return file_replace(path, bytes_of(recovery_epoch, ID_SIZE), 0600);
 }
 
-bool renew_is_due(const char *raft_dir, const uint8_t incarnation[ID_SIZE])
+bool renew_is_due(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE])
 {
     char path[CLUSTER_PATH + 16];
     uint8_t found[ID_SIZE];
@@ -36,7 +36,7 @@ bool renew_is_due(const char *raft_dir, const uint8_t incarnation[ID_SIZE])
     }
     const bool whole = read(fd, found, sizeof found) == (ssize_t)sizeof found;
     (void)close(fd);
-    return !whole || memcmp(found, incarnation, ID_SIZE) == 0;
+    return !whole || memcmp(found, recovery_epoch, ID_SIZE) == 0;
 }
 
 enum err renew_done(const char *raft_dir)

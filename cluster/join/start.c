@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
-#include "cluster/join/inside.h"
+#include "cluster/join/internal.h"
 #include "raft-glue/log_names.h"
 
 enum err start_is_fresh(struct cluster *c)
@@ -24,7 +24,7 @@ enum err start_is_fresh(struct cluster *c)
 
 /* -- what the replica tells -------------------------------------------------------------- */
 
-static void tell_role(const struct cluster *c, enum replica_role role)
+static void report_role(const struct cluster *c, enum replica_role role)
 {
     struct replica_status s;
     cluster_raft_status(c, &s);
@@ -40,7 +40,7 @@ static void on_role(void *arg, enum replica_role role)
 {
     struct cluster *c = arg;
     if (!c->stopped) {
-        tell_role(c, role);
+        report_role(c, role);
         c->health->membership.next_ms = 0;
         cluster_tick_now(c);
         forward_kick(c);
@@ -78,15 +78,15 @@ static enum err open_replica(struct cluster *c, struct replica **out)
                                        .snapshot_trailing = c->o.snapshot_trailing,
                                        .log_bytes = c->o.log_bytes,
                                        .on_fetch = on_fetch,
-                                       .clock_fits = watch_clock_fits,
+                                       .clock_fits = leadership_clock_fits,
                                        .fatal = c->o.fatal,
                                        .stay_down = c->o.stay_down,
                                        .fatal_arg = c->o.arg,
                                        .on_role = on_role,
                                        .on_applied = on_applied,
                                        .ask_term = reads_ask_term,
-                                       .keep_past = recall_keep,
-                                       .past = recall_load(c),
+                                       .keep_rollback = rollback_sync_keep,
+                                       .rollback = rollback_sync_load(c),
                                        .run = random_u64(c->o.random),
                                        .event_arg = c };
     return replica_open(&o, out);
@@ -104,12 +104,12 @@ enum err start_replica(
                        c->raft_dir);
     }
     if (e == ERR_OK && save) {
-        e = facts_save(c->o.store, &c->self, seeds);
+        e = local_state_save(c->o.store, &c->self, seeds);
         (void)snprintf(text, text_size, "store: what this member is could not be saved: %s",
                        syserr_text(e));
     }
     if (e != ERR_OK) {
-        c->replica = r; /* not closed: B16 in docs/fences.md */
+        c->replica = r; /* not closed: B16 in docs/internals/libraft-workarounds.md */
         return e;
     }
     c->replica = r;

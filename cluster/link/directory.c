@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/link/facts.h"
+#include "cluster/link/local_state.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
@@ -27,7 +27,7 @@ bool directory_read(const void *member_row, struct directory_row *out)
     const Ringkeep__MemberRow *m = member_row;
     out->raft_id = m->raft_id;
     out->has_uuid = m->has_data_uuid != 0;
-    out->reader = m->reader != 0;
+    out->non_voting = m->non_voting != 0;
     out->abilities = m->has_abilities ? m->abilities : 0;
     return take(m->member_id, out->member_id, ID_SIZE) &&
            take(m->spki_hash, out->spki_hash, X509_SPKI_HASH) &&
@@ -56,7 +56,7 @@ static enum err add_seed(struct directory *d, const Ringkeep__MemberRowJoin *m)
     Ringkeep__MemberRow row = RINGKEEP__MEMBER_ROW__INIT;
     DIRECTORY_COPY(&row, m);
     row.has_data_uuid = m->data_uuid.len == ID_SIZE;
-    row.reader = m->reader;
+    row.non_voting = m->non_voting;
     return add_row(d, bytes_of(NULL, 0), &row);
 }
 
@@ -65,7 +65,7 @@ static enum err load_seeds(const struct store_view *view, struct directory *d)
     MESSAGE_SCOPED *arena = NULL;
     struct bytes packed;
     void *message = NULL;
-    const enum err e = facts_seeds(view, &packed);
+    const enum err e = local_state_seeds(view, &packed);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
@@ -82,7 +82,7 @@ static enum err add_cluster(const struct store_view *view, struct directory *d)
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(query_version(view, &d->version));
     TRY(query_cluster(view, &row));
-    d->roster_version = row->roster_version;
+    d->membership_version = row->membership_version;
     d->pair = row->pair != 0;
     return ERR_OK;
 }
@@ -93,7 +93,7 @@ enum err directory_load(struct store *store, const uint8_t self_id[ID_SIZE], str
     const bool damaged = store_is_damaged(store);
     memset(out, 0, sizeof *out);
     TRY(store_view_open(store, &view));
-    TRY(facts_each_member(store, view, add_row, out));
+    TRY(local_state_each_member(store, view, add_row, out));
     out->complete = directory_by_member(out, self_id) != NULL;
     const bool others = out->count > (out->complete ? 1u : 0u);
     if (damaged ? others : out->complete) {

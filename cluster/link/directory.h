@@ -12,7 +12,7 @@ struct directory_row {
     uint8_t member_id[ID_SIZE];
     uint8_t spki_hash[X509_SPKI_HASH];
     uint8_t data_uuid[ID_SIZE];
-    bool has_uuid, reader;
+    bool has_uuid, non_voting;
     uint64_t raft_id;
     uint32_t abilities; /* of its core (proto/key/pqc.h) */
     char name[LIMIT_NAME + 1];
@@ -24,7 +24,7 @@ struct directory {
     unsigned count;
     bool complete;    /* from the store, with this member's own row; then also: */
     uint32_t version; /* the cluster's: commands above it are not proposed */
-    uint64_t roster_version;
+    uint64_t membership_version;
     bool pair; /* of two members both vote */
 };
 

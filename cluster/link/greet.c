@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/link/inside.h"
+#include "cluster/link/internal.h"
 #include "peer.pb-c.h"
 
 #define SKEW_WARN_S LIMIT_JOIN_SKEW_S
@@ -25,7 +25,7 @@ void greet_fill(struct cluster *c, bool raft_stream, void *hello)
     h->major = PROTOCOL_MAJOR;
     h->minor = store_knows(c->o.store);
     h->cluster_id = binary(c->self.cluster_id, ID_SIZE);
-    h->incarnation = binary(c->self.incarnation, ID_SIZE);
+    h->recovery_epoch = binary(c->self.recovery_epoch, ID_SIZE);
     h->member_id = binary(c->self.member_id, ID_SIZE);
     h->raft_id = c->self.raft_id;
     h->data_uuid = binary(c->self.data_uuid, ID_SIZE);
@@ -72,7 +72,7 @@ enum err greet_check(struct cluster *c,
     if (!c->has_facts || !same(h->cluster_id, c->self.cluster_id)) {
         return says(why, ERR_IDENTITY, "member of another cluster");
     }
-    if (!same(h->incarnation, c->self.incarnation)) {
+    if (!same(h->recovery_epoch, c->self.recovery_epoch)) {
         return says(why, ERR_INCARNATION, "member of another incarnation: it must join anew");
     }
     if (!same(h->member_id, row->member_id) || h->raft_id != row->raft_id) {
@@ -92,7 +92,7 @@ static enum err check(struct cluster *c,
 {
     TRY(greet_check(c, h, row, why));
     check_skew(c, h, row);
-    recall_hello(c, row, h);
+    rollback_sync_hello(c, row, h);
     return ERR_OK;
 }
 
@@ -105,7 +105,7 @@ static enum err send_hello(struct greeting *g, struct link *l, char *why)
         return says(why, ERR_IDENTITY, "the key at this address is not that of the member");
     }
     greet_fill(g->c, g->raft_stream, &h);
-    recall_fill_hello(g->c, g->expected.raft_id, &h);
+    rollback_sync_fill_hello(g->c, g->expected.raft_id, &h);
     g->heard = false;
     link_set_deadline(l, LIMIT_CONNECT_MS);
     return link_send(l, FRAME_PEER_HELLO, 1, &h);
@@ -195,7 +195,7 @@ enum err greet_answer(struct cluster *c,
     }
     *raft_stream = h->raft_stream != 0;
     greet_fill(c, *raft_stream, &own);
-    recall_fill_hello(c, expected->raft_id, &own);
+    rollback_sync_fill_hello(c, expected->raft_id, &own);
     TRY(link_send(l, FRAME_PEER_HELLO, f->request, &own));
     cluster_answer(l, FRAME_PEER_HELLO, f->request, ERR_OK, NULL);
     return ERR_OK;

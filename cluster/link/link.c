@@ -306,7 +306,7 @@ static enum err take_plain(struct link *l)
     size_t got = 1;
     while (got > 0 && !closed && link_is_open(l)) {
         uint8_t *room = NULL;
-        TRY(frames_room(&l->in, PLAIN, &room));
+        TRY(frames_reserve(&l->in, PLAIN, &room));
         TRY(tls_read(l->tls, room, PLAIN, &got, &closed));
         frames_came(&l->in, got);
         TRY(take_frames(l));

@@ -74,7 +74,7 @@ void link_end(struct link *l, enum err e, const char *why);
 void link_close(struct link *l, enum err e, const char *why); /* at once; NULL is fine */
 bool link_is_open(const struct link *l);
 enum err link_peer_hash(struct link *l, uint8_t out[X509_SPKI_HASH]) MUST_USE;
-unsigned link_group(struct link *l); /* of its key exchange: tls_group() */
+unsigned link_group(struct link *l);            /* of its key exchange: tls_group() */
 const char *link_address(const struct link *l); /* of the other side, for logs */
 
 #endif

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/link/inside.h"
+#include "cluster/link/internal.h"
 #include "peer.pb-c.h"
 
 #define BACKOFF_FIRST_MS 100u
@@ -224,7 +224,7 @@ static void drop_peer(struct peer *p)
 }
 
 /* Refusals are for the security log; a member that is away is not. */
-static void tell_closed(struct peer *p, enum err e, const char *why)
+static void report_closed(struct peer *p, enum err e, const char *why)
 {
     char hex[CLUSTER_HEX];
     if (e == ERR_IDENTITY || e == ERR_INCARNATION || e == ERR_PROTOCOL || e == ERR_MALFORMED) {
@@ -235,7 +235,7 @@ static void tell_closed(struct peer *p, enum err e, const char *why)
 }
 
 /* A process that dies takes its connections with it: the kernel says so at once. */
-static void tell_replica(const struct peer *p, enum err e)
+static void report_replica(const struct peer *p, enum err e)
 {
     if (p->up && e == ERR_UNREACHABLE && p->c->replica != NULL) {
         replica_lost(p->c->replica, p->row.raft_id);
@@ -251,8 +251,8 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     }
     p->unresolved = link_is_unresolved(l);
     if (!p->c->stopped && !p->gone) {
-        tell_closed(p, e, why);
-        tell_replica(p, e);
+        report_closed(p, e, why);
+        report_replica(p, e);
     }
     p->link = NULL;
     p->up = false;

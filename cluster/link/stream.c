@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "cluster/link/inside.h"
+#include "cluster/link/internal.h"
 
 #define CHUNK 65536u
 #define HIGH ((size_t)1024 * 1024)

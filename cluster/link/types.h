@@ -22,7 +22,7 @@ typedef void (*cluster_core_cb)(void *arg,
                                 const struct bytes *sections);
 struct cluster_core {
     enum err (*ask)(void *impl,
-                    unsigned verb,
+                    unsigned command,
                     uint64_t handle,
                     uint64_t number,
                     const struct bytes *sections,
@@ -33,7 +33,8 @@ struct cluster_core {
     void *impl;
     uint64_t (*policies)(void *impl); /* a number of the core's policies, to compare; may be NULL */
     bool (*healthy)(void *impl);      /* authorized, and answers in time; NULL: as authorized */
-    uint32_t (*abilities)(void *impl); /* what it can do (proto/key/pqc.h); UINT32_MAX: it does not say; may be NULL */
+    uint32_t (*abilities)(void *impl); /* what it can do (proto/key/pqc.h); UINT32_MAX: it does not
+                                          say; may be NULL */
     uint32_t (*audit_classes)(void *impl); /* what it records; 0: unknown; may be NULL */
 };
 
@@ -78,13 +79,13 @@ struct cluster_joining {
     const uint8_t *member_id;
     const char (*addresses)[LIMIT_ADDRESS];
     unsigned count;
-    bool reader; /* never votes */
+    bool non_voting; /* never votes */
     /* For the state, once it is a member; then ERR_LAGGING, and the state goes on coming. */
     unsigned patience_ms;
 };
 
 /* Room on its disk: enough; below twice the floor, which makes no leader; below the floor,
- * which takes no entries (docs/design/consistency.md 23). */
+ * which takes no entries (docs/internals/replication.md 23). */
 enum cluster_space { CLUSTER_SPACE_ENOUGH, CLUSTER_SPACE_LOW, CLUSTER_SPACE_SHORT };
 struct cluster_member {
     uint8_t member_id[ID_SIZE];
@@ -93,22 +94,22 @@ struct cluster_member {
     char client_address[LIMIT_ADDRESS], peer_address[LIMIT_ADDRESS];
     bool self, alive, authorized, leader;
     enum replica_vote vote;
-    bool reader; /* never votes */
+    bool non_voting; /* never votes */
     uint64_t applied_index, last_index, heard_ms_ago;
     uint64_t listed_index; /* whoever was a member then is in this list */
     uint8_t digest[32];
-    uint64_t policies; /* of its core; 0: not known */
+    uint64_t policies;      /* of its core; 0: not known */
     uint32_t audit_classes; /* what its core records; 0: unknown */
-    uint64_t stale_s;  /* as it says; UINT64_MAX: not known */
+    uint64_t stale_s;       /* as it says; UINT64_MAX: not known */
     enum cluster_space space;
     /* It went back in time and does not vote: before it has stored this index; or, level again,
-     * before the next election (docs/design/consistency.md 12). */
-    enum replica_past past;
-    uint64_t past_until;
-    bool damaged, differs; /* its state: being replaced; not the majority's */
+     * before the next election (docs/internals/replication.md 12). */
+    enum replica_rollback rollback;
+    uint64_t rollback_until;
+    bool damaged, differs;          /* its state: being replaced; not the majority's */
     unsigned groups[LIMIT_MEMBERS]; /* TLS, of its links to the members in this order; 0: none */
-    uint32_t knows;        /* the highest command version of its binary; 0: it is away */
-    uint32_t abilities;    /* of its core, as the log has them (proto/key/pqc.h) */
+    uint32_t knows;                 /* the highest command version of its binary; 0: it is away */
+    uint32_t abilities;             /* of its core, as the log has them (proto/key/pqc.h) */
 };
 
 /* Moving of state, as far as this member is concerned. */

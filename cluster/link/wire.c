@@ -21,7 +21,7 @@
 #include "proto/stream.h"
 
 #define SLICE_MS 100
-#define PIECE 16384u /* one TLS record */
+#define CHUNK 16384u /* one TLS record */
 #define KEEPALIVE_S 5
 #define BACKLOG 8
 
@@ -31,7 +31,7 @@ struct wire {
     const _Atomic bool *stop;
     unsigned patience_ms;
     struct frames in;
-    uint8_t piece[PIECE];
+    uint8_t chunk[CHUNK];
 };
 
 /* -- waits --------------------------------------------------------------------------- */
@@ -198,10 +198,10 @@ static enum err flush(struct wire *w)
 static enum err take_more(struct wire *w)
 {
     for (;;) {
-        const ssize_t n = recv(w->fd, w->piece, sizeof w->piece, 0);
+        const ssize_t n = recv(w->fd, w->chunk, sizeof w->chunk, 0);
         if (n > 0) {
             w->patience_ms = LIMIT_TRANSFER_MS;
-            return tls_feed(w->tls, bytes_of(w->piece, (size_t)n));
+            return tls_feed(w->tls, bytes_of(w->chunk, (size_t)n));
         }
         if (n == 0 || !must_wait()) {
             return ERR_UNREACHABLE;
@@ -272,7 +272,7 @@ void wire_close(struct wire *w)
     tls_conn_close(w->tls);
     (void)close(w->fd);
     frames_drop(&w->in);
-    bytes_wipe(w->piece, sizeof w->piece);
+    bytes_wipe(w->chunk, sizeof w->chunk);
     free(w);
 }
 
@@ -284,7 +284,7 @@ void wire_be_patient(struct wire *w, unsigned ms)
 enum err wire_send(struct wire *w, struct bytes data)
 {
     while (data.size > 0) {
-        const size_t n = data.size < PIECE ? data.size : PIECE;
+        const size_t n = data.size < CHUNK ? data.size : CHUNK;
         TRY(tls_write(w->tls, bytes_of(data.data, n)));
         TRY(flush(w));
         data = bytes_of(data.data + n, data.size - n);
@@ -323,7 +323,7 @@ enum err wire_receive_frame(struct wire *w, struct frame *out)
     size_t missing = 0;
     while ((missing = frames_missing(&w->in)) > 0) {
         uint8_t *room = NULL;
-        TRY(frames_room(&w->in, missing, &room));
+        TRY(frames_reserve(&w->in, missing, &room));
         TRY(wire_receive(w, room, missing));
         frames_came(&w->in, missing);
     }

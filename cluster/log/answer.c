@@ -3,7 +3,7 @@
  * takes a while holds its guest: the connection may end before the answer. Loop thread. */
 #include <stdlib.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "peer.pb-c.h"
 
 struct asked {

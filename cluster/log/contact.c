@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How old what this member serves may be (docs/design/consistency.md 14): once a minute it asks
+/* How old what this member serves may be (docs/internals/replication.md 14): once a minute it asks
  * for a read index as a use of a strict keyring does, and knows from then on that it had all
  * that was committed before. The date is kept in a file, so that a restart does not make an old
  * state new. A cluster of one voter confirms to itself. Loop thread. */
@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 
 static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_PATH + 16])
 {

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A write at any member: proposed here where this member leads, else sent to the leader; looked
  * for until the time is up. What was surely not logged is tried again; what may have been is
- * tried again only where a request id makes that safe (docs/design/consistency.md 7). Barriers
+ * tried again only where a request id makes that safe (docs/internals/replication.md 7). Barriers
  * are reads: always tried again. Loop thread. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "peer.pb-c.h"
@@ -50,7 +50,7 @@ static void drop(struct proposal *p)
 }
 
 /* Where one may have logged it, another's refusal is no answer: only an outcome is. */
-static void tell(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
+static void report(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
 {
     assert(!p->ended);
     e = e != ERR_OK && p->doubtful ? ERR_UNKNOWN_OUTCOME : e;
@@ -82,7 +82,7 @@ static void came_back(struct proposal *p, enum err e, const struct outcome *outc
         return;
     }
     if (e == ERR_OK) {
-        tell(p, e, outcome, index);
+        report(p, e, outcome, index);
         return;
     }
     if (e == ERR_UNKNOWN_OUTCOME && !p->barrier) {
@@ -90,7 +90,7 @@ static void came_back(struct proposal *p, enum err e, const struct outcome *outc
     }
     const bool again = was_not_logged(e) || (e == ERR_UNKNOWN_OUTCOME && (p->barrier || p->safe));
     if (!again || p->c->stopped) {
-        tell(p, e, NULL, 0);
+        report(p, e, NULL, 0);
     }
 }
 
@@ -191,12 +191,12 @@ static enum err verdict(const struct proposal *p)
 static void step(struct proposal *p, uint64_t now_ms)
 {
     if (now_ms >= p->deadline_ms) {
-        tell(p, verdict(p), NULL, 0);
+        report(p, verdict(p), NULL, 0);
         return;
     }
     if (p->c->erased) { /* nobody listens to this member any more: elsewhere, at once */
         const enum err e = verdict(p);
-        tell(p, e == ERR_UNKNOWN_OUTCOME ? e : ERR_SEALED, NULL, 0);
+        report(p, e == ERR_UNKNOWN_OUTCOME ? e : ERR_SEALED, NULL, 0);
         return;
     }
     if (p->sent) {
@@ -204,7 +204,7 @@ static void step(struct proposal *p, uint64_t now_ms)
     }
     const enum err e = try_once(p);
     if (e != ERR_OK && !was_not_logged(e)) {
-        tell(p, e, NULL, 0);
+        report(p, e, NULL, 0);
     }
 }
 
@@ -325,7 +325,7 @@ enum err forward_read(struct cluster *c, unsigned timeout_ms, replica_index_cb c
 
 enum err forward_command(struct cluster *c,
                          unsigned field,
-                         const void *verb_message,
+                         const void *op_message,
                          unsigned timeout_ms,
                          replica_outcome_cb cb,
                          void *arg)
@@ -336,9 +336,9 @@ enum err forward_command(struct cluster *c,
     cluster_raft_status(c, &s);
     random_fill(c->o.random, origin.request_id, sizeof origin.request_id);
     memcpy(origin.request_hash, origin.request_id, sizeof origin.request_id);
-    memcpy(origin.incarnation, c->self.incarnation, ID_SIZE);
+    memcpy(origin.recovery_epoch, c->self.recovery_epoch, ID_SIZE);
     origin.base_index = s.visible_index;
-    TRY(command_build(&command, &origin, field, verb_message));
+    TRY(command_build(&command, &origin, field, op_message));
     return forward_propose(c, buf_bytes(&command), timeout_ms, cb, arg);
 }
 
@@ -362,7 +362,7 @@ void forward_stop(struct cluster *c)
     struct proposal *p = LIST_FIRST(&c->log->forward.all);
     while (p != NULL) {
         struct proposal *next = LIST_NEXT(p, listed);
-        tell(p, p->sent ? ERR_UNKNOWN_OUTCOME : ERR_CANCELLED, NULL, 0);
+        report(p, p->sent ? ERR_UNKNOWN_OUTCOME : ERR_CANCELLED, NULL, 0);
         p = next;
     }
     cluster_timer_close(&c->log->forward.timer);

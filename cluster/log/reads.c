@@ -3,7 +3,7 @@
  * leader (forward.c) after they asked. At the leader: its questions to the voters. Loop thread. */
 #include <stdlib.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "peer.pb-c.h"
 
 #define BATCHES 8u /* under way at once; more gather for the next */
@@ -94,7 +94,7 @@ static void on_term(void *arg, enum err e, const void *reply)
     const Ringkeep__PeerReply *r = reply;
     free(arg);
     if (e == ERR_OK && r->error == ERR_OK && r->has_term && !a.c->stopped) {
-        replica_told_term(a.c->replica, a.raft_id, a.round, r->term);
+        replica_reported_term(a.c->replica, a.raft_id, a.round, r->term);
     }
     cluster_release(a.c);
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/mutant.h"
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "peer.pb-c.h"
 #include "proto/policy.h"
 
@@ -17,10 +17,10 @@ static uint64_t boot_ms(const struct cluster *c)
     return mutant(turn_clock) ? mutant_turn_ms() : clock_boot_ms(c->o.clock);
 }
 
-static bool is_reader(const struct cluster *c)
+static bool is_non_voting(const struct cluster *c)
 {
     const struct directory_row *own = directory_by_raft_id(&c->directory, c->self.raft_id);
-    return own == NULL || own->reader;
+    return own == NULL || own->non_voting;
 }
 
 /* -- the lease ------------------------------------------------------------------------ */
@@ -30,7 +30,7 @@ static void on_asked(struct cluster *c, enum err e)
     struct leasing *l = &c->log->leasing;
     l->asking = false;
     if (e == ERR_OK) {
-        c->stale = true; /* who was removed before that index has no row in it: is_reader */
+        c->stale = true; /* who was removed before that index has no row in it: is_non_voting */
         cluster_refresh(c);
         const uint64_t from_ms = mutant(stamp_at_receipt) ? boot_ms(c) : l->asked_ms;
         use_lease_grant(&l->lease, from_ms, l->index);
@@ -83,7 +83,7 @@ void leasing_renew(struct cluster *c)
 
 bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
 {
-    if (strict != POLICY_STRICT_LEASE || is_reader(c)) {
+    if (strict != POLICY_STRICT_LEASE || is_non_voting(c)) {
         return strict == POLICY_STRICT_NONE;
     }
     if (use_lease_is_due(&c->log->leasing.lease, boot_ms(c))) {
@@ -98,14 +98,14 @@ bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
 static bool may_lease(const struct directory *d, uint64_t raft_id)
 {
     const struct directory_row *row = directory_by_raft_id(d, raft_id);
-    return row != NULL && !row->reader;
+    return row != NULL && !row->non_voting;
 }
 
 void leasing_sync(struct cluster *c, const struct directory *before, const struct directory *now)
 {
     bool left = !before->complete;
     for (unsigned i = 0; i < before->count && !left; i++) {
-        left = !before->row[i].reader && !may_lease(now, before->row[i].raft_id);
+        left = !before->row[i].non_voting && !may_lease(now, before->row[i].raft_id);
     }
     if (left) {
         use_lease_left(&c->log->leasing.lease, boot_ms(c));
@@ -186,7 +186,7 @@ static void ask_members(struct settling *s)
     m.index = s->index;
     for (unsigned i = 0; i < c->directory.count && s->all; i++) {
         const struct directory_row *row = &c->directory.row[i];
-        if (row->reader || row->raft_id == c->self.raft_id) {
+        if (row->non_voting || row->raft_id == c->self.raft_id) {
             continue;
         }
         s->holds++;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The lease under which a member uses keys of strict keyrings without a question to the leader
- * (docs/design/consistency.md 1): it noted its clock, then asked for a read index; for
+ * (docs/internals/replication.md 1): it noted its clock, then asked for a read index; for
  * LIMIT_USE_LEASE_MS from that note a majority has said that nothing was committed before which
  * a view at that index lacks. A command is settled, that is no member uses what it took away,
  * when every member shows it or LIMIT_USE_LEASE_MS and the clocks' difference have gone by

@@ -3,7 +3,7 @@
  * stop not at all: here the caller hears of it once, from the loop. Loop thread. */
 #include <stdlib.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 
 struct later {
     struct cluster *c;
@@ -30,9 +30,9 @@ static void on_timer(uv_timer_t *timer)
 {
     struct cluster *c = timer->data;
     struct visible *v = &c->log->visible;
-    struct later *at = v->told;
-    v->told = NULL;
-    v->told_end = &v->told;
+    struct later *at = v->reported;
+    v->reported = NULL;
+    v->reported_end = &v->reported;
     while (at != NULL) {
         struct later *next = at->next;
         end(at);
@@ -51,8 +51,8 @@ static void on_visible(void *arg, enum err e, uint64_t index)
         end(l);
         return;
     }
-    *v->told_end = l;
-    v->told_end = &l->next;
+    *v->reported_end = l;
+    v->reported_end = &l->next;
     (void)uv_timer_start(&v->timer, on_timer, 0, 0);
 }
 
@@ -84,7 +84,7 @@ enum err visible_wait(
 void visible_init(struct cluster *c)
 {
     struct visible *v = &c->log->visible;
-    v->told_end = &v->told;
+    v->reported_end = &v->reported;
     cluster_timer_open(c, &v->timer);
 }
 

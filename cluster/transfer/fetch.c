@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/link/wire.h"
-#include "cluster/transfer/inside.h"
+#include "cluster/transfer/internal.h"
 #include "peer.pb-c.h"
 
 #define ATTEMPTS 20u /* connections that brought nothing new, in a row */
@@ -75,17 +75,17 @@ static enum err open_file(struct fetch *f, uint64_t size)
     drop_file(f);
     const enum err e = store_stage_begin(f->c->o.store, size, &f->staged);
     if (e != ERR_OK) {
-        return says(f, e,
-                    e == ERR_FULL ? "this member's disk has no room for the state"
-                                  : syserr_text(e));
+        return says(
+            f, e, e == ERR_FULL ? "this member's disk has no room for the state" : syserr_text(e));
     }
     f->fd = open(store_stage_path(f->staged), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     f->sha = digest_begin();
-    return f->fd >= 0 ? ERR_OK
-                      : says(f, ERR_IO, syserr_text(syserr("create %s", store_stage_path(f->staged))));
+    return f->fd >= 0
+               ? ERR_OK
+               : says(f, ERR_IO, syserr_text(syserr("create %s", store_stage_path(f->staged))));
 }
 
-static enum err write_piece(struct fetch *f, struct bytes data)
+static enum err write_chunk(struct fetch *f, struct bytes data)
 {
     digest_add(f->sha, data);
     while (data.size > 0) {
@@ -177,12 +177,12 @@ static enum err take_end(struct fetch *f)
         drop_file(f);
         return says(f, ERR_CORRUPT, "the file that came is not the one that was offered");
     }
-    const enum err told = wire_send(f->wire, bytes_of(&taken, 1));
-    (void)told; /* else the source keeps its copy for a while in vain */
+    const enum err reported = wire_send(f->wire, bytes_of(&taken, 1));
+    (void)reported; /* else the source keeps its copy for a while in vain */
     return ERR_OK;
 }
 
-static enum err receive_pieces(struct fetch *f, uint8_t *piece)
+static enum err receive_chunks(struct fetch *f, uint8_t *chunk)
 {
     for (;;) {
         uint8_t head[TRANSFER_HEAD];
@@ -192,23 +192,23 @@ static enum err receive_pieces(struct fetch *f, uint8_t *piece)
             (kind == TRANSFER_DATA && size > atomic_load(&f->size) - atomic_load(&f->received))) {
             return says(f, ERR_PROTOCOL, "a piece that is too large");
         }
-        TRY(wire_receive(f->wire, piece, size));
+        TRY(wire_receive(f->wire, chunk, size));
         if (kind == TRANSFER_END) {
             return take_end(f);
         }
         if (kind != TRANSFER_DATA) {
-            (void)snprintf(f->text, sizeof f->text, "%.*s", (int)size, (const char *)piece);
+            (void)snprintf(f->text, sizeof f->text, "%.*s", (int)size, (const char *)chunk);
             return kind == TRANSFER_GIVEN_UP ? ERR_FULL : ERR_PROTOCOL;
         }
-        TRY(write_piece(f, bytes_of(piece, size)));
+        TRY(write_chunk(f, bytes_of(chunk, size)));
         say_progress(f);
     }
 }
 
 static enum err use_wire(struct fetch *f)
 {
-    uint8_t *piece = malloc(LIMIT_TRANSFER_CHUNK);
-    enum err e = piece != NULL ? ERR_OK : ERR_NOMEM;
+    uint8_t *chunk = malloc(LIMIT_TRANSFER_CHUNK);
+    enum err e = chunk != NULL ? ERR_OK : ERR_NOMEM;
     if (e == ERR_OK) {
         e = send_open(f);
     }
@@ -216,9 +216,9 @@ static enum err use_wire(struct fetch *f)
         e = receive_offer(f);
     }
     if (e == ERR_OK) {
-        e = receive_pieces(f, piece);
+        e = receive_chunks(f, chunk);
     }
-    free(piece);
+    free(chunk);
     return e;
 }
 

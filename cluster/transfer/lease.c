@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A source keeps the log for its target (docs/design/consistency.md 21): a replicated lease,
+/* A source keeps the log for its target (docs/internals/replication.md 21): a replicated lease,
  * renewed while the state is on its way and until the target's log has come near ours, given
  * back then, or once the target has been silent for as long as a lease lasts. Where it may not
  * be renewed any more the transfer is given up and writes go on. Where nobody decides on it, the
@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "cluster/transfer/inside.h"
+#include "cluster/transfer/internal.h"
 #include "command.pb-c.h"
 
 #define RETRY_MS 1000u
@@ -34,11 +34,11 @@ static enum err propose(
     m.member_id.len = ID_SIZE;
     m.seconds = seconds;
     m.entries = entries;
-    return forward_command(l->c, RINGKEEP__COMMAND__VERB_TRANSFER_LEASE, &m, LIMIT_REQUEST_MS, cb,
+    return forward_command(l->c, RINGKEEP__COMMAND__OP_TRANSFER_LEASE, &m, LIMIT_REQUEST_MS, cb,
                            arg);
 }
 
-static void tell_spent(const struct lease *l)
+static void report_spent(const struct lease *l)
 {
     if (l->on.spent != NULL) {
         l->on.spent(l->on.arg);
@@ -50,7 +50,7 @@ static void tell_spent(const struct lease *l)
 static bool may_go_without(const struct lease *l, enum err e)
 {
     return (e == ERR_NO_QUORUM || e == ERR_UNKNOWN_OUTCOME || e == ERR_BUSY) &&
-           !l->c->health->compare.doubt;
+           !l->c->health->compare.divergence;
 }
 
 /* The target may fetch a state at `index` or later. */
@@ -97,7 +97,7 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
         answer_first(l, e, o);
     } else if (wanted && refusal == ERR_FULL) {
         drop(l);
-        tell_spent(l);
+        report_spent(l);
     }
     cluster_release(c);
 }
@@ -230,7 +230,7 @@ static void tick(struct lease *l, uint64_t now_ms)
         give_back(l);
     } else if (is_cut(l)) {
         give_back(l);
-        tell_spent(l);
+        report_spent(l);
     } else if (now_ms >= l->renew_ms || is_used_up(l, now_ms)) {
         (void)ask(l); /* again in a while */
     }

@@ -54,16 +54,16 @@ static enum err ask_loop(struct serve *s)
 
 static enum err hash_file(struct serve *s, const char *path)
 {
-    uint8_t *piece = malloc(LIMIT_TRANSFER_CHUNK);
+    uint8_t *chunk = malloc(LIMIT_TRANSFER_CHUNK);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct digest *d = digest_begin();
     ssize_t n = -1;
-    while (piece != NULL && fd >= 0 && !atomic_load(&s->stop) &&
-           (n = read(fd, piece, LIMIT_TRANSFER_CHUNK)) > 0) {
-        digest_add(d, bytes_of(piece, (size_t)n));
+    while (chunk != NULL && fd >= 0 && !atomic_load(&s->stop) &&
+           (n = read(fd, chunk, LIMIT_TRANSFER_CHUNK)) > 0) {
+        digest_add(d, bytes_of(chunk, (size_t)n));
     }
     digest_end(d, s->sha256);
-    free(piece);
+    free(chunk);
     if (fd >= 0) {
         (void)close(fd);
     }
@@ -103,7 +103,7 @@ static enum err make_copy(struct serve *s)
 
 /* -- the stream ---------------------------------------------------------------------------- */
 
-static enum err send_piece(struct serve *s, uint32_t kind, struct bytes data)
+static enum err send_chunk(struct serve *s, uint32_t kind, struct bytes data)
 {
     uint8_t head[TRANSFER_HEAD];
     put_u32(head, (uint32_t)data.size);
@@ -127,7 +127,7 @@ static uint64_t rate_of(const struct serve *s)
 }
 
 /* Ten a second or more, so that a low rate is no silence. */
-static size_t piece_size(const struct serve *s)
+static size_t chunk_size(const struct serve *s)
 {
     const uint64_t size = rate_of(s) / 10 + 1;
     return size < LIMIT_TRANSFER_CHUNK ? (size_t)size : LIMIT_TRANSFER_CHUNK;
@@ -147,19 +147,19 @@ static void keep_rate(const struct serve *s, uint64_t since_ms, uint64_t sent)
 
 static enum err stream(struct serve *s, int fd, uint64_t offset)
 {
-    uint8_t *piece = malloc(LIMIT_TRANSFER_CHUNK);
+    uint8_t *chunk = malloc(LIMIT_TRANSFER_CHUNK);
     const uint64_t since = now_ms(), first = offset;
-    enum err e = piece != NULL ? ERR_OK : ERR_NOMEM;
+    enum err e = chunk != NULL ? ERR_OK : ERR_NOMEM;
     while (e == ERR_OK && offset < s->copy.size) {
-        const ssize_t n = pread(fd, piece, piece_size(s), (off_t)offset);
-        e = n > 0 ? send_piece(s, TRANSFER_DATA, bytes_of(piece, (size_t)n))
+        const ssize_t n = pread(fd, chunk, chunk_size(s), (off_t)offset);
+        e = n > 0 ? send_chunk(s, TRANSFER_DATA, bytes_of(chunk, (size_t)n))
                   : syserr("read %s", s->copy.path);
         offset += n > 0 ? (uint64_t)n : 0;
         atomic_store(&s->sent, offset);
         keep_rate(s, since, offset - first);
         e = e == ERR_OK && atomic_load(&s->stop) ? ERR_CANCELLED : e;
     }
-    free(piece);
+    free(chunk);
     return e;
 }
 
@@ -173,7 +173,7 @@ static enum err send_rest(struct serve *s, uint64_t offset)
     const enum err e = stream(s, fd, offset);
     (void)close(fd);
     TRY(e);
-    TRY(send_piece(s, TRANSFER_END, bytes_of(NULL, 0)));
+    TRY(send_chunk(s, TRANSFER_END, bytes_of(NULL, 0)));
     wire_be_patient(s->wire, LIMIT_TRANSFER_MS);
     TRY(wire_receive(s->wire, &answer, 1));
     s->whole = answer == TRANSFER_TAKEN;
@@ -245,7 +245,7 @@ void serve_run(void *serve)
         s->error = serve_wire(s);
     }
     if (atomic_load(&s->spent) && s->between) {
-        (void)send_piece(s, TRANSFER_GIVEN_UP, bytes_of_text(s->text));
+        (void)send_chunk(s, TRANSFER_GIVEN_UP, bytes_of_text(s->text));
     }
     wire_close(s->wire);
     s->wire = NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One connection of a target at its source: the loop takes it (transfer.c) and gives leave
- * (leave.c), a thread of its own does the rest (serve.c).
+ * (permission.c), a thread of its own does the rest (serve.c).
  *
  * A serve belongs to the loop while it is idle, to its thread while it is busy; `stop`, `shown`,
  * `spent`, `sent`, `size` and `answered` are shared. */
@@ -11,7 +11,7 @@
 
 #include "base/executor_thread.h"
 #include "cluster/link/wire.h"
-#include "cluster/transfer/inside.h"
+#include "cluster/transfer/internal.h"
 
 struct serve {
     struct cluster *c;
@@ -22,7 +22,8 @@ struct serve {
     _Atomic uint64_t sent, size;
 
     /* Set by the loop before the job. */
-    void (*decide)(void *serve); /* on the loop, once in a connection's life: leave_decide */
+    void (*decide)(
+        void *serve); /* on the loop, once in a connection's life: transfer_permission_decide */
     int fd;
     uint8_t known[LIMIT_MEMBERS][X509_SPKI_HASH];
     unsigned known_count;
@@ -55,6 +56,6 @@ void serve_drop_copy(struct serve *s);                              /* where it 
 enum err serve_says(struct serve *s, enum err e, const char *text); /* notes the text; e */
 
 /* May this target be served, and is the log kept for it? `error`, then `answered` say so later. */
-void leave_decide(void *serve);
+void transfer_permission_decide(void *serve);
 
 #endif

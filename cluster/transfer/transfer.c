@@ -33,7 +33,7 @@ static void on_done(void *arg)
     struct serve *s = arg;
     struct cluster *c = s->c;
     const bool given_up = atomic_load(&s->spent);
-    message_drop(&s->arena); /* after leave_decide, which comes before this */
+    message_drop(&s->arena); /* after transfer_permission_decide, which comes before this */
     s->open = NULL;
     s->busy = false;
     s->kept_until_ms = cluster_now_ms(c) + (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000;
@@ -150,7 +150,7 @@ static enum err open_serve(struct cluster *c, struct serve **out)
         return ERR_NOMEM;
     }
     s->c = c;
-    s->decide = leave_decide;
+    s->decide = transfer_permission_decide;
     *out = s;
     return executor_thread_open(c->o.loop, 1, &s->thread);
 }

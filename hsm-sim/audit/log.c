@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log's file (log.h). What a crash leaves at any step: the slot of before, whose batch is whole,
- * or the new one. A slot names the hash of its batch, so that one whose text did not reach the disk
- * does not count. */
+/* The log's file (log.h). What a crash leaves at any step: the slot of before, whose batch is
+ * whole, or the new one. A slot names the hash of its batch, so that one whose text did not reach
+ * the disk does not count. */
 #include "hsm-sim/audit/log.h"
 
 #include <assert.h>
@@ -15,7 +15,7 @@
 #include "base/syserr.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* text of one */
-#define RESERVE 16u /* the part of the ring for logins and the log itself: one in so many */
+#define RESERVE 16u      /* the part of the ring for logins and the log itself: one in so many */
 #define LAST_RESERVE 64u /* of that, the part that logins and refusals cannot use */
 
 struct audit_log {
@@ -28,7 +28,7 @@ struct audit_log {
     bool settled;
     unsigned reserved;    /* records for which space is held */
     uint64_t lost_before; /* since the log was opened, and already reported by a record */
-    unsigned waiting; /* records in the batch */
+    unsigned waiting;     /* records in the batch */
     size_t used;
     uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
     uint8_t batch[BATCH];
@@ -39,9 +39,11 @@ struct audit_log {
 static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t at)
 {
     while (size > 0) {
-        const ssize_t n = writes ? pwrite(fd, data, size, (off_t)at) : pread(fd, data, size, (off_t)at);
+        const ssize_t n =
+            writes ? pwrite(fd, data, size, (off_t)at) : pread(fd, data, size, (off_t)at);
         if (n == 0 || (n < 0 && errno != EINTR)) {
-            return syserr_code(n == 0 ? ENODATA : errno, "%s core/audit", writes ? "write" : "read");
+            return syserr_code(n == 0 ? ENODATA : errno, "%s core/audit",
+                               writes ? "write" : "read");
         }
         const size_t done = n > 0 ? (size_t)n : 0;
         data += done;
@@ -52,7 +54,8 @@ static enum err move(int fd, bool writes, uint8_t *data, size_t size, uint64_t a
 }
 
 /* Text at an offset of the log, which goes round in the ring. */
-static enum err move_text(const struct audit_log *l, bool writes, uint8_t *data, size_t size, uint64_t offset)
+static enum err move_text(
+    const struct audit_log *l, bool writes, uint8_t *data, size_t size, uint64_t offset)
 {
     const uint64_t at = offset % l->size;
     const size_t first = size < l->size - at ? size : (size_t)(l->size - at);
@@ -92,8 +95,8 @@ static bool batch_is_whole(const struct audit_log *l, const struct audit_slot *s
         move_text(l, false, text, s->last_size, s->to - s->last_size) != ERR_OK) {
         return false;
     }
-    const struct bytes piece = bytes_of(text, s->last_size);
-    digest_sha256(&piece, 1, hash);
+    const struct bytes chunk = bytes_of(text, s->last_size);
+    digest_sha256(&chunk, 1, hash);
     return bytes_equal(bytes_of(hash, sizeof hash), bytes_of(s->last_hash, sizeof hash));
 }
 
@@ -120,7 +123,7 @@ static enum err load(struct audit_log *l)
 }
 
 /* All of its room at once: a full disk later takes none of it. */
-static enum err take_room(struct audit_log *l, size_t size)
+static enum err take_space(struct audit_log *l, size_t size)
 {
     l->size = size;
     const off_t whole = (off_t)(AUDIT_SLOTS + size);
@@ -137,7 +140,7 @@ static enum err resize(struct audit_log *l, size_t size)
     if (l->size == size || l->slot.from != l->slot.to) {
         return ERR_OK;
     }
-    TRY(take_room(l, size));
+    TRY(take_space(l, size));
     l->slot.last_size = 0;
     TRY(store_slot(l));
     return store_slot(l);
@@ -150,11 +153,11 @@ static enum err open_file(struct audit_log *l, size_t size)
         return syserr("access core/audit");
     }
     if (st.st_size <= (off_t)AUDIT_SLOTS) {
-        return take_room(l, size);
+        return take_space(l, size);
     }
     l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
     const enum err e = load(l);
-    return e == ERR_OK ? resize(l, size) : e == ERR_NOTFOUND ? take_room(l, size) : e;
+    return e == ERR_OK ? resize(l, size) : e == ERR_NOTFOUND ? take_space(l, size) : e;
 }
 
 static enum err make(int fd, const uint8_t mtk[32], struct audit_log **out)
@@ -216,7 +219,7 @@ static uint64_t used_of(const struct audit_log *l)
 }
 
 /* Room for one more line and the seal behind it. */
-static bool has_room(const struct audit_log *l, uint64_t size)
+static bool has_space(const struct audit_log *l, uint64_t size)
 {
     return used_of(l) + (size_t)3 * LIMIT_AUDIT_LINE <= size;
 }
@@ -224,10 +227,10 @@ static bool has_room(const struct audit_log *l, uint64_t size)
 bool audit_log_has_room(const struct audit_log *l, enum audit_priority priority)
 {
     switch (priority) {
-        case AUDIT_ORDINARY: return has_room(l, l->size - l->size / RESERVE);
-        case AUDIT_ATTEMPT: return has_room(l, l->size - l->size / LAST_RESERVE);
+        case AUDIT_ORDINARY: return has_space(l, l->size - l->size / RESERVE);
+        case AUDIT_ATTEMPT: return has_space(l, l->size - l->size / LAST_RESERVE);
         case AUDIT_RECOVERY:
-        default: return has_room(l, l->size);
+        default: return has_space(l, l->size);
     }
 }
 
@@ -270,7 +273,8 @@ static enum err sign_batch(struct audit_log *l, bool mark, uint64_t now_s)
     memcpy(key, slot->key, sizeof key);
     enum err e = crypt_random(slot->key, sizeof slot->key);
     e = e == ERR_OK ? ed25519_public(slot->key, seal.next) : e;
-    const size_t size = e == ERR_OK ? audit_seal_sign(l->identity, key, line, audit_seal_body(&seal, line)) : 0;
+    const size_t size =
+        e == ERR_OK ? audit_seal_sign(l->identity, key, line, audit_seal_body(&seal, line)) : 0;
     bytes_wipe(key, sizeof key);
     if (size == 0 || size + 1 > sizeof l->batch - l->used) {
         return ERR_CRYPTO;
@@ -314,7 +318,8 @@ static enum err put_record(struct audit_log *l, const struct audit_record *r)
     char line[LIMIT_AUDIT_LINE];
     uint8_t leaf[AUDIT_HASH];
     const size_t size = audit_record_line(r, l->slot.tree.count + 1, line);
-    if (l->waiting == LIMIT_AUDIT_BATCH || l->used + size + 1 + LIMIT_AUDIT_LINE > sizeof l->batch) {
+    if (l->waiting == LIMIT_AUDIT_BATCH ||
+        l->used + size + 1 + LIMIT_AUDIT_LINE > sizeof l->batch) {
         TRY(write_batch(l, false, r->time_s));
     }
     audit_leaf(bytes_of(line, size), leaf);
@@ -350,7 +355,9 @@ enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
                                            .what = "records lost: the log was full",
                                            .result = ERR_AUDIT_FULL,
                                            .time_s = r->time_s,
-                                           .times = l->slot.lost > UINT32_MAX ? UINT32_MAX : (uint32_t)l->slot.lost };
+                                           .times = l->slot.lost > UINT32_MAX
+                                                        ? UINT32_MAX
+                                                        : (uint32_t)l->slot.lost };
         l->lost_before += l->slot.lost;
         l->slot.lost = 0;
         TRY(put_record(l, &lost));
@@ -361,7 +368,7 @@ enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
 enum err audit_log_mark(struct audit_log *l, uint64_t now_s, uint64_t *at)
 {
     TRY(audit_log_commit(l, now_s));
-    if (!has_room(l, l->size)) {
+    if (!has_space(l, l->size)) {
         return ERR_AUDIT_FULL;
     }
     *at = l->slot.to;
@@ -380,11 +387,13 @@ enum err audit_log_settle(struct audit_log *l)
     return ERR_OK;
 }
 
-/* -- beginnings ----------------------------------------------------------------------------------- */
+/* -- beginnings -----------------------------------------------------------------------------------
+ */
 
 bool audit_log_is_of(const struct audit_log *l, const uint8_t core[ID_SIZE])
 {
-    return l->slot.sequence > 0 && bytes_equal(bytes_of(l->slot.core, ID_SIZE), bytes_of(core, ID_SIZE));
+    return l->slot.sequence > 0 &&
+           bytes_equal(bytes_of(l->slot.core, ID_SIZE), bytes_of(core, ID_SIZE));
 }
 
 void audit_log_signs(struct audit_log *l, const uint8_t identity[32])
@@ -395,7 +404,10 @@ void audit_log_signs(struct audit_log *l, const uint8_t identity[32])
 enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint64_t now_s)
 {
     struct audit_slot *s = &l->slot;
-    struct audit_slot before = { .sequence = s->sequence, .from = s->from, .to = s->to, .lost = s->lost,
+    struct audit_slot before = { .sequence = s->sequence,
+                                 .from = s->from,
+                                 .to = s->to,
+                                 .lost = s->lost,
                                  .choice = s->sequence > 0 ? s->choice : AUDIT_INITIAL };
     uint64_t at = 0;
     assert(l->waiting == 0);
@@ -408,7 +420,7 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
     bytes_wipe(s, sizeof *s);
     *s = before;
     bytes_wipe(&before, sizeof before);
-    if (!has_room(l, l->size)) { /* a new core must have its log: the oldest text goes */
+    if (!has_space(l, l->size)) { /* a new core must have its log: the oldest text goes */
         s->from = s->to;
     }
     s->heads = 1; /* the others have none, from 0 on */
@@ -446,7 +458,8 @@ void audit_log_allow_shared(struct audit_log *l)
     l->slot.stores_shared = true;
 }
 
-/* -- giving out -------------------------------------------------------------------------------------- */
+/* -- giving out
+ * -------------------------------------------------------------------------------------- */
 
 enum err audit_log_read(const struct audit_log *l, uint64_t offset, uint8_t *out, size_t *size)
 {
@@ -523,7 +536,8 @@ enum err audit_log_head(struct audit_log *l,
                         struct audit_tree *since)
 {
     struct audit_slot *s = &l->slot;
-    const bool same = known->log != NULL && bytes_equal(bytes_of(known->log, ID_SIZE), bytes_of(s->log, ID_SIZE));
+    const bool same =
+        known->log != NULL && bytes_equal(bytes_of(known->log, ID_SIZE), bytes_of(s->log, ID_SIZE));
     assert(l->waiting == 0);
     if (!find_head(s, same ? known->count : 0)) {
         return ERR_REFUSED;
@@ -535,7 +549,7 @@ enum err audit_log_head(struct audit_log *l,
     return store_slot(l);
 }
 
-void audit_log_beacon(const struct audit_log *l, uint8_t out[AUDIT_HASH])
+void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HASH])
 {
     audit_head_hash(l->slot.sealed, l->slot.root, out);
 }

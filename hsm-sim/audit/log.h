@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The audit log inside a core: a file beside its state, of which the first part has two slots that
- * are written in turn, and the rest a ring of text (docs/design/audit-log.md). A batch of records
- * counts once its seal and the key of the next one are on disk; the key that signed it is gone
- * then, so nobody can sign another batch in its place.
+ * are written in turn, and the rest a ring of text (docs/internals/audit-format.md). A batch of
+ * records counts once its seal and the key of the next one are on disk; the key that signed it is
+ * gone then, so nobody can sign another batch in its place.
  *
  * One fdatasync for each commit. The keeper's thread. */
 #ifndef RINGKEEP_HSM_SIM_AUDIT_LOG_H
@@ -16,7 +16,10 @@ struct audit_log;
 /* fd: its file, open for reading and writing; borrowed. size: of the ring, for a new file and where
  * nothing waits in it. Before the sandbox closes: the file gets all of its room here.
  * ERR_CORRUPT: the file has something else in it, or the MTK is another. */
-enum err audit_log_open(int fd, size_t size, const uint8_t mtk[32], struct audit_log **out) MUST_USE;
+enum err audit_log_open(int fd,
+                        size_t size,
+                        const uint8_t mtk[32],
+                        struct audit_log **out) MUST_USE;
 void audit_log_close(struct audit_log *l); /* wipes; NULL is fine */
 /* Only looks: ERR_CORRUPT as above. */
 enum err audit_log_check(int fd, const uint8_t mtk[32]) MUST_USE;
@@ -50,8 +53,12 @@ enum err audit_log_mark(struct audit_log *l, uint64_t now_s, uint64_t *at) MUST_
 bool audit_log_is_settled(const struct audit_log *l);
 enum err audit_log_settle(struct audit_log *l) MUST_USE;
 
-/* The text from `offset` on, as much as fits. ERR_NOTFOUND: it was released, or is not there yet. */
-enum err audit_log_read(const struct audit_log *l, uint64_t offset, uint8_t *out, size_t *size) MUST_USE;
+/* The text from `offset` on, as much as fits. ERR_NOTFOUND: it was released, or is not there yet.
+ */
+enum err audit_log_read(const struct audit_log *l,
+                        uint64_t offset,
+                        uint8_t *out,
+                        size_t *size) MUST_USE;
 /* It lies elsewhere up to there: that room is free. */
 enum err audit_log_release(struct audit_log *l, uint64_t offset) MUST_USE;
 
@@ -68,7 +75,7 @@ enum err audit_log_head(struct audit_log *l,
                         size_t *line_size,
                         struct audit_tree *since) MUST_USE;
 /* H(count, root) of the last seal; zero before there is one. */
-void audit_log_beacon(const struct audit_log *l, uint8_t out[AUDIT_HASH]);
+void audit_log_signed_heartbeat(const struct audit_log *l, uint8_t out[AUDIT_HASH]);
 void audit_log_status(const struct audit_log *l, struct audit_status *out);
 
 #endif

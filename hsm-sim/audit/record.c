@@ -11,23 +11,23 @@
 
 #include "proto/role.h"
 
-#define BLOB_OBJECT_AT 56u /* docs/design/crypto-spec.md 2 */
+#define BLOB_OBJECT_AT 56u /* docs/internals/formats.md 2 */
 #define HANDLE false
 #define NUMBER true
 #define NO AUDIT_NO
 
-static const struct audit_act acts[CORE_VERB_NUMBERS] = {
+static const struct audit_act acts[CORE_COMMAND_NUMBERS] = {
 #define CLASS(bit, name, word, text)
-#define ACT(verb, class, role, owner, client, object, note, text)                                  \
-    [CORE_##verb] = { AUDIT_##class, role, owner, client, object, note, text },
+#define ACT(command, class, role, owner, client, object, note, text)                               \
+    [CORE_##command] = { AUDIT_##class, role, owner, client, object, note, text },
 #include "proto/table/audit.def"
 #undef CLASS
 #undef ACT
 };
 
-const struct audit_act *audit_act_of(unsigned verb)
+const struct audit_act *audit_act_of(unsigned command)
 {
-    return verb < CORE_VERB_NUMBERS && acts[verb].class != 0 ? &acts[verb] : NULL;
+    return command < CORE_COMMAND_NUMBERS && acts[command].class != 0 ? &acts[command] : NULL;
 }
 
 void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])
@@ -61,7 +61,11 @@ static void put(struct line *l, const char *format, ...)
 static size_t sequence_at(struct bytes b)
 {
     const uint8_t first = b.data[0];
-    const size_t size = first < 0x80 ? 1 : first >= 0xc2 && first < 0xe0 ? 2 : (first & 0xf0) == 0xe0 ? 3 : first >= 0xf0 && first < 0xf5 ? 4 : 0;
+    const size_t size = first < 0x80                    ? 1
+                        : first >= 0xc2 && first < 0xe0 ? 2
+                        : (first & 0xf0) == 0xe0        ? 3
+                        : first >= 0xf0 && first < 0xf5 ? 4
+                                                        : 0;
     if (size == 0 || size > b.size) {
         return 0;
     }
@@ -70,13 +74,14 @@ static size_t sequence_at(struct bytes b)
             return 0;
         }
     }
-    const bool overlong = (first == 0xe0 && b.data[1] < 0xa0) || (first == 0xf0 && b.data[1] < 0x90);
+    const bool overlong =
+        (first == 0xe0 && b.data[1] < 0xa0) || (first == 0xf0 && b.data[1] < 0x90);
     const bool beyond = (first == 0xed && b.data[1] > 0x9f) || (first == 0xf4 && b.data[1] > 0x8f);
     return overlong || beyond ? 0 : size;
 }
 
 /* Text of people stays text: nothing in it ends the line, the field or the record. */
-static void put_people(struct line *l, const char *name, struct bytes b)
+static void put_ssh_users(struct line *l, const char *name, struct bytes b)
 {
     put(l, ",\"%s\":\"", name);
     while (b.size > 0) {
@@ -110,7 +115,8 @@ static void put_address(struct line *l, const uint8_t address[16])
     char text[INET6_ADDRSTRLEN];
     const bool is_four = bytes_equal(bytes_of(address, sizeof four), bytes_of(four, sizeof four));
     if (!bytes_all_zero(bytes_of(address, 16)) &&
-        inet_ntop(is_four ? AF_INET : AF_INET6, address + (is_four ? sizeof four : 0), text, sizeof text) != NULL) {
+        inet_ntop(is_four ? AF_INET : AF_INET6, address + (is_four ? sizeof four : 0), text,
+                  sizeof text) != NULL) {
         put(l, ",\"from\":\"%s\"", text);
     }
 }
@@ -133,7 +139,8 @@ static void put_who(struct line *l, const struct audit_record *r)
         put(l, ",\"role\":\"%s\"", role_name(r->role));
     }
     if (r->account[0] != 0) {
-        put_people(l, "account", bytes_of(r->account, strnlen((const char *)r->account, LIMIT_ACCOUNT)));
+        put_ssh_users(l, "account",
+                      bytes_of(r->account, strnlen((const char *)r->account, LIMIT_ACCOUNT)));
     }
     put_id(l, "client", bytes_of(r->client, sizeof r->client));
     put_address(l, r->address);
@@ -159,7 +166,7 @@ size_t audit_record_line(const struct audit_record *r, uint64_t number, char out
         put(&l, ",\"op\":\"%016llx\"", (unsigned long long)r->operation);
     }
     if (r->note_size > 0) {
-        put_people(&l, "note", bytes_of(r->note, r->note_size));
+        put_ssh_users(&l, "note", bytes_of(r->note, r->note_size));
     }
     put(&l, "}");
     return l.used;

@@ -15,7 +15,7 @@ struct audit_act {
     uint8_t owner, client, object, note; /* sections; AUDIT_NO: not there */
     const char *text;
 };
-const struct audit_act *audit_act_of(unsigned verb); /* NULL: not recorded but when refused */
+const struct audit_act *audit_act_of(unsigned command); /* NULL: not recorded but when refused */
 
 /* How much of a nearly full log a record may use. */
 enum audit_priority {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Slots of the audit log (slot.h): the frame is that of the core's state, under another key.
  *
- * Body, little-endian: u32 form 1, u32 choice, log id 16, key 32, u64 from, u64 to, u64 seals, u64 sealed,
- *   u64 lost, u32 size and SHA-256 of the last batch, root of the last seal 32,
- *   u32 heads, the tree of all records and one from each head on: u64 from, u64 count, u8 nodes, nodes {u8 level, hash 32}
- * Form 2 appends u64 generation and the auditor key 32 (struct audit_shared). */
+ * Body, little-endian: u32 form 1, u32 choice, log id 16, key 32, u64 from, u64 to, u64 seals, u64
+ * sealed, u64 lost, u32 size and SHA-256 of the last batch, root of the last seal 32, u32 heads,
+ * the tree of all records and one from each head on: u64 from, u64 count, u8 nodes, nodes {u8
+ * level, hash 32} Form 2 appends u64 generation and the auditor key 32 (struct audit_shared). */
 #include "hsm-sim/audit/slot.h"
 
 #include <assert.h>
@@ -17,11 +17,14 @@
 #define SHARED 40u
 #define TREE (17u + AUDIT_NODES * (1u + AUDIT_HASH))
 #define FIXED 168u
-_Static_assert(FIXED + SHARED + 17u + AUDIT_PEAKS * 33u + AUDIT_HEADS * TREE + SMK_SLOT_OVERHEAD < AUDIT_SLOT, "a slot has room for all");
+_Static_assert(FIXED + SHARED + 17u + AUDIT_PEAKS * 33u + AUDIT_HEADS * TREE + SMK_SLOT_OVERHEAD <
+                   AUDIT_SLOT,
+               "a slot has room for all");
 
 static enum err slot_key(const uint8_t mtk[32], const uint8_t core[ID_SIZE], uint8_t out[CRYPT_KEY])
 {
-    return crypt_hk(bytes_of(mtk, 32), bytes_of(NULL, 0), "audit", bytes_of(core, ID_SIZE), out, CRYPT_KEY);
+    return crypt_hk(bytes_of(mtk, 32), bytes_of(NULL, 0), "audit", bytes_of(core, ID_SIZE), out,
+                    CRYPT_KEY);
 }
 
 static uint8_t *put_tree(uint8_t *at, const struct audit_tree *t)
@@ -41,7 +44,8 @@ static uint8_t *put_tree(uint8_t *at, const struct audit_tree *t)
 /* NULL: it does not fit. */
 static const uint8_t *get_tree(const uint8_t *at, const uint8_t *end, struct audit_tree *out)
 {
-    if (at == NULL || end - at < 17 || at[16] > AUDIT_NODES || (size_t)(end - at) < 17 + at[16] * (size_t)33) {
+    if (at == NULL || end - at < 17 || at[16] > AUDIT_NODES ||
+        (size_t)(end - at) < 17 + at[16] * (size_t)33) {
         return NULL;
     }
     out->from = get_u64(at);
@@ -137,7 +141,9 @@ enum err audit_slot_seal(const struct audit_slot *s, const uint8_t mtk[32], uint
     return ERR_OK;
 }
 
-enum err audit_slot_open(const uint8_t in[AUDIT_SLOT], const uint8_t mtk[32], struct audit_slot *out)
+enum err audit_slot_open(const uint8_t in[AUDIT_SLOT],
+                         const uint8_t mtk[32],
+                         struct audit_slot *out)
 {
     SECRET_SCOPED body = { 0 };
     uint8_t key[CRYPT_KEY];

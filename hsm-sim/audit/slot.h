@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the audit log remembers beside its text, sealed under the MTK: format to the byte in
- * docs/design/audit-log.md. Pure. */
+ * docs/internals/audit-format.md. Pure. */
 #ifndef RINGKEEP_HSM_SIM_AUDIT_SLOT_H
 #define RINGKEEP_HSM_SIM_AUDIT_SLOT_H
 
@@ -20,23 +20,27 @@ struct audit_shared {
 struct audit_slot {
     uint64_t sequence; /* 0: none */
     uint8_t core[ID_SIZE], log[ID_SIZE];
-    uint8_t key[32];           /* signs the next seal */
-    uint64_t from, to;         /* the text that is kept */
-    uint64_t seals, sealed;    /* so many; records under the last one */
-    uint64_t lost;             /* records since there was no room */
-    uint32_t choice;           /* of the Auditor */
-    bool stores_shared;        /* form 2: the cluster version allows it */
+    uint8_t key[32];        /* signs the next seal */
+    uint64_t from, to;      /* the text that is kept */
+    uint64_t seals, sealed; /* so many; records under the last one */
+    uint64_t lost;          /* records since there was no room */
+    uint32_t choice;        /* of the Auditor */
+    bool stores_shared;     /* form 2: the cluster version allows it */
     struct audit_shared shared;
-    uint32_t last_size;        /* of the last batch; 0: nothing to check */
+    uint32_t last_size; /* of the last batch; 0: nothing to check */
     uint8_t last_hash[AUDIT_HASH];
-    uint8_t root[AUDIT_HASH];  /* of the last seal */
+    uint8_t root[AUDIT_HASH]; /* of the last seal */
     struct audit_tree tree;
     /* What was added since each head that the other members may have: the first is the one that
      * they are known to have had, the others were given out after it. */
     unsigned heads;
     struct audit_tree since[AUDIT_HEADS];
 };
-enum err audit_slot_seal(const struct audit_slot *s, const uint8_t mtk[32], uint8_t out[AUDIT_SLOT]) MUST_USE;
-enum err audit_slot_open(const uint8_t in[AUDIT_SLOT], const uint8_t mtk[32], struct audit_slot *out) MUST_USE;
+enum err audit_slot_seal(const struct audit_slot *s,
+                         const uint8_t mtk[32],
+                         uint8_t out[AUDIT_SLOT]) MUST_USE;
+enum err audit_slot_open(const uint8_t in[AUDIT_SLOT],
+                         const uint8_t mtk[32],
+                         struct audit_slot *out) MUST_USE;
 
 #endif

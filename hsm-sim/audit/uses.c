@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-_Static_assert(LIMIT_AUDIT_BATCH *AUDIT_USE + CORE_REQUEST_HEAD + CORE_FRAME_HEAD < LIMIT_KEEPER_FRAME,
+_Static_assert(LIMIT_AUDIT_BATCH *AUDIT_USE + CORE_REQUEST_HEAD + CORE_FRAME_HEAD <
+                   LIMIT_KEYMGR_FRAME,
                "all of them fit a frame");
 
 static uint64_t mix(uint64_t sum, const uint8_t *data, size_t size)
@@ -18,7 +19,8 @@ static uint64_t mix(uint64_t sum, const uint8_t *data, size_t size)
 
 static uint64_t sum_of(const struct audit_use *u)
 {
-    uint64_t sum = (uint64_t)u->verb << 48 ^ (uint64_t)u->role << 40 ^ (uint64_t)u->first << 32 ^ u->result;
+    uint64_t sum =
+        (uint64_t)u->command << 48 ^ (uint64_t)u->role << 40 ^ (uint64_t)u->first << 32 ^ u->result;
     sum = mix(sum ^ u->mechanism << 16, u->object, ID_SIZE);
     sum = mix(sum, u->client, sizeof u->client);
     sum = mix(sum, u->keyring, ID_SIZE);
@@ -39,8 +41,9 @@ static bool same(const uint8_t *a, const uint8_t *b, size_t size)
 
 static bool is_same(const struct audit_use *a, const struct audit_use *b)
 {
-    return a->verb == b->verb && a->role == b->role && a->first == b->first && a->result == b->result &&
-           a->mechanism == b->mechanism && same(a->address, b->address, sizeof a->address) &&
+    return a->command == b->command && a->role == b->role && a->first == b->first &&
+           a->result == b->result && a->mechanism == b->mechanism &&
+           same(a->address, b->address, sizeof a->address) &&
            same(a->client, b->client, sizeof a->client) && same(a->keyring, b->keyring, ID_SIZE) &&
            same(a->object, b->object, ID_SIZE);
 }
@@ -80,7 +83,7 @@ enum err audit_uses_add(struct audit_uses *u, const struct audit_use *use)
 void audit_use_encode(const struct audit_use *u, uint8_t out[AUDIT_USE])
 {
     memset(out, 0, AUDIT_USE);
-    put_u16(out, u->verb);
+    put_u16(out, u->command);
     out[2] = u->role;
     out[3] = u->first;
     put_u32(out + 4, u->result);
@@ -95,7 +98,7 @@ void audit_use_encode(const struct audit_use *u, uint8_t out[AUDIT_USE])
 
 void audit_use_decode(const uint8_t in[AUDIT_USE], struct audit_use *out)
 {
-    *out = (struct audit_use){ .verb = get_u16(in),
+    *out = (struct audit_use){ .command = get_u16(in),
                                .role = in[2],
                                .first = in[3],
                                .result = get_u32(in + 4),
@@ -110,8 +113,8 @@ void audit_use_decode(const uint8_t in[AUDIT_USE], struct audit_use *out)
 
 bool audit_use_record(const struct audit_use *u, uint64_t now_s, struct audit_record *out)
 {
-    const struct audit_act *act = audit_act_of(u->verb);
-    const struct core_verb_row *row = core_verb_find(u->verb);
+    const struct audit_act *act = audit_act_of(u->command);
+    const struct core_command_row *row = core_command_find(u->command);
     if (row == NULL || err_from_wire(u->result) != (enum err)u->result) {
         return false;
     }

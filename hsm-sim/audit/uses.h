@@ -7,7 +7,7 @@
 #include "hsm-sim/audit/record.h"
 
 struct audit_use {
-    uint16_t verb;
+    uint16_t command;
     uint8_t role, first; /* first: nobody has seen this client use this key */
     uint32_t result, times;
     uint64_t mechanism, operation; /* operation: of the first of them */
@@ -16,10 +16,10 @@ struct audit_use {
 #define AUDIT_USE 112u /* as bytes */
 /* With rows that a worker tells: it goes on counting; among them are keys made or changed, whose
  * answers wait. */
-enum audit_tell { AUDIT_TELL_HOLDS = 1, AUDIT_TELL_ACTS = 2 };
+enum audit_report { AUDIT_REPORT_HOLDS = 1, AUDIT_REPORT_EVENTS = 2 };
 
-/* Places that remember which client has used which key. A later one may take the place of an earlier
- * one, whose next use is told once more: rather twice than not at all. */
+/* Places that remember which client has used which key. A later one may take the place of an
+ * earlier one, whose next use is told once more: rather twice than not at all. */
 #define AUDIT_FIRSTS 16384u
 uint64_t audit_first_sum(const struct audit_use *use); /* never 0 */
 

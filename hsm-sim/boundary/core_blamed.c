@@ -10,13 +10,13 @@
 static void hash_of(struct bytes request, uint8_t out[DIGEST_SIZE])
 {
     uint8_t head[CORE_REQUEST_HEAD];
-    const struct bytes pieces[2] = { { head, sizeof head },
+    const struct bytes chunks[2] = { { head, sizeof head },
                                      { request.data + sizeof head, request.size - sizeof head } };
     memcpy(head, request.data, sizeof head);
     memset(head + 8, 0, 8);
     memset(head + 32, 0, 24);
     memset(head + 96, 0, sizeof head - 96);
-    digest_sha256(pieces, 2, out);
+    digest_sha256(chunks, 2, out);
 }
 
 void core_blamed_add(struct core_blamed *b, struct bytes request, uint64_t now_ms)
@@ -34,7 +34,8 @@ bool core_blamed_has(const struct core_blamed *b, struct bytes request, uint64_t
     }
     hash_of(request, hash);
     for (unsigned i = 0; i < LIMIT_QUARANTINE; i++) {
-        const bool same = bytes_equal(bytes_of(b->one[i].hash, sizeof hash), bytes_of(hash, sizeof hash));
+        const bool same =
+            bytes_equal(bytes_of(b->one[i].hash, sizeof hash), bytes_of(hash, sizeof hash));
         if (same && b->one[i].until_ms > now_ms) {
             return true;
         }

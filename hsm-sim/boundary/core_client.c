@@ -3,7 +3,7 @@
  * one uv loop; struct core_rings owns the rings and every call that is not yet
  * answered. The core's programs never link this file (libuv).
  *
- * A call is in one place: waiting for its client's turn (base/turns.h), or in the lane of
+ * A call is in one place: waiting for its client's turn (base/fair_queue.h), or in the lane of
  * one worker, where little lies ahead of the worker, so that the turns decide who is served.
  * A call whose time ran out in a lane has lost its callback, but keeps its slot until the
  * worker is done with it. */
@@ -17,7 +17,7 @@
 #include <uv.h>
 
 #include "base/clock.h"
-#include "base/turns.h"
+#include "base/fair_queue.h"
 #include "hsm-sim/boundary/core_blamed.h"
 #include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_deaths.h"
@@ -31,11 +31,11 @@
 #define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)
 
 struct call {
-    struct turns_call turn; /* first: a waiting call is known by it */
-    core_reply_cb cb;       /* NULL: was told of a time-out already */
+    struct fair_queue_call turn; /* first: a waiting call is known by it */
+    core_reply_cb cb;            /* NULL: was told of a time-out already */
     void *arg;
-    uint64_t order; /* in which it came to a ring */
-    uint64_t share; /* whose turns it takes */
+    uint64_t order;  /* in which it came to a ring */
+    uint64_t share;  /* whose turns it takes */
     uint64_t blames; /* that had been when it was last compared with them */
     size_t reply_size, size;
     unsigned class; /* of its cost */
@@ -49,13 +49,13 @@ struct call {
 };
 
 /* One worker: its ring and what is in flight there. */
-struct lane {
+struct job {
     struct core_rings *owner;
     struct ring *ring;
     uv_poll_t poll;
     struct call *call[SLOTS];
     unsigned in_flight, large;
-    uint64_t load_ns; /* what they are expected to take */
+    uint64_t load_ns;                   /* what they are expected to take */
     unsigned alike[CORE_COSTS_CLASSES]; /* of each class that rides */
     bool broken; /* its worker broke the protocol: unused until another comes */
     bool over;   /* its worker ended: the same */
@@ -63,12 +63,13 @@ struct lane {
 
 struct core_rings {
     struct core seam;
-    struct lane lane[LIMIT_WORKERS];
-    unsigned lanes, open_handles;
-    struct turns *turns;
-    struct turns_call *refused; /* to be told; they waited while the same request ended a worker */
+    struct job job[LIMIT_WORKERS];
+    unsigned multibuf, open_handles;
+    struct fair_queue *fair_queue;
+    struct fair_queue_call
+        *refused; /* to be told; they waited while the same request ended a worker */
     struct core_costs costs;
-    unsigned working[TURNS_KINDS];
+    unsigned working[FAIR_QUEUE_KINDS];
     uint64_t short_ns; /* when a client's short call ended last, while clients share the core */
     uv_timer_t timer;
     uv_idle_t kick; /* runs before the loop sleeps */
@@ -111,15 +112,12 @@ static void call_finish(struct call *c, enum err e, const struct core_reply *rep
 }
 
 /* What the slot must hold for the answer, as far as it may pass the request. */
-static size_t expected_reply(const struct core_verb_row *row, const struct core_request *request)
+static size_t expected_reply(const struct core_command_row *row, const struct core_request *request)
 {
     static const bool may_be_large[] = {
-        [CORE_LEAVES_BLOB] = true,
-        [CORE_LEAVES_INVITE] = true,
-        [CORE_LEAVES_HANDSHAKE] = true,
-        [CORE_LEAVES_RANDOM] = false,
-        [CORE_LEAVES_REVEALED] = true,
-        [CORE_LEAVES_CONTINUATION] = false,
+        [CORE_LEAVES_BLOB] = true,      [CORE_LEAVES_INVITE] = true,
+        [CORE_LEAVES_HANDSHAKE] = true, [CORE_LEAVES_RANDOM] = false,
+        [CORE_LEAVES_REVEALED] = true,  [CORE_LEAVES_CONTINUATION] = false,
         [CORE_LEAVES_RECORDS] = true,
     };
     if (row->leaves == CORE_LEAVES_RANDOM && request->number <= LIMIT_DATA) {
@@ -133,24 +131,26 @@ static size_t expected_reply(const struct core_verb_row *row, const struct core_
 
 /* A key that takes seconds is made beside the worker's other work; what else keeps a worker
  * for long leaves one to others. */
-static enum turns_kind kind_of(const struct core_request *request, const struct call *c)
+static enum fair_queue_kind kind_of(const struct core_request *request, const struct call *c)
 {
-    const bool pair = request->verb == CORE_GENERATE_PAIR;
+    const bool pair = request->command == CORE_GENERATE_PAIR;
     if (pair && mechanism_is_long(request->mechanism, request->section[0])) {
-        return TURNS_SLOW;
+        return FAIR_QUEUE_SLOW;
     }
     if (c->turn.cost_ns >= HEAVY_NS) {
-        return TURNS_HEAVY;
+        return FAIR_QUEUE_HEAVY;
     }
     if (c->is_large) {
-        return TURNS_LARGE;
+        return FAIR_QUEUE_LARGE;
     }
-    return c->turn.cost_ns >= MIDDLE_NS ? TURNS_MIDDLE : TURNS_SMALL;
+    return c->turn.cost_ns >= MIDDLE_NS ? FAIR_QUEUE_MIDDLE : FAIR_QUEUE_SMALL;
 }
 
-static enum err call_make(struct core_rings *r, const struct core_request *request, struct call **out)
+static enum err call_make(struct core_rings *r,
+                          const struct core_request *request,
+                          struct call **out)
 {
-    const struct core_verb_row *row = NULL;
+    const struct core_command_row *row = NULL;
     size_t size = core_request_size(request);
     struct call *c;
     TRY(core_request_check(request, &row));
@@ -158,19 +158,21 @@ static enum err call_make(struct core_rings *r, const struct core_request *reque
     if (c == NULL) {
         return ERR_NOMEM;
     }
-    *c = (struct call){ .size = size, .share = request->share, .own = request->share == TURNS_OWN };
+    *c = (struct call){ .size = size,
+                        .share = request->share,
+                        .own = request->share == FAIR_QUEUE_OWN };
     c->repeats = core_deaths_may_repeat(request);
     c->reply_size = expected_reply(row, request);
     c->is_large = c->size > LIMIT_RING_SMALL || c->reply_size > LIMIT_RING_SMALL;
     c->in_worker = row->runs == CORE_RUNS_WORKER;
     c->class = core_costs_class(request);
     c->turn.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_LITTLE;
-    if (request->verb == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
+    if (request->command == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
         c->turn.cost_ns = HEAVY_NS; /* the one kind of which chance decides how long it takes */
     }
     c->turn.kind = kind_of(request, c);
-    c->rides = request->verb == CORE_SIGN || request->verb == CORE_VERIFY ||
-               request->verb == CORE_DERIVE || request->verb == CORE_GENERATE_PAIR;
+    c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
+               request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR;
     core_request_encode(request, c->request);
     *out = c;
     return ERR_OK;
@@ -181,14 +183,14 @@ static enum err call_make(struct core_rings *r, const struct core_request *reque
 static void on_kick(uv_idle_t *kick)
 {
     struct core_rings *r = kick->data;
-    for (unsigned i = 0; i < r->lanes; i++) {
-        ring_kick(r->lane[i].ring);
+    for (unsigned i = 0; i < r->multibuf; i++) {
+        ring_kick(r->job[i].ring);
     }
     (void)uv_idle_stop(kick);
 }
 
 /* A worker that was woken for the first call of a turn would sleep again before the second. */
-static enum err lane_submit(struct lane *l, struct call *c)
+static enum err job_submit(struct job *l, struct call *c)
 {
     unsigned slot = 0;
     ring_defer(l->ring);
@@ -208,26 +210,29 @@ static enum err lane_submit(struct lane *l, struct call *c)
     return ERR_OK;
 }
 
-/* Its worker may compute it with calls like it that are there (hsm-sim/lanes/lanes.h). What it costs
- * is known, and not much. While nobody else waits, the next computation is filled before it begins. */
-static bool lane_has_company(const struct lane *l, const struct call *c)
+/* Its worker may compute it with calls like it that are there (hsm-sim/multibuf/multibuf.h). What
+ * it costs is known, and not much. While nobody else waits, the next computation is filled before
+ * it begins. */
+static bool job_has_company(const struct job *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;
-    const unsigned lanes = ring_worker_lanes(l->ring);
-    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US / 4; /* also with lanes half empty */
-    const unsigned rounds = lanes > 1 && brief && !turns_shared(l->owner->turns) ? 2 : 1;
-    return alike > 0 && alike < rounds * lanes &&
+    const unsigned multibuf = ring_worker_multibuf(l->ring);
+    const bool brief =
+        c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US / 4; /* also with lanes half empty */
+    const unsigned rounds =
+        multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
+    return alike > 0 && alike < rounds * multibuf &&
            c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
 }
 
 /* Clients' calls wait in their turns while the worker has enough to do, and leave slots to
  * the member's own. */
-static bool lane_takes(const struct lane *l, const struct call *c)
+static bool job_takes(const struct job *l, const struct call *c)
 {
-    const bool shared = turns_shared(l->owner->turns);
+    const bool shared = fair_queue_shared(l->owner->fair_queue);
     const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
     return !l->broken && !l->over &&
-           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || lane_has_company(l, c)) &&
+           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || job_has_company(l, c)) &&
                        l->in_flight < SLOTS_OF_CLIENTS &&
                        (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
 }
@@ -241,12 +246,14 @@ static bool has_short_calls(const struct core_rings *r)
 /* Keys that take long are made one at a time. Of what keeps a worker for long, other clients
  * always find one worker without any, where there are several; of what takes a part of a
  * millisecond, while they make short calls: behind each of those would else stand a long one. */
-static bool is_held_back(const struct core_rings *r, enum turns_kind kind)
+static bool is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
 {
-    const unsigned most = r->lanes > 1 && turns_shared(r->turns) ? r->lanes - 1 : r->lanes;
-    return (kind == TURNS_SLOW && r->working[kind] > 0) ||
-           (kind == TURNS_HEAVY && r->working[kind] >= most) ||
-           (kind == TURNS_MIDDLE && r->working[kind] >= most && most < r->lanes && has_short_calls(r));
+    const unsigned most =
+        r->multibuf > 1 && fair_queue_shared(r->fair_queue) ? r->multibuf - 1 : r->multibuf;
+    return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
+           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= most) ||
+           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= most && most < r->multibuf &&
+            has_short_calls(r));
 }
 
 /* The least loaded lane that has a slot. */
@@ -256,12 +263,12 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
     if (is_held_back(r, c->turn.kind)) {
         return ERR_BUSY;
     }
-    for (unsigned n = 0; n < r->lanes; n++) {
+    for (unsigned n = 0; n < r->multibuf; n++) {
         unsigned best = LIMIT_WORKERS;
-        for (unsigned i = 0; i < r->lanes; i++) {
-            const struct lane *l = &r->lane[i];
-            const bool usable = (tried & 1u << i) == 0 && lane_takes(l, c);
-            if (usable && (best == LIMIT_WORKERS || l->load_ns < r->lane[best].load_ns)) {
+        for (unsigned i = 0; i < r->multibuf; i++) {
+            const struct job *l = &r->job[i];
+            const bool usable = (tried & 1u << i) == 0 && job_takes(l, c);
+            if (usable && (best == LIMIT_WORKERS || l->load_ns < r->job[best].load_ns)) {
                 best = i;
             }
         }
@@ -269,7 +276,7 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
             return ERR_BUSY;
         }
         tried |= 1u << best;
-        if (lane_submit(&r->lane[best], c) == ERR_OK) {
+        if (job_submit(&r->job[best], c) == ERR_OK) {
             return ERR_OK;
         }
     }
@@ -279,11 +286,12 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
 /* Copies of a request that ended a worker may wait already. True: this one waits no more. */
 static bool refuse_late(struct core_rings *r, struct call *c)
 {
-    const bool blamed = c->blames != r->stats.quarantined && core_blamed_has(&r->blamed, request_of(c), now_ms());
+    const bool blamed =
+        c->blames != r->stats.quarantined && core_blamed_has(&r->blamed, request_of(c), now_ms());
     c->blames = r->stats.quarantined;
     if (blamed) {
-        turns_take(r->turns, &c->turn);
-        turns_end(r->turns, &c->turn, c->turn.cost_ns);
+        fair_queue_take(r->fair_queue, &c->turn);
+        fair_queue_end(r->fair_queue, &c->turn, c->turn.cost_ns);
         c->turn.next = r->refused;
         r->refused = &c->turn;
     }
@@ -303,17 +311,18 @@ static void finish_refused(struct core_rings *r, enum err e)
 /* A kind of calls that finds no room now holds up no other. */
 static void pump(struct core_rings *r)
 {
-    unsigned kinds = (1u << TURNS_KINDS) - 1;
-    struct turns_call *next;
-    while ((next = turns_next(r->turns, kinds)) != NULL) {
+    unsigned kinds = (1u << FAIR_QUEUE_KINDS) - 1;
+    struct fair_queue_call *next;
+    while ((next = fair_queue_next(r->fair_queue, kinds)) != NULL) {
         if (refuse_late(r, (struct call *)next)) {
             continue;
         }
-        if (next->kind < TURNS_HEAVY && ((struct call *)next)->in_worker) {
-            next->cost_ns = core_costs_expect(&r->costs, ((struct call *)next)->class); /* may be known by now */
+        if (next->kind < FAIR_QUEUE_HEAVY && ((struct call *)next)->in_worker) {
+            next->cost_ns = core_costs_expect(
+                &r->costs, ((struct call *)next)->class); /* may be known by now */
         }
         if (submit_somewhere(r, (struct call *)next) == ERR_OK) {
-            turns_take(r->turns, next);
+            fair_queue_take(r->fair_queue, next);
         } else {
             kinds &= ~(1u << next->kind);
         }
@@ -321,7 +330,7 @@ static void pump(struct core_rings *r)
 }
 
 /* cost_ns: 0 where the worker did not say. */
-static struct call *lane_release(struct lane *l, unsigned slot, uint32_t cost_ns)
+static struct call *job_release(struct job *l, unsigned slot, uint32_t cost_ns)
 {
     struct core_rings *r = l->owner;
     struct call *c = l->call[slot];
@@ -332,13 +341,14 @@ static struct call *lane_release(struct lane *l, unsigned slot, uint32_t cost_ns
     l->load_ns -= c->turn.cost_ns;
     l->alike[c->class] -= c->rides ? 1 : 0;
     r->working[c->turn.kind]--;
-    if (c->turn.kind == TURNS_SMALL && c->in_worker && !c->own && turns_shared(r->turns)) {
+    if (c->turn.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
+        fair_queue_shared(r->fair_queue)) {
         r->short_ns = now_ns();
     }
     if (cost_ns > 0 && c->in_worker) {
         core_costs_learn(&r->costs, c->class, cost_ns);
     }
-    turns_end(r->turns, &c->turn, cost_ns > 0 ? cost_ns : c->turn.cost_ns);
+    fair_queue_end(r->fair_queue, &c->turn, cost_ns > 0 ? cost_ns : c->turn.cost_ns);
     return c;
 }
 
@@ -353,17 +363,17 @@ static bool may_be_poison(const struct call *c)
  * order, beside a long key. */
 static unsigned suspicion(const struct call *c)
 {
-    return c->in_worker ? (c->turn.kind == TURNS_SLOW ? 1u : 2u) : 0;
+    return c->in_worker ? (c->turn.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
 }
 
 /* What it was at is the oldest unanswered one of those; the keeper's are all passed on. */
-static struct call *lane_suspect(const struct lane *l, enum ring_end end)
+static struct call *job_suspect(const struct job *l, enum ring_end end)
 {
-    const bool by_keeper = core_deaths_by_keeper(end);
+    const bool by_keymgr = core_deaths_by_keymgr(end);
     struct call *suspect = NULL;
     for (unsigned i = 0; i < SLOTS; i++) {
         struct call *c = l->call[i];
-        if (c == NULL || !may_be_poison(c) || (by_keeper && c->in_worker)) {
+        if (c == NULL || !may_be_poison(c) || (by_keymgr && c->in_worker)) {
             continue;
         }
         if (suspect == NULL || suspicion(c) > suspicion(suspect) ||
@@ -374,13 +384,13 @@ static struct call *lane_suspect(const struct lane *l, enum ring_end end)
     return suspect;
 }
 
-static void lane_fail(struct lane *l, enum err e)
+static void job_fail(struct job *l, enum err e)
 {
     struct call *failed[SLOTS];
     unsigned count = 0;
     for (unsigned i = 0; i < SLOTS; i++) {
         if (l->call[i] != NULL) {
-            failed[count++] = lane_release(l, i, 0);
+            failed[count++] = job_release(l, i, 0);
         }
     }
     for (unsigned i = 0; i < count; i++) {
@@ -390,7 +400,7 @@ static void lane_fail(struct lane *l, enum err e)
 
 static enum core_place place_of(const struct call *c, const struct call *suspect, enum ring_end end)
 {
-    if (core_deaths_by_keeper(end)) {
+    if (core_deaths_by_keymgr(end)) {
         return c->in_worker ? CORE_NOT_BEGUN : CORE_UNDER_WORK;
     }
     if (c == suspect) { /* a worker that was killed did nothing to what it had passed on */
@@ -407,17 +417,17 @@ static enum err call_again(struct core_rings *r, struct call *c, bool tried)
         return ERR_TIMEOUT; /* nobody waits for it */
     }
     c->tried = c->tried || tried;
-    return turns_put(r->turns, c->share, &c->turn);
+    return fair_queue_put(r->fair_queue, c->share, &c->turn);
 }
 
 /* ERR_OK: it waits for another worker. */
 static enum err call_outlive(struct core_rings *r, struct call *c, enum core_fate fate)
 {
-    static const enum err told[] = { [CORE_FATE_UNKNOWN] = ERR_TIMEOUT,
-                                     [CORE_FATE_ELSEWHERE] = ERR_UNREACHABLE,
-                                     [CORE_FATE_BLAMED] = ERR_WORKER_DIED };
+    static const enum err reported[] = { [CORE_FATE_UNKNOWN] = ERR_TIMEOUT,
+                                         [CORE_FATE_ELSEWHERE] = ERR_UNREACHABLE,
+                                         [CORE_FATE_BLAMED] = ERR_WORKER_DIED };
     const bool again = fate == CORE_FATE_AGAIN || fate == CORE_FATE_ONCE_MORE;
-    return again ? call_again(r, c, fate == CORE_FATE_ONCE_MORE) : told[fate];
+    return again ? call_again(r, c, fate == CORE_FATE_ONCE_MORE) : reported[fate];
 }
 
 /* The suspect that kept its worker for longer than its caller waited is not cleared by an end
@@ -430,7 +440,7 @@ static bool is_refused_now(const struct call *c, const struct call *suspect, enu
 
 /* What the worker marked as under work. Where it had several aside, for one computation, it may
  * have been any of them: they are tried again, and the next worker takes them one by one. */
-static struct call *lane_marked(const struct lane *l)
+static struct call *job_marked(const struct job *l)
 {
     struct call *aside = NULL;
     unsigned count = 0;
@@ -449,11 +459,11 @@ static struct call *lane_marked(const struct lane *l)
 }
 
 /* Callbacks come last: they may add calls. */
-static void lane_died(struct lane *l, enum ring_end end)
+static void job_died(struct job *l, enum ring_end end)
 {
     struct core_rings *r = l->owner;
-    const bool marked = ring_worker_lanes(l->ring) > 0 && !core_deaths_by_keeper(end);
-    const struct call *suspect = marked ? lane_marked(l) : lane_suspect(l, end);
+    const bool marked = ring_worker_multibuf(l->ring) > 0 && !core_deaths_by_keymgr(end);
+    const struct call *suspect = marked ? job_marked(l) : job_suspect(l, end);
     struct call *failed[SLOTS];
     enum core_fate fate[SLOTS];
     enum err error[SLOTS];
@@ -463,14 +473,15 @@ static void lane_died(struct lane *l, enum ring_end end)
         if (c == NULL) {
             continue;
         }
-        const enum core_place place = marked ? core_deaths_place(ring_marked(l->ring, i), c == suspect)
-                                             : place_of(c, suspect, end);
-        fate[count] = core_deaths_judge(end, place, c->repeats, c->tried);
+        const enum core_place place = marked
+                                          ? core_deaths_place(ring_marked(l->ring, i), c == suspect)
+                                          : place_of(c, suspect, end);
+        fate[count] = core_deaths_evaluate(end, place, c->repeats, c->tried);
         if (is_refused_now(c, suspect, fate[count])) {
             core_blamed_add(&r->blamed, request_of(c), now_ms());
             r->stats.quarantined++;
         }
-        failed[count++] = lane_release(l, i, 0);
+        failed[count++] = job_release(l, i, 0);
     }
     for (unsigned i = 0; i < count; i++) {
         error[i] = call_outlive(r, failed[i], fate[i]);
@@ -484,13 +495,13 @@ static void lane_died(struct lane *l, enum ring_end end)
 
 /* A worker that breaks the protocol is not asked again; nothing of what it may
  * still say counts. */
-static void lane_break(struct lane *l)
+static void job_break(struct job *l)
 {
     l->broken = true;
-    lane_fail(l, ERR_WORKER_DIED);
+    job_fail(l, ERR_WORKER_DIED);
 }
 
-static void lane_drain(struct lane *l)
+static void job_drain(struct job *l)
 {
     struct core_rings *r = l->owner;
     while (!l->broken && !r->closing) {
@@ -502,26 +513,27 @@ static void lane_drain(struct lane *l)
         }
         if (e != ERR_OK || l->call[slot] == NULL ||
             core_reply_decode(buf_bytes(&r->reply), &reply) != ERR_OK) {
-            lane_break(l);
+            job_break(l);
             return;
         }
-        call_finish(lane_release(l, slot, ring_last_cost(l->ring)), reply.error, &reply);
+        call_finish(job_release(l, slot, ring_last_cost(l->ring)), reply.error, &reply);
     }
 }
 
-static void lane_look(struct lane *l)
+static void job_check(struct job *l)
 {
     struct core_rings *r = l->owner;
     const uint32_t before = ring_worker_epoch(l->ring);
-    const enum ring_end end = ring_worker_end(l->ring); /* first: all that it finished is there then */
-    lane_drain(l);
+    const enum ring_end end =
+        ring_worker_end(l->ring); /* first: all that it finished is there then */
+    job_drain(l);
     if (r->closing || end == RING_END_NONE) {
         return;
     }
     if (!l->over) {
         l->over = true;
         r->stats.worker_deaths += before != 0;
-        lane_died(l, end);
+        job_died(l, end);
     }
     if (r->closing || !ring_worker_changed(l->ring)) {
         return;
@@ -534,11 +546,11 @@ static void lane_look(struct lane *l)
 
 static void on_event(uv_poll_t *poll, int status, int events)
 {
-    struct lane *l = poll->data;
+    struct job *l = poll->data;
     (void)status;
     (void)events;
     ring_clear_event(l->ring);
-    lane_look(l);
+    job_check(l);
     pump(l->owner);
     finish_refused(l->owner, ERR_QUARANTINED);
 }
@@ -548,7 +560,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
 /* Of calls that waited for a worker: unlinked all at once, since callbacks may add calls. */
 static void finish_waiting(struct core_rings *r, uint64_t until_ms, enum err e)
 {
-    struct turns_call *next = turns_expire(r->turns, until_ms);
+    struct fair_queue_call *next = fair_queue_expire(r->fair_queue, until_ms);
     while (next != NULL) {
         struct call *c = (struct call *)next;
         next = next->next;
@@ -556,7 +568,7 @@ static void finish_waiting(struct core_rings *r, uint64_t until_ms, enum err e)
     }
 }
 
-static void lane_expire(struct lane *l, uint64_t now)
+static void job_expire(struct job *l, uint64_t now)
 {
     for (unsigned i = 0; i < SLOTS; i++) {
         struct call *c = l->call[i];
@@ -570,9 +582,9 @@ static void lane_expire(struct lane *l, uint64_t now)
 
 static bool is_idle(const struct core_rings *r)
 {
-    unsigned busy = turns_waiting(r->turns);
-    for (unsigned i = 0; i < r->lanes; i++) {
-        busy += r->lane[i].in_flight;
+    unsigned busy = fair_queue_waiting(r->fair_queue);
+    for (unsigned i = 0; i < r->multibuf; i++) {
+        busy += r->job[i].in_flight;
     }
     return busy == 0;
 }
@@ -581,10 +593,10 @@ static void on_timer(uv_timer_t *timer)
 {
     struct core_rings *r = timer->data;
     uint64_t now = now_ms();
-    for (unsigned i = 0; i < r->lanes && !r->closing; i++) {
-        (void)ring_find_lost(r->lane[i].ring);
-        lane_look(&r->lane[i]);
-        lane_expire(&r->lane[i], now);
+    for (unsigned i = 0; i < r->multibuf && !r->closing; i++) {
+        (void)ring_find_lost(r->job[i].ring);
+        job_check(&r->job[i]);
+        job_expire(&r->job[i], now);
     }
     if (r->closing) {
         return;
@@ -598,7 +610,7 @@ static void on_timer(uv_timer_t *timer)
     if (r->closing) {
         return;
     }
-    turns_sweep(r->turns, is_idle(r));
+    fair_queue_sweep(r->fair_queue, is_idle(r));
     if (is_idle(r)) {
         (void)uv_timer_stop(&r->timer);
     }
@@ -626,7 +638,7 @@ static enum err rings_call(void *impl,
         return ERR_QUARANTINED;
     }
     c->turn.deadline_ms = now + timeout_ms;
-    e = turns_put(r->turns, request->share, &c->turn);
+    e = fair_queue_put(r->fair_queue, request->share, &c->turn);
     if (e != ERR_OK) {
         call_finish(c, e, NULL);
         return e;
@@ -644,10 +656,10 @@ static enum err rings_call(void *impl,
 
 static void rings_free(struct core_rings *r)
 {
-    for (unsigned i = 0; i < r->lanes; i++) {
-        ring_detach(r->lane[i].ring);
+    for (unsigned i = 0; i < r->multibuf; i++) {
+        ring_detach(r->job[i].ring);
     }
-    turns_close(r->turns);
+    fair_queue_close(r->fair_queue);
     buf_drop(&r->reply);
     free(r);
 }
@@ -658,21 +670,21 @@ static void on_closed(uv_handle_t *handle)
     if (handle->type != UV_POLL) {
         r = handle->data;
     } else {
-        r = ((struct lane *)handle->data)->owner;
+        r = ((struct job *)handle->data)->owner;
     }
     if (--r->open_handles == 0) {
         rings_free(r);
     }
 }
 
-static enum err lane_open(struct core_rings *r,
-                          struct lane *l,
-                          struct uv_loop_s *loop,
-                          const int fds[3])
+static enum err job_open(struct core_rings *r,
+                         struct job *l,
+                         struct uv_loop_s *loop,
+                         const int fds[3])
 {
     l->owner = r;
     TRY(ring_attach(fds, false, &l->ring));
-    r->lanes++;
+    r->multibuf++;
     if (uv_poll_init(loop, &l->poll, ring_event_fd(l->ring)) != 0) {
         return ERR_IO;
     }
@@ -682,15 +694,15 @@ static enum err lane_open(struct core_rings *r,
 }
 
 /* Descriptors of lanes that were not opened any more are closed here. */
-static enum err lanes_open(struct core_rings *r,
-                           struct uv_loop_s *loop,
-                           const int *fds,
-                           unsigned workers)
+static enum err multibuf_open(struct core_rings *r,
+                              struct uv_loop_s *loop,
+                              const int *fds,
+                              unsigned workers)
 {
     enum err e = ERR_OK;
     for (unsigned i = 0; i < workers; i++) {
         if (e == ERR_OK) {
-            e = lane_open(r, &r->lane[i], loop, fds + (size_t)3 * i);
+            e = job_open(r, &r->job[i], loop, fds + (size_t)3 * i);
             continue;
         }
         for (unsigned k = 0; k < 3; k++) {
@@ -709,8 +721,8 @@ enum err core_rings_open(struct uv_loop_s *loop,
     uint8_t *room;
     enum err e;
     assert(workers > 0 && workers <= LIMIT_WORKERS);
-    const struct turns_bounds bounds = { LIMIT_CORE_WAITING, LIMIT_KEYGEN_WAITING };
-    if (r == NULL || turns_open(&bounds, &r->turns) != ERR_OK) {
+    const struct fair_queue_bounds bounds = { LIMIT_CORE_WAITING, LIMIT_KEYGEN_WAITING };
+    if (r == NULL || fair_queue_open(&bounds, &r->fair_queue) != ERR_OK) {
         free(r);
         return ERR_NOMEM;
     }
@@ -721,7 +733,7 @@ enum err core_rings_open(struct uv_loop_s *loop,
     (void)uv_idle_init(loop, &r->kick);
     r->timer.data = r->kick.data = r;
     r->open_handles = 2;
-    e = lanes_open(r, loop, fds, workers);
+    e = multibuf_open(r, loop, fds, workers);
     if (e == ERR_OK) {
         e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &room);
     }
@@ -746,10 +758,10 @@ void core_rings_close(struct core_rings *c)
     }
     assert(!c->closing);
     c->closing = true;
-    for (unsigned i = 0; i < c->lanes; i++) {
-        lane_fail(&c->lane[i], ERR_CANCELLED);
-        if (c->lane[i].poll.data != NULL) {
-            uv_close((uv_handle_t *)&c->lane[i].poll, on_closed);
+    for (unsigned i = 0; i < c->multibuf; i++) {
+        job_fail(&c->job[i], ERR_CANCELLED);
+        if (c->job[i].poll.data != NULL) {
+            uv_close((uv_handle_t *)&c->job[i].poll, on_closed);
         }
     }
     finish_waiting(c, UINT64_MAX, ERR_CANCELLED);
@@ -761,12 +773,12 @@ void core_rings_close(struct core_rings *c)
 struct core_rings_stats core_rings_stats(const struct core_rings *c)
 {
     struct core_rings_stats s = c->stats;
-    s.in_flight = turns_waiting(c->turns);
-    for (unsigned i = 0; i < c->lanes; i++) {
-        s.in_flight += c->lane[i].in_flight;
-        s.lost_wakeups += ring_lost_wakeups(c->lane[i].ring);
-        const unsigned lanes = ring_worker_lanes(c->lane[i].ring);
-        s.lanes = lanes > s.lanes ? lanes : s.lanes;
+    s.in_flight = fair_queue_waiting(c->fair_queue);
+    for (unsigned i = 0; i < c->multibuf; i++) {
+        s.in_flight += c->job[i].in_flight;
+        s.lost_wakeups += ring_lost_wakeups(c->job[i].ring);
+        const unsigned multibuf = ring_worker_multibuf(c->job[i].ring);
+        s.multibuf = multibuf > s.multibuf ? multibuf : s.multibuf;
     }
     return s;
 }

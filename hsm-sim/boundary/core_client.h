@@ -14,7 +14,11 @@
 typedef void (*core_reply_cb)(void *arg, enum err error, const struct core_reply *reply);
 
 struct core {
-    enum err (*call)(void *impl, const struct core_request *request, unsigned timeout_ms, core_reply_cb cb, void *arg);
+    enum err (*call)(void *impl,
+                     const struct core_request *request,
+                     unsigned timeout_ms,
+                     core_reply_cb cb,
+                     void *arg);
     void *impl;
 };
 
@@ -34,13 +38,16 @@ static inline enum err core_call(const struct core *c,
 struct uv_loop_s;
 struct core_rings;
 /* fds: 3 per worker as ring_create gives them; taken over. */
-enum err core_rings_open(struct uv_loop_s *loop, const int *fds, unsigned workers, struct core_rings **out) MUST_USE;
+enum err core_rings_open(struct uv_loop_s *loop,
+                         const int *fds,
+                         unsigned workers,
+                         struct core_rings **out) MUST_USE;
 const struct core *core_rings_core(struct core_rings *c);
 void core_rings_close(struct core_rings *c);
 struct core_rings_stats {
     uint64_t calls, worker_deaths, quarantined, lost_wakeups;
     unsigned in_flight, workers;
-    unsigned lanes; /* requests that a worker computes at once, as it says */
+    unsigned multibuf; /* requests that a worker computes at once, as it says */
 };
 struct core_rings_stats core_rings_stats(const struct core_rings *c);
 /* Called on the loop after a worker was replaced: cached handles may be gone if

@@ -9,8 +9,8 @@
 static const uint8_t repeats[] = {
     [CORE_STATUS] = ALWAYS,
     [CORE_CHALLENGE] = ALWAYS,
-    [CORE_ROSTER_SEEN] = ALWAYS,
-    [CORE_BEACON] = ALWAYS,
+    [CORE_MEMBERSHIP_SEEN] = ALWAYS,
+    [CORE_SIGNED_HEARTBEAT] = ALWAYS,
     [CORE_LOGIN_KEY] = ALWAYS,
     [CORE_OPEN] = ALWAYS,
     [CORE_OPEN_PUBLIC] = ALWAYS,
@@ -21,7 +21,7 @@ static const uint8_t repeats[] = {
     [CORE_CLUSTER_RECORD_SEEN] = ALWAYS,
     [CORE_POLICIES] = ALWAYS,
     [CORE_TRUSTED_LIST] = ALWAYS,
-    [CORE_LENT_LOGIN] = ALWAYS,
+    [CORE_DELEGATION_LOGIN] = ALWAYS,
     [CORE_GENERATE_KEY] = ALWAYS,
     [CORE_GENERATE_PAIR] = ALWAYS,
     [CORE_CREATE_PUBLIC] = ALWAYS,
@@ -52,19 +52,19 @@ static const uint8_t repeats[] = {
     [CORE_DIGEST] = 3,
 };
 
-bool core_deaths_by_keeper(enum ring_end end)
+bool core_deaths_by_keymgr(enum ring_end end)
 {
-    return end == RING_END_KEEPER_CRASH || end == RING_END_KEEPER_OTHERWISE;
+    return end == RING_END_KEYMGR_CRASH || end == RING_END_KEYMGR_OTHERWISE;
 }
 
 bool core_deaths_by_crash(enum ring_end end)
 {
-    return end != RING_END_OTHERWISE && end != RING_END_KEEPER_OTHERWISE;
+    return end != RING_END_OTHERWISE && end != RING_END_KEYMGR_OTHERWISE;
 }
 
 bool core_deaths_may_repeat(const struct core_request *request)
 {
-    const unsigned at = request->verb < sizeof repeats ? repeats[request->verb] : 0;
+    const unsigned at = request->command < sizeof repeats ? repeats[request->command] : 0;
     return at == ALWAYS || (at != 0 && request->section[at].size == 0);
 }
 
@@ -73,16 +73,16 @@ enum core_place core_deaths_place(enum ring_mark mark, bool suspect)
     return suspect ? CORE_UNDER_WORK : mark == RING_NOT_BEGUN ? CORE_NOT_BEGUN : CORE_BESIDE;
 }
 
-enum core_fate core_deaths_judge(enum ring_end end,
-                                 enum core_place place,
-                                 bool repeats_well,
-                                 bool tried)
+enum core_fate core_deaths_evaluate(enum ring_end end,
+                                    enum core_place place,
+                                    bool repeats_ok,
+                                    bool tried)
 {
     if (place == CORE_NOT_BEGUN) {
-        return core_deaths_by_keeper(end) ? CORE_FATE_ELSEWHERE : CORE_FATE_AGAIN;
+        return core_deaths_by_keymgr(end) ? CORE_FATE_ELSEWHERE : CORE_FATE_AGAIN;
     }
-    if (tried || (place == CORE_UNDER_WORK && (core_deaths_by_crash(end) || !repeats_well))) {
+    if (tried || (place == CORE_UNDER_WORK && (core_deaths_by_crash(end) || !repeats_ok))) {
         return CORE_FATE_BLAMED;
     }
-    return repeats_well ? CORE_FATE_ONCE_MORE : CORE_FATE_UNKNOWN;
+    return repeats_ok ? CORE_FATE_ONCE_MORE : CORE_FATE_UNKNOWN;
 }

@@ -23,15 +23,15 @@ enum core_fate {
     CORE_FATE_BLAMED     /* nobody tries it again */
 };
 
-bool core_deaths_by_keeper(enum ring_end end);
+bool core_deaths_by_keymgr(enum ring_end end);
 /* Not certainly from outside: also where nobody said how. */
 bool core_deaths_by_crash(enum ring_end end);
 /* Done twice it is as if done once. */
 bool core_deaths_may_repeat(const struct core_request *request);
-/* repeats_well: core_deaths_may_repeat; tried: it was given ONCE_MORE already. */
-enum core_fate core_deaths_judge(enum ring_end end,
-                                 enum core_place place,
-                                 bool repeats_well,
-                                 bool tried);
+/* repeats_ok: core_deaths_may_repeat; tried: it was given ONCE_MORE already. */
+enum core_fate core_deaths_evaluate(enum ring_end end,
+                                    enum core_place place,
+                                    bool repeats_ok,
+                                    bool tried);
 
 #endif

@@ -67,14 +67,16 @@ struct ring_shared {
     alignas(LINE) _Atomic uint32_t size[SLOTS];
     _Atomic uint32_t cost[SLOTS]; /* ns that the reply took; an older worker leaves 0 */
     _Atomic uint8_t mark[SLOTS];  /* enum ring_mark; an older worker leaves 0 */
-    _Atomic uint32_t lanes;       /* of the worker; the same */
+    _Atomic uint32_t multibuf;    /* of the worker; the same */
     alignas(4096) struct ring_small small[LIMIT_RING_SMALL_SLOTS];
     struct ring_large large[LIMIT_RING_LARGE_SLOTS];
 };
 
 /* Daemon and core may be of two releases while one of them is updated. */
-_Static_assert(offsetof(struct ring_shared, small) == 12288, "the ring's parts lie where they always lay");
-_Static_assert(offsetof(struct ring_shared, submission) <= HEAD_SIZE, "the launcher maps the head alone");
+_Static_assert(offsetof(struct ring_shared, small) == 12288,
+               "the ring's parts lie where they always lay");
+_Static_assert(offsetof(struct ring_shared, submission) <= HEAD_SIZE,
+               "the launcher maps the head alone");
 
 struct ring {
     struct ring_shared *shared;   /* mapped */
@@ -257,7 +259,7 @@ enum err ring_create(int fds[3])
 }
 
 /* The launcher sees no request: it maps the head, for this moment. */
-void ring_tell_end(const int fds[3], enum ring_end how)
+void ring_report_end(const int fds[3], enum ring_end how)
 {
     const uint64_t one = 1;
     struct ring_shared *head = mmap(NULL, HEAD_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fds[0], 0);
@@ -460,10 +462,10 @@ enum ring_mark ring_marked(const struct ring *r, unsigned slot)
     return mark <= RING_SET_ASIDE ? (enum ring_mark)mark : RING_NOT_BEGUN;
 }
 
-unsigned ring_worker_lanes(const struct ring *r)
+unsigned ring_worker_multibuf(const struct ring *r)
 {
-    const uint32_t lanes = atomic_load_explicit(&r->shared->lanes, memory_order_relaxed);
-    return lanes <= SLOTS ? lanes : 0;
+    const uint32_t multibuf = atomic_load_explicit(&r->shared->multibuf, memory_order_relaxed);
+    return multibuf <= SLOTS ? multibuf : 0;
 }
 
 enum ring_end ring_worker_end(const struct ring *r)
@@ -472,10 +474,11 @@ enum ring_end ring_worker_end(const struct ring *r)
     const uint64_t end = atomic_load_explicit(&r->shared->worker_end, memory_order_acquire);
     const uint32_t how = (uint32_t)end;
     assert(!r->worker);
-    if (end >> 32 == r->worker_epoch && how > RING_END_UNSAID && how <= RING_END_KEEPER_OTHERWISE) {
+    if (end >> 32 == r->worker_epoch && how > RING_END_UNREPORTED &&
+        how <= RING_END_KEYMGR_OTHERWISE) {
         return (enum ring_end)how;
     }
-    return now == r->worker_epoch ? RING_END_NONE : RING_END_UNSAID;
+    return now == r->worker_epoch ? RING_END_NONE : RING_END_UNREPORTED;
 }
 
 bool ring_worker_changed(struct ring *r)
@@ -533,8 +536,9 @@ void ring_worker_start(struct ring *r)
     r->tail = atomic_load(&s->completion.tail);
     atomic_store(&s->worker_sleeps, 0);
     atomic_store(&s->worker_defers, 0);
-    atomic_store(&s->lanes, 0);
-    const uint64_t end = atomic_load(&s->worker_end); /* of the one before, or it is an older one's */
+    atomic_store(&s->multibuf, 0);
+    const uint64_t end =
+        atomic_load(&s->worker_end); /* of the one before, or it is an older one's */
     r->worker_epoch = atomic_load(&s->worker_epoch) + 1;
     r->follows_crash = end >> 32 == r->worker_epoch - 1 && (uint32_t)end == RING_END_CRASH;
     r->worker_epoch += r->worker_epoch == 0; /* 0 means: none yet */
@@ -607,12 +611,12 @@ bool ring_follows_crash(const struct ring *r)
     return r->follows_crash;
 }
 
-void ring_tell_lanes(struct ring *r, unsigned lanes)
+void ring_report_multibuf(struct ring *r, unsigned multibuf)
 {
-    atomic_store(&r->shared->lanes, lanes);
+    atomic_store(&r->shared->multibuf, multibuf);
 }
 
-void ring_tell_cost(struct ring *r, uint32_t ns)
+void ring_report_cost(struct ring *r, uint32_t ns)
 {
     assert(r->worker);
     r->cost = ns;
@@ -642,10 +646,10 @@ int ring_wake_fd(const struct ring *r)
 /* Timed out with work there although the flag is still up: nobody woke us. */
 void ring_sleep_end(struct ring *r, bool timed_out)
 {
-    const bool unsaid = timed_out && ring_has_requests(r) &&
-                        atomic_load(&r->shared->daemon_defers) == 0;
+    const bool unreported =
+        timed_out && ring_has_requests(r) && atomic_load(&r->shared->daemon_defers) == 0;
     const bool up = atomic_exchange(&r->shared->worker_sleeps, 0) != 0;
-    if (unsaid && up) {
+    if (unreported && up) {
         r->lost++;
         atomic_store_explicit(&r->shared->worker_lost, r->lost, memory_order_relaxed);
     }

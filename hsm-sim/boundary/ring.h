@@ -26,15 +26,15 @@ enum err ring_create(int fds[3]) MUST_USE;
  * see: killed from outside, or it left. KEEPER: with its keeper, which ended so. */
 enum ring_end {
     RING_END_NONE, /* it lives */
-    RING_END_UNSAID,
+    RING_END_UNREPORTED,
     RING_END_CRASH,
     RING_END_OTHERWISE,
-    RING_END_KEEPER_CRASH,
-    RING_END_KEEPER_OTHERWISE
+    RING_END_KEYMGR_CRASH,
+    RING_END_KEYMGR_OTHERWISE
 };
 /* Launcher, once the worker is gone and before the next: tells and wakes the daemon. fds: as
  * ring_create gave them. */
-void ring_tell_end(const int fds[3], enum ring_end how);
+void ring_report_end(const int fds[3], enum ring_end how);
 
 /* Either side maps the descriptors; takes them over. Checks size and seals. */
 enum err ring_attach(const int fds[3], bool worker, struct ring **out) MUST_USE;
@@ -50,14 +50,17 @@ unsigned ring_deferred(const struct ring *r);
 /* Takes a free slot of fitting size. ERR_BUSY: none free; ERR_TOO_LARGE. */
 enum err ring_submit(struct ring *r, struct bytes request, unsigned *slot) MUST_USE;
 /* The same where the reply may be larger than the request: the slot holds both. */
-enum err ring_submit_sized(struct ring *r, struct bytes request, size_t reply_size, unsigned *slot) MUST_USE;
+enum err ring_submit_sized(struct ring *r,
+                           struct bytes request,
+                           size_t reply_size,
+                           unsigned *slot) MUST_USE;
 /* Next finished slot; the reply is copied to out (cleared first), the slot is free
  * again. ERR_NOTFOUND: none. ERR_PROTOCOL: the worker's side is broken. */
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
 /* What that reply took the worker, in ns; 0: it does not say. A hint: the worker's word. */
 uint32_t ring_last_cost(const struct ring *r);
 /* How many requests its worker computes at once; 0: it does not say. */
-unsigned ring_worker_lanes(const struct ring *r);
+unsigned ring_worker_multibuf(const struct ring *r);
 /* Whether the worker that was asked so far has ended. What it finished can be completed still. */
 enum ring_end ring_worker_end(const struct ring *r);
 /* True once after a new worker has come; all slots are free then. */
@@ -89,9 +92,9 @@ void ring_mark(struct ring *r, unsigned slot, enum ring_mark mark);
 /* The worker before this one crashed: perhaps by one of several requests that it had begun. */
 bool ring_follows_crash(const struct ring *r);
 /* How many requests it computes at once, 1 at least. Who says so marks what it begins. */
-void ring_tell_lanes(struct ring *r, unsigned lanes);
+void ring_report_multibuf(struct ring *r, unsigned multibuf);
 /* What the next reply took, for ring_last_cost. */
-void ring_tell_cost(struct ring *r, uint32_t ns);
+void ring_report_cost(struct ring *r, uint32_t ns);
 bool ring_has_requests(struct ring *r);
 /* Waits at most LIMIT_RING_WAIT_MS for requests; counts waits that timed out
  * although work was there (a lost wake-up). */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* For tests only: where the slots of a mapped ring lie, so that a hostile
- * daemon can be played (tests/plain/ring_flip.c). No program calls this; lint
+ * daemon can be played (tests/standalone/ring_flip.c). No program calls this; lint
  * may check that only tests/ includes this header besides ring.c. */
 #ifndef RINGKEEP_HSM_SIM_BOUNDARY_RING_TEST_H
 #define RINGKEEP_HSM_SIM_BOUNDARY_RING_TEST_H

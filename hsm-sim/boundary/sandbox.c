@@ -47,8 +47,8 @@ struct allowed {
 };
 
 /* No socket, connect, open, exec, fork, clone, ptrace: everything is open and
- * every thread is made before the filter. On a busy machine one may not have begun by then, and libc
- * ends a program whose thread cannot register with rseq. */
+ * every thread is made before the filter. On a busy machine one may not have begun by then, and
+ * libc ends a program whose thread cannot register with rseq. */
 static const struct allowed calls[] = {
     { SCMP_SYS(read), false, 0, 0 },
     { SCMP_SYS(readv), false, 0, 0 },

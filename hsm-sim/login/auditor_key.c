@@ -6,22 +6,22 @@
 
 #include "hsm-sim/state/memory.h"
 
-static bool has_key(const struct keeper *k)
+static bool has_key(const struct keymgr *k)
 {
     return !bytes_all_zero(bytes_of(audit_log_shared(k->acts.log)->auditor_key, CRYPT_KEY));
 }
 
-void auditor_key_prepare(const struct keeper *k, struct keeper_job *job, bool new_password)
+void auditor_key_prepare(const struct keymgr *k, struct keymgr_job *job, bool new_password)
 {
     job->derives_auditor_key = job->row.role == RECORD_AUDITOR && k->acts.log != NULL &&
                                k->state.state >= CORE_MEMBER && (new_password || !has_key(k));
     memcpy(job->cluster_id, k->state.cluster_id, ID_SIZE);
 }
 
-enum err auditor_key_derive(struct keeper_job *job, struct bytes password)
+enum err auditor_key_derive(struct keymgr_job *job, struct bytes password)
 {
     const struct record_row row = { .role = RECORD_AUDITOR,
-                                    .log_n = keeper_job_log_n(job, RECORD_LOGN_CLUSTER) };
+                                    .log_n = keymgr_job_log_n(job, RECORD_LOGN_CLUSTER) };
     uint8_t dk[RECORD_DK];
     if (!job->derives_auditor_key) {
         return ERR_OK;
@@ -33,17 +33,17 @@ enum err auditor_key_derive(struct keeper_job *job, struct bytes password)
 }
 
 /* A new password always replaces the key, with zeros if the core has no cluster. */
-enum err auditor_key_keep(struct keeper_job *job, bool new_password)
+enum err auditor_key_keep(struct keymgr_job *job, bool new_password)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     if (job->row.role != RECORD_AUDITOR || k->acts.log == NULL ||
         (!new_password && (!job->derives_auditor_key || has_key(k)))) {
         return ERR_OK;
     }
-    TRY(keeper_acts_commit(k));
+    TRY(keymgr_events_commit(k));
     struct audit_shared shared = *audit_log_shared(k->acts.log);
     memcpy(shared.auditor_key, job->auditor_key, sizeof shared.auditor_key);
     const enum err e = audit_log_share(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
-    return keeper_acts_written(k, e);
+    return keymgr_events_written(k, e);
 }

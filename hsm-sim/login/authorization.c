@@ -9,11 +9,11 @@
 
 /* -- authorizations ----------------------------------------------------------------------- */
 
-static enum err grant_of(struct keeper_call *call, struct keeper_grant_of *of)
+static enum err grant_of(struct keymgr_call *call, struct keymgr_grant_of *of)
 {
-    struct keeper *k = call->k;
-    struct keeper_handle *h = NULL;
-    TRY(keeper_session(k, call->request->handle, &h));
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session(k, call->request->handle, &h));
     of->core_id = k->state.core_id;
     of->keyring_id = h->ticket.keyring_id;
     of->family = h->ticket.family;
@@ -21,62 +21,62 @@ static enum err grant_of(struct keeper_call *call, struct keeper_grant_of *of)
     return ERR_OK;
 }
 
-static enum err kind_of(const struct core_request *q, struct keeper_grant_of *of)
+static enum err kind_of(const struct core_request *q, struct keymgr_grant_of *of)
 {
-    TRY(keeper_section(q, 0, ID_SIZE));
+    TRY(keymgr_section(q, 0, ID_SIZE));
     of->kind = (unsigned)q->number;
-    return q->number >= KEEPER_GRANT_KEY && q->number <= KEEPER_GRANT_LOGIN_ONCE ? ERR_OK
+    return q->number >= KEYMGR_GRANT_KEY && q->number <= KEYMGR_GRANT_LOGIN_ONCE ? ERR_OK
                                                                                  : ERR_MALFORMED;
 }
 
-enum err keeper_authorization_make(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_authorization_make(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper_grant_of of = { 0 };
+    struct keymgr_grant_of of = { 0 };
     TRY(kind_of(call->request, &of));
     TRY(grant_of(call, &of));
-    if (of.kind == KEEPER_GRANT_LOGIN_ONCE) {
+    if (of.kind == KEYMGR_GRANT_LOGIN_ONCE) {
         return ERR_MALFORMED; /* CONTEXT makes these */
     }
-    return keeper_grants_make(call->k->grants, &of, clock_boot_ms(call->k->clock),
-                              keeper_out_room(out, KEEPER_GRANT_ID));
+    return keymgr_grants_make(call->k->grants, &of, clock_boot_ms(call->k->clock),
+                              keymgr_out_space(out, KEYMGR_GRANT_ID));
 }
 
-enum err keeper_authorization_use(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_authorization_use(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper_grant_of of = { 0 };
+    struct keymgr_grant_of of = { 0 };
     (void)out;
     TRY(kind_of(call->request, &of));
-    TRY(keeper_section(call->request, 1, KEEPER_GRANT_ID));
+    TRY(keymgr_section(call->request, 1, KEYMGR_GRANT_ID));
     TRY(grant_of(call, &of));
-    return keeper_grants_use(call->k->grants, &of, call->request->section[1].data,
+    return keymgr_grants_use(call->k->grants, &of, call->request->section[1].data,
                              clock_boot_ms(call->k->clock));
 }
 
-enum err keeper_authorization_end(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_authorization_end(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper_grant_of of = { 0 };
+    struct keymgr_grant_of of = { 0 };
     (void)out;
-    TRY(keeper_section(call->request, 0, KEEPER_GRANT_ID));
+    TRY(keymgr_section(call->request, 0, KEYMGR_GRANT_ID));
     TRY(grant_of(call, &of));
-    return keeper_grants_end(call->k->grants, &of, call->request->section[0].data);
+    return keymgr_grants_end(call->k->grants, &of, call->request->section[0].data);
 }
 
-enum err keeper_authorization_try(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_grant_of of = { 0 };
+    struct keymgr_grant_of of = { 0 };
     (void)out;
-    TRY(keeper_section(q, 0, ID_SIZE));
+    TRY(keymgr_section(q, 0, ID_SIZE));
     TRY(grant_of(call, &of));
     switch (q->number) {
-        case KEEPER_TRY_BEGIN:
-            return keeper_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
-        case KEEPER_TRY_RIGHT:
-            keeper_grants_right(k->grants, &of, clock_boot_ms(k->clock));
+        case KEYMGR_TRY_BEGIN:
+            return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
+        case KEYMGR_TRY_RIGHT:
+            keymgr_grants_right(k->grants, &of, clock_boot_ms(k->clock));
             return ERR_OK;
-        case KEEPER_TRY_WRONG:
-            keeper_note(k, "login", "wrong authorization data of a key", ERR_PIN_INCORRECT);
+        case KEYMGR_TRY_WRONG:
+            keymgr_note(k, "login", "wrong authorization data of a key", ERR_PIN_INCORRECT);
             return ERR_OK;
         default: return ERR_MALFORMED;
     }
@@ -85,62 +85,62 @@ enum err keeper_authorization_try(struct keeper_call *call, struct keeper_out *o
 /* -- trusted keys ------------------------------------------------------------------------ */
 
 /* Of the handle's own keyring. */
-static enum err open_trusted(struct keeper *k, const struct core_request *q, struct record *out)
+static enum err open_trusted(struct keymgr *k, const struct core_request *q, struct record *out)
 {
-    struct keeper_handle *h = NULL;
-    TRY(keeper_session(k, q->handle, &h));
-    enum err e = keeper_record_open(k, q->section[0], out);
-    if (e == ERR_OK && !keeper_same_id(out->owner_id, h->ticket.keyring_id)) {
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session(k, q->handle, &h));
+    enum err e = keymgr_record_open(k, q->section[0], out);
+    if (e == ERR_OK && !keymgr_same_id(out->owner_id, h->ticket.keyring_id)) {
         record_wipe(out);
         e = ERR_WRONG_KEY;
     }
-    return e == ERR_OK ? ERR_OK : keeper_refuse(k, "key", "record of trusted keys not accepted", e);
+    return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "key", "record of trusted keys not accepted", e);
 }
 
-enum err keeper_trust_ask(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
-    TRY(keeper_section(call->request, 1, ID_SIZE));
+    TRY(keymgr_section(call->request, 1, ID_SIZE));
     TRY(open_trusted(call->k, call->request, &record));
     out->number = record_trusted_has(&record, call->request->section[1].data) ? 1 : 0;
     record_wipe(&record);
     return ERR_OK;
 }
 
-enum err keeper_trust_list(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_trust_list(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
     TRY(open_trusted(call->k, call->request, &record));
-    keeper_out_put(out, record.trusted, (size_t)record.trusted_count * ID_SIZE);
+    keymgr_out_put(out, record.trusted, (size_t)record.trusted_count * ID_SIZE);
     record_wipe(&record);
     return ERR_OK;
 }
 
-static enum err change_trusted(struct keeper *k, const struct core_request *q, struct record *r)
+static enum err change_trusted(struct keymgr *k, const struct core_request *q, struct record *r)
 {
     if (q->number == 0) {
         record_trusted_remove(r, q->section[1].data);
     } else {
         TRY(record_trusted_put(r, q->section[1].data));
     }
-    keeper_note(k, "admin", q->number == 0 ? "key no longer trusted" : "key trusted", ERR_OK);
+    keymgr_note(k, "admin", q->number == 0 ? "key no longer trusted" : "key trusted", ERR_OK);
     return ERR_OK;
 }
 
 /* By id alone: a KRSO opens no key. */
-enum err keeper_trust_set(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *h = NULL;
+    struct keymgr_handle *h = NULL;
     struct record record = { 0 };
-    TRY(keeper_section(q, 1, ID_SIZE));
+    TRY(keymgr_section(q, 1, ID_SIZE));
     if (q->number > 1 || bytes_all_zero(q->section[1])) {
         return ERR_MALFORMED;
     }
-    enum err e = keeper_session_record(k, q->handle, q->section[0], &record, &h);
+    enum err e = keymgr_session_record(k, q->handle, q->section[0], &record, &h);
     e = e == ERR_OK ? change_trusted(k, q, &record) : e;
-    e = e == ERR_OK ? keeper_record_give(k, &record, out) : e;
+    e = e == ERR_OK ? keymgr_record_give(k, &record, out) : e;
     out->number = record.version;
     record_wipe(&record);
     return e;

@@ -11,9 +11,9 @@
 
 #define LOGIN_KEY_S 3600u /* a statement older than this is signed anew */
 
-enum err keeper_login_key(struct keeper *k, uint8_t l[ENVELOPE_LOGIN_KEY])
+enum err keymgr_login_key(struct keymgr *k, uint8_t l[ENVELOPE_LOGIN_KEY])
 {
-    const uint64_t now = keeper_now_s(k);
+    const uint64_t now = keymgr_now_s(k);
     if (!k->authorized) {
         return ERR_SEALED;
     }
@@ -26,18 +26,18 @@ enum err keeper_login_key(struct keeper *k, uint8_t l[ENVELOPE_LOGIN_KEY])
     return ERR_OK;
 }
 
-enum err keeper_identities(struct keeper *k, uint8_t i[ENVELOPE_IDENTITIES_MAX], size_t *size)
+enum err keymgr_identities(struct keymgr *k, uint8_t i[ENVELOPE_IDENTITIES_MAX], size_t *size)
 {
-    struct roster roster;
+    struct membership membership;
     struct envelope_identities list;
-    TRY(keeper_state_roster(&k->state, &roster));
-    TRY(roster_identities(&roster, &list));
+    TRY(keymgr_state_membership(&k->state, &membership));
+    TRY(membership_identities(&membership, &list));
     *size = envelope_identities_encode(&list, i);
     return ERR_OK;
 }
 
 /* Of I as it is; Ed25519 once for each roster. */
-static enum err sign_identities(struct keeper *k,
+static enum err sign_identities(struct keymgr *k,
                                 struct bytes i,
                                 uint8_t out[ENVELOPE_IDENTITIES_SIGNATURE])
 {
@@ -51,27 +51,27 @@ static enum err sign_identities(struct keeper *k,
     return ERR_OK;
 }
 
-enum err keeper_identity_login_key(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_identity_login_key(struct keymgr_call *call, struct keymgr_out *out)
 {
     call->k->login_key_s = 0;
-    return keeper_login_key(call->k, keeper_out_room(out, ENVELOPE_LOGIN_KEY));
+    return keymgr_login_key(call->k, keymgr_out_space(out, ENVELOPE_LOGIN_KEY));
 }
 
-enum err keeper_identity_challenge(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_identity_challenge(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     uint8_t l[ENVELOPE_LOGIN_KEY];
     uint8_t i[ENVELOPE_IDENTITIES_MAX];
     uint8_t signature[ENVELOPE_IDENTITIES_SIGNATURE];
     size_t size = 0;
-    TRY(keeper_challenge_make(k, call->request->number, keeper_out_room(out, ID_SIZE)));
+    TRY(keymgr_challenge_make(k, call->request->number, keymgr_out_space(out, ID_SIZE)));
     if (k->authorized) {
-        TRY(keeper_login_key(k, l));
-        TRY(keeper_identities(k, i, &size));
+        TRY(keymgr_login_key(k, l));
+        TRY(keymgr_identities(k, i, &size));
         TRY(sign_identities(k, bytes_of(i, size), signature));
-        keeper_out_put(out, l, sizeof l);
-        keeper_out_put(out, i, size);
-        keeper_out_put(out, signature, sizeof signature);
+        keymgr_out_put(out, l, sizeof l);
+        keymgr_out_put(out, i, size);
+        keymgr_out_put(out, signature, sizeof signature);
     }
     return ERR_OK;
 }

@@ -6,10 +6,10 @@
 
 #include "proto/envelope.h"
 
-struct keeper;
+struct keymgr;
 /* L, signed anew where it is old; ERR_SEALED. */
-enum err keeper_login_key(struct keeper *k, uint8_t l[ENVELOPE_LOGIN_KEY]) MUST_USE;
-enum err keeper_identities(struct keeper *k,
+enum err keymgr_login_key(struct keymgr *k, uint8_t l[ENVELOPE_LOGIN_KEY]) MUST_USE;
+enum err keymgr_identities(struct keymgr *k,
                            uint8_t i[ENVELOPE_IDENTITIES_MAX],
                            size_t *size) MUST_USE;
 

@@ -10,15 +10,15 @@
 #include "hsm-sim/state/time.h"
 #include "proto/password.h"
 
-static enum err make_job(struct keeper_call *call, struct keeper_job **out)
+static enum err make_job(struct keymgr_call *call, struct keymgr_job **out)
 {
     struct secret memory = { 0 };
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     if (k->scrypt_waiting >= LIMIT_SCRYPT_QUEUE) {
         return ERR_BUSY;
     }
-    TRY(secret_alloc(&memory, sizeof(struct keeper_job)));
-    struct keeper_job *job = (void *)memory.data;
+    TRY(secret_alloc(&memory, sizeof(struct keymgr_job)));
+    struct keymgr_job *job = (void *)memory.data;
     job->memory = memory;
     job->k = k;
     job->cb = call->cb;
@@ -26,14 +26,14 @@ static enum err make_job(struct keeper_call *call, struct keeper_job **out)
     job->life = k->life;
     job->clock = k->clock;
     job->test_log_n = k->test_log_n;
-    job->now_s = keeper_now_s(k);
+    job->now_s = keymgr_now_s(k);
     job->op = call->request->origin.operation;
     job->act = *call->act;
     *out = job;
     return ERR_OK;
 }
 
-static void drop_job(struct keeper_job *job)
+static void drop_job(struct keymgr_job *job)
 {
     struct secret memory = job->memory;
     secret_drop(&memory);
@@ -41,27 +41,27 @@ static void drop_job(struct keeper_job *job)
 
 static void run_job(void *arg)
 {
-    struct keeper_job *job = arg;
+    struct keymgr_job *job = arg;
     job->error = job->work(job);
 }
 
 static void finish_job(void *arg)
 {
-    struct keeper_job *job = arg;
-    struct keeper *k = job->k;
-    struct keeper_out out;
-    keeper_out_begin(&out);
+    struct keymgr_job *job = arg;
+    struct keymgr *k = job->k;
+    struct keymgr_out out;
+    keymgr_out_begin(&out);
     k->scrypt_waiting--;
     k->op = job->op;
     k->noted = false;
     const enum err e = job->life == k->life ? job->finish(job, &out) : ERR_UNINITIALISED;
-    keeper_out_send(&out, k, &job->act, e, job->cb, job->arg);
+    keymgr_out_send(&out, k, &job->act, e, job->cb, job->arg);
     bytes_wipe(out.buffer, out.used);
     drop_job(job);
 }
 
 /* The comparison was never made. */
-static void take_back(const struct keeper_counter *c)
+static void take_back(const struct keymgr_counter *c)
 {
     *c->failures = *c->failures > 0 ? (uint8_t)(*c->failures - 1) : 0;
     if (*c->in_flight == 0) {
@@ -70,9 +70,9 @@ static void take_back(const struct keeper_counter *c)
 }
 
 /* Consumes the job, also on failure. */
-static enum err post_job(struct keeper_call *call, struct keeper_job *job)
+static enum err post_job(struct keymgr_call *call, struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     /* Before the post: an inline executor finishes inside it. */
     call->later = true;
     k->scrypt_waiting++;
@@ -89,9 +89,9 @@ static enum err post_job(struct keeper_call *call, struct keeper_job *job)
     return e;
 }
 
-enum err keeper_job_run(struct keeper_call *call, struct keeper_out *out, keeper_prepare_cb prepare)
+enum err keymgr_job_run(struct keymgr_call *call, struct keymgr_out *out, keymgr_prepare_cb prepare)
 {
-    struct keeper_job *job = NULL;
+    struct keymgr_job *job = NULL;
     TRY(make_job(call, &job));
     enum err e = prepare(call, out, job);
     if (e == ERR_OK && !job->proven) {
@@ -105,62 +105,62 @@ enum err keeper_job_run(struct keeper_call *call, struct keeper_out *out, keeper
 /* -- counters --------------------------------------------------------------- */
 
 /* Seconds until the next try is taken. */
-static uint64_t wait_of(struct keeper *k, uint64_t wait_until)
+static uint64_t wait_of(struct keymgr *k, uint64_t wait_until)
 {
-    const uint64_t now = keeper_now_s(k);
+    const uint64_t now = keymgr_now_s(k);
     return wait_until > now ? wait_until - now : 0;
 }
 
 /* Tries before the counter is full, as of now; 0 where it is. */
-static unsigned left_of(const struct keeper_counter *c)
+static unsigned left_of(const struct keymgr_counter *c)
 {
     return *c->failures < c->most ? c->most - *c->failures : 0;
 }
 
 /* The counter is full: may one more be tried now? */
-static enum err check_full(struct keeper *k, const struct keeper_counter *c, uint64_t *wait_s)
+static enum err check_full(struct keymgr *k, const struct keymgr_counter *c, uint64_t *wait_s)
 {
     if (*c->in_flight > 0) {
         return ERR_BUSY;
     }
-    if (c->full == KEEPER_FULL_LOCKS) {
+    if (c->full == KEYMGR_FULL_LOCKS) {
         return ERR_PIN_LOCKED;
     }
     *wait_s = wait_of(k, *c->wait_until);
     return *wait_s > 0 ? ERR_PIN_WAIT : ERR_OK;
 }
 
-static void count_one(struct keeper *k, const struct keeper_counter *c)
+static void count_one(struct keymgr *k, const struct keymgr_counter *c)
 {
     *c->failures = *c->failures < UINT8_MAX ? (uint8_t)(*c->failures + 1) : UINT8_MAX;
-    if (c->full != KEEPER_FULL_LOCKS && *c->failures >= c->most) {
-        *c->wait_until = keeper_now_s(k) + (c->full == KEEPER_FULL_PAUSES
+    if (c->full != KEYMGR_FULL_LOCKS && *c->failures >= c->most) {
+        *c->wait_until = keymgr_now_s(k) + (c->full == KEYMGR_FULL_PAUSES
                                                 ? LIMIT_AUDITOR_LOCK_S
                                                 : role_delay_s(*c->failures - c->most));
     }
 }
 
-enum err keeper_count_begin(struct keeper_job *job, struct keeper_counter counter, uint64_t *wait_s)
+enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counter, uint64_t *wait_s)
 {
-    struct keeper *k = job->k;
-    const struct keeper_counter *c = &counter;
+    struct keymgr *k = job->k;
+    const struct keymgr_counter *c = &counter;
     if (*c->failures >= c->most) {
         TRY(check_full(k, c, wait_s));
-        if (c->full == KEEPER_FULL_PAUSES) {
+        if (c->full == KEYMGR_FULL_PAUSES) {
             *c->failures = 0;
         }
     }
     counter.waited = *c->wait_until;
     count_one(k, c);
-    TRY(keeper_store(k));
+    TRY(keymgr_store(k));
     (*c->in_flight)++;
     job->counter = counter;
     return ERR_OK;
 }
 
-static enum err settle_count(struct keeper_job *job)
+static enum err settle_count(struct keymgr_job *job)
 {
-    struct keeper_counter c = job->counter;
+    struct keymgr_counter c = job->counter;
     assert(c.failures != NULL && *c.in_flight > 0);
     (*c.in_flight)--;
     if (job->compared && !job->matched) {
@@ -172,10 +172,10 @@ static enum err settle_count(struct keeper_job *job)
         *c.failures = *c.in_flight;
         *c.wait_until = 0;
     }
-    return keeper_store(job->k);
+    return keymgr_store(job->k);
 }
 
-enum err keeper_count_end(struct keeper_job *job, const char *what, uint64_t *left)
+enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left)
 {
     TRY(settle_count(job));
     if (!job->compared) {
@@ -183,18 +183,18 @@ enum err keeper_count_end(struct keeper_job *job, const char *what, uint64_t *le
     }
     if (!job->matched) {
         *left = left_of(&job->counter);
-        keeper_note(job->k, "login", what, ERR_PIN_INCORRECT);
+        keymgr_note(job->k, "login", what, ERR_PIN_INCORRECT);
         return ERR_PIN_INCORRECT;
     }
     return ERR_OK;
 }
 
-struct core_role keeper_count_describe(struct keeper *k,
-                                       const struct keeper_counter *counter,
+struct core_role keymgr_count_describe(struct keymgr *k,
+                                       const struct keymgr_counter *counter,
                                        const struct record_row *row,
                                        unsigned flags)
 {
-    const bool full = left_of(counter) == 0 && counter->full == KEEPER_FULL_LOCKS;
+    const bool full = left_of(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
     flags |= CORE_ROLE_EXISTS;
     flags |= (row->flags & RECORD_MUST_CHANGE) != 0 ? CORE_ROLE_MUST_CHANGE : 0u;
     flags |= full || (row->flags & RECORD_LOCKED) != 0 ? CORE_ROLE_LOCKED : 0u;
@@ -210,7 +210,7 @@ struct core_role keeper_count_describe(struct keeper *k,
 /* -- comparison ------------------------------------------------------------- */
 
 /* pin[0] becomes the form that was right. */
-static enum err compare_forms(struct keeper_job *job, uint8_t dk[RECORD_DK])
+static enum err compare_forms(struct keymgr_job *job, uint8_t dk[RECORD_DK])
 {
     PASSWORD_FORMS_SCOPED forms;
     struct envelope_pin *pin = &job->pin[0];
@@ -233,11 +233,11 @@ static enum err compare_forms(struct keeper_job *job, uint8_t dk[RECORD_DK])
     return e;
 }
 
-enum err keeper_job_compare(struct keeper_job *job)
+enum err keymgr_job_compare(struct keymgr_job *job)
 {
     uint8_t dk[RECORD_DK];
     if (job->reserved_ms != 0 &&
-        clock_boot_ms(job->clock) - job->reserved_ms > KEEPER_LOGIN_AGE_MS) {
+        clock_boot_ms(job->clock) - job->reserved_ms > KEYMGR_LOGIN_AGE_MS) {
         return ERR_TIMEOUT;
     }
     enum err e = compare_forms(job, dk);
@@ -248,13 +248,13 @@ enum err keeper_job_compare(struct keeper_job *job)
     return e;
 }
 
-enum err keeper_job_draw_kk(struct keeper_job *job)
+enum err keymgr_job_generate_kk(struct keymgr_job *job)
 {
     TRY(crypt_random(job->kk, CRYPT_KEY));
     return smk_kk_id(job->kk, job->owner_id, job->record.kk_id);
 }
 
-enum err keeper_job_domain_key(struct keeper_job *job, const struct envelope_pin *pin)
+enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin)
 {
     struct bytes text = bytes_of(pin->new_pin, pin->new_pin_size);
     if (job->test_log_n != 0) {
@@ -264,7 +264,7 @@ enum err keeper_job_domain_key(struct keeper_job *job, const struct envelope_pin
     return smk_domain_key(text, job->domain_id, job->dk);
 }
 
-uint8_t keeper_job_log_n(const struct keeper_job *job, unsigned log_n)
+uint8_t keymgr_job_log_n(const struct keymgr_job *job, unsigned log_n)
 {
     return (uint8_t)(job->test_log_n != 0 ? job->test_log_n : log_n);
 }

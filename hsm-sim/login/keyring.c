@@ -15,24 +15,24 @@
 /* -- KEYRING_CREATE --------------------------------------------------------- */
 
 /* Without a forced change the first passwords stand for good, and KK is drawn now. */
-static enum err work_create(struct keeper_job *job)
+static enum err work_create(struct keymgr_job *job)
 {
     struct record *r = &job->record;
     const bool forced = job->number != 0;
-    const bool dual = r->identity_mode != KEEPER_IDENTITY_SINGLE;
-    const bool wrap = !forced && r->identity_mode != KEEPER_IDENTITY_DUAL;
+    const bool dual = r->identity_mode != KEYMGR_IDENTITY_SINGLE;
+    const bool wrap = !forced && r->identity_mode != KEYMGR_IDENTITY_DUAL;
     if (wrap) {
-        TRY(keeper_job_draw_kk(job));
+        TRY(keymgr_job_generate_kk(job));
     }
     for (unsigned role = RECORD_KRSO; role <= (dual ? RECORD_KRSO : RECORD_KRCO); role++) {
         struct record_row row = {
             .role = (uint8_t)role,
             .flags = (uint8_t)((forced ? RECORD_MUST_CHANGE : 0) | (wrap ? 0 : RECORD_NO_WRAP)),
-            .log_n = keeper_job_log_n(job, RECORD_LOGN_KEYRING),
+            .log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING),
             .max_fail = (uint8_t)job->policy.value[POLICY_MAX_FAILED],
             .changed_at = job->now_s,
         };
-        TRY(record_row_set(&row, job->owner_id, r->kk_id, keeper_new_pin(&job->pin[0]),
+        TRY(record_row_set(&row, job->owner_id, r->kk_id, keymgr_new_pin(&job->pin[0]),
                            wrap ? job->kk : NULL));
         TRY(record_row_put(r, &row));
     }
@@ -40,59 +40,59 @@ static enum err work_create(struct keeper_job *job)
     return ERR_OK;
 }
 
-static enum err finish_create(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     TRY(job->error);
     if (!k->authorized) {
         return ERR_SEALED;
     }
-    TRY(keeper_record_give(k, &job->record, out));
+    TRY(keymgr_record_give(k, &job->record, out));
     out->number = (job->record.state == RECORD_ACTIVE ? CORE_ACTIVE : 0) |
-                  keeper_policies_counting(&job->policy);
-    keeper_note(k, "admin", "keyring record made", ERR_OK);
+                  keymgr_policies_counting(&job->policy);
+    keymgr_note(k, "admin", "keyring record made", ERR_OK);
     return ERR_OK;
 }
 
-static enum err open_first(struct keeper_call *call, struct keeper_job *job)
+static enum err open_first(struct keymgr_call *call, struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *handle = NULL;
-    const struct keeper_envelope e = {
+    struct keymgr_handle *handle = NULL;
+    const struct keymgr_envelope e = {
         .challenge = q->section[1],
         .envelope = q->section[2],
-        .verb = ENVELOPE_SET,
-        .role = q->number == KEEPER_IDENTITY_SINGLE ? RECORD_KRCO : RECORD_KRSO,
+        .command = ENVELOPE_SET,
+        .role = q->number == KEYMGR_IDENTITY_SINGLE ? RECORD_KRCO : RECORD_KRSO,
         .by_lk = true,
         .kr_id = job->owner_id,
     };
-    TRY(keeper_admin(k, q->handle, RECORD_CO, &handle));
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    return keeper_set_check(k, handle, &job->pin[0]);
+    TRY(keymgr_admin(k, q->handle, RECORD_CO, &handle));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    return keymgr_set_check(k, handle, &job->pin[0]);
 }
 
-static enum err prepare_create(struct keeper_call *call,
-                               struct keeper_out *out,
-                               struct keeper_job *job)
+static enum err prepare_create(struct keymgr_call *call,
+                               struct keymgr_out *out,
+                               struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     unsigned mode = (unsigned)q->number;
     (void)out;
-    TRY(keeper_section(q, 0, ID_SIZE));
-    TRY(keeper_section(q, 4, 8));
+    TRY(keymgr_section(q, 0, ID_SIZE));
+    TRY(keymgr_section(q, 4, 8));
     if (get_u64(q->section[4].data) >= k->state.policy.value[POLICY_HSM_KEYRINGS]) {
-        keeper_note(k, "admin", "policy 33: this core makes no further keyring", ERR_POLICY);
+        keymgr_note(k, "admin", "policy 33: this core makes no further keyring", ERR_POLICY);
         return ERR_POLICY;
     }
-    if (q->number > KEEPER_IDENTITY_DUAL || bytes_all_zero(q->section[0])) {
+    if (q->number > KEYMGR_IDENTITY_DUAL || bytes_all_zero(q->section[0])) {
         return ERR_MALFORMED;
     }
     memcpy(job->owner_id, q->section[0].data, ID_SIZE);
     TRY(open_first(call, job));
-    if (mode == KEEPER_IDENTITY_DUAL && k->state.policy.value[POLICY_HSM_SO_RESET] != 0) {
-        mode = KEEPER_IDENTITY_DUAL_RESET;
+    if (mode == KEYMGR_IDENTITY_DUAL && k->state.policy.value[POLICY_HSM_SO_RESET] != 0) {
+        mode = KEYMGR_IDENTITY_DUAL_RESET;
     }
     job->record = (struct record){
         .kind = BLOB_RECORD,
@@ -101,28 +101,28 @@ static enum err prepare_create(struct keeper_call *call,
     };
     memcpy(job->record.owner_id, job->owner_id, ID_SIZE);
     job->number = k->state.policy.value[POLICY_HSM_FORCE_CHANGE];
-    TRY(keeper_changes_record(k, q->section[3], &job->record));
-    keeper_policies_of(&job->record, &job->policy);
+    TRY(keymgr_changes_record(k, q->section[3], &job->record));
+    keymgr_policies_of(&job->record, &job->policy);
     job->work = work_create;
     job->finish = finish_create;
     return ERR_OK;
 }
 
-enum err keeper_keyring_create(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_create(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_create);
+    return keymgr_job_run(call, out, prepare_create);
 }
 
 /* -- what LOGIN and PASSWORD share ------------------------------------------ */
 
 /* The row may be tried at all: refusals here cost the user nothing. */
-static enum err choose_row(struct keeper_job *job, unsigned verb)
+static enum err choose_row(struct keymgr_job *job, unsigned command)
 {
     const struct record_row *row = record_row_of(&job->record, job->role);
     if (row == NULL) {
         return ERR_NOTFOUND;
     }
-    if (record_row_verb_check(row, verb) != ERR_OK) {
+    if (record_row_command_check(row, command) != ERR_OK) {
         return ERR_PIN_MUST_CHANGE;
     }
     if ((row->flags & RECORD_LOCKED) != 0) {
@@ -137,10 +137,10 @@ static enum err choose_row(struct keeper_job *job, unsigned verb)
     return ERR_OK;
 }
 
-static enum err check_age(struct keeper_job *job, uint64_t start_ms)
+static enum err check_age(struct keymgr_job *job, uint64_t start_ms)
 {
     const uint64_t now = clock_boot_ms(job->clock);
-    if (start_ms == 0 || start_ms > now || now - start_ms > KEEPER_LOGIN_AGE_MS) {
+    if (start_ms == 0 || start_ms > now || now - start_ms > KEYMGR_LOGIN_AGE_MS) {
         return ERR_TIMEOUT;
     }
     job->reserved_ms = start_ms;
@@ -148,46 +148,46 @@ static enum err check_age(struct keeper_job *job, uint64_t start_ms)
 }
 
 /* The password that a policy of the keyring would not take costs no try. */
-static enum err check_new_pin(const struct keeper_job *job, unsigned verb)
+static enum err check_new_pin(const struct keymgr_job *job, unsigned command)
 {
     struct policy_set policies;
-    keeper_policies_of(&job->record, &policies);
-    return verb == ENVELOPE_CHANGE ? keeper_new_pin_check(&job->pin[0], &policies) : ERR_OK;
+    keymgr_policies_of(&job->record, &policies);
+    return command == ENVELOPE_CHANGE ? keymgr_new_pin_check(&job->pin[0], &policies) : ERR_OK;
 }
 
 /* Single identity: KRSO and KRCO have one password, hence one counter, KRCO's. */
-struct keeper_counter keeper_keyring_counter(struct keeper *k,
+struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record *r,
                                              const struct record_row *row)
 {
-    struct keeper_floor *f = keeper_floor_use(&k->state, r->owner_id);
-    const bool pair = r->identity_mode == KEEPER_IDENTITY_SINGLE && row->role == RECORD_KRSO;
+    struct keymgr_floor *f = keymgr_floor_use(&k->state, r->owner_id);
+    const bool pair = r->identity_mode == KEYMGR_IDENTITY_SINGLE && row->role == RECORD_KRSO;
     const unsigned role = pair ? (unsigned)RECORD_KRCO : row->role;
     const unsigned at = role - RECORD_KRSO;
     struct policy_set policies;
     struct role_lockout lockout;
-    keeper_policies_of(r, &policies);
+    keymgr_policies_of(r, &policies);
     role_lockout_of(&policies, &lockout);
-    return (struct keeper_counter){
+    return (struct keymgr_counter){
         .failures = &f->failures[at],
         .in_flight = &f->in_flight[at],
         .wait_until = &f->wait_until[at],
         .most = lockout.most < row->max_fail ? lockout.most : row->max_fail,
-        .full = lockout.delays ? KEEPER_FULL_DELAYS : KEEPER_FULL_LOCKS,
+        .full = lockout.delays ? KEYMGR_FULL_DELAYS : KEYMGR_FULL_LOCKS,
     };
 }
 
-static enum err prepare(struct keeper_call *call,
-                        struct keeper_out *out,
-                        unsigned verb,
-                        struct keeper_job *job)
+static enum err prepare(struct keymgr_call *call,
+                        struct keymgr_out *out,
+                        unsigned command,
+                        struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    const unsigned flags = verb == ENVELOPE_CHANGE ? KEEPER_END_SESSIONS | KEEPER_EMPTY : 0;
-    TRY(keeper_section(q, 3, sizeof job->client_spki));
-    TRY(keeper_section(q, 4, ID_SIZE));
-    TRY(keeper_section(q, 5, 8));
+    const unsigned flags = command == ENVELOPE_CHANGE ? KEYMGR_END_SESSIONS | KEYMGR_EMPTY : 0;
+    TRY(keymgr_section(q, 3, sizeof job->client_spki));
+    TRY(keymgr_section(q, 4, ID_SIZE));
+    TRY(keymgr_section(q, 5, 8));
     job->number = q->number;
     job->role = (unsigned)(q->number & 0xffu);
     if (job->role < RECORD_KRSO || job->role > RECORD_CU ||
@@ -196,61 +196,61 @@ static enum err prepare(struct keeper_call *call,
     }
     memcpy(job->client_spki, q->section[3].data, sizeof job->client_spki);
     memcpy(job->request_id, q->section[4].data, ID_SIZE);
-    TRY(keeper_clock_check(k));
-    TRY(keeper_record_see(k, q->section[2], &job->record));
-    TRY(choose_row(job, verb));
-    const struct keeper_envelope e = {
+    TRY(keymgr_clock_check(k));
+    TRY(keymgr_record_see(k, q->section[2], &job->record));
+    TRY(choose_row(job, command));
+    const struct keymgr_envelope e = {
         .challenge = q->section[0],
         .envelope = q->section[1],
-        .verb = (uint8_t)verb,
+        .command = (uint8_t)command,
         .role = (uint8_t)job->role,
-        .unnamed = keeper_policies_unnamed(&job->record, verb),
+        .unnamed = keymgr_policies_unnamed(&job->record, command),
         .by_lk = true,
         .kr_id = job->owner_id,
         .client_spki = job->client_spki,
         .object_id = job->object_id,
     };
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    TRY(check_new_pin(job, verb));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(check_new_pin(job, command));
     TRY(check_age(job, get_u64(q->section[5].data)));
-    return keeper_count_begin(job, keeper_keyring_counter(k, &job->record, &job->row),
+    return keymgr_count_begin(job, keymgr_keyring_counter(k, &job->record, &job->row),
                               &out->number);
 }
 
 /* Time has passed on the scrypt thread: what held then must hold now. */
-enum err keeper_keyring_settle(struct keeper_job *job, struct keeper_out *out)
+enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
-    TRY(keeper_count_end(job, "wrong password of a keyring role", &out->number));
+    TRY(keymgr_count_end(job, "wrong password of a keyring role", &out->number));
     if (job->error != ERR_OK) {
-        return keeper_refuse(job->k, "login", "the row does not open", job->error);
+        return keymgr_refuse(job->k, "login", "the row does not open", job->error);
     }
-    return keeper_record_stands(job->k, &job->record);
+    return keymgr_record_stands(job->k, &job->record);
 }
 
-static enum err put_login_reply(struct keeper_job *job, struct keeper_out *out)
+static enum err put_login_reply(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     uint8_t l[ENVELOPE_LOGIN_KEY];
     uint8_t i[ENVELOPE_IDENTITIES_MAX];
     size_t size = 0;
-    TRY(keeper_login_key(k, l));
-    TRY(keeper_identities(k, i, &size));
+    TRY(keymgr_login_key(k, l));
+    TRY(keymgr_identities(k, i, &size));
     return envelope_login_reply_seal(job->pin[0].ts, job->request_id, l, bytes_of(i, size),
-                                     keeper_out_room(out, ENVELOPE_LOGIN_REPLY));
+                                     keymgr_out_space(out, ENVELOPE_LOGIN_REPLY));
 }
 
 /* -- LOGIN ------------------------------------------------------------------ */
 
-static enum err make_ticket(struct keeper_job *job, struct ticket *t)
+static enum err make_ticket(struct keymgr_job *job, struct ticket *t)
 {
     struct policy_set policies;
-    const uint64_t now = keeper_now_s(job->k);
+    const uint64_t now = keymgr_now_s(job->k);
     const bool wrapped = (job->row.flags & RECORD_NO_WRAP) == 0;
     memcpy(t->keyring_id, job->owner_id, ID_SIZE);
     t->role = (uint8_t)job->role;
     t->epoch = job->record.epoch;
     t->issued = now;
-    keeper_policies_of(&job->record, &policies);
+    keymgr_policies_of(&job->record, &policies);
     t->expires = now + (uint64_t)3600 * policies.value[POLICY_TICKET_HOURS];
     memcpy(t->client_spki, job->client_spki, sizeof t->client_spki);
     memcpy(t->ts, job->pin[0].ts, sizeof t->ts);
@@ -263,71 +263,71 @@ static enum err make_ticket(struct keeper_job *job, struct ticket *t)
     return crypt_random(t->family, ID_SIZE);
 }
 
-static struct keeper_proof_of proof_of(const struct keeper_job *job)
+static struct keymgr_proof_of proof_of(const struct keymgr_job *job)
 {
-    return (struct keeper_proof_of){ .record = &job->record,
+    return (struct keymgr_proof_of){ .record = &job->record,
                                      .row = &job->row,
                                      .password = bytes_of(job->pin[0].pin, job->pin[0].pin_size) };
 }
 
 /* Equal logins that come together share one comparison: the first one's. */
-static void look_for_proof(struct keeper_job *job)
+static void check_for_proof(struct keymgr_job *job)
 {
-    const struct keeper *k = job->k;
-    const struct keeper_proof_of of = proof_of(job);
-    job->proven = keeper_proofs_find(k->proofs, &of, clock_boot_ms(k->clock), job->kk);
+    const struct keymgr *k = job->k;
+    const struct keymgr_proof_of of = proof_of(job);
+    job->proven = keymgr_proofs_find(k->proofs, &of, clock_boot_ms(k->clock), job->kk);
     job->compared = job->proven;
     job->matched = job->proven;
 }
 
-static enum err settle_login(struct keeper_job *job, struct keeper_out *out)
+static enum err settle_login(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    TRY(keeper_keyring_settle(job, out));
+    struct keymgr *k = job->k;
+    TRY(keymgr_keyring_settle(job, out));
     if (!job->proven) {
-        const struct keeper_proof_of of = proof_of(job);
-        keeper_proofs_keep(k->proofs, &of, job->kk, clock_boot_ms(k->clock));
+        const struct keymgr_proof_of of = proof_of(job);
+        keymgr_proofs_keep(k->proofs, &of, job->kk, clock_boot_ms(k->clock));
     }
     return ERR_OK;
 }
 
-static enum err finish_login(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct ticket t = { 0 };
     TRY(settle_login(job, out));
     enum err e = make_ticket(job, &t);
     if (e == ERR_OK) {
-        e = ticket_seal(&t, job->k->set.tk, keeper_out_room(out, BLOB_TICKET_SIZE));
+        e = ticket_seal(&t, job->k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
     }
     ticket_wipe(&t);
     TRY(e);
-    keeper_note(job->k, "login", "keyring role", ERR_OK);
+    keymgr_note(job->k, "login", "keyring role", ERR_OK);
     return put_login_reply(job, out);
 }
 
-static enum err prepare_login(struct keeper_call *call,
-                              struct keeper_out *out,
-                              struct keeper_job *job)
+static enum err prepare_login(struct keymgr_call *call,
+                              struct keymgr_out *out,
+                              struct keymgr_job *job)
 {
-    job->work = keeper_job_compare;
+    job->work = keymgr_job_compare;
     job->finish = finish_login;
     TRY(prepare(call, out, ENVELOPE_ENTER, job));
-    look_for_proof(job);
+    check_for_proof(job);
     return ERR_OK;
 }
 
-enum err keeper_keyring_login(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_login(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_login);
+    return keymgr_job_run(call, out, prepare_login);
 }
 
 /* -- KEYRING_COPY ----------------------------------------------------------- */
 
 /* Password verifiers are bound to the keyring's id, so the copy has only roles whose password was
  * entered. A separate KRSO is locked: the KRCO must not gain control of the policies. */
-static enum err work_copy(struct keeper_job *job)
+static enum err work_copy(struct keymgr_job *job)
 {
-    TRY(keeper_job_compare(job));
+    TRY(keymgr_job_compare(job));
     TRY(crypt_random(job->copy.id, ID_SIZE));
     TRY(crypt_random(job->copy.kk, CRYPT_KEY));
     TRY(smk_kk_id(job->copy.kk, job->copy.id, job->copy.kk_id));
@@ -335,7 +335,7 @@ static enum err work_copy(struct keeper_job *job)
         struct record_row *row = &job->copy.row[role - RECORD_KRSO];
         *row = job->row;
         row->role = (uint8_t)role;
-        if (role == RECORD_KRSO && job->record.identity_mode != KEEPER_IDENTITY_SINGLE) {
+        if (role == RECORD_KRSO && job->record.identity_mode != KEYMGR_IDENTITY_SINGLE) {
             row->flags = RECORD_LOCKED | RECORD_NO_WRAP;
             memset(row->wrap, 0, sizeof row->wrap);
             TRY(crypt_random(row->check, sizeof row->check));
@@ -348,46 +348,46 @@ static enum err work_copy(struct keeper_job *job)
 }
 
 /* Both tickets have one family, which no two other logins have: RESTORE_OBJECT relies on it. */
-static enum err give_copy(struct keeper_job *job, struct ticket *t, struct keeper_out *out)
+static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     struct record *r = &job->record;
     TRY(make_ticket(job, t));
-    TRY(ticket_seal(t, k->set.tk, keeper_out_room(out, BLOB_TICKET_SIZE)));
+    TRY(ticket_seal(t, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE)));
     memcpy(r->owner_id, job->copy.id, ID_SIZE);
     memcpy(r->kk_id, job->copy.kk_id, ID_SIZE);
     bytes_wipe(r->share, sizeof r->share);
     r->share_count = r->row_count = 0;
     r->version = 0;
     r->epoch = t->epoch = 1;
-    if (r->identity_mode != KEEPER_IDENTITY_SINGLE) {
-        r->identity_mode = KEEPER_IDENTITY_DUAL;
+    if (r->identity_mode != KEYMGR_IDENTITY_SINGLE) {
+        r->identity_mode = KEYMGR_IDENTITY_DUAL;
     }
     TRY(record_row_put(r, &job->copy.row[0]));
     TRY(record_row_put(r, &job->copy.row[1]));
-    TRY(keeper_record_give(k, r, out));
+    TRY(keymgr_record_give(k, r, out));
     memcpy(t->keyring_id, job->copy.id, ID_SIZE);
     memcpy(t->kk_id, job->copy.kk_id, ID_SIZE);
     memcpy(t->kk, job->copy.kk, CRYPT_KEY);
-    return ticket_seal(t, k->set.tk, keeper_out_room(out, BLOB_TICKET_SIZE));
+    return ticket_seal(t, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
-static enum err finish_copy(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_copy(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct ticket t = { 0 };
-    TRY(keeper_keyring_settle(job, out));
+    TRY(keymgr_keyring_settle(job, out));
     const enum err e = give_copy(job, &t, out);
     ticket_wipe(&t);
-    keeper_note(job->k, "backup", "record made for a copy of a keyring", e);
+    keymgr_note(job->k, "backup", "record made for a copy of a keyring", e);
     return e;
 }
 
-static enum err prepare_copy(struct keeper_call *call,
-                             struct keeper_out *out,
-                             struct keeper_job *job)
+static enum err prepare_copy(struct keymgr_call *call,
+                             struct keymgr_out *out,
+                             struct keymgr_job *job)
 {
     const struct core_request *q = call->request;
-    TRY(keeper_section(q, 6, 8));
+    TRY(keymgr_section(q, 6, 8));
     /* The envelope is bound to the client: an application's login is no consent to a copy. */
     if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[3])) {
         return ERR_REFUSED;
@@ -400,75 +400,75 @@ static enum err prepare_copy(struct keeper_call *call,
     return prepare(call, out, ENVELOPE_ENTER, job);
 }
 
-enum err keeper_keyring_copy(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_copy(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_copy);
+    return keymgr_job_run(call, out, prepare_copy);
 }
 
 /* -- CONTEXT ---------------------------------------------------------------- */
 
 /* The login is as it was; one use of one key is authorized. */
-static enum err finish_context(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_context(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    const struct keeper_grant_of of = { .kind = KEEPER_GRANT_LOGIN_ONCE,
+    struct keymgr *k = job->k;
+    const struct keymgr_grant_of of = { .kind = KEYMGR_GRANT_LOGIN_ONCE,
                                         .core_id = k->state.core_id,
                                         .keyring_id = job->owner_id,
                                         .family = job->family,
                                         .object_id = job->object_id };
     TRY(settle_login(job, out));
-    TRY(keeper_grants_make(k->grants, &of, clock_boot_ms(k->clock),
-                           keeper_out_room(out, KEEPER_GRANT_ID)));
+    TRY(keymgr_grants_make(k->grants, &of, clock_boot_ms(k->clock),
+                           keymgr_out_space(out, KEYMGR_GRANT_ID)));
     return put_login_reply(job, out);
 }
 
 /* The handle's own role, in its own keyring; before anything is counted. */
-static enum err prepare_context(struct keeper_call *call,
-                                struct keeper_out *out,
-                                struct keeper_job *job)
+static enum err prepare_context(struct keymgr_call *call,
+                                struct keymgr_out *out,
+                                struct keymgr_job *job)
 {
     const struct core_request *q = call->request;
-    struct keeper_handle *h = NULL;
+    struct keymgr_handle *h = NULL;
     struct blob_record_header record;
-    TRY(keeper_section(q, 6, ID_SIZE));
-    TRY(keeper_session(call->k, q->handle, &h));
+    TRY(keymgr_section(q, 6, ID_SIZE));
+    TRY(keymgr_session(call->k, q->handle, &h));
     TRY(blob_record_parse(q->section[2], BLOB_RECORD, &record));
-    if (h->role != q->number || !keeper_same_id(h->ticket.keyring_id, record.owner_id)) {
+    if (h->role != q->number || !keymgr_same_id(h->ticket.keyring_id, record.owner_id)) {
         return ERR_MALFORMED;
     }
     memcpy(job->family, h->ticket.family, ID_SIZE);
     memcpy(job->object_id, q->section[6].data, ID_SIZE);
-    job->work = keeper_job_compare;
+    job->work = keymgr_job_compare;
     job->finish = finish_context;
     TRY(prepare(call, out, ENVELOPE_USE, job));
-    look_for_proof(job);
+    check_for_proof(job);
     return ERR_OK;
 }
 
-enum err keeper_keyring_context(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_context(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_context);
+    return keymgr_job_run(call, out, prepare_context);
 }
 
 /* -- PASSWORD --------------------------------------------------------------- */
 
 /* Rows that get the new password: in the single mode KRSO and KRCO go together. */
-static bool row_changes(const struct keeper_job *job, unsigned role)
+static bool row_changes(const struct keymgr_job *job, unsigned role)
 {
-    const bool pair = job->record.identity_mode == KEEPER_IDENTITY_SINGLE &&
+    const bool pair = job->record.identity_mode == KEYMGR_IDENTITY_SINGLE &&
                       (job->role == RECORD_KRSO || job->role == RECORD_KRCO);
     return pair ? role == RECORD_KRSO || role == RECORD_KRCO : role == job->role;
 }
 
 /* A KRSO of its own holds a wrap only where HSM policy 15 was on at the keyring's
  * making: without one it can reset nobody, whatever the policy says later. */
-static bool row_may_wrap(const struct keeper_job *job, const struct record_row *row)
+static bool row_may_wrap(const struct keymgr_job *job, const struct record_row *row)
 {
-    return row->role != RECORD_KRSO || job->record.identity_mode != KEEPER_IDENTITY_DUAL;
+    return row->role != RECORD_KRSO || job->record.identity_mode != KEYMGR_IDENTITY_DUAL;
 }
 
 /* A row that keeps its password keeps the KK of now with it. */
-static bool others_wrap(const struct keeper_job *job)
+static bool others_wrap(const struct keymgr_job *job)
 {
     for (unsigned i = 0; i < job->record.row_count; i++) {
         const struct record_row *row = &job->record.row[i];
@@ -483,40 +483,40 @@ static bool others_wrap(const struct keeper_job *job)
 static bool keys_leave(const struct record *r)
 {
     struct policy_set set;
-    keeper_policies_of(r, &set);
+    keymgr_policies_of(r, &set);
     return set.value[POLICY_PRIVATE_MASKING] != 0 || set.value[POLICY_SECRET_MASKING] != 0;
 }
 
 /* KK is drawn by the first change in a row that may hold a wrap, and anew by each change while
  * nothing lies under it: who gave a password, or learned an old one, of an empty keyring knows
  * nothing of the keys that are made later. */
-static bool draws_kk(const struct keeper_job *job)
+static bool generates_kk(const struct keymgr_job *job)
 {
     const bool none = bytes_all_zero(bytes_of(job->kk_id, ID_SIZE));
-    const bool empty = (job->number & KEEPER_EMPTY) != 0 && !keys_leave(&job->record);
+    const bool empty = (job->number & KEYMGR_EMPTY) != 0 && !keys_leave(&job->record);
     return row_may_wrap(job, &job->row) && (none || (empty && !others_wrap(job)));
 }
 
 /* Says whether KK is at hand: else the row that changes held none and goes on so. */
-static enum err settle_kk(struct keeper_job *job, bool *have)
+static enum err settle_kk(struct keymgr_job *job, bool *have)
 {
-    const bool draws = draws_kk(job);
-    *have = draws || (job->row.flags & RECORD_NO_WRAP) == 0;
-    return draws ? keeper_job_draw_kk(job) : ERR_OK;
+    const bool generates = generates_kk(job);
+    *have = generates || (job->row.flags & RECORD_NO_WRAP) == 0;
+    return generates ? keymgr_job_generate_kk(job) : ERR_OK;
 }
 
 /* Tickets of before hold the old KK. With the epoch raised a member that is behind calls the
  * new ones late, not void. */
-static bool drew_anew(const struct keeper_job *job)
+static bool drew_again(const struct keymgr_job *job)
 {
     return !bytes_all_zero(bytes_of(job->kk_id, ID_SIZE)) &&
-           !keeper_same_id(job->kk_id, job->record.kk_id);
+           !keymgr_same_id(job->kk_id, job->record.kk_id);
 }
 
-static enum err work_password(struct keeper_job *job)
+static enum err work_password(struct keymgr_job *job)
 {
     bool have = false;
-    TRY(keeper_job_compare(job));
+    TRY(keymgr_job_compare(job));
     TRY(settle_kk(job, &have));
     for (unsigned i = 0; i < job->record.row_count; i++) {
         struct record_row *row = &job->record.row[i];
@@ -526,40 +526,40 @@ static enum err work_password(struct keeper_job *job)
         const bool wrap = have && row_may_wrap(job, row);
         row->flags = (uint8_t)(row->flags & ~(RECORD_MUST_CHANGE | RECORD_NO_WRAP));
         row->flags = (uint8_t)(row->flags | (wrap ? 0u : (unsigned)RECORD_NO_WRAP));
-        row->log_n = keeper_job_log_n(job, RECORD_LOGN_KEYRING);
+        row->log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING);
         row->changed_at = job->now_s;
-        TRY(record_row_set(row, job->owner_id, job->record.kk_id, keeper_new_pin(&job->pin[0]),
+        TRY(record_row_set(row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[0]),
                            wrap ? job->kk : NULL));
     }
     return ERR_OK;
 }
 
-static enum err finish_password(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     struct record *r = &job->record;
-    const bool anew = drew_anew(job);
-    TRY(keeper_keyring_settle(job, out));
-    r->epoch += anew || (job->number & KEEPER_END_SESSIONS) != 0 ? 1 : 0;
+    const bool again = drew_again(job);
+    TRY(keymgr_keyring_settle(job, out));
+    r->epoch += again || (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
     if (r->state == RECORD_CREATED && row_changes(job, RECORD_KRCO)) {
         r->state = RECORD_ACTIVE;
     }
-    TRY(keeper_record_give(k, r, out));
-    out->number = (r->state == RECORD_ACTIVE ? CORE_ACTIVE : 0) | (anew ? CORE_KEY_ANEW : 0);
-    keeper_note(k, "login", "password changed", ERR_OK);
+    TRY(keymgr_record_give(k, r, out));
+    out->number = (r->state == RECORD_ACTIVE ? CORE_ACTIVE : 0) | (again ? CORE_KEY_RENEW : 0);
+    keymgr_note(k, "login", "password changed", ERR_OK);
     return put_login_reply(job, out);
 }
 
-static enum err prepare_password(struct keeper_call *call,
-                                 struct keeper_out *out,
-                                 struct keeper_job *job)
+static enum err prepare_password(struct keymgr_call *call,
+                                 struct keymgr_out *out,
+                                 struct keymgr_job *job)
 {
     job->work = work_password;
     job->finish = finish_password;
     return prepare(call, out, ENVELOPE_CHANGE, job);
 }
 
-enum err keeper_keyring_password(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_password(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_password);
+    return keymgr_job_run(call, out, prepare_password);
 }

@@ -6,10 +6,10 @@
 
 #include "hsm-sim/login/job.h"
 
-struct keeper_counter keeper_keyring_counter(struct keeper *k,
+struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record *r,
                                              const struct record_row *row);
 /* After a comparison. ERR_OK: it was right, and what held before it still does. */
-enum err keeper_keyring_settle(struct keeper_job *job, struct keeper_out *out) MUST_USE;
+enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
 
 #endif

@@ -17,33 +17,33 @@
 static bool krco_resettable(const struct record *r)
 {
     const struct record_row *so = record_row_of(r, RECORD_KRSO);
-    return r->identity_mode != KEEPER_IDENTITY_SINGLE && so != NULL &&
+    return r->identity_mode != KEYMGR_IDENTITY_SINGLE && so != NULL &&
            (so->flags & RECORD_NO_WRAP) == 0;
 }
 
-static struct core_role describe(struct keeper *k,
+static struct core_role describe(struct keymgr *k,
                                  const struct record *r,
                                  const struct record_row *row)
 {
-    const struct keeper_counter c = keeper_keyring_counter(k, r, row);
+    const struct keymgr_counter c = keymgr_keyring_counter(k, r, row);
     const bool reset = row->role >= RECORD_LCO || (row->role == RECORD_KRCO && krco_resettable(r));
-    return keeper_count_describe(k, &c, row, reset ? CORE_ROLE_RESETTABLE : 0u);
+    return keymgr_count_describe(k, &c, row, reset ? CORE_ROLE_RESETTABLE : 0u);
 }
 
-enum err keeper_keyring_roles(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record r = { 0 };
     struct policy_set policies;
     struct role_lockout lockout;
-    TRY(keeper_record_open(call->k, call->request->section[0], &r));
-    uint8_t *at = keeper_out_room(out, (size_t)r.row_count * CORE_ROLE_SIZE);
+    TRY(keymgr_record_open(call->k, call->request->section[0], &r));
+    uint8_t *at = keymgr_out_space(out, (size_t)r.row_count * CORE_ROLE_SIZE);
     for (unsigned i = 0; i < r.row_count; i++) {
         const struct core_role role = describe(call->k, &r, &r.row[i]);
         core_role_encode(&role, at + (size_t)i * CORE_ROLE_SIZE);
     }
-    keeper_policies_of(&r, &policies);
+    keymgr_policies_of(&r, &policies);
     role_lockout_of(&policies, &lockout);
-    out->number = r.identity_mode | (lockout.delays ? KEEPER_ROLES_DELAY : 0u) |
+    out->number = r.identity_mode | (lockout.delays ? KEYMGR_ROLES_DELAY : 0u) |
                   (uint64_t)policies.value[POLICY_PIN_MIN] << 16 |
                   (uint64_t)policies.value[POLICY_PIN_MAX] << 24;
     record_wipe(&r);
@@ -54,8 +54,8 @@ enum err keeper_keyring_roles(struct keeper_call *call, struct keeper_out *out)
 
 /* Who may set whom. A KRCO that is there is reset only with KK in the KRSO's hands:
  * where its row holds no wrap there is nothing that this function could do. */
-static enum err check_right(struct keeper *k,
-                            const struct keeper_handle *h,
+static enum err check_right(struct keymgr *k,
+                            const struct keymgr_handle *h,
                             const struct record *r,
                             unsigned role)
 {
@@ -65,14 +65,14 @@ static enum err check_right(struct keeper *k,
     if (role != RECORD_KRCO) {
         return ERR_ROLE;
     }
-    if (r->identity_mode == KEEPER_IDENTITY_SINGLE) {
-        return keeper_refuse(k, "role", "one password for KRSO and KRCO: change it", ERR_REFUSED);
+    if (r->identity_mode == KEYMGR_IDENTITY_SINGLE) {
+        return keymgr_refuse(k, "role", "one password for KRSO and KRCO: change it", ERR_REFUSED);
     }
     const bool key = !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
     const bool has = (h->ticket.flags & TICKET_NO_KK) == 0;
     const bool there = record_row_of(r, role) != NULL;
     if (key && (!has || (there && k->state.policy.value[POLICY_HSM_SO_RESET] == 0))) {
-        return keeper_refuse(k, "role", "the KRSO may not reset the KRCO: HSM policy 15",
+        return keymgr_refuse(k, "role", "the KRSO may not reset the KRCO: HSM policy 15",
                              ERR_REFUSED);
     }
     return ERR_OK;
@@ -80,71 +80,71 @@ static enum err check_right(struct keeper *k,
 
 /* KK is the handle's; where the keyring has none yet, the role's own first change draws
  * it, or this, where no change is forced. */
-static enum err work_set(struct keeper_job *job)
+static enum err work_set(struct keymgr_job *job)
 {
     struct record *r = &job->record;
     const bool none = bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
     const bool forced = (job->row.flags & RECORD_MUST_CHANGE) != 0;
     if (none && !forced) {
-        TRY(keeper_job_draw_kk(job));
+        TRY(keymgr_job_generate_kk(job));
     }
     const bool wrap = !none || !forced;
     job->row.flags = (uint8_t)(job->row.flags | (wrap ? 0 : RECORD_NO_WRAP));
-    return record_row_set(&job->row, job->owner_id, r->kk_id, keeper_new_pin(&job->pin[0]),
+    return record_row_set(&job->row, job->owner_id, r->kk_id, keymgr_new_pin(&job->pin[0]),
                           wrap ? job->kk : NULL);
 }
 
-static enum err finish_set(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_set(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct record *r = &job->record;
     TRY(job->error);
-    TRY(keeper_record_stands(job->k, r));
+    TRY(keymgr_record_stands(job->k, r));
     TRY(record_row_put(r, &job->row));
-    r->epoch += (job->number & KEEPER_END_SESSIONS) != 0 ? 1 : 0;
+    r->epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
     if (job->role == RECORD_KRCO) {
         r->state = (job->row.flags & RECORD_MUST_CHANGE) != 0 ? RECORD_CREATED : RECORD_ACTIVE;
     }
-    TRY(keeper_record_give(job->k, r, out));
+    TRY(keymgr_record_give(job->k, r, out));
     out->number = r->state == RECORD_ACTIVE ? 1 : 0;
-    keeper_note(job->k, "admin", "a keyring role made or set anew", ERR_OK);
+    keymgr_note(job->k, "admin", "a keyring role made or set anew", ERR_OK);
     return ERR_OK;
 }
 
-static enum err open_password(struct keeper_call *call,
-                              const struct keeper_handle *h,
-                              struct keeper_job *job)
+static enum err open_password(struct keymgr_call *call,
+                              const struct keymgr_handle *h,
+                              struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     struct policy_set policies;
-    const struct keeper_envelope e = {
+    const struct keymgr_envelope e = {
         .challenge = call->request->section[0],
         .envelope = call->request->section[1],
-        .verb = ENVELOPE_SET,
+        .command = ENVELOPE_SET,
         .role = (uint8_t)job->role,
         .by_lk = true,
         .kr_id = job->owner_id,
         .client_spki = h->ticket.client_spki,
     };
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    TRY(keeper_set_check(k, h, &job->pin[0]));
-    keeper_policies_of(&job->record, &policies);
-    return keeper_new_pin_check(&job->pin[0], &policies);
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_set_check(k, h, &job->pin[0]));
+    keymgr_policies_of(&job->record, &policies);
+    return keymgr_new_pin_check(&job->pin[0], &policies);
 }
 
-static enum err prepare_set(struct keeper_call *call,
-                            struct keeper_out *out,
-                            struct keeper_job *job)
+static enum err prepare_set(struct keymgr_call *call,
+                            struct keymgr_out *out,
+                            struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *h = NULL;
+    struct keymgr_handle *h = NULL;
     (void)out;
-    if ((q->number & ~(uint64_t)(0xffu | KEEPER_END_SESSIONS)) != 0) {
+    if ((q->number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
         return ERR_MALFORMED;
     }
     job->number = q->number;
     job->role = (unsigned)(q->number & 0xffu);
-    TRY(keeper_session_record(k, q->handle, q->section[2], &job->record, &h));
+    TRY(keymgr_session_record(k, q->handle, q->section[2], &job->record, &h));
     memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
     TRY(check_right(k, h, &job->record, job->role));
     TRY(open_password(call, h, job));
@@ -153,7 +153,7 @@ static enum err prepare_set(struct keeper_call *call,
     job->row = (struct record_row){
         .role = (uint8_t)job->role,
         .flags = forced ? RECORD_MUST_CHANGE : 0,
-        .log_n = keeper_job_log_n(job, RECORD_LOGN_KEYRING),
+        .log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING),
         .max_fail = LIMIT_MAX_FAIL,
         .changed_at = job->now_s,
     };
@@ -162,21 +162,21 @@ static enum err prepare_set(struct keeper_call *call,
     return ERR_OK;
 }
 
-enum err keeper_keyring_role_set(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_role_set(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_set);
+    return keymgr_job_run(call, out, prepare_set);
 }
 
 /* -- KEYRING_ROLE_REMOVE ------------------------------------------------------------------ */
 
 /* Tickets carry one epoch for all roles: a role that is made again later must not find those of
  * before, so all of the keyring end. */
-static enum err remove_role(struct keeper_call *call, struct record *r, struct keeper_out *out)
+static enum err remove_role(struct keymgr_call *call, struct record *r, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const uint64_t role = call->request->number;
-    struct keeper_handle *h = NULL;
-    TRY(keeper_session_record(k, call->request->handle, call->request->section[0], r, &h));
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session_record(k, call->request->handle, call->request->section[0], r, &h));
     if (role != RECORD_LCO && role != RECORD_CU) {
         return ERR_ROLE;
     }
@@ -185,12 +185,12 @@ static enum err remove_role(struct keeper_call *call, struct record *r, struct k
     }
     record_row_remove(r, (unsigned)role);
     r->epoch++;
-    TRY(keeper_record_give(k, r, out));
-    keeper_note(k, "admin", "a keyring role removed", ERR_OK);
+    TRY(keymgr_record_give(k, r, out));
+    keymgr_note(k, "admin", "a keyring role removed", ERR_OK);
     return ERR_OK;
 }
 
-enum err keeper_keyring_role_remove(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_role_remove(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record r = { 0 };
     const enum err e = remove_role(call, &r, out);
@@ -202,26 +202,26 @@ enum err keeper_keyring_role_remove(struct keeper_call *call, struct keeper_out 
 
 /* The KRSO's password, given once more, wraps another KK, where its row may hold one: nobody
  * who knew the keyring of before knows anything of this one. */
-static enum err work_init_token(struct keeper_job *job)
+static enum err work_init_token(struct keymgr_job *job)
 {
     struct record *r = &job->record;
-    const bool wrap = r->identity_mode == KEEPER_IDENTITY_DUAL_RESET;
+    const bool wrap = r->identity_mode == KEYMGR_IDENTITY_DUAL_RESET;
     const struct envelope_pin *pin = &job->pin[0];
-    TRY(keeper_job_compare(job));
+    TRY(keymgr_job_compare(job));
     memset(r->kk_id, 0, ID_SIZE);
     if (wrap) {
-        TRY(keeper_job_draw_kk(job));
+        TRY(keymgr_job_generate_kk(job));
     }
     job->row.flags = wrap ? 0 : RECORD_NO_WRAP;
-    job->row.log_n = keeper_job_log_n(job, RECORD_LOGN_KEYRING);
+    job->row.log_n = keymgr_job_log_n(job, RECORD_LOGN_KEYRING);
     return record_row_set(&job->row, job->owner_id, r->kk_id, bytes_of(pin->pin, pin->pin_size),
                           wrap ? job->kk : NULL);
 }
 
-static enum err finish_init_token(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_init_token(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct record *r = &job->record;
-    TRY(keeper_keyring_settle(job, out));
+    TRY(keymgr_keyring_settle(job, out));
     for (unsigned role = RECORD_KRCO; role <= RECORD_CU; role++) {
         record_row_remove(r, role);
     }
@@ -230,30 +230,30 @@ static enum err finish_init_token(struct keeper_job *job, struct keeper_out *out
     r->trusted_count = 0;
     r->state = RECORD_CREATED;
     r->epoch++;
-    TRY(keeper_record_give(job->k, r, out));
-    keeper_note(job->k, "admin", "keyring begun anew", ERR_OK);
+    TRY(keymgr_record_give(job->k, r, out));
+    keymgr_note(job->k, "admin", "keyring begun anew", ERR_OK);
     return ERR_OK;
 }
 
-static enum err check_init_token(struct keeper *k, const struct record *r)
+static enum err check_init_token(struct keymgr *k, const struct record *r)
 {
     struct policy_set policies;
-    keeper_policies_of(r, &policies);
-    if (policies.value[POLICY_TOKEN_FUNCTIONS] == 0 || r->identity_mode == KEEPER_IDENTITY_SINGLE) {
-        keeper_note(k, "role", "no token functions: keyring policy 51, dual identity", ERR_POLICY);
+    keymgr_policies_of(r, &policies);
+    if (policies.value[POLICY_TOKEN_FUNCTIONS] == 0 || r->identity_mode == KEYMGR_IDENTITY_SINGLE) {
+        keymgr_note(k, "role", "no token functions: keyring policy 51, dual identity", ERR_POLICY);
         return ERR_POLICY;
     }
     return ERR_OK;
 }
 
-static enum err prepare_init_token(struct keeper_call *call,
-                                   struct keeper_out *out,
-                                   struct keeper_job *job)
+static enum err prepare_init_token(struct keymgr_call *call,
+                                   struct keymgr_out *out,
+                                   struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *h = NULL;
-    TRY(keeper_session_record(k, q->handle, q->section[2], &job->record, &h));
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session_record(k, q->handle, q->section[2], &job->record, &h));
     TRY(check_init_token(k, &job->record));
     const struct record_row *row = record_row_of(&job->record, RECORD_KRSO);
     if (row == NULL) {
@@ -263,24 +263,24 @@ static enum err prepare_init_token(struct keeper_call *call,
     job->row = *row;
     memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
     memcpy(job->kk_id, job->record.kk_id, ID_SIZE);
-    const struct keeper_envelope e = {
+    const struct keymgr_envelope e = {
         .challenge = q->section[0],
         .envelope = q->section[1],
-        .verb = ENVELOPE_INIT_TOKEN,
-        .unnamed = keeper_policies_unnamed(&job->record, ENVELOPE_INIT_TOKEN),
+        .command = ENVELOPE_INIT_TOKEN,
+        .unnamed = keymgr_policies_unnamed(&job->record, ENVELOPE_INIT_TOKEN),
         .role = RECORD_KRSO,
         .by_lk = true,
         .kr_id = job->owner_id,
         .client_spki = h->ticket.client_spki,
     };
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     job->work = work_init_token;
     job->finish = finish_init_token;
-    return keeper_count_begin(job, keeper_keyring_counter(k, &job->record, &job->row),
+    return keymgr_count_begin(job, keymgr_keyring_counter(k, &job->record, &job->row),
                               &out->number);
 }
 
-enum err keeper_keyring_init_token(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_keyring_init_token(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_init_token);
+    return keymgr_job_run(call, out, prepare_init_token);
 }

@@ -11,52 +11,52 @@
 
 /* -- counters of the core's roles ---------------------------------------------- */
 
-struct keeper_counter keeper_officer_counter(struct keeper *k, unsigned role)
+struct keymgr_counter keymgr_officer_counter(struct keymgr *k, unsigned role)
 {
-    struct keeper_state *s = &k->state;
+    struct keymgr_state *s = &k->state;
     const bool model = s->policy.value[POLICY_HSM_MODEL_LOCKOUT] != 0;
     const struct record_row *row = role == RECORD_HSM_SO    ? &s->so
                                    : role == RECORD_AUDITOR ? &s->auditor
                                                             : record_row_of(&s->home, role);
-    return (struct keeper_counter){
+    return (struct keymgr_counter){
         .failures = &s->failures[role],
         .in_flight = &s->in_flight[role],
         .wait_until = &s->wait_until[role],
         .most = row != NULL ? row->max_fail : LIMIT_MAX_FAIL,
-        .full = role == RECORD_AUDITOR           ? KEEPER_FULL_PAUSES
-                : role == RECORD_HSM_SO || model ? KEEPER_FULL_LOCKS
-                                                 : KEEPER_FULL_DELAYS,
+        .full = role == RECORD_AUDITOR           ? KEYMGR_FULL_PAUSES
+                : role == RECORD_HSM_SO || model ? KEYMGR_FULL_LOCKS
+                                                 : KEYMGR_FULL_DELAYS,
     };
 }
 
-enum err keeper_officer_settle_full(struct keeper *k)
+enum err keymgr_officer_settle_full(struct keymgr *k)
 {
-    struct keeper_state *s = &k->state;
+    struct keymgr_state *s = &k->state;
     if (s->state >= CORE_INITIALISED && s->in_flight[RECORD_HSM_SO] == 0 &&
         s->failures[RECORD_HSM_SO] >= s->so.max_fail) {
-        keeper_note(k, "zeroize", "too many wrong passwords of the HSM SO", ERR_PIN_LOCKED);
-        return keeper_reset(k, true);
+        keymgr_note(k, "zeroize", "too many wrong passwords of the HSM SO", ERR_PIN_LOCKED);
+        return keymgr_reset(k, true);
     }
-    const struct keeper_counter po = keeper_officer_counter(k, RECORD_PO);
-    if (s->state >= CORE_MEMBER && po.full == KEEPER_FULL_LOCKS && *po.in_flight == 0 &&
+    const struct keymgr_counter po = keymgr_officer_counter(k, RECORD_PO);
+    if (s->state >= CORE_MEMBER && po.full == KEYMGR_FULL_LOCKS && *po.in_flight == 0 &&
         *po.failures >= po.most) {
-        keeper_note(k, "zeroize", "too many wrong passwords of the PO", ERR_PIN_LOCKED);
-        return keeper_leave(k);
+        keymgr_note(k, "zeroize", "too many wrong passwords of the PO", ERR_PIN_LOCKED);
+        return keymgr_leave(k);
     }
     return ERR_OK;
 }
 
 /* -- what LOGIN_CORE and ROLE_PASSWORD share ------------------------------------ */
 
-enum err keeper_officer_settle(struct keeper_job *job, struct keeper_out *out)
+enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
-    const enum err e = keeper_count_end(job, "wrong password of a role of the core", &out->number);
-    TRY(e == ERR_PIN_INCORRECT ? keeper_officer_settle_full(job->k) : ERR_OK);
+    const enum err e = keymgr_count_end(job, "wrong password of a role of the core", &out->number);
+    TRY(e == ERR_PIN_INCORRECT ? keymgr_officer_settle_full(job->k) : ERR_OK);
     return e == ERR_OK ? job->error : e;
 }
 
 /* The row to compare and what its scrypt is bound to. */
-static enum err choose_row(struct keeper *k, unsigned role, struct keeper_job *job)
+static enum err choose_row(struct keymgr *k, unsigned role, struct keymgr_job *job)
 {
     const struct record_row *row = role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor;
     const uint8_t *owner = k->state.core_id;
@@ -79,108 +79,108 @@ static enum err choose_row(struct keeper *k, unsigned role, struct keeper_job *j
     return (row->flags & RECORD_LOCKED) != 0 ? ERR_PIN_LOCKED : ERR_OK;
 }
 
-enum err keeper_officer_prepare(struct keeper_call *call,
-                                struct keeper_out *out,
-                                unsigned verb,
-                                struct keeper_job *job)
+enum err keymgr_officer_prepare(struct keymgr_call *call,
+                                struct keymgr_out *out,
+                                unsigned command,
+                                struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     const unsigned role = (unsigned)(q->number & 0xffu);
-    const struct keeper_envelope e = {
+    const struct keymgr_envelope e = {
         .challenge = q->section[0],
         .envelope = q->section[1],
-        .verb = (uint8_t)verb,
+        .command = (uint8_t)command,
         .role = (uint8_t)role,
         .kr_id = job->owner_id,
     };
     bool newer = false;
     if (k->authorized && (role == RECORD_PO || role == RECORD_CO)) {
-        TRY(keeper_home_see(k, q->section[2], &newer));
+        TRY(keymgr_home_see(k, q->section[2], &newer));
     }
     TRY(choose_row(k, role, job));
     /* A core that is sealed can make no cluster record: there the CO's new password may
      * first authorize. */
     const bool sealed = role == RECORD_CO && !k->authorized;
-    if (!sealed && record_row_verb_check(&job->row, verb) != ERR_OK) {
+    if (!sealed && record_row_command_check(&job->row, command) != ERR_OK) {
         return ERR_PIN_MUST_CHANGE;
     }
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    if (verb == ENVELOPE_CHANGE) {
-        TRY(keeper_new_pin_check(&job->pin[0], NULL));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    if (command == ENVELOPE_CHANGE) {
+        TRY(keymgr_new_pin_check(&job->pin[0], NULL));
     }
     job->number = q->number;
-    auditor_key_prepare(k, job, verb == ENVELOPE_CHANGE);
-    return keeper_count_begin(job, keeper_officer_counter(k, role), &out->number);
+    auditor_key_prepare(k, job, command == ENVELOPE_CHANGE);
+    return keymgr_count_begin(job, keymgr_officer_counter(k, role), &out->number);
 }
 
 /* -- LOGIN_CORE ------------------------------------------------------------------ */
 
-static enum err use_set(struct keeper *k, const struct keeper_job *job, struct smk_set *set)
+static enum err use_set(struct keymgr *k, const struct keymgr_job *job, struct smk_set *set)
 {
     const enum err e = smk_set_open(bytes_of(k->state.set, sizeof k->state.set), job->kk,
                                     k->state.cluster_id, set);
     if (e != ERR_OK) {
-        return keeper_refuse(k, "authorize", "the SMK set does not open", e);
+        return keymgr_refuse(k, "authorize", "the SMK set does not open", e);
     }
-    if ((job->number & KEEPER_RENEW) != 0) {
+    if ((job->number & KEYMGR_RENEW) != 0) {
         /* LK stays: clients would take no new one that a single member has signed. */
-        TRY(keeper_renew_set(k, job->kk, set));
+        TRY(keymgr_renew_set(k, job->kk, set));
     }
-    return keeper_authorize(k, job->kk, set);
+    return keymgr_authorize(k, job->kk, set);
 }
 
 /* The Crypto Officer's password gave CUK: opens the SMK set, and looks whether
  * the cluster has a newer record than this core had at home. */
-static enum err authorize(struct keeper *k, const struct keeper_job *job)
+static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
 {
     bool newer = false;
-    if (!k->authorized || (job->number & KEEPER_RENEW) != 0) {
+    if (!k->authorized || (job->number & KEYMGR_RENEW) != 0) {
         struct smk_set set = { 0 };
         const enum err e = use_set(k, job, &set);
         smk_set_wipe(&set);
         TRY(e);
-        keeper_note(k, "authorize", "authorized by a Crypto Officer", ERR_OK);
+        keymgr_note(k, "authorize", "authorized by a Crypto Officer", ERR_OK);
     }
-    TRY(keeper_home_see(k, bytes_of(job->sealed, job->sealed_size), &newer));
+    TRY(keymgr_home_see(k, bytes_of(job->sealed, job->sealed_size), &newer));
     if (newer) {
-        keeper_note(k, "authorize", "the password used was older than the cluster's", ERR_OK);
+        keymgr_note(k, "authorize", "the password used was older than the cluster's", ERR_OK);
     }
     return ERR_OK;
 }
 
-static enum err work_login(struct keeper_job *job)
+static enum err work_login(struct keymgr_job *job)
 {
-    TRY(keeper_job_compare(job));
+    TRY(keymgr_job_compare(job));
     return auditor_key_derive(job, bytes_of(job->pin[0].pin, job->pin[0].pin_size));
 }
 
-static enum err finish_login(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    struct keeper_handle handle = { .admin = true, .role = (uint8_t)job->role };
-    struct keeper_handle *added = NULL;
-    TRY(keeper_officer_settle(job, out));
+    struct keymgr *k = job->k;
+    struct keymgr_handle handle = { .admin = true, .role = (uint8_t)job->role };
+    struct keymgr_handle *added = NULL;
+    TRY(keymgr_officer_settle(job, out));
     TRY(auditor_key_keep(job, false));
     if (job->role == RECORD_CO) {
         TRY(authorize(k, job));
     }
     memcpy(handle.ticket.ts, job->pin[0].ts, sizeof handle.ticket.ts);
-    enum err e = keeper_handles_add(k->handles, &handle, clock_boot_ms(k->clock), &added);
+    enum err e = keymgr_handles_add(k->handles, &handle, clock_boot_ms(k->clock), &added);
     bytes_wipe(&handle, sizeof handle);
     TRY(e);
-    keeper_note(k, "login", role_name(job->role), ERR_OK);
+    keymgr_note(k, "login", role_name(job->role), ERR_OK);
     out->number = added->id;
     return ERR_OK;
 }
 
-static enum err prepare_login(struct keeper_call *call,
-                              struct keeper_out *out,
-                              struct keeper_job *job)
+static enum err prepare_login(struct keymgr_call *call,
+                              struct keymgr_out *out,
+                              struct keymgr_job *job)
 {
     const struct bytes record = call->request->section[2];
     const uint64_t number = call->request->number;
-    if (number > RECORD_CU && number != (RECORD_CO | KEEPER_RENEW)) {
+    if (number > RECORD_CU && number != (RECORD_CO | KEYMGR_RENEW)) {
         return ERR_MALFORMED;
     }
     job->sealed_size = record.size;
@@ -189,10 +189,10 @@ static enum err prepare_login(struct keeper_call *call,
     }
     job->work = work_login;
     job->finish = finish_login;
-    return keeper_officer_prepare(call, out, ENVELOPE_LOGIN, job);
+    return keymgr_officer_prepare(call, out, ENVELOPE_LOGIN, job);
 }
 
-enum err keeper_officer_login(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_officer_login(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_login);
+    return keymgr_job_run(call, out, prepare_login);
 }

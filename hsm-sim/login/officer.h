@@ -6,18 +6,18 @@
 
 #include "hsm-sim/login/job.h"
 
-struct keeper_counter keeper_officer_counter(struct keeper *k, unsigned role);
+struct keymgr_counter keymgr_officer_counter(struct keymgr *k, unsigned role);
 /* The row of the request's role and its counter, for a comparison with the envelope of this
  * verb. The job's owner_id, role, row, kk_id and pin[0] are set; the count is on disk. */
-enum err keeper_officer_prepare(struct keeper_call *call,
-                                struct keeper_out *out,
-                                unsigned verb,
-                                struct keeper_job *job) MUST_USE;
+enum err keymgr_officer_prepare(struct keymgr_call *call,
+                                struct keymgr_out *out,
+                                unsigned command,
+                                struct keymgr_job *job) MUST_USE;
 /* After the comparison. ERR_OK: it was right. */
-enum err keeper_officer_settle(struct keeper_job *job, struct keeper_out *out) MUST_USE;
+enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
 /* What a full counter destroys: the HSM SO's the core, the PO's, where the HSM policy
  * follows the model, its cluster partition. Also at the start: the last failure may have been
  * cut off between count and comparison, which is the end all the same. */
-enum err keeper_officer_settle_full(struct keeper *k) MUST_USE;
+enum err keymgr_officer_settle_full(struct keymgr *k) MUST_USE;
 
 #endif

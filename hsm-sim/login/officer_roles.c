@@ -14,7 +14,7 @@
 
 /* -- ROLE_STATUS -------------------------------------------------------------- */
 
-static const struct record_row *own_row(const struct keeper_state *s, unsigned role)
+static const struct record_row *own_row(const struct keymgr_state *s, unsigned role)
 {
     switch (role) {
         case RECORD_HSM_SO: return s->state >= CORE_INITIALISED ? &s->so : NULL;
@@ -23,31 +23,31 @@ static const struct record_row *own_row(const struct keeper_state *s, unsigned r
     }
 }
 
-static bool destroys(const struct keeper_counter *c, unsigned role)
+static bool destroys(const struct keymgr_counter *c, unsigned role)
 {
-    return role == RECORD_HSM_SO || (role == RECORD_PO && c->full == KEEPER_FULL_LOCKS);
+    return role == RECORD_HSM_SO || (role == RECORD_PO && c->full == KEYMGR_FULL_LOCKS);
 }
 
 /* The CO's password can be set anew by a PO whose row wraps CUK. */
-static bool co_resettable(const struct keeper_state *s)
+static bool co_resettable(const struct keymgr_state *s)
 {
     const struct record_row *po = own_row(s, RECORD_PO);
     return po != NULL && (po->flags & RECORD_NO_WRAP) == 0;
 }
 
-static struct core_role describe(struct keeper *k, unsigned role)
+static struct core_role describe(struct keymgr *k, unsigned role)
 {
     const struct record_row *row = own_row(&k->state, role);
-    const struct keeper_counter c = keeper_officer_counter(k, role);
+    const struct keymgr_counter c = keymgr_officer_counter(k, role);
     unsigned flags = role == RECORD_CO && co_resettable(&k->state) ? CORE_ROLE_RESETTABLE : 0u;
     flags |= destroys(&c, role) ? CORE_ROLE_DESTROYS : 0u;
-    return row != NULL ? keeper_count_describe(k, &c, row, flags)
+    return row != NULL ? keymgr_count_describe(k, &c, row, flags)
                        : (struct core_role){ .role = (uint8_t)role };
 }
 
-enum err keeper_officer_status(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_officer_status(struct keymgr_call *call, struct keymgr_out *out)
 {
-    uint8_t *at = keeper_out_room(out, (size_t)4 * CORE_ROLE_SIZE);
+    uint8_t *at = keymgr_out_space(out, (size_t)4 * CORE_ROLE_SIZE);
     for (unsigned role = RECORD_HSM_SO; role <= RECORD_CO; role++) {
         const struct core_role r = describe(call->k, role);
         core_role_encode(&r, at + (size_t)(role - 1) * CORE_ROLE_SIZE);
@@ -58,34 +58,34 @@ enum err keeper_officer_status(struct keeper_call *call, struct keeper_out *out)
 /* -- INIT, AUDITOR_INIT ---------------------------------------------------------- */
 
 /* The job's row with the new password, which need not be changed. */
-static enum err work_set(struct keeper_job *job)
+static enum err work_set(struct keymgr_job *job)
 {
     struct record_row *row = &job->row;
     const bool wrap = (row->flags & RECORD_NO_WRAP) == 0;
     row->flags = (uint8_t)(row->flags & ~RECORD_MUST_CHANGE);
-    row->log_n = keeper_job_log_n(job, RECORD_LOGN_CLUSTER);
+    row->log_n = keymgr_job_log_n(job, RECORD_LOGN_CLUSTER);
     row->changed_at = job->now_s;
-    TRY(auditor_key_derive(job, keeper_new_pin(&job->pin[0])));
-    return record_row_set(row, job->owner_id, job->kk_id, keeper_new_pin(&job->pin[0]),
+    TRY(auditor_key_derive(job, keymgr_new_pin(&job->pin[0])));
+    return record_row_set(row, job->owner_id, job->kk_id, keymgr_new_pin(&job->pin[0]),
                           wrap ? job->kk : NULL);
 }
 
 /* The first password of a role that is this core's alone. */
-static enum err prepare_first(struct keeper_call *call,
-                              struct keeper_job *job,
+static enum err prepare_first(struct keymgr_call *call,
+                              struct keymgr_job *job,
                               enum record_role role,
                               uint8_t max_fail)
 {
-    struct keeper *k = call->k;
-    const struct keeper_envelope e = {
+    struct keymgr *k = call->k;
+    const struct keymgr_envelope e = {
         .challenge = call->request->section[0],
         .envelope = call->request->section[1],
-        .verb = ENVELOPE_SET,
+        .command = ENVELOPE_SET,
         .role = (uint8_t)role,
         .kr_id = k->state.core_id,
     };
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    TRY(keeper_new_pin_check(&job->pin[0], NULL));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_new_pin_check(&job->pin[0], NULL));
     memcpy(job->owner_id, k->state.core_id, ID_SIZE);
     job->row = (struct record_row){
         .role = (uint8_t)role,
@@ -97,9 +97,9 @@ static enum err prepare_first(struct keeper_call *call,
     return ERR_OK;
 }
 
-static enum err finish_init(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_init(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     (void)out;
     TRY(job->error);
     if (k->state.state != CORE_UNINITIALISED) {
@@ -110,13 +110,13 @@ static enum err finish_init(struct keeper_job *job, struct keeper_out *out)
     k->state.label_size = (uint8_t)job->sealed_size;
     memcpy(k->state.label, job->sealed, job->sealed_size);
     k->state.state = CORE_INITIALISED;
-    keeper_note(k, "admin", "core initialised", ERR_OK);
-    return keeper_store(k);
+    keymgr_note(k, "admin", "core initialised", ERR_OK);
+    return keymgr_store(k);
 }
 
-static enum err prepare_init(struct keeper_call *call,
-                             struct keeper_out *out,
-                             struct keeper_job *job)
+static enum err prepare_init(struct keymgr_call *call,
+                             struct keymgr_out *out,
+                             struct keymgr_job *job)
 {
     const struct bytes label = call->request->section[2];
     (void)out;
@@ -129,17 +129,17 @@ static enum err prepare_init(struct keeper_call *call,
         memcpy(job->sealed, label.data, label.size);
     }
     job->finish = finish_init;
-    return keeper_changes_initial(call->k, call->request->section[3], &job->policy);
+    return keymgr_changes_initial(call->k, call->request->section[3], &job->policy);
 }
 
-enum err keeper_officer_init(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_officer_init(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_init);
+    return keymgr_job_run(call, out, prepare_init);
 }
 
-static enum err finish_auditor(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_auditor(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     (void)out;
     TRY(job->error);
     if (k->state.state < CORE_INITIALISED || k->state.auditor.role != 0) {
@@ -147,13 +147,13 @@ static enum err finish_auditor(struct keeper_job *job, struct keeper_out *out)
     }
     TRY(auditor_key_keep(job, true));
     k->state.auditor = job->row;
-    keeper_note(k, "admin", "auditor made", ERR_OK);
-    return keeper_store(k);
+    keymgr_note(k, "admin", "auditor made", ERR_OK);
+    return keymgr_store(k);
 }
 
-static enum err prepare_auditor(struct keeper_call *call,
-                                struct keeper_out *out,
-                                struct keeper_job *job)
+static enum err prepare_auditor(struct keymgr_call *call,
+                                struct keymgr_out *out,
+                                struct keymgr_job *job)
 {
     (void)out;
     if (call->k->state.auditor.role != 0) {
@@ -163,22 +163,22 @@ static enum err prepare_auditor(struct keeper_call *call,
     return prepare_first(call, job, RECORD_AUDITOR, LIMIT_MAX_FAIL);
 }
 
-enum err keeper_officer_auditor(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_officer_auditor(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_auditor);
+    return keymgr_job_run(call, out, prepare_auditor);
 }
 
 /* -- ROLE_PASSWORD -------------------------------------------------------------- */
 
-static enum err work_password(struct keeper_job *job)
+static enum err work_password(struct keymgr_job *job)
 {
-    TRY(keeper_job_compare(job));
+    TRY(keymgr_job_compare(job));
     return work_set(job);
 }
 
-static enum err give_record(struct keeper_job *job, struct keeper_out *out)
+static enum err give_record(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     size_t size = 0;
     if (!k->authorized) {
         return ERR_SEALED;
@@ -187,47 +187,47 @@ static enum err give_record(struct keeper_job *job, struct keeper_out *out)
         return ERR_LAGGING; /* changed by another member while this was under way */
     }
     job->record.version++;
-    job->record.epoch += (job->number & KEEPER_END_SESSIONS) != 0 ? 1 : 0;
+    job->record.epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
     TRY(record_row_put(&job->record, &job->row));
     TRY(record_seal(&job->record, &k->opener[SMK_CLUSTER_RECORD], job->sealed, &size));
-    keeper_out_put(out, job->sealed, size);
+    keymgr_out_put(out, job->sealed, size);
     return ERR_OK;
 }
 
-static enum err finish_password(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    TRY(keeper_officer_settle(job, out));
+    struct keymgr *k = job->k;
+    TRY(keymgr_officer_settle(job, out));
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
         TRY(give_record(job, out));
     } else {
         TRY(auditor_key_keep(job, true));
         *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
-        TRY(keeper_store(k));
-        if ((job->number & KEEPER_END_SESSIONS) != 0) {
-            keeper_handles_end_admin(k->handles, UINT32_C(1) << job->role);
+        TRY(keymgr_store(k));
+        if ((job->number & KEYMGR_END_SESSIONS) != 0) {
+            keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
         }
     }
-    keeper_note(k, "login", "password of a role of the core changed", ERR_OK);
+    keymgr_note(k, "login", "password of a role of the core changed", ERR_OK);
     return ERR_OK;
 }
 
 /* PO and CO: the record that is changed is the one at home, which is the newest. */
-static void take_home(const struct keeper *k, struct keeper_job *job)
+static void take_home(const struct keymgr *k, struct keymgr_job *job)
 {
     job->record = k->state.home;
     memcpy(job->owner_id, k->state.cluster_id, ID_SIZE);
     memcpy(job->kk_id, k->state.home.kk_id, ID_SIZE);
 }
 
-static enum err prepare_password(struct keeper_call *call,
-                                 struct keeper_out *out,
-                                 struct keeper_job *job)
+static enum err prepare_password(struct keymgr_call *call,
+                                 struct keymgr_out *out,
+                                 struct keymgr_job *job)
 {
     const uint64_t number = call->request->number;
     const unsigned role = (unsigned)(number & 0xffu);
     const bool of_cluster = role == RECORD_PO || role == RECORD_CO;
-    if ((number & ~(uint64_t)(0xffu | KEEPER_END_SESSIONS)) != 0) {
+    if ((number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
         return ERR_MALFORMED;
     }
     job->work = work_password;
@@ -235,21 +235,21 @@ static enum err prepare_password(struct keeper_call *call,
     if (of_cluster && !call->k->authorized) {
         return ERR_SEALED;
     }
-    TRY(keeper_officer_prepare(call, out, ENVELOPE_CHANGE, job));
+    TRY(keymgr_officer_prepare(call, out, ENVELOPE_CHANGE, job));
     if (of_cluster) {
         take_home(call->k, job);
     }
     return ERR_OK;
 }
 
-enum err keeper_officer_password(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_officer_password(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_password);
+    return keymgr_job_run(call, out, prepare_password);
 }
 
 /* -- ROLE_RESET --------------------------------------------------------------------- */
 
-static enum err finish_reset(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(job->error);
     /* work_set lifts the flag of a change; who has it from the PO must change it. */
@@ -257,34 +257,34 @@ static enum err finish_reset(struct keeper_job *job, struct keeper_out *out)
         job->row.flags = (uint8_t)(job->row.flags | RECORD_MUST_CHANGE);
     }
     TRY(give_record(job, out));
-    keeper_note(job->k, "admin", "password of the CO set by the PO", ERR_OK);
+    keymgr_note(job->k, "admin", "password of the CO set by the PO", ERR_OK);
     return ERR_OK;
 }
 
-static enum err prepare_reset(struct keeper_call *call,
-                              struct keeper_out *out,
-                              struct keeper_job *job)
+static enum err prepare_reset(struct keymgr_call *call,
+                              struct keymgr_out *out,
+                              struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *handle = NULL;
+    struct keymgr_handle *handle = NULL;
     bool newer = false;
-    const struct keeper_envelope e = {
+    const struct keymgr_envelope e = {
         .challenge = q->section[0],
         .envelope = q->section[1],
-        .verb = ENVELOPE_SET,
+        .command = ENVELOPE_SET,
         .role = RECORD_CO,
         .kr_id = k->state.cluster_id,
     };
     (void)out;
-    TRY(keeper_home_see(k, q->section[2], &newer)); /* may end the handle */
-    TRY(keeper_admin(k, q->handle, RECORD_PO, &handle));
-    TRY(keeper_admin_own(k, q->handle));
+    TRY(keymgr_home_see(k, q->section[2], &newer)); /* may end the handle */
+    TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
+    TRY(keymgr_admin_own(k, q->handle));
     if (!co_resettable(&k->state) || k->state.policy.value[POLICY_HSM_SO_RESET] == 0) {
-        return keeper_refuse(k, "role", "the PO may not reset the CO: HSM policy 15", ERR_REFUSED);
+        return keymgr_refuse(k, "role", "the PO may not reset the CO: HSM policy 15", ERR_REFUSED);
     }
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    TRY(keeper_set_check(k, handle, &job->pin[0]));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_set_check(k, handle, &job->pin[0]));
     take_home(k, job);
     const struct record_row *row = record_row_of(&job->record, RECORD_CO);
     if (row == NULL) {
@@ -292,14 +292,14 @@ static enum err prepare_reset(struct keeper_call *call,
     }
     job->row = *row;
     job->row.flags = 0;
-    job->number = KEEPER_END_SESSIONS;
+    job->number = KEYMGR_END_SESSIONS;
     memcpy(job->kk, k->cuk, CRYPT_KEY);
     job->work = work_set;
     job->finish = finish_reset;
     return ERR_OK;
 }
 
-enum err keeper_officer_reset(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_officer_reset(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_reset);
+    return keymgr_job_run(call, out, prepare_reset);
 }

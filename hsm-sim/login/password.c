@@ -11,23 +11,23 @@
 
 #define CHALLENGE_MS (UINT64_C(1000) * LIMIT_CHALLENGE_S)
 
-static struct keeper_challenge *place_for_challenge(struct keeper *k)
+static struct keymgr_challenge *place_for_challenge(struct keymgr *k)
 {
-    struct keeper_share share[LIMIT_CHALLENGES];
+    struct keymgr_share share[LIMIT_CHALLENGES];
     const uint64_t now = clock_boot_ms(k->clock);
     for (unsigned i = 0; i < LIMIT_CHALLENGES; i++) {
-        const struct keeper_challenge *c = &k->challenge[i];
+        const struct keymgr_challenge *c = &k->challenge[i];
         if (c->until_ms <= now) {
             return &k->challenge[i];
         }
-        share[i] = (struct keeper_share){ c->owner, c->until_ms };
+        share[i] = (struct keymgr_share){ c->owner, c->until_ms };
     }
-    return &k->challenge[keeper_share_victim(share, LIMIT_CHALLENGES)];
+    return &k->challenge[keymgr_share_victim(share, LIMIT_CHALLENGES)];
 }
 
-enum err keeper_challenge_make(struct keeper *k, uint64_t owner, uint8_t out[ID_SIZE])
+enum err keymgr_challenge_make(struct keymgr *k, uint64_t owner, uint8_t out[ID_SIZE])
 {
-    struct keeper_challenge *c = place_for_challenge(k);
+    struct keymgr_challenge *c = place_for_challenge(k);
     TRY(crypt_random(c->value, ID_SIZE));
     c->until_ms = clock_boot_ms(k->clock) + CHALLENGE_MS;
     c->owner = owner;
@@ -35,13 +35,13 @@ enum err keeper_challenge_make(struct keeper *k, uint64_t owner, uint8_t out[ID_
     return ERR_OK;
 }
 
-enum err keeper_challenge_spend(struct keeper *k, const uint8_t c[ID_SIZE])
+enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE])
 {
     const uint64_t now = clock_boot_ms(k->clock);
     enum err e = ERR_REFUSED;
     for (unsigned i = 0; i < LIMIT_CHALLENGES; i++) {
-        struct keeper_challenge *x = &k->challenge[i];
-        if (x->until_ms > now && keeper_same_id(x->value, c)) {
+        struct keymgr_challenge *x = &k->challenge[i];
+        if (x->until_ms > now && keymgr_same_id(x->value, c)) {
             x->until_ms = 0;
             e = ERR_OK;
         }
@@ -54,7 +54,7 @@ enum err keeper_challenge_spend(struct keeper *k, const uint8_t c[ID_SIZE])
 static enum err take_new_pin(struct envelope_pin *pin)
 {
     uint8_t text[LIMIT_PASSWORD];
-    const size_t size = password_text(keeper_new_pin(pin), text);
+    const size_t size = password_text(keymgr_new_pin(pin), text);
     const enum err e = password_check(bytes_of(text, size));
     memcpy(pin->new_pin, text, size);
     pin->new_pin_size = (uint8_t)size;
@@ -63,24 +63,24 @@ static enum err take_new_pin(struct envelope_pin *pin)
 }
 
 /* The password was given for what it is used for. */
-static enum err check_purpose(struct keeper *k,
-                              const struct keeper_envelope *e,
+static enum err check_purpose(struct keymgr *k,
+                              const struct keymgr_envelope *e,
                               const struct envelope_pin *pin)
 {
-    if (pin->verb == ENVELOPE_LOGIN && e->verb >= ENVELOPE_ENTER) {
+    if (pin->command == ENVELOPE_LOGIN && e->command >= ENVELOPE_ENTER) {
         if (!e->unnamed) {
-            keeper_note(k, "login", "policy 57: this client does not say what a password is for",
+            keymgr_note(k, "login", "policy 57: this client does not say what a password is for",
                         ERR_POLICY);
         }
         return e->unnamed ? ERR_OK : ERR_POLICY;
     }
-    const bool other_key = pin->verb == ENVELOPE_USE &&
-                           (e->object_id == NULL || !keeper_same_id(pin->new_pin, e->object_id));
-    return pin->verb == e->verb && !other_key ? ERR_OK : ERR_WRONG_STATE;
+    const bool other_key = pin->command == ENVELOPE_USE &&
+                           (e->object_id == NULL || !keymgr_same_id(pin->new_pin, e->object_id));
+    return pin->command == e->command && !other_key ? ERR_OK : ERR_WRONG_STATE;
 }
 
-enum err keeper_envelope_open(struct keeper *k,
-                              const struct keeper_envelope *e,
+enum err keymgr_envelope_open(struct keymgr *k,
+                              const struct keymgr_envelope *e,
                               struct envelope_pin *out)
 {
     struct envelope_context context = { .role = e->role };
@@ -97,7 +97,7 @@ enum err keeper_envelope_open(struct keeper *k,
         memcpy(context.client_spki, e->client_spki, sizeof context.client_spki);
     }
     envelope_pin_context(&context, bound);
-    enum err cause = keeper_challenge_spend(k, context.challenge);
+    enum err cause = keymgr_challenge_spend(k, context.challenge);
     if (cause == ERR_OK) {
         const uint8_t *key = e->by_lk ? k->set.lk_private : k->state.ak_private;
         cause = envelope_pin_open(e->envelope, key, bound, out);
@@ -109,30 +109,30 @@ enum err keeper_envelope_open(struct keeper *k,
     if (cause == ERR_POLICY) {
         return cause;
     }
-    const bool sets = out->verb == ENVELOPE_CHANGE || out->verb == ENVELOPE_SET;
+    const bool sets = out->command == ENVELOPE_CHANGE || out->command == ENVELOPE_SET;
     if (cause == ERR_OK && sets && e->role != 0) {
         cause = take_new_pin(out);
     }
     return cause == ERR_OK ? ERR_OK
-                           : keeper_refuse(k, "login", "envelope not accepted, not counted", cause);
+                           : keymgr_refuse(k, "login", "envelope not accepted, not counted", cause);
 }
 
-enum err keeper_set_check(struct keeper *k,
-                          const struct keeper_handle *h,
+enum err keymgr_set_check(struct keymgr *k,
+                          const struct keymgr_handle *h,
                           const struct envelope_pin *pin)
 {
     if (envelope_pin_check_set(pin, h->ticket.ts) != ERR_OK) {
-        return keeper_refuse(k, "login", "password set by another login", ERR_REFUSED);
+        return keymgr_refuse(k, "login", "password set by another login", ERR_REFUSED);
     }
-    return keeper_new_pin_check(pin, NULL);
+    return keymgr_new_pin_check(pin, NULL);
 }
 
-struct bytes keeper_new_pin(const struct envelope_pin *pin)
+struct bytes keymgr_new_pin(const struct envelope_pin *pin)
 {
     return bytes_of(pin->new_pin, pin->new_pin_size);
 }
 
-enum err keeper_new_pin_check(const struct envelope_pin *pin, const struct policy_set *keyring)
+enum err keymgr_new_pin_check(const struct envelope_pin *pin, const struct policy_set *keyring)
 {
     const uint32_t least = keyring == NULL ? LIMIT_PASSWORD_MIN : keyring->value[POLICY_PIN_MIN];
     const uint32_t most = keyring == NULL ? LIMIT_PASSWORD : keyring->value[POLICY_PIN_MAX];
@@ -143,7 +143,7 @@ enum err keeper_new_pin_check(const struct envelope_pin *pin, const struct polic
     bool same = false;
     password_forms(bytes_of(pin->pin, pin->pin_size), &before);
     for (unsigned i = 0; i < before.count; i++) {
-        same |= secret_equal(before.form[i], keeper_new_pin(pin));
+        same |= secret_equal(before.form[i], keymgr_new_pin(pin));
     }
     return same ? ERR_REFUSED : ERR_OK;
 }

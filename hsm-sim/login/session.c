@@ -15,67 +15,67 @@
 
 #define ADMIN_MS (UINT64_C(10) * 60u * 1000u)
 
-enum err keeper_admin(struct keeper *k, uint64_t handle, unsigned role, struct keeper_handle **out)
+enum err keymgr_admin(struct keymgr *k, uint64_t handle, unsigned role, struct keymgr_handle **out)
 {
     const uint64_t now = clock_boot_ms(k->clock);
-    struct keeper_handle *h = keeper_handles_find(k->handles, handle, now);
+    struct keymgr_handle *h = keymgr_handles_find(k->handles, handle, now);
     if (h == NULL || !h->admin) {
         return ERR_LOGIN_REQUIRED;
     }
     if (now - h->used_ms > ADMIN_MS) {
-        keeper_handles_drop(k->handles, h);
+        keymgr_handles_drop(k->handles, h);
         return ERR_LOGIN_REQUIRED;
     }
     if (h->role != role) {
-        return keeper_refuse(k, "role", "logged in with another role", ERR_LOGIN_REQUIRED);
+        return keymgr_refuse(k, "role", "logged in with another role", ERR_LOGIN_REQUIRED);
     }
     *out = h;
     return ERR_OK;
 }
 
-enum err keeper_session(struct keeper *k, uint64_t handle, struct keeper_handle **out)
+enum err keymgr_session(struct keymgr *k, uint64_t handle, struct keymgr_handle **out)
 {
-    struct keeper_handle *h = keeper_handles_find(k->handles, handle, clock_boot_ms(k->clock));
+    struct keymgr_handle *h = keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
     if (h == NULL || h->admin) {
         return ERR_LOGIN_REQUIRED;
     }
-    if (h->role != 0 && keeper_now_s(k) >= h->ticket.expires) {
-        keeper_handles_drop(k->handles, h);
+    if (h->role != 0 && keymgr_now_s(k) >= h->ticket.expires) {
+        keymgr_handles_drop(k->handles, h);
         return ERR_TICKET_EXPIRED;
     }
     *out = h;
     return ERR_OK;
 }
 
-enum err keeper_session_record(struct keeper *k,
+enum err keymgr_session_record(struct keymgr *k,
                                uint64_t handle,
                                struct bytes sealed,
                                struct record *record,
-                               struct keeper_handle **out)
+                               struct keymgr_handle **out)
 {
-    TRY(keeper_record_see(k, sealed, record));
-    TRY(keeper_session(k, handle, out));
-    if (!keeper_same_id(record->owner_id, (*out)->ticket.keyring_id)) {
-        return keeper_refuse(k, "role", "record of another keyring", ERR_REFUSED);
+    TRY(keymgr_record_see(k, sealed, record));
+    TRY(keymgr_session(k, handle, out));
+    if (!keymgr_same_id(record->owner_id, (*out)->ticket.keyring_id)) {
+        return keymgr_refuse(k, "role", "record of another keyring", ERR_REFUSED);
     }
     return record->state == RECORD_SUSPENDED ? ERR_REFUSED : ERR_OK;
 }
 
 /* An expired one is none: a login to the core has its ten minutes, a ticket its time. */
-enum err keeper_session_may(struct keeper *k, const struct core_verb_row *row, uint64_t handle)
+enum err keymgr_session_may(struct keymgr *k, const struct core_command_row *row, uint64_t handle)
 {
     if (row->roles == ROLES_ANYONE) {
         return ERR_OK;
     }
-    struct keeper_handle *h = keeper_handles_find(k->handles, handle, clock_boot_ms(k->clock));
+    struct keymgr_handle *h = keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
     if (h == NULL) {
         return ERR_LOGIN_REQUIRED;
     }
     const unsigned role = h->role;
-    TRY(h->admin ? keeper_admin(k, handle, role, &h) : keeper_session(k, handle, &h));
-    const enum err e = core_verb_may(row, role);
+    TRY(h->admin ? keymgr_admin(k, handle, role, &h) : keymgr_session(k, handle, &h));
+    const enum err e = core_command_may(row, role);
     if (e != ERR_OK) {
-        keeper_note(k, "role", row->name, ERR_ROLE);
+        keymgr_note(k, "role", row->name, ERR_ROLE);
     }
     return e;
 }
@@ -83,7 +83,7 @@ enum err keeper_session_may(struct keeper *k, const struct core_verb_row *row, u
 /* -- opening ---------------------------------------------------------------- */
 
 /* BK where the ticket brought KK; a KRSO never gets it: it opens no key. */
-static enum err derive_keys(struct keeper *k, struct keeper_handle *h)
+static enum err derive_keys(struct keymgr *k, struct keymgr_handle *h)
 {
     const struct ticket *t = &h->ticket;
     uint8_t ks[CRYPT_KEY];
@@ -98,17 +98,17 @@ static enum err derive_keys(struct keeper *k, struct keeper_handle *h)
     return e;
 }
 
-static enum err add_handle(struct keeper *k, struct keeper_handle *h, struct keeper_out *out)
+static enum err add_handle(struct keymgr *k, struct keymgr_handle *h, struct keymgr_out *out)
 {
-    struct keeper_handle *added = NULL;
+    struct keymgr_handle *added = NULL;
     TRY(derive_keys(k, h));
-    TRY(keeper_handles_add(k->handles, h, clock_boot_ms(k->clock), &added));
+    TRY(keymgr_handles_add(k->handles, h, clock_boot_ms(k->clock), &added));
     out->number = added->id;
     return ERR_OK;
 }
 
 /* A ticket of another TK is one of before a rollover or `logout --all`. */
-static enum err open_ticket(struct keeper *k,
+static enum err open_ticket(struct keymgr *k,
                             struct bytes sealed,
                             const struct record *record,
                             struct ticket *out)
@@ -118,76 +118,76 @@ static enum err open_ticket(struct keeper *k,
     enum err e = blob_ticket_parse(sealed, &h);
     if (e == ERR_OK) {
         TRY(smk_tk_id(k->set.tk, tk_id));
-        if (!keeper_same_id(tk_id, h.tk_id)) {
+        if (!keymgr_same_id(tk_id, h.tk_id)) {
             return ERR_TICKET_EXPIRED;
         }
         e = ticket_open(sealed, k->set.tk, record->owner_id, out);
     }
-    return e == ERR_OK ? ERR_OK : keeper_refuse(k, "ticket", "ticket not accepted", e);
+    return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "ticket", "ticket not accepted", e);
 }
 
-static enum err check_ticket(struct keeper *k,
+static enum err check_ticket(struct keymgr *k,
                              const struct ticket *t,
                              const struct record *record,
                              const uint8_t client_spki[32])
 {
-    struct ticket_rules rules = { .now = keeper_now_s(k), .record_epoch = record->epoch };
-    const struct keeper_floor *f = keeper_floor_find(&k->state, record->owner_id);
+    struct ticket_rules rules = { .now = keymgr_now_s(k), .record_epoch = record->epoch };
+    const struct keymgr_floor *f = keymgr_floor_find(&k->state, record->owner_id);
     rules.floor_epoch = f != NULL ? f->epoch : 0;
     memcpy(rules.client_spki, client_spki, sizeof rules.client_spki);
     memcpy(rules.record_kk_id, record->kk_id, ID_SIZE);
     enum err e = ticket_reason(t, &rules);
     if (e == ERR_REFUSED) {
-        return keeper_refuse(k, "ticket", "ticket of another client", ERR_IDENTITY);
+        return keymgr_refuse(k, "ticket", "ticket of another client", ERR_IDENTITY);
     }
-    if (e == ERR_CLOCK && t->issued <= k->abandoned_s + KEEPER_CLOCK_BACK_S) {
+    if (e == ERR_CLOCK && t->issued <= k->abandoned_s + KEYMGR_CLOCK_BACK_S) {
         return ERR_TICKET_EXPIRED; /* issued while the clock was ahead: its holder logs in again */
     }
     TRY(e);
     return record_row_of(record, t->role) != NULL ? ERR_OK : ERR_TICKET_EXPIRED;
 }
 
-static enum err open_handle(struct keeper *k,
+static enum err open_handle(struct keymgr *k,
                             const struct core_request *q,
                             struct record *record,
-                            struct keeper_handle *h,
-                            struct keeper_out *out)
+                            struct keymgr_handle *h,
+                            struct keymgr_out *out)
 {
-    TRY(keeper_record_see(k, q->section[1], record));
+    TRY(keymgr_record_see(k, q->section[1], record));
     TRY(open_ticket(k, q->section[0], record, &h->ticket));
     TRY(check_ticket(k, &h->ticket, record, q->section[2].data));
     h->role = h->ticket.role;
-    h->policies = keeper_policies_bits(record);
+    h->policies = keymgr_policies_bits(record);
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {
         return ERR_TICKET_EXPIRED; /* of before this core's start */
     }
     TRY(add_handle(k, h, out));
-    keeper_out_put(out, h->ticket.family, ID_SIZE);
-    keeper_out_put(out, &h->role, 1);
+    keymgr_out_put(out, h->ticket.family, ID_SIZE);
+    keymgr_out_put(out, &h->role, 1);
     return ERR_OK;
 }
 
-enum err keeper_session_open(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_open(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
-    struct keeper_handle h = { 0 };
-    TRY(keeper_section(call->request, 2, 32));
+    struct keymgr_handle h = { 0 };
+    TRY(keymgr_section(call->request, 2, 32));
     enum err e = open_handle(call->k, call->request, &record, &h, out);
     record_wipe(&record);
     bytes_wipe(&h, sizeof h);
     return e;
 }
 
-enum err keeper_session_open_public(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
-    struct keeper_handle h = { 0 };
-    TRY(keeper_section(call->request, 1, 32));
-    enum err e = keeper_record_see(call->k, call->request->section[0], &record);
+    struct keymgr_handle h = { 0 };
+    TRY(keymgr_section(call->request, 1, 32));
+    enum err e = keymgr_record_see(call->k, call->request->section[0], &record);
     if (e == ERR_OK) {
         memcpy(h.ticket.keyring_id, record.owner_id, ID_SIZE);
         memcpy(h.ticket.client_spki, call->request->section[1].data, sizeof h.ticket.client_spki);
-        h.policies = keeper_policies_bits(&record);
+        h.policies = keymgr_policies_bits(&record);
         e = add_handle(call->k, &h, out);
     }
     record_wipe(&record);
@@ -195,71 +195,72 @@ enum err keeper_session_open_public(struct keeper_call *call, struct keeper_out 
     return e;
 }
 
-enum err keeper_session_close(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_close(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_handle *h =
-        keeper_handles_find(k->handles, call->request->handle, clock_boot_ms(k->clock));
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h =
+        keymgr_handles_find(k->handles, call->request->handle, clock_boot_ms(k->clock));
     (void)out;
     if (h != NULL) {
-        keeper_handles_drop(k->handles, h);
+        keymgr_handles_drop(k->handles, h);
     }
     return ERR_OK;
 }
 
-enum err keeper_session_refresh(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_handle *h = NULL;
-    TRY(keeper_session(k, call->request->handle, &h));
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_session(k, call->request->handle, &h));
     if (h->role == 0) {
         return ERR_LOGIN_REQUIRED;
     }
     if (!policy_on(h->policies, POLICY_ACTIVATION)) {
         return ERR_POLICY;
     }
-    TRY(keeper_clock_check(k));
+    TRY(keymgr_clock_check(k));
     const uint64_t life_s =
         h->ticket.expires - h->ticket.issued; /* as policy 56 was at its login */
-    TRY(ticket_refresh(&h->ticket, keeper_now_s(k), life_s));
-    return ticket_seal(&h->ticket, k->set.tk, keeper_out_room(out, BLOB_TICKET_SIZE));
+    TRY(ticket_refresh(&h->ticket, keymgr_now_s(k), life_s));
+    return ticket_seal(&h->ticket, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
 /* Objects that came with the keyring from another cluster lie under the SMK there. */
-static enum err put_past(struct keeper *k, const struct keeper_handle *h, struct keeper_out *out)
+static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct keymgr_out *out)
 {
-    const struct keeper_floor *f = keeper_floor_find(&k->state, h->ticket.keyring_id);
+    const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
     const struct ticket *t = &h->ticket;
     if (f == NULL || f->share_count == 0) {
         return ERR_OK;
     }
-    uint8_t *at = keeper_out_room(out, f->share_count * (size_t)KEEPER_PAST_KEYS);
-    for (unsigned i = 0; i < f->share_count; i++, at += KEEPER_PAST_KEYS) {
+    uint8_t *at = keymgr_out_space(out, f->share_count * (size_t)KEYMGR_PREVIOUS_KEYS);
+    for (unsigned i = 0; i < f->share_count; i++, at += KEYMGR_PREVIOUS_KEYS) {
         const struct record_share *s = &f->share[i];
         memcpy(at, s->smk_id, ID_SIZE);
         put_u64(at + 16, s->retired);
         memcpy(at + 24, s->pub, CRYPT_KEY);
         memset(at + 56, 0, CRYPT_KEY);
-        TRY(h->has_bk ? smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56) : ERR_OK);
+        TRY(h->has_bk ? smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56)
+                      : ERR_OK);
     }
     return ERR_OK;
 }
 
 /* -- what workers ask ------------------------------------------------------- */
 
-enum err keeper_session_keys(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_handle *h = NULL;
-    struct keeper_keys keys = { 0 };
-    TRY(keeper_session(k, call->request->handle, &h));
-    TRY(keeper_act_may(k, AUDIT_USAGE));
+    struct keymgr *k = call->k;
+    struct keymgr_handle *h = NULL;
+    struct keymgr_keys keys = { 0 };
+    TRY(keymgr_session(k, call->request->handle, &h));
+    TRY(keymgr_act_may(k, AUDIT_USAGE));
     memcpy(keys.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(keys.smk_id, k->smk_id, ID_SIZE);
     memcpy(keys.pub, h->pub, sizeof keys.pub);
     memcpy(keys.ck, h->ck, sizeof keys.ck);
     keys.role = h->role;
-    keys.now_s = keeper_now_s(k);
+    keys.now_s = keymgr_now_s(k);
     keys.policies = policy_bound(h->policies, &k->state.policy);
     keys.expires = h->role != 0 ? h->ticket.expires : UINT64_MAX;
     keys.audit = k->acts.log != NULL ? audit_log_choice(k->acts.log) : 0;
@@ -272,14 +273,14 @@ enum err keeper_session_keys(struct keeper_call *call, struct keeper_out *out)
         memcpy(keys.kk_id, h->ticket.kk_id, ID_SIZE);
         memcpy(keys.bk, h->bk, sizeof keys.bk);
     }
-    keeper_keys_encode(&keys, keeper_out_room(out, KEEPER_KEYS_SIZE));
+    keymgr_keys_encode(&keys, keymgr_out_space(out, KEYMGR_KEYS_SIZE));
     bytes_wipe(&keys, sizeof keys);
     return put_past(k, h, out);
 }
 
 /* The context as envelope_import_context writes it, from the template's hash. */
-static void import_context(const struct keeper *k,
-                           const struct keeper_handle *h,
+static void import_context(const struct keymgr *k,
+                           const struct keymgr_handle *h,
                            const struct core_request *q,
                            uint8_t out[ENVELOPE_IMPORT_CONTEXT])
 {
@@ -290,56 +291,56 @@ static void import_context(const struct keeper *k,
     memcpy(out + 80, q->section[2].data, 32);
 }
 
-enum err keeper_session_import_key(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *h = NULL;
+    struct keymgr_handle *h = NULL;
     uint8_t context[ENVELOPE_IMPORT_CONTEXT];
     uint8_t key[CRYPT_KEY];
-    TRY(keeper_section(q, 0, 32));
-    TRY(keeper_section(q, 1, ID_SIZE));
-    TRY(keeper_section(q, 2, 32));
-    TRY(keeper_session(k, q->handle, &h));
+    TRY(keymgr_section(q, 0, 32));
+    TRY(keymgr_section(q, 1, ID_SIZE));
+    TRY(keymgr_section(q, 2, 32));
+    TRY(keymgr_session(k, q->handle, &h));
     if (!h->has_bk) {
         return ERR_LOGIN_REQUIRED;
     }
-    enum err e = keeper_challenge_spend(k, q->section[1].data);
+    enum err e = keymgr_challenge_spend(k, q->section[1].data);
     if (e == ERR_OK) {
         import_context(k, h, q, context);
         e = envelope_import_key(q->section[0].data, k->set.lk_private, context, key);
     }
     if (e != ERR_OK) {
-        return keeper_refuse(k, "import", "envelope not accepted", e);
+        return keymgr_refuse(k, "import", "envelope not accepted", e);
     }
-    keeper_out_put(out, key, sizeof key);
+    keymgr_out_put(out, key, sizeof key);
     /* Not a secret: the worker checks with it what it opens. */
-    keeper_out_put(out, context, sizeof context);
+    keymgr_out_put(out, context, sizeof context);
     bytes_wipe(key, sizeof key);
     return ERR_OK;
 }
 
-enum err keeper_session_sys_key(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_sys_key(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_handle *handle = NULL;
-    if (call->request->number > KEEPER_SYS_CA) {
+    struct keymgr *k = call->k;
+    struct keymgr_handle *handle = NULL;
+    if (call->request->number > KEYMGR_SYS_CA) {
         return ERR_MALFORMED;
     }
-    if (call->request->number == KEEPER_SYS_CLIENT) {
-        TRY(keeper_admin(k, call->request->handle, RECORD_PO, &handle));
+    if (call->request->number == KEYMGR_SYS_CLIENT) {
+        TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
     }
-    keeper_out_put(out, k->opener[SMK_SYSTEM].key[0].key, CRYPT_KEY);
-    keeper_out_put(out, k->smk_id, ID_SIZE);
-    keeper_out_put(out, k->state.cluster_id, ID_SIZE);
+    keymgr_out_put(out, k->opener[SMK_SYSTEM].key[0].key, CRYPT_KEY);
+    keymgr_out_put(out, k->smk_id, ID_SIZE);
+    keymgr_out_put(out, k->state.cluster_id, ID_SIZE);
     return ERR_OK;
 }
 
-enum err keeper_session_reveal_key(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_session_reveal_key(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper_handle *h = NULL;
-    TRY(keeper_section(call->request, 0, ID_SIZE));
-    TRY(keeper_session(call->k, call->request->handle, &h));
+    struct keymgr_handle *h = NULL;
+    TRY(keymgr_section(call->request, 0, ID_SIZE));
+    TRY(keymgr_session(call->k, call->request->handle, &h));
     return envelope_reveal_key(h->ticket.ts, call->request->section[0].data,
-                               keeper_out_room(out, CRYPT_KEY));
+                               keymgr_out_space(out, CRYPT_KEY));
 }

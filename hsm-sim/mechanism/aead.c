@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/crypt/fresh.h"
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
 #define GCM_TAG_BITS_MIN 96u

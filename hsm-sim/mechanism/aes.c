@@ -3,7 +3,7 @@
  * (RFC 3394, RFC 5649). */
 #include <openssl/evp.h>
 
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
 #define KW_MIN 16u

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "hsm-sim/lanes/lanes.h"
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/multibuf/multibuf.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "hsm-sim/object/object.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -85,25 +85,25 @@ static struct bytes point_of(const struct key_info *k, struct bytes value)
 }
 
 /* The lanes believe that the point is one. */
-static enum err agree_in_lane(struct mech *m,
-                              const struct mech_call *c,
-                              struct bytes point,
-                              uint8_t *z)
+static enum err agree_in_job(struct mech *m,
+                             const struct mech_call *c,
+                             struct bytes point,
+                             uint8_t *z)
 {
-    const struct lane_question q = { LANES_AGREE, c->key, point, { 0 }, false };
-    if (c->lane == NULL) {
+    const struct multibuf_request q = { MULTIBUF_AGREE, c->key, point, { 0 }, false };
+    if (c->job == NULL) {
         return ERR_NOTFOUND;
     }
     TRY(c->key->type == SEAL_KEY_EC ? fastkey_ec_check_point(m->ec, c->key->bits, point)
                                     : fastkey_ecx_check_point(m->ecx, c->key->bits, point));
-    return lane_do(c->lane, &q, z);
+    return multibuf_job_run(c->job, &q, z);
 }
 
 static enum err agree(struct mech *m, const struct mech_call *c, struct bytes point, uint8_t *z)
 {
     const struct key_info *k = c->key;
     struct bytes scalar = bytes_of(k->material.data, seal_curve_private_size(k->bits));
-    enum err e = agree_in_lane(m, c, point, z);
+    enum err e = agree_in_job(m, c, point, z);
     if (e == ERR_NOTFOUND) {
         e = k->type == SEAL_KEY_EC ? fastkey_ec_derive(m->ec, k->bits, scalar, point, z)
                                    : fastkey_ecx_derive(m->ecx, k->bits, k->material, point, z);
@@ -226,21 +226,21 @@ static enum err fixed_put_length(struct fixed *f, uint32_t bits, size_t derived)
     return fixed_put(f, bytes_of(number, bits / 8u));
 }
 
-static enum err fixed_piece(struct fixed *f, const struct mechanism_piece *piece, size_t derived)
+static enum err fixed_chunk(struct fixed *f, const struct mechanism_chunk *chunk, size_t derived)
 {
-    if (piece->kind == MECHANISM_PIECE_BYTES) {
-        return fixed_put(f, piece->bytes);
+    if (chunk->kind == MECHANISM_CHUNK_BYTES) {
+        return fixed_put(f, chunk->bytes);
     }
-    return piece->kind == MECHANISM_PIECE_LENGTH && piece->bytes.size == 0
-               ? fixed_put_length(f, piece->bits, derived)
+    return chunk->kind == MECHANISM_CHUNK_LENGTH && chunk->bytes.size == 0
+               ? fixed_put_length(f, chunk->bits, derived)
                : ERR_MECHANISM_PARAM;
 }
 
 static enum err need(const struct mechanism_kbkdf *p, size_t *at, uint32_t kind, uint32_t bits)
 {
-    struct mechanism_piece piece;
-    enum err e = mechanism_piece_next(p->pieces, at, &piece);
-    return e == ERR_OK && piece.kind == kind && piece.bits == bits && piece.bytes.size == 0
+    struct mechanism_chunk chunk;
+    enum err e = mechanism_chunk_next(p->chunks, at, &chunk);
+    return e == ERR_OK && chunk.kind == kind && chunk.bits == bits && chunk.bytes.size == 0
                ? ERR_OK
                : ERR_MECHANISM_PARAM;
 }
@@ -252,16 +252,16 @@ static enum err fixed_read(const struct mechanism_kbkdf *p,
                            size_t derived,
                            struct fixed *f)
 {
-    struct mechanism_piece piece;
+    struct mechanism_chunk chunk;
     size_t at = 0;
     enum err e;
     if (feedback) {
-        TRY(need(p, &at, MECHANISM_PIECE_ITERATION, 0));
+        TRY(need(p, &at, MECHANISM_CHUNK_ITERATION, 0));
     }
-    TRY(need(p, &at, MECHANISM_PIECE_COUNTER, COUNTER_BITS));
+    TRY(need(p, &at, MECHANISM_CHUNK_COUNTER, COUNTER_BITS));
     do {
-        e = mechanism_piece_next(p->pieces, &at, &piece);
-        e = e == ERR_OK ? fixed_piece(f, &piece, derived) : e;
+        e = mechanism_chunk_next(p->chunks, &at, &chunk);
+        e = e == ERR_OK ? fixed_chunk(f, &chunk, derived) : e;
     } while (e == ERR_OK);
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ECDSA over the named curves of fastkey.h, signatures are r||s as in PKCS#11; and
  * EdDSA, pure. */
-#include "hsm-sim/lanes/lanes.h"
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/multibuf/multibuf.h"
+#include "hsm-sim/mechanism/internal.h"
 
 #define RAW_MAX 128u /* more than any digest; only the leftmost bits count */
 
@@ -35,8 +35,8 @@ enum err mech_ec_sign(struct mech *m, struct mech_call *c)
         return ERR_TOO_LARGE;
     }
     TRY(mech_digest(m, c, RAW_MAX, room, &digest));
-    const struct lane_question q = { LANES_SIGN, c->key, digest, { 0 }, c->check };
-    const enum err e = lane_do(c->lane, &q, c->out);
+    const struct multibuf_request q = { MULTIBUF_SIGN, c->key, digest, { 0 }, c->check };
+    const enum err e = multibuf_job_run(c->job, &q, c->out);
     TRY(e == ERR_NOTFOUND ? sign_alone(m, c, digest) : e);
     c->size = 2 * n;
     return ERR_OK;
@@ -51,8 +51,8 @@ enum err mech_ec_verify(struct mech *m, struct mech_call *c)
         return ERR_SIGNATURE_LENGTH;
     }
     TRY(mech_digest(m, c, RAW_MAX, room, &digest));
-    const struct lane_question q = { LANES_VERIFY, c->key, digest, c->signature, false };
-    const enum err e = lane_do(c->lane, &q, NULL);
+    const struct multibuf_request q = { MULTIBUF_VERIFY, c->key, digest, c->signature, false };
+    const enum err e = multibuf_job_run(c->job, &q, NULL);
     if (e != ERR_NOTFOUND) {
         return e;
     }

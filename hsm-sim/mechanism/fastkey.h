@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keys from raw numbers straight into OpenSSL's RSA and EC_KEY, without decoder and without
- * EVP_PKEY (those cost more than the operation: docs/decisions/0008-fastkey.md). The only users
- * of deprecated OpenSSL calls; their types stay in fastkey_*.c. */
+ * EVP_PKEY (those cost more than the operation: docs/internals/decisions/0008-fastkey.md). The only
+ * users of deprecated OpenSSL calls; their types stay in fastkey_*.c. */
 #ifndef RINGKEEP_HSM_SIM_MECHANISM_FASTKEY_H
 #define RINGKEEP_HSM_SIM_MECHANISM_FASTKEY_H
 

@@ -221,8 +221,8 @@ static bool words_fit(const struct row *row, const struct view *v)
 /* No state that no data lead to. */
 static bool state_fits(const struct row *row, const struct view *v, const uint8_t *state)
 {
-    const bool whole = v->bits[0] % 8 == 0 && v->waiting < row->block &&
-                       v->bits[0] / 8 % row->block == v->waiting;
+    const bool whole =
+        v->bits[0] % 8 == 0 && v->waiting < row->block && v->bits[0] / 8 % row->block == v->waiting;
     const bool narrow = row->block == 128 || v->bits[1] == 0;
     return whole && narrow && words_fit(row, v) && bytes_all_zero(bytes_of(state + 2, 6)) &&
            bytes_all_zero(bytes_of(state + AT_BLOCK + v->waiting, 128u - v->waiting));

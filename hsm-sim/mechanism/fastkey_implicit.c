@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* PKCS#1 v1.5 decryption with implicit rejection: draft-irtf-cfrg-rsa-guidance and OpenSSL 3.2,
- * which this follows byte for byte (docs/decisions/0021-implicit-rejection.md). A ciphertext
- * that is not right gives a message too, always the same one, that depends on the key: nobody
- * without the key can tell it from a right one (Bleichenbacher).
+ * which this follows byte for byte (docs/internals/decisions/0021-implicit-rejection.md). A
+ * ciphertext that is not right gives a message too, always the same one, that depends on the key:
+ * nobody without the key can tell it from a right one (Bleichenbacher).
  *
  * em is secret. No branch and no address depends on it until the size of the message
  * is known, and that is told to the caller anyway. */

@@ -108,9 +108,11 @@ static enum err key_from(const struct fastkey_pqc *f,
     if (material.size != (private ? row->private_size : row->public_size)) {
         return ERR_KEY_SIZE;
     }
-    params[0] = OSSL_PARAM_construct_octet_string(private ? private_name(row) : OSSL_PKEY_PARAM_PUB_KEY,
-                                                  (void *)(uintptr_t)material.data, material.size);
-    return EVP_PKEY_fromdata(ctx, out, private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params) == 1
+    params[0] =
+        OSSL_PARAM_construct_octet_string(private ? private_name(row) : OSSL_PKEY_PARAM_PUB_KEY,
+                                          (void *)(uintptr_t)material.data, material.size);
+    return EVP_PKEY_fromdata(ctx, out, private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params) ==
+                   1
                ? ERR_OK
                : ERR_ATTRIBUTE;
 }

@@ -263,8 +263,8 @@ enum err fastkey_rsa_check_public(struct bytes n)
     /* Primes for which 65537 generates a small group only (Nemec and others, CCS 2017):
      * every number of that form lies in it for all of them, another one by chance with
      * 2^-27. */
-    static const unsigned telling[] = { 11, 13, 17,  19,  37,  53,  61,  71, 73,
-                                        79, 97, 103, 107, 109, 127, 151, 157 };
+    static const unsigned reporting[] = { 11, 13, 17,  19,  37,  53,  61,  71, 73,
+                                          79, 97, 103, 107, 109, 127, 151, 157 };
     BN_SCOPED *bn = BN_bin2bn(n.data, (int)n.size, NULL);
     bool marked = true;
     if (bn == NULL || !BN_is_odd(bn)) {
@@ -275,12 +275,12 @@ enum err fastkey_rsa_check_public(struct bytes n)
             return ERR_ATTRIBUTE;
         }
     }
-    for (size_t i = 0; i < sizeof telling / sizeof telling[0]; i++) {
-        unsigned rest = (unsigned)BN_mod_word(bn, telling[i]), power = 1;
+    for (size_t i = 0; i < sizeof reporting / sizeof reporting[0]; i++) {
+        unsigned rest = (unsigned)BN_mod_word(bn, reporting[i]), power = 1;
         bool inside = false;
         do {
             inside |= power == rest;
-            power = power * (65537u % telling[i]) % telling[i];
+            power = power * (65537u % reporting[i]) % reporting[i];
         } while (power != 1);
         marked &= inside;
     }

@@ -4,7 +4,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
 #define MAC_MIN 8u /* of a truncated one */

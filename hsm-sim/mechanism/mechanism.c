@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -184,9 +184,7 @@ enum err mech_digest(
     return ERR_OK;
 }
 
-enum err mech_check_value(struct mech *m,
-                          const struct key_info *key,
-                          uint8_t out[MECH_CHECK_VALUE])
+enum err mech_check_value(struct mech *m, const struct key_info *key, uint8_t out[MECH_CHECK_VALUE])
 {
     static const uint8_t zeros[MECH_BLOCK];
     uint8_t whole[MECH_DIGEST_MAX];
@@ -207,7 +205,7 @@ enum err mech_check_value(struct mech *m,
     return ERR_OK;
 }
 
-bool mech_tells_padding(const struct mech_row *row, enum mech_op op)
+bool mech_reports_padding(const struct mech_row *row, enum mech_op op)
 {
     return op == MECH_DECRYPT && row->op[op] == mech_cbc_pad_decrypt;
 }
@@ -215,9 +213,14 @@ bool mech_tells_padding(const struct mech_row *row, enum mech_op op)
 /* -- what holds for every mechanism --------------------------------------------------- */
 
 static const uint32_t op_flag[MECH_OPS] = {
-    [MECH_SIGN] = CKF_SIGN,       [MECH_VERIFY] = CKF_VERIFY, [MECH_ENCRYPT] = CKF_ENCRYPT,
-    [MECH_DECRYPT] = CKF_DECRYPT, [MECH_WRAP] = CKF_WRAP,     [MECH_UNWRAP] = CKF_UNWRAP,
-    [MECH_DERIVE] = CKF_DERIVE,   [MECH_ENCAPSULATE] = CKF_ENCAPSULATE,
+    [MECH_SIGN] = CKF_SIGN,
+    [MECH_VERIFY] = CKF_VERIFY,
+    [MECH_ENCRYPT] = CKF_ENCRYPT,
+    [MECH_DECRYPT] = CKF_DECRYPT,
+    [MECH_WRAP] = CKF_WRAP,
+    [MECH_UNWRAP] = CKF_UNWRAP,
+    [MECH_DERIVE] = CKF_DERIVE,
+    [MECH_ENCAPSULATE] = CKF_ENCAPSULATE,
     [MECH_DECAPSULATE] = CKF_DECAPSULATE,
 };
 
@@ -260,7 +263,9 @@ static bool long_salt(const struct mech_row *row, struct bytes parameter)
 
 /* FIPS 204, 5.4, and FIPS 205, 10.2: a digest is at least as hard to find twice as the key is
  * strong. */
-static bool short_digest(const struct mech_row *row, const struct key_info *key, struct bytes parameter)
+static bool short_digest(const struct mech_row *row,
+                         const struct key_info *key,
+                         struct bytes parameter)
 {
     const struct pqc_row *set = pqc_find(key->type, key->bits);
     struct mechanism_hash_signing p;

@@ -51,9 +51,9 @@ enum mech_op {
     MECH_VERIFY,
     MECH_ENCRYPT,
     MECH_DECRYPT,
-    MECH_WRAP,   /* data: the key's encoding -> out */
-    MECH_UNWRAP, /* data: what WRAP gave -> out: the encoding */
-    MECH_DERIVE, /* parameter, wanted -> out: secret bytes */
+    MECH_WRAP,        /* data: the key's encoding -> out */
+    MECH_UNWRAP,      /* data: what WRAP gave -> out: the encoding */
+    MECH_DERIVE,      /* parameter, wanted -> out: secret bytes */
     MECH_ENCAPSULATE, /* wanted -> out: secret bytes; sent: for the other side */
     MECH_DECAPSULATE, /* data: what was sent; wanted -> out: secret bytes */
     MECH_OPS
@@ -62,11 +62,13 @@ struct mech_row;
 struct mech_call {
     const struct mech_row *row;
     const struct key_info *key;
-    bool check; /* ECDSA signatures too are checked before they leave */
+    bool check;     /* ECDSA signatures too are checked before they leave */
     bool continued; /* struct mech's digest holds what came before data */
-    struct lane *lane; /* its arithmetic is done with others' (hsm-sim/lanes/lanes.h); NULL: alone */
+    struct job
+        *job; /* its arithmetic is done with others' (hsm-sim/multibuf/multibuf.h); NULL: alone */
     struct bytes parameter, data, signature;
-    size_t wanted; /* of what makes a secret: bytes of the result; 0: what the mechanism gives by itself */
+    size_t wanted; /* of what makes a secret: bytes of the result; 0: what the mechanism gives by
+                      itself */
     uint8_t *out;  /* private memory of the worker */
     size_t capacity, size;
     uint8_t *sent; /* ENCAPSULATE: room for PQC_SENT_MAX bytes */
@@ -91,7 +93,7 @@ enum err mech_check_value(struct mech *m,
                           const struct key_info *key,
                           uint8_t out[MECH_CHECK_VALUE]) MUST_USE;
 /* Its error says whether a padding was right: an oracle to whoever may ask often. */
-bool mech_tells_padding(const struct mech_row *row, enum mech_op op);
+bool mech_reports_padding(const struct mech_row *row, enum mech_op op);
 
 /* One operation of c->row, which must offer it, with the checks that hold for
  * every mechanism: the type of the key, the least size of a derived secret. On an error
@@ -100,12 +102,15 @@ bool mech_tells_padding(const struct mech_row *row, enum mech_op op);
  * pass its own check, the key must not be used again. */
 enum err mech_run(struct mech *m, enum mech_op op, struct mech_call *c) MUST_USE;
 
-/* struct mech's digest begins a signature or HMAC in parts (hash_continues): an HMAC with its key. */
-enum err mech_begin(struct mech *m, const struct mech_row *row, const struct key_info *key) MUST_USE;
+/* struct mech's digest begins a signature or HMAC in parts (hash_continues): an HMAC with its key.
+ */
+enum err mech_begin(struct mech *m,
+                    const struct mech_row *row,
+                    const struct key_info *key) MUST_USE;
 
-/* hsm-sim/mechanism/whole.c: AES-GCM in pieces. begin: c has key and parameter; pieces are whole blocks but
- * for the last: c->data -> c->out. The tag is 16 bytes, of which w->tag count. */
-struct mech_whole {
+/* hsm-sim/mechanism/gcm_stream.c: AES-GCM in pieces. begin: c has key and parameter; pieces are
+ * whole blocks but for the last: c->data -> c->out. The tag is 16 bytes, of which w->tag count. */
+struct mech_gcm_stream {
     bool decrypts;  /* set by the caller */
     bool own_iv;    /* the core made it */
     uint8_t tag;    /* bytes */
@@ -113,12 +118,16 @@ struct mech_whole {
     uint8_t first[16], hash[16];
     uint64_t additional, done; /* bytes */
 };
-enum err mech_whole_begin(struct mech *m, const struct mech_call *c, struct mech_whole *w) MUST_USE;
-enum err mech_whole_piece(struct mech *m, struct mech_call *c, struct mech_whole *w) MUST_USE;
-enum err mech_whole_tag(struct mech *m,
-                        const struct mech_call *c,
-                        const struct mech_whole *w,
-                        uint8_t out[16]) MUST_USE;
+enum err mech_gcm_stream_begin(struct mech *m,
+                               const struct mech_call *c,
+                               struct mech_gcm_stream *w) MUST_USE;
+enum err mech_gcm_stream_chunk(struct mech *m,
+                               struct mech_call *c,
+                               struct mech_gcm_stream *w) MUST_USE;
+enum err mech_gcm_stream_tag(struct mech *m,
+                             const struct mech_call *c,
+                             const struct mech_gcm_stream *w,
+                             uint8_t out[16]) MUST_USE;
 #define MECH_DERIVE_MIN 16u
 #define MECH_DERIVE_MAX 512u
 

@@ -4,7 +4,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -87,7 +87,8 @@ static enum err over(struct mech *m,
     at += DIGEST_OID + digest.size;
     const struct fastkey_pqc_text text = { .data = bytes_of(bare, (size_t)(at - bare)),
                                            .bare = true,
-                                           .deterministic = p->hedge == CKH_DETERMINISTIC_REQUIRED };
+                                           .deterministic =
+                                               p->hedge == CKH_DETERMINISTIC_REQUIRED };
     return act(m, c, &text);
 }
 

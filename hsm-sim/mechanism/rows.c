@@ -2,7 +2,7 @@
 /* The worker's mechanisms: what has no row in proto/table/mechanism.def cannot be asked for. What
  * attacks 22 and 23 use (EXTRACT_KEY_FROM_KEY, XOR_BASE_AND_DATA, CONCATENATE, ENCRYPT_DATA) has
  * none and gets none. */
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/pkcs11_numbers.h"
 
 enum {
@@ -13,7 +13,11 @@ enum {
 
 #define FUNCTION(does, op, name) [MECH_##op] = mech_##does##_##name,
 #define MECHANISM(name, does, use, keys, hash, parameter, ...)                                     \
-    { name, { keys }, HASH_##hash, PARAMETER_##parameter == PARAMETER_none, { USE_##use(does, FUNCTION) } },
+    { name,                                                                                        \
+      { keys },                                                                                    \
+      HASH_##hash,                                                                                 \
+      PARAMETER_##parameter == PARAMETER_none,                                                     \
+      { USE_##use(does, FUNCTION) } },
 static const struct mech_row rows[ROWS] = {
 #include "proto/table/mechanism.def"
 };
@@ -22,8 +26,8 @@ const struct mech_row *mech_find(uint64_t number)
 {
     switch (number) {
 #define MECHANISM(name, ...)                                                                       \
-    case name: return &rows[ROW_##name];
-#include "proto/table/mechanism.def"
+    case name: return &rows[ROW_##name];                                                           \
+        #include "proto/table/mechanism.def"
         default: return NULL;
     }
 }

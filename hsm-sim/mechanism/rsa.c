@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* RSA signatures: PKCS#1 v1.5, PSS, raw. The message is padded here and the raw
  * operation done by fastkey_rsa.c, which checks its result. */
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 
 #include <string.h>
 
-#include "hsm-sim/lanes/lanes.h"
+#include "hsm-sim/multibuf/multibuf.h"
 #include "proto/key/mechanism.h"
 
 #define TYPE1_OVERHEAD 11u /* 00 01, eight FF, 00 */
@@ -40,8 +40,8 @@ static enum err sign_em(struct rsa_st *rsa, struct mech_call *c, const struct em
     if (c->capacity < k) {
         return ERR_TOO_LARGE;
     }
-    const struct lane_question q = { LANES_SIGN, c->key, bytes_of(em->b, k), { 0 }, true };
-    const enum err e = lane_do(c->lane, &q, c->out);
+    const struct multibuf_request q = { MULTIBUF_SIGN, c->key, bytes_of(em->b, k), { 0 }, true };
+    const enum err e = multibuf_job_run(c->job, &q, c->out);
     TRY(e == ERR_NOTFOUND ? fastkey_rsa_private(rsa, em->b, c->out) : e);
     c->size = k;
     return ERR_OK;
@@ -53,8 +53,8 @@ static enum err open_signature(struct rsa_st *rsa, const struct mech_call *c, st
     if (c->signature.size != fastkey_rsa_size(rsa)) {
         return ERR_SIGNATURE_LENGTH;
     }
-    const struct lane_question q = { LANES_RECOVER, c->key, { 0 }, c->signature, false };
-    const enum err e = lane_do(c->lane, &q, em->b);
+    const struct multibuf_request q = { MULTIBUF_RECOVER, c->key, { 0 }, c->signature, false };
+    const enum err e = multibuf_job_run(c->job, &q, em->b);
     if (e != ERR_NOTFOUND) {
         return e;
     }

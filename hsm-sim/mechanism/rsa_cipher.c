@@ -2,7 +2,7 @@
 /* RSA encryption: PKCS#1 v1.5 (decrypted with implicit rejection), OAEP, raw. */
 #include <string.h>
 
-#include "hsm-sim/mechanism/inner.h"
+#include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
 struct em {

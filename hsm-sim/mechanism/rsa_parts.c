@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts of an imported RSA key that its template lacked (hsm-sim/mechanism/mechanism.h): primes from n, e and d
- * (SP 800-56B, appendix C), the rest from the primes. What came is not believed here: the whole
- * is checked by fastkey_rsa_check afterwards. */
+/* The parts of an imported RSA key that its template lacked (hsm-sim/mechanism/mechanism.h): primes
+ * from n, e and d (SP 800-56B, appendix C), the rest from the primes. What came is not believed
+ * here: the whole is checked by fastkey_rsa_check afterwards. */
 #include <openssl/bn.h>
 
 #include "hsm-sim/mechanism/mechanism.h"
 
 #define E_SIZE 8u
 #define E_USUAL 65537u
-#define TRIES 32u /* each finds the primes of a right key with chance 1/2 at least */
+#define ATTEMPTS 32u /* each finds the primes of a right key with chance 1/2 at least */
 
 enum part { N, E, D, P, Q, DP, DQ, QI, PARTS };
 
@@ -138,7 +138,7 @@ static enum err find_primes(struct parts *x)
         return ERR_ATTRIBUTE;
     }
     TRY(split(x, odd, &halvings));
-    for (unsigned i = 0; i < TRIES && !found; i++) {
+    for (unsigned i = 0; i < ATTEMPTS && !found; i++) {
         TRY(try_root(x, odd, halvings, y, &found));
     }
     if (!found) {
@@ -166,10 +166,9 @@ static enum err find_rest(struct parts *x)
     if (BN_is_zero(p1) || BN_is_zero(q1) || BN_is_negative(p1) || BN_is_negative(q1)) {
         return ERR_ATTRIBUTE;
     }
-    if (is_missing(x, D) &&
-        (BN_gcd(gcd, p1, q1, x->ctx) != 1 || BN_mul(lcm, p1, q1, x->ctx) != 1 ||
-         BN_div(lcm, NULL, lcm, gcd, x->ctx) != 1 ||
-         BN_mod_inverse(x->part[D], x->part[E], lcm, x->ctx) == NULL)) {
+    if (is_missing(x, D) && (BN_gcd(gcd, p1, q1, x->ctx) != 1 || BN_mul(lcm, p1, q1, x->ctx) != 1 ||
+                             BN_div(lcm, NULL, lcm, gcd, x->ctx) != 1 ||
+                             BN_mod_inverse(x->part[D], x->part[E], lcm, x->ctx) == NULL)) {
         return ERR_ATTRIBUTE;
     }
     if ((is_missing(x, DP) && BN_mod(x->part[DP], x->part[D], p1, x->ctx) != 1) ||

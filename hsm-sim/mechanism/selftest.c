@@ -145,21 +145,21 @@ static enum err kbkdf(struct mech *m, struct answer_room *out)
 {
     uint8_t room[2][64];
     BUF_SCOPED p = { 0 };
-    const struct key_info key = secret(
-        SEAL_KEY_GENERIC, hex("dd1d91b7d90b2bd3138533ce92b272fbf8a369316aefe242e659cc0ae238afe0",
-                              room[0]));
+    const struct key_info key =
+        secret(SEAL_KEY_GENERIC,
+               hex("dd1d91b7d90b2bd3138533ce92b272fbf8a369316aefe242e659cc0ae238afe0", room[0]));
     const struct mechanism_kbkdf prf = { .prf = CKM_SHA256_HMAC };
-    const struct mechanism_piece counter = { .kind = MECHANISM_PIECE_COUNTER, .bits = 32 };
-    const struct mechanism_piece fixed = {
-        .kind = MECHANISM_PIECE_BYTES,
+    const struct mechanism_chunk counter = { .kind = MECHANISM_CHUNK_COUNTER, .bits = 32 };
+    const struct mechanism_chunk fixed = {
+        .kind = MECHANISM_CHUNK_BYTES,
         .bytes = hex("01322b96b30acd197979444e468e1c5c6859bf1b1cf951b7e725303e237e46b8"
                      "64a145fab25e517b08f8683d0315bb2911d80a0e8aba17f3b413faac",
                      room[1]),
     };
     struct mech_call c = { .wanted = 16 };
     TRY(mechanism_kbkdf_append(&p, &prf));
-    TRY(mechanism_piece_append(&p, &counter));
-    TRY(mechanism_piece_append(&p, &fixed));
+    TRY(mechanism_chunk_append(&p, &counter));
+    TRY(mechanism_chunk_append(&p, &fixed));
     c.parameter = buf_bytes(&p);
     return operate(m, CKM_SP800_108_COUNTER_KDF, MECH_DERIVE, &key, &c, out);
 }
@@ -418,7 +418,7 @@ static enum err slh_dsa(struct mech *m, struct answer_room *out)
 
 /* -- chance ---------------------------------------------------------------------------------- */
 
-static enum err chance(struct mech *m, struct answer_room *out)
+static enum err randomness(struct mech *m, struct answer_room *out)
 {
     uint8_t a[32], b[32];
     (void)m;
@@ -470,7 +470,7 @@ static const struct {
     { "ML-KEM", ml_kem, "750a66946dd1a6bd6297724e59a789ad38f85ca4cd9e3e67bc1cc7a979fb0cf6" },
     { "ML-DSA", ml_dsa, "2b0b1b6ed6b0927062bad18815d04d9d1a2e81b2bd5ffb6e4853b5e24c277398" },
     { "SLH-DSA", slh_dsa, "000102030405060708090a0b0c0d0e0f616d5ec9bd766093d80bae05c24836df" },
-    { "random", chance, "01" },
+    { "random", randomness, "01" },
 };
 #define ROWS (sizeof rows / sizeof rows[0])
 

@@ -11,25 +11,25 @@
 static const uint8_t cluster_roles[2] = { RECORD_PO, RECORD_CO };
 
 /* The PO's row wraps CUK only where it may reset the CO (number: HSM policy 15). */
-static enum err work_create(struct keeper_job *job)
+static enum err work_create(struct keymgr_job *job)
 {
     for (unsigned i = 0; i < 2; i++) {
         const bool wrap = cluster_roles[i] == RECORD_CO || job->number != 0;
         struct record_row row = {
             .role = cluster_roles[i],
             .flags = wrap ? 0 : RECORD_NO_WRAP,
-            .log_n = keeper_job_log_n(job, RECORD_LOGN_CLUSTER),
+            .log_n = keymgr_job_log_n(job, RECORD_LOGN_CLUSTER),
             .max_fail = LIMIT_MAX_FAIL,
             .changed_at = job->now_s,
         };
-        TRY(record_row_set(&row, job->owner_id, job->record.kk_id, keeper_new_pin(&job->pin[i]),
+        TRY(record_row_set(&row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[i]),
                            wrap ? job->kk : NULL));
         TRY(record_row_put(&job->record, &row));
     }
-    return keeper_job_domain_key(job, &job->pin[2]);
+    return keymgr_job_domain_key(job, &job->pin[2]);
 }
 
-static enum err draw_set(struct keeper *k, uint64_t now, struct smk_set *out)
+static enum err generate_set(struct keymgr *k, uint64_t now, struct smk_set *out)
 {
     out->count = 1;
     out->lk_version = smk_lk_version_next(k->state.lk_version, now);
@@ -38,56 +38,57 @@ static enum err draw_set(struct keeper *k, uint64_t now, struct smk_set *out)
     return crypt_random(out->lk_private, CRYPT_KEY);
 }
 
-static enum err first_roster(struct keeper *k,
-                             const struct keeper_job *job,
-                             const struct smk_set *set,
-                             uint8_t out[LIMIT_ROSTER],
-                             size_t *size)
+static enum err first_membership(struct keymgr *k,
+                                 const struct keymgr_job *job,
+                                 const struct smk_set *set,
+                                 uint8_t out[LIMIT_MEMBERSHIP],
+                                 size_t *size)
 {
     struct smk_opener opener;
-    struct roster roster = { .version = 1, .inherit_window_s = LIMIT_INHERIT_WINDOW_S };
-    struct blob_roster_row row = { .state = BLOB_ROSTER_ACTIVE, .suite = BLOB_SUITE };
-    memcpy(roster.cluster_id, job->owner_id, ID_SIZE);
+    struct membership membership = { .version = 1,
+                                     .peer_unseal_window_s = LIMIT_PEER_UNSEAL_WINDOW_S };
+    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE, .suite = BLOB_SUITE };
+    memcpy(membership.cluster_id, job->owner_id, ID_SIZE);
     memcpy(row.member_id, k->state.core_id, ID_SIZE);
     memcpy(row.id_pub, k->id_pub, sizeof row.id_pub);
     memcpy(row.ak_pub, k->ak_pub, sizeof row.ak_pub);
     memcpy(row.spki_hash, job->spki_hash, sizeof row.spki_hash);
-    TRY(roster_put(&roster, &row));
-    TRY(smk_opener_make(set, SMK_ROSTER, job->owner_id, &opener));
-    enum err e = roster_seal(&roster, &opener, out, size);
+    TRY(membership_put(&membership, &row));
+    TRY(smk_opener_make(set, SMK_MEMBERSHIP, job->owner_id, &opener));
+    enum err e = membership_seal(&membership, &opener, out, size);
     smk_opener_wipe(&opener);
     return e;
 }
 
-static enum err make_cluster(struct keeper_job *job, struct smk_set *set, struct keeper_out *out)
+static enum err make_cluster(struct keymgr_job *job, struct smk_set *set, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    uint8_t roster[LIMIT_ROSTER];
+    struct keymgr *k = job->k;
+    uint8_t membership[LIMIT_MEMBERSHIP];
     uint8_t record[LIMIT_RECORD];
-    size_t roster_size = 0;
+    size_t membership_size = 0;
     size_t record_size = 0;
-    TRY(draw_set(k, job->now_s, set));
-    TRY(first_roster(k, job, set, roster, &roster_size));
-    const struct keeper_membership m = {
+    TRY(generate_set(k, job->now_s, set));
+    TRY(first_membership(k, job, set, membership, &membership_size));
+    const struct keymgr_membership m = {
         .cluster_id = job->owner_id,
         .domain_id = job->domain_id,
         .dk = job->dk,
         .cuk = job->kk,
         .set = set,
         .home = &job->record,
-        .roster = bytes_of(roster, roster_size),
+        .membership = bytes_of(membership, membership_size),
     };
-    TRY(keeper_become_member(k, &m));
+    TRY(keymgr_become_member(k, &m));
     TRY(record_seal(&job->record, &k->opener[SMK_CLUSTER_RECORD], record, &record_size));
-    keeper_out_put(out, job->owner_id, ID_SIZE);
-    keeper_out_put(out, job->domain_id, ID_SIZE);
-    keeper_out_put(out, roster, roster_size);
-    keeper_out_put(out, record, record_size);
-    keeper_note(k, "admin", "cluster created", ERR_OK);
+    keymgr_out_put(out, job->owner_id, ID_SIZE);
+    keymgr_out_put(out, job->domain_id, ID_SIZE);
+    keymgr_out_put(out, membership, membership_size);
+    keymgr_out_put(out, record, record_size);
+    keymgr_note(k, "admin", "cluster created", ERR_OK);
     return ERR_OK;
 }
 
-static enum err finish_create(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct smk_set set = { 0 };
     TRY(job->error);
@@ -100,35 +101,35 @@ static enum err finish_create(struct keeper_job *job, struct keeper_out *out)
 }
 
 /* The three envelopes: PO, CO, domain secret. */
-static enum err open_envelopes(struct keeper_call *call, struct keeper_job *job)
+static enum err open_envelopes(struct keymgr_call *call, struct keymgr_job *job)
 {
     static const uint8_t roles[3] = { RECORD_PO, RECORD_CO, 0 };
-    struct keeper *k = call->k;
-    struct keeper_handle *handle = NULL;
-    TRY(keeper_admin(k, call->request->handle, RECORD_HSM_SO, &handle));
+    struct keymgr *k = call->k;
+    struct keymgr_handle *handle = NULL;
+    TRY(keymgr_admin(k, call->request->handle, RECORD_HSM_SO, &handle));
     for (size_t i = 0; i < 3; i++) {
-        const struct keeper_envelope e = {
+        const struct keymgr_envelope e = {
             .challenge = call->request->section[2 * i],
             .envelope = call->request->section[2 * i + 1],
-            .verb = ENVELOPE_SET,
+            .command = ENVELOPE_SET,
             .role = roles[i],
             .kr_id = roles[i] == 0 ? k->state.core_id : NULL,
         };
-        TRY(keeper_envelope_open(k, &e, &job->pin[i]));
-        TRY(keeper_set_check(k, handle, &job->pin[i]));
+        TRY(keymgr_envelope_open(k, &e, &job->pin[i]));
+        TRY(keymgr_set_check(k, handle, &job->pin[i]));
     }
-    return envelope_domain_secret_check(keeper_new_pin(&job->pin[2]));
+    return envelope_domain_secret_check(keymgr_new_pin(&job->pin[2]));
 }
 
-static enum err prepare_create(struct keeper_call *call,
-                               struct keeper_out *out,
-                               struct keeper_job *job)
+static enum err prepare_create(struct keymgr_call *call,
+                               struct keymgr_out *out,
+                               struct keymgr_job *job)
 {
     (void)out;
     if (call->k->state.state != CORE_INITIALISED) {
         return ERR_EXISTS;
     }
-    TRY(keeper_section(call->request, 6, sizeof job->spki_hash));
+    TRY(keymgr_section(call->request, 6, sizeof job->spki_hash));
     TRY(open_envelopes(call, job));
     memcpy(job->spki_hash, call->request->section[6].data, sizeof job->spki_hash);
     TRY(crypt_random(job->owner_id, ID_SIZE));
@@ -148,7 +149,7 @@ static enum err prepare_create(struct keeper_call *call,
     return ERR_OK;
 }
 
-enum err keeper_cluster_create(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_cluster_create(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_create);
+    return keymgr_job_run(call, out, prepare_create);
 }

@@ -10,13 +10,13 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 
-static enum err fail(struct keeper *k, const char *what, enum err cause)
+static enum err fail(struct keymgr *k, const char *what, enum err cause)
 {
-    keeper_runs_end_joiner(&k->runs.joiner);
-    return keeper_refuse(k, "clone", what, cause);
+    keymgr_runs_end_joiner(&k->runs.joiner);
+    return keymgr_refuse(k, "clone", what, cause);
 }
 
-static void describe_self(const struct keeper *k, struct clone_request *r)
+static void describe_self(const struct keymgr *k, struct clone_request *r)
 {
     r->suite = BLOB_SUITE;
     memcpy(r->joiner_id, k->state.core_id, ID_SIZE);
@@ -26,54 +26,54 @@ static void describe_self(const struct keeper *k, struct clone_request *r)
 
 /* -- JOIN_BEGIN ------------------------------------------------------------- */
 
-static enum err work_join(struct keeper_job *job)
+static enum err work_join(struct keymgr_job *job)
 {
-    return keeper_job_domain_key(job, &job->pin[0]);
+    return keymgr_job_domain_key(job, &job->pin[0]);
 }
 
-static enum err finish_join(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_join(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    struct keeper_joiner *j = &k->runs.joiner;
+    struct keymgr *k = job->k;
+    struct keymgr_joiner *j = &k->runs.joiner;
     TRY(job->error);
     if (k->state.state != CORE_INITIALISED) {
         return ERR_WRONG_STATE;
     }
-    keeper_runs_end_joiner(j);
-    j->until_ms = clock_boot_ms(k->clock) + KEEPER_CLONE_MS;
+    keymgr_runs_end_joiner(j);
+    j->until_ms = clock_boot_ms(k->clock) + KEYMGR_CLONE_MS;
     j->own.purpose = CLONE_JOIN;
     j->own.request = job->request;
     memcpy(j->own.domain_id, job->domain_id, ID_SIZE);
     memcpy(j->dk, job->dk, sizeof j->dk);
     memcpy(j->invite_secret, job->invite_secret, sizeof j->invite_secret);
-    clone_request_encode(&j->own.request, keeper_out_room(out, CLONE_REQUEST));
+    clone_request_encode(&j->own.request, keymgr_out_space(out, CLONE_REQUEST));
     return ERR_OK;
 }
 
-static enum err prepare_join(struct keeper_call *call,
-                             struct keeper_out *out,
-                             struct keeper_job *job)
+static enum err prepare_join(struct keymgr_call *call,
+                             struct keymgr_out *out,
+                             struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *handle = NULL;
+    struct keymgr_handle *handle = NULL;
     (void)out;
     if (k->state.state != CORE_INITIALISED) {
         return ERR_WRONG_STATE;
     }
-    TRY(keeper_policies_clone(k));
-    TRY(keeper_section(q, 2, 80));
-    TRY(keeper_section(q, 3, sizeof job->spki_hash));
-    TRY(keeper_admin(k, q->handle, RECORD_HSM_SO, &handle));
-    const struct keeper_envelope e = {
+    TRY(keymgr_policies_clone(k));
+    TRY(keymgr_section(q, 2, 80));
+    TRY(keymgr_section(q, 3, sizeof job->spki_hash));
+    TRY(keymgr_admin(k, q->handle, RECORD_HSM_SO, &handle));
+    const struct keymgr_envelope e = {
         .challenge = q->section[0],
         .envelope = q->section[1],
-        .verb = ENVELOPE_SET,
+        .command = ENVELOPE_SET,
         .kr_id = k->state.core_id,
     };
-    TRY(keeper_envelope_open(k, &e, &job->pin[0]));
-    TRY(keeper_set_check(k, handle, &job->pin[0]));
-    TRY(envelope_domain_secret_check(keeper_new_pin(&job->pin[0])));
+    TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(keymgr_set_check(k, handle, &job->pin[0]));
+    TRY(envelope_domain_secret_check(keymgr_new_pin(&job->pin[0])));
     const uint8_t *token = q->section[2].data;
     describe_self(k, &job->request);
     memcpy(job->request.cluster_id, token, ID_SIZE);
@@ -91,27 +91,27 @@ static enum err prepare_join(struct keeper_call *call,
     return ERR_OK;
 }
 
-enum err keeper_joiner_join(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_joiner_join(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_join);
+    return keymgr_job_run(call, out, prepare_join);
 }
 
-/* -- INHERIT_BEGIN ---------------------------------------------------------- */
+/* -- PEER_UNSEAL_BEGIN ---------------------------------------------------------- */
 
-enum err keeper_joiner_inherit(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_joiner_peer_unseal(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_joiner *j = &k->runs.joiner;
-    struct roster roster;
+    struct keymgr *k = call->k;
+    struct keymgr_joiner *j = &k->runs.joiner;
+    struct membership membership;
     if (k->state.state != CORE_MEMBER) { /* one that is authorized may lack newer keys */
         return ERR_WRONG_STATE;
     }
-    TRY(keeper_policies_clone(k));
-    TRY(keeper_state_roster(&k->state, &roster));
-    const struct blob_roster_row *row = roster_find_active(&roster, k->state.core_id);
-    keeper_runs_end_joiner(j);
-    j->until_ms = clock_boot_ms(k->clock) + KEEPER_CLONE_MS;
-    j->own.purpose = CLONE_INHERIT;
+    TRY(keymgr_policies_clone(k));
+    TRY(keymgr_state_membership(&k->state, &membership));
+    const struct blob_membership_row *row = membership_find_active(&membership, k->state.core_id);
+    keymgr_runs_end_joiner(j);
+    j->until_ms = clock_boot_ms(k->clock) + KEYMGR_CLONE_MS;
+    j->own.purpose = CLONE_PEER_UNSEAL;
     describe_self(k, &j->own.request);
     memcpy(j->own.request.cluster_id, k->state.cluster_id, ID_SIZE);
     if (row != NULL) {
@@ -119,64 +119,65 @@ enum err keeper_joiner_inherit(struct keeper_call *call, struct keeper_out *out)
     }
     memcpy(j->own.domain_id, k->state.domain_id, ID_SIZE);
     memcpy(j->dk, k->state.dk, sizeof j->dk);
-    clone_request_encode(&j->own.request, keeper_out_room(out, CLONE_REQUEST));
+    clone_request_encode(&j->own.request, keymgr_out_space(out, CLONE_REQUEST));
     return ERR_OK;
 }
 
 /* -- M2 --------------------------------------------------------------------- */
 
-static enum err answer_m1(struct keeper *k, struct bytes m1, uint8_t m2[CLONE_M2])
+static enum err answer_m1(struct keymgr *k, struct bytes m1, uint8_t m2[CLONE_M2])
 {
-    struct keeper_joiner *j = &k->runs.joiner;
-    struct clone_chance chance;
-    struct roster roster;
+    struct keymgr_joiner *j = &k->runs.joiner;
+    struct clone_randomness randomness;
+    struct membership membership;
     const bool join = j->own.purpose == CLONE_JOIN;
     if (!join) {
-        TRY(keeper_state_roster(&k->state, &roster));
+        TRY(keymgr_state_membership(&k->state, &membership));
     }
     const struct clone_proof proof = {
         .id_private = k->state.id_private,
         .dk = j->dk,
         .invite_secret = join ? j->invite_secret : NULL,
     };
-    TRY(clone_chance_draw(&chance));
-    enum err e =
-        clone_joiner_begin(&j->joiner, m1, &j->own, join ? NULL : &roster, &proof, &chance, m2);
-    clone_chance_wipe(&chance);
+    TRY(clone_randomness_generate(&randomness));
+    enum err e = clone_joiner_begin(&j->joiner, m1, &j->own, join ? NULL : &membership, &proof,
+                                    &randomness, m2);
+    clone_randomness_wipe(&randomness);
     return e;
 }
 
-enum err keeper_joiner_m2(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_joiner *j = &k->runs.joiner;
+    struct keymgr *k = call->k;
+    struct keymgr_joiner *j = &k->runs.joiner;
     if (j->until_ms == 0 || j->begun) {
         return fail(k, "no run waits for M1", ERR_NOTFOUND);
     }
-    enum err e = answer_m1(k, call->request->section[0], keeper_out_room(out, CLONE_M2));
+    enum err e = answer_m1(k, call->request->section[0], keymgr_out_space(out, CLONE_M2));
     if (e != ERR_OK) {
         return fail(k, "M1 not accepted", e);
     }
     j->begun = true;
-    j->until_ms = clock_boot_ms(k->clock) + KEEPER_CLONE_MS;
+    j->until_ms = clock_boot_ms(k->clock) + KEYMGR_CLONE_MS;
     return ERR_OK;
 }
 
 /* -- M4 --------------------------------------------------------------------- */
 
 /* What M3 brought, opened and judged. */
-struct gift {
+struct key_set {
     struct clone_taken taken;
-    struct roster roster;
+    struct membership membership;
     struct record home;
 };
 
-static enum err open_gift(const uint8_t cluster_id[ID_SIZE], struct gift *g)
+static enum err open_key_set(const uint8_t cluster_id[ID_SIZE], struct key_set *g)
 {
     struct smk_opener opener;
     struct clone_taken *t = &g->taken;
-    TRY(smk_opener_make(&t->set, SMK_ROSTER, cluster_id, &opener));
-    enum err e = roster_open(bytes_of(t->roster, t->roster_size), cluster_id, &opener, &g->roster);
+    TRY(smk_opener_make(&t->set, SMK_MEMBERSHIP, cluster_id, &opener));
+    enum err e = membership_open(bytes_of(t->membership, t->membership_size), cluster_id, &opener,
+                                 &g->membership);
     smk_opener_wipe(&opener);
     TRY(e);
     TRY(smk_opener_make(&t->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
@@ -187,25 +188,28 @@ static enum err open_gift(const uint8_t cluster_id[ID_SIZE], struct gift *g)
 }
 
 /* Not below what was seen, nor another content of that version. */
-static bool goes_on(const struct keeper_state *s, const struct roster *own, const struct gift *g)
+static bool goes_on(const struct keymgr_state *s,
+                    const struct membership *own,
+                    const struct key_set *g)
 {
     const struct record *home = &s->home;
-    return (g->roster.version > own->version ||
-            (g->roster.version == own->version && roster_same(&g->roster, own))) &&
+    return (g->membership.version > own->version ||
+            (g->membership.version == own->version && membership_same(&g->membership, own))) &&
            (g->home.version > home->version ||
-            (g->home.version == home->version && keeper_state_same_home(&g->home, home)));
+            (g->home.version == home->version && keymgr_state_same_home(&g->home, home)));
 }
 
 /* Nothing goes back: roster, record and login key are not below what was seen. */
-static enum err judge_gift(struct keeper *k, const struct clone_params *p, struct gift *g)
+static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p, struct key_set *g)
 {
     uint8_t cuk_id[ID_SIZE];
-    struct roster own;
+    struct membership own;
     TRY(smk_kk_id(g->taken.cuk, p->cluster_id, cuk_id));
-    const struct blob_roster_row *donor = roster_find_active(&g->roster, p->donor_id);
-    const struct blob_roster_row *me = roster_find(&g->roster, k->state.core_id);
-    if (!keeper_same_id(cuk_id, g->home.kk_id) || donor == NULL ||
-        !keeper_same_key(donor->id_pub, p->donor_id_pub) || g->roster.version < p->roster_version ||
+    const struct blob_membership_row *donor = membership_find_active(&g->membership, p->donor_id);
+    const struct blob_membership_row *me = membership_find(&g->membership, k->state.core_id);
+    if (!keymgr_same_id(cuk_id, g->home.kk_id) || donor == NULL ||
+        !keymgr_same_key(donor->id_pub, p->donor_id_pub) ||
+        g->membership.version < p->membership_version ||
         g->taken.set.lk_version < k->state.lk_version) {
         return ERR_REFUSED;
     }
@@ -215,58 +219,58 @@ static enum err judge_gift(struct keeper *k, const struct clone_params *p, struc
     if (p->purpose == CLONE_JOIN) {
         return me == NULL ? ERR_OK : ERR_EXISTS;
     }
-    TRY(keeper_state_roster(&k->state, &own));
+    TRY(keymgr_state_membership(&k->state, &own));
     const bool known =
-        me != NULL && me->state == BLOB_ROSTER_ACTIVE && keeper_same_key(me->id_pub, k->id_pub);
+        me != NULL && me->state == BLOB_MEMBERSHIP_ACTIVE && keymgr_same_key(me->id_pub, k->id_pub);
     return known && goes_on(&k->state, &own, g) ? ERR_OK : ERR_REFUSED;
 }
 
-static enum err take_gift(struct keeper *k,
-                          struct bytes m3,
-                          struct gift *g,
-                          char words[CLONE_WORDS])
+static enum err take_key_set(struct keymgr *k,
+                             struct bytes m3,
+                             struct key_set *g,
+                             char words[CLONE_FINGERPRINT])
 {
-    struct keeper_joiner *j = &k->runs.joiner;
+    struct keymgr_joiner *j = &k->runs.joiner;
     const struct clone_params p = j->joiner.run.params;
     const struct smk_set *own = k->authorized ? &k->set : NULL;
     TRY(clone_joiner_take_m3(&j->joiner, m3, own, &g->taken));
-    TRY(open_gift(p.cluster_id, g));
-    TRY(judge_gift(k, &p, g));
-    TRY(clone_joiner_words(&j->joiner, words));
-    const struct keeper_membership m = {
+    TRY(open_key_set(p.cluster_id, g));
+    TRY(evaluate_key_set(k, &p, g));
+    TRY(clone_joiner_fingerprint(&j->joiner, words));
+    const struct keymgr_membership m = {
         .cluster_id = p.cluster_id,
         .domain_id = p.domain_id,
         .dk = j->dk,
         .cuk = g->taken.cuk,
         .set = &g->taken.set,
         .home = &g->home,
-        .roster = bytes_of(g->taken.roster, g->taken.roster_size),
+        .membership = bytes_of(g->taken.membership, g->taken.membership_size),
     };
-    return keeper_become_member(k, &m);
+    return keymgr_become_member(k, &m);
 }
 
-enum err keeper_joiner_m4(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_joiner_m4(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct gift g = { 0 };
-    char words[CLONE_WORDS];
+    struct keymgr *k = call->k;
+    struct key_set g = { 0 };
+    char words[CLONE_FINGERPRINT];
     if (k->runs.joiner.until_ms == 0 || !k->runs.joiner.begun) {
         return fail(k, "no run waits for M3", ERR_NOTFOUND);
     }
-    enum err e = take_gift(k, call->request->section[0], &g, words);
+    enum err e = take_key_set(k, call->request->section[0], &g, words);
     if (e == ERR_OK) {
-        e = clone_joiner_make_m4(&k->runs.joiner.joiner, keeper_out_room(out, CLONE_M4));
+        e = clone_joiner_make_m4(&k->runs.joiner.joiner, keymgr_out_space(out, CLONE_M4));
     }
     if (e == ERR_OK) {
-        keeper_out_put(out, g.taken.roster, g.taken.roster_size);
-        keeper_out_put(out, g.taken.cluster_record, g.taken.cluster_record_size);
-        keeper_out_put(out, words, strlen(words));
+        keymgr_out_put(out, g.taken.membership, g.taken.membership_size);
+        keymgr_out_put(out, g.taken.cluster_record, g.taken.cluster_record_size);
+        keymgr_out_put(out, words, strlen(words));
     }
     bytes_wipe(&g, sizeof g);
     if (e != ERR_OK) {
         return fail(k, "M3 not accepted", e);
     }
-    keeper_runs_end_joiner(&k->runs.joiner);
-    keeper_note(k, "clone", "SMK taken, this core is authorized", ERR_OK);
+    keymgr_runs_end_joiner(&k->runs.joiner);
+    keymgr_note(k, "clone", "SMK taken, this core is authorized", ERR_OK);
     return ERR_OK;
 }

@@ -23,30 +23,33 @@ struct making {
     uint8_t sent[LIMIT_SHARES * BACKUP_SHARE_SENT];
 };
 
-static enum err read_holders(const struct core_request *q, struct backup_sheet *out)
+static enum err read_holders(const struct core_request *q, struct backup_share_manifest *out)
 {
-    uint8_t plain[LIMIT_BACKUP_SHEET];
+    uint8_t plain[LIMIT_BACKUP_SHARE_MANIFEST];
     const struct bytes names = q->section[1];
     const size_t count = names.size / LIMIT_LABEL;
     if (names.size % LIMIT_LABEL != 0 || count == 0 || count > LIMIT_SHARES || q->number == 0 ||
         q->number > LIMIT_SHARES_NEEDED || q->number > count) {
         return ERR_MALFORMED;
     }
-    *out = (struct backup_sheet){ .needed = (uint8_t)q->number, .count = (uint8_t)count };
+    *out = (struct backup_share_manifest){ .needed = (uint8_t)q->number, .count = (uint8_t)count };
     for (size_t i = 0; i < count; i++) {
         memcpy(out->row[i].holder, names.data + i * LIMIT_LABEL, LIMIT_LABEL);
     }
-    return backup_sheet_parse(bytes_of(plain, backup_sheet_write(out, plain)), out);
+    return backup_share_manifest_parse(bytes_of(plain, backup_share_manifest_write(out, plain)),
+                                       out);
 }
 
-static enum err make_shares(const struct keeper *k, struct backup_sheet *sheet, struct making *m)
+static enum err make_shares(const struct keymgr *k,
+                            struct backup_share_manifest *share_manifest,
+                            struct making *m)
 {
     TRY(crypt_random(m->secret, sizeof m->secret));
     TRY(recovery_key_make(m->secret, k->state.cluster_id, k->smk_id, &m->key));
-    TRY(shamir_split(m->secret, sheet->needed, sheet->count, m->share));
-    for (unsigned i = 0; i < sheet->count; i++) {
+    TRY(shamir_split(m->secret, share_manifest->needed, share_manifest->count, m->share));
+    for (unsigned i = 0; i < share_manifest->count; i++) {
         uint8_t *at = m->sent + (size_t)i * BACKUP_SHARE_SENT;
-        recovery_commit(m->key.ak_pub, &m->share[i], sheet->row[i].commit);
+        recovery_commit(m->key.ak_pub, &m->share[i], share_manifest->row[i].commit);
         at[0] = m->share[i].x;
         memcpy(at + 1, m->share[i].y, SHAMIR_SECRET);
     }
@@ -54,50 +57,52 @@ static enum err make_shares(const struct keeper *k, struct backup_sheet *sheet, 
 }
 
 /* The shares leave sealed to whoever asks, and exist nowhere else afterwards. */
-static enum err give_key(struct keeper_call *call,
-                         struct roster *roster,
+static enum err give_key(struct keymgr_call *call,
+                         struct membership *membership,
                          struct making *m,
-                         struct keeper_out *out)
+                         struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_handle *handle = NULL;
-    struct backup_sheet sheet;
-    uint8_t sealed[LIMIT_ROSTER], packed[LIMIT_BACKUP_SHEET], hash[DIGEST_SIZE];
+    struct keymgr *k = call->k;
+    struct keymgr_handle *handle = NULL;
+    struct backup_share_manifest share_manifest;
+    uint8_t sealed[LIMIT_MEMBERSHIP], packed[LIMIT_BACKUP_SHARE_MANIFEST], hash[DIGEST_SIZE];
     size_t size = 0;
-    TRY(read_holders(call->request, &sheet));
-    TRY(make_shares(k, &sheet, m));
-    const struct bytes said = bytes_of(packed, backup_sheet_write(&sheet, packed));
+    TRY(read_holders(call->request, &share_manifest));
+    TRY(make_shares(k, &share_manifest, m));
+    const struct bytes said =
+        bytes_of(packed, backup_share_manifest_write(&share_manifest, packed));
     digest_sha256(&said, 1, hash);
-    TRY(roster_put_recovery(roster, &m->key, hash));
-    TRY(roster_seal(roster, &k->opener[SMK_ROSTER], sealed, &size));
-    TRY(keeper_admin(k, call->request->handle, RECORD_PO, &handle));
-    keeper_out_put(out, sealed, size);
-    keeper_out_put(out, said.data, said.size);
-    out->number = roster->version;
-    const struct bytes sent = bytes_of(m->sent, (size_t)sheet.count * BACKUP_SHARE_SENT);
+    TRY(membership_put_recovery(membership, &m->key, hash));
+    TRY(membership_seal(membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
+    TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
+    keymgr_out_put(out, sealed, size);
+    keymgr_out_put(out, said.data, said.size);
+    out->number = membership->version;
+    const struct bytes sent = bytes_of(m->sent, (size_t)share_manifest.count * BACKUP_SHARE_SENT);
     return envelope_reveal_seal(handle->ticket.ts, call->request->request_id, sent,
-                                keeper_out_room(out, sent.size + ENVELOPE_REVEAL_OVERHEAD));
+                                keymgr_out_space(out, sent.size + ENVELOPE_REVEAL_OVERHEAD));
 }
 
-enum err keeper_recovery_key(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct roster roster;
+    struct keymgr *k = call->k;
+    struct membership membership;
     struct making m;
-    TRY(keeper_admin_own(k, call->request->handle)); /* who has the shares opens every backup to come */
-    TRY(keeper_policies_clone(k));
-    TRY(keeper_roster_see(k, call->request->section[0], &roster));
-    const enum err e = give_key(call, &roster, &m, out);
+    TRY(keymgr_admin_own(
+        k, call->request->handle)); /* who has the shares opens every backup to come */
+    TRY(keymgr_policies_clone(k));
+    TRY(keymgr_membership_see(k, call->request->section[0], &membership));
+    const enum err e = give_key(call, &membership, &m, out);
     bytes_wipe(&m, sizeof m);
     if (e == ERR_OK) {
-        keeper_note(k, "backup", "recovery key made, its shares given out", ERR_OK);
+        keymgr_note(k, "backup", "recovery key made, its shares given out", ERR_OK);
     }
     return e;
 }
 
 /* -- BACKUP_BEGIN ---------------------------------------------------------------------------- */
 
-static enum err fill_box(struct keeper *k, struct bytes rows_key, struct recovery_box *b)
+static enum err fill_box(struct keymgr *k, struct bytes rows_key, struct recovery_box *b)
 {
     struct record home = k->state.home;
     memcpy(b->cuk, k->cuk, CRYPT_KEY);
@@ -105,17 +110,17 @@ static enum err fill_box(struct keeper *k, struct bytes rows_key, struct recover
     memcpy(b->domain_id, k->state.domain_id, ID_SIZE);
     memcpy(b->rows_key, rows_key.data, CRYPT_KEY);
     b->set = k->set;
-    b->roster_size = k->state.roster_size;
-    memcpy(b->roster, k->state.roster, b->roster_size);
+    b->membership_size = k->state.membership_size;
+    memcpy(b->membership, k->state.membership, b->membership_size);
     const enum err e =
         record_seal(&home, &k->opener[SMK_CLUSTER_RECORD], b->record, &b->record_size);
     record_wipe(&home);
     return e;
 }
 
-static enum err fill_head(struct keeper *k,
+static enum err fill_head(struct keymgr *k,
                           const struct core_request *q,
-                          const struct blob_roster_row *recovery,
+                          const struct blob_membership_row *recovery,
                           struct backup_head *h)
 {
     memcpy(h->cluster_id, k->state.cluster_id, ID_SIZE);
@@ -126,10 +131,10 @@ static enum err fill_head(struct keeper *k,
     for (unsigned i = 8; i < ID_SIZE; i++) {
         h->recovery_version = h->recovery_version << 8 | recovery->member_id[i];
     }
-    h->time = keeper_now_s(k);
+    h->time = keymgr_now_s(k);
     h->index = q->number;
     memcpy(h->label, q->section[4].data, q->section[4].size);
-    h->sheet_size = (uint32_t)q->section[2].size;
+    h->share_manifest_size = (uint32_t)q->section[2].size;
     TRY(crypt_random(h->backup_id, ID_SIZE));
     if (q->mechanism != 0) {
         backup_mark_unconfirmed(h);
@@ -138,37 +143,37 @@ static enum err fill_head(struct keeper *k,
 }
 
 /* The key's row in the newest roster, and the sheet that it names. */
-static enum err check_key(const struct roster *roster,
-                          struct bytes sheet,
-                          const struct blob_roster_row **out)
+static enum err check_key(const struct membership *membership,
+                          struct bytes share_manifest,
+                          const struct blob_membership_row **out)
 {
     uint8_t hash[DIGEST_SIZE];
-    *out = roster_recovery(roster);
+    *out = membership_recovery(membership);
     if (*out == NULL) {
         return ERR_NOTFOUND;
     }
-    digest_sha256(&sheet, 1, hash);
-    return keeper_same_key(hash, (*out)->spki_hash) ? ERR_OK : ERR_REFUSED;
+    digest_sha256(&share_manifest, 1, hash);
+    return keymgr_same_key(hash, (*out)->spki_hash) ? ERR_OK : ERR_REFUSED;
 }
 
-enum err keeper_backup_begin(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    const struct blob_roster_row *recovery = NULL;
+    const struct blob_membership_row *recovery = NULL;
     struct backup_head head = { .index = 0 };
-    struct recovery_box box = { .roster_size = 0 };
-    struct roster roster;
+    struct recovery_box box = { .membership_size = 0 };
+    struct membership membership;
     uint8_t front[LIMIT_BACKUP_FRONT];
     bool newer = false;
-    TRY(keeper_policies_clone(k));
-    TRY(keeper_section(q, 3, CRYPT_KEY));
+    TRY(keymgr_policies_clone(k));
+    TRY(keymgr_section(q, 3, CRYPT_KEY));
     if (q->section[4].size == 0) {
         return ERR_MALFORMED;
     }
-    TRY(keeper_home_see(k, q->section[1], &newer));
-    TRY(keeper_roster_see(k, q->section[0], &roster));
-    TRY(check_key(&roster, q->section[2], &recovery));
+    TRY(keymgr_home_see(k, q->section[1], &newer));
+    TRY(keymgr_membership_see(k, q->section[0], &membership));
+    TRY(check_key(&membership, q->section[2], &recovery));
     TRY(fill_head(k, q, recovery, &head));
     enum err e = fill_box(k, q->section[3], &box);
     const size_t clear = BACKUP_HEAD + q->section[2].size;
@@ -180,20 +185,22 @@ enum err keeper_backup_begin(struct keeper_call *call, struct keeper_out *out)
     }
     recovery_box_wipe(&box);
     TRY(e);
-    keeper_out_put(out, front, clear + head.box_size);
-    keeper_note(k, "backup", "a backup begins", ERR_OK);
+    keymgr_out_put(out, front, clear + head.box_size);
+    keymgr_note(k, "backup", "a backup begins", ERR_OK);
     return ERR_OK;
 }
 
-/* -- BACKUP_SIGN --------------------------------------------------------------------------------- */
+/* -- BACKUP_SIGN ---------------------------------------------------------------------------------
+ */
 
-enum err keeper_backup_sign(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_backup_sign(struct keymgr_call *call, struct keymgr_out *out)
 {
-    const struct keeper *k = call->k;
+    const struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     uint8_t text[BACKUP_SIGNED];
-    TRY(keeper_section(q, 0, ID_SIZE));
-    TRY(keeper_section(q, 1, BACKUP_END_SAID));
+    TRY(keymgr_section(q, 0, ID_SIZE));
+    TRY(keymgr_section(q, 1, BACKUP_END_SAID));
     backup_signed_text(k->state.cluster_id, q->section[0].data, q->section[1].data, text);
-    return ed25519_sign(k->state.id_private, bytes_of(text, sizeof text), keeper_out_room(out, 64));
+    return ed25519_sign(k->state.id_private, bytes_of(text, sizeof text),
+                        keymgr_out_space(out, 64));
 }

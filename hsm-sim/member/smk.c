@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The SMK by itself to a Backup HSM, which stores it and never uses it, and back into a core that lost
- * it, while the data of its cluster are there. Domain secret and the Crypto Officer's password open it;
- * rosters of before end, and no ticket or login key comes back. The keeper's thread, but for
- * work_open. */
+/* The SMK by itself to a Backup HSM, which stores it and never uses it, and back into a core that
+ * lost it, while the data of its cluster are there. Domain secret and the Crypto Officer's password
+ * open it; rosters of before end, and no ticket or login key comes back. The keeper's thread, but
+ * for work_open. */
 #include <string.h>
 
 #include "base/crypt/digest.h"
 #include "hsm-sim/login/job.h"
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/login/session.h"
-#include "hsm-sim/member/anew.h"
+#include "hsm-sim/member/rebuild.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
@@ -18,7 +18,7 @@
 
 /* -- SMK_BACKUP --------------------------------------------------------------------------- */
 
-static enum err fill_head(struct keeper *k, const struct core_request *q, struct smk_backup *h)
+static enum err fill_head(struct keymgr *k, const struct core_request *q, struct smk_backup *h)
 {
     if (!smk_backup_is_label(q->section[2]) || !smk_backup_is_label(q->section[3])) {
         return ERR_MALFORMED;
@@ -28,13 +28,13 @@ static enum err fill_head(struct keeper *k, const struct core_request *q, struct
     memcpy(h->core_id, k->state.core_id, ID_SIZE);
     memcpy(h->id_pub, k->id_pub, sizeof h->id_pub);
     memcpy(h->domain_id, k->state.domain_id, ID_SIZE);
-    h->time = keeper_now_s(k);
+    h->time = keymgr_now_s(k);
     memcpy(h->cluster, q->section[2].data, q->section[2].size);
     memcpy(h->label, q->section[3].data, q->section[3].size);
     return crypt_random(h->backup_id, ID_SIZE);
 }
 
-static enum err fill_box(struct keeper *k, const uint8_t heir[32], uint8_t *file)
+static enum err fill_box(struct keymgr *k, const uint8_t successor[32], uint8_t *file)
 {
     struct smk_box box;
     struct smk_box_keys keys = { .set = k->set };
@@ -44,7 +44,7 @@ static enum err fill_box(struct keeper *k, const uint8_t heir[32], uint8_t *file
     }
     box.co = *co;
     memcpy(box.cuk_id, k->state.home.kk_id, ID_SIZE);
-    memcpy(keys.heir, heir, sizeof keys.heir);
+    memcpy(keys.successor, successor, sizeof keys.successor);
     enum err e = smk_box_lock(&keys, k->cuk, file, box.inner);
     bytes_wipe(&keys, sizeof keys);
     e = e == ERR_OK ? smk_box_seal(&box, k->state.dk, file, file + SMK_BACKUP_HEAD) : e;
@@ -52,53 +52,53 @@ static enum err fill_box(struct keeper *k, const uint8_t heir[32], uint8_t *file
     return e == ERR_OK ? smk_backup_sign(k->state.id_private, file) : e;
 }
 
-static enum err make_file(struct keeper *k,
+static enum err make_file(struct keymgr *k,
                           const struct core_request *q,
-                          struct roster *roster,
+                          struct membership *membership,
                           uint8_t file[SMK_BACKUP])
 {
     struct smk_backup head = { .time = 0 };
-    uint8_t heir[32], heir_pub[32], hash[DIGEST_SIZE];
+    uint8_t successor[32], successor_pub[32], hash[DIGEST_SIZE];
     TRY(fill_head(k, q, &head));
     smk_backup_head_write(&head, file);
-    TRY(crypt_random(heir, sizeof heir));
-    enum err e = ed25519_public(heir, heir_pub);
-    e = e == ERR_OK ? fill_box(k, heir, file) : e;
-    bytes_wipe(heir, sizeof heir); /* it lies in the file alone */
+    TRY(crypt_random(successor, sizeof successor));
+    enum err e = ed25519_public(successor, successor_pub);
+    e = e == ERR_OK ? fill_box(k, successor, file) : e;
+    bytes_wipe(successor, sizeof successor); /* it lies in the file alone */
     TRY(e);
     const struct bytes whole = bytes_of(file, SMK_BACKUP);
     digest_sha256(&whole, 1, hash);
-    return roster_put_heir(roster, heir_pub, head.time, hash);
+    return membership_put_successor(membership, successor_pub, head.time, hash);
 }
 
-enum err keeper_smk_backup(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_smk_backup(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct roster roster;
-    uint8_t file[SMK_BACKUP], sealed[LIMIT_ROSTER];
+    struct membership membership;
+    uint8_t file[SMK_BACKUP], sealed[LIMIT_MEMBERSHIP];
     size_t size = 0;
     bool newer = false;
-    TRY(keeper_policies_clone(k));
-    TRY(keeper_admin_own(k, q->handle)); /* who has it and the passwords has the SMK for good */
-    TRY(keeper_home_see(k, q->section[1], &newer));
-    TRY(keeper_roster_see(k, q->section[0], &roster));
-    TRY(make_file(k, q, &roster, file));
-    TRY(roster_seal(&roster, &k->opener[SMK_ROSTER], sealed, &size));
-    keeper_out_put(out, sealed, size);
-    keeper_out_put(out, file, sizeof file);
-    out->number = roster.version;
-    keeper_note(k, "backup", "the SMK was given to a Backup HSM", ERR_OK);
+    TRY(keymgr_policies_clone(k));
+    TRY(keymgr_admin_own(k, q->handle)); /* who has it and the passwords has the SMK for good */
+    TRY(keymgr_home_see(k, q->section[1], &newer));
+    TRY(keymgr_membership_see(k, q->section[0], &membership));
+    TRY(make_file(k, q, &membership, file));
+    TRY(membership_seal(&membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
+    keymgr_out_put(out, sealed, size);
+    keymgr_out_put(out, file, sizeof file);
+    out->number = membership.version;
+    keymgr_note(k, "backup", "the SMK was given to a Backup HSM", ERR_OK);
     return ERR_OK;
 }
 
 /* -- SMK_OPEN: passwords and file ------------------------------------------------------------- */
 
 /* job->sealed is the file, pin[0] the Crypto Officer's, pin[1] has the domain secret. */
-static enum err work_open(struct keeper_job *job)
+static enum err work_open(struct keymgr_job *job)
 {
     struct smk_box box;
-    TRY(keeper_job_domain_key(job, &job->pin[1]));
+    TRY(keymgr_job_domain_key(job, &job->pin[1]));
     const enum err e = smk_box_open(job->sealed + SMK_BACKUP_HEAD, job->dk, job->sealed, &box);
     if (e != ERR_OK) {
         return e == ERR_BAD_TAG ? ERR_KEY_AUTH : e; /* the signature was right */
@@ -106,50 +106,54 @@ static enum err work_open(struct keeper_job *job)
     job->row = box.co;
     memcpy(job->kk_id, box.cuk_id, ID_SIZE);
     bytes_wipe(&box, sizeof box);
-    return keeper_job_compare(job);
+    return keymgr_job_compare(job);
 }
 
-/* The roster of the data knows who made the file. This core is new, or lost its keys and no more: one
- * that was removed stays out. */
-static enum err check_roster(const struct keeper *k, const struct smk_backup *h, struct roster *r)
+/* The roster of the data knows who made the file. This core is new, or lost its keys and no more:
+ * one that was removed stays out. */
+static enum err check_membership(const struct keymgr *k,
+                                 const struct smk_backup *h,
+                                 struct membership *r)
 {
-    const struct blob_roster_row *maker = roster_find(r, h->core_id);
-    const struct blob_roster_row *own = roster_find_active(r, k->state.core_id);
-    if (maker != NULL ? !keeper_same_key(maker->id_pub, h->id_pub) : !roster_knows(r, h->core_id)) {
+    const struct blob_membership_row *generator = membership_find(r, h->core_id);
+    const struct blob_membership_row *own = membership_find_active(r, k->state.core_id);
+    if (generator != NULL ? !keymgr_same_key(generator->id_pub, h->id_pub)
+                          : !membership_knows(r, h->core_id)) {
         return ERR_REFUSED;
     }
     if (own == NULL) {
-        return roster_knows(r, k->state.core_id) ? ERR_EXISTS : ERR_OK;
+        return membership_knows(r, k->state.core_id) ? ERR_EXISTS : ERR_OK;
     }
-    return keeper_same_key(own->id_pub, k->id_pub) ? ERR_OK : ERR_REFUSED;
+    return keymgr_same_key(own->id_pub, k->id_pub) ? ERR_OK : ERR_REFUSED;
 }
 
-static enum err begin_anew(struct keeper_job *job,
-                           const struct smk_backup *h,
-                           const uint8_t heir[32],
-                           struct keeper_out *out)
+static enum err restart(struct keymgr_job *job,
+                        const struct smk_backup *h,
+                        const uint8_t successor[32],
+                        struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
-    struct keeper_restore *r = &k->runs.restore;
+    struct keymgr *k = job->k;
+    struct keymgr_restore *r = &k->runs.restore;
     struct smk_opener opener;
-    struct roster roster;
-    TRY(smk_opener_make(&r->box.set, SMK_ROSTER, h->cluster_id, &opener));
-    enum err e = roster_open(bytes_of(r->box.roster, r->box.roster_size), h->cluster_id, &opener, &roster);
-    e = e == ERR_OK ? check_roster(k, h, &roster) : e;
-    e = e == ERR_OK ? keeper_anew_record(r, h->cluster_id) : e;
-    e = e == ERR_OK ? keeper_anew_roster(k, &roster, job->spki_hash, &opener, r) : e;
+    struct membership membership;
+    TRY(smk_opener_make(&r->box.set, SMK_MEMBERSHIP, h->cluster_id, &opener));
+    enum err e = membership_open(bytes_of(r->box.membership, r->box.membership_size), h->cluster_id,
+                                 &opener, &membership);
+    e = e == ERR_OK ? check_membership(k, h, &membership) : e;
+    e = e == ERR_OK ? keymgr_rebuild_record(r, h->cluster_id) : e;
+    e = e == ERR_OK ? keymgr_rebuild_membership(k, &membership, job->spki_hash, &opener, r) : e;
     smk_opener_wipe(&opener);
     TRY(e);
-    TRY(keeper_anew_set(k, r));
-    TRY(keeper_anew_begin(k, h->cluster_id, r));
-    keeper_out_put(out, r->roster, r->roster_size);
+    TRY(keymgr_rebuild_set(k, r));
+    TRY(keymgr_rebuild_begin(k, h->cluster_id, r));
+    keymgr_out_put(out, r->membership, r->membership_size);
     out->number = r->id;
-    return keeper_anew_heirs(&roster, heir, out);
+    return keymgr_rebuild_successors(&membership, successor, out);
 }
 
-static enum err use_keys(struct keeper_job *job, struct keeper_out *out)
+static enum err use_keys(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper_restore *r = &job->k->runs.restore;
+    struct keymgr_restore *r = &job->k->runs.restore;
     struct smk_box_keys keys;
     struct smk_backup h;
     uint8_t id[ID_SIZE];
@@ -164,15 +168,15 @@ static enum err use_keys(struct keeper_job *job, struct keeper_out *out)
     memcpy(r->box.dk, job->dk, CRYPT_KEY);
     memcpy(r->box.domain_id, h.domain_id, ID_SIZE);
     e = smk_id(keys.set.primary, id);
-    e = e == ERR_OK && !keeper_same_id(id, h.smk_id) ? ERR_WRONG_KEY : e;
-    e = e == ERR_OK ? begin_anew(job, &h, keys.heir, out) : e;
+    e = e == ERR_OK && !keymgr_same_id(id, h.smk_id) ? ERR_WRONG_KEY : e;
+    e = e == ERR_OK ? restart(job, &h, keys.successor, out) : e;
     bytes_wipe(&keys, sizeof keys);
     return e;
 }
 
-static enum err finish_open(struct keeper_job *job, struct keeper_out *out)
+static enum err finish_open(struct keymgr_job *job, struct keymgr_out *out)
 {
-    struct keeper *k = job->k;
+    struct keymgr *k = job->k;
     enum err e = job->error;
     if (e == ERR_OK) {
         e = k->state.state == CORE_INITIALISED ? use_keys(job, out) : ERR_WRONG_STATE;
@@ -180,51 +184,58 @@ static enum err finish_open(struct keeper_job *job, struct keeper_out *out)
     if (e != ERR_OK) {
         bytes_wipe(&k->runs.restore, sizeof k->runs.restore);
     }
-    keeper_note(k, "backup", e == ERR_OK ? "a backup of the SMK opened" : "a backup of the SMK that does not open", e);
+    keymgr_note(
+        k, "backup",
+        e == ERR_OK ? "a backup of the SMK opened" : "a backup of the SMK that does not open", e);
     return e;
 }
 
-/* -- SMK_OPEN: what is asked ------------------------------------------------------------------------ */
+/* -- SMK_OPEN: what is asked
+ * ------------------------------------------------------------------------ */
 
-static enum err open_envelopes(struct keeper_call *call, struct keeper_job *job)
+static enum err open_envelopes(struct keymgr_call *call, struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct keeper_handle *handle = NULL;
-    const struct keeper_envelope domain = {
-        .challenge = q->section[0], .envelope = q->section[1], .verb = ENVELOPE_SET, .kr_id = k->state.core_id
-    };
-    const struct keeper_envelope co = {
-        .challenge = q->section[2], .envelope = q->section[3], .verb = ENVELOPE_LOGIN, .role = RECORD_CO
-    };
-    TRY(keeper_admin(k, q->handle, RECORD_HSM_SO, &handle));
-    TRY(keeper_envelope_open(k, &domain, &job->pin[1]));
-    TRY(keeper_set_check(k, handle, &job->pin[1]));
-    return keeper_envelope_open(k, &co, &job->pin[0]);
+    struct keymgr_handle *handle = NULL;
+    const struct keymgr_envelope domain = { .challenge = q->section[0],
+                                            .envelope = q->section[1],
+                                            .command = ENVELOPE_SET,
+                                            .kr_id = k->state.core_id };
+    const struct keymgr_envelope co = { .challenge = q->section[2],
+                                        .envelope = q->section[3],
+                                        .command = ENVELOPE_LOGIN,
+                                        .role = RECORD_CO };
+    TRY(keymgr_admin(k, q->handle, RECORD_HSM_SO, &handle));
+    TRY(keymgr_envelope_open(k, &domain, &job->pin[1]));
+    TRY(keymgr_set_check(k, handle, &job->pin[1]));
+    return keymgr_envelope_open(k, &co, &job->pin[0]);
 }
 
 /* What the data have, until the passwords were compared. */
-static void keep_data(struct keeper_restore *r, struct bytes roster, struct bytes record)
+static void keep_data(struct keymgr_restore *r, struct bytes membership, struct bytes record)
 {
     bytes_wipe(r, sizeof *r);
-    r->box.roster_size = roster.size;
+    r->box.membership_size = membership.size;
     r->box.record_size = record.size;
-    memcpy(r->box.roster, roster.data, roster.size);
+    memcpy(r->box.membership, membership.data, membership.size);
     memcpy(r->box.record, record.data, record.size);
 }
 
-static enum err prepare_open(struct keeper_call *call, struct keeper_out *out, struct keeper_job *job)
+static enum err prepare_open(struct keymgr_call *call,
+                             struct keymgr_out *out,
+                             struct keymgr_job *job)
 {
-    struct keeper *k = call->k;
+    struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     struct smk_backup head;
     (void)out;
     if (k->state.state != CORE_INITIALISED) {
         return ERR_WRONG_STATE;
     }
-    TRY(keeper_policies_clone(k));
+    TRY(keymgr_policies_clone(k));
     TRY(smk_backup_read(q->section[4], &head));
-    TRY(keeper_section(q, 5, sizeof job->spki_hash));
+    TRY(keymgr_section(q, 5, sizeof job->spki_hash));
     if (q->section[6].size == 0 || q->section[7].size == 0) {
         return ERR_MALFORMED;
     }
@@ -240,7 +251,7 @@ static enum err prepare_open(struct keeper_call *call, struct keeper_out *out, s
     return ERR_OK;
 }
 
-enum err keeper_smk_open(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_smk_open(struct keymgr_call *call, struct keymgr_out *out)
 {
-    return keeper_job_run(call, out, prepare_open);
+    return keymgr_job_run(call, out, prepare_open);
 }

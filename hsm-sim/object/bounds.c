@@ -14,10 +14,10 @@
 static const uint32_t usage_possible[] = {
     [SEAL_CLASS_DATA] = 0,
     [SEAL_CLASS_CERTIFICATE] = 0,
-    [SEAL_CLASS_PUBLIC] =
-        SEAL_ENCRYPT | SEAL_WRAP | SEAL_VERIFY | SEAL_VERIFY_RECOVER | SEAL_DERIVE | SEAL_ENCAPSULATE,
-    [SEAL_CLASS_PRIVATE] = SEAL_DECRYPT | SEAL_UNWRAP | SEAL_SIGN | SEAL_SIGN_RECOVER | SEAL_DERIVE |
-                           SEAL_DECAPSULATE,
+    [SEAL_CLASS_PUBLIC] = SEAL_ENCRYPT | SEAL_WRAP | SEAL_VERIFY | SEAL_VERIFY_RECOVER |
+                          SEAL_DERIVE | SEAL_ENCAPSULATE,
+    [SEAL_CLASS_PRIVATE] =
+        SEAL_DECRYPT | SEAL_UNWRAP | SEAL_SIGN | SEAL_SIGN_RECOVER | SEAL_DERIVE | SEAL_DECAPSULATE,
     [SEAL_CLASS_SECRET] = SEAL_ENCRYPT | SEAL_DECRYPT | SEAL_WRAP | SEAL_UNWRAP | SEAL_SIGN |
                           SEAL_VERIFY | SEAL_DERIVE,
 };
@@ -104,12 +104,8 @@ enum err object_bounds_size(struct bytes a, const struct key_info *info, size_t 
 static const struct {
     unsigned type, bits, strength;
 } strengths[] = {
-    { SEAL_KEY_RSA, 15360, 256 },
-    { SEAL_KEY_RSA, 8192, 200 },
-    { SEAL_KEY_RSA, 7680, 192 },
-    { SEAL_KEY_RSA, 6144, 176 },
-    { SEAL_KEY_RSA, 4096, 152 },
-    { SEAL_KEY_RSA, 3072, 128 },
+    { SEAL_KEY_RSA, 15360, 256 }, { SEAL_KEY_RSA, 8192, 200 }, { SEAL_KEY_RSA, 7680, 192 },
+    { SEAL_KEY_RSA, 6144, 176 },  { SEAL_KEY_RSA, 4096, 152 }, { SEAL_KEY_RSA, 3072, 128 },
     { SEAL_KEY_RSA, 2048, 112 },
 };
 

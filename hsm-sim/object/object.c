@@ -18,7 +18,7 @@
 #define DER_OCTET_STRING 0x04u
 
 /* Usages that a bare template means: what real clients need of keys that they ask for
- * without a word (docs/objects.md). */
+ * without a word (docs/reference/objects.md). */
 static const struct {
     uint8_t class;
     uint16_t type;
@@ -46,7 +46,7 @@ static const struct {
 static const struct {
     uint32_t type, flag;
     uint8_t classes;
-} told[] = {
+} reported[] = {
     { CKA_SENSITIVE, SEAL_SENSITIVE, OBJECT_IN_PRIVATE | OBJECT_IN_SECRET },
     { CKA_EXTRACTABLE, SEAL_EXTRACTABLE, OBJECT_IN_PRIVATE | OBJECT_IN_SECRET },
     { CKA_ALWAYS_SENSITIVE, SEAL_ALWAYS_SENSITIVE, OBJECT_IN_PRIVATE | OBJECT_IN_SECRET },
@@ -59,7 +59,7 @@ static const struct {
     { CKA_COPYABLE, SEAL_COPYABLE, 31 },
     { CKA_DESTROYABLE, SEAL_DESTROYABLE, 31 },
 };
-#define TOLD (sizeof told / sizeof told[0])
+#define REPORTED (sizeof reported / sizeof reported[0])
 
 void object_drop(struct object *o)
 {
@@ -277,7 +277,7 @@ static enum err put_if_absent(struct object *o, uint32_t type, struct bytes valu
 }
 
 /* Of other keys than those of ML-KEM nothing is said of encapsulation, as ever. */
-static enum err tell_usages(struct object *o)
+static enum err report_usages(struct object *o)
 {
     const uint32_t kem = o->type == SEAL_KEY_ML_KEM ? 0 : SEAL_ENCAPSULATE | SEAL_DECAPSULATE;
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
@@ -290,19 +290,19 @@ static enum err tell_usages(struct object *o)
     return ERR_OK;
 }
 
-static enum err tell_flags(struct object *o)
+static enum err report_flags(struct object *o)
 {
-    for (size_t i = 0; i < TOLD; i++) {
-        bool on = (o->flags & told[i].flag) != 0;
-        if ((told[i].classes & 1u << o->class) == 0) {
+    for (size_t i = 0; i < REPORTED; i++) {
+        bool on = (o->flags & reported[i].flag) != 0;
+        if ((reported[i].classes & 1u << o->class) == 0) {
             continue;
         }
-        TRY(template_put_bool(&o->a, told[i].type, on));
+        TRY(template_put_bool(&o->a, reported[i].type, on));
     }
     return ERR_OK;
 }
 
-static enum err tell_mechanisms(struct object *o)
+static enum err report_mechanisms(struct object *o)
 {
     uint8_t list[8 * SEAL_MECHANISMS];
     if (o->mech_count == 0) {
@@ -314,24 +314,23 @@ static enum err tell_mechanisms(struct object *o)
     return template_put(&o->a, CKA_ALLOWED_MECHANISMS, bytes_of(list, 8u * (size_t)o->mech_count));
 }
 
-static enum err tell_key(struct object *o)
+static enum err report_key(struct object *o)
 {
     TRY(template_put_u64(&o->a, CKA_KEY_TYPE, o->type));
     TRY(template_put_u64(&o->a, CKA_KEY_GEN_MECHANISM, o->mechanism));
-    TRY(tell_usages(o));
-    return tell_mechanisms(o);
+    TRY(report_usages(o));
+    return report_mechanisms(o);
 }
 
-static enum err tell(struct object *o)
+static enum err report(struct object *o)
 {
     char hex[2 * ID_SIZE + 1];
     TRY(template_put_u64(&o->a, CKA_CLASS, o->class));
     TRY(template_put_bool(&o->a, CKA_TOKEN, o->kind != BLOB_SESSION));
     TRY(template_put_bool(&o->a, CKA_PRIVATE, o->private));
-    TRY(template_put(&o->a, CKA_UNIQUE_ID,
-                     bytes_of_text(hex_from(bytes_of(o->id, ID_SIZE), hex))));
+    TRY(template_put(&o->a, CKA_UNIQUE_ID, bytes_of_text(hex_from(bytes_of(o->id, ID_SIZE), hex))));
     TRY(put_if_absent(o, CKA_LABEL, bytes_of("", 0)));
-    TRY(tell_flags(o));
+    TRY(report_flags(o));
     if (o->class == SEAL_CLASS_DATA) {
         return put_if_absent(o, CKA_APPLICATION, bytes_of("", 0));
     }
@@ -341,7 +340,7 @@ static enum err tell(struct object *o)
         TRY(put_if_absent(o, CKA_CERTIFICATE_TYPE, bytes_of(zero, 8)));
         return put_if_absent(o, CKA_CERTIFICATE_CATEGORY, bytes_of(zero, 8));
     }
-    return tell_key(o);
+    return report_key(o);
 }
 
 /* A public key that wraps is private, lest who holds the SMK puts another in its place. */
@@ -371,7 +370,7 @@ enum err object_begin(struct object *o, struct bytes id)
     if (o->not_after != 0 && o->not_before > o->not_after) {
         return ERR_TEMPLATE;
     }
-    return tell(o);
+    return report(o);
 }
 
 /* -- the key's own numbers ------------------------------------------------------------------ */
@@ -428,7 +427,8 @@ static enum err put_curve(struct object *o, unsigned curve)
         return ERR_CURVE;
     }
     if (template_get(o->template, CKA_EC_PARAMS, &said) == ERR_OK) {
-        return curve_of_params(said) == row ? template_put(&o->a, CKA_EC_PARAMS, said) : ERR_TEMPLATE;
+        return curve_of_params(said) == row ? template_put(&o->a, CKA_EC_PARAMS, said)
+                                            : ERR_TEMPLATE;
     }
     return template_put(&o->a, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
 }

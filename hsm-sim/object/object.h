@@ -84,7 +84,9 @@ enum err object_type_of(struct bytes template, uint64_t *type) MUST_USE;
 enum err object_curve_of(struct bytes template, unsigned *curve) MUST_USE;
 /* CKA_PARAMETER_SET, for a key of this type. ERR_TEMPLATE: not said; ERR_ATTRIBUTE: none of it. */
 struct pqc_row;
-enum err object_set_of(struct bytes template, uint64_t key_type, const struct pqc_row **row) MUST_USE;
+enum err object_set_of(struct bytes template,
+                       uint64_t key_type,
+                       const struct pqc_row **row) MUST_USE;
 /* CKA_EC_POINT: the point in a DER OCTET STRING, or alone. */
 struct bytes object_point_of(struct bytes value);
 

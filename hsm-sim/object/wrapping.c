@@ -207,7 +207,8 @@ enum err wrapping_encode(const struct key_info *key, uint8_t *out, size_t capaci
     if (key->class == SEAL_CLASS_SECRET) {
         put(&w, key->material);
     } else if (key->class == SEAL_CLASS_PRIVATE &&
-               (key->type == SEAL_KEY_RSA || pqc_is_type(key->type) || curve_find(key->bits) != NULL)) {
+               (key->type == SEAL_KEY_RSA || pqc_is_type(key->type) ||
+                curve_find(key->bits) != NULL)) {
         put_private(&w, key);
     } else {
         return ERR_KEY_TYPE;
@@ -430,11 +431,8 @@ static enum err take_usage(struct bytes in, struct wrapping_private *out)
     return ERR_OK;
 }
 
-enum err wrapping_decode_private(struct bytes in,
-                                 uint8_t *out,
-                                 size_t capacity,
-                                 size_t *size,
-                                 struct wrapping_private *found)
+enum err wrapping_decode_private(
+    struct bytes in, uint8_t *out, size_t capacity, size_t *size, struct wrapping_private *found)
 {
     struct material m = { out, capacity, 0 };
     struct wrapping_private p = { 0 };
@@ -485,7 +483,8 @@ enum err wrapping_encode_whole(const struct key_info *key,
 enum err wrapping_decode_whole(struct bytes in, struct key_info *out)
 {
     size_t k;
-    if (in.size < WHOLE_HEAD || in.size % WHOLE_UNIT != 0 || !bytes_equal(bytes_of(in.data, sizeof magic), bytes_of(magic, sizeof magic))) {
+    if (in.size < WHOLE_HEAD || in.size % WHOLE_UNIT != 0 ||
+        !bytes_equal(bytes_of(in.data, sizeof magic), bytes_of(magic, sizeof magic))) {
         return ERR_WRAPPED_KEY;
     }
     k = get_u32(in.data + 4);

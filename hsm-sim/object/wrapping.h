@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A key as bytes that another key can wrap: a secret's value, a private key's PKCS#8 with
- * its usage (RFC 5208, 5915, 8017, 8410, 9881, 9909, 9935; keyUsage of RFC 5280 as attribute), or for
- * CKM_RINGKEEP_KEY_WRAP all of section K. And back, strictly: DER in its one form,
- * nothing behind it. Material is laid out as for IMPORT. Pure; the caller wipes. */
+ * its usage (RFC 5208, 5915, 8017, 8410, 9881, 9909, 9935; keyUsage of RFC 5280 as attribute), or
+ * for CKM_RINGKEEP_KEY_WRAP all of section K. And back, strictly: DER in its one form, nothing
+ * behind it. Material is laid out as for IMPORT. Pure; the caller wipes. */
 #ifndef RINGKEEP_HSM_SIM_OBJECT_WRAPPING_H
 #define RINGKEEP_HSM_SIM_OBJECT_WRAPPING_H
 

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "hsm-sim/state/memory.h"
 
-void keeper_out_begin(struct keeper_out *out)
+void keymgr_out_begin(struct keymgr_out *out)
 {
     out->number = 0;
     out->count = 0;
@@ -16,7 +16,7 @@ void keeper_out_begin(struct keeper_out *out)
     memset(out->section, 0, sizeof out->section);
 }
 
-uint8_t *keeper_out_room(struct keeper_out *out, size_t size)
+uint8_t *keymgr_out_space(struct keymgr_out *out, size_t size)
 {
     assert(out->count < CORE_SECTIONS && size <= sizeof out->buffer - out->used);
     uint8_t *at = out->buffer + out->used;
@@ -25,51 +25,51 @@ uint8_t *keeper_out_room(struct keeper_out *out, size_t size)
     return at;
 }
 
-void keeper_out_put(struct keeper_out *out, const void *data, size_t size)
+void keymgr_out_put(struct keymgr_out *out, const void *data, size_t size)
 {
-    uint8_t *at = keeper_out_room(out, size);
+    uint8_t *at = keymgr_out_space(out, size);
     if (size > 0) {
         memcpy(at, data, size);
     }
 }
 
-enum err keeper_section(const struct core_request *q, unsigned i, size_t size)
+enum err keymgr_section(const struct core_request *q, unsigned i, size_t size)
 {
     return q->section[i].size == size ? ERR_OK : ERR_MALFORMED;
 }
 
-void keeper_note(struct keeper *k, const char *class_name, const char *what, enum err code)
+void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enum err code)
 {
     char who[2 * ID_SIZE + 1];
     k->noted = true;
     k->notes++;
     k->refusals += code != ERR_OK ? 1 : 0;
     log_event(&(struct log_event){ .op = k->op,
-                               .class_name = class_name,
-                               .who = hex_from(bytes_of(k->state.core_id, ID_SIZE), who),
-                               .what = what,
-                               .code = err_name(code) });
+                                   .class_name = class_name,
+                                   .who = hex_from(bytes_of(k->state.core_id, ID_SIZE), who),
+                                   .what = what,
+                                   .code = err_name(code) });
 }
 
-enum err keeper_refuse(struct keeper *k, const char *class_name, const char *what, enum err cause)
+enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *what, enum err cause)
 {
-    keeper_note(k, class_name, what, cause);
+    keymgr_note(k, class_name, what, cause);
     return cause == ERR_IO || cause == ERR_NOMEM || cause == ERR_CRYPTO ? cause : ERR_REFUSED;
 }
 
-void keeper_out_send(struct keeper_out *out,
-                     struct keeper *k,
-                     struct keeper_act *act,
+void keymgr_out_send(struct keymgr_out *out,
+                     struct keymgr *k,
+                     struct keymgr_act *act,
                      enum err e,
-                     keeper_reply_cb cb,
+                     keymgr_reply_cb cb,
                      void *arg)
 {
-    const struct core_verb_row *row = core_verb_find(act->verb);
-    e = keeper_act_end(k, act, e);
+    const struct core_command_row *row = core_command_find(act->command);
+    e = keymgr_act_end(k, act, e);
     const bool says = e == ERR_OK || e == ERR_PIN_WAIT || e == ERR_PIN_INCORRECT;
     struct core_reply reply = { .error = e, .number = says ? out->number : 0 };
-    if (keeper_is_refusal(e) && !k->noted) {
-        keeper_note(k, "refused", row == NULL ? "no such verb" : row->name, e);
+    if (keymgr_is_refusal(e) && !k->noted) {
+        keymgr_note(k, "refused", row == NULL ? "no such verb" : row->name, e);
     }
     if (e == ERR_OK) {
         memcpy(reply.section, out->section, sizeof reply.section);

@@ -33,7 +33,7 @@ static const struct rule {
     { "hsm factory-reset", AUDIT_MANAGE, USES_RESERVE },
 };
 
-static const struct rule *rule_of(const struct keeper_command *c)
+static const struct rule *rule_of(const struct keymgr_command *c)
 {
     static const struct rule other = { "", AUDIT_MANAGE, REFUSED };
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
@@ -45,25 +45,25 @@ static const struct rule *rule_of(const struct keeper_command *c)
 }
 
 /* Returns the count if it is not running. */
-static unsigned find(const struct keeper_commands *all, const uint8_t id[ID_SIZE])
+static unsigned find(const struct keymgr_commands *all, const uint8_t id[ID_SIZE])
 {
     unsigned at = 0;
-    while (at < all->count && !keeper_same_id(all->running[at].id, id)) {
+    while (at < all->count && !keymgr_same_id(all->running[at].id, id)) {
         at++;
     }
     return at;
 }
 
-static void release(struct keeper *k, unsigned at)
+static void release(struct keymgr *k, unsigned at)
 {
-    struct keeper_commands *all = &k->acts.commands;
+    struct keymgr_commands *all = &k->acts.commands;
     all->count--;
     memmove(&all->running[at], &all->running[all->count], sizeof all->running[0]);
     audit_log_reserve(k->acts.log, all->count);
 }
 
 /* The prefix keeps what the daemon reports apart from what the core did itself. */
-static enum err record(struct keeper *k, const struct keeper_command *c, enum audit_priority p)
+static enum err record(struct keymgr *k, const struct keymgr_command *c, enum audit_priority p)
 {
     char what[sizeof c->name + 16];
     struct audit_record r = c->record;
@@ -71,25 +71,25 @@ static enum err record(struct keeper *k, const struct keeper_command *c, enum au
     r.what = what;
     r.class = rule_of(c)->class;
     r.priority = p;
-    r.time_s = keeper_now_s(k);
-    return keeper_acts_add(k, &r);
+    r.time_s = keymgr_now_s(k);
+    return keymgr_events_add(k, &r);
 }
 
-enum err keeper_commands_admit(struct keeper *k, const struct keeper_command *c)
+enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
 {
-    struct keeper_commands *all = &k->acts.commands;
+    struct keymgr_commands *all = &k->acts.commands;
     const enum when_full when_full = rule_of(c)->when_full;
     if (find(all, c->id) < all->count) {
         return ERR_OK;
     }
     if (!audit_log_has_room(k->acts.log, when_full == REFUSED ? AUDIT_ORDINARY : AUDIT_RECOVERY)) {
         /* If it may run all the same, there is no space to reserve. */
-        return when_full == FREES_SPACE ? ERR_OK : keeper_act_may(k, AUDIT_MANAGE);
+        return when_full == FREES_SPACE ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE);
     }
     if (all->count == LIMIT_AUDIT_COMMANDS) {
         return ERR_BUSY;
     }
-    struct keeper_command *added = &all->running[all->count++];
+    struct keymgr_command *added = &all->running[all->count++];
     *added = *c;
     added->expires_ms = clock_boot_ms(k->clock) + LIMIT_AUDIT_COMMAND_MS;
     audit_log_reserve(k->acts.log, all->count);
@@ -98,21 +98,21 @@ enum err keeper_commands_admit(struct keeper *k, const struct keeper_command *c)
 
 /* An outcome that is unknown, or a failure after a commit, may be a change: it is recorded if
  * either result is chosen. */
-static bool is_chosen(const struct keeper *k, const struct keeper_command *c, bool committed)
+static bool is_chosen(const struct keymgr *k, const struct keymgr_command *c, bool committed)
 {
     const unsigned class = rule_of(c)->class;
     const enum err result = c->record.result;
-    return keeper_acts_chosen(k, class, result) ||
-           ((committed || result == ERR_UNKNOWN_OUTCOME) && keeper_acts_chosen(k, class, ERR_OK));
+    return keymgr_events_chosen(k, class, result) ||
+           ((committed || result == ERR_UNKNOWN_OUTCOME) && keymgr_events_chosen(k, class, ERR_OK));
 }
 
-enum err keeper_commands_finish(struct keeper *k, const struct keeper_command *c, bool committed)
+enum err keymgr_commands_finish(struct keymgr *k, const struct keymgr_command *c, bool committed)
 {
     const unsigned at = find(&k->acts.commands, c->id);
     const bool admitted = at < k->acts.commands.count;
     const enum err result = c->record.result;
-    const bool changed = committed || result == ERR_UNKNOWN_OUTCOME ||
-                         (result == ERR_OK && !c->dry_run);
+    const bool changed =
+        committed || result == ERR_UNKNOWN_OUTCOME || (result == ERR_OK && !c->dry_run);
     if (admitted) {
         release(k, at);
     }
@@ -122,16 +122,16 @@ enum err keeper_commands_finish(struct keeper *k, const struct keeper_command *c
     /* Failed attempts must not use up the space that the recovery commands need. */
     const bool reserved = admitted && rule_of(c)->when_full == REFUSED;
     TRY(record(k, c, changed || reserved ? AUDIT_RECOVERY : AUDIT_ATTEMPT));
-    return changed || admitted ? keeper_acts_commit(k) : ERR_OK;
+    return changed || admitted ? keymgr_events_commit(k) : ERR_OK;
 }
 
-enum err keeper_commands_expire(struct keeper *k, uint64_t now_ms)
+enum err keymgr_commands_expire(struct keymgr *k, uint64_t now_ms)
 {
     for (unsigned at = k->acts.commands.count; at-- > 0;) {
         if (k->acts.commands.running[at].expires_ms <= now_ms) {
-            struct keeper_command c = k->acts.commands.running[at];
+            struct keymgr_command c = k->acts.commands.running[at];
             c.record.result = ERR_UNKNOWN_OUTCOME;
-            TRY(keeper_commands_finish(k, &c, false));
+            TRY(keymgr_commands_finish(k, &c, false));
         }
     }
     return ERR_OK;

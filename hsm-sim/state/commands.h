@@ -7,28 +7,28 @@
 
 #include "hsm-sim/audit/record.h"
 
-struct keeper;
+struct keymgr;
 
-struct keeper_command {
+struct keymgr_command {
     uint8_t id[ID_SIZE];
     uint64_t expires_ms; /* boot clock */
     bool dry_run;
     char name[LIMIT_NAME + 1];
     struct audit_record record; /* without its class and `what`, which follow from the name */
 };
-struct keeper_commands {
+struct keymgr_commands {
     unsigned count;
-    struct keeper_command running[LIMIT_AUDIT_COMMANDS];
+    struct keymgr_command running[LIMIT_AUDIT_COMMANDS];
 };
 
 /* Repeating an id changes nothing. ERR_AUDIT_FULL, ERR_BUSY: the command must not run. */
-enum err keeper_commands_admit(struct keeper *k, const struct keeper_command *c) MUST_USE;
+enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c) MUST_USE;
 /* Records c->record.result, also for a command that was never admitted. The record of a command
  * that may have changed something is on disk when this returns. */
-enum err keeper_commands_finish(struct keeper *k,
-                                const struct keeper_command *c,
+enum err keymgr_commands_finish(struct keymgr *k,
+                                const struct keymgr_command *c,
                                 bool committed) MUST_USE;
 /* Records an unknown outcome for every command that has expired by then. */
-enum err keeper_commands_expire(struct keeper *k, uint64_t now_ms) MUST_USE;
+enum err keymgr_commands_expire(struct keymgr *k, uint64_t now_ms) MUST_USE;
 
 #endif

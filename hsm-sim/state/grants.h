@@ -10,37 +10,39 @@
 
 #include "base/bytes.h"
 
-#define KEEPER_GRANT_ID ID_SIZE
+#define KEYMGR_GRANT_ID ID_SIZE
 
 /* Whom and what an authorization is for. */
-struct keeper_grant_of {
-    unsigned kind; /* enum keeper_grant */
+struct keymgr_grant_of {
+    unsigned kind; /* enum keymgr_grant */
     const uint8_t *core_id, *keyring_id, *family, *object_id;
 };
-struct keeper_grants;
-enum err keeper_grants_open(struct keeper_grants **out) MUST_USE;
-void keeper_grants_close(struct keeper_grants *g); /* wipes; NULL is fine */
-void keeper_grants_clear(struct keeper_grants *g);
-enum err keeper_grants_make(struct keeper_grants *g,
-                            const struct keeper_grant_of *of,
+struct keymgr_grants;
+enum err keymgr_grants_open(struct keymgr_grants **out) MUST_USE;
+void keymgr_grants_close(struct keymgr_grants *g); /* wipes; NULL is fine */
+void keymgr_grants_clear(struct keymgr_grants *g);
+enum err keymgr_grants_make(struct keymgr_grants *g,
+                            const struct keymgr_grant_of *of,
                             uint64_t now_ms,
-                            uint8_t id[KEEPER_GRANT_ID]) MUST_USE;
+                            uint8_t id[KEYMGR_GRANT_ID]) MUST_USE;
 /* Spends it where it is for one use. ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
-enum err keeper_grants_use(struct keeper_grants *g,
-                           const struct keeper_grant_of *of,
-                           const uint8_t id[KEEPER_GRANT_ID],
+enum err keymgr_grants_use(struct keymgr_grants *g,
+                           const struct keymgr_grant_of *of,
+                           const uint8_t id[KEYMGR_GRANT_ID],
                            uint64_t now_ms) MUST_USE;
 /* Of this login; absent is fine. ERR_KEY_AUTH_ELSEWHERE. */
-enum err keeper_grants_end(struct keeper_grants *g,
-                           const struct keeper_grant_of *of,
-                           const uint8_t id[KEEPER_GRANT_ID]) MUST_USE;
+enum err keymgr_grants_end(struct keymgr_grants *g,
+                           const struct keymgr_grant_of *of,
+                           const uint8_t id[KEYMGR_GRANT_ID]) MUST_USE;
 
 /* +1 before a comparison. ERR_PIN_LOCKED where that many failed here within
  * LIMIT_GRANT_S. */
-enum err keeper_grants_try(struct keeper_grants *g,
-                           const struct keeper_grant_of *of,
+enum err keymgr_grants_try(struct keymgr_grants *g,
+                           const struct keymgr_grant_of *of,
                            uint64_t limit,
                            uint64_t now_ms) MUST_USE;
-void keeper_grants_right(struct keeper_grants *g, const struct keeper_grant_of *of, uint64_t now_ms);
+void keymgr_grants_right(struct keymgr_grants *g,
+                         const struct keymgr_grant_of *of,
+                         uint64_t now_ms);
 
 #endif

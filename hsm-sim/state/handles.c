@@ -12,10 +12,10 @@
 
 _Static_assert((PLACES & (PLACES - 1)) == 0, "places are masked");
 
-struct keeper_handles {
+struct keymgr_handles {
     unsigned count;
-    struct keeper_handle *newest, *oldest;
-    struct keeper_handle *place[PLACES];
+    struct keymgr_handle *newest, *oldest;
+    struct keymgr_handle *place[PLACES];
 };
 
 static unsigned home_of(uint64_t id)
@@ -23,7 +23,7 @@ static unsigned home_of(uint64_t id)
     return (unsigned)(id & (PLACES - 1));
 }
 
-static unsigned place_of(const struct keeper_handles *h, uint64_t id)
+static unsigned place_of(const struct keymgr_handles *h, uint64_t id)
 {
     unsigned at = home_of(id);
     while (h->place[at] != NULL && h->place[at]->id != id) {
@@ -32,7 +32,7 @@ static unsigned place_of(const struct keeper_handles *h, uint64_t id)
     return at;
 }
 
-static void unlink_handle(struct keeper_handles *h, struct keeper_handle *x)
+static void unlink_handle(struct keymgr_handles *h, struct keymgr_handle *x)
 {
     *(x->newer != NULL ? &x->newer->older : &h->newest) = x->older;
     *(x->older != NULL ? &x->older->newer : &h->oldest) = x->newer;
@@ -40,16 +40,16 @@ static void unlink_handle(struct keeper_handles *h, struct keeper_handle *x)
     x->older = NULL;
 }
 
-static void link_newest(struct keeper_handles *h, struct keeper_handle *x)
+static void link_newest(struct keymgr_handles *h, struct keymgr_handle *x)
 {
     x->older = h->newest;
     *(h->newest != NULL ? &h->newest->newer : &h->oldest) = x;
     h->newest = x;
 }
 
-enum err keeper_handles_open(struct keeper_handles **out)
+enum err keymgr_handles_open(struct keymgr_handles **out)
 {
-    struct keeper_handles *h = calloc(1, sizeof *h);
+    struct keymgr_handles *h = calloc(1, sizeof *h);
     if (h == NULL) {
         return ERR_NOMEM;
     }
@@ -57,30 +57,30 @@ enum err keeper_handles_open(struct keeper_handles **out)
     return ERR_OK;
 }
 
-void keeper_handles_clear(struct keeper_handles *h)
+void keymgr_handles_clear(struct keymgr_handles *h)
 {
     while (h->oldest != NULL) {
-        keeper_handles_drop(h, h->oldest);
+        keymgr_handles_drop(h, h->oldest);
     }
 }
 
-void keeper_handles_close(struct keeper_handles *h)
+void keymgr_handles_close(struct keymgr_handles *h)
 {
     if (h != NULL) {
-        keeper_handles_clear(h);
+        keymgr_handles_clear(h);
         free(h);
     }
 }
 
-enum err keeper_handles_add(struct keeper_handles *h,
-                            const struct keeper_handle *from,
+enum err keymgr_handles_add(struct keymgr_handles *h,
+                            const struct keymgr_handle *from,
                             uint64_t now_ms,
-                            struct keeper_handle **out)
+                            struct keymgr_handle **out)
 {
     if (h->count >= LIMIT_HANDLES) {
-        keeper_handles_drop(h, h->oldest);
+        keymgr_handles_drop(h, h->oldest);
     }
-    struct keeper_handle *x = malloc(sizeof *x);
+    struct keymgr_handle *x = malloc(sizeof *x);
     if (x == NULL) {
         return ERR_NOMEM;
     }
@@ -103,9 +103,9 @@ enum err keeper_handles_add(struct keeper_handles *h,
     return ERR_OK;
 }
 
-struct keeper_handle *keeper_handles_find(struct keeper_handles *h, uint64_t id, uint64_t now_ms)
+struct keymgr_handle *keymgr_handles_find(struct keymgr_handles *h, uint64_t id, uint64_t now_ms)
 {
-    struct keeper_handle *x = id == 0 ? NULL : h->place[place_of(h, id)];
+    struct keymgr_handle *x = id == 0 ? NULL : h->place[place_of(h, id)];
     if (x != NULL) {
         unlink_handle(h, x);
         link_newest(h, x);
@@ -116,7 +116,7 @@ struct keeper_handle *keeper_handles_find(struct keeper_handles *h, uint64_t id,
     return x;
 }
 
-void keeper_handles_drop(struct keeper_handles *h, struct keeper_handle *handle)
+void keymgr_handles_drop(struct keymgr_handles *h, struct keymgr_handle *handle)
 {
     unsigned hole = place_of(h, handle->id);
     assert(h->place[hole] == handle);
@@ -137,62 +137,62 @@ void keeper_handles_drop(struct keeper_handles *h, struct keeper_handle *handle)
     free(handle);
 }
 
-static bool is_of_keyring(const struct keeper_handle *x, const uint8_t keyring_id[ID_SIZE])
+static bool is_of_keyring(const struct keymgr_handle *x, const uint8_t keyring_id[ID_SIZE])
 {
     return !x->admin &&
            bytes_equal(bytes_of(x->ticket.keyring_id, ID_SIZE), bytes_of(keyring_id, ID_SIZE));
 }
 
-void keeper_handles_end_epoch(struct keeper_handles *h,
+void keymgr_handles_end_epoch(struct keymgr_handles *h,
                               const uint8_t keyring_id[ID_SIZE],
                               uint64_t epoch)
 {
-    struct keeper_handle *next = NULL;
-    for (struct keeper_handle *x = h->newest; x != NULL; x = next) {
+    struct keymgr_handle *next = NULL;
+    for (struct keymgr_handle *x = h->newest; x != NULL; x = next) {
         next = x->older;
         if (x->role != 0 && x->ticket.epoch < epoch && is_of_keyring(x, keyring_id)) {
-            keeper_handles_drop(h, x);
+            keymgr_handles_drop(h, x);
         }
     }
 }
 
-void keeper_handles_end_roles(struct keeper_handles *h,
+void keymgr_handles_end_roles(struct keymgr_handles *h,
                               const uint8_t keyring_id[ID_SIZE],
-                              keeper_handles_keep_cb keep,
+                              keymgr_handles_keep_cb keep,
                               const void *arg)
 {
-    struct keeper_handle *next = NULL;
-    for (struct keeper_handle *x = h->newest; x != NULL; x = next) {
+    struct keymgr_handle *next = NULL;
+    for (struct keymgr_handle *x = h->newest; x != NULL; x = next) {
         next = x->older;
         if (x->role != 0 && is_of_keyring(x, keyring_id) && !keep(arg, x)) {
-            keeper_handles_drop(h, x);
+            keymgr_handles_drop(h, x);
         }
     }
 }
 
-void keeper_handles_end_admin(struct keeper_handles *h, uint32_t roles)
+void keymgr_handles_end_admin(struct keymgr_handles *h, uint32_t roles)
 {
-    struct keeper_handle *next = NULL;
-    for (struct keeper_handle *x = h->newest; x != NULL; x = next) {
+    struct keymgr_handle *next = NULL;
+    for (struct keymgr_handle *x = h->newest; x != NULL; x = next) {
         next = x->older;
         if (x->admin && (roles & UINT32_C(1) << x->role) != 0) {
-            keeper_handles_drop(h, x);
+            keymgr_handles_drop(h, x);
         }
     }
 }
 
-void keeper_handles_set_policies(struct keeper_handles *h,
+void keymgr_handles_set_policies(struct keymgr_handles *h,
                                  const uint8_t keyring_id[ID_SIZE],
                                  uint64_t policies)
 {
-    for (struct keeper_handle *x = h->newest; x != NULL; x = x->older) {
+    for (struct keymgr_handle *x = h->newest; x != NULL; x = x->older) {
         if (is_of_keyring(x, keyring_id)) {
             x->policies = policies;
         }
     }
 }
 
-unsigned keeper_handles_count(const struct keeper_handles *h)
+unsigned keymgr_handles_count(const struct keymgr_handles *h)
 {
     return h->count;
 }

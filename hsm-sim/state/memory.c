@@ -13,30 +13,30 @@
 #include <stddef.h>
 
 /* Stands right before the SMK set, so that root can tell the canary test
- * (tests/e2e/60_canary.sh) what to look for elsewhere. */
-static const char marker[KEEPER_MARKER + 1] = "RINGKEEP-TEST-SMK-MARKER-0123456";
-_Static_assert(offsetof(struct keeper, marker) + KEEPER_MARKER == offsetof(struct keeper, set),
+ * (tests/e2e/secret_leaks.sh) what to look for elsewhere. */
+static const char marker[KEYMGR_MARKER + 1] = "RINGKEEP-TEST-SMK-MARKER-0123456";
+_Static_assert(offsetof(struct keymgr, marker) + KEYMGR_MARKER == offsetof(struct keymgr, set),
                "the set follows its marker at once");
 #endif
 
-enum core_state keeper_state_now(const struct keeper *k)
+enum core_state keymgr_state_now(const struct keymgr *k)
 {
     return k->authorized ? CORE_AUTHORIZED : (enum core_state)k->state.state;
 }
 
-enum err keeper_store(struct keeper *k)
+enum err keymgr_store(struct keymgr *k)
 {
-    enum err e = keeper_slots_store(&k->slots, &k->state);
+    enum err e = keymgr_slots_store(&k->slots, &k->state);
     k->stored_latest_s = k->state.latest_s;
     if (e != ERR_OK) {
         k->broken = true;
         log_error("%s", syserr_text(e));
-        keeper_note(k, "state", "the core's state could not be written", e);
+        keymgr_note(k, "state", "the core's state could not be written", e);
     }
     return e;
 }
 
-static void deauthorize(struct keeper *k)
+static void deauthorize(struct keymgr *k)
 {
     k->authorized = false;
     bytes_wipe(k->cuk, sizeof k->cuk);
@@ -48,32 +48,32 @@ static void deauthorize(struct keeper *k)
     k->list_version = 0;
 }
 
-static void end_logins(struct keeper *k)
+static void end_logins(struct keymgr *k)
 {
-    keeper_handles_clear(k->handles);
-    keeper_grants_clear(k->grants);
-    keeper_proofs_clear(k->proofs);
+    keymgr_handles_clear(k->handles);
+    keymgr_grants_clear(k->grants);
+    keymgr_proofs_clear(k->proofs);
 }
 
-static void end_all(struct keeper *k)
+static void end_all(struct keymgr *k)
 {
     deauthorize(k);
     end_logins(k);
-    keeper_runs_clear(&k->runs);
+    keymgr_runs_clear(&k->runs);
 }
 
-static enum err derive_own_keys(struct keeper *k)
+static enum err derive_own_keys(struct keymgr *k)
 {
     TRY(ed25519_public(k->state.id_private, k->id_pub));
     return x25519_public(k->state.ak_private, k->ak_pub);
 }
 
-enum err keeper_reset(struct keeper *k, bool keep_policies)
+enum err keymgr_reset(struct keymgr *k, bool keep_policies)
 {
-    const uint64_t now_s = keep_policies ? keeper_now_s(k) : clock_wall_s(k->clock);
+    const uint64_t now_s = keep_policies ? keymgr_now_s(k) : clock_wall_s(k->clock);
     const struct policy_set policies = k->state.policy;
     const uint8_t form = k->state.form;
-    TRY(keeper_acts_end(k));
+    TRY(keymgr_events_end(k));
     end_all(k);
     bytes_wipe(k->challenge, sizeof k->challenge);
     bytes_wipe(&k->state, sizeof k->state);
@@ -83,52 +83,53 @@ enum err keeper_reset(struct keeper *k, bool keep_policies)
         k->state.policy = policies;
     }
     k->life++;
-    keeper_time_begin(k, now_s);
+    keymgr_time_begin(k, now_s);
     TRY(crypt_random(k->state.core_id, ID_SIZE));
     TRY(crypt_random(k->state.id_private, sizeof k->state.id_private));
     TRY(crypt_random(k->state.ak_private, sizeof k->state.ak_private));
     TRY(derive_own_keys(k));
-    TRY(keeper_store(k));
-    TRY(keeper_store(k));
-    return keeper_acts_begin(k);
+    TRY(keymgr_store(k));
+    TRY(keymgr_store(k));
+    return keymgr_events_begin(k);
 }
 
 /* Of comparisons under way nobody hears any more (login/job.c): those tries do not count. */
-static void drop_tries(struct keeper_state *s)
+static void drop_attempts(struct keymgr_state *s)
 {
     for (unsigned role = 1; role < sizeof s->failures; role++) {
         const bool of_cluster = role == RECORD_PO || role == RECORD_CO;
-        const uint8_t tries = s->in_flight[role] < s->failures[role] ? s->in_flight[role] : s->failures[role];
-        s->failures[role] = of_cluster ? 0 : (uint8_t)(s->failures[role] - tries);
+        const uint8_t attempts =
+            s->in_flight[role] < s->failures[role] ? s->in_flight[role] : s->failures[role];
+        s->failures[role] = of_cluster ? 0 : (uint8_t)(s->failures[role] - attempts);
         s->wait_until[role] = of_cluster ? 0 : s->wait_until[role];
         s->in_flight[role] = 0;
     }
 }
 
-enum err keeper_leave(struct keeper *k)
+enum err keymgr_leave(struct keymgr *k)
 {
-    struct keeper_state *s = &k->state;
+    struct keymgr_state *s = &k->state;
     end_all(k);
     bytes_wipe(s->cluster_id, sizeof s->cluster_id);
     bytes_wipe(s->domain_id, sizeof s->domain_id);
     bytes_wipe(s->dk, sizeof s->dk);
-    bytes_wipe(s->roster, sizeof s->roster);
+    bytes_wipe(s->membership, sizeof s->membership);
     bytes_wipe(s->set, sizeof s->set);
     bytes_wipe(s->renew_for, sizeof s->renew_for);
     record_wipe(&s->home);
     bytes_wipe(s->invite, sizeof s->invite);
     bytes_wipe(s->floor, sizeof s->floor);
-    s->roster_size = 0;
+    s->membership_size = 0;
     s->lk_version = 0;
     s->state = CORE_INITIALISED;
-    drop_tries(s);
+    drop_attempts(s);
     k->life++;
-    TRY(keeper_store(k));
-    TRY(keeper_store(k));
-    return keeper_acts_leave(k);
+    TRY(keymgr_store(k));
+    TRY(keymgr_store(k));
+    return keymgr_events_leave(k);
 }
 
-enum err keeper_authorize(struct keeper *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
+enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
 {
     deauthorize(k);
     memcpy(k->cuk, cuk, CRYPT_KEY);
@@ -140,12 +141,12 @@ enum err keeper_authorize(struct keeper *k, const uint8_t cuk[CRYPT_KEY], const 
     }
     k->authorized = true;
 #ifdef RINGKEEP_TEST_HOOKS
-    memcpy(k->marker, marker, KEEPER_MARKER);
+    memcpy(k->marker, marker, KEYMGR_MARKER);
 #endif
     return ERR_OK;
 }
 
-enum err keeper_renew_set(struct keeper *k, const uint8_t cuk[CRYPT_KEY], struct smk_set *set)
+enum err keymgr_renew_set(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct smk_set *set)
 {
     uint8_t sealed[SMK_SET_SEALED];
     TRY(crypt_random(set->tk, CRYPT_KEY));
@@ -155,14 +156,14 @@ enum err keeper_renew_set(struct keeper *k, const uint8_t cuk[CRYPT_KEY], struct
         k->state.lk_version = set->lk_version;
     }
     end_all(k);
-    TRY(keeper_store(k));
-    keeper_note(k, "authorize", "a new ticket key: all logins of before end", ERR_OK);
+    TRY(keymgr_store(k));
+    keymgr_note(k, "authorize", "a new ticket key: all logins of before end", ERR_OK);
     return ERR_OK;
 }
 
-enum err keeper_become_member(struct keeper *k, const struct keeper_membership *m)
+enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *m)
 {
-    struct keeper_state *s = &k->state;
+    struct keymgr_state *s = &k->state;
     uint8_t sealed[SMK_SET_SEALED];
     if (k->authorized &&
         !secret_equal(bytes_of(k->set.tk, CRYPT_KEY), bytes_of(m->set->tk, CRYPT_KEY))) {
@@ -175,39 +176,39 @@ enum err keeper_become_member(struct keeper *k, const struct keeper_membership *
     memmove(s->dk, m->dk, sizeof s->dk);
     memcpy(s->set, sealed, sizeof sealed);
     s->home = *m->home;
-    s->roster_size = m->roster.size;
-    memcpy(s->roster, m->roster.data, m->roster.size);
+    s->membership_size = m->membership.size;
+    memcpy(s->membership, m->membership.data, m->membership.size);
     if (m->set->lk_version > s->lk_version) {
         s->lk_version = m->set->lk_version;
     }
-    TRY(keeper_store(k));
-    return keeper_authorize(k, m->cuk, m->set);
+    TRY(keymgr_store(k));
+    return keymgr_authorize(k, m->cuk, m->set);
 }
 
 /* -- life ------------------------------------------------------------------- */
 
-enum err keeper_memory_open(struct keeper *k)
+enum err keymgr_memory_open(struct keymgr *k)
 {
-    TRY(keeper_handles_open(&k->handles));
-    TRY(keeper_grants_open(&k->grants));
-    TRY(keeper_proofs_open(&k->proofs));
+    TRY(keymgr_handles_open(&k->handles));
+    TRY(keymgr_grants_open(&k->grants));
+    TRY(keymgr_proofs_open(&k->proofs));
     k->started_s = clock_wall_s(k->clock);
-    const enum err e = keeper_slots_load(&k->slots, &k->state);
+    const enum err e = keymgr_slots_load(&k->slots, &k->state);
     if (e == ERR_NOTFOUND) {
-        return keeper_reset(k, false);
+        return keymgr_reset(k, false);
     }
     TRY(e);
-    keeper_time_begin(k, k->state.latest_s);
-    k->started_s = keeper_now_s(k);
+    keymgr_time_begin(k, k->state.latest_s);
+    k->started_s = keymgr_now_s(k);
     return derive_own_keys(k);
 }
 
-void keeper_memory_close(struct keeper *k)
+void keymgr_memory_close(struct keymgr *k)
 {
-    keeper_acts_close(k);
-    keeper_handles_close(k->handles);
-    keeper_grants_close(k->grants);
-    keeper_proofs_close(k->proofs);
+    keymgr_events_close(k);
+    keymgr_handles_close(k->handles);
+    keymgr_grants_close(k->grants);
+    keymgr_proofs_close(k->proofs);
     struct secret memory = k->memory;
     secret_drop(&memory);
 }

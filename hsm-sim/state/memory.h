@@ -6,7 +6,7 @@
 #define RINGKEEP_HSM_SIM_STATE_MEMORY_H
 
 #include "base/clock.h"
-#include "hsm-sim/state/acts.h"
+#include "hsm-sim/state/events.h"
 #include "hsm-sim/state/grants.h"
 #include "hsm-sim/state/handles.h"
 #include "hsm-sim/state/proof.h"
@@ -14,36 +14,36 @@
 #include "hsm-sim/state/state.h"
 #include "proto/envelope_purpose.h"
 
-struct keeper_challenge {
+struct keymgr_challenge {
     uint8_t value[ID_SIZE];
     uint64_t until_ms; /* boot clock; 0: free */
     uint64_t owner;    /* for whom it was asked, as the daemon says; 0: the local door */
 };
 
-#define KEEPER_MARKER 32u /* test hook */
+#define KEYMGR_MARKER 32u /* test hook */
 
-struct keeper {
+struct keymgr {
     struct secret memory; /* this struct */
     const struct clock *clock;
     const struct executor *scrypt;
-    bool mtk_in_state, isolated, locked, broken, unfit;
-    unsigned abilities; /* enum pqc_ability */
-    unsigned test_log_n; /* hsm-sim/keeper/test.h */
+    bool mtk_in_state, isolated, locked, broken, unhealthy;
+    unsigned abilities;  /* enum pqc_ability */
+    unsigned test_log_n; /* hsm-sim/keymgr/test.h */
     unsigned scrypt_waiting;
-    uint64_t op;              /* of the request under way, as the daemon says (struct core_origin) */
-    bool noted;               /* the request under way has its line in the security log */
+    uint64_t op; /* of the request under way, as the daemon says (struct core_origin) */
+    bool noted;  /* the request under way has its line in the security log */
     uint64_t notes, refusals; /* lines since the start */
     uint64_t started_s;       /* when this keeper was opened */
     uint64_t abandoned_s;     /* the latest time that CLOCK_ACCEPT has left behind */
     uint64_t life;            /* raised when the state is wiped under running jobs */
-    struct keeper_acts acts;
-    struct keeper_slots slots;
+    struct keymgr_events acts;
+    struct keymgr_slots slots;
     uint8_t id_pub[32], ak_pub[32];
     /* while authorized */
     bool authorized;
     uint8_t cuk[CRYPT_KEY];
 #ifdef RINGKEEP_TEST_HOOKS
-    _Alignas(8) uint8_t marker[KEEPER_MARKER]; /* nothing between it and the set */
+    _Alignas(8) uint8_t marker[KEYMGR_MARKER]; /* nothing between it and the set */
 #endif
     struct smk_set set;
     uint8_t smk_id[ID_SIZE], lk_pub[32];
@@ -54,45 +54,45 @@ struct keeper {
     uint64_t login_key_s;
     uint64_t stored_latest_s;   /* the latest time seen, as on disk */
     uint64_t ahead_s, ahead_ms; /* the wall clock when it was last ahead, and the boot clock then */
-    struct keeper_handles *handles;
-    struct keeper_grants *grants;
-    struct keeper_proofs *proofs;
-    struct keeper_challenge challenge[LIMIT_CHALLENGES];
-    struct keeper_runs runs;
-    struct keeper_state state;
+    struct keymgr_handles *handles;
+    struct keymgr_grants *grants;
+    struct keymgr_proofs *proofs;
+    struct keymgr_challenge challenge[LIMIT_CHALLENGES];
+    struct keymgr_runs runs;
+    struct keymgr_state state;
 };
 
 /* Reads the slots, or makes a new core where they are empty. */
-enum err keeper_memory_open(struct keeper *k) MUST_USE;
-void keeper_memory_close(struct keeper *k); /* wipes *k, too */
+enum err keymgr_memory_open(struct keymgr *k) MUST_USE;
+void keymgr_memory_close(struct keymgr *k); /* wipes *k, too */
 
-enum core_state keeper_state_now(const struct keeper *k);
+enum core_state keymgr_state_now(const struct keymgr *k);
 /* Puts the state on disk; a failure makes the keeper unfit for good. */
-enum err keeper_store(struct keeper *k) MUST_USE;
+enum err keymgr_store(struct keymgr *k) MUST_USE;
 /* A new core: core_id, ID, AK; everything else zero but, if kept, its policies. Writes
  * both slots. */
-enum err keeper_reset(struct keeper *k, bool keep_policies) MUST_USE;
+enum err keymgr_reset(struct keymgr *k, bool keep_policies) MUST_USE;
 /* The cluster partition is zeroized: the core is of no cluster any more, its HSM SO and
  * Auditor stay. Writes both slots. */
-enum err keeper_leave(struct keeper *k) MUST_USE;
+enum err keymgr_leave(struct keymgr *k) MUST_USE;
 /* Takes the use of the SMK; the state must be a member's. */
-enum err keeper_authorize(struct keeper *k,
+enum err keymgr_authorize(struct keymgr *k,
                           const uint8_t cuk[CRYPT_KEY],
                           const struct smk_set *set) MUST_USE;
 /* Draws the set's TK anew. On disk before anything is served under it; nothing that lives by
  * the old one stays: handles, logins, runs that would hand the old set to another core. The
  * core is not authorized afterwards. */
-enum err keeper_renew_set(struct keeper *k,
+enum err keymgr_renew_set(struct keymgr *k,
                           const uint8_t cuk[CRYPT_KEY],
                           struct smk_set *set) MUST_USE;
 /* What a cluster's creation, a join or an inheritance makes of the core. */
-struct keeper_membership {
+struct keymgr_membership {
     const uint8_t *cluster_id, *domain_id, *dk, *cuk;
     const struct smk_set *set;
     const struct record *home;
-    struct bytes roster; /* sealed and verified */
+    struct bytes membership; /* sealed and verified */
 };
 /* Authorizes too; on disk when it returns. */
-enum err keeper_become_member(struct keeper *k, const struct keeper_membership *m) MUST_USE;
+enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *m) MUST_USE;
 
 #endif

@@ -6,7 +6,7 @@
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 
-void keeper_policies_of(const struct record *r, struct policy_set *out)
+void keymgr_policies_of(const struct record *r, struct policy_set *out)
 {
     policy_set_initial(POLICY_OF_KEYRING, out);
     for (unsigned i = 0; i < r->policy_count; i++) {
@@ -16,14 +16,14 @@ void keeper_policies_of(const struct record *r, struct policy_set *out)
     }
 }
 
-uint64_t keeper_policies_bits(const struct record *r)
+uint64_t keymgr_policies_bits(const struct record *r)
 {
     struct policy_set set;
-    keeper_policies_of(r, &set);
+    keymgr_policies_of(r, &set);
     return policy_bits(&set);
 }
 
-uint64_t keeper_policies_counting(const struct policy_set *set)
+uint64_t keymgr_policies_counting(const struct policy_set *set)
 {
     struct role_lockout lockout;
     role_lockout_of(set, &lockout);
@@ -34,43 +34,44 @@ uint64_t keeper_policies_counting(const struct policy_set *set)
            (set->value[POLICY_COUNT_USES] != 0 ? CORE_COUNTS_USES : 0);
 }
 
-bool keeper_policies_unnamed(const struct record *r, unsigned verb)
+bool keymgr_policies_unnamed(const struct record *r, unsigned command)
 {
     struct policy_set set;
-    keeper_policies_of(r, &set);
-    return set.value[POLICY_UNNAMED_PASSWORDS] >= (verb == ENVELOPE_ENTER ? 1u : 2u);
+    keymgr_policies_of(r, &set);
+    return set.value[POLICY_UNNAMED_PASSWORDS] >= (command == ENVELOPE_ENTER ? 1u : 2u);
 }
 
-uint64_t keeper_policies_number(const struct keeper *k)
+uint64_t keymgr_policies_number(const struct keymgr *k)
 {
     uint8_t values[POLICY_VALUES], hash[DIGEST_SIZE];
     policy_change_encode_set(&k->state.policy, values);
-    const struct bytes piece = bytes_of(values, sizeof values);
-    digest_sha256(&piece, 1, hash);
+    const struct bytes chunk = bytes_of(values, sizeof values);
+    digest_sha256(&chunk, 1, hash);
     return get_u64(hash) | 1;
 }
 
-enum err keeper_policies_clone(struct keeper *k)
+enum err keymgr_policies_clone(struct keymgr *k)
 {
     const uint32_t *value = k->state.policy.value;
     if (value[POLICY_HSM_CLONING] != 0 && value[POLICY_HSM_NETWORK_REPLICATION] != 0) {
         return ERR_OK;
     }
-    keeper_note(k, "clone", "policy 7 or 16 of this core does not let the SMK be cloned",
+    keymgr_note(k, "clone", "policy 7 or 16 of this core does not let the SMK be cloned",
                 ERR_POLICY);
     return ERR_POLICY;
 }
 
 /* -- changes ---------------------------------------------------------------- */
 
-enum err keeper_changes_judge(struct keeper_changes *c, struct bytes changes)
+enum err keymgr_changes_evaluate(struct keymgr_changes *c, struct bytes changes)
 {
     TRY(policy_change_decode(changes, &c->changes));
-    c->error = policy_change_judge(c->scope, &c->changes, &c->now, c->hsm, &c->verdicts, &c->after);
+    c->error =
+        policy_change_evaluate(c->scope, &c->changes, &c->now, c->hsm, &c->verdicts, &c->after);
     return ERR_OK;
 }
 
-enum err keeper_changes_write(const struct keeper_changes *c, struct record *r)
+enum err keymgr_changes_write(const struct keymgr_changes *c, struct record *r)
 {
     for (unsigned i = 0; i < c->changes.count; i++) {
         TRY(record_policy_put(r, c->changes.row[i].number, c->changes.row[i].value));
@@ -81,12 +82,12 @@ enum err keeper_changes_write(const struct keeper_changes *c, struct record *r)
     return ERR_OK;
 }
 
-enum err keeper_changes_initial(const struct keeper *k,
+enum err keymgr_changes_initial(const struct keymgr *k,
                                 struct bytes changes,
                                 struct policy_set *out)
 {
-    struct keeper_changes c = { .scope = POLICY_OF_HSM, .now = k->state.policy };
-    TRY(keeper_changes_judge(&c, changes));
+    struct keymgr_changes c = { .scope = POLICY_OF_HSM, .now = k->state.policy };
+    TRY(keymgr_changes_evaluate(&c, changes));
     *out = c.after;
     return c.error == ERR_OK ? ERR_OK : ERR_POLICY;
 }
@@ -104,7 +105,7 @@ static enum err write_first(struct record *r)
 }
 
 /* A keyring begins no looser than the core that makes it, at every member. */
-static enum err write_bounds(const struct keeper_changes *c, struct record *r)
+static enum err write_bounds(const struct keymgr_changes *c, struct record *r)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
@@ -117,15 +118,15 @@ static enum err write_bounds(const struct keeper_changes *c, struct record *r)
     return ERR_OK;
 }
 
-enum err keeper_changes_record(const struct keeper *k, struct bytes changes, struct record *r)
+enum err keymgr_changes_record(const struct keymgr *k, struct bytes changes, struct record *r)
 {
-    struct keeper_changes c = { .scope = POLICY_OF_KEYRING, .hsm = &k->state.policy };
+    struct keymgr_changes c = { .scope = POLICY_OF_KEYRING, .hsm = &k->state.policy };
     TRY(write_first(r));
-    keeper_policies_of(r, &c.now);
-    TRY(keeper_changes_judge(&c, changes));
+    keymgr_policies_of(r, &c.now);
+    TRY(keymgr_changes_evaluate(&c, changes));
     if (c.error != ERR_OK) {
         return ERR_POLICY;
     }
-    TRY(keeper_changes_write(&c, r));
+    TRY(keymgr_changes_write(&c, r));
     return write_bounds(&c, r);
 }

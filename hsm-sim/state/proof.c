@@ -17,17 +17,17 @@ struct proof {
     uint8_t digest[PROOF];
     uint8_t kk[CRYPT_KEY];
 };
-struct keeper_proofs {
+struct keymgr_proofs {
     struct secret memory; /* this struct */
     uint8_t key[CRYPT_KEY];
     struct proof proof[LIMIT_PROOFS];
 };
 
-enum err keeper_proofs_open(struct keeper_proofs **out)
+enum err keymgr_proofs_open(struct keymgr_proofs **out)
 {
     struct secret memory = { 0 };
-    TRY(secret_alloc(&memory, sizeof(struct keeper_proofs)));
-    struct keeper_proofs *p = (void *)memory.data;
+    TRY(secret_alloc(&memory, sizeof(struct keymgr_proofs)));
+    struct keymgr_proofs *p = (void *)memory.data;
     p->memory = memory;
     const enum err e = crypt_random(p->key, sizeof p->key);
     if (e != ERR_OK) {
@@ -38,7 +38,7 @@ enum err keeper_proofs_open(struct keeper_proofs **out)
     return ERR_OK;
 }
 
-void keeper_proofs_close(struct keeper_proofs *p)
+void keymgr_proofs_close(struct keymgr_proofs *p)
 {
     if (p != NULL) {
         struct secret memory = p->memory;
@@ -46,13 +46,13 @@ void keeper_proofs_close(struct keeper_proofs *p)
     }
 }
 
-void keeper_proofs_clear(struct keeper_proofs *p)
+void keymgr_proofs_clear(struct keymgr_proofs *p)
 {
     bytes_wipe(p->proof, sizeof p->proof);
 }
 
 /* HMAC under the process's key: whoever has the digest alone can try no password. */
-static enum err digest_of(const struct keeper_proofs *p,
+static enum err digest_of(const struct keymgr_proofs *p,
                           const struct record_row *row,
                           struct bytes password,
                           uint8_t out[PROOF])
@@ -61,14 +61,14 @@ static enum err digest_of(const struct keeper_proofs *p,
                     bytes_of(row->salt, sizeof row->salt), out, PROOF);
 }
 
-static bool is_of(const struct proof *x, const struct keeper_proof_of *of)
+static bool is_of(const struct proof *x, const struct keymgr_proof_of *of)
 {
     return x->until_ms != 0 && x->role == of->row->role &&
-           keeper_same_id(x->keyring_id, of->record->owner_id);
+           keymgr_same_id(x->keyring_id, of->record->owner_id);
 }
 
 /* The one of before, else the one that ends first: it costs its role one scrypt. */
-static struct proof *place_for(struct keeper_proofs *p, const struct keeper_proof_of *of)
+static struct proof *place_for(struct keymgr_proofs *p, const struct keymgr_proof_of *of)
 {
     struct proof *first = &p->proof[0];
     for (unsigned i = 0; i < LIMIT_PROOFS; i++) {
@@ -81,8 +81,8 @@ static struct proof *place_for(struct keeper_proofs *p, const struct keeper_proo
     return first;
 }
 
-void keeper_proofs_keep(struct keeper_proofs *p,
-                        const struct keeper_proof_of *of,
+void keymgr_proofs_keep(struct keymgr_proofs *p,
+                        const struct keymgr_proof_of *of,
                         const uint8_t kk[CRYPT_KEY],
                         uint64_t now_ms)
 {
@@ -99,16 +99,16 @@ void keeper_proofs_keep(struct keeper_proofs *p,
     memcpy(x->kk, kk, CRYPT_KEY);
 }
 
-static bool fits(const struct proof *x, const struct keeper_proof_of *of, uint64_t now_ms)
+static bool fits(const struct proof *x, const struct keymgr_proof_of *of, uint64_t now_ms)
 {
     return is_of(x, of) && now_ms < x->until_ms && x->version == of->record->version &&
            bytes_equal(bytes_of(x->salt, sizeof x->salt),
                        bytes_of(of->row->salt, sizeof of->row->salt));
 }
 
-static bool is_right(const struct keeper_proofs *p,
+static bool is_right(const struct keymgr_proofs *p,
                      const struct proof *x,
-                     const struct keeper_proof_of *of)
+                     const struct keymgr_proof_of *of)
 {
     PASSWORD_FORMS_SCOPED forms;
     uint8_t digest[PROOF];
@@ -122,8 +122,8 @@ static bool is_right(const struct keeper_proofs *p,
     return right;
 }
 
-bool keeper_proofs_find(const struct keeper_proofs *p,
-                        const struct keeper_proof_of *of,
+bool keymgr_proofs_find(const struct keymgr_proofs *p,
+                        const struct keymgr_proof_of *of,
                         uint64_t now_ms,
                         uint8_t kk[CRYPT_KEY])
 {

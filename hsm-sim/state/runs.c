@@ -2,42 +2,42 @@
 /* The ends of clone runs (runs.h). */
 #include "hsm-sim/state/runs.h"
 
-void keeper_runs_end_donor(struct keeper_donor *d)
+void keymgr_runs_end_donor(struct keymgr_donor *d)
 {
     clone_donor_drop(&d->donor);
     bytes_wipe(d, sizeof *d);
 }
 
-void keeper_runs_end_joiner(struct keeper_joiner *j)
+void keymgr_runs_end_joiner(struct keymgr_joiner *j)
 {
     clone_joiner_drop(&j->joiner);
     bytes_wipe(j, sizeof *j);
 }
 
-void keeper_runs_sweep(struct keeper_runs *r, uint64_t now_ms)
+void keymgr_runs_sweep(struct keymgr_runs *r, uint64_t now_ms)
 {
     for (unsigned i = 0; i < LIMIT_CLONE_RUNS; i++) {
         if (r->donor[i].id != 0 && r->donor[i].until_ms <= now_ms) {
-            keeper_runs_end_donor(&r->donor[i]);
+            keymgr_runs_end_donor(&r->donor[i]);
         }
     }
     if (r->joiner.until_ms != 0 && r->joiner.until_ms <= now_ms) {
-        keeper_runs_end_joiner(&r->joiner);
+        keymgr_runs_end_joiner(&r->joiner);
     }
     if (r->restore.id != 0 && r->restore.until_ms <= now_ms) {
         bytes_wipe(&r->restore, sizeof r->restore);
     }
-    if (r->house.id != 0 && r->house.until_ms <= now_ms) {
-        bytes_wipe(&r->house, sizeof r->house);
+    if (r->migration.id != 0 && r->migration.until_ms <= now_ms) {
+        bytes_wipe(&r->migration, sizeof r->migration);
     }
 }
 
-void keeper_runs_clear(struct keeper_runs *r)
+void keymgr_runs_clear(struct keymgr_runs *r)
 {
     for (unsigned i = 0; i < LIMIT_CLONE_RUNS; i++) {
-        keeper_runs_end_donor(&r->donor[i]);
+        keymgr_runs_end_donor(&r->donor[i]);
     }
-    keeper_runs_end_joiner(&r->joiner);
+    keymgr_runs_end_joiner(&r->joiner);
     bytes_wipe(&r->restore, sizeof r->restore);
-    bytes_wipe(&r->house, sizeof r->house);
+    bytes_wipe(&r->migration, sizeof r->migration);
 }

@@ -5,25 +5,25 @@
 #define RINGKEEP_HSM_SIM_STATE_RUNS_H
 
 #include "sks/clone.h"
-#include "sks/roster/invite.h"
+#include "sks/membership/invite.h"
 #include "sks/record.h"
 #include "sks/recovery.h"
 
-#define KEEPER_CLONE_MS (UINT64_C(1000) * LIMIT_CLONE_S)
+#define KEYMGR_CLONE_MS (UINT64_C(1000) * LIMIT_CLONE_S)
 
 /* Donor's side. */
-struct keeper_donor {
+struct keymgr_donor {
     uint64_t id; /* 0: free */
     uint64_t until_ms;
     struct clone_donor donor;
     struct clone_params params;
-    struct invite invite; /* join */
-    uint64_t beacon_s;    /* inherit: last beacon of the joiner */
-    bool checked;         /* M2 was right; a join's invite is spent on disk */
+    struct invite invite;        /* join */
+    uint64_t signed_heartbeat_s; /* inherit: last beacon of the joiner */
+    bool checked;                /* M2 was right; a join's invite is spent on disk */
 };
 
 /* Joiner's side: one at a time. */
-struct keeper_joiner {
+struct keymgr_joiner {
     uint64_t until_ms; /* 0: none */
     bool begun;        /* M2 was sent */
     struct clone_own own;
@@ -33,18 +33,18 @@ struct keeper_joiner {
 
 /* A backup that was opened with its shares, and what this core would become by it: one at a
  * time. */
-struct keeper_restore {
+struct keymgr_restore {
     uint64_t id; /* 0: none */
     uint64_t until_ms;
     uint8_t cluster_id[ID_SIZE];
     struct recovery_box box;
     struct smk_set set; /* with a TK and LK of its own */
-    size_t roster_size;
-    uint8_t roster[LIMIT_ROSTER];
+    size_t membership_size;
+    uint8_t membership[LIMIT_MEMBERSHIP];
 };
 
 /* A keyring of another cluster that was opened: one at a time. */
-struct keeper_house {
+struct keymgr_migration {
     uint64_t id; /* 0: none */
     uint64_t until_ms;
     uint8_t request_id[ID_SIZE];
@@ -52,16 +52,16 @@ struct keeper_house {
     struct record record;   /* with the share of the SMK there */
 };
 
-struct keeper_runs {
-    struct keeper_donor donor[LIMIT_CLONE_RUNS];
-    struct keeper_joiner joiner;
-    struct keeper_restore restore;
-    struct keeper_house house;
+struct keymgr_runs {
+    struct keymgr_donor donor[LIMIT_CLONE_RUNS];
+    struct keymgr_joiner joiner;
+    struct keymgr_restore restore;
+    struct keymgr_migration migration;
 };
-void keeper_runs_end_donor(struct keeper_donor *d);
-void keeper_runs_end_joiner(struct keeper_joiner *j);
+void keymgr_runs_end_donor(struct keymgr_donor *d);
+void keymgr_runs_end_joiner(struct keymgr_joiner *j);
 /* Those whose time is over. */
-void keeper_runs_sweep(struct keeper_runs *r, uint64_t now_ms);
-void keeper_runs_clear(struct keeper_runs *r);
+void keymgr_runs_sweep(struct keymgr_runs *r, uint64_t now_ms);
+void keymgr_runs_clear(struct keymgr_runs *r);
 
 #endif

@@ -9,7 +9,7 @@
 #include "hsm-sim/state/policy.h"
 
 /* The floor is of this version and this content, or does not know its content. */
-static bool fits_digest(const struct keeper_floor *f,
+static bool fits_digest(const struct keymgr_floor *f,
                         const struct record *r,
                         const uint8_t digest[DIGEST_SIZE])
 {
@@ -17,7 +17,7 @@ static bool fits_digest(const struct keeper_floor *f,
            bytes_equal(bytes_of(f->digest, sizeof f->digest), bytes_of(digest, DIGEST_SIZE));
 }
 
-static enum err open_record(struct keeper *k,
+static enum err open_record(struct keymgr *k,
                             struct bytes sealed,
                             uint8_t digest[DIGEST_SIZE],
                             struct record *out)
@@ -28,59 +28,59 @@ static enum err open_record(struct keeper *k,
         e = record_open(sealed, BLOB_RECORD, h.owner_id, &k->opener[SMK_RECORD], out);
     }
     if (e != ERR_OK) {
-        return keeper_refuse(k, "record", "keyring record not accepted", e);
+        return keymgr_refuse(k, "record", "keyring record not accepted", e);
     }
-    const struct keeper_floor *f = keeper_floor_find(&k->state, out->owner_id);
+    const struct keymgr_floor *f = keymgr_floor_find(&k->state, out->owner_id);
     if (f != NULL && record_floor_check(out, f->version, f->epoch) != ERR_OK) {
         record_wipe(out);
-        return keeper_refuse(k, "record", "keyring record below the floor", ERR_LAGGING);
+        return keymgr_refuse(k, "record", "keyring record below the floor", ERR_LAGGING);
     }
     digest_sha256(&sealed, 1, digest);
     if (f != NULL && !fits_digest(f, out, digest)) {
         record_wipe(out);
-        return keeper_refuse(k, "record", "another keyring record of the version seen",
+        return keymgr_refuse(k, "record", "another keyring record of the version seen",
                              ERR_REFUSED);
     }
     return ERR_OK;
 }
 
-enum err keeper_record_open(struct keeper *k, struct bytes sealed, struct record *out)
+enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record *out)
 {
     uint8_t digest[DIGEST_SIZE];
     return open_record(k, sealed, digest, out);
 }
 
 /* A ticket whose role or key the record no longer has opens nothing. */
-static bool still_stands(const void *arg, const struct keeper_handle *h)
+static bool still_stands(const void *arg, const struct keymgr_handle *h)
 {
     const struct record *r = arg;
     return record_row_of(r, h->role) != NULL &&
-           ((h->ticket.flags & TICKET_NO_KK) != 0 || keeper_same_id(h->ticket.kk_id, r->kk_id));
+           ((h->ticket.flags & TICKET_NO_KK) != 0 || keymgr_same_id(h->ticket.kk_id, r->kk_id));
 }
 
 /* Wrong passwords count against a password: a role's go with its salt, and with no other change
  * of the record. Where the salt is not known, a newer record may have another one. */
-static void settle_counts(struct keeper_floor *f, const struct record *r)
+static void settle_counts(struct keymgr_floor *f, const struct record *r)
 {
     for (unsigned i = 0; i < r->row_count; i++) {
         const struct record_row *row = &r->row[i];
         const unsigned at = (unsigned)row->role - RECORD_KRSO;
-        const struct bytes before = bytes_of(f->salt[at], KEEPER_SALT);
+        const struct bytes before = bytes_of(f->salt[at], KEYMGR_SALT);
         const bool known = !bytes_all_zero(before);
-        if (!bytes_equal(before, bytes_of(row->salt, KEEPER_SALT)) &&
+        if (!bytes_equal(before, bytes_of(row->salt, KEYMGR_SALT)) &&
             (known || r->version > f->version)) {
             f->failures[at] = f->in_flight[at];
             f->wait_until[at] = 0;
         }
-        memcpy(f->salt[at], row->salt, KEEPER_SALT);
+        memcpy(f->salt[at], row->salt, KEYMGR_SALT);
     }
 }
 
-enum err keeper_record_see(struct keeper *k, struct bytes sealed, struct record *out)
+enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record *out)
 {
     uint8_t digest[DIGEST_SIZE];
     TRY(open_record(k, sealed, digest, out));
-    struct keeper_floor *f = keeper_floor_use(&k->state, out->owner_id);
+    struct keymgr_floor *f = keymgr_floor_use(&k->state, out->owner_id);
     if (f->share_count != 0 || out->share_count != 0) {
         memcpy(f->share, out->share, sizeof f->share);
         f->share_count = out->share_count;
@@ -94,39 +94,39 @@ enum err keeper_record_see(struct keeper *k, struct bytes sealed, struct record 
     settle_counts(f, out);
     f->version = out->version;
     f->epoch = out->epoch;
-    keeper_handles_end_epoch(k->handles, out->owner_id, out->epoch);
-    keeper_handles_end_roles(k->handles, out->owner_id, still_stands, out);
-    keeper_handles_set_policies(k->handles, out->owner_id, keeper_policies_bits(out));
-    return keeper_store(k);
+    keymgr_handles_end_epoch(k->handles, out->owner_id, out->epoch);
+    keymgr_handles_end_roles(k->handles, out->owner_id, still_stands, out);
+    keymgr_handles_set_policies(k->handles, out->owner_id, keymgr_policies_bits(out));
+    return keymgr_store(k);
 }
 
-enum err keeper_record_seen(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_record_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
-    const enum err e = keeper_record_see(call->k, call->request->section[0], &record);
+    const enum err e = keymgr_record_see(call->k, call->request->section[0], &record);
     out->number = record.version;
     record_wipe(&record);
     return e;
 }
 
-enum err keeper_record_stands(struct keeper *k, const struct record *r)
+enum err keymgr_record_stands(struct keymgr *k, const struct record *r)
 {
     if (!k->authorized) {
         return ERR_SEALED;
     }
-    const struct keeper_floor *f = keeper_floor_find(&k->state, r->owner_id);
+    const struct keymgr_floor *f = keymgr_floor_find(&k->state, r->owner_id);
     const bool older = f != NULL && record_floor_check(r, f->version, f->epoch) != ERR_OK;
     return older ? ERR_LAGGING : ERR_OK;
 }
 
-enum err keeper_record_give(struct keeper *k, struct record *r, struct keeper_out *out)
+enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_out *out)
 {
     uint8_t sealed[LIMIT_RECORD];
     size_t size = 0;
     r->version++;
     TRY(record_seal(r, &k->opener[SMK_RECORD], sealed, &size));
-    keeper_out_put(out, sealed, size);
-    keeper_out_put(out, r->kk_id, ID_SIZE);
+    keymgr_out_put(out, sealed, size);
+    keymgr_out_put(out, r->kk_id, ID_SIZE);
     return ERR_OK;
 }
 
@@ -137,7 +137,7 @@ static bool same_salt(const struct record *a, const struct record *b, unsigned r
            bytes_equal(bytes_of(x->salt, sizeof x->salt), bytes_of(y->salt, sizeof y->salt));
 }
 
-enum err keeper_home_see(struct keeper *k, struct bytes sealed, bool *newer)
+enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
 {
     struct record r = { 0 };
     uint8_t id[ID_SIZE];
@@ -148,22 +148,22 @@ enum err keeper_home_see(struct keeper *k, struct bytes sealed, bool *newer)
     enum err e = record_open(sealed, BLOB_CLUSTER_RECORD, k->state.cluster_id,
                              &k->opener[SMK_CLUSTER_RECORD], &r);
     if (e != ERR_OK) {
-        return keeper_refuse(k, "record", "cluster record not accepted", e);
+        return keymgr_refuse(k, "record", "cluster record not accepted", e);
     }
     TRY(smk_kk_id(k->cuk, k->state.cluster_id, id));
-    if (!keeper_same_id(id, r.kk_id)) {
+    if (!keymgr_same_id(id, r.kk_id)) {
         record_wipe(&r);
-        return keeper_refuse(k, "record", "cluster record of another partition key", ERR_WRONG_KEY);
+        return keymgr_refuse(k, "record", "cluster record of another partition key", ERR_WRONG_KEY);
     }
-    if (r.version == k->state.home.version && !keeper_state_same_home(&r, &k->state.home)) {
+    if (r.version == k->state.home.version && !keymgr_state_same_home(&r, &k->state.home)) {
         record_wipe(&r);
-        return keeper_refuse(k, "record", "another cluster record of the version seen",
+        return keymgr_refuse(k, "record", "another cluster record of the version seen",
                              ERR_REFUSED);
     }
     if (r.version > k->state.home.version) {
         *newer = true;
         if (r.epoch > k->state.home.epoch) {
-            keeper_handles_end_admin(k->handles, ROLES_PO | ROLES_CO);
+            keymgr_handles_end_admin(k->handles, ROLES_PO | ROLES_CO);
         }
         for (unsigned role = RECORD_PO; role <= RECORD_CO; role++) {
             if (!same_salt(&k->state.home, &r, role)) {
@@ -172,54 +172,54 @@ enum err keeper_home_see(struct keeper *k, struct bytes sealed, bool *newer)
             }
         }
         k->state.home = r;
-        e = keeper_store(k);
+        e = keymgr_store(k);
     }
     record_wipe(&r);
     return e;
 }
 
-enum err keeper_home_seen(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
     bool newer = false;
-    TRY(keeper_home_see(call->k, call->request->section[0], &newer));
+    TRY(keymgr_home_see(call->k, call->request->section[0], &newer));
     out->number = call->k->state.home.version;
     return ERR_OK;
 }
 
 /* Only a core with the PO logged in makes a roster in which a member is removed. Its row may
  * have gone since. Who joins is in none yet. */
-static enum err leave_where_removed(struct keeper *k,
-                                    const struct roster *before,
-                                    const struct roster *seen)
+static enum err leave_where_removed(struct keymgr *k,
+                                    const struct membership *before,
+                                    const struct membership *seen)
 {
     const uint8_t *id = k->state.core_id;
-    const bool was = roster_find_active(before, id) != NULL || roster_knows(seen, id);
-    if (!was || roster_find_active(seen, id) != NULL) {
+    const bool was = membership_find_active(before, id) != NULL || membership_knows(seen, id);
+    if (!was || membership_find_active(seen, id) != NULL) {
         return ERR_OK;
     }
-    TRY(keeper_leave(k));
-    keeper_note(k, "member", "removed from the cluster: its keys are erased", ERR_OK);
+    TRY(keymgr_leave(k));
+    keymgr_note(k, "member", "removed from the cluster: its keys are erased", ERR_OK);
     return ERR_SEALED;
 }
 
-enum err keeper_roster_see(struct keeper *k, struct bytes sealed, struct roster *out)
+enum err keymgr_membership_see(struct keymgr *k, struct bytes sealed, struct membership *out)
 {
-    struct roster own;
-    enum err e = roster_open(sealed, k->state.cluster_id, &k->opener[SMK_ROSTER], out);
+    struct membership own;
+    enum err e = membership_open(sealed, k->state.cluster_id, &k->opener[SMK_MEMBERSHIP], out);
     if (e != ERR_OK) {
-        return keeper_refuse(k, "roster", "roster not accepted", e);
+        return keymgr_refuse(k, "roster", "roster not accepted", e);
     }
-    TRY(keeper_state_roster(&k->state, &own));
+    TRY(keymgr_state_membership(&k->state, &own));
     if (out->version < own.version) {
-        return keeper_refuse(k, "roster", "roster below the highest seen", ERR_LAGGING);
+        return keymgr_refuse(k, "roster", "roster below the highest seen", ERR_LAGGING);
     }
-    if (out->version == own.version && !roster_same(out, &own)) {
-        return keeper_refuse(k, "roster", "another roster of the version seen", ERR_REFUSED);
+    if (out->version == own.version && !membership_same(out, &own)) {
+        return keymgr_refuse(k, "roster", "another roster of the version seen", ERR_REFUSED);
     }
     if (out->version > own.version) {
-        memcpy(k->state.roster, sealed.data, sealed.size);
-        k->state.roster_size = sealed.size;
-        TRY(keeper_store(k));
+        memcpy(k->state.membership, sealed.data, sealed.size);
+        k->state.membership_size = sealed.size;
+        TRY(keymgr_store(k));
     }
     return leave_where_removed(k, &own, out);
 }

@@ -5,12 +5,12 @@
 
 #include <assert.h>
 
-#define PLACES (2u * KEEPER_SHARE_MOST)
+#define PLACES (2u * KEYMGR_SHARE_MOST)
 
 _Static_assert((PLACES & (PLACES - 1)) == 0, "places are masked");
 
 /* Index of the owner's first entry; table: indexes + 1, 0 is free. */
-static unsigned first_of(const struct keeper_share *entry, unsigned i, uint16_t table[PLACES])
+static unsigned first_of(const struct keymgr_share *entry, unsigned i, uint16_t table[PLACES])
 {
     unsigned at = (unsigned)((entry[i].owner ^ entry[i].owner >> 32) & (PLACES - 1));
     while (table[at] != 0 && entry[table[at] - 1].owner != entry[i].owner) {
@@ -22,12 +22,12 @@ static unsigned first_of(const struct keeper_share *entry, unsigned i, uint16_t 
     return table[at] - 1u;
 }
 
-unsigned keeper_share_victim(const struct keeper_share *entry, unsigned count)
+unsigned keymgr_share_victim(const struct keymgr_share *entry, unsigned count)
 {
     uint16_t table[PLACES] = { 0 };
-    uint16_t many[KEEPER_SHARE_MOST] = { 0 };
+    uint16_t many[KEYMGR_SHARE_MOST] = { 0 };
     unsigned greediest = 0;
-    assert(count > 0 && count <= KEEPER_SHARE_MOST);
+    assert(count > 0 && count <= KEYMGR_SHARE_MOST);
     for (unsigned i = 0; i < count; i++) {
         const unsigned first = first_of(entry, i, table);
         many[first]++;

@@ -7,13 +7,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define KEEPER_SHARE_MOST 4096u
+#define KEYMGR_SHARE_MOST 4096u
 
-struct keeper_share {
+struct keymgr_share {
     uint64_t owner; /* of a random id or a hash: equal for equal owners */
     uint64_t age;   /* the lowest is the oldest */
 };
 /* The oldest entry of the owner with the most; count: 1..KEEPER_SHARE_MOST. */
-unsigned keeper_share_victim(const struct keeper_share *entry, unsigned count);
+unsigned keymgr_share_victim(const struct keymgr_share *entry, unsigned count);
 
 #endif

@@ -33,7 +33,8 @@
 #define INVITE_SIZE 26u
 #define HOME_MAX (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW)
 
-_Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEEPER_INVITES * INVITE_SIZE + BODY_FIXED < BODY_MAX,
+_Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED <
+                   BODY_MAX,
                "a full state fits its slot");
 
 /* -- writing and reading ---------------------------------------------------- */
@@ -81,7 +82,7 @@ struct reader {
 /* Zeros where the input is short; `bad` tells. */
 static const uint8_t *take(struct reader *r, size_t size)
 {
-    static const uint8_t zeros[LIMIT_ROSTER] = { 0 };
+    static const uint8_t zeros[LIMIT_MEMBERSHIP] = { 0 };
     assert(size <= sizeof zeros);
     if (r->bad || r->left < size) {
         r->bad = true;
@@ -150,7 +151,7 @@ static void read_row(struct reader *r, struct record_row *out)
     bytes_wipe(row, sizeof row);
 }
 
-static void write_auditor(struct writer *w, const struct keeper_state *s)
+static void write_auditor(struct writer *w, const struct keymgr_state *s)
 {
     if (s->auditor.role != 0) {
         write_row(w, &s->auditor);
@@ -159,7 +160,7 @@ static void write_auditor(struct writer *w, const struct keeper_state *s)
     }
 }
 
-static void read_auditor(struct reader *r, struct keeper_state *out)
+static void read_auditor(struct reader *r, struct keymgr_state *out)
 {
     const uint8_t *row = take(r, RECORD_ROW);
     if (!bytes_all_zero(bytes_of(row, RECORD_ROW))) {
@@ -217,7 +218,7 @@ static void write_home(struct writer *w, const struct record *home)
     }
 }
 
-bool keeper_state_same_home(const struct record *a, const struct record *b)
+bool keymgr_state_same_home(const struct record *a, const struct record *b)
 {
     uint8_t said[2][HOME_MAX] = { { 0 } };
     struct writer w[2] = { { said[0], HOME_MAX }, { said[1], HOME_MAX } };
@@ -250,47 +251,47 @@ static void read_home(struct reader *r, const uint8_t cluster_id[ID_SIZE], struc
     }
 }
 
-static uint32_t form_of(const struct keeper_state *s)
+static uint32_t form_of(const struct keymgr_state *s)
 {
-    return s->form != 0 ? s->form : KEEPER_FORM_2;
+    return s->form != 0 ? s->form : KEYMGR_FORM_2;
 }
 
-static void write_member(struct writer *w, const struct keeper_state *s)
+static void write_member(struct writer *w, const struct keymgr_state *s)
 {
     write_bytes(w, s->cluster_id, ID_SIZE);
     write_bytes(w, s->domain_id, ID_SIZE);
     write_bytes(w, s->dk, sizeof s->dk);
     write_bytes(w, s->set, sizeof s->set);
     write_home(w, &s->home);
-    write_u32(w, (uint32_t)s->roster_size);
-    write_bytes(w, s->roster, s->roster_size);
-    if (form_of(s) >= KEEPER_FORM_2) {
+    write_u32(w, (uint32_t)s->membership_size);
+    write_bytes(w, s->membership, s->membership_size);
+    if (form_of(s) >= KEYMGR_FORM_2) {
         write_bytes(w, s->renew_for, sizeof s->renew_for);
     }
 }
 
-static void read_member(struct reader *r, struct keeper_state *out)
+static void read_member(struct reader *r, struct keymgr_state *out)
 {
-    struct roster roster;
+    struct membership membership;
     read_bytes(r, out->cluster_id, ID_SIZE);
     read_bytes(r, out->domain_id, ID_SIZE);
     read_bytes(r, out->dk, sizeof out->dk);
     read_bytes(r, out->set, sizeof out->set);
     read_home(r, out->cluster_id, &out->home);
-    out->roster_size = read_count(r, LIMIT_ROSTER);
-    read_bytes(r, out->roster, out->roster_size);
-    if (out->form >= KEEPER_FORM_2) {
+    out->membership_size = read_count(r, LIMIT_MEMBERSHIP);
+    read_bytes(r, out->membership, out->membership_size);
+    if (out->form >= KEYMGR_FORM_2) {
         read_bytes(r, out->renew_for, sizeof out->renew_for);
     }
-    r->bad = r->bad || keeper_state_roster(out, &roster) != ERR_OK;
+    r->bad = r->bad || keymgr_state_membership(out, &membership) != ERR_OK;
 }
 
-static void write_lists(struct writer *w, const struct keeper_state *s)
+static void write_lists(struct writer *w, const struct keymgr_state *s)
 {
     uint8_t *count = room(w, 4);
     uint32_t n = 0;
-    for (unsigned i = 0; i < KEEPER_INVITES; i++) {
-        const struct keeper_invite *v = &s->invite[i];
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        const struct keymgr_invite *v = &s->invite[i];
         if (v->expiry != 0) {
             write_bytes(w, v->invite_id, ID_SIZE);
             write_u64(w, v->expiry);
@@ -303,15 +304,15 @@ static void write_lists(struct writer *w, const struct keeper_state *s)
     count = room(w, 4);
     n = 0;
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        const struct keeper_floor *f = &s->floor[i];
+        const struct keymgr_floor *f = &s->floor[i];
         if (f->used != 0) {
             write_bytes(w, f->keyring_id, ID_SIZE);
             write_u64(w, f->version);
             write_u64(w, f->epoch);
             write_u64(w, f->used);
             write_bytes(w, f->failures, sizeof f->failures);
-            write_times(w, f->wait_until, KEEPER_KEYRING_ROLES);
-            if (form_of(s) >= KEEPER_FORM_2) {
+            write_times(w, f->wait_until, KEYMGR_KEYRING_ROLES);
+            if (form_of(s) >= KEYMGR_FORM_2) {
                 write_bytes(w, f->digest, sizeof f->digest);
                 write_bytes(w, f->salt, sizeof f->salt);
             }
@@ -321,11 +322,11 @@ static void write_lists(struct writer *w, const struct keeper_state *s)
     put_u32(count, n);
 }
 
-static void read_lists(struct reader *r, struct keeper_state *out)
+static void read_lists(struct reader *r, struct keymgr_state *out)
 {
-    uint32_t n = read_count(r, KEEPER_INVITES);
+    uint32_t n = read_count(r, KEYMGR_INVITES);
     for (uint32_t i = 0; !r->bad && i < n; i++) {
-        struct keeper_invite *v = &out->invite[i];
+        struct keymgr_invite *v = &out->invite[i];
         read_bytes(r, v->invite_id, ID_SIZE);
         v->expiry = read_u64(r);
         v->spent = read_u8(r);
@@ -334,14 +335,14 @@ static void read_lists(struct reader *r, struct keeper_state *out)
     }
     n = read_count(r, LIMIT_KEYRING_FLOORS);
     for (uint32_t i = 0; !r->bad && i < n; i++) {
-        struct keeper_floor *f = &out->floor[i];
+        struct keymgr_floor *f = &out->floor[i];
         read_bytes(r, f->keyring_id, ID_SIZE);
         f->version = read_u64(r);
         f->epoch = read_u64(r);
         f->used = read_u64(r);
         read_bytes(r, f->failures, sizeof f->failures);
-        read_times(r, f->wait_until, KEEPER_KEYRING_ROLES);
-        if (out->form >= KEEPER_FORM_2) {
+        read_times(r, f->wait_until, KEYMGR_KEYRING_ROLES);
+        if (out->form >= KEYMGR_FORM_2) {
             read_bytes(r, f->digest, sizeof f->digest);
             read_bytes(r, f->salt, sizeof f->salt);
         }
@@ -350,16 +351,16 @@ static void read_lists(struct reader *r, struct keeper_state *out)
 }
 
 /* Locked memory is taken and wiped for what there is, not for the most there can be. */
-static size_t body_bound(const struct keeper_state *s)
+static size_t body_bound(const struct keymgr_state *s)
 {
     size_t size = BODY_FIXED;
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
         size += s->floor[i].used != 0 ? FLOOR_SIZE : 0;
     }
-    return size + (size_t)KEEPER_INVITES * INVITE_SIZE;
+    return size + (size_t)KEYMGR_INVITES * INVITE_SIZE;
 }
 
-enum err keeper_state_encode(const struct keeper_state *s, struct secret *out)
+enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
 {
     SECRET_SCOPED body = { 0 };
     TRY(secret_alloc(&body, body_bound(s)));
@@ -392,11 +393,11 @@ enum err keeper_state_encode(const struct keeper_state *s, struct secret *out)
     return ERR_OK;
 }
 
-enum err keeper_state_decode(struct bytes body, struct keeper_state *out)
+enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
 {
     struct reader r = { body.data, body.size, false };
     const uint32_t form = read_u32(&r);
-    bool ok = form == KEEPER_FORM_1 || form == KEEPER_FORM_2;
+    bool ok = form == KEYMGR_FORM_1 || form == KEYMGR_FORM_2;
     out->form = (uint8_t)form;
     out->state = read_u8(&r);
     out->label_size = read_u8(&r);
@@ -456,7 +457,7 @@ static enum err write_file(int fd, struct bytes data)
 }
 
 /* Opens one slot file; *empty where there is nothing in it. */
-static enum err open_slot(const struct keeper_slots *slots,
+static enum err open_slot(const struct keymgr_slots *slots,
                           unsigned file,
                           bool *empty,
                           uint64_t *sequence,
@@ -481,7 +482,7 @@ static enum err open_slot(const struct keeper_slots *slots,
     return e;
 }
 
-enum err keeper_slots_load(struct keeper_slots *slots, struct keeper_state *out)
+enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out)
 {
     SECRET_SCOPED first = { 0 };
     SECRET_SCOPED second = { 0 };
@@ -503,18 +504,18 @@ enum err keeper_slots_load(struct keeper_slots *slots, struct keeper_state *out)
     }
     unsigned best = e[0] != ERR_OK || (e[1] == ERR_OK && sequence[1] > sequence[0]) ? 1 : 0;
     memset(out, 0, sizeof *out);
-    TRY(keeper_state_decode(secret_bytes(body[best]), out));
+    TRY(keymgr_state_decode(secret_bytes(body[best]), out));
     slots->sequence = sequence[best];
     return ERR_OK;
 }
 
-enum err keeper_slots_store(struct keeper_slots *slots, const struct keeper_state *s)
+enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s)
 {
     SECRET_SCOPED body = { 0 };
     BUF_SCOPED slot = { 0 };
     uint8_t stk[CRYPT_KEY];
     const uint64_t sequence = slots->sequence + 1;
-    TRY(keeper_state_encode(s, &body));
+    TRY(keymgr_state_encode(s, &body));
     TRY(smk_state_key(slots->mtk, s->core_id, stk));
     enum err e = smk_slot_seal(stk, s->core_id, sequence, secret_bytes(&body), &slot);
     bytes_wipe(stk, sizeof stk);
@@ -526,44 +527,44 @@ enum err keeper_slots_store(struct keeper_slots *slots, const struct keeper_stat
 
 /* -- floors and invites ----------------------------------------------------- */
 
-struct keeper_floor *keeper_floor_find(struct keeper_state *s, const uint8_t keyring_id[ID_SIZE])
+struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
 {
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        struct keeper_floor *f = &s->floor[i];
-        if (f->used != 0 && keeper_same_id(f->keyring_id, keyring_id)) {
+        struct keymgr_floor *f = &s->floor[i];
+        if (f->used != 0 && keymgr_same_id(f->keyring_id, keyring_id)) {
             return f;
         }
     }
     return NULL;
 }
 
-static bool floor_is_busy(const struct keeper_floor *f)
+static bool floor_is_busy(const struct keymgr_floor *f)
 {
     return !bytes_all_zero(bytes_of(f->in_flight, sizeof f->in_flight));
 }
 
-static bool tells_more(const struct keeper_floor *f)
+static bool reports_more(const struct keymgr_floor *f)
 {
     return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
 }
 
-/* First those without wrong passwords or shares: there are more floors than keyrings, so these go with
- * a deleted keyring's floor alone. */
-static bool goes_before(const struct keeper_floor *a, const struct keeper_floor *b)
+/* First those without wrong passwords or shares: there are more floors than keyrings, so these go
+ * with a deleted keyring's floor alone. */
+static bool goes_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
 {
-    const bool more_a = tells_more(a), more_b = tells_more(b);
+    const bool more_a = reports_more(a), more_b = reports_more(b);
     return more_a != more_b ? more_b : a->used < b->used;
 }
 
-struct keeper_floor *keeper_floor_use(struct keeper_state *s, const uint8_t keyring_id[ID_SIZE])
+struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
 {
-    struct keeper_floor *f = keeper_floor_find(s, keyring_id);
+    struct keymgr_floor *f = keymgr_floor_find(s, keyring_id);
     for (unsigned i = 0; f == NULL && i < LIMIT_KEYRING_FLOORS; i++) {
         f = s->floor[i].used == 0 ? &s->floor[i] : NULL;
     }
     if (f == NULL) {
         for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-            struct keeper_floor *g = &s->floor[i];
+            struct keymgr_floor *g = &s->floor[i];
             f = !floor_is_busy(g) && (f == NULL || goes_before(g, f)) ? g : f;
         }
         assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
@@ -574,48 +575,48 @@ struct keeper_floor *keeper_floor_use(struct keeper_state *s, const uint8_t keyr
     return f;
 }
 
-struct keeper_invite *keeper_invite_find(struct keeper_state *s, const uint8_t invite_id[ID_SIZE])
+struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t invite_id[ID_SIZE])
 {
-    for (unsigned i = 0; i < KEEPER_INVITES; i++) {
-        struct keeper_invite *v = &s->invite[i];
-        if (v->expiry != 0 && keeper_same_id(v->invite_id, invite_id)) {
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        struct keymgr_invite *v = &s->invite[i];
+        if (v->expiry != 0 && keymgr_same_id(v->invite_id, invite_id)) {
             return v;
         }
     }
     return NULL;
 }
 
-struct keeper_invite *keeper_invite_use(struct keeper_state *s,
+struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
                                         const uint8_t invite_id[ID_SIZE],
                                         uint64_t expiry,
                                         uint64_t now)
 {
-    struct keeper_invite *v = keeper_invite_find(s, invite_id);
-    for (unsigned i = 0; v == NULL && i < KEEPER_INVITES; i++) {
+    struct keymgr_invite *v = keymgr_invite_find(s, invite_id);
+    for (unsigned i = 0; v == NULL && i < KEYMGR_INVITES; i++) {
         v = s->invite[i].expiry <= now ? &s->invite[i] : NULL;
         if (v != NULL) {
-            *v = (struct keeper_invite){ .expiry = expiry };
+            *v = (struct keymgr_invite){ .expiry = expiry };
             memcpy(v->invite_id, invite_id, ID_SIZE);
         }
     }
     return v;
 }
 
-enum err keeper_state_roster(const struct keeper_state *s, struct roster *out)
+enum err keymgr_state_membership(const struct keymgr_state *s, struct membership *out)
 {
-    struct blob_roster_header h;
-    struct bytes sealed = bytes_of(s->roster, s->roster_size);
-    if (s->roster_size == 0) {
+    struct blob_membership_header h;
+    struct bytes sealed = bytes_of(s->membership, s->membership_size);
+    if (s->membership_size == 0) {
         return ERR_NOTFOUND;
     }
-    TRY(blob_roster_parse(sealed, &h));
-    *out = (struct roster){ .version = h.version,
-                            .inherit_window_s = h.inherit_window_s,
-                            .count = h.count };
+    TRY(blob_membership_parse(sealed, &h));
+    *out = (struct membership){ .version = h.version,
+                                .peer_unseal_window_s = h.peer_unseal_window_s,
+                                .count = h.count };
     memcpy(out->smk_id, h.smk_id, ID_SIZE);
     memcpy(out->cluster_id, h.cluster_id, ID_SIZE);
     for (unsigned i = 0; i < h.count; i++) {
-        blob_roster_row(sealed, i, &out->row[i]);
+        blob_membership_row(sealed, i, &out->row[i]);
     }
-    return keeper_same_id(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
+    return keymgr_same_id(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
 }

@@ -5,7 +5,7 @@
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 
-void keeper_time_begin(struct keeper *k, uint64_t now_s)
+void keymgr_time_begin(struct keymgr *k, uint64_t now_s)
 {
     k->state.latest_s = now_s;
     k->ahead_s = now_s;
@@ -14,29 +14,29 @@ void keeper_time_begin(struct keeper *k, uint64_t now_s)
 
 /* While the wall clock is behind, boot time counts on; a thousandth slower, which is more than
  * an honest clock errs, so that one that is set back a little now and then catches up. */
-uint64_t keeper_now_s(struct keeper *k)
+uint64_t keymgr_now_s(struct keymgr *k)
 {
     const uint64_t wall = clock_wall_s(k->clock);
     const uint64_t passed_ms = clock_boot_ms(k->clock) - k->ahead_ms;
     const uint64_t counted = k->ahead_s + (passed_ms - passed_ms / 1000) / 1000;
     if (wall >= counted) {
-        keeper_time_begin(k, wall);
+        keymgr_time_begin(k, wall);
     } else {
         k->state.latest_s = counted;
     }
     return k->state.latest_s;
 }
 
-uint64_t keeper_clock_ahead_s(struct keeper *k)
+uint64_t keymgr_clock_ahead_s(struct keymgr *k)
 {
-    const uint64_t wall = clock_wall_s(k->clock), now = keeper_now_s(k);
-    return wall + KEEPER_CLOCK_BACK_S < now ? now - wall : 0;
+    const uint64_t wall = clock_wall_s(k->clock), now = keymgr_now_s(k);
+    return wall + KEYMGR_CLOCK_BACK_S < now ? now - wall : 0;
 }
 
-enum err keeper_clock_check(struct keeper *k)
+enum err keymgr_clock_check(struct keymgr *k)
 {
-    if (keeper_clock_ahead_s(k) > 0) {
-        keeper_note(k, "clock", "the clock is behind the latest time seen", ERR_CLOCK);
+    if (keymgr_clock_ahead_s(k) > 0) {
+        keymgr_note(k, "clock", "the clock is behind the latest time seen", ERR_CLOCK);
         return ERR_CLOCK;
     }
     return ERR_OK;
@@ -54,21 +54,21 @@ static void move(uint64_t *until, unsigned count, uint64_t from, uint64_t to)
 
 /* After a jump into the future: without this the core would take no login until real time has
  * come as far. What had expired in between is valid again, so that it is the HSM SO's to say. */
-enum err keeper_time_accept(struct keeper_call *call, struct keeper_out *out)
+enum err keymgr_time_accept(struct keymgr_call *call, struct keymgr_out *out)
 {
-    struct keeper *k = call->k;
-    struct keeper_state *s = &k->state;
-    const uint64_t from = keeper_now_s(k), to = clock_wall_s(k->clock);
+    struct keymgr *k = call->k;
+    struct keymgr_state *s = &k->state;
+    const uint64_t from = keymgr_now_s(k), to = clock_wall_s(k->clock);
     move(s->wait_until, sizeof s->wait_until / sizeof s->wait_until[0], from, to);
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        move(s->floor[i].wait_until, KEEPER_KEYRING_ROLES, from, to);
+        move(s->floor[i].wait_until, KEYMGR_KEYRING_ROLES, from, to);
     }
-    keeper_time_begin(k, to);
+    keymgr_time_begin(k, to);
     /* Keyrings without auto-activation refuse tickets from before the start. */
     k->started_s = k->started_s < to ? k->started_s : to;
     k->abandoned_s = from > k->abandoned_s ? from : k->abandoned_s;
     k->login_key_s = 0; /* signed with a time that is none */
     out->number = from - to;
-    keeper_note(k, "clock", "the HSM SO accepts the present time of the host", ERR_OK);
-    return keeper_store(k);
+    keymgr_note(k, "clock", "the HSM SO accepts the present time of the host", ERR_OK);
+    return keymgr_store(k);
 }

@@ -9,15 +9,15 @@
 #include "base/err.h"
 
 /* So far, in seconds, the wall clock may be behind, and what is on disk of the latest time. */
-#define KEEPER_CLOCK_BACK_S 300u
+#define KEYMGR_CLOCK_BACK_S 300u
 
-struct keeper;
-uint64_t keeper_now_s(struct keeper *k);
+struct keymgr;
+uint64_t keymgr_now_s(struct keymgr *k);
 /* Time goes on from now_s. */
-void keeper_time_begin(struct keeper *k, uint64_t now_s);
+void keymgr_time_begin(struct keymgr *k, uint64_t now_s);
 /* ERR_CLOCK: the wall clock is more than five minutes behind. */
-enum err keeper_clock_check(struct keeper *k) MUST_USE;
+enum err keymgr_clock_check(struct keymgr *k) MUST_USE;
 /* How far the core's time is ahead of the host's where that check fails; else 0. */
-uint64_t keeper_clock_ahead_s(struct keeper *k);
+uint64_t keymgr_clock_ahead_s(struct keymgr *k);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys that want more than a login (docs/objects.md): their own authorization data,
+/* Keys that want more than a login (docs/reference/objects.md): their own authorization data,
  * or the login's password once more for each use. Data travel in an envelope that a
  * core alone opens; what was right lives in this core's keeper, as an authorization of
  * 16 bytes for one login, one key, for a time or for one use. */
@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "hsm-sim/worker/policy.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "proto/envelope.h"
 #include "proto/password.h"
 #include "proto/key/template.h"
@@ -18,9 +18,9 @@ static unsigned grant_of(const struct key_info *k)
 {
     const bool each = (k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0;
     if ((k->flags & SEAL_PKA_ASSIGNED) != 0) {
-        return each ? KEEPER_GRANT_KEY_ONCE : KEEPER_GRANT_KEY;
+        return each ? KEYMGR_GRANT_KEY_ONCE : KEYMGR_GRANT_KEY;
     }
-    return each ? KEEPER_GRANT_LOGIN_ONCE : 0;
+    return each ? KEYMGR_GRANT_LOGIN_ONCE : 0;
 }
 
 static struct bytes object_id_of(const struct key_use *u)
@@ -37,7 +37,7 @@ static enum err ask(struct key_use *u, struct core_request *q, struct core_reply
 
 static enum err use_grant(struct key_use *u, unsigned grant, struct bytes authorization)
 {
-    struct core_request q = { .verb = CORE_GRANT_USE, .number = grant };
+    struct core_request q = { .command = CORE_GRANT_USE, .number = grant };
     struct core_reply reply;
     if (authorization.size != ID_SIZE) {
         return ERR_KEY_AUTH;
@@ -80,7 +80,7 @@ static enum err open_data(struct key_use *u,
 static enum err note_try(struct key_use *u, unsigned what)
 {
     struct core_reply reply;
-    struct core_request q = { .verb = CORE_KEY_TRY,
+    struct core_request q = { .command = CORE_KEY_TRY,
                               .number = what,
                               .mechanism = u->info->pka_fail_limit };
     return ask(u, &q, &reply);
@@ -92,18 +92,18 @@ static enum err compare(struct key_use *u, struct bytes data)
 {
     PASSWORD_FORMS_SCOPED forms;
     enum err e = ERR_PIN_INCORRECT;
-    TRY(note_try(u, KEEPER_TRY_BEGIN));
+    TRY(note_try(u, KEYMGR_TRY_BEGIN));
     password_forms(data, &forms); /* one try, with or without a file's line end */
     for (unsigned i = 0; i < forms.count && e != ERR_OK; i++) {
         e = seal_pka_check(forms.form[i], u->info->pka);
     }
-    TRY(note_try(u, e == ERR_OK ? KEEPER_TRY_RIGHT : KEEPER_TRY_WRONG));
+    TRY(note_try(u, e == ERR_OK ? KEYMGR_TRY_RIGHT : KEYMGR_TRY_WRONG));
     return e;
 }
 
 static enum err authorize(struct key_use *u, const struct core_request *r, struct answer *a)
 {
-    struct core_request q = { .verb = CORE_GRANT, .number = grant_of(u->info) };
+    struct core_request q = { .command = CORE_GRANT, .number = grant_of(u->info) };
     struct core_reply reply;
     struct bytes data;
     enum err e;
@@ -134,7 +134,8 @@ static enum err may_assign(const struct key_use *u)
     if (!key || u->opened.header.kind != BLOB_TOKEN) {
         return ERR_KEY_TYPE;
     }
-    return worker_policy_check(u->keys->facts.policies, &asked, worker_now_s(u->worker, u->keys));
+    return worker_policy_check(u->keys->session_info.policies, &asked,
+                               worker_now_s(u->worker, u->keys));
 }
 
 static enum err set_data(struct key_info *k, struct bytes data)

@@ -12,7 +12,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "proto/key/template.h"
 
 #define BACK_S 3600
@@ -68,12 +68,14 @@ static void free_bn(BIGNUM **n)
 /* The keeper judges whether this handle may have the key for this. */
 static enum err system_ring(struct worker *w,
                             uint64_t handle,
-                            enum keeper_sys what,
+                            enum keymgr_sys what,
                             struct bytes name,
                             struct seal_ring *ring)
 {
     static const uint8_t none[ID_SIZE];
-    struct core_request ask = { .verb = CORE_SYS_KEY, .handle = handle, .number = what, .section = { name } };
+    struct core_request ask = {
+        .command = CORE_SYS_KEY, .handle = handle, .number = what, .section = { name }
+    };
     struct core_reply reply;
     enum err e = worker_ask(w, &ask, &reply);
     if (e == ERR_OK && (reply.section[0].size != CRYPT_KEY || reply.section[1].size != ID_SIZE ||
@@ -112,7 +114,10 @@ static enum err load_ca_key(const uint8_t *material, EVP_PKEY **out)
 }
 
 /* For ISSUE: what for, and its handle by whose right. */
-static enum err open_ca_key(struct worker *w, const struct core_request *r, enum keeper_sys what, EVP_PKEY **out)
+static enum err open_ca_key(struct worker *w,
+                            const struct core_request *r,
+                            enum keymgr_sys what,
+                            EVP_PKEY **out)
 {
     const struct bytes blob = r->section[0];
     RING_SCOPED ring = { 0 };
@@ -141,15 +146,15 @@ static enum err open_ca_key(struct worker *w, const struct core_request *r, enum
 /* A wrong clock must not make a certificate useless that nobody renews by itself. So the CA's is
  * valid from 1970 on, and the life of the CA's and of a client's starts no earlier than
  * LIMIT_CLOCK_EARLIEST_S. */
-static bool set_dates(X509 *x, enum keeper_sys what, uint64_t now)
+static bool set_dates(X509 *x, enum keymgr_sys what, uint64_t now)
 {
     static const unsigned days[] = {
-        [KEEPER_SYS_CLIENT] = LIMIT_CERT_CLIENT_DAYS,
-        [KEEPER_SYS_SERVER] = LIMIT_CERT_SERVER_DAYS,
-        [KEEPER_SYS_CA] = LIMIT_CERT_CA_DAYS,
+        [KEYMGR_SYS_CLIENT] = LIMIT_CERT_CLIENT_DAYS,
+        [KEYMGR_SYS_SERVER] = LIMIT_CERT_SERVER_DAYS,
+        [KEYMGR_SYS_CA] = LIMIT_CERT_CA_DAYS,
     };
-    const bool behind = what != KEEPER_SYS_SERVER && now < LIMIT_CLOCK_EARLIEST_S;
-    const time_t from = what == KEEPER_SYS_CA ? 0 : (time_t)now - BACK_S;
+    const bool behind = what != KEYMGR_SYS_SERVER && now < LIMIT_CLOCK_EARLIEST_S;
+    const time_t from = what == KEYMGR_SYS_CA ? 0 : (time_t)now - BACK_S;
     const time_t to = (time_t)(behind ? LIMIT_CLOCK_EARLIEST_S : now) + (time_t)days[what] * DAY_S;
     return ASN1_TIME_set(X509_getm_notBefore(x), from) != NULL &&
            ASN1_TIME_set(X509_getm_notAfter(x), to) != NULL;
@@ -167,7 +172,7 @@ static bool set_serial(X509 *x)
     return bn != NULL && BN_to_ASN1_INTEGER(bn, X509_get_serialNumber(x)) != NULL;
 }
 
-static bool set_basics(const struct worker *w, X509 *x, enum keeper_sys what)
+static bool set_basics(const struct worker *w, X509 *x, enum keymgr_sys what)
 {
     return X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x) &&
            set_dates(x, what, clock_wall_s(w->clock));
@@ -226,7 +231,7 @@ static enum err make_ca(struct worker *w, EVP_PKEY *key, struct bytes label, str
 {
     X509_SCOPED *x = X509_new();
     X509_NAME *name;
-    if (x == NULL || !set_basics(w, x, KEEPER_SYS_CA)) {
+    if (x == NULL || !set_basics(w, x, KEYMGR_SYS_CA)) {
         return ERR_CRYPTO;
     }
     name = X509_get_subject_name(x);
@@ -256,7 +261,7 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
     if (r->number != 0 || !printable(r->section[0], NAME_CHARACTERS)) {
         return ERR_ATTRIBUTE;
     }
-    TRY(system_ring(w, 0, KEEPER_SYS_CA, bytes_of(NULL, 0), &ring));
+    TRY(system_ring(w, 0, KEYMGR_SYS_CA, bytes_of(NULL, 0), &ring));
     TRY(crypt_random(id, sizeof id));
     TRY(object_begin(&o, bytes_of(id, sizeof id)));
     TRY(fastkey_ec_generate(w->mech.ec, SEAL_CURVE_P256, material));
@@ -396,11 +401,14 @@ static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PK
     X509_SCOPED *old = NULL;
     if (r->section[5].size == 0) {
         TRY(parse_spki(r->section[2], &key));
-        return add_name(X509_get_subject_name(x), "CN", r->section[3]) && X509_set_pubkey(x, key) == 1 ? ERR_OK
-                                                                                                         : ERR_CRYPTO;
+        return add_name(X509_get_subject_name(x), "CN", r->section[3]) &&
+                       X509_set_pubkey(x, key) == 1
+                   ? ERR_OK
+                   : ERR_CRYPTO;
     }
     TRY(parse_old(r->section[5], ca_key, clock_wall_s(w->clock), &old));
-    return X509_set_subject_name(x, X509_get_subject_name(old)) == 1 && X509_set_pubkey(x, X509_get0_pubkey(old)) == 1
+    return X509_set_subject_name(x, X509_get_subject_name(old)) == 1 &&
+                   X509_set_pubkey(x, X509_get0_pubkey(old)) == 1
                ? ERR_OK
                : ERR_CRYPTO;
 }
@@ -412,7 +420,7 @@ static enum err redate_ca(struct worker *w, const struct core_request *r, struct
     PKEY_SCOPED *key = NULL;
     X509_SCOPED *ca = NULL;
     time_t now = (time_t)clock_wall_s(w->clock);
-    TRY(open_ca_key(w, r, KEEPER_SYS_SERVER, &key));
+    TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &key));
     TRY(parse_ca(r->section[5], key, &ca));
     time_t misdated = now < LIMIT_CERT_CA_MISDATED_S ? now : LIMIT_CERT_CA_MISDATED_S;
     const bool wrong = X509_cmp_time(X509_get0_notBefore(ca), &now) > 0 ||
@@ -420,15 +428,15 @@ static enum err redate_ca(struct worker *w, const struct core_request *r, struct
     if (!wrong || X509_verify(ca, key) != 1 || X509_check_ca(ca) != 1) {
         return ERR_REFUSED;
     }
-    if (!set_basics(w, ca, KEEPER_SYS_CA) || X509_sign(ca, key, EVP_sha256()) <= 0) {
+    if (!set_basics(w, ca, KEYMGR_SYS_CA) || X509_sign(ca, key, EVP_sha256()) <= 0) {
         return ERR_CRYPTO;
     }
     return add_der(ca, a);
 }
 
 static const char *const purposes[] = {
-    [KEEPER_SYS_CLIENT] = "clientAuth",
-    [KEEPER_SYS_SERVER] = "serverAuth",
+    [KEYMGR_SYS_CLIENT] = "clientAuth",
+    [KEYMGR_SYS_SERVER] = "serverAuth",
 };
 
 enum err worker_issue(struct worker *w, const struct core_request *r, struct answer *a)
@@ -437,20 +445,20 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
     X509_SCOPED *ca = NULL;
     X509_SCOPED *x = X509_new();
     const bool renews = r->section[5].size > 0;
-    if (renews && r->number == KEEPER_SYS_CA) {
+    if (renews && r->number == KEYMGR_SYS_CA) {
         return redate_ca(w, r, a);
     }
     if (r->number >= sizeof purposes / sizeof purposes[0] ||
-        (renews ? r->number != KEEPER_SYS_CLIENT : !printable(r->section[3], NAME_CHARACTERS))) {
+        (renews ? r->number != KEYMGR_SYS_CLIENT : !printable(r->section[3], NAME_CHARACTERS))) {
         return ERR_ATTRIBUTE;
     }
-    TRY(open_ca_key(w, r, renews ? KEEPER_SYS_SERVER : (enum keeper_sys)r->number, &ca_key));
+    TRY(open_ca_key(w, r, renews ? KEYMGR_SYS_SERVER : (enum keymgr_sys)r->number, &ca_key));
     TRY(parse_ca(r->section[1], ca_key, &ca));
     if (x == NULL) {
         return ERR_NOMEM;
     }
     TRY(set_owner(w, r, ca_key, x));
-    if (!set_basics(w, x, (enum keeper_sys)r->number) ||
+    if (!set_basics(w, x, (enum keymgr_sys)r->number) ||
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
         !add_extension(x, ca, NID_key_usage, "critical,digitalSignature") ||

@@ -7,7 +7,7 @@
 
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
@@ -97,17 +97,21 @@ static enum err begin_derived(struct key_use *use,
     if (o->class != SEAL_CLASS_SECRET) {
         return ERR_TEMPLATE;
     }
-    if (use->keys->facts.role == ROLE_CU && o->kind != BLOB_SESSION) {
+    if (use->keys->session_info.role == ROLE_CU && o->kind != BLOB_SESSION) {
         return ERR_ROLE;
     }
     /* A public key says nothing of secrets: they are as if of a sensitive one. */
-    o->base_flags = use->info->class == SEAL_CLASS_PUBLIC ? (uint32_t)SEAL_SENSITIVE : use->info->flags;
+    o->base_flags =
+        use->info->class == SEAL_CLASS_PUBLIC ? (uint32_t)SEAL_SENSITIVE : use->info->flags;
     o->readable = o->kind == BLOB_SESSION &&
-                  policy_on(use->keys->facts.policies, POLICY_READABLE_DERIVED);
+                  policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
     return object_begin(o, r->section[3]);
 }
 
-static enum err derive(struct worker *w, const struct core_request *r, enum mech_op op, struct answer *a)
+static enum err derive(struct worker *w,
+                       const struct core_request *r,
+                       enum mech_op op,
+                       struct answer *a)
 {
     MATERIAL_SCOPED *wiped = w;
     KEY_USE_SCOPED use = { 0 };
@@ -176,7 +180,7 @@ static enum err seal_copy(struct key_use *use,
     TRY(object_bounds_size(attributes, draft.info, 0));
     memcpy(draft.object_id, r->section[2].data, ID_SIZE);
     if (draft.kind == BLOB_SESSION) {
-        memcpy(draft.bind, use->keys->facts.family, ID_SIZE);
+        memcpy(draft.bind, use->keys->session_info.family, ID_SIZE);
     }
     e = seal_make(&use->keys->ring, &draft, a->at, a->left, &size);
     TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
@@ -194,7 +198,7 @@ static enum err may_copy(struct key_use *use)
     if ((use->info->flags & SEAL_PKA_ASSIGNED) != 0) {
         return ERR_PROHIBITED; /* its owner authorizes one key */
     }
-    return worker_policy_check(use->keys->facts.policies, &asked,
+    return worker_policy_check(use->keys->session_info.policies, &asked,
                                worker_now_s(use->worker, use->keys));
 }
 
@@ -237,7 +241,7 @@ static enum err may_reveal(struct key_use *use)
         return ERR_OK;
     }
     if ((k->flags & SEAL_SENSITIVE) != 0 || (k->flags & SEAL_EXTRACTABLE) == 0 ||
-        worker_policy_check(use->keys->facts.policies, &asked,
+        worker_policy_check(use->keys->session_info.policies, &asked,
                             worker_now_s(use->worker, use->keys)) != ERR_OK) {
         return ERR_SENSITIVE;
     }
@@ -257,7 +261,7 @@ static struct bytes value_of(const struct key_use *use)
 enum err worker_reveal(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
-    struct core_request q = { .verb = CORE_REVEAL_KEY, .handle = r->handle };
+    struct core_request q = { .command = CORE_REVEAL_KEY, .handle = r->handle };
     struct core_reply reply;
     size_t size;
     enum err e;
@@ -295,7 +299,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     KEY_USE_SCOPED use = { 0 };
     bool destroyable = true;
     enum err e = key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K);
-    const bool limited = use.keys != NULL && use.keys->facts.role == ROLE_LCO;
+    const bool limited = use.keys != NULL && use.keys->session_info.role == ROLE_LCO;
     if (e == ERR_REFUSED && !limited && r->section[0].size > 0) {
         a->reply->number = 1;
         return ERR_OK;
@@ -311,7 +315,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
         .mechanism = WORKER_NO_MECHANISM,
         .other = use.info,
     };
-    TRY(worker_policy_check(use.keys->facts.policies, &asked, worker_now_s(w, use.keys)));
+    TRY(worker_policy_check(use.keys->session_info.policies, &asked, worker_now_s(w, use.keys)));
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }

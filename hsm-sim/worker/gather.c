@@ -28,15 +28,16 @@ static unsigned family_of(const struct core_request *r)
     if (!core_deaths_may_repeat(r)) {
         return 0; /* it is run twice */
     }
-    if (r->verb == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
+    if (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
         return CORE_GENERATE_PAIR << 8 | 1;
     }
-    const bool by_row = r->verb == CORE_SIGN || r->verb == CORE_VERIFY || r->verb == CORE_DERIVE;
+    const bool by_row =
+        r->command == CORE_SIGN || r->command == CORE_VERIFY || r->command == CORE_DERIVE;
     if (!by_row || row == NULL ||
         (row->key_type[0] != SEAL_KEY_RSA && row->key_type[0] != SEAL_KEY_EC)) {
         return 0;
     }
-    return r->verb << 8 | (row->key_type[0] + 1u);
+    return r->command << 8 | (row->key_type[0] + 1u);
 }
 
 /* -- taking ------------------------------------------------------------------------------ */
@@ -78,14 +79,14 @@ enum err gather_fill(struct gather *g, struct ring *ring)
 
 /* -- giving out --------------------------------------------------------------------------- */
 
-unsigned gather_next(struct gather *g, struct held *out[LANES])
+unsigned gather_next(struct gather *g, struct held *out[MULTIBUF_WIDTH])
 {
     unsigned count = 0, left = 0;
     struct held *rest[GATHER_MOST] = { 0 };
     const unsigned family = g->order[0]->family;
     for (unsigned i = 0; i < g->count; i++) {
         struct held *h = g->order[i];
-        if (i == 0 || (family != 0 && h->family == family && count < LANES)) {
+        if (i == 0 || (family != 0 && h->family == family && count < MULTIBUF_WIDTH)) {
             out[count++] = h;
         } else {
             rest[left++] = h;
@@ -97,7 +98,7 @@ unsigned gather_next(struct gather *g, struct held *out[LANES])
     return count;
 }
 
-void gather_done(struct held *const done[LANES], unsigned count)
+void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         bytes_wipe(done[i]->room, done[i]->size);

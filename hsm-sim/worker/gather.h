@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that a worker has taken out of its ring and not begun. The oldest is always next; those
  * of its family that wait beside it come along, since their arithmetic costs nothing more
- * (hsm-sim/lanes/lanes.h). One thread. */
+ * (hsm-sim/multibuf/multibuf.h). One thread. */
 #ifndef RINGKEEP_HSM_SIM_WORKER_GATHER_H
 #define RINGKEEP_HSM_SIM_WORKER_GATHER_H
 
 #include "hsm-sim/boundary/ring.h"
-#include "hsm-sim/lanes/lanes.h"
+#include "hsm-sim/multibuf/multibuf.h"
 #include "proto/core.h"
 
 struct held {
@@ -24,11 +24,11 @@ void gather_close(struct gather *g); /* wipes; NULL is fine */
 /* So many are taken ahead of the oldest: 1, or GATHER_MOST. */
 #define GATHER_MOST 16u
 void gather_ahead(struct gather *g, unsigned count);
-/* Takes what waits in the ring, as far as there is room. ERR_NOTFOUND: nothing is held. ERR_PROTOCOL
- * as ring_take. */
+/* Takes what waits in the ring, as far as there is room. ERR_NOTFOUND: nothing is held.
+ * ERR_PROTOCOL as ring_take. */
 enum err gather_fill(struct gather *g, struct ring *ring) MUST_USE;
 /* The oldest, and those that come along; how many. They are given back by gather_done. */
-unsigned gather_next(struct gather *g, struct held *out[LANES]);
-void gather_done(struct held *const done[LANES], unsigned count); /* wipes them */
+unsigned gather_next(struct gather *g, struct held *out[MULTIBUF_WIDTH]);
+void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count); /* wipes them */
 
 #endif

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "hsm-sim/state/share.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 
 /* NULL: it never failed here. */
 static struct guesses *find_guesses(struct worker *w, const uint8_t family[ID_SIZE])
@@ -26,20 +26,20 @@ static struct guesses *find_guesses(struct worker *w, const uint8_t family[ID_SI
 static struct guesses *take_guesses(const struct key_use *u, uint64_t now)
 {
     struct worker *w = u->worker;
-    struct keeper_share share[WORKER_GUESSERS];
-    struct guesses *g = find_guesses(w, u->keys->facts.family);
+    struct keymgr_share share[WORKER_GUESSERS];
+    struct guesses *g = find_guesses(w, u->keys->session_info.family);
     if (g != NULL) {
         return g;
     }
     for (unsigned i = 0; i < WORKER_GUESSERS && g == NULL; i++) {
         struct guesses *x = &w->guesses[i];
-        share[i] = (struct keeper_share){ x->owner, x->last_ms };
+        share[i] = (struct keymgr_share){ x->owner, x->last_ms };
         g = x->last_ms == 0 || now - x->last_ms > LIMIT_GUESS_FORGET_MS ? x : NULL;
     }
-    g = g != NULL ? g : &w->guesses[keeper_share_victim(share, WORKER_GUESSERS)];
+    g = g != NULL ? g : &w->guesses[keymgr_share_victim(share, WORKER_GUESSERS)];
     memset(g, 0, sizeof *g);
-    memcpy(g->family, u->keys->facts.family, ID_SIZE);
-    g->owner = get_u64(u->keys->facts.keyring_id);
+    memcpy(g->family, u->keys->session_info.family, ID_SIZE);
+    g->owner = get_u64(u->keys->session_info.keyring_id);
     return g;
 }
 
@@ -58,7 +58,7 @@ static unsigned remembered(const struct guesses *g, uint64_t now)
 
 enum err worker_guess_may(const struct key_use *u)
 {
-    const struct guesses *g = find_guesses(u->worker, u->keys->facts.family);
+    const struct guesses *g = find_guesses(u->worker, u->keys->session_info.family);
     return g != NULL && clock_mono_ms(u->worker->clock) < g->wait_until_ms ? ERR_THROTTLED : ERR_OK;
 }
 
@@ -73,10 +73,11 @@ enum err worker_guess_failed(const struct key_use *u, enum err e)
         g->wait_until_ms = now + wait_of(g->count);
     }
     if (g->count >= LIMIT_GUESSES && g->count % LIMIT_GUESSES == 0) {
-        worker_note(u->worker, "alarm", hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
-                    "one login gave this key many wrong paddings or wrapped keys: for some seconds "
-                    "it decrypts with CBC_PAD and unwraps nothing; damaged data, another key or a guess",
-                    ERR_THROTTLED);
+        worker_note(
+            u->worker, "alarm", hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
+            "one login gave this key many wrong paddings or wrapped keys: for some seconds "
+            "it decrypts with CBC_PAD and unwraps nothing; damaged data, another key or a guess",
+            ERR_THROTTLED);
     }
     return e;
 }

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "sks/smk/smk.h"
 
 static void entry_drop(struct session_keys *k)
@@ -36,38 +36,41 @@ enum err worker_ask(struct worker *w, const struct core_request *request, struct
     return reply->error;
 }
 
-static void wipe_keys(struct keeper_keys *k)
+static void wipe_keys(struct keymgr_keys *k)
 {
     bytes_wipe(k, sizeof *k);
 }
-#define KEEPER_KEYS_SCOPED __attribute__((cleanup(wipe_keys))) struct keeper_keys
+#define KEYMGR_KEYS_SCOPED __attribute__((cleanup(wipe_keys))) struct keymgr_keys
 
 /* Keys under other SMKs, as KEYS answers them. */
 struct past_keys {
     size_t size;
-    uint8_t data[SMK_SHARES * KEEPER_PAST_KEYS];
+    uint8_t data[SMK_SHARES * KEYMGR_PREVIOUS_KEYS];
 };
 static void wipe_past(struct past_keys *p)
 {
     bytes_wipe(p->data, p->size);
 }
 
-static enum err ask_keys(struct worker *w, uint64_t handle, struct keeper_keys *out, struct past_keys *past)
+static enum err ask_keys(struct worker *w,
+                         uint64_t handle,
+                         struct keymgr_keys *out,
+                         struct past_keys *past)
 {
-    struct core_request request = { .verb = CORE_KEYS, .handle = handle };
+    struct core_request request = { .command = CORE_KEYS, .handle = handle };
     struct core_reply reply;
     enum err e = worker_ask(w, &request, &reply);
     if (e == ERR_OK) {
-        e = keeper_keys_decode(reply.section[0], out);
+        e = keymgr_keys_decode(reply.section[0], out);
     }
     const size_t size = e == ERR_OK ? reply.section[1].size : 0;
-    if (size > sizeof past->data || size % KEEPER_PAST_KEYS != 0) {
+    if (size > sizeof past->data || size % KEYMGR_PREVIOUS_KEYS != 0) {
         e = ERR_PROTOCOL;
     } else if (size > 0) {
         memcpy(past->data, reply.section[1].data, size);
         past->size = size;
     }
-    bytes_wipe(w->scratch.data, CORE_REPLY_HEAD + KEEPER_KEYS_SIZE + size);
+    bytes_wipe(w->scratch.data, CORE_REPLY_HEAD + KEYMGR_KEYS_SIZE + size);
     return e;
 }
 
@@ -77,23 +80,28 @@ static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
 }
 
 /* The ids follow from the keys: same ids, same keys. */
-static bool same_keys(const struct keeper_keys *a, const struct keeper_keys *b)
+static bool same_keys(const struct keymgr_keys *a, const struct keymgr_keys *b)
 {
     return same_id(a->keyring_id, b->keyring_id) && same_id(a->smk_id, b->smk_id) &&
            same_id(a->kk_id, b->kk_id) && a->has_bk == b->has_bk;
 }
 
-static enum err add_past(struct session_keys *k, const struct keeper_keys *keys, const struct past_keys *past)
+static enum err add_past(struct session_keys *k,
+                         const struct keymgr_keys *keys,
+                         const struct past_keys *past)
 {
-    for (const uint8_t *at = past->data; at < past->data + past->size; at += KEEPER_PAST_KEYS) {
+    for (const uint8_t *at = past->data; at < past->data + past->size; at += KEYMGR_PREVIOUS_KEYS) {
         const uint64_t retired = get_u64(at + 16);
         TRY(seal_ring_add(&k->ring, SEAL_PUBLIC_KEY, at, retired, at + 24));
-        TRY(keys->has_bk != 0 ? seal_ring_add(&k->ring, SEAL_BLOB_KEY, at, retired, at + 56) : ERR_OK);
+        TRY(keys->has_bk != 0 ? seal_ring_add(&k->ring, SEAL_BLOB_KEY, at, retired, at + 56)
+                              : ERR_OK);
     }
     return ERR_OK;
 }
 
-static enum err fill_ring(struct session_keys *k, const struct keeper_keys *keys, const struct past_keys *past)
+static enum err fill_ring(struct session_keys *k,
+                          const struct keymgr_keys *keys,
+                          const struct past_keys *past)
 {
     static const uint8_t none[ID_SIZE];
     seal_ring_init(&k->ring, keys->keyring_id, keys->has_bk != 0 ? keys->kk_id : none);
@@ -132,7 +140,7 @@ static struct session_keys *find_oldest(struct worker *w)
 
 static enum err renew(struct worker *w, uint64_t handle, struct session_keys **entry)
 {
-    KEEPER_KEYS_SCOPED keys = { 0 };
+    KEYMGR_KEYS_SCOPED keys = { 0 };
     __attribute__((cleanup(wipe_past))) struct past_keys past;
     struct session_keys *k = *entry;
     past.size = 0;
@@ -143,7 +151,7 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
         }
         return e;
     }
-    if (k == NULL || !same_keys(&k->facts, &keys)) {
+    if (k == NULL || !same_keys(&k->session_info, &keys)) {
         k = k == NULL ? find_oldest(w) : k;
         entry_drop(k);
         e = fill_ring(k, &keys, &past);
@@ -155,7 +163,7 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
     bytes_wipe(keys.bk, sizeof keys.bk);
     bytes_wipe(keys.pub, sizeof keys.pub);
     bytes_wipe(keys.ck, sizeof keys.ck);
-    k->facts = keys;
+    k->session_info = keys;
     k->handle = handle;
     k->checked_ms = clock_mono_ms(w->clock);
     *entry = k;
@@ -165,8 +173,9 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
 uint64_t worker_now_s(const struct worker *w, const struct session_keys *k)
 {
     const uint64_t wall = clock_wall_s(w->clock);
-    const uint64_t told = k->facts.now_s + (clock_mono_ms(w->clock) - k->checked_ms) / 1000;
-    return wall > told ? wall : told;
+    const uint64_t reported =
+        k->session_info.now_s + (clock_mono_ms(w->clock) - k->checked_ms) / 1000;
+    return wall > reported ? wall : reported;
 }
 
 enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out)
@@ -179,7 +188,7 @@ enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys 
     if (k == NULL || clock_mono_ms(w->clock) - k->checked_ms >= LIMIT_KEY_CHECK_MS) {
         TRY(renew(w, handle, &k));
     }
-    if (k->facts.expires != 0 && worker_now_s(w, k) >= k->facts.expires) {
+    if (k->session_info.expires != 0 && worker_now_s(w, k) >= k->session_info.expires) {
         entry_drop(k);
         return ERR_TICKET_EXPIRED;
     }
@@ -188,17 +197,17 @@ enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys 
     return ERR_OK;
 }
 
-enum err worker_keys_may(struct worker *w, const struct core_verb_row *row, uint64_t handle)
+enum err worker_keys_may(struct worker *w, const struct core_command_row *row, uint64_t handle)
 {
     struct session_keys *keys = NULL;
     if (row->roles == ROLES_ANYONE) {
         return ERR_OK;
     }
     TRY(worker_keys_get(w, handle, &keys));
-    return core_verb_may(row, keys->facts.role);
+    return core_command_may(row, keys->session_info.role);
 }
 
 enum err worker_may_make(const struct session_keys *keys)
 {
-    return keys->facts.has_bk != 0 ? ERR_OK : ERR_LOGIN_REQUIRED;
+    return keys->session_info.has_bk != 0 ? ERR_OK : ERR_LOGIN_REQUIRED;
 }

@@ -24,7 +24,8 @@ bool linger_begin(struct lingering *l, uint64_t now_ns)
     return calls <= LIMIT_RING_LINGER_CALLS && l->soon && now_ns >= l->crowded_ns;
 }
 
-/* Who lets others have the processor gets it back late where they keep it; who sleeps is woken at once. */
+/* Who lets others have the processor gets it back late where they keep it; who sleeps is woken at
+ * once. */
 bool linger_on(struct lingering *l, uint64_t now_ns)
 {
     const uint64_t waited = now_ns - l->idle_ns, most = UINT64_C(1000000) * LIMIT_RING_WAIT_MS;

@@ -20,7 +20,7 @@
 #include "hsm-sim/worker/gather.h"
 #include "hsm-sim/worker/linger.h"
 #include "hsm-sim/worker/worker.h"
-#include "hsm-sim/worker/maker.h"
+#include "hsm-sim/worker/generator.h"
 
 #define PENDING (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define ASK_MS LIMIT_REQUEST_MS
@@ -37,30 +37,30 @@ struct pending {
 /* A request that is answered when the maker has its key: as it came. */
 struct kept {
     unsigned slot;
-    size_t size; /* 0: none */
+    size_t size;           /* 0: none */
     struct secret request; /* LIMIT_RING_LARGE */
 };
 
 struct worker_loop {
     const struct clock *clock;
     struct ring *ring;
-    int keeper; /* owned */
+    int keymgr; /* owned */
     struct worker *worker;
-    struct worker_maker *maker;
+    struct worker_generator *generator;
     struct kept kept;
-    struct lanes *lanes;     /* NULL: every request is computed alone */
-    uint64_t alone_until_ns; /* so is it for a while after a worker that crashed */
+    struct multibuf *multibuf; /* NULL: every request is computed alone */
+    uint64_t alone_until_ns;   /* so is it for a while after a worker that crashed */
     struct gather *gather;
     struct lingering linger;
     uint64_t sequence;
     struct pending pending[PENDING];
     unsigned pending_count;
-    uint64_t began_ns;   /* the work of now: when the last was done, or a wait was over */
-    uint32_t share_ns;   /* of what was done for several at once */
+    uint64_t began_ns;    /* the work of now: when the last was done, or a wait was over */
+    uint32_t share_ns;    /* of what was done for several at once */
     uint64_t deferred_ns; /* when the oldest reply that waits for a wake-up was begun */
-    bool keeper_gone;
+    bool keymgr_gone;
     atomic_bool stop;
-    struct secret reply, frame; /* LIMIT_RING_LARGE, LIMIT_KEEPER_FRAME */
+    struct secret reply, frame; /* LIMIT_RING_LARGE, LIMIT_KEYMGR_FRAME */
 };
 
 /* -- answers into the ring ---------------------------------------------------------- */
@@ -93,16 +93,16 @@ static enum err send_frame(struct worker_loop *l,
     uint8_t *at = l->frame.data;
     ssize_t n;
     enum err e = ERR_OK;
-    if (size > LIMIT_KEEPER_FRAME) {
+    if (size > LIMIT_KEYMGR_FRAME) {
         return ERR_TOO_LARGE;
     }
     put_u64(at, sequence);
     put_u32(at + 8, flags);
     core_request_encode(request, at + HEAD);
-    n = send(l->keeper, at, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    n = send(l->keymgr, at, size, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (n < 0) {
         bool full = errno == EAGAIN || errno == ENOBUFS || errno == EINTR;
-        l->keeper_gone = l->keeper_gone || !full;
+        l->keymgr_gone = l->keymgr_gone || !full;
         e = full ? ERR_BUSY : ERR_UNREACHABLE;
     }
     bytes_wipe(at, size);
@@ -112,14 +112,14 @@ static enum err send_frame(struct worker_loop *l,
 /* Next packet into l->frame; ERR_NOTFOUND when there is none now. */
 static enum err receive_frame(struct worker_loop *l, uint64_t *sequence, struct bytes *body)
 {
-    ssize_t n = recv(l->keeper, l->frame.data, l->frame.size, MSG_DONTWAIT);
+    ssize_t n = recv(l->keymgr, l->frame.data, l->frame.size, MSG_DONTWAIT);
     if (n < 0) {
         bool later = errno == EAGAIN || errno == EINTR;
-        l->keeper_gone = l->keeper_gone || !later;
+        l->keymgr_gone = l->keymgr_gone || !later;
         return later ? ERR_NOTFOUND : ERR_UNREACHABLE;
     }
     if (n == 0) {
-        l->keeper_gone = true;
+        l->keymgr_gone = true;
         return ERR_UNREACHABLE;
     }
     if ((size_t)n < HEAD + CORE_REPLY_HEAD) {
@@ -163,7 +163,7 @@ static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
 }
 
 /* Takes what the keeper has sent, up to the answer to `wanted` (0: everything). */
-static enum err drain_keeper(struct worker_loop *l, uint64_t wanted, struct bytes *answer)
+static enum err drain_keymgr(struct worker_loop *l, uint64_t wanted, struct bytes *answer)
 {
     for (;;) {
         uint64_t sequence = 0;
@@ -189,9 +189,9 @@ static uint64_t next_sequence(struct worker_loop *l)
     return l->sequence;
 }
 
-static enum err wait_keeper(struct worker_loop *l, uint64_t deadline_ms)
+static enum err wait_keymgr(struct worker_loop *l, uint64_t deadline_ms)
 {
-    struct pollfd p = { .fd = l->keeper, .events = POLLIN };
+    struct pollfd p = { .fd = l->keymgr, .events = POLLIN };
     uint64_t now = clock_mono_ms(l->clock);
     if (now >= deadline_ms) {
         return ERR_TIMEOUT;
@@ -200,7 +200,7 @@ static enum err wait_keeper(struct worker_loop *l, uint64_t deadline_ms)
     return ERR_OK;
 }
 
-/* keeper_link: one question of the worker, other answers go where they belong. */
+/* keymgr_link: one question of the worker, other answers go where they belong. */
 static enum err loop_ask(void *impl,
                          const struct core_request *request,
                          bool internal,
@@ -215,11 +215,11 @@ static enum err loop_ask(void *impl,
     ring_kick(l->ring); /* this may take a while */
     enum err e = send_frame(l, sequence, internal ? CORE_FRAME_INTERNAL : 0, request);
     while (e == ERR_OK) {
-        e = drain_keeper(l, sequence, &body);
+        e = drain_keymgr(l, sequence, &body);
         if (e != ERR_NOTFOUND) {
             break;
         }
-        e = wait_keeper(l, deadline_ms);
+        e = wait_keymgr(l, deadline_ms);
     }
     TRY(e);
     if (body.size > scratch_size) {
@@ -281,8 +281,8 @@ static uint32_t lap(struct worker_loop *l)
  * costs both sides as much as a tenth of a signature. */
 static bool is_short(const struct core_request *request)
 {
-    return request->verb == CORE_SIGN || request->verb == CORE_VERIFY ||
-           request->verb == CORE_ENCRYPT || request->verb == CORE_DECRYPT;
+    return request->command == CORE_SIGN || request->command == CORE_VERIFY ||
+           request->command == CORE_ENCRYPT || request->command == CORE_DECRYPT;
 }
 
 static void defer(struct worker_loop *l)
@@ -296,7 +296,8 @@ static void defer(struct worker_loop *l)
 static void kick_in_time(struct worker_loop *l)
 {
     const unsigned deferred = ring_deferred(l->ring);
-    const uint64_t most_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
+    const uint64_t most_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US
+                                                             : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
     if (deferred > 0 && l->began_ns - l->deferred_ns >= 1000 * most_us) {
         ring_kick(l->ring);
     }
@@ -324,18 +325,18 @@ static void work(struct worker_loop *l,
     ring_mark(l->ring, slot, RING_UNDER_WORK);
     worker_answer(l->worker, request, at + CORE_REPLY_HEAD, l->reply.size - CORE_REPLY_HEAD,
                   &reply);
-    if (worker_maker_began(l->maker)) {
+    if (worker_generator_began(l->generator)) {
         keep(l, slot, frame);
         return;
     }
-    if (worker_lane_waits(l->worker)) {
+    if (worker_multibuf_waits(l->worker)) {
         ring_mark(l->ring, slot, RING_SET_ASIDE);
         return;
     }
     size = core_reply_size(&reply);
     /* Sections lie in order behind the head already: only the head is written. */
     core_reply_encode_head(&reply, at);
-    ring_tell_cost(l->ring, lap(l) + l->share_ns);
+    ring_report_cost(l->ring, lap(l) + l->share_ns);
     reply_bytes(l, slot, bytes_of(at, size));
     bytes_wipe(at, size);
 }
@@ -344,24 +345,24 @@ static void work(struct worker_loop *l,
 static void answer_kept(struct worker_loop *l)
 {
     struct core_request request;
-    if (l->kept.size == 0 || !worker_maker_done(l->maker)) {
+    if (l->kept.size == 0 || !worker_generator_done(l->generator)) {
         return;
     }
     const struct bytes frame = bytes_of(l->kept.request.data, l->kept.size);
     const enum err e = core_request_decode(frame, &request);
     assert(e == ERR_OK); /* as it was when it came */
     l->kept.size = 0;
-    worker_maker_claim(l->maker);
+    worker_generator_claim(l->generator);
     work(l, l->kept.slot, frame, &request);
     bytes_wipe(l->kept.request.data, frame.size);
-    worker_maker_forget(l->maker);
+    worker_generator_forget(l->generator);
 }
 
 /* False: the frame is broken, the daemon is at fault, the worker ends. */
 static bool handle(struct worker_loop *l, const struct held *h)
 {
     const struct core_request *request = &h->request;
-    const struct core_verb_row *row;
+    const struct core_command_row *row;
     if (h->decoded == ERR_PROTOCOL) {
         return false;
     }
@@ -369,11 +370,11 @@ static bool handle(struct worker_loop *l, const struct held *h)
         reply_error(l, h->slot, h->decoded);
         return true;
     }
-    row = core_verb_find(request->verb);
+    row = core_command_find(request->command);
     if (row->runs == CORE_RUNS_INTERNAL) {
         return false;
     }
-    if (row->runs == CORE_RUNS_KEEPER) {
+    if (row->runs == CORE_RUNS_KEYMGR) {
         relay(l, h->slot, request);
     } else if (is_short(request)) {
         defer(l);
@@ -390,49 +391,51 @@ static bool handle(struct worker_loop *l, const struct held *h)
 static void compute_together(struct worker_loop *l, unsigned count)
 {
     if (count > 0) {
-        worker_lanes_compute(l->worker);
+        worker_multibuf_compute(l->worker);
         l->share_ns = lap(l) / count;
     }
 }
 
 /* Those whose arithmetic is done at once are run up to there, and once more with its results. */
-static void handle_together(struct worker_loop *l, struct held *const held[LANES], unsigned count)
+static void handle_together(struct worker_loop *l,
+                            struct held *const held[MULTIBUF_WIDTH],
+                            unsigned count)
 {
-    bool waits[LANES];
+    bool waits[MULTIBUF_WIDTH];
     unsigned waiting = 0;
     defer(l);
     for (unsigned i = 0; i < count; i++) {
-        worker_lane_begin(l->worker, i, &held[i]->request);
+        worker_multibuf_begin(l->worker, i, &held[i]->request);
         work(l, held[i]->slot, bytes_of(held[i]->room, held[i]->size), &held[i]->request);
-        waits[i] = worker_lane_waits(l->worker);
+        waits[i] = worker_multibuf_waits(l->worker);
         waiting += waits[i] ? 1 : 0;
     }
     compute_together(l, waiting);
     for (unsigned i = 0; i < count; i++) {
-        worker_lane_resume(l->worker, i);
+        worker_multibuf_resume(l->worker, i);
         if (waits[i]) {
             work(l, held[i]->slot, bytes_of(held[i]->room, held[i]->size), &held[i]->request);
         }
-        worker_lane_end(l->worker);
+        worker_multibuf_end(l->worker);
     }
     l->share_ns = 0;
     kick_in_time(l);
 }
 
 /* Meanwhile the keeper may have answered what was passed on. */
-static enum err glance_at_keeper(struct worker_loop *l)
+static enum err glance_at_keymgr(struct worker_loop *l)
 {
     struct bytes ignored;
-    enum err e = l->pending_count > 0 ? drain_keeper(l, 0, &ignored) : ERR_OK;
+    enum err e = l->pending_count > 0 ? drain_keymgr(l, 0, &ignored) : ERR_OK;
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 static enum err take_all(struct worker_loop *l)
 {
     while (!atomic_load(&l->stop)) {
-        struct held *held[LANES];
+        struct held *held[MULTIBUF_WIDTH];
         bool good = true;
-        const bool alone = l->lanes == NULL || l->began_ns < l->alone_until_ns;
+        const bool alone = l->multibuf == NULL || l->began_ns < l->alone_until_ns;
         gather_ahead(l->gather, alone ? 1 : GATHER_MOST);
         TRY(gather_fill(l->gather, l->ring));
         const unsigned count = gather_next(l->gather, held);
@@ -446,7 +449,7 @@ static enum err take_all(struct worker_loop *l)
         if (!good) {
             return ERR_PROTOCOL;
         }
-        TRY(glance_at_keeper(l));
+        TRY(glance_at_keymgr(l));
         answer_kept(l);
         worker_tick(l->worker, l->began_ns);
     }
@@ -475,8 +478,8 @@ static void stay_awake(struct worker_loop *l)
 static bool sleep_a_while(struct worker_loop *l)
 {
     struct pollfd p[] = { { .fd = ring_wake_fd(l->ring), .events = POLLIN },
-                          { .fd = l->keeper, .events = POLLIN },
-                          { .fd = worker_maker_fd(l->maker), .events = POLLIN } };
+                          { .fd = l->keymgr, .events = POLLIN },
+                          { .fd = worker_generator_fd(l->generator), .events = POLLIN } };
     int n;
     if (!ring_sleep_begin(l->ring)) {
         return false;
@@ -486,20 +489,20 @@ static bool sleep_a_while(struct worker_loop *l)
     return n < 0 || p[1].revents != 0;
 }
 
-bool worker_loop_use_lanes(struct worker_loop *l, int library)
+bool worker_loop_use_multibuf(struct worker_loop *l, int library)
 {
-    if (lanes_open(library, &l->lanes) != ERR_OK) {
+    if (multibuf_open(library, &l->multibuf) != ERR_OK) {
         return false;
     }
-    (void)lanes_selftest(l->lanes, LANES_KINDS);
-    worker_use_lanes(l->worker, l->lanes);
+    (void)multibuf_selftest(l->multibuf, MULTIBUF_KINDS);
+    worker_use_multibuf(l->worker, l->multibuf);
     return true;
 }
 
 int worker_loop_run(struct worker_loop *l)
 {
     ring_worker_start(l->ring);
-    ring_tell_lanes(l->ring, l->lanes != NULL ? LANES : 1);
+    ring_report_multibuf(l->ring, l->multibuf != NULL ? MULTIBUF_WIDTH : 1);
     (void)lap(l);
     if (ring_follows_crash(l->ring)) {
         l->alone_until_ns = l->began_ns + UINT64_C(1000000) * LIMIT_QUARANTINE_MS;
@@ -510,8 +513,8 @@ int worker_loop_run(struct worker_loop *l)
             return HSM_RESTART;
         }
         stay_awake(l);
-        const bool looks = sleep_a_while(l);
-        if ((looks && drain_keeper(l, 0, &ignored) != ERR_NOTFOUND) || l->keeper_gone) {
+        const bool read_only = sleep_a_while(l);
+        if ((read_only && drain_keymgr(l, 0, &ignored) != ERR_NOTFOUND) || l->keymgr_gone) {
             return HSM_RESTART;
         }
         (void)lap(l); /* nobody's work until here */
@@ -531,23 +534,23 @@ void worker_loop_stop(struct worker_loop *l)
 
 static enum err open_parts(struct worker_loop *l, const struct clock *clock, const int ring_fds[3])
 {
-    const struct keeper_link link = { .ask = loop_ask, .impl = l };
+    const struct keymgr_link link = { .ask = loop_ask, .impl = l };
     TRY(ring_attach(ring_fds, true, &l->ring));
     TRY(gather_open(&l->gather));
     TRY(secret_alloc(&l->reply, LIMIT_RING_LARGE));
-    TRY(secret_alloc(&l->frame, LIMIT_KEEPER_FRAME));
+    TRY(secret_alloc(&l->frame, LIMIT_KEYMGR_FRAME));
     TRY(secret_alloc(&l->kept.request, LIMIT_RING_LARGE));
     TRY(crypt_init());
     TRY(crypt_random(&l->sequence, sizeof l->sequence));
-    TRY(worker_maker_open(clock, &l->maker));
+    TRY(worker_generator_open(clock, &l->generator));
     TRY(worker_open(clock, &link, &l->worker));
-    worker_use_maker(l->worker, l->maker);
+    worker_use_generator(l->worker, l->generator);
     return ERR_OK;
 }
 
 enum err worker_loop_open(const struct clock *clock,
                           const int ring_fds[3],
-                          int keeper_fd,
+                          int keymgr_fd,
                           struct worker_loop **out)
 {
     struct worker_loop *l = calloc(1, sizeof *l);
@@ -556,11 +559,11 @@ enum err worker_loop_open(const struct clock *clock,
         for (unsigned i = 0; i < 3; i++) {
             close(ring_fds[i]);
         }
-        close(keeper_fd);
+        close(keymgr_fd);
         return ERR_NOMEM;
     }
     l->clock = clock;
-    l->keeper = keeper_fd;
+    l->keymgr = keymgr_fd;
     e = open_parts(l, clock, ring_fds);
     if (e != ERR_OK) {
         worker_loop_close(l);
@@ -575,12 +578,12 @@ void worker_loop_close(struct worker_loop *l)
     if (l == NULL) {
         return;
     }
-    worker_maker_close(l->maker);
+    worker_generator_close(l->generator);
     worker_close(l->worker);
-    lanes_close(l->lanes);
+    multibuf_close(l->multibuf);
     gather_close(l->gather);
     ring_detach(l->ring);
-    close(l->keeper);
+    close(l->keymgr);
     secret_drop(&l->reply);
     secret_drop(&l->frame);
     secret_drop(&l->kept.request);

@@ -6,7 +6,7 @@
  * KEEPER verbs are passed on and answered when the keeper is done (scrypt takes
  * long), meanwhile the worker goes on with others. A broken ring frame, or the
  * keeper's end of the socket closed, ends the loop. One thread, and one more that makes
- * long RSA keys (hsm-sim/worker/maker.h). */
+ * long RSA keys (hsm-sim/worker/generator.h). */
 #ifndef RINGKEEP_HSM_SIM_WORKER_LOOP_H
 #define RINGKEEP_HSM_SIM_WORKER_LOOP_H
 
@@ -18,11 +18,11 @@ struct worker_loop;
  * libc has happened when this returns: seal the sandbox after it. */
 enum err worker_loop_open(const struct clock *clock,
                           const int ring_fds[3],
-                          int keeper_fd,
+                          int keymgr_fd,
                           struct worker_loop **out) MUST_USE;
-/* From then on requests that wait together are computed together (hsm-sim/lanes/lanes.h). False:
- * not on this machine. Before the sandbox is sealed. */
-bool worker_loop_use_lanes(struct worker_loop *l, int library);
+/* From then on requests that wait together are computed together (hsm-sim/multibuf/multibuf.h).
+ * False: not on this machine. Before the sandbox is sealed. */
+bool worker_loop_use_multibuf(struct worker_loop *l, int library);
 /* Announces itself on the ring and works. Returns enum hsm_exit. */
 int worker_loop_run(struct worker_loop *l);
 /* Safe in a signal handler: the loop returns HSM_STOP within LIMIT_RING_WAIT_MS. */

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
-#include "hsm-sim/lanes/lanes.h"
+#include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "proto/key/curve.h"
 #include "proto/envelope.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -54,7 +54,7 @@ enum err worker_kind_of(const struct core_request *r, unsigned *kind)
 bool worker_not_approved(const struct session_keys *keys, const struct object *o)
 {
     unsigned curve = 0;
-    if (policy_on(keys->facts.policies, POLICY_NON_FIPS)) {
+    if (policy_on(keys->session_info.policies, POLICY_NON_FIPS)) {
         return false;
     }
     if (object_curve_of(o->template, &curve) != ERR_OK && o->origin == OBJECT_GENERATED &&
@@ -75,7 +75,7 @@ static enum err may_make(struct worker *w, const struct session_keys *keys, cons
         .other = &info,
     };
     object_info(o, 0, &info);
-    return worker_policy_check(keys->facts.policies, &asked, worker_now_s(w, keys));
+    return worker_policy_check(keys->session_info.policies, &asked, worker_now_s(w, keys));
 }
 
 /* Seals and answers [blob][attributes]. */
@@ -88,7 +88,7 @@ enum err worker_finish(struct session_keys *keys,
     struct key_info info;
     object_info(o, bits, &info);
     info.material = material;
-    TRY(worker_seal(&keys->ring, o, keys->facts.family, &info, a));
+    TRY(worker_seal(&keys->ring, o, keys->session_info.family, &info, a));
     return answer_copy(a, buf_bytes(&o->a));
 }
 
@@ -172,7 +172,8 @@ enum err worker_generate_key(struct worker *w, const struct core_request *r, str
     TRY(worker_secret_size(o.type, size));
     TRY(crypt_random(w->material.data, (size_t)size));
     TRY(put_secret(w, &o, (size_t)size));
-    return worker_finish(keys, &o, (unsigned)(8u * size), bytes_of(w->material.data, (size_t)size), a);
+    return worker_finish(keys, &o, (unsigned)(8u * size), bytes_of(w->material.data, (size_t)size),
+                         a);
 }
 
 /* -- pairs ---------------------------------------------------------------------------- */
@@ -217,13 +218,13 @@ static bool is_in_time(void *arg)
     return clock_mono_ms(d->clock) < d->at_ms;
 }
 
-/* A long one is made on a thread of its own (hsm-sim/worker/maker.c) where there is one. */
+/* A long one is made on a thread of its own (hsm-sim/worker/generator.c) where there is one. */
 static enum err rsa_numbers(struct worker *w, unsigned bits, uint64_t e, uint8_t *out)
 {
     struct deadline d = { w->clock, clock_mono_ms(w->clock) + LIMIT_KEYGEN_MS };
     const struct fastkey_patience patience = { is_in_time, &d };
-    return w->maker != NULL && bits > LIMIT_KEYGEN_SHORT_BITS
-               ? worker_maker_rsa(w->maker, bits, e, out)
+    return w->generator != NULL && bits > LIMIT_KEYGEN_SHORT_BITS
+               ? worker_generator_rsa(w->generator, bits, e, out)
                : fastkey_rsa_generate(bits, e, &patience, out);
 }
 
@@ -261,9 +262,9 @@ static enum err make_ec(struct worker *w, struct pair *p)
     size_t n;
     TRY(curve_for(&p->public, &p->bits));
     const struct key_info kind = { .type = p->public.type, .bits = (uint16_t)p->bits };
-    const struct lane_question q = { .op = LANES_PAIR, .key = &kind };
-    const enum err e = lane_do(w->lane, &q, at);
-    TRY(e != ERR_NOTFOUND                ? e
+    const struct multibuf_request q = { .op = MULTIBUF_PAIR, .key = &kind };
+    const enum err e = multibuf_job_run(w->job, &q, at);
+    TRY(e != ERR_NOTFOUND               ? e
         : p->public.type == SEAL_KEY_EC ? fastkey_ec_generate(w->mech.ec, p->bits, at)
                                         : fastkey_ecx_generate(w->mech.ecx, p->bits, at));
     n = seal_curve_private_size(p->bits);
@@ -336,14 +337,14 @@ static enum err seal_public(const struct session_keys *keys, const struct pair *
     struct key_info info;
     if (!p->public.private) {
         if (p->public.kind == BLOB_PUBLIC) {
-            return worker_seal(&keys->ring, &p->public, keys->facts.family, NULL, a);
+            return worker_seal(&keys->ring, &p->public, keys->session_info.family, NULL, a);
         }
         answer_add(a, 0);
         return ERR_OK;
     }
     object_info(&p->public, p->bits, &info);
     info.material = p->shown;
-    return worker_seal(&keys->ring, &p->public, keys->facts.family, &info, a);
+    return worker_seal(&keys->ring, &p->public, keys->session_info.family, &info, a);
 }
 
 enum err worker_generate_pair(struct worker *w, const struct core_request *r, struct answer *a)
@@ -368,7 +369,7 @@ enum err worker_generate_pair(struct worker *w, const struct core_request *r, st
     TRY(seal_public(keys, &p, a));
     object_info(&p.private, p.bits, &info);
     info.material = p.material;
-    TRY(worker_seal(&keys->ring, &p.private, keys->facts.family, &info, a));
+    TRY(worker_seal(&keys->ring, &p.private, keys->session_info.family, &info, a));
     TRY(answer_copy(a, buf_bytes(&p.public.a)));
     return answer_copy(a, buf_bytes(&p.private.a));
 }
@@ -461,7 +462,7 @@ enum err worker_envelope_open(struct worker *w,
                               struct bytes envelope,
                               size_t *size)
 {
-    struct core_request ask = { .verb = CORE_IMPORT_KEY, .handle = handle };
+    struct core_request ask = { .command = CORE_IMPORT_KEY, .handle = handle };
     struct core_reply reply;
     uint8_t hash[DIGEST_SIZE];
     enum err e;
@@ -661,18 +662,16 @@ static const struct {
 static unsigned import_row(uint64_t class, uint64_t type)
 {
     unsigned row = 0;
-    type = type <= UINT16_MAX && class == SEAL_CLASS_SECRET ? mech_key_family((unsigned)type) : type;
+    type =
+        type <= UINT16_MAX && class == SEAL_CLASS_SECRET ? mech_key_family((unsigned)type) : type;
     while (row < IMPORTS && (imports[row].class != class || imports[row].type != type)) {
         row++;
     }
     return row;
 }
 
-enum err worker_make_from(struct worker *w,
-                          struct session_keys *keys,
-                          struct object *o,
-                          size_t size,
-                          struct answer *a)
+enum err worker_make_from(
+    struct worker *w, struct session_keys *keys, struct object *o, size_t size, struct answer *a)
 {
     struct imported i = { .object = *o };
     const unsigned row = import_row(o->class, o->type);
@@ -765,6 +764,6 @@ enum err worker_create_public(struct worker *w, const struct core_request *r, st
     TRY(o.private ? ERR_TEMPLATE : ERR_OK); /* its value comes in an envelope: IMPORT */
     TRY(may_make(w, keys, &o));
     TRY(creates[row].create(w, &o));
-    TRY(worker_seal(&keys->ring, &o, keys->facts.family, NULL, a));
+    TRY(worker_seal(&keys->ring, &o, keys->session_info.family, NULL, a));
     return answer_copy(a, buf_bytes(&o.a));
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "hsm-sim/worker/policy.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "sks/continuation.h"
 
 #define STATE_SCOPED __attribute__((cleanup(wipe_state))) struct state
@@ -27,8 +27,8 @@ static void bind(const struct session_keys *keys,
                  struct continuation *out)
 {
     *out = (struct continuation){ .mechanism = mechanism, .operation = (uint8_t)operation };
-    memcpy(out->smk_id, keys->facts.smk_id, ID_SIZE);
-    memcpy(out->keyring_id, keys->facts.keyring_id, ID_SIZE);
+    memcpy(out->smk_id, keys->session_info.smk_id, ID_SIZE);
+    memcpy(out->keyring_id, keys->session_info.keyring_id, ID_SIZE);
 }
 
 /* One error for whatever is wrong with it. */
@@ -159,7 +159,8 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
     const struct worker_asked asked = { .act = WORKER_DIGEST,
                                         .mechanism = r->mechanism,
                                         .key = u->info };
-    TRY(worker_policy_check(u->keys->facts.policies, &asked, worker_now_s(u->worker, u->keys)));
+    TRY(worker_policy_check(u->keys->session_info.policies, &asked,
+                            worker_now_s(u->worker, u->keys)));
     if (u->info->class != SEAL_CLASS_SECRET || (u->info->usage & (SEAL_WRAP | SEAL_UNWRAP)) != 0) {
         return ERR_KEY_INDIGESTIBLE;
     }
@@ -170,7 +171,8 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
 }
 
 /* SHA-3 has no state to keep: all at once, or not at all. */
-static enum err whole(struct worker *w, unsigned hash, struct bytes data, struct bytes key, struct answer *a)
+static enum err whole(
+    struct worker *w, unsigned hash, struct bytes data, struct bytes key, struct answer *a)
 {
     EVP_MD_CTX *ctx = w->mech.md_ctx;
     const size_t size = hash_row(hash)->size;

@@ -10,7 +10,7 @@
     (ACT(SIGN) | ACT(VERIFY) | ACT(ENCRYPT) | ACT(DECRYPT) | ACT(WRAP) | ACT(UNWRAP) |             \
      ACT(DERIVE) | ACT(DIGEST))
 #define MAKES (ACT(MAKE) | ACT(UNWRAP) | ACT(DERIVE) | ACT(COPY))
-#define EVERY ((1u << WORKER_ACTS) - 1)
+#define EVERY ((1u << WORKER_EVENTS) - 1)
 
 /* -- predicates ----------------------------------------------------------------------- */
 

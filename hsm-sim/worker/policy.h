@@ -23,7 +23,7 @@ enum worker_act {
     WORKER_CHANGE,
     WORKER_DESTROY,
     WORKER_READ, /* a value leaves in a reveal */
-    WORKER_ACTS
+    WORKER_EVENTS
 };
 #define WORKER_NO_MECHANISM UINT64_MAX
 
@@ -42,7 +42,7 @@ enum err worker_policy_check(uint64_t policies,
                              const struct worker_asked *asked,
                              uint64_t now_s) MUST_USE;
 
-/* For tests and docs/policies.md: some rule of the table reads this policy. */
+/* For tests and docs/reference/policies.md: some rule of the table reads this policy. */
 bool worker_policy_reads(enum policy policy);
 
 #endif

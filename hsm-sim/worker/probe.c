@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 
 #define PROBE_REPORT 0u
 #define PROBE_ABORT 1u

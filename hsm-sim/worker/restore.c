@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reseals an object out of a backup for its live keyring, or for a copy of that keyring. */
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 
 /* Keys leave their keyring only for the copy that the same login made (KEYRING_COPY), which has the
  * same policies and password. */
@@ -8,8 +8,8 @@ static enum err find_copy(const struct key_use *use, uint64_t handle, struct ses
 {
     TRY(worker_keys_get(use->worker, handle, out));
     TRY(worker_may_make(*out));
-    const bool same_login = bytes_equal(bytes_of((*out)->facts.family, ID_SIZE),
-                                        bytes_of(use->keys->facts.family, ID_SIZE));
+    const bool same_login = bytes_equal(bytes_of((*out)->session_info.family, ID_SIZE),
+                                        bytes_of(use->keys->session_info.family, ID_SIZE));
     return same_login ? ERR_OK : ERR_REFUSED;
 }
 
@@ -22,7 +22,8 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
     TRY(worker_may_make(use.keys));
     struct session_keys *target = use.keys;
     /* An application's session is no consent of the officer. */
-    if (!bytes_all_zero(bytes_of(target->facts.client_spki, sizeof target->facts.client_spki)) ||
+    if (!bytes_all_zero(
+            bytes_of(target->session_info.client_spki, sizeof target->session_info.client_spki)) ||
         (h->kind != BLOB_TOKEN && h->kind != BLOB_PUBLIC)) {
         return ERR_REFUSED;
     }

@@ -3,7 +3,7 @@
  * seals it, so a session can compute only the tags of objects that it can open. */
 #include <string.h>
 
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 
@@ -24,9 +24,9 @@ static enum err tags_of(const struct seal_key *key, struct bytes attributes, uin
 }
 
 /* How many objects the verb's answer begins with: their blobs, then their attributes. */
-static unsigned objects_in_answer(unsigned verb)
+static unsigned objects_in_answer(unsigned command)
 {
-    switch (verb) {
+    switch (command) {
         case CORE_GENERATE_PAIR: return 2;
         case CORE_GENERATE_KEY:
         case CORE_IMPORT:
@@ -44,7 +44,7 @@ static unsigned objects_in_answer(unsigned verb)
 enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a)
 {
     uint8_t tags[LIMIT_OBJECTS_PER_COMMAND][SEARCH_TAGS];
-    const unsigned count = objects_in_answer(r->verb);
+    const unsigned count = objects_in_answer(r->command);
     if (count == 0 || a->sections != 2 * count) {
         return ERR_OK;
     }
@@ -77,7 +77,7 @@ enum err worker_object_tags(struct worker *w, const struct core_request *r, stru
 /* A KRSO may hold the keyring's key, but must not be able to guess private labels with it. */
 static bool may_search(const struct session_keys *keys, const struct seal_key *key)
 {
-    return key->role == SEAL_PUBLIC_KEY || keys->facts.role != ROLE_KRSO;
+    return key->role == SEAL_PUBLIC_KEY || keys->session_info.role != ROLE_KRSO;
 }
 
 /* Adds one section: the value's tag under each key that the session may search with. */

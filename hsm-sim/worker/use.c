@@ -7,7 +7,7 @@
 
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "proto/key/curve.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
@@ -147,22 +147,22 @@ enum err key_use_open(
 {
     struct seal_source source = { 0 };
     struct blob_header header;
-    const struct keeper_keys *facts;
+    const struct keymgr_keys *session_info;
     enum err e;
     TRY(worker_keys_get(w, handle, &u->keys));
-    facts = &u->keys->facts;
+    session_info = &u->keys->session_info;
     TRY(worker_blob_error(blob_parse(blob, &header)));
     if (header.kind == BLOB_SYSTEM) {
         return ERR_REFUSED;
     }
-    if (header.kind != BLOB_PUBLIC && facts->has_bk == 0) {
+    if (header.kind != BLOB_PUBLIC && session_info->has_bk == 0) {
         return ERR_LOGIN_REQUIRED;
     }
-    if (facts->role == ROLE_KRSO && header.kind != BLOB_PUBLIC) {
+    if (session_info->role == ROLE_KRSO && header.kind != BLOB_PUBLIC) {
         return ERR_REFUSED; /* a security officer sees no private object */
     }
     source.from_client = header.kind == BLOB_SESSION || header.kind == BLOB_OFFBOARD;
-    memcpy(source.family, facts->family, ID_SIZE);
+    memcpy(source.family, session_info->family, ID_SIZE);
     source.now = worker_now_s(w, u->keys);
     if ((sections & SEAL_K) != 0 && is_faulty(w, header.object_id)) {
         return ERR_FAULT;
@@ -222,7 +222,7 @@ static bool wants_authorization(const struct key_info *k, enum mech_op op)
 
 enum err key_use_rules(struct key_use *u, const struct key_act *act)
 {
-    const uint64_t policies = u->keys->facts.policies;
+    const uint64_t policies = u->keys->session_info.policies;
     TRY(use_allowed(u->info, act));
     const bool own_iv = mech_own_iv(act->row, act->op, act->parameter);
     const struct worker_asked asked = {
@@ -248,9 +248,9 @@ void key_use_call(const struct key_use *u, const struct key_act *act, struct mec
     memset(call, 0, sizeof *call);
     call->row = act->row;
     call->key = u->info;
-    call->check = policy_on(u->keys->facts.policies, POLICY_CHECK_ECDSA);
+    call->check = policy_on(u->keys->session_info.policies, POLICY_CHECK_ECDSA);
     call->parameter = act->parameter;
-    call->lane = u->worker->lane;
+    call->job = u->worker->job;
 }
 
 static enum err operate(struct worker *w,
@@ -272,11 +272,11 @@ static enum err operate(struct worker *w,
     }
     if ((act.op == MECH_ENCRYPT || act.op == MECH_DECRYPT) &&
         r->section[3].size + r->section[5].size > 0) {
-        return worker_whole(w, r, op, a);
+        return worker_gcm_stream(w, r, op, a);
     }
     TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
-    const bool tells = mech_tells_padding(act.row, act.op);
-    TRY(tells ? worker_guess_may(&use) : ERR_OK);
+    const bool reports = mech_reports_padding(act.row, act.op);
+    TRY(reports ? worker_guess_may(&use) : ERR_OK);
     key_use_call(&use, &act, &call);
     TRY(worker_part_resume(&use, &act, r->section[5], &call));
     TRY(key_use_check(&use, &act));
@@ -285,7 +285,7 @@ static enum err operate(struct worker *w,
     call.out = a->at;
     call.capacity = a->left;
     const enum err e = key_use_run(&use, act.op, &call);
-    TRY(tells && e == ERR_DATA_INVALID ? worker_guess_failed(&use, e) : e);
+    TRY(reports && e == ERR_DATA_INVALID ? worker_guess_failed(&use, e) : e);
     if (act.op != MECH_VERIFY) {
         answer_add(a, call.size);
     }
@@ -335,7 +335,7 @@ static enum err may_change(const struct key_use *use, uint64_t now_s)
         .mechanism = WORKER_NO_MECHANISM,
         .other = use->info,
     };
-    return worker_policy_check(use->keys->facts.policies, &asked, now_s);
+    return worker_policy_check(use->keys->session_info.policies, &asked, now_s);
 }
 
 enum err worker_set_attributes(struct worker *w, const struct core_request *r, struct answer *a)

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What this worker did with keys, for the audit log (docs/design/audit-log.md). Uses are counted
- * and told to the keeper each second; what makes or changes a key is told before its answer. While
- * it holds uses the keeper knows of it, so that the end of this worker shows in the log. */
+/* What this worker did with keys, for the audit log (docs/internals/audit-format.md). Uses are
+ * counted and told to the keeper each second; what makes or changes a key is told before its
+ * answer. While it holds uses the keeper knows of it, so that the end of this worker shows in the
+ * log. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 
 #define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)
 #define FIRSTS 4096u
 
-static enum err tell(struct worker *w, unsigned how)
+static enum err report(struct worker *w, unsigned how)
 {
     struct audit_uses *u = w->audit.uses;
     uint8_t rows[LIMIT_AUDIT_BATCH * AUDIT_USE];
@@ -18,14 +19,14 @@ static enum err tell(struct worker *w, unsigned how)
     for (unsigned i = 0; i < u->count; i++) {
         audit_use_encode(&u->row[i], rows + (size_t)i * AUDIT_USE);
     }
-    const struct core_request q = { .verb = CORE_AUDIT_USES,
+    const struct core_request q = { .command = CORE_AUDIT_USES,
                                     .number = w->audit.run,
                                     .mechanism = how,
                                     .section = { bytes_of(rows, (size_t)u->count * AUDIT_USE) } };
     const enum err e = worker_ask(w, &q, &reply);
     if (e == ERR_OK) {
         u->count = 0;
-        w->audit.holds = (how & AUDIT_TELL_HOLDS) != 0;
+        w->audit.holds = (how & AUDIT_REPORT_HOLDS) != 0;
     }
     return e;
 }
@@ -41,19 +42,19 @@ static bool is_first(struct worker *w, const struct audit_use *use)
 
 static void fill(const struct core_request *r,
                  const struct audit_act *act,
-                 const struct keeper_keys *facts,
+                 const struct keymgr_keys *session_info,
                  enum err e,
                  struct audit_use *out)
 {
-    *out = (struct audit_use){ .verb = (uint16_t)r->verb,
-                               .role = (uint8_t)facts->role,
+    *out = (struct audit_use){ .command = (uint16_t)r->command,
+                               .role = (uint8_t)session_info->role,
                                .result = e,
                                .times = 1,
                                .mechanism = r->mechanism,
                                .operation = r->origin.operation };
     memcpy(out->address, r->origin.address, sizeof out->address);
-    memcpy(out->client, facts->client_spki, sizeof out->client);
-    memcpy(out->keyring, facts->keyring_id, ID_SIZE);
+    memcpy(out->client, session_info->client_spki, sizeof out->client);
+    memcpy(out->keyring, session_info->keyring_id, ID_SIZE);
     if (act->object < CORE_SECTIONS) {
         audit_object_of(r->section[act->object], out->object);
     }
@@ -63,50 +64,52 @@ static void fill(const struct core_request *r,
 static bool is_chosen(struct worker *w, unsigned choice, unsigned class, struct audit_use *use)
 {
     const unsigned result = use->result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
-    if ((choice & result) == 0 || (use->result != ERR_OK && !err_is_refusal((enum err)use->result))) {
+    if ((choice & result) == 0 ||
+        (use->result != ERR_OK && !err_is_refusal((enum err)use->result))) {
         return false;
     }
     if ((choice & class) != 0) {
         return true;
     }
-    use->first = class == AUDIT_USAGE && (choice & AUDIT_FIRST) != 0 && use->result == ERR_OK && is_first(w, use);
+    use->first = class == AUDIT_USAGE && (choice & AUDIT_FIRST) != 0 && use->result == ERR_OK &&
+                 is_first(w, use);
     return use->first != 0;
 }
 
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
 {
-    const struct audit_act *act = audit_act_of(r->verb);
+    const struct audit_act *act = audit_act_of(r->command);
     const struct session_keys *keys = act == NULL ? NULL : worker_keys_known(w, r->handle);
     struct audit_use use;
-    if (keys == NULL || (keys->facts.audit & (act->class | AUDIT_FIRST)) == 0) {
+    if (keys == NULL || (keys->session_info.audit & (act->class | AUDIT_FIRST)) == 0) {
         return ERR_OK;
     }
-    fill(r, act, &keys->facts, e, &use);
-    if (!is_chosen(w, keys->facts.audit, act->class, &use)) {
+    fill(r, act, &keys->session_info, e, &use);
+    if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
         return ERR_OK;
     }
     if (!w->audit.holds && act->class != AUDIT_KEYMANAGE) {
-        TRY(tell(w, AUDIT_TELL_HOLDS));
+        TRY(report(w, AUDIT_REPORT_HOLDS));
     }
     if (audit_uses_add(w->audit.uses, &use) == ERR_FULL) {
-        TRY(tell(w, AUDIT_TELL_HOLDS));
+        TRY(report(w, AUDIT_REPORT_HOLDS));
         TRY(audit_uses_add(w->audit.uses, &use));
     }
     return act->class == AUDIT_KEYMANAGE
-               ? tell(w, AUDIT_TELL_ACTS | (w->audit.holds ? AUDIT_TELL_HOLDS : 0u))
+               ? report(w, AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u))
                : ERR_OK;
 }
 
 void worker_tick(struct worker *w, uint64_t now_ns)
 {
-    if (now_ns - w->audit.told_ns < EVERY_NS) {
+    if (now_ns - w->audit.reported_ns < EVERY_NS) {
         return;
     }
-    w->audit.told_ns = now_ns;
+    w->audit.reported_ns = now_ns;
     if (w->audit.uses->count > 0) {
-        (void)tell(w, AUDIT_TELL_HOLDS);
+        (void)report(w, AUDIT_REPORT_HOLDS);
     } else if (w->audit.holds) {
-        (void)tell(w, 0);
+        (void)report(w, 0);
     }
 }
 

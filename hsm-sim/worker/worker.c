@@ -12,7 +12,7 @@
 
 #include "base/log.h"
 #include "hsm-sim/mechanism/selftest.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 
 #define MATERIAL_SIZE (LIMIT_IMPORT_MATERIAL + 64u)
 
@@ -30,14 +30,14 @@ enum err worker_random(struct worker *w, const struct core_request *r, struct an
     return ERR_OK;
 }
 
-static const worker_handler handlers[CORE_VERB_NUMBERS] = {
-#define ROW_KEEPER(number, handler)
+static const worker_handler handlers[CORE_COMMAND_NUMBERS] = {
+#define ROW_KEYMGR(number, handler)
 #define ROW_INTERNAL(number, handler)
 #define ROW_WORKER(number, handler) [number] = handler,
-#define VERB(number, name, runs, handler, state, roles, leaves, sections)                          \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
     ROW_##runs(number, handler)
 #include "proto/table/core.def"
-#undef VERB
+#undef COMMAND
 };
 
 void answer_add(struct answer *a, size_t size)
@@ -88,16 +88,16 @@ static enum err open_parts(struct worker *w)
     TRY(worker_uses_open(w));
     TRY(secret_alloc(&w->plain, LIMIT_BLOB));
     TRY(secret_alloc(&w->material, MATERIAL_SIZE));
-    TRY(secret_alloc(&w->scratch, LIMIT_KEEPER_FRAME));
+    TRY(secret_alloc(&w->scratch, LIMIT_KEYMGR_FRAME));
     TRY(warm_up(w));
     if (selftest_run(&w->mech, SELFTEST_NONE, &what) != ERR_OK) {
         log_error("the self-test failed at %s: this worker serves nothing", what);
-        w->unfit = true;
+        w->unhealthy = true;
     }
     return ERR_OK;
 }
 
-enum err worker_open(const struct clock *clock, const struct keeper_link *link, struct worker **out)
+enum err worker_open(const struct clock *clock, const struct keymgr_link *link, struct worker **out)
 {
     struct worker *w = calloc(1, sizeof *w);
     enum err e;
@@ -115,9 +115,9 @@ enum err worker_open(const struct clock *clock, const struct keeper_link *link, 
     return ERR_OK;
 }
 
-void worker_use_maker(struct worker *w, struct worker_maker *maker)
+void worker_use_generator(struct worker *w, struct worker_generator *generator)
 {
-    w->maker = maker;
+    w->generator = generator;
 }
 
 void worker_close(struct worker *w)
@@ -142,13 +142,18 @@ static void wipe_partial(const struct core_request *r, uint8_t *out, size_t out_
     bytes_wipe(out, size < out_size ? size : out_size);
 }
 
-void worker_note(const struct worker *w, const char *class_name, const char *who, const char *what, enum err e)
+void worker_note(
+    const struct worker *w, const char *class_name, const char *who, const char *what, enum err e)
 {
-    log_event(&(struct log_event){ .op = w->origin.operation, .class_name = class_name, .who = who, .what = what, .code = err_name(e) });
+    log_event(&(struct log_event){ .op = w->origin.operation,
+                                   .class_name = class_name,
+                                   .who = who,
+                                   .what = what,
+                                   .code = err_name(e) });
 }
 
 /* One client cannot fill the log: so many lines a second, the rest unsaid. */
-static void note_refusal(struct worker *w, const struct core_verb_row *row, enum err e)
+static void note_refusal(struct worker *w, const struct core_command_row *row, enum err e)
 {
     const uint64_t second = clock_mono_ms(w->clock) / 1000;
     if (!err_is_refusal(e)) {
@@ -171,12 +176,12 @@ void worker_answer(struct worker *w,
 {
     struct answer a = { .reply = reply, .at = out, .left = out_size };
     const worker_handler handler =
-        request->verb < CORE_VERB_NUMBERS ? handlers[request->verb] : NULL;
-    const struct core_verb_row *row = core_verb_find(request->verb);
+        request->command < CORE_COMMAND_NUMBERS ? handlers[request->command] : NULL;
+    const struct core_command_row *row = core_command_find(request->command);
     enum err e = ERR_PROTOCOL;
     memset(reply, 0, sizeof *reply);
     w->origin = request->origin;
-    if (worker_lane_answer(w, request, &a)) {
+    if (worker_multibuf_answer(w, request, &a)) {
         const enum err noted = worker_uses_note(w, request, ERR_OK);
         if (noted != ERR_OK) {
             *reply = (struct core_reply){ .error = noted };
@@ -184,7 +189,7 @@ void worker_answer(struct worker *w,
         return;
     }
     if (handler != NULL && row != NULL) {
-        e = w->unfit ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
+        e = w->unhealthy ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
         e = e == ERR_OK ? handler(w, request, &a) : e;
         e = e == ERR_OK ? worker_tags_add(w, request, &a) : e;
     }
@@ -195,7 +200,7 @@ void worker_answer(struct worker *w,
     if (row != NULL) {
         note_refusal(w, row, e);
     }
-    if (!worker_lane_waits(w)) {
+    if (!worker_multibuf_waits(w)) {
         const enum err noted = worker_uses_note(w, request, e);
         e = e == ERR_OK ? noted : e;
     }

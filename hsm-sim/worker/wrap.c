@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Wrap and unwrap (docs/objects.md). A standard form carries a secret's bytes, or a private
- * key with its usage, and no more: so it takes no key of which more is to be kept, a
- * secret comes out of it as what it went in as, and what comes out is never readable and
- * never leaves again. CKM_RINGKEEP_KEY_WRAP carries all that K says. */
+/* Wrap and unwrap (docs/reference/objects.md). A standard form carries a secret's bytes, or a
+ * private key with its usage, and no more: so it takes no key of which more is to be kept, a secret
+ * comes out of it as what it went in as, and what comes out is never readable and never leaves
+ * again. CKM_RINGKEEP_KEY_WRAP carries all that K says. */
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/object/rules.h"
 #include "hsm-sim/worker/policy.h"
-#include "hsm-sim/worker/state.h"
+#include "hsm-sim/worker/internal.h"
 #include "hsm-sim/object/wrapping.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
@@ -28,7 +28,7 @@ static const struct mech_row *find_row(uint64_t mechanism, enum mech_op op)
 static uint32_t plain_usage(unsigned type)
 {
     return mech_key_family(type) == SEAL_KEY_GENERIC ? (uint32_t)(SEAL_SIGN | SEAL_VERIFY)
-                                    : (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
+                                                     : (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
 }
 
 /* A wrapped secret is bytes without a type: one wrapping key wraps one type, AES unless its
@@ -101,7 +101,7 @@ static enum err take_leaving(struct worker *w, const struct core_request *r, str
 static enum err check_trusted(struct key_use *use, const struct core_request *r)
 {
     struct core_reply reply;
-    struct core_request q = { .verb = CORE_TRUSTED, .handle = r->handle };
+    struct core_request q = { .command = CORE_TRUSTED, .handle = r->handle };
     q.section[0] = r->section[4];
     q.section[1] = bytes_of(use->opened.header.object_id, ID_SIZE);
     if (r->section[4].size == 0 || use->opened.header.kind != BLOB_TOKEN) {
@@ -371,7 +371,8 @@ static enum err may_arrive(struct worker *w, const struct key_use *use, const st
         .other = &made,
     };
     object_info(o, 0, &made);
-    return worker_policy_check(use->keys->facts.policies, &asked, worker_now_s(w, use->keys));
+    return worker_policy_check(use->keys->session_info.policies, &asked,
+                               worker_now_s(w, use->keys));
 }
 
 enum err worker_unwrap(struct worker *w, const struct core_request *r, struct answer *a)

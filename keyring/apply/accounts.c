@@ -80,13 +80,14 @@ enum err apply_account_delete(struct apply *a, const struct Ringkeep__Command *c
 static bool is_key(const struct apply *a, const Ringkeep__AccountKey *key)
 {
     const bool ssh = key->kind == ACCOUNT_SSH, token = key->kind == ACCOUNT_TOKEN;
-    return (ssh || token || key->kind == ACCOUNT_CERTIFICATE) && apply_sized(key->id, ACCOUNT_KEY_ID) &&
-           ssh == (key->text != NULL) && (!ssh || apply_text(key->text, LIMIT_ACCOUNT_KEY)) &&
-           (key->note == NULL || apply_text(key->note, LIMIT_NAME)) && token == (key->has_end_s != 0) &&
-           (!token || key->end_s > a->stamp);
+    return (ssh || token || key->kind == ACCOUNT_CERTIFICATE) &&
+           apply_sized(key->id, ACCOUNT_KEY_ID) && ssh == (key->text != NULL) &&
+           (!ssh || apply_text(key->text, LIMIT_ACCOUNT_KEY)) &&
+           (key->note == NULL || apply_text(key->note, LIMIT_NAME)) &&
+           token == (key->has_end_s != 0) && (!token || key->end_s > a->stamp);
 }
 
-static enum err look_for_id(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+static enum err check_for_id(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
     const Ringkeep__AccountKey *key = arg;
     (void)name;
@@ -134,7 +135,7 @@ enum err apply_account_key_put(struct apply *a, const struct Ringkeep__Command *
         return ERR_MALFORMED;
     }
     TRY(rows_get_account(a->v, bytes_of_text(put->name), &old));
-    TRY(query_each_account(a->v, bytes_of(NULL, 0), look_for_id, put->key));
+    TRY(query_each_account(a->v, bytes_of(NULL, 0), check_for_id, put->key));
     return put_keys(a, put->name, old, put->key, NULL);
 }
 
@@ -160,9 +161,10 @@ enum err apply_account_role_put(struct apply *a, const struct Ringkeep__Command 
 {
     const Ringkeep__AccountRolePut *put = c->account_role_put;
     Ringkeep__AccountRoleRow row = RINGKEEP__ACCOUNT_ROLE_ROW__INIT;
-    bool good = account_name_valid(put->name) && put->n_verbs > 0 && put->n_verbs <= LIMIT_ROLE_VERBS;
-    for (size_t i = 0; good && i < put->n_verbs; i++) {
-        good = apply_text(put->verbs[i], LIMIT_NAME);
+    bool good = account_name_valid(put->name) && put->n_commands > 0 &&
+                put->n_commands <= LIMIT_ROLE_COMMANDS;
+    for (size_t i = 0; good && i < put->n_commands; i++) {
+        good = apply_text(put->commands[i], LIMIT_NAME);
     }
     if (!good) {
         return ERR_MALFORMED;
@@ -171,15 +173,16 @@ enum err apply_account_role_put(struct apply *a, const struct Ringkeep__Command 
         return ERR_EXISTS;
     }
     const enum err e = rows_exist(a->v, STORE_ACCOUNT_ROLES, bytes_of_text(put->name));
-    if (!is_known(e) || (e == ERR_NOTFOUND && store_count(a->v, STORE_ACCOUNT_ROLES) >= LIMIT_ACCOUNT_ROLES)) {
+    if (!is_known(e) ||
+        (e == ERR_NOTFOUND && store_count(a->v, STORE_ACCOUNT_ROLES) >= LIMIT_ACCOUNT_ROLES)) {
         return is_known(e) ? ERR_FULL : e;
     }
-    row.n_verbs = put->n_verbs;
-    row.verbs = put->verbs;
+    row.n_commands = put->n_commands;
+    row.commands = put->commands;
     return rows_put(a->t, STORE_ACCOUNT_ROLES, bytes_of_text(put->name), &row);
 }
 
-static enum err look_for_role(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+static enum err check_for_role(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
     const char *role = arg;
     (void)name;
@@ -192,6 +195,6 @@ enum err apply_account_role_delete(struct apply *a, const struct Ringkeep__Comma
     if (!account_name_valid(name)) {
         return ERR_MALFORMED;
     }
-    TRY(query_each_account(a->v, bytes_of(NULL, 0), look_for_role, name));
+    TRY(query_each_account(a->v, bytes_of(NULL, 0), check_for_role, name));
     return store_txn_delete(a->t, STORE_ACCOUNT_ROLES, bytes_of_text(name)); /* ERR_NOTFOUND */
 }

@@ -112,7 +112,9 @@ static size_t find_member(const Ringkeep__AffinityRow *row, struct bytes member_
 }
 
 /* The row with this member in it, or changed. */
-static enum err put_with(struct apply *a, const Ringkeep__AffinityAdd *add, const Ringkeep__AffinityRow *old)
+static enum err put_with(struct apply *a,
+                         const Ringkeep__AffinityAdd *add,
+                         const Ringkeep__AffinityRow *old)
 {
     Ringkeep__AffinityMember *members[LIMIT_MEMBERS], one = RINGKEEP__AFFINITY_MEMBER__INIT;
     Ringkeep__AffinityRow row = *old;
@@ -147,7 +149,10 @@ enum err apply_affinity_add(struct apply *a, const struct Ringkeep__Command *c)
 }
 
 /* The row without the member at this place. */
-static enum err put_without(struct apply *a, uint64_t affinity, const Ringkeep__AffinityRow *old, size_t at)
+static enum err put_without(struct apply *a,
+                            uint64_t affinity,
+                            const Ringkeep__AffinityRow *old,
+                            size_t at)
 {
     Ringkeep__AffinityMember *members[LIMIT_MEMBERS];
     Ringkeep__AffinityRow row = *old;
@@ -175,7 +180,10 @@ enum err apply_affinity_remove(struct apply *a, const struct Ringkeep__Command *
     return note_change(a, false);
 }
 
-static enum err forget_in(struct apply *a, struct bytes key, struct bytes value, struct bytes member_id)
+static enum err forget_in(struct apply *a,
+                          struct bytes key,
+                          struct bytes value,
+                          struct bytes member_id)
 {
     ROW_SCOPED Ringkeep__AffinityRow *row = NULL;
     TRY(rows_unpack(STORE_AFFINITY, value, &row));

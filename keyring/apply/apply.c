@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One command after the other, on the applier's thread: version and verb, at most once
- * (docs/design/consistency.md 7), the incarnation, the verb's own rules, the outcome.
+ * (docs/internals/replication.md 7), the incarnation, the verb's own rules, the outcome.
  *
  * Why the order of outcomes and bases is safe: the outcome made at index i is
  * dropped only by a command n > i + W; its request has base <= i, so from n on
@@ -17,15 +17,15 @@
 
 #define OUTCOMES_DROPPED 2u /* per command: more than one is made, so they never pile up */
 
-typedef enum err (*verb_cb)(struct apply *a, const Ringkeep__Command *c);
+typedef enum err (*command_cb)(struct apply *a, const Ringkeep__Command *c);
 
 static const struct {
-    Ringkeep__Command__VerbCase number;
-    verb_cb apply;
-} verbs[] = {
-#define VERB(name, handler) { RINGKEEP__COMMAND__VERB_##name, handler },
-#include "command_verbs.def"
-#undef VERB
+    Ringkeep__Command__OpCase number;
+    command_cb apply;
+} commands[] = {
+#define OP(name, handler) { RINGKEEP__COMMAND__OP_##name, handler },
+#include "command_ops.def"
+#undef OP
 };
 
 bool apply_text(const char *text, size_t max)
@@ -40,11 +40,11 @@ bool apply_text(const char *text, size_t max)
     return size > 0 && size <= max;
 }
 
-static verb_cb verb_of(const Ringkeep__Command *c)
+static command_cb command_of(const Ringkeep__Command *c)
 {
-    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
-        if (verbs[i].number == c->verb_case) {
-            return verbs[i].apply;
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        if (commands[i].number == c->op_case) {
+            return commands[i].apply;
         }
     }
     return NULL;
@@ -60,7 +60,7 @@ static enum err check_request(const Ringkeep__Command *c)
     return whole ? ERR_OK : ERR_MALFORMED;
 }
 
-static enum err recall_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
+static enum err rollback_sync_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
 {
     if (row->n_object_ids > LIMIT_OBJECTS_PER_COMMAND) {
         return ERR_CORRUPT;
@@ -76,7 +76,7 @@ static enum err recall_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
 }
 
 /* The first outcome of this request; ERR_NOTFOUND where none is remembered. */
-static enum err recall(struct apply *a, const Ringkeep__Command *c)
+static enum err rollback_sync(struct apply *a, const Ringkeep__Command *c)
 {
     ROW_SCOPED Ringkeep__OutcomeRow *row = NULL;
     TRY(rows_get_outcome(a->v, apply_bytes(c->request_id), &row));
@@ -85,7 +85,7 @@ static enum err recall(struct apply *a, const Ringkeep__Command *c)
         a->out->index = a->index;
         return ERR_OK;
     }
-    TRY(recall_ids(row, a->out));
+    TRY(rollback_sync_ids(row, a->out));
     a->out->error = err_from_wire(row->error);
     a->out->index = row->index;
     a->out->number = row->number;
@@ -157,10 +157,10 @@ static enum err sweep(struct apply *a)
 
 static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
 {
-    const bool begins = c->verb_case == RINGKEEP__COMMAND__VERB_CLUSTER_INIT ||
-                        c->verb_case == RINGKEEP__COMMAND__VERB_CLUSTER_RECOVER;
-    if (!begins && (a->cluster == NULL || !c->has_incarnation ||
-                    !apply_same(c->incarnation, a->cluster->incarnation))) {
+    const bool begins = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_INIT ||
+                        c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
+    if (!begins && (a->cluster == NULL || !c->has_recovery_epoch ||
+                    !apply_same(c->recovery_epoch, a->cluster->recovery_epoch))) {
         return ERR_INCARNATION;
     }
     if (!c->has_request_id) {
@@ -171,12 +171,12 @@ static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
 }
 
 /* The verb's own rules. *out is the outcome; returns local failures only. */
-static enum err judge(struct apply *a, const Ringkeep__Command *c)
+static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
 {
     const unsigned writes = a->t->writes;
     enum err e = check_history(a, c);
     if (e == ERR_OK) {
-        e = verb_of(c)(a, c);
+        e = command_of(c)(a, c);
     }
     if (apply_is_local(e) && !mutant(local_failure)) {
         return e;
@@ -194,15 +194,15 @@ static enum err judge(struct apply *a, const Ringkeep__Command *c)
 static enum err decide(struct apply *a, const Ringkeep__Command *c)
 {
     if (!c->has_request_id) {
-        return judge(a, c);
+        return evaluate(a, c);
     }
     if (check_request(c) != ERR_OK) {
         a->out->error = ERR_MALFORMED;
         a->out->index = a->index;
         return ERR_OK;
     }
-    const enum err e = recall(a, c);
-    return e == ERR_NOTFOUND ? judge(a, c) : e;
+    const enum err e = rollback_sync(a, c);
+    return e == ERR_NOTFOUND ? evaluate(a, c) : e;
 }
 
 static enum err run(struct apply *a, const Ringkeep__Command *c)
@@ -230,7 +230,7 @@ static enum err unpack(struct bytes command,
         return e == ERR_MALFORMED ? ERR_VERSION : e;
     }
     const Ringkeep__Command *c = message;
-    if (c->version == 0 || c->version > knows || verb_of(c) == NULL) {
+    if (c->version == 0 || c->version > knows || command_of(c) == NULL) {
         return ERR_VERSION;
     }
     *out = c;
@@ -261,7 +261,7 @@ enum err apply_command(
     return ERR_OK;
 }
 
-const char *apply_verb_name(struct bytes command)
+const char *apply_command_name(struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     const Ringkeep__Command *c = NULL;
@@ -269,6 +269,6 @@ const char *apply_verb_name(struct bytes command)
         return "unknown";
     }
     return protobuf_c_message_descriptor_get_field(&ringkeep__command__descriptor,
-                                                   (unsigned)c->verb_case)
+                                                   (unsigned)c->op_case)
         ->name;
 }

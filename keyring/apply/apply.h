@@ -15,7 +15,7 @@ struct outcome {
     uint64_t number; /* by verb: first handle of created objects, version, ... */
     uint8_t object_ids[2][ID_SIZE];
     unsigned object_count;
-    bool fresh;      /* this very command did it: not an earlier one of the same request id */
+    bool fresh; /* this very command did it: not an earlier one of the same request id */
 };
 
 /* Applies the packed Command at `index`. index <= the transaction's index: skipped
@@ -29,6 +29,6 @@ enum err apply_command(struct store_txn *t,
                        bool *skipped) MUST_USE;
 
 /* Name of the verb inside a packed command, for logs. */
-const char *apply_verb_name(struct bytes command);
+const char *apply_command_name(struct bytes command);
 
 #endif

@@ -15,16 +15,18 @@
 
 /* -- heads that no member's row holds any longer --------------------------------------------- */
 
-static void describe(const struct apply *a, const Ringkeep__MemberRow *m,
-                     const struct audit_seal *seal, struct audit_kept *out)
+static void describe(const struct apply *a,
+                     const Ringkeep__MemberRow *m,
+                     const struct audit_seal *seal,
+                     struct audit_kept *out)
 {
-    const struct bytes roster = apply_bytes(a->cluster->roster);
-    struct blob_roster_header header;
-    const unsigned rows = blob_roster_parse(roster, &header) == ERR_OK ? header.count : 0;
+    const struct bytes membership = apply_bytes(a->cluster->membership);
+    struct blob_membership_header header;
+    const unsigned rows = blob_membership_parse(membership, &header) == ERR_OK ? header.count : 0;
     memset(out, 0, sizeof *out);
     for (unsigned i = 0; i < rows; i++) {
-        struct blob_roster_row row;
-        blob_roster_row(roster, i, &row);
+        struct blob_membership_row row;
+        blob_membership_row(membership, i, &row);
         if (memcmp(row.member_id, seal->core, ID_SIZE) == 0) {
             memcpy(out->identity, row.id_pub, sizeof out->identity);
         }
@@ -93,7 +95,9 @@ static bool is_of_same_log(const struct audit_seal *a, const struct audit_seal *
 }
 
 /* The tree that the row's head is of; empty where there is none, or of another log. */
-static enum err tree_before(const Ringkeep__MemberRow *m, const struct audit_seal *next, struct audit_tree *out)
+static enum err tree_before(const Ringkeep__MemberRow *m,
+                            const struct audit_seal *next,
+                            struct audit_tree *out)
 {
     struct audit_seal old;
     audit_tree_begin(out, 0);
@@ -118,7 +122,8 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
     struct audit_seal seal;
     struct audit_tree tree;
     uint8_t root[AUDIT_HASH];
-    if (!apply_sized(put->member_id, ID_SIZE) || audit_seal_read(apply_bytes(put->seal), &seal) != ERR_OK ||
+    if (!apply_sized(put->member_id, ID_SIZE) ||
+        audit_seal_read(apply_bytes(put->seal), &seal) != ERR_OK ||
         !apply_is_id(put->member_id, seal.core)) {
         return ERR_MALFORMED;
     }

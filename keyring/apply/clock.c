@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The way back from a clock that had stood in the future (docs/design/consistency.md 15): the
+/* The way back from a clock that had stood in the future (docs/internals/replication.md 15): the
  * stamp that only rises binds all members until their clocks have come there. Every time that
  * was stored by it and lies ahead is brought to where the same act would have put it at the new
  * stamp, so a wait is never shortened below its full length. Tries at keys are judged where
- * they are read (keyring/apply/tries.c): there may be a million rows. Runs inside apply. */
+ * they are read (keyring/apply/attempts.c): there may be a million rows. Runs inside apply. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
@@ -63,12 +63,12 @@ static enum err turn_lease(struct apply *a, struct bytes key, struct bytes value
     return rows_put(a->t, STORE_LEASES, key, row);
 }
 
-static enum err turn_shelf(struct apply *a, struct bytes key, struct bytes value)
+static enum err turn_soft_deleted(struct apply *a, struct bytes key, struct bytes value)
 {
-    ROW_SCOPED Ringkeep__ShelfRow *row = NULL;
-    TRY(rows_unpack(STORE_SHELF, value, &row));
+    ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
+    TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     row->until_s = at_most(row->until_s, a->stamp + apply_grace_s(row->keyring));
-    return rows_put(a->t, STORE_SHELF, key, row);
+    return rows_put(a->t, STORE_SOFT_DELETED, key, row);
 }
 
 static enum err turn_rows(struct apply *a,
@@ -98,6 +98,6 @@ enum err apply_cluster_clock(struct apply *a, const struct Ringkeep__Command *c)
     a->stamp = to_s;
     TRY(turn_rows(a, STORE_LOGINS, turn_login));
     TRY(turn_rows(a, STORE_INVITES, turn_invite));
-    TRY(turn_rows(a, STORE_SHELF, turn_shelf));
+    TRY(turn_rows(a, STORE_SOFT_DELETED, turn_soft_deleted));
     return turn_rows(a, STORE_LEASES, turn_lease);
 }

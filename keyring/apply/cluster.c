@@ -30,21 +30,21 @@ static enum err check_ca(const Ringkeep__ClusterInit *init)
 
 static enum err check_init(struct apply *a, const Ringkeep__ClusterInit *init, uint64_t versions[2])
 {
-    struct blob_roster_header roster;
+    struct blob_membership_header membership;
     struct blob_record_header record;
-    if (!apply_sized(init->cluster_id, ID_SIZE) || !apply_sized(init->incarnation, ID_SIZE) ||
+    if (!apply_sized(init->cluster_id, ID_SIZE) || !apply_sized(init->recovery_epoch, ID_SIZE) ||
         !apply_sized(init->domain_id, ID_SIZE) || !apply_text(init->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_roster_parse(apply_bytes(init->roster), &roster));
-    if (!apply_is_id(init->cluster_id, roster.cluster_id)) {
+    TRY(blob_membership_parse(apply_bytes(init->membership), &membership));
+    if (!apply_is_id(init->cluster_id, membership.cluster_id)) {
         return ERR_REFUSED;
     }
     TRY(blob_record_parse(apply_bytes(init->cluster_record), BLOB_CLUSTER_RECORD, &record));
     TRY(check_record(init->cluster_record, init->cluster_id, record.version, &record));
     TRY(check_ca(init));
-    TRY(apply_members_check(a, init->member, apply_bytes(init->roster)));
-    versions[0] = roster.version;
+    TRY(apply_members_check(a, init->member, apply_bytes(init->membership)));
+    versions[0] = membership.version;
     versions[1] = record.version;
     return ERR_OK;
 }
@@ -59,10 +59,10 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
     }
     TRY(check_init(a, init, versions));
     row.cluster_id = init->cluster_id;
-    row.incarnation = init->incarnation;
+    row.recovery_epoch = init->recovery_epoch;
     row.domain_id = init->domain_id;
-    row.roster = init->roster;
-    row.roster_version = versions[0];
+    row.membership = init->membership;
+    row.membership_version = versions[0];
     row.cluster_record = init->cluster_record;
     row.cluster_record_version = versions[1];
     row.ca_blob = init->ca_blob;
@@ -78,9 +78,9 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.next_affinity = from->next_affinity;
         row.has_next_account = from->has_next_account;
         row.next_account = from->next_account;
-        row.has_recovery = row.has_heirs = row.has_restoring = row.restoring = 1;
+        row.has_recovery = row.has_successors = row.has_restoring = row.restoring = 1;
         row.recovery = from->recovery;
-        row.heirs = from->heirs;
+        row.successors = from->successors;
     }
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
     return apply_members_write(a, init->member);
@@ -107,24 +107,24 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
 }
 
 /* Everything stays but the name of the history: what was asked for, or handed out, under the
- * old one is refused from here on (docs/design/consistency.md 9). */
+ * old one is refused from here on (docs/internals/replication.md 9). */
 enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterRecover *recover = c->cluster_recover;
     if (a->cluster == NULL) {
         return ERR_WRONG_STATE;
     }
-    if (!apply_sized(recover->incarnation, ID_SIZE) || !apply_sized(recover->from, ID_SIZE)) {
+    if (!apply_sized(recover->recovery_epoch, ID_SIZE) || !apply_sized(recover->from, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    if (apply_same(recover->incarnation, a->cluster->incarnation)) {
+    if (apply_same(recover->recovery_epoch, a->cluster->recovery_epoch)) {
         return ERR_EXISTS;
     }
-    if (!apply_same(recover->from, a->cluster->incarnation)) {
+    if (!apply_same(recover->from, a->cluster->recovery_epoch)) {
         return ERR_INCARNATION;
     }
     Ringkeep__ClusterRow row = *a->cluster;
-    row.incarnation = recover->incarnation;
+    row.recovery_epoch = recover->recovery_epoch;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
@@ -137,7 +137,7 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_VERSION;
     }
     if (raise->version <= a->cluster->cluster_version ||
-        raise->roster_version != a->cluster->roster_version) {
+        raise->membership_version != a->cluster->membership_version) {
         return ERR_REFUSED;
     }
     Ringkeep__ClusterRow row = *a->cluster;

@@ -26,10 +26,10 @@ struct apply {
 };
 
 /* One for each verb of Command (proto/table/command.proto). */
-#define VERB(name, handler)                                                                        \
+#define OP(name, handler)                                                                          \
     enum err handler(struct apply *a, const struct Ringkeep__Command *c) MUST_USE;
-#include "command_verbs.def"
-#undef VERB
+#include "command_ops.def"
+#undef OP
 
 /* A member that is no more leaves all groups. */
 enum err apply_affinity_forget(struct apply *a, struct bytes member_id) MUST_USE;
@@ -44,7 +44,7 @@ uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row);
 /* May a keyring come under this label? ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
 enum err apply_keyrings_admit(const struct apply *a, const char *label) MUST_USE;
 /* The keyring is gone but for its objects, which the sweep takes away. */
-enum err apply_keyrings_doom(struct apply *a, struct bytes keyring_id, bool keep_slots) MUST_USE;
+enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots) MUST_USE;
 /* Remembers the slot in which this client has the keyring, or that it has none. */
 enum err apply_clients_remember(struct apply *a,
                                 struct bytes spki,
@@ -55,18 +55,20 @@ enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id) MUST_U
 enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* An object is destroyed, or (zero id) all that a keyring held: remembered where there are
  * backups that could bring it back. */
-enum err apply_restore_note(struct apply *a, struct bytes keyring_id, struct bytes object_id) MUST_USE;
-/* Of a row in STORE_DOOMED: objects that wait for their keyring's row (KeyringStage). */
-bool apply_restore_waits(const struct apply *a, struct bytes doomed);
+enum err apply_restore_note(struct apply *a,
+                            struct bytes keyring_id,
+                            struct bytes object_id) MUST_USE;
+/* Of a row in STORE_PURGING: objects that wait for their keyring's row (KeyringStage). */
+bool apply_restore_waits(const struct apply *a, struct bytes purging);
 
 /* Deletes a few rows of deleted keyrings; bounded work after each command. */
 enum err apply_keyrings_sweep(struct apply *a) MUST_USE;
 /* What a cluster begins with, and every later MemberRow: checked against a roster
- * that blob_roster_parse accepted, then put beside what the old row knew. */
+ * that blob_membership_parse accepted, then put beside what the old row knew. */
 struct Ringkeep__MemberRow;
 enum err apply_members_check(struct apply *a,
                              const struct Ringkeep__MemberRow *m,
-                             struct bytes roster) MUST_USE;
+                             struct bytes membership) MUST_USE;
 enum err apply_members_write(struct apply *a, const struct Ringkeep__MemberRow *m) MUST_USE;
 
 /* This member's own trouble, never an outcome. */

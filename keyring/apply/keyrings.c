@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keyrings: creation, new records, deletion. A deleted keyring is dead at once;
  * its objects (up to a million) are taken away a few at each later command, under
- * a row in STORE_DOOMED. Runs inside apply. */
+ * a row in STORE_PURGING. Runs inside apply. */
 #include "keyring/apply/internal.h"
 
 #include <assert.h>
@@ -101,8 +101,8 @@ static enum err check_create(struct apply *a, const Ringkeep__KeyringPut *put)
     if (!apply_text(put->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
-    TRY(check_absent(a, STORE_DOOMED, apply_bytes(put->keyring_id)));
-    TRY(check_absent(a, STORE_SHELF, apply_bytes(put->keyring_id)));
+    TRY(check_absent(a, STORE_PURGING, apply_bytes(put->keyring_id)));
+    TRY(check_absent(a, STORE_SOFT_DELETED, apply_bytes(put->keyring_id)));
     return apply_keyrings_admit(a, put->label);
 }
 
@@ -268,11 +268,11 @@ static enum err forget_assignments(struct apply *a, struct bytes keyring_id, boo
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-enum err apply_keyrings_doom(struct apply *a, struct bytes keyring_id, bool keep_slots)
+enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots)
 {
     TRY(forget_assignments(a, keyring_id, keep_slots && a->cluster->has_recovery));
-    TRY(changes_doom(a->t, keyring_id));
-    return store_txn_put(a->t, STORE_DOOMED, keyring_id, bytes_of(NULL, 0));
+    TRY(changes_purge(a->t, keyring_id));
+    return store_txn_put(a->t, STORE_PURGING, keyring_id, bytes_of(NULL, 0));
 }
 
 enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c)
@@ -287,7 +287,7 @@ enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c
     TRY(store_txn_delete(a->t, STORE_KEYRINGS, id));
     TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(old->label)));
     TRY(apply_keyrings_clear(a, id));
-    return apply_keyrings_doom(a, id, c->keyring_delete->keep_slots);
+    return apply_keyrings_purge(a, id, c->keyring_delete->keep_slots);
 }
 
 /* Deletes up to *budget rows under the prefix; ERR_OK while some may be left. */
@@ -393,12 +393,12 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
 /* -- the sweep ------------------------------------------------------------------------------- */
 
 /* The first deleted keyring. */
-static enum err find_doomed(const struct apply *a, struct rows_key *out)
+static enum err find_purging(const struct apply *a, struct rows_key *out)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     const struct bytes none = bytes_of(NULL, 0);
     struct bytes key, value;
-    TRY(store_cursor_open(a->v, STORE_DOOMED, none, none, &cursor));
+    TRY(store_cursor_open(a->v, STORE_PURGING, none, none, &cursor));
     do {
         TRY(store_cursor_next(cursor, &key, &value));
     } while (apply_restore_waits(a, value));
@@ -411,8 +411,9 @@ enum err apply_keyrings_sweep(struct apply *a)
     static const enum store_table tables[] = { STORE_OBJECTS, STORE_HANDLES, STORE_TAGS };
     struct rows_key id;
     unsigned budget = SWEEP_ROWS;
-    TRY(changes_sweep(a->t)); /* by a measure of its own: the others' steps are the same on every member */
-    enum err e = find_doomed(a, &id);
+    TRY(changes_sweep(
+        a->t)); /* by a measure of its own: the others' steps are the same on every member */
+    enum err e = find_purging(a, &id);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
@@ -422,5 +423,5 @@ enum err apply_keyrings_sweep(struct apply *a)
             return e; /* out of budget, or a local failure */
         }
     }
-    return store_txn_delete(a->t, STORE_DOOMED, rows_key_bytes(&id));
+    return store_txn_delete(a->t, STORE_PURGING, rows_key_bytes(&id));
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leases of state transfers: while one lives, no member cuts its log
- * (docs/design/consistency.md 21). Bounded in time by its expiry and in size by its last index,
+ * (docs/internals/replication.md 21). Bounded in time by its expiry and in size by its last index,
  * which a renewal does not move: a transfer that is too slow ends, writes go on. Runs inside
  * apply. */
 #include "keyring/apply/internal.h"

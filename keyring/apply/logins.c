@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins in three steps (docs/design/consistency.md 3): a reservation counts as a failure until
+/* Logins in three steps (docs/internals/replication.md 3): a reservation counts as a failure until
  * it is resolved. It expires by the replicated stamp, whether or not a command has yet written
  * that down; an expired attempt clears nothing, and when it was bad it counts again. Runs
  * inside apply. */
@@ -18,10 +18,10 @@ struct counters {
     Ringkeep__Reservation *pending[LIMIT_RESERVATIONS + 1]; /* borrowed */
     size_t count;
     uint32_t failed;
-    uint32_t expired; /* reservations that became failures just now */
+    uint32_t expired;    /* reservations that became failures just now */
     uint64_t wait_until; /* no try is granted before; 0: none waits */
     uint32_t most;
-    bool delays;         /* a full counter delays instead of locking */
+    bool delays; /* a full counter delays instead of locking */
     struct rows_key key;
 };
 #define COUNTERS_SCOPED __attribute__((cleanup(drop_counters))) struct counters

@@ -9,23 +9,25 @@
 #include "command.pb-c.h"
 #include "sks/blob.h"
 
-#define BEACON_SIZE 128u    /* b || signature; b begins with the member id */
-#define LOGIN_KEY_SIZE 128u /* l 48 || member id || signature */
+#define SIGNED_HEARTBEAT_SIZE 128u /* b || signature; b begins with the member id */
+#define LOGIN_KEY_SIZE 128u        /* l 48 || member id || signature */
 #define LOGIN_KEY_MEMBER_OFFSET 48u
 
 /* -- rows against the roster ------------------------------------------------------------ */
 
 /* The active row of a roster that was parsed before. */
-static bool find_active(struct bytes roster, struct bytes member_id, struct blob_roster_row *out)
+static bool find_active(struct bytes membership,
+                        struct bytes member_id,
+                        struct blob_membership_row *out)
 {
-    struct blob_roster_header h;
-    if (blob_roster_parse(roster, &h) != ERR_OK) {
+    struct blob_membership_header h;
+    if (blob_membership_parse(membership, &h) != ERR_OK) {
         return false;
     }
     for (unsigned i = 0; i < h.count; i++) {
-        blob_roster_row(roster, i, out);
+        blob_membership_row(membership, i, out);
         if (bytes_equal(bytes_of(out->member_id, ID_SIZE), member_id)) {
-            return out->state == BLOB_ROSTER_ACTIVE;
+            return out->state == BLOB_MEMBERSHIP_ACTIVE;
         }
     }
     return false;
@@ -47,7 +49,8 @@ static enum err check_fields(const Ringkeep__MemberRow *m)
                       apply_text(m->client_address, LIMIT_ADDRESS - 1) &&
                       apply_text(m->peer_address, LIMIT_ADDRESS - 1) &&
                       apply_text(m->join_address, LIMIT_ADDRESS - 1) &&
-                      (!m->has_beacon || names_member(m->beacon, BEACON_SIZE, 0, m->member_id)) &&
+                      (!m->has_signed_heartbeat ||
+                       names_member(m->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, m->member_id)) &&
                       (!m->has_login_key || names_member(m->login_key, LOGIN_KEY_SIZE,
                                                          LOGIN_KEY_MEMBER_OFFSET, m->member_id)) &&
                       (!m->has_data_uuid || apply_sized(m->data_uuid, ID_SIZE));
@@ -72,11 +75,11 @@ static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err check_named(const Ringkeep__MemberRow *m, struct bytes roster)
+static enum err check_named(const Ringkeep__MemberRow *m, struct bytes membership)
 {
-    struct blob_roster_row row;
+    struct blob_membership_row row;
     TRY(check_fields(m));
-    return find_active(roster, apply_bytes(m->member_id), &row) &&
+    return find_active(membership, apply_bytes(m->member_id), &row) &&
                    bytes_equal(apply_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
                ? ERR_OK
                : ERR_REFUSED;
@@ -84,18 +87,18 @@ static enum err check_named(const Ringkeep__MemberRow *m, struct bytes roster)
 
 enum err apply_members_check(struct apply *a,
                              const struct Ringkeep__MemberRow *m,
-                             struct bytes roster)
+                             struct bytes membership)
 {
-    TRY(check_named(m, roster));
+    TRY(check_named(m, membership));
     return check_unique(a, m);
 }
 
 /* The new row lacks what others report later: the old row's is kept. */
 static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *old)
 {
-    if (!row->has_beacon) {
-        row->has_beacon = old->has_beacon;
-        row->beacon = old->beacon;
+    if (!row->has_signed_heartbeat) {
+        row->has_signed_heartbeat = old->has_signed_heartbeat;
+        row->signed_heartbeat = old->signed_heartbeat;
     }
     if (!row->has_login_key) {
         row->has_login_key = old->has_login_key;
@@ -105,9 +108,9 @@ static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *o
         row->has_data_uuid = old->has_data_uuid;
         row->data_uuid = old->data_uuid;
     }
-    if (!row->has_reader) {
-        row->has_reader = old->has_reader;
-        row->reader = old->reader;
+    if (!row->has_non_voting) {
+        row->has_non_voting = old->has_non_voting;
+        row->non_voting = old->non_voting;
     }
     if (!row->has_abilities) {
         row->has_abilities = old->has_abilities;
@@ -139,18 +142,18 @@ enum err apply_members_write(struct apply *a, const struct Ringkeep__MemberRow *
 enum err apply_member_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__MemberRow *m = c->member_put->member;
-    TRY(apply_members_check(a, m, apply_bytes(a->cluster->roster)));
+    TRY(apply_members_check(a, m, apply_bytes(a->cluster->membership)));
     return apply_members_write(a, m);
 }
 
 /* -- the roster ------------------------------------------------------------------------------ */
 
-static enum err check_roster(struct apply *a, const Ringkeep__RosterPut *put)
+static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut *put)
 {
-    struct blob_roster_header h;
-    TRY(blob_roster_parse(apply_bytes(put->roster), &h));
+    struct blob_membership_header h;
+    TRY(blob_membership_parse(apply_bytes(put->membership), &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
-        h.version != a->cluster->roster_version + 1) {
+        h.version != a->cluster->membership_version + 1) {
         return ERR_REFUSED;
     }
     /* The cluster version rose while it joined. */
@@ -158,14 +161,14 @@ static enum err check_roster(struct apply *a, const Ringkeep__RosterPut *put)
         return ERR_RELEASE;
     }
     return put->member == NULL ? ERR_OK
-                               : apply_members_check(a, put->member, apply_bytes(put->roster));
+                               : apply_members_check(a, put->member, apply_bytes(put->membership));
 }
 
 /* One member's row after a change of the roster: gone, with a new TLS key, or as is. */
-static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct bytes roster)
+static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
 {
-    struct blob_roster_row row;
-    if (!find_active(roster, apply_bytes(m->member_id), &row)) {
+    struct blob_membership_row row;
+    if (!find_active(membership, apply_bytes(m->member_id), &row)) {
         TRY(apply_affinity_forget(a, apply_bytes(m->member_id)));
         TRY(apply_audit_keep_removed(a, m));
         return store_txn_delete(a->t, STORE_MEMBERS, apply_bytes(m->member_id));
@@ -179,7 +182,7 @@ static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct byt
     return rows_put(a->t, STORE_MEMBERS, apply_bytes(m->member_id), &fresh);
 }
 
-static enum err follow_all(struct apply *a, struct bytes roster)
+static enum err follow_all(struct apply *a, struct bytes membership)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
@@ -188,37 +191,37 @@ static enum err follow_all(struct apply *a, struct bytes roster)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__MemberRow *m = NULL;
         TRY(rows_unpack(STORE_MEMBERS, value, &m));
-        TRY(follow(a, m, roster));
+        TRY(follow(a, m, membership));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-enum err apply_roster_put(struct apply *a, const struct Ringkeep__Command *c)
+enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const Ringkeep__RosterPut *put = c->roster_put;
-    TRY(check_roster(a, put));
+    const Ringkeep__MembershipPut *put = c->membership_put;
+    TRY(check_membership(a, put));
     Ringkeep__ClusterRow row = *a->cluster;
-    row.roster = put->roster;
-    row.roster_version = put->version;
+    row.membership = put->membership;
+    row.membership_version = put->version;
     if (put->has_recovery) {
         row.has_recovery = 1;
         row.recovery = put->recovery;
     }
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(follow_all(a, apply_bytes(put->roster)));
+    TRY(follow_all(a, apply_bytes(put->membership)));
     return put->member == NULL ? ERR_OK : apply_members_write(a, put->member);
 }
 
 /* -- the SMK came back ------------------------------------------------------------------------ */
 
-static bool names_one(struct bytes roster, unsigned count)
+static bool names_one(struct bytes membership, unsigned count)
 {
-    struct blob_roster_row row;
+    struct blob_membership_row row;
     unsigned active = 0;
     for (unsigned i = 0; i < count; i++) {
-        blob_roster_row(roster, i, &row);
-        active += row.state == BLOB_ROSTER_ACTIVE ? 1 : 0;
+        blob_membership_row(membership, i, &row);
+        active += row.state == BLOB_MEMBERSHIP_ACTIVE ? 1 : 0;
     }
     return active == 1;
 }
@@ -227,22 +230,22 @@ static bool names_one(struct bytes roster, unsigned count)
 enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkRestored *put = c->smk_restored;
-    const struct bytes roster = apply_bytes(put->roster);
-    struct blob_roster_header h;
-    TRY(blob_roster_parse(roster, &h));
+    const struct bytes membership = apply_bytes(put->membership);
+    struct blob_membership_header h;
+    TRY(blob_membership_parse(membership, &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
-        h.version <= a->cluster->roster_version || !names_one(roster, h.count)) {
+        h.version <= a->cluster->membership_version || !names_one(membership, h.count)) {
         return ERR_REFUSED;
     }
-    TRY(check_named(put->member, roster));
+    TRY(check_named(put->member, membership));
     Ringkeep__ClusterRow row = *a->cluster;
-    row.roster = put->roster;
-    row.roster_version = put->version;
-    row.has_heirs = 1;
-    row.heirs = put->heirs;
+    row.membership = put->membership;
+    row.membership_version = put->version;
+    row.has_successors = 1;
+    row.successors = put->successors;
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(follow_all(a, roster));
+    TRY(follow_all(a, membership));
     return apply_members_write(a, put->member);
 }
 
@@ -258,7 +261,7 @@ static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__MemberRow *other = NULL;
         TRY(rows_unpack(STORE_MEMBERS, value, &other));
-        if (!other->reader && !apply_same(other->member_id, member_id)) {
+        if (!other->non_voting && !apply_same(other->member_id, member_id)) {
             return ERR_OK;
         }
     }
@@ -266,37 +269,37 @@ static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
 }
 
 /* What it is already is fine: said again. */
-enum err apply_member_reader(struct apply *a, const struct Ringkeep__Command *c)
+enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const Ringkeep__MemberReader *put = c->member_reader;
+    const Ringkeep__MemberNonVoting *put = c->member_non_voting;
     ROW_SCOPED Ringkeep__MemberRow *m = NULL;
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
-    if (put->reader) {
+    if (put->non_voting) {
         TRY(another_votes(a, put->member_id));
     }
     Ringkeep__MemberRow row = *m;
-    row.has_reader = put->reader;
-    row.reader = put->reader;
+    row.has_non_voting = put->non_voting;
+    row.non_voting = put->non_voting;
     return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
 }
 
 /* -- what members report about themselves -------------------------------------------------- */
 
-enum err apply_beacon_put(struct apply *a, const struct Ringkeep__Command *c)
+enum err apply_signed_heartbeat_put(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const Ringkeep__BeaconPut *put = c->beacon_put;
+    const Ringkeep__SignedHeartbeatPut *put = c->signed_heartbeat_put;
     ROW_SCOPED Ringkeep__MemberRow *m = NULL;
     if (!apply_sized(put->member_id, ID_SIZE) ||
-        !names_member(put->beacon, BEACON_SIZE, 0, put->member_id)) {
+        !names_member(put->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, put->member_id)) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
     Ringkeep__MemberRow row = *m;
-    row.has_beacon = 1;
-    row.beacon = put->beacon;
+    row.has_signed_heartbeat = 1;
+    row.signed_heartbeat = put->signed_heartbeat;
     return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
 }
 

@@ -129,7 +129,9 @@ static enum err note_change(struct apply *a,
                             uint64_t generation,
                             bool is_private)
 {
-    struct change c = { .index = a->index, .handle = handle, .generation = generation, .is_private = is_private };
+    struct change c = {
+        .index = a->index, .handle = handle, .generation = generation, .is_private = is_private
+    };
     memcpy(c.object_id, object_id.data, ID_SIZE);
     return changes_note(a->t, apply_bytes(keyring_id), &c);
 }
@@ -147,12 +149,14 @@ static enum err write_object(struct apply *a,
     row.blob = object->blob;
     row.handle = handle;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
-    TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key), apply_bytes(object->object_id)));
+    TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
+                      apply_bytes(object->object_id)));
     if (object->has_tags) {
         TRY(tags_put(a->t, keyring_id.data, handle, apply_bytes(object->tags)));
         TRY(tags_advance(a->t, keyring_id.data, LIMIT_OBJECTS_PER_COMMAND));
     }
-    return note_change(a, keyring_id, object->object_id, handle, h.generation, h.kind != BLOB_PUBLIC);
+    return note_change(a, keyring_id, object->object_id, handle, h.generation,
+                       h.kind != BLOB_PUBLIC);
 }
 
 enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c)
@@ -247,7 +251,8 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     TRY(update->has_tags
             ? tags_put(a->t, update->keyring_id.data, old->handle, apply_bytes(update->tags))
             : tags_invalidate(a->t, update->keyring_id.data, old->handle));
-    TRY(note_change(a, update->keyring_id, update->object_id, old->handle, fresh.generation, fresh.kind != BLOB_PUBLIC));
+    TRY(note_change(a, update->keyring_id, update->object_id, old->handle, fresh.generation,
+                    fresh.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count, 0);
 }
 
@@ -276,7 +281,8 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
     TRY(apply_restore_note(a, apply_bytes(destroy->keyring_id), apply_bytes(destroy->object_id)));
-    TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0, h.kind != BLOB_PUBLIC));
+    TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0,
+                    h.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count - (mutant(count_kept) ? 0 : 1), 0);
 }
 

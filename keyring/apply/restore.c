@@ -80,17 +80,17 @@ static enum err take_keyring(struct apply *a, struct bytes key, struct bytes val
     return write ? write_keyring(a, row) : ERR_OK;
 }
 
-static enum err take_shelf(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err take_soft_deleted(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
-    ROW_SCOPED Ringkeep__ShelfRow *row = NULL;
-    TRY(rows_unpack(STORE_SHELF, value, &row));
+    ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
+    TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     TRY(check_keyring(row->keyring));
     if (!bytes_equal(apply_bytes(row->keyring->keyring_id), key)) {
         return ERR_REFUSED;
     }
     row->keyring->changed_index = a->index;
     TRY(write ? changes_cut(a->t, key, a->index) : ERR_OK);
-    return write ? rows_put(a->t, STORE_SHELF, key, row) : ERR_OK;
+    return write ? rows_put(a->t, STORE_SOFT_DELETED, key, row) : ERR_OK;
 }
 
 static enum err take_plain(
@@ -104,11 +104,11 @@ static enum err take_plain(
 }
 
 /* Tables whose rows need more than being stored: a check, or rows derived from them. */
-typedef enum err (*taker)(struct apply *a, struct bytes key, struct bytes value, bool write);
-static const taker takers[STORE_TABLES] = {
+typedef enum err (*joiner)(struct apply *a, struct bytes key, struct bytes value, bool write);
+static const joiner joiners[STORE_TABLES] = {
     [STORE_CLIENTS] = take_client,
     [STORE_OBJECTS] = take_object,
-    [STORE_SHELF] = take_shelf,
+    [STORE_SOFT_DELETED] = take_soft_deleted,
     [STORE_KEYRINGS] = take_keyring,
 };
 
@@ -121,8 +121,8 @@ static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write
         key.size > kind->key_max) {
         return ERR_MALFORMED;
     }
-    const enum err e = takers[kind->table] != NULL ? takers[kind->table](a, key, value, write)
-                                                   : take_plain(a, kind->table, key, value, write);
+    const enum err e = joiners[kind->table] != NULL ? joiners[kind->table](a, key, value, write)
+                                                    : take_plain(a, kind->table, key, value, write);
     return !write && (e == ERR_CORRUPT || e == ERR_VERSION) ? ERR_MALFORMED : e;
 }
 
@@ -154,18 +154,19 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* -- one keyring ----------------------------------------------------------------------------------- */
+/* -- one keyring
+ * ----------------------------------------------------------------------------------- */
 
-bool apply_restore_waits(const struct apply *a, struct bytes doomed)
+bool apply_restore_waits(const struct apply *a, struct bytes purging)
 {
-    return doomed.size == WAITS && get_u64(doomed.data) > a->stamp;
+    return purging.size == WAITS && get_u64(purging.data) > a->stamp;
 }
 
 /* ERR_EXISTS: a keyring has this id, be it deleted and on the shelf. */
 static enum err check_absent(const struct apply *a, struct bytes keyring_id)
 {
     enum err e = rows_exist(a->v, STORE_KEYRINGS, keyring_id);
-    e = e == ERR_NOTFOUND ? rows_exist(a->v, STORE_SHELF, keyring_id) : e;
+    e = e == ERR_NOTFOUND ? rows_exist(a->v, STORE_SOFT_DELETED, keyring_id) : e;
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
@@ -175,7 +176,7 @@ static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t
 {
     struct bytes value;
     *out = 0;
-    const enum err e = store_txn_get(a->t, STORE_DOOMED, keyring_id, &value);
+    const enum err e = store_txn_get(a->t, STORE_PURGING, keyring_id, &value);
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
@@ -224,7 +225,7 @@ enum err apply_keyring_stage(struct apply *a, const struct Ringkeep__Command *c)
     put_u64(value, a->stamp + LIMIT_STAGE_S);
     put_u64(value + 8, waiting + fresh);
     a->out->number = waiting + fresh;
-    return store_txn_put(a->t, STORE_DOOMED, id, bytes_of(value, sizeof(value)));
+    return store_txn_put(a->t, STORE_PURGING, id, bytes_of(value, sizeof(value)));
 }
 
 enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *c)
@@ -251,12 +252,13 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     TRY(write_keyring(a, &row));
     TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
     if (waiting > 0) {
-        TRY(store_txn_delete(a->t, STORE_DOOMED, id));
+        TRY(store_txn_delete(a->t, STORE_PURGING, id));
     }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
 }
 
-/* -- what was destroyed ---------------------------------------------------------------------------- */
+/* -- what was destroyed
+ * ---------------------------------------------------------------------------- */
 
 enum err apply_restore_note(struct apply *a, struct bytes keyring_id, struct bytes object_id)
 {

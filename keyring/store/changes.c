@@ -58,7 +58,8 @@ static enum err drop_oldest(struct store_txn *t, struct bytes keyring_id, struct
 {
     const struct rows_key from = key_of(keyring_id, 0, 1);
     struct bytes key, value;
-    TRY(store_seek(store_txn_view(t), STORE_CHANGES, keyring_id, rows_key_bytes(&from), &key, &value));
+    TRY(store_seek(store_txn_view(t), STORE_CHANGES, keyring_id, rows_key_bytes(&from), &key,
+                   &value));
     if (key.size != KEY_SIZE) {
         return ERR_CORRUPT;
     }
@@ -85,12 +86,12 @@ enum err changes_note(struct store_txn *t, struct bytes keyring_id, const struct
     return write_head(t, keyring_id, &h);
 }
 
-/* Rows of before go as others come. Of a keyring that was deleted and is back, no more of them may be
- * swept: what is new would go with them. */
+/* Rows of before go as others come. Of a keyring that was deleted and is back, no more of them may
+ * be swept: what is new would go with them. */
 enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index)
 {
-    const struct rows_key doomed = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);
-    const enum err e = store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&doomed));
+    const struct rows_key purging = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);
+    const enum err e = store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&purging));
     struct head h;
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     TRY(read_head(store_txn_view(t), keyring_id, &h));
@@ -98,7 +99,7 @@ enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t inde
     return write_head(t, keyring_id, &h);
 }
 
-enum err changes_doom(struct store_txn *t, struct bytes keyring_id)
+enum err changes_purge(struct store_txn *t, struct bytes keyring_id)
 {
     const struct rows_key key = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);
     return store_txn_put(t, STORE_CHANGES, rows_key_bytes(&key), bytes_of(NULL, 0));
@@ -108,22 +109,24 @@ enum err changes_sweep(struct store_txn *t)
 {
     const struct store_view *v = store_txn_view(t);
     struct bytes key, value;
-    enum err e = store_seek(v, STORE_CHANGES, bytes_of(no_keyring, ID_SIZE), bytes_of(NULL, 0), &key, &value);
+    enum err e = store_seek(v, STORE_CHANGES, bytes_of(no_keyring, ID_SIZE), bytes_of(NULL, 0),
+                            &key, &value);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
     if (key.size != 2 * (size_t)ID_SIZE) {
         return ERR_CORRUPT;
     }
-    const struct rows_key doomed = rows_key_pair(key, bytes_of(NULL, 0)); /* key is LMDB's: it moves */
-    const struct bytes keyring_id = bytes_of(doomed.data + ID_SIZE, ID_SIZE);
+    const struct rows_key purging =
+        rows_key_pair(key, bytes_of(NULL, 0)); /* key is LMDB's: it moves */
+    const struct bytes keyring_id = bytes_of(purging.data + ID_SIZE, ID_SIZE);
     for (unsigned i = 0; i < SWEPT && e == ERR_OK; i++) {
         e = store_seek(v, STORE_CHANGES, keyring_id, bytes_of(NULL, 0), &key, &value);
         if (e == ERR_OK) {
             e = store_txn_delete(t, STORE_CHANGES, key);
         }
     }
-    return e == ERR_NOTFOUND ? store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&doomed)) : e;
+    return e == ERR_NOTFOUND ? store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&purging)) : e;
 }
 
 /* -- reading -------------------------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What was made, changed and destroyed in each keyring lately, by index, so that a search that
- * has seen a state of it reads only what is newer (docs/design/load.md 8).
+ * has seen a state of it reads only what is newer (docs/internals/load-balancing.md 8).
  *
  * Derived from the commands, and no part of the digest: members may remember differently much.
  * The last LIMIT_CHANGES of a keyring are kept; a store that an older release wrote to begins
@@ -18,11 +18,13 @@ struct change {
 };
 
 /* -- writer: in the command's own transaction ------------------------------------------- */
-enum err changes_note(struct store_txn *t, struct bytes keyring_id, const struct change *c) MUST_USE;
+enum err changes_note(struct store_txn *t,
+                      struct bytes keyring_id,
+                      const struct change *c) MUST_USE;
 /* Nothing is known of the keyring up to this index. */
 enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index) MUST_USE;
 /* The keyring is deleted: its rows go with the next commands, a few with each. */
-enum err changes_doom(struct store_txn *t, struct bytes keyring_id) MUST_USE;
+enum err changes_purge(struct store_txn *t, struct bytes keyring_id) MUST_USE;
 enum err changes_sweep(struct store_txn *t) MUST_USE;
 
 /* -- readers ------------------------------------------------------------------------------ */

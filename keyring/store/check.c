@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The full walk (docs/design/consistency.md 22): what apply keeps true by construction is
+/* The full walk (docs/internals/replication.md 22): what apply keeps true by construction is
  * counted again from the rows, and the digest from their bytes. One snapshot; any thread. O(n):
  * at the end of a simulation, at start in debug, on request. */
 #include "keyring/store/internal.h"
@@ -23,7 +23,7 @@ struct walk {
     uint8_t keyring_id[ID_SIZE];
     uint64_t counted, expected;
     bool counting;
-    bool doomed;
+    bool purging;
     uint64_t next_handle;
     uint8_t kk_id[ID_SIZE];
     bool has_kk_id;
@@ -31,7 +31,7 @@ struct walk {
 
 typedef enum err (*row_cb)(struct walk *w, struct bytes key, struct bytes value);
 
-static enum err trouble_at(struct walk *w,
+static enum err problem_at(struct walk *w,
                            enum store_table table,
                            struct bytes key,
                            const char *what)
@@ -45,12 +45,12 @@ static enum err trouble_at(struct walk *w,
 static enum err need(
     struct walk *w, enum err e, enum store_table table, struct bytes key, const char *what)
 {
-    return e == ERR_NOTFOUND ? trouble_at(w, table, key, what) : e;
+    return e == ERR_NOTFOUND ? problem_at(w, table, key, what) : e;
 }
 
 static enum err need_size(struct walk *w, enum store_table table, struct bytes key, size_t size)
 {
-    return key.size == size ? ERR_OK : trouble_at(w, table, key, "the key has the wrong size");
+    return key.size == size ? ERR_OK : problem_at(w, table, key, "the key has the wrong size");
 }
 
 /* The value of an index row must be these bytes. */
@@ -62,7 +62,7 @@ static enum err need_index(struct walk *w,
     struct bytes value;
     TRY(need(w, store_get(w->v, table, key, &value), table, key, "the row is missing"));
     return bytes_equal(value, expected) ? ERR_OK
-                                        : trouble_at(w, table, key, "points to another row");
+                                        : problem_at(w, table, key, "points to another row");
 }
 
 static bool same_id(ProtobufCBinaryData a, struct bytes b)
@@ -75,26 +75,26 @@ static bool same_id(ProtobufCBinaryData a, struct bytes b)
 static enum err check_cluster(struct walk *w, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    struct blob_roster_header h;
+    struct blob_membership_header h;
     TRY(rows_unpack(STORE_CLUSTER, value, &row));
-    if (blob_roster_parse(bytes_of(row->roster.data, row->roster.len), &h) != ERR_OK ||
-        h.version != row->roster_version) {
-        return trouble_at(w, STORE_CLUSTER, key, "the roster is not the one that the row names");
+    if (blob_membership_parse(bytes_of(row->membership.data, row->membership.len), &h) != ERR_OK ||
+        h.version != row->membership_version) {
+        return problem_at(w, STORE_CLUSTER, key, "the roster is not the one that the row names");
     }
     return ERR_OK;
 }
 
-static bool roster_has(struct bytes roster, struct bytes member_id, struct bytes spki)
+static bool membership_has(struct bytes membership, struct bytes member_id, struct bytes spki)
 {
-    struct blob_roster_header h;
-    struct blob_roster_row row;
-    if (blob_roster_parse(roster, &h) != ERR_OK) {
+    struct blob_membership_header h;
+    struct blob_membership_row row;
+    if (blob_membership_parse(membership, &h) != ERR_OK) {
         return false;
     }
     for (unsigned i = 0; i < h.count; i++) {
-        blob_roster_row(roster, i, &row);
+        blob_membership_row(membership, i, &row);
         if (bytes_equal(bytes_of(row.member_id, ID_SIZE), member_id)) {
-            return row.state == BLOB_ROSTER_ACTIVE &&
+            return row.state == BLOB_MEMBERSHIP_ACTIVE &&
                    bytes_equal(bytes_of(row.spki_hash, 32), spki);
         }
     }
@@ -108,18 +108,21 @@ static enum err check_member(struct walk *w, struct bytes key, struct bytes valu
     TRY(rows_unpack(STORE_MEMBERS, value, &row));
     TRY(need(w, rows_get_cluster(w->v, bytes_of(NULL, 0), &cluster), STORE_MEMBERS, key,
              "there is no cluster"));
-    const struct bytes roster = bytes_of(cluster->roster.data, cluster->roster.len);
+    const struct bytes membership = bytes_of(cluster->membership.data, cluster->membership.len);
     if (!same_id(row->member_id, key) ||
-        !roster_has(roster, key, bytes_of(row->spki_hash.data, row->spki_hash.len))) {
-        return trouble_at(w, STORE_MEMBERS, key, "no active row of the roster has this id and key");
+        !membership_has(membership, key, bytes_of(row->spki_hash.data, row->spki_hash.len))) {
+        return problem_at(w, STORE_MEMBERS, key, "no active row of the roster has this id and key");
     }
     return ERR_OK;
 }
 
-static enum err need_absent(struct walk *w, enum store_table table, struct bytes key, const char *what)
+static enum err need_absent(struct walk *w,
+                            enum store_table table,
+                            struct bytes key,
+                            const char *what)
 {
     const enum err e = rows_exist(w->v, table, key);
-    return e == ERR_OK ? trouble_at(w, STORE_KEYRINGS, key, what) : e == ERR_NOTFOUND ? ERR_OK : e;
+    return e == ERR_OK ? problem_at(w, STORE_KEYRINGS, key, what) : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 /* Counts the keyring's rows by its handles, so that an empty one is seen, too. */
@@ -137,9 +140,9 @@ static enum err check_count(struct walk *w, struct bytes key, const Ringkeep__Ke
         return e;
     }
     if (!same_id(row->keyring_id, key) || count != row->object_count) {
-        return trouble_at(w, STORE_KEYRINGS, key, "the count of objects is wrong");
+        return problem_at(w, STORE_KEYRINGS, key, "the count of objects is wrong");
     }
-    return need_absent(w, STORE_DOOMED, key, "is destroyed and there");
+    return need_absent(w, STORE_PURGING, key, "is destroyed and there");
 }
 
 static enum err check_keyring(struct walk *w, struct bytes key, struct bytes value)
@@ -148,15 +151,15 @@ static enum err check_keyring(struct walk *w, struct bytes key, struct bytes val
     TRY(need_size(w, STORE_KEYRINGS, key, ID_SIZE));
     TRY(rows_unpack(STORE_KEYRINGS, value, &row));
     TRY(need_index(w, STORE_LABELS, bytes_of_text(row->label), key));
-    TRY(need_absent(w, STORE_SHELF, key, "is deleted and there"));
+    TRY(need_absent(w, STORE_SOFT_DELETED, key, "is deleted and there"));
     return check_count(w, key, row);
 }
 
-static enum err check_shelf(struct walk *w, struct bytes key, struct bytes value)
+static enum err check_soft_deleted(struct walk *w, struct bytes key, struct bytes value)
 {
-    ROW_SCOPED Ringkeep__ShelfRow *row = NULL;
-    TRY(need_size(w, STORE_SHELF, key, ID_SIZE));
-    TRY(rows_unpack(STORE_SHELF, value, &row));
+    ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
+    TRY(need_size(w, STORE_SOFT_DELETED, key, ID_SIZE));
+    TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     return check_count(w, key, row->keyring);
 }
 
@@ -164,19 +167,19 @@ static enum err check_shelf(struct walk *w, struct bytes key, struct bytes value
 static enum err keyring_known(const struct walk *w, struct bytes keyring_id)
 {
     const enum err e = rows_exist(w->v, STORE_KEYRINGS, keyring_id);
-    return e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SHELF, keyring_id) : e;
+    return e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SOFT_DELETED, keyring_id) : e;
 }
 
 static enum err check_label(struct walk *w, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     if (value.size != ID_SIZE) {
-        return trouble_at(w, STORE_LABELS, key, "the value has the wrong size");
+        return problem_at(w, STORE_LABELS, key, "the value has the wrong size");
     }
     TRY(need(w, rows_get_keyring(w->v, value, &row), STORE_LABELS, key,
              "there is no such keyring"));
     if (!bytes_equal(bytes_of_text(row->label), key)) {
-        return trouble_at(w, STORE_LABELS, key, "the keyring has another label");
+        return problem_at(w, STORE_LABELS, key, "the keyring has another label");
     }
     return ERR_OK;
 }
@@ -184,29 +187,29 @@ static enum err check_label(struct walk *w, struct bytes key, struct bytes value
 static enum err finish_count(struct walk *w)
 {
     const struct bytes id = bytes_of(w->keyring_id, ID_SIZE);
-    if (!w->counting || w->doomed) {
+    if (!w->counting || w->purging) {
         return ERR_OK;
     }
     return w->expected == w->counted
                ? ERR_OK
-               : trouble_at(w, STORE_KEYRINGS, id, "the count of objects is wrong");
+               : problem_at(w, STORE_KEYRINGS, id, "the count of objects is wrong");
 }
 
 /* The first object of a keyring: the last keyring's count is complete. */
 static enum err enter_keyring(struct walk *w, struct bytes object_key)
 {
     ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
-    ROW_SCOPED Ringkeep__ShelfRow *shelf = NULL;
+    ROW_SCOPED Ringkeep__SoftDeletedRow *soft_deleted = NULL;
     const struct bytes id = bytes_of(object_key.data, ID_SIZE);
     if (w->counting && bytes_equal(bytes_of(w->keyring_id, ID_SIZE), id)) {
         return ERR_OK;
     }
     TRY(finish_count(w));
     enum err e = rows_get_keyring(w->v, id, &live);
-    e = e == ERR_NOTFOUND ? rows_get_shelf(w->v, id, &shelf) : e;
-    const Ringkeep__KeyringRow *row = shelf != NULL ? shelf->keyring : live;
+    e = e == ERR_NOTFOUND ? rows_get_soft_deleted(w->v, id, &soft_deleted) : e;
+    const Ringkeep__KeyringRow *row = soft_deleted != NULL ? soft_deleted->keyring : live;
     if (e == ERR_NOTFOUND) {
-        TRY(need(w, rows_exist(w->v, STORE_DOOMED, id), STORE_OBJECTS, object_key,
+        TRY(need(w, rows_exist(w->v, STORE_PURGING, id), STORE_OBJECTS, object_key,
                  "there is no such keyring"));
     } else {
         TRY(e);
@@ -215,7 +218,7 @@ static enum err enter_keyring(struct walk *w, struct bytes object_key)
     w->counted = 0;
     w->expected = row == NULL ? 0 : row->object_count;
     w->counting = true;
-    w->doomed = row == NULL;
+    w->purging = row == NULL;
     w->next_handle = row == NULL ? UINT64_MAX : row->next_handle;
     w->has_kk_id = row != NULL && row->has_kk_id && row->kk_id.len == ID_SIZE;
     if (w->has_kk_id) {
@@ -236,21 +239,21 @@ static enum err check_object(struct walk *w, struct bytes key, struct bytes valu
     if (blob_parse(bytes_of(row->blob.data, row->blob.len), &h) != ERR_OK ||
         memcmp(h.keyring_id, key.data, ID_SIZE) != 0 ||
         memcmp(h.object_id, object_id.data, ID_SIZE) != 0) {
-        return trouble_at(w, STORE_OBJECTS, key, "the blob is not this object's");
+        return problem_at(w, STORE_OBJECTS, key, "the blob is not this object's");
     }
     if (w->has_kk_id && h.kind == BLOB_TOKEN && memcmp(h.kk_id, w->kk_id, ID_SIZE) != 0) {
-        return trouble_at(w, STORE_OBJECTS, key, "lies under another key than its keyring's");
+        return problem_at(w, STORE_OBJECTS, key, "lies under another key than its keyring's");
     }
-    if (w->doomed) {
+    if (w->purging) {
         return ERR_OK;
     }
     const struct rows_key handle = rows_key_number(bytes_of(key.data, ID_SIZE), row->handle);
     TRY(need_index(w, STORE_HANDLES, rows_key_bytes(&handle), object_id));
     const enum err e = tags_check_object(w->v, key.data, row->handle);
-    TRY(e == ERR_CORRUPT ? trouble_at(w, STORE_OBJECTS, key, "is missing from the index") : e);
+    TRY(e == ERR_CORRUPT ? problem_at(w, STORE_OBJECTS, key, "is missing from the index") : e);
     return row->handle < w->next_handle
                ? ERR_OK
-               : trouble_at(w, STORE_OBJECTS, key, "the handle was not given yet");
+               : problem_at(w, STORE_OBJECTS, key, "the handle was not given yet");
 }
 
 static enum err check_handle(struct walk *w, struct bytes key, struct bytes value)
@@ -258,28 +261,28 @@ static enum err check_handle(struct walk *w, struct bytes key, struct bytes valu
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     TRY(need_size(w, STORE_HANDLES, key, ID_SIZE + 8));
     const struct bytes keyring_id = bytes_of(key.data, ID_SIZE);
-    if (rows_exist(w->v, STORE_DOOMED, keyring_id) == ERR_OK) {
+    if (rows_exist(w->v, STORE_PURGING, keyring_id) == ERR_OK) {
         return ERR_OK;
     }
     if (value.size != ID_SIZE) {
-        return trouble_at(w, STORE_HANDLES, key, "the value is no object id");
+        return problem_at(w, STORE_HANDLES, key, "the value is no object id");
     }
     const struct rows_key object = rows_key_pair(keyring_id, value);
     TRY(need(w, rows_get_object(w->v, rows_key_bytes(&object), &row), STORE_HANDLES, key,
              "there is no such object"));
     return row->handle == rows_get_be64(key.data + ID_SIZE)
                ? ERR_OK
-               : trouble_at(w, STORE_HANDLES, key, "the object has another handle");
+               : problem_at(w, STORE_HANDLES, key, "the object has another handle");
 }
 
 static enum err check_tag(struct walk *w, struct bytes key, struct bytes value)
 {
     const struct bytes keyring_id = bytes_of(key.data, ID_SIZE);
-    if (key.size > ID_SIZE && rows_exist(w->v, STORE_DOOMED, keyring_id) == ERR_OK) {
+    if (key.size > ID_SIZE && rows_exist(w->v, STORE_PURGING, keyring_id) == ERR_OK) {
         return ERR_OK;
     }
     const enum err e = tags_check_row(w->v, key, value);
-    return e == ERR_CORRUPT ? trouble_at(w, STORE_TAGS, key, "does not match an object's tags") : e;
+    return e == ERR_CORRUPT ? problem_at(w, STORE_TAGS, key, "does not match an object's tags") : e;
 }
 
 static enum err check_client(struct walk *w, struct bytes key, struct bytes value)
@@ -293,7 +296,7 @@ static enum err check_client(struct walk *w, struct bytes key, struct bytes valu
     }
     const enum err e =
         store_seek(w->v, STORE_ASSIGNMENTS, key, bytes_of(NULL, 0), &first, &ignored);
-    return e == ERR_OK         ? trouble_at(w, STORE_CLIENTS, key, "is revoked and has assignments")
+    return e == ERR_OK         ? problem_at(w, STORE_CLIENTS, key, "is revoked and has assignments")
            : e == ERR_NOTFOUND ? ERR_OK
                                : e;
 }
@@ -302,11 +305,11 @@ static enum err check_name(struct walk *w, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
     if (value.size != 32) {
-        return trouble_at(w, STORE_NAMES, key, "the value has the wrong size");
+        return problem_at(w, STORE_NAMES, key, "the value has the wrong size");
     }
     TRY(need(w, rows_get_client(w->v, value, &row), STORE_NAMES, key, "there is no such client"));
     if (row->revoked || !bytes_equal(bytes_of_text(row->name), key)) {
-        return trouble_at(w, STORE_NAMES, key, "the client is revoked or has another name");
+        return problem_at(w, STORE_NAMES, key, "the client is revoked or has another name");
     }
     return ERR_OK;
 }
@@ -320,11 +323,10 @@ static enum err check_assignment(struct walk *w, struct bytes key, struct bytes 
     TRY(rows_unpack(STORE_ASSIGNMENTS, value, &row));
     TRY(need(w, rows_get_client(w->v, bytes_of(key.data, 32), &client), STORE_ASSIGNMENTS, key,
              "there is no such client"));
-    TRY(need(w, keyring_known(w, keyring_id), STORE_ASSIGNMENTS, key,
-             "there is no such keyring"));
+    TRY(need(w, keyring_known(w, keyring_id), STORE_ASSIGNMENTS, key, "there is no such keyring"));
     return row->slot < client->next_slot
                ? ERR_OK
-               : trouble_at(w, STORE_ASSIGNMENTS, key, "the slot was not given yet");
+               : problem_at(w, STORE_ASSIGNMENTS, key, "the slot was not given yet");
 }
 
 static enum err check_affinity(struct walk *w, struct bytes key, struct bytes value)
@@ -342,7 +344,7 @@ static enum err check_affinity(struct walk *w, struct bytes key, struct bytes va
     }
     return rows_get_be64(key.data) < cluster->next_affinity
                ? ERR_OK
-               : trouble_at(w, STORE_AFFINITY, key, "the number was not given yet");
+               : problem_at(w, STORE_AFFINITY, key, "the number was not given yet");
 }
 
 static enum err check_account(struct walk *w, struct bytes key, struct bytes value)
@@ -358,7 +360,7 @@ static enum err check_account(struct walk *w, struct bytes key, struct bytes val
     }
     return row->number < cluster->next_account
                ? ERR_OK
-               : trouble_at(w, STORE_ACCOUNTS, key, "the number was not given yet");
+               : problem_at(w, STORE_ACCOUNTS, key, "the number was not given yet");
 }
 
 static enum err check_login(struct walk *w, struct bytes key, struct bytes value)
@@ -377,20 +379,19 @@ static enum err check_outcome(struct walk *w, struct bytes key, struct bytes val
     TRY(rows_unpack(STORE_OUTCOMES, value, &row));
     const struct rows_key order = rows_key_order(row->index, key);
     if (row->index > w->v->index) {
-        return trouble_at(w, STORE_OUTCOMES, key, "was made by a command that is not applied");
+        return problem_at(w, STORE_OUTCOMES, key, "was made by a command that is not applied");
     }
     return need_index(w, STORE_OUTCOME_ORDER, rows_key_bytes(&order), bytes_of(NULL, 0));
 }
 
 static const row_cb checks[STORE_TABLES] = {
-    [STORE_CLUSTER] = check_cluster,        [STORE_MEMBERS] = check_member,
-    [STORE_KEYRINGS] = check_keyring,       [STORE_LABELS] = check_label,
-    [STORE_OBJECTS] = check_object,         [STORE_HANDLES] = check_handle,
-    [STORE_TAGS] = check_tag,
-    [STORE_CLIENTS] = check_client,         [STORE_NAMES] = check_name,
-    [STORE_ASSIGNMENTS] = check_assignment, [STORE_LOGINS] = check_login,
-    [STORE_OUTCOMES] = check_outcome,       [STORE_AFFINITY] = check_affinity,
-    [STORE_SHELF] = check_shelf,
+    [STORE_CLUSTER] = check_cluster,   [STORE_MEMBERS] = check_member,
+    [STORE_KEYRINGS] = check_keyring,  [STORE_LABELS] = check_label,
+    [STORE_OBJECTS] = check_object,    [STORE_HANDLES] = check_handle,
+    [STORE_TAGS] = check_tag,          [STORE_CLIENTS] = check_client,
+    [STORE_NAMES] = check_name,        [STORE_ASSIGNMENTS] = check_assignment,
+    [STORE_LOGINS] = check_login,      [STORE_OUTCOMES] = check_outcome,
+    [STORE_AFFINITY] = check_affinity, [STORE_SOFT_DELETED] = check_soft_deleted,
     [STORE_ACCOUNTS] = check_account,
 };
 
@@ -431,7 +432,7 @@ static enum err check_counts(struct walk *w)
     };
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
         if (store_count(w->v, pairs[i][0]) != store_count(w->v, pairs[i][1])) {
-            return trouble_at(w, pairs[i][0], bytes_of(NULL, 0),
+            return problem_at(w, pairs[i][0], bytes_of(NULL, 0),
                               "the table and its mirror differ in number");
         }
     }
@@ -446,7 +447,7 @@ static enum err walk_all(struct walk *w)
     TRY(finish_count(w));
     TRY(check_counts(w));
     if (memcmp(w->digest, w->v->digest, DIGEST_SIZE) != 0) {
-        return trouble_at(w, STORE_META, bytes_of(NULL, 0),
+        return problem_at(w, STORE_META, bytes_of(NULL, 0),
                           "the digest of the rows is not the kept one");
     }
     return ERR_OK;

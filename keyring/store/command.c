@@ -18,9 +18,9 @@ static ProtobufCBinaryData binary(const uint8_t *data, size_t size)
 
 static void set_origin(Ringkeep__Command *c, const struct command_origin *origin)
 {
-    if (!bytes_all_zero(bytes_of(origin->incarnation, ID_SIZE))) {
-        c->has_incarnation = 1;
-        c->incarnation = binary(origin->incarnation, ID_SIZE);
+    if (!bytes_all_zero(bytes_of(origin->recovery_epoch, ID_SIZE))) {
+        c->has_recovery_epoch = 1;
+        c->recovery_epoch = binary(origin->recovery_epoch, ID_SIZE);
     }
     if (!origin->present) {
         return;
@@ -55,19 +55,19 @@ static uint32_t version_of(const Ringkeep__Command *c)
 enum err command_build(struct buf *out,
                        const struct command_origin *origin,
                        unsigned field,
-                       const void *verb_message)
+                       const void *op_message)
 {
     Ringkeep__Command c = RINGKEEP__COMMAND__INIT;
-    if (!belongs(field, verb_message)) {
+    if (!belongs(field, op_message)) {
         return ERR_USAGE;
     }
     c.stamp_s = 0; /* the leader's to set */
     if (origin != NULL) {
         set_origin(&c, origin);
     }
-    c.verb_case = (Ringkeep__Command__VerbCase)field;
+    c.op_case = (Ringkeep__Command__OpCase)field;
     /* Every arm of the union is a pointer to a message. */
-    c.cluster_init = (Ringkeep__ClusterInit *)(uintptr_t)verb_message;
+    c.cluster_init = (Ringkeep__ClusterInit *)(uintptr_t)op_message;
     c.version = version_of(&c);
     return message_pack(out, &c, LIMIT_COMMAND);
 }
@@ -97,7 +97,7 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
         return e == ERR_MALFORMED ? why_not(given) : e;
     }
     Ringkeep__Command *c = message;
-    if (c->verb_case == RINGKEEP__COMMAND__VERB__NOT_SET) {
+    if (c->op_case == RINGKEEP__COMMAND__OP__NOT_SET) {
         return ERR_MALFORMED;
     }
     c->version = version_of(c);
@@ -110,20 +110,20 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
     return ERR_OK;
 }
 
-static bool is_verb(struct bytes command, Ringkeep__Command__VerbCase verb)
+static bool is_command(struct bytes command, Ringkeep__Command__OpCase op)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     return message_unpack(&ringkeep__command__descriptor, command, &arena, &message) == ERR_OK &&
-           ((const Ringkeep__Command *)message)->verb_case == verb;
+           ((const Ringkeep__Command *)message)->op_case == op;
 }
 
 bool command_grows(struct bytes command)
 {
-    return is_verb(command, RINGKEEP__COMMAND__VERB_OBJECTS_CREATE);
+    return is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_CREATE);
 }
 
 bool command_begins(struct bytes command)
 {
-    return is_verb(command, RINGKEEP__COMMAND__VERB_CLUSTER_INIT);
+    return is_command(command, RINGKEEP__COMMAND__OP_CLUSTER_INIT);
 }

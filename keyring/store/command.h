@@ -9,7 +9,7 @@
 #include "base/limits.h"
 
 /* The version that brought the shelf of deleted keyrings, and policies 62 and 63. */
-#define COMMAND_WITH_SHELF 4u
+#define COMMAND_WITH_SOFT_DELETED 4u
 /* The first version with ObjectRestore, KeyringRename and remembered assignments. */
 #define COMMAND_WITH_KEY_RESTORE 5u
 
@@ -21,16 +21,16 @@ struct command_origin {
     uint8_t client[32];
     uint8_t request_hash[32];
     uint64_t base_index;
-    uint8_t incarnation[ID_SIZE];
+    uint8_t recovery_epoch[ID_SIZE];
     bool present;
 };
-/* `verb_message` is the unpacked verb (e.g. Ringkeep__ObjectsCreate *), `field` its
+/* `op_message` is the unpacked verb (e.g. Ringkeep__ObjectsCreate *), `field` its
  * field number in Command's oneof. ERR_USAGE where they do not belong together,
  * ERR_TOO_LARGE past LIMIT_COMMAND. */
 enum err command_build(struct buf *out,
                        const struct command_origin *origin,
                        unsigned field,
-                       const void *verb_message) MUST_USE;
+                       const void *op_message) MUST_USE;
 /* Unpacks the whole command (ERR_MALFORMED; ERR_RELEASE: it is of a newer release than this
  * member's), sets the stamp and the lowest version that has all that it holds, and packs it
  * anew. */

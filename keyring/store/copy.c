@@ -116,7 +116,7 @@ enum err store_copy_make(struct store *s, struct store_copy *out)
     static _Atomic unsigned counter;
     struct store_copy c = { .index = 0 };
     size_t quota = 0;
-    TRY(store_folder_room(s->dir, store_size(s, &quota)));
+    TRY(store_directory_free_space(s->dir, store_size(s, &quota)));
     const int n =
         snprintf(c.path, sizeof(c.path), "%s/copy.%u", s->dir, atomic_fetch_add(&counter, 1u));
     if (n < 0 || n >= (int)sizeof(c.path)) {
@@ -148,7 +148,7 @@ void store_copy_drop(struct store_copy *c)
 
 enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged **out)
 {
-    TRY(store_folder_room(s->dir, size));
+    TRY(store_directory_free_space(s->dir, size));
     struct store_staged *g = calloc(1, sizeof(*g));
     if (g == NULL) {
         return ERR_NOMEM;
@@ -157,9 +157,9 @@ enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged *
     g->store = s;
     g->number = now->number + 1;
     store_env_release(now);
-    enum err e = store_folder_make(s->dir, g->number);
+    enum err e = store_directory_make(s->dir, g->number);
     if (e == ERR_OK) {
-        e = store_folder_path(s->dir, g->number, "data.mdb", g->path);
+        e = store_directory_path(s->dir, g->number, "data.mdb", g->path);
     }
     if (e != ERR_OK) {
         free(g);
@@ -187,7 +187,7 @@ void store_stage_drop(struct store_staged *g)
     if (g->env != NULL) {
         store_env_release(g->env);
     }
-    store_folder_remove(g->store->dir, g->number);
+    store_directory_remove(g->store->dir, g->number);
     free(g);
 }
 
@@ -320,13 +320,13 @@ static enum err take_over(struct store *s, struct store_staged *g)
     pass(s, 1);
     TRY(make_own(g, own));
     pass(s, 2);
-    TRY(store_folder_name(s->dir, g->number));
+    TRY(store_directory_name(s->dir, g->number));
     pass(s, 3);
     store_scrub_forget(s);
     store_env_publish(s, g->env);
     g->env = NULL;
     pass(s, 4);
-    store_folder_remove(s->dir, old);
+    store_directory_remove(s->dir, old);
     pass(s, 5);
     return ERR_OK;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rows and cursors of the store. A put or delete of a replicated table changes the digest in
- * the same transaction (docs/design/consistency.md 22). Reads on any thread with a view of its
+ * the same transaction (docs/internals/replication.md 22). Reads on any thread with a view of its
  * own; writes on the applier's. */
 #include "keyring/store/internal.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See export.h. What only the running cluster knows (indexes, logins under way, members) is left out of
- * the rows. Any thread with a view of its own. */
+/* See export.h. What only the running cluster knows (indexes, logins under way, members) is left
+ * out of the rows. Any thread with a view of its own. */
 #include "keyring/store/export.h"
 
 #include <string.h>
@@ -27,7 +27,10 @@ static enum err give(const struct walk *w, unsigned table, struct bytes key, con
 
 static const struct export_kind kinds[] = {
 #define BACKUP(kind, number, min, max) [number] = { .key_min = (min), .key_max = (max), IN_TABLE
-#define IN_TABLE(id) .table = (id) },
+#define IN_TABLE(id)                                                                               \
+    .table = (id)                                                                                  \
+    }                                                                                              \
+    ,
 #define NO_BACKUP(id)
 #define RECORDS(id, name, backup, ...) backup(STORE_##id)
 #define RAW(id, name, backup, digest) backup(STORE_##id)
@@ -67,7 +70,7 @@ static enum err find_keyring(struct walk *w, struct bytes object_key)
     }
     memcpy(w->keyring_id, id.data, ID_SIZE);
     enum err e = rows_exist(w->v, STORE_KEYRINGS, id);
-    e = e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SHELF, id) : e;
+    e = e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SOFT_DELETED, id) : e;
     w->there = e == ERR_OK;
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -81,14 +84,14 @@ static enum err give_object(struct walk *w, struct bytes key, const void *messag
     return w->there ? give(w, EXPORT_OBJECT, key, &row) : ERR_OK;
 }
 
-static enum err give_shelf(struct walk *w, struct bytes key, const void *message)
+static enum err give_soft_deleted(struct walk *w, struct bytes key, const void *message)
 {
-    const Ringkeep__ShelfRow *old = message;
-    Ringkeep__ShelfRow row = *old;
+    const Ringkeep__SoftDeletedRow *old = message;
+    Ringkeep__SoftDeletedRow row = *old;
     Ringkeep__KeyringRow keyring = *old->keyring;
     keyring.changed_index = 0;
     row.keyring = &keyring;
-    return give(w, EXPORT_SHELF, key, &row);
+    return give(w, EXPORT_SOFT_DELETED, key, &row);
 }
 
 static enum err give_keyring(struct walk *w, struct bytes key, const void *message)
@@ -101,8 +104,9 @@ static enum err give_keyring(struct walk *w, struct bytes key, const void *messa
 
 /* The rows of all other tables are exported as they are stored. */
 static enum err (*const filters[KINDS])(struct walk *w, struct bytes key, const void *message) = {
-    [EXPORT_LOGIN] = give_login, [EXPORT_AFFINITY] = give_affinity, [EXPORT_OBJECT] = give_object,
-    [EXPORT_SHELF] = give_shelf, [EXPORT_KEYRING] = give_keyring,
+    [EXPORT_LOGIN] = give_login,     [EXPORT_AFFINITY] = give_affinity,
+    [EXPORT_OBJECT] = give_object,   [EXPORT_SOFT_DELETED] = give_soft_deleted,
+    [EXPORT_KEYRING] = give_keyring,
 };
 
 static enum err export_row(struct walk *w, unsigned number, struct bytes key, struct bytes value)

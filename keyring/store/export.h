@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replicated state as rows of a backup (docs/design/crypto-spec.md 10): all that a cluster would
+/* The replicated state as rows of a backup (docs/internals/formats.md 10): all that a cluster would
  * miss, each thing once, and the same rows again after a restore. */
 #ifndef RINGKEEP_KEYRING_STORE_EXPORT_H
 #define RINGKEEP_KEYRING_STORE_EXPORT_H

@@ -8,7 +8,7 @@
 
 #include "keyring/store/scrub.h"
 #include "keyring/store/store.h"
-#include "keyring/store/folder.h"
+#include "keyring/store/directory.h"
 
 /* One store/<n>, open. Closed by whoever uses it last. */
 struct store_env {
@@ -16,11 +16,11 @@ struct store_env {
     MDB_env *env;
     MDB_dbi tables[STORE_TABLES];
     unsigned number;
-    bool damaged;    /* under the store's lock */
+    bool damaged;              /* under the store's lock */
     bool absent[STORE_TABLES]; /* read only, written by an older release: empty */
-    uint64_t changes_since; /* index from which on STORE_CHANGES knows all */
-    uint64_t copied; /* index as which it came from another member; 0: never */
-    unsigned uses;   /* under the store's lock: the store's own, views, the writer */
+    uint64_t changes_since;    /* index from which on STORE_CHANGES knows all */
+    uint64_t copied;           /* index as which it came from another member; 0: never */
+    unsigned uses;             /* under the store's lock: the store's own, views, the writer */
 };
 
 struct store {
@@ -28,13 +28,13 @@ struct store {
     struct store_env *env;
     char dir[STORE_DIR];
     struct store_test options;
-    uint64_t window;   /* indexes whose outcomes are remembered */
+    uint64_t window; /* indexes whose outcomes are remembered */
     uint64_t mark_every;
-    uint64_t changes;  /* rows of a keyring in STORE_CHANGES */
-    uint32_t knows;    /* highest command version */
+    uint64_t changes;   /* rows of a keyring in STORE_CHANGES */
+    uint32_t knows;     /* highest command version */
     struct scrub scrub; /* the writer's */
-    unsigned fail_in;  /* test: puts until one fails */
-    unsigned crash_at; /* test: the step of store_adopt that ends the process */
+    unsigned fail_in;   /* test: puts until one fails */
+    unsigned crash_at;  /* test: the step of store_adopt that ends the process */
 };
 
 enum err store_env_open_file(struct store_env *v, const char *path, bool all) MUST_USE;
@@ -72,11 +72,8 @@ MDB_val store_key_in(struct bytes key);
 struct bytes store_key_out(enum store_table table, MDB_val key);
 /* scrub.c: a replicated row is taken out of the digest, or put in; the state was
  * replaced, or a transaction dropped. */
-void store_scrub_note(struct store *s,
-                      bool added,
-                      enum store_table table,
-                      struct bytes key,
-                      struct bytes value);
+void store_scrub_note(
+    struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value);
 void store_scrub_forget(struct store *s);
 /* Tables whose rows enter the digest. */
 bool store_table_replicated(enum store_table table);

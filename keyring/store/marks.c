@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests at indexes that all members pass (docs/design/consistency.md 22): the state after
+/* Digests at indexes that all members pass (docs/internals/replication.md 22): the state after
  * every command up to a multiple of LIMIT_MARK_EVERY, the newest LIMIT_MARKS of them, in one
  * row that the command behind it writes in its own transaction. A multiple that is a barrier's
  * index has the digest of the command before it. */

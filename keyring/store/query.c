@@ -36,9 +36,9 @@ enum err query_keyring(const struct store_view *v,
 
 /* -- one number of a packed row --------------------------------------------------------- */
 
-#define STRICT_FIELD 60u /* KeyringRow.strict */
-#define STALE_FIELD 85u  /* KeyringRow.max_stale */
-#define COUNT_FIELD 451u /* KeyringRow.count_uses */
+#define STRICT_FIELD 60u  /* KeyringRow.strict */
+#define STALE_FIELD 85u   /* KeyringRow.max_stale */
+#define COUNT_FIELD 451u  /* KeyringRow.count_uses */
 #define VERSION_FIELD 11u /* ClusterRow.cluster_version */
 
 static bool take_varint(struct bytes *b, uint64_t *out)
@@ -226,7 +226,9 @@ enum err query_affinity_by_name(const struct store_view *v, const char *name, ui
     return ERR_OK;
 }
 
-enum err query_account(const struct store_view *v, const char *name, struct Ringkeep__AccountRow **out)
+enum err query_account(const struct store_view *v,
+                       const char *name,
+                       struct Ringkeep__AccountRow **out)
 {
     return account_name_valid(name) ? rows_get_account(v, bytes_of_text(name), out) : ERR_NOTFOUND;
 }
@@ -235,7 +237,8 @@ enum err query_account_role(const struct store_view *v,
                             const char *name,
                             struct Ringkeep__AccountRoleRow **out)
 {
-    return account_name_valid(name) ? rows_get_account_role(v, bytes_of_text(name), out) : ERR_NOTFOUND;
+    return account_name_valid(name) ? rows_get_account_role(v, bytes_of_text(name), out)
+                                    : ERR_NOTFOUND;
 }
 
 /* -- walks --------------------------------------------------------------------------- */

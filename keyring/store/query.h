@@ -71,7 +71,9 @@ enum err query_affinity_by_name(const struct store_view *v,
                                 uint64_t *out) MUST_USE;
 
 /* Accounts and the roles that were made for them, by name. ERR_NOTFOUND. */
-enum err query_account(const struct store_view *v, const char *name, struct Ringkeep__AccountRow **out) MUST_USE;
+enum err query_account(const struct store_view *v,
+                       const char *name,
+                       struct Ringkeep__AccountRow **out) MUST_USE;
 enum err query_account_role(const struct store_view *v,
                             const char *name,
                             struct Ringkeep__AccountRoleRow **out) MUST_USE;

@@ -59,10 +59,10 @@ enum err store_scan(const char *dir, struct store_scan *out)
     char path[STORE_PATH], lock[STORE_PATH];
     unsigned number = 0;
     *out = (struct store_scan){ 0 };
-    TRY(store_folder_current(dir, &number));
-    TRY(store_folder_path(dir, number, "data.mdb", path));
-    TRY(store_folder_path(dir, number, "lock.mdb", lock));
-    out->marked = store_folder_is_marked(dir, number);
+    TRY(store_directory_current(dir, &number));
+    TRY(store_directory_path(dir, number, "data.mdb", path));
+    TRY(store_directory_path(dir, number, "lock.mdb", lock));
+    out->marked = store_directory_is_marked(dir, number);
     out->in_use = is_in_use(lock);
     if (out->in_use) {
         return ERR_OK;

@@ -42,9 +42,9 @@ static enum err check_keyring(struct bytes key, const void *message)
 static enum err check_cluster(struct bytes key, const void *message)
 {
     const Ringkeep__ClusterRow *row = message;
-    struct blob_roster_header h;
+    struct blob_membership_header h;
     (void)key;
-    return blob_roster_parse(bytes_of(row->roster.data, row->roster.len), &h) == ERR_OK
+    return blob_membership_parse(bytes_of(row->membership.data, row->membership.len), &h) == ERR_OK
                ? ERR_OK
                : ERR_CORRUPT;
 }
@@ -88,11 +88,8 @@ static int compare(struct bytes a, struct bytes b)
     return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
 }
 
-void store_scrub_note(struct store *s,
-                      bool added,
-                      enum store_table table,
-                      struct bytes key,
-                      struct bytes value)
+void store_scrub_note(
+    struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value)
 {
     struct scrub *g = &s->scrub;
     const bool behind =
@@ -193,7 +190,7 @@ void scrub_walk(const struct store_view *v, struct scrub *out)
     end(out, v, read_some(out, v, SIZE_MAX / 2));
 }
 
-void scrub_piece(struct store *s, struct store_txn *t, size_t bytes, struct scrub *out, bool *ended)
+void scrub_chunk(struct store *s, struct store_txn *t, size_t bytes, struct scrub *out, bool *ended)
 {
     STORE_VIEW_SCOPED *own = NULL;
     struct scrub *g = &s->scrub;

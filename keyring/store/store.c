@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The store's environment and transactions: opening and its format check, the
  * writer's open transaction and the readers' snapshots. Folders are in
- * keyring/store/folder.c, rows in keyring/store/cursor.c, the full walk in keyring/store/check.c, copies and
- * their adoption in keyring/store/copy.c.
+ * keyring/store/directory.c, rows in keyring/store/cursor.c, the full walk in
+ * keyring/store/check.c, copies and their adoption in keyring/store/copy.c.
  *
  * store_open and store_close belong to the main thread, store_begin to store_commit and
  * store_adopt to the applier's, views to any. The present environment is one pointer under a
  * lock and a count of its users: whoever lets go of it last closes it, so that none is closed
- * under a reader (docs/design/consistency.md 10). */
+ * under a reader (docs/internals/replication.md 10). */
 #include "keyring/store/internal.h"
 
 #include <assert.h>
@@ -20,7 +20,7 @@
 #include "base/mutant.h"
 #include "base/syserr.h"
 #include "keyring/store/query.h"
-#include "keyring/store/folder.h"
+#include "keyring/store/directory.h"
 
 #define MAP_SIZE ((size_t)1 << 40)
 #define READERS_MAX 1024u
@@ -30,7 +30,8 @@ _Static_assert(sizeof(size_t) == 8, "the map takes 1 TiB of address space");
 
 static const char format_key[] = "format";
 static const char state_key[] = "state";
-static const char changes_key[] = "changes"; /* index of the state it belongs to, and since when it knows all */
+static const char changes_key[] =
+    "changes"; /* index of the state it belongs to, and since when it knows all */
 
 /* -- opening ----------------------------------------------------------------------- */
 
@@ -206,8 +207,8 @@ enum err store_env_open(struct store *s, unsigned number, struct store_env **out
     v->store = s;
     v->number = number;
     v->uses = 1;
-    enum err e = store_folder_path(s->dir, number, NULL, path);
-    v->damaged = store_folder_is_marked(s->dir, number);
+    enum err e = store_directory_path(s->dir, number, NULL, path);
+    v->damaged = store_directory_is_marked(s->dir, number);
     if (e == ERR_OK) {
         e = open_env(v, path, &s->options);
     }
@@ -264,7 +265,7 @@ static enum err open_current(struct store *s)
     bool named = false;
     unsigned number = 0;
     struct store_env *v = NULL;
-    TRY(store_folder_begin(s->dir, &number, &named));
+    TRY(store_directory_begin(s->dir, &number, &named));
     TRY(store_env_open(s, number, &v));
     store_env_publish(s, v);
     if (!named) {
@@ -273,9 +274,9 @@ static enum err open_current(struct store *s)
         if (store_view_index(view) != 0) {
             return ERR_CORRUPT; /* state that somebody took the name of away */
         }
-        TRY(store_folder_name(s->dir, number));
+        TRY(store_directory_name(s->dir, number));
     }
-    return store_folder_sweep(s->dir, number);
+    return store_directory_sweep(s->dir, number);
 }
 
 enum err store_open_test(const char *dir, const struct store_test *test, struct store **out)
@@ -347,7 +348,7 @@ size_t store_size(struct store *s, size_t *quota)
 enum err store_mark_damaged(struct store *s, uint64_t now_s, const char *why)
 {
     struct store_env *v = store_env_use(s);
-    const enum err e = store_folder_mark(s->dir, v->number, now_s, why);
+    const enum err e = store_directory_mark(s->dir, v->number, now_s, why);
     (void)pthread_mutex_lock(&s->lock);
     v->damaged = true;
     (void)pthread_mutex_unlock(&s->lock);
@@ -365,7 +366,7 @@ bool store_is_damaged(struct store *s)
 
 uint64_t store_damaged_s(struct store *s)
 {
-    return store_folder_marked_s(s->dir);
+    return store_directory_marked_s(s->dir);
 }
 
 void store_test_fail(struct store *s, unsigned n)

@@ -5,7 +5,7 @@
  * Holds sealed blobs and records only: nothing here can open one. Written by apply.c alone,
  * inside one open transaction at a time (struct store_txn, on the applier's thread); read from
  * any thread through struct store_view, one LMDB read transaction whose index is read with the
- * data. The map is 1 TiB of address space and is never resized (docs/design/consistency.md 10).
+ * data. The map is 1 TiB of address space and is never resized (docs/internals/replication.md 10).
  * Sync flags are LMDB's defaults. Only keyring/ includes <lmdb.h>. */
 #ifndef RINGKEEP_KEYRING_STORE_STORE_H
 #define RINGKEEP_KEYRING_STORE_STORE_H
@@ -29,7 +29,7 @@ struct store_view; /* a reader's snapshot */
  * unreadable. */
 enum err store_open(const char *dir, struct store **out) MUST_USE;
 const char *store_dir(const struct store *s); /* as it was opened */
-void store_close(struct store *s); /* no view or txn is open; NULL is fine */
+void store_close(struct store *s);            /* no view or txn is open; NULL is fine */
 /* Tests and the simulator: a small map, no sync, another W for the table of
  * outcomes (the same on every member). 0: as store_open. */
 struct store_test {
@@ -114,7 +114,7 @@ uint64_t store_view_stamp(const struct store_view *v);
 void store_view_digest(const struct store_view *v, uint8_t out[DIGEST_SIZE]);
 
 /* The digest at the last multiples of LIMIT_MARK_EVERY that were passed, oldest first: what
- * members compare (docs/design/consistency.md 22). Returns how many. */
+ * members compare (docs/internals/replication.md 22). Returns how many. */
 struct store_mark {
     uint64_t index;
     uint8_t digest[DIGEST_SIZE];

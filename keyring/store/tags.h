@@ -9,14 +9,14 @@
  *
  * Objects above the cursor and those with a 'u' row are candidates in every search, so a search
  * misses nothing while the index is incomplete. The index is replicated, but is no part of a
- * backup or an export: the resealer rebuilds it (appliance/duty/resealer.h). */
+ * backup or an export: the resealer rebuilds it (appliance/periodic/resealer.h). */
 #ifndef RINGKEEP_KEYRING_STORE_TAGS_H
 #define RINGKEEP_KEYRING_STORE_TAGS_H
 
 #include "keyring/store/store.h"
 #include "proto/key/search.h"
 
-#define COMMAND_WITH_TAGS 5u                /* the command version that brought the index */
+#define COMMAND_WITH_TAGS 5u               /* the command version that brought the index */
 #define TAGS_ROWS (1u + SEARCH_ATTRIBUTES) /* of one object, at most */
 
 /* -- writer: in the command's own transaction ------------------------------------------- */
@@ -26,18 +26,22 @@ enum err tags_put(struct store_txn *t,
                   uint64_t handle,
                   struct bytes tags) MUST_USE;
 /* For an object that is destroyed. Writes nothing if it has no tags. */
-enum err tags_remove(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
-    MUST_USE;
+enum err tags_remove(struct store_txn *t,
+                     const uint8_t keyring_id[ID_SIZE],
+                     uint64_t handle) MUST_USE;
 /* For an object whose tags are no longer known: the cursor moves back below it. */
-enum err tags_invalidate(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
-    MUST_USE;
+enum err tags_invalidate(struct store_txn *t,
+                         const uint8_t keyring_id[ID_SIZE],
+                         uint64_t handle) MUST_USE;
 /* Moves the cursor over at most `most` tagged objects. */
-enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], unsigned most)
-    MUST_USE;
+enum err tags_advance(struct store_txn *t,
+                      const uint8_t keyring_id[ID_SIZE],
+                      unsigned most) MUST_USE;
 
 /* -- readers ------------------------------------------------------------------------------ */
-enum err tags_cursor(const struct store_view *v, const uint8_t keyring_id[ID_SIZE], uint64_t *out)
-    MUST_USE;
+enum err tags_cursor(const struct store_view *v,
+                     const uint8_t keyring_id[ID_SIZE],
+                     uint64_t *out) MUST_USE;
 /* The first `most` objects above the cursor, by handle. cb: ERR_NOTFOUND stops without error. */
 typedef enum err (*tags_pending_cb)(void *arg,
                                     const uint8_t object_id[ID_SIZE],

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit log as text (docs/design/audit-log.md): lines of records, each batch of them closed by
- * the line of a seal; a Merkle tree over the records; and a reader that finds where a log was
- * edited, cut, reordered or forked. The core writes it, everybody may check it. Pure but for
+/* The audit log as text (docs/internals/audit-format.md): lines of records, each batch of them
+ * closed by the line of a seal; a Merkle tree over the records; and a reader that finds where a log
+ * was edited, cut, reordered or forked. The core writes it, everybody may check it. Pure but for
  * struct audit_check, which belongs to one thread. */
 #ifndef RINGKEEP_PROTO_AUDIT_AUDIT_H
 #define RINGKEEP_PROTO_AUDIT_AUDIT_H
@@ -15,7 +15,7 @@
 /* -- classes and results that the Auditor chooses, one word of bits ---------------------- */
 enum audit_class {
 #define CLASS(bit, name, word, text) AUDIT_##name = 1 << (bit),
-#define ACT(verb, class, role, owner, client, object, note, text)
+#define ACT(command, class, role, owner, client, object, note, text)
 #include "proto/table/audit.def"
 #undef CLASS
 #undef ACT
@@ -71,7 +71,7 @@ struct audit_seal {
     char time[24];          /* 2026-12-21T10:15:02Z */
     uint8_t core[ID_SIZE], log[ID_SIZE];
     uint8_t root[AUDIT_HASH], next[32]; /* next: the key that signs the seal after this one */
-    bool mark; /* it has no records and names the peaks: reading can begin here */
+    bool mark;       /* it has no records and names the peaks: reading can begin here */
     unsigned shorts; /* of its records' hashes; of a mark, peaks */
     uint8_t short_hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
     uint8_t peak[AUDIT_PEAKS][AUDIT_HASH];
@@ -79,13 +79,19 @@ struct audit_seal {
 };
 /* The line up to the first signature, and each signature behind it. Returns the new size. */
 size_t audit_seal_body(const struct audit_seal *s, char out[LIMIT_AUDIT_LINE]);
-size_t audit_seal_sign(const uint8_t key[32], const uint8_t chain[32], char line[LIMIT_AUDIT_LINE],
+size_t audit_seal_sign(const uint8_t key[32],
+                       const uint8_t chain[32],
+                       char line[LIMIT_AUDIT_LINE],
                        size_t size);
 /* ERR_MALFORMED. What the two signatures are over begins where the line begins. */
 enum err audit_seal_read(struct bytes line, struct audit_seal *out) MUST_USE;
 /* ERR_BAD_TAG. By the core's identity; by the key that the seal before names. */
-enum err audit_seal_by_core(struct bytes line, const struct audit_seal *s, const uint8_t id[32]) MUST_USE;
-enum err audit_seal_by_chain(struct bytes line, const struct audit_seal *s, const uint8_t key[32]) MUST_USE;
+enum err audit_seal_by_core(struct bytes line,
+                            const struct audit_seal *s,
+                            const uint8_t id[32]) MUST_USE;
+enum err audit_seal_by_chain(struct bytes line,
+                             const struct audit_seal *s,
+                             const uint8_t key[32]) MUST_USE;
 void audit_time_text(uint64_t seconds, char out[24]);
 /* Reads an ISO 8601 date, from a year alone to a time with its zone, and writes its first second
  * in the form of the log. ERR_USAGE. */
@@ -107,16 +113,16 @@ struct audit_check {
     void *arg;
     bool begun;
     struct audit_tree tree;
-    struct audit_seal last;  /* the newest one, and its line */
+    struct audit_seal last; /* the newest one, and its line */
     uint8_t line[LIMIT_AUDIT_LINE];
     size_t line_size;
-    uint64_t records, logs;  /* seen in all */
-    unsigned waiting;        /* records behind that seal */
+    uint64_t records, logs;                       /* seen in all */
+    unsigned waiting;                             /* records behind that seal */
     uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT]; /* theirs */
-    bool proof;              /* a record by itself, with its way up, instead of a log */
+    bool proof; /* a record by itself, with its way up, instead of a log */
     uint8_t climbed[AUDIT_HASH];
-    uint64_t at;             /* the record at which something is wrong; 0: none */
-    char said[256];          /* what is wrong, a sentence without its end */
+    uint64_t at;    /* the record at which something is wrong; 0: none */
+    char said[256]; /* what is wrong, a sentence without its end */
 };
 /* Without an identity callback, the cores' own signatures are not checked. */
 void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *arg);
@@ -129,8 +135,8 @@ uint64_t audit_record_number(struct bytes line);
 
 /* -- what a core says of its log, 96 bytes ------------------------------------------------- */
 struct audit_status {
-    uint32_t choice, full;       /* full: 1, only logins and the log's own records go in */
-    uint64_t size, from, to;     /* bytes; the text from `from` to `to` is kept */
+    uint32_t choice, full;   /* full: 1, only logins and the log's own records go in */
+    uint64_t size, from, to; /* bytes; the text from `from` to `to` is kept */
     uint64_t records, lost;
     uint8_t log[ID_SIZE];
 };
@@ -160,7 +166,8 @@ struct audit_consistency {
     uint8_t hash[AUDIT_PEAKS + 2][AUDIT_HASH];
 };
 /* Starts a proof at a tree that is not empty. Add the later leaves to `path`, none as wanted. */
-void audit_consistency_begin(const struct audit_tree *from, struct audit_consistency *out,
+void audit_consistency_begin(const struct audit_tree *from,
+                             struct audit_consistency *out,
                              struct audit_path *path);
 /* Completes a copy of what audit_consistency_begin wrote, for the larger tree that `path` has. */
 void audit_consistency_end(const struct audit_path *path, struct audit_consistency *proof);

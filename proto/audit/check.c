@@ -39,8 +39,9 @@ static uint64_t first_open(const struct audit_check *c)
 static enum err take_alone(struct audit_check *c, uint64_t n, struct bytes line)
 {
     if (c->waiting > 0) {
-        return say(c, n, "this does not begin where a log can be read from: begin with the whole file, "
-                         "or with the one before it");
+        return say(c, n,
+                   "this does not begin where a log can be read from: begin with the whole file, "
+                   "or with the one before it");
     }
     audit_leaf(line, c->climbed);
     c->waiting = 1;
@@ -56,11 +57,14 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
         return take_alone(c, n, line);
     }
     if (n > expected) {
-        return say(c, expected, "record %llu is missing: record %llu stands in its place", N(expected), N(n));
+        return say(c, expected, "record %llu is missing: record %llu stands in its place",
+                   N(expected), N(n));
     }
     if (n < expected) {
-        return say(c, n, "record %llu comes a second time: the log was put back to there and went on "
-                         "differently, or lines were moved", N(n));
+        return say(c, n,
+                   "record %llu comes a second time: the log was put back to there and went on "
+                   "differently, or lines were moved",
+                   N(n));
     }
     if (c->waiting == LIMIT_AUDIT_BATCH) {
         return say(c, first_open(c), "record %llu has no seal", N(first_open(c)));
@@ -68,7 +72,8 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
     audit_leaf(line, leaf);
     memcpy(c->hash[c->waiting++], leaf, AUDIT_SHORT);
     c->records++;
-    return audit_tree_add(&c->tree, 0, leaf) == ERR_OK ? ERR_OK : say(c, n, "there are too many records");
+    return audit_tree_add(&c->tree, 0, leaf) == ERR_OK ? ERR_OK
+                                                       : say(c, n, "there are too many records");
 }
 
 /* -- the way up ------------------------------------------------------------------------------ */
@@ -116,7 +121,8 @@ static enum err stand_alone(struct audit_check *c, struct bytes line, const stru
     }
     (void)hex_from(bytes_of(s->core, ID_SIZE), core);
     if (!c->identity(c->arg, s->core, id)) {
-        return say(c, s->count, "nobody here knows the core %s: give the heads of its cluster", core);
+        return say(c, s->count, "nobody here knows the core %s: give the heads of its cluster",
+                   core);
     }
     return audit_seal_by_core(line, s, id) == ERR_OK
                ? ERR_OK
@@ -137,9 +143,11 @@ static enum err begin_log(struct audit_check *c, const struct audit_seal *s)
 {
     uint8_t root[AUDIT_HASH];
     if (c->waiting > 0 || !s->mark) {
-        return say(c, s->count, "this does not begin where a log can be read from: its beginning was cut off");
+        return say(c, s->count,
+                   "this does not begin where a log can be read from: its beginning was cut off");
     }
-    if (audit_tree_of_peaks(s->count, bytes_of(s->peak, (size_t)s->shorts * AUDIT_HASH), &c->tree) != ERR_OK) {
+    if (audit_tree_of_peaks(s->count, bytes_of(s->peak, (size_t)s->shorts * AUDIT_HASH),
+                            &c->tree) != ERR_OK) {
         return say(c, s->count, "the peaks of seal %llu are not those of its count", N(s->number));
     }
     audit_tree_root(&c->tree, root);
@@ -171,10 +179,12 @@ static enum err compare(struct audit_check *c, const struct audit_seal *s)
     }
     if (c->waiting != shorts) {
         const uint64_t at = first + (c->waiting < shorts ? c->waiting : shorts);
-        return say(c, at, c->waiting < shorts ? "record %llu is missing" : "record %llu was added", N(at));
+        return say(c, at, c->waiting < shorts ? "record %llu is missing" : "record %llu was added",
+                   N(at));
     }
     audit_tree_root(&c->tree, root);
-    if (s->count != c->tree.count || !bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
+    if (s->count != c->tree.count ||
+        !bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
         return say(c, first, "one of the records from %llu on was edited", N(first));
     }
     return ERR_OK;
@@ -187,19 +197,22 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
         return say(c, c->begun ? first_open(c) : 0, "the seal behind record %llu cannot be read",
                    N(c->tree.count));
     }
-    const bool anew = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
-                      !bytes_equal(bytes_of(s.log, ID_SIZE), bytes_of(c->last.log, ID_SIZE));
-    if (anew) {
+    const bool again = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
+                       !bytes_equal(bytes_of(s.log, ID_SIZE), bytes_of(c->last.log, ID_SIZE));
+    if (again) {
         TRY(audit_check_end(c)); /* of the log before */
     }
-    if (!c->begun || anew) {
+    if (!c->begun || again) {
         TRY(stand_alone(c, line, &s));
         TRY(c->proof ? end_proof(c, &s) : begin_log(c, &s));
     } else if (!follows(c, &s)) {
-        return say(c, first_open(c), "seal %llu stands where %llu belongs: lines are missing, or the log "
-                   "went on differently from record %llu on", N(s.number), N(c->last.number + 1), N(first_open(c)));
+        return say(c, first_open(c),
+                   "seal %llu stands where %llu belongs: lines are missing, or the log "
+                   "went on differently from record %llu on",
+                   N(s.number), N(c->last.number + 1), N(first_open(c)));
     } else if (audit_seal_by_chain(line, &s, c->last.next) != ERR_OK) {
-        return say(c, first_open(c), "the seal over the records from %llu on is forged", N(first_open(c)));
+        return say(c, first_open(c), "the seal over the records from %llu on is forged",
+                   N(first_open(c)));
     } else {
         TRY(compare(c, &s));
     }
@@ -219,7 +232,8 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
 {
     const uint64_t n = audit_record_number(line);
     if (line.size >= LIMIT_AUDIT_LINE) {
-        return say(c, c->tree.count + 1, "the line behind record %llu is too long", N(c->tree.count));
+        return say(c, c->tree.count + 1, "the line behind record %llu is too long",
+                   N(c->tree.count));
     }
     if (n != 0) {
         return take_record(c, n, line);
@@ -227,10 +241,11 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
     if (begins(line, "{\"path\":[")) {
         return take_path(c, line);
     }
-    return begins(line, "{\"seal\":") ? take_seal(c, line)
-                                      : say(c, c->tree.count + 1,
-                                            "the line behind record %llu is neither a record nor a seal",
-                                            N(c->tree.count));
+    return begins(line, "{\"seal\":")
+               ? take_seal(c, line)
+               : say(c, c->tree.count + 1,
+                     "the line behind record %llu is neither a record nor a seal",
+                     N(c->tree.count));
 }
 
 enum err audit_check_end(struct audit_check *c)
@@ -239,8 +254,10 @@ enum err audit_check_end(struct audit_check *c)
         return say(c, 0, "there is no seal");
     }
     if (c->waiting > 0) {
-        return say(c, first_open(c), "the records from %llu on have no seal: the end was cut off, or the log "
-                                     "was copied while it was written", N(first_open(c)));
+        return say(c, first_open(c),
+                   "the records from %llu on have no seal: the end was cut off, or the log "
+                   "was copied while it was written",
+                   N(first_open(c)));
     }
     return c->proof ? ERR_OK : stand_alone(c, bytes_of(c->line, c->line_size), &c->last);
 }

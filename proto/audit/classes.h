@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The cluster's audit class setting. A core issues it for its auditor, the replicated state carries
- * it, and every core verifies it (docs/design/audit-log.md). Little-endian:
+ * it, and every core verifies it (docs/internals/audit-format.md). Little-endian:
  *   u32 classes, u64 generation, issuing core 16, auditor tag 32, cluster tag 32. Pure. */
 #ifndef RINGKEEP_PROTO_AUDIT_CLASSES_H
 #define RINGKEEP_PROTO_AUDIT_CLASSES_H

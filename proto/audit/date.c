@@ -57,8 +57,12 @@ enum err audit_time_read(const char *text, char out[24])
         }
         TRY(take_zone(&text, &zone) ? ERR_OK : ERR_USAGE);
     }
-    struct tm given = { .tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day,
-                        .tm_hour = hour, .tm_min = minute, .tm_sec = second };
+    struct tm given = { .tm_year = year - 1900,
+                        .tm_mon = month - 1,
+                        .tm_mday = day,
+                        .tm_hour = hour,
+                        .tm_min = minute,
+                        .tm_sec = second };
     const int64_t at = (int64_t)timegm(&given) - zone; /* turns 30 February into March */
     if (*text != '\0' || given.tm_mon != month - 1 || given.tm_mday != day || hour > 23 ||
         minute > 59 || second > 59) {

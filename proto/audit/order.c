@@ -89,8 +89,11 @@ static struct bytes line_of(const struct pending *p)
 }
 
 /* seal: NULL for a record. */
-static enum err hold(struct audit_order *o, struct bytes line, const struct audit_seal *seal,
-                     bool relayed, struct pending **out)
+static enum err hold(struct audit_order *o,
+                     struct bytes line,
+                     const struct audit_seal *seal,
+                     bool relayed,
+                     struct pending **out)
 {
     uint8_t leaf[AUDIT_HASH];
     if (o->waiting_bytes + sizeof **out + line.size > LIMIT_AUDIT_PENDING) {
@@ -132,7 +135,8 @@ static struct pending *next_seal(const struct audit_order *o, const struct run *
 {
     const uint64_t number = r->check.last.number + 1;
     struct pending *p;
-    LIST_FOREACH(p, &o->buckets[bucket_of(number, r->tag)], bucket) {
+    LIST_FOREACH(p, &o->buckets[bucket_of(number, r->tag)], bucket)
+    {
         if (p->is_seal && p->number == number && memcmp(p->tag, r->tag, sizeof p->tag) == 0) {
             return p;
         }
@@ -155,8 +159,11 @@ static enum fit fit_of(const struct pending *record, const struct pending *seal,
 /* Finds the records that a seal names, NULL for each that is not here, and returns how many are.
  * Two logs can hold the same line, so the copy that fits best is taken. *moved: 0, or the first
  * record that is out of place. */
-static unsigned gather(const struct audit_order *o, const struct pending *seal,
-                       const struct audit_seal *s, struct pending **out, uint64_t *moved)
+static unsigned gather(const struct audit_order *o,
+                       const struct pending *seal,
+                       const struct audit_seal *s,
+                       struct pending **out,
+                       uint64_t *moved)
 {
     unsigned found = 0;
     uint64_t after = 0;
@@ -166,7 +173,8 @@ static unsigned gather(const struct audit_order *o, const struct pending *seal,
         enum fit best = FIT_MOVED;
         struct pending *p;
         out[i] = NULL;
-        LIST_FOREACH(p, &o->buckets[bucket_of(n, s->short_hash[i])], bucket) { /* newest first */
+        LIST_FOREACH(p, &o->buckets[bucket_of(n, s->short_hash[i])], bucket)
+        { /* newest first */
             if (!p->is_seal && p->number == n &&
                 memcmp(p->tag, s->short_hash[i], AUDIT_SHORT) == 0 &&
                 fit_of(p, seal, after) <= best) {
@@ -224,11 +232,13 @@ static enum err feed(struct audit_order *o, struct run *r, struct pending *p)
 }
 
 /* Returns a waiting record that has this number, whatever its hash, and is not a repetition. */
-static struct pending *any_record(const struct audit_order *o, const struct pending *seal,
+static struct pending *any_record(const struct audit_order *o,
+                                  const struct pending *seal,
                                   uint64_t n)
 {
     struct pending *p, *found = NULL;
-    TAILQ_FOREACH(p, &o->waiting, arrival) {
+    TAILQ_FOREACH(p, &o->waiting, arrival)
+    {
         if (!p->is_seal && p->number == n && (found == NULL || p->position < seal->position)) {
             found = p;
         }
@@ -236,8 +246,11 @@ static struct pending *any_record(const struct audit_order *o, const struct pend
     return found;
 }
 
-static enum err feed_batch(struct audit_order *o, struct run *r, struct pending *seal,
-                           const struct audit_seal *s, struct pending *const *record)
+static enum err feed_batch(struct audit_order *o,
+                           struct run *r,
+                           struct pending *seal,
+                           const struct audit_seal *s,
+                           struct pending *const *record)
 {
     for (unsigned i = 0; !s->mark && i < s->shorts; i++) {
         struct pending *p = record[i];
@@ -299,8 +312,10 @@ static enum err take_again(struct audit_order *o, const struct run *r, struct pe
     TRY(audit_seal_read(line_of(seal), &s));
     if (!has_line(r, seal)) {
         memcpy(o->result.core, s.core, ID_SIZE);
-        return say(o, s.count, "there are two different seals %llu: the log was put back and went "
-                               "on differently, or a copy of it was edited", N(s.number));
+        return say(o, s.count,
+                   "there are two different seals %llu: the log was put back and went "
+                   "on differently, or a copy of it was edited",
+                   N(s.number));
     }
     (void)gather(o, seal, &s, record, &moved);
     for (unsigned i = 0; !s.mark && i < s.shorts; i++) {
@@ -319,8 +334,10 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
     struct audit_seal s;
     struct pending *p = NULL;
     if (audit_seal_read(line, &s) != ERR_OK) {
-        return say(o, o->last_record + 1, "the line behind record %llu is neither a record nor a "
-                                          "seal that can be read", N(o->last_record));
+        return say(o, o->last_record + 1,
+                   "the line behind record %llu is neither a record nor a "
+                   "seal that can be read",
+                   N(o->last_record));
     }
     TRY(hold(o, line, &s, relayed, &p));
     o->sealed_position = o->position;
@@ -386,8 +403,10 @@ static enum err settle_seal(struct audit_order *o, struct pending *seal)
     struct run *r = run_before(o, seal);
     if (r == NULL) {
         memcpy(o->result.core, seal->tag + ID_SIZE, ID_SIZE);
-        return say(o, 0, "seal %llu does not begin where a log can be read from: its beginning "
-                         "was cut off; give the file before it, too", N(seal->number));
+        return say(o, 0,
+                   "seal %llu does not begin where a log can be read from: its beginning "
+                   "was cut off; give the file before it, too",
+                   N(seal->number));
     }
     /* After a gap, the run's check names the first missing record. */
     return seal->number <= r->check.last.number ? take_again(o, r, seal) : feed(o, r, seal);
@@ -400,8 +419,10 @@ static enum err settle_record(struct audit_order *o, struct pending *p)
         known = has_line(o->run[i], p);
     }
     if (!known) {
-        return say(o, p->number, "record %llu has no seal: the end was cut off, the record was "
-                   "added, or the log was copied while it was written", N(p->number));
+        return say(o, p->number,
+                   "record %llu has no seal: the end was cut off, the record was "
+                   "added, or the log was copied while it was written",
+                   N(p->number));
     }
     if (!p->relayed) {
         return say(o, p->number, "record %llu comes a second time", N(p->number));
@@ -492,7 +513,9 @@ const struct audit_order_result *audit_order_result(const struct audit_order *o)
     return &o->result;
 }
 
-enum err audit_order_open(audit_identity_cb identity, audit_order_cb cb, void *arg,
+enum err audit_order_open(audit_identity_cb identity,
+                          audit_order_cb cb,
+                          void *arg,
                           struct audit_order **out)
 {
     struct audit_order *o = calloc(1, sizeof *o);

@@ -14,7 +14,9 @@
 typedef enum err (*audit_order_cb)(void *arg, const struct audit_check *run, struct bytes line);
 
 struct audit_order;
-enum err audit_order_open(audit_identity_cb identity, audit_order_cb cb, void *arg,
+enum err audit_order_open(audit_identity_cb identity,
+                          audit_order_cb cb,
+                          void *arg,
                           struct audit_order **out) MUST_USE;
 void audit_order_close(struct audit_order *o);
 

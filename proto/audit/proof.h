@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Proof files (docs/design/audit-log.md): a record with its path and a seal, consistency proofs
- * that tie older heads to this seal, or both. */
+/* Proof files (docs/internals/audit-format.md): a record with its path and a seal, consistency
+ * proofs that tie older heads to this seal, or both. */
 #ifndef RINGKEEP_PROTO_AUDIT_PROOF_H
 #define RINGKEEP_PROTO_AUDIT_PROOF_H
 

@@ -18,7 +18,7 @@
 
 static const struct audit_word words[] = {
 #define CLASS(bit, name, word, text) { 1u << (bit), word, text },
-#define ACT(verb, class, role, owner, client, object, note, text)
+#define ACT(command, class, role, owner, client, object, note, text)
 #include "proto/table/audit.def"
 #undef CLASS
 #undef ACT
@@ -51,7 +51,8 @@ enum err audit_choice_read(const char *text, unsigned *out, char bad[LIMIT_NAME]
         const bool none = size == 4 && strncasecmp(text, "none", size) == 0;
         const bool all = size == 3 && strncasecmp(text, "all", size) == 0;
         if (bit == 0 && !none && !all) {
-            (void)snprintf(bad, LIMIT_NAME, "%.*s", (int)(size < LIMIT_NAME ? size : LIMIT_NAME), text);
+            (void)snprintf(bad, LIMIT_NAME, "%.*s", (int)(size < LIMIT_NAME ? size : LIMIT_NAME),
+                           text);
             return ERR_USAGE;
         }
         choice |= all ? AUDIT_CHOICES & ~(unsigned)AUDIT_HOLD : bit;
@@ -67,8 +68,8 @@ void audit_choice_text(unsigned choice, char out[AUDIT_CHOICE_TEXT])
     out[0] = '\0';
     for (size_t i = 0; i < WORDS; i++) {
         if ((choice & words[i].bit) != 0) {
-            used += (size_t)snprintf(out + used, AUDIT_CHOICE_TEXT - used, "%s%s", used == 0 ? "" : ",",
-                                     words[i].word);
+            used += (size_t)snprintf(out + used, AUDIT_CHOICE_TEXT - used, "%s%s",
+                                     used == 0 ? "" : ",", words[i].word);
             assert(used < AUDIT_CHOICE_TEXT);
         }
     }
@@ -91,7 +92,8 @@ void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS]
 
 enum err audit_status_decode(struct bytes b, struct audit_status *out)
 {
-    if (b.size != AUDIT_STATUS || get_u32(b.data + 4) > 1 || get_u64(b.data + 16) > get_u64(b.data + 24)) {
+    if (b.size != AUDIT_STATUS || get_u32(b.data + 4) > 1 ||
+        get_u64(b.data + 16) > get_u64(b.data + 24)) {
         return ERR_PROTOCOL;
     }
     *out = (struct audit_status){ .choice = get_u32(b.data),
@@ -117,7 +119,8 @@ void audit_time_text(uint64_t seconds, char out[24])
     }
     (void)snprintf(out, 24, "%04u-%02u-%02uT%02u:%02u:%02uZ", (unsigned)utc.tm_year % 8100 + 1900,
                    (unsigned)utc.tm_mon % 12 + 1, (unsigned)utc.tm_mday % 32,
-                   (unsigned)utc.tm_hour % 24, (unsigned)utc.tm_min % 60, (unsigned)utc.tm_sec % 61);
+                   (unsigned)utc.tm_hour % 24, (unsigned)utc.tm_min % 60,
+                   (unsigned)utc.tm_sec % 61);
 }
 
 static size_t put_hex(char *line, size_t used, struct bytes b)
@@ -137,23 +140,24 @@ static size_t put_text(char *line, size_t used, const char *text)
 
 size_t audit_seal_body(const struct audit_seal *s, char out[LIMIT_AUDIT_LINE])
 {
-    size_t used = (size_t)snprintf(out, LIMIT_AUDIT_LINE,
-                                   "{\"seal\":%llu,\"time\":\"%s\",\"count\":%llu,\"core\":\"",
-                                   (unsigned long long)s->number, s->time,
-                                   (unsigned long long)s->count);
+    size_t used = (size_t)snprintf(
+        out, LIMIT_AUDIT_LINE, "{\"seal\":%llu,\"time\":\"%s\",\"count\":%llu,\"core\":\"",
+        (unsigned long long)s->number, s->time, (unsigned long long)s->count);
     used = put_hex(out, used, bytes_of(s->core, ID_SIZE));
     used = put_hex(out, put_text(out, used, "\",\"log\":\""), bytes_of(s->log, ID_SIZE));
     used = put_hex(out, put_text(out, used, "\",\"root\":\""), bytes_of(s->root, AUDIT_HASH));
     used = put_hex(out, put_text(out, used, "\",\"next\":\""), bytes_of(s->next, 32));
     used = put_text(out, used, s->mark ? "\",\"peaks\":\"" : "\",\"hashes\":\"");
     for (unsigned i = 0; i < s->shorts; i++) {
-        used = put_hex(out, used, s->mark ? bytes_of(s->peak[i], AUDIT_HASH)
-                                          : bytes_of(s->short_hash[i], AUDIT_SHORT));
+        used = put_hex(out, used,
+                       s->mark ? bytes_of(s->peak[i], AUDIT_HASH)
+                               : bytes_of(s->short_hash[i], AUDIT_SHORT));
     }
     return put_text(out, used, "\"");
 }
 
-static size_t put_signature(const uint8_t key[32], const char *label, const char *field, char *line, size_t size)
+static size_t put_signature(
+    const uint8_t key[32], const char *label, const char *field, char *line, size_t size)
 {
     uint8_t message[64 + LIMIT_AUDIT_LINE], signature[SIGNATURE];
     const size_t head = strlen(label);
@@ -167,7 +171,9 @@ static size_t put_signature(const uint8_t key[32], const char *label, const char
     return put_text(line, size, "\"");
 }
 
-size_t audit_seal_sign(const uint8_t key[32], const uint8_t chain[32], char line[LIMIT_AUDIT_LINE],
+size_t audit_seal_sign(const uint8_t key[32],
+                       const uint8_t chain[32],
+                       char line[LIMIT_AUDIT_LINE],
                        size_t size)
 {
     size = put_signature(key, CORE_LABEL, CORE_FIELD, line, size);
@@ -232,8 +238,8 @@ static bool goes_on(const struct scan *s)
 static void take_hashes(struct scan *s, struct audit_seal *out)
 {
     static const char peaks[] = "\",\"peaks\":\"";
-    out->mark = (size_t)(s->end - s->at) >= sizeof peaks - 1 &&
-                memcmp(s->at, peaks, sizeof peaks - 1) == 0;
+    out->mark =
+        (size_t)(s->end - s->at) >= sizeof peaks - 1 && memcmp(s->at, peaks, sizeof peaks - 1) == 0;
     skip(s, out->mark ? peaks : "\",\"hashes\":\"");
     const unsigned most = out->mark ? AUDIT_PEAKS : LIMIT_AUDIT_BATCH;
     while (goes_on(s)) {
@@ -274,7 +280,10 @@ enum err audit_seal_read(struct bytes line, struct audit_seal *out)
     return s.bad || s.at != s.end ? ERR_MALFORMED : ERR_OK;
 }
 
-static enum err check_signature(struct bytes line, size_t tail, const char *label, const uint8_t key[32],
+static enum err check_signature(struct bytes line,
+                                size_t tail,
+                                const char *label,
+                                const uint8_t key[32],
                                 const uint8_t signature[SIGNATURE])
 {
     uint8_t message[64 + LIMIT_AUDIT_LINE];

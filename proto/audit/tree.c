@@ -14,17 +14,19 @@ enum { LEAF = 0, NODE = 1 };
 void audit_leaf(struct bytes record, uint8_t out[AUDIT_HASH])
 {
     static const uint8_t begin[1] = { LEAF };
-    const struct bytes pieces[2] = { bytes_of(begin, 1), record };
-    digest_sha256(pieces, 2, out);
+    const struct bytes chunks[2] = { bytes_of(begin, 1), record };
+    digest_sha256(chunks, 2, out);
 }
 
-static void join(const uint8_t left[AUDIT_HASH], const uint8_t right[AUDIT_HASH], uint8_t out[AUDIT_HASH])
+static void join(const uint8_t left[AUDIT_HASH],
+                 const uint8_t right[AUDIT_HASH],
+                 uint8_t out[AUDIT_HASH])
 {
     uint8_t both[1 + 2 * AUDIT_HASH] = { NODE };
-    const struct bytes piece = bytes_of(both, sizeof both);
+    const struct bytes chunk = bytes_of(both, sizeof both);
     memcpy(both + 1, left, AUDIT_HASH);
     memcpy(both + 1 + AUDIT_HASH, right, AUDIT_HASH);
-    digest_sha256(&piece, 1, out);
+    digest_sha256(&chunk, 1, out);
 }
 
 void audit_tree_begin(struct audit_tree *t, uint64_t from)
@@ -108,9 +110,9 @@ enum err audit_tree_of_peaks(uint64_t count, struct bytes peaks, struct audit_tr
 void audit_head_hash(uint64_t count, const uint8_t root[AUDIT_HASH], uint8_t out[AUDIT_HASH])
 {
     uint8_t number[8];
-    const struct bytes pieces[2] = { bytes_of(number, sizeof number), bytes_of(root, AUDIT_HASH) };
+    const struct bytes chunks[2] = { bytes_of(number, sizeof number), bytes_of(root, AUDIT_HASH) };
     put_u64(number, count);
-    digest_sha256(pieces, 2, out);
+    digest_sha256(chunks, 2, out);
 }
 
 /* -- a record's way up ------------------------------------------------------------------- */
@@ -188,7 +190,8 @@ static bool is_power_of_two(uint64_t n)
 
 /* The proof is the old tree's last peak, unless that is its root, and this peak's path in the
  * new tree. */
-void audit_consistency_begin(const struct audit_tree *from, struct audit_consistency *out,
+void audit_consistency_begin(const struct audit_tree *from,
+                             struct audit_consistency *out,
                              struct audit_path *path)
 {
     assert(from->used > 0);

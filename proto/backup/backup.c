@@ -6,19 +6,21 @@
 #include <string.h>
 
 #define FIRST_COMMIT 8u
-#define SHEET_ROW 48u
+#define SHARE_MANIFEST_ROW 48u
 #define LABEL "ringkeep/1/backup"
-_Static_assert(sizeof(LABEL) - 1 + 2 * (size_t)ID_SIZE + BACKUP_END_SAID == BACKUP_SIGNED, "the text");
+_Static_assert(sizeof(LABEL) - 1 + 2 * (size_t)ID_SIZE + BACKUP_END_SAID == BACKUP_SIGNED,
+               "the text");
 
 /* Format 1, suite 1: as all sealed formats begin. */
-static const uint8_t prefixes[2][8] = { { 'R', 'K', 1, 1, 40, 0, 0, 0 }, { 'R', 'K', 1, 1, 45, 0, 0, 0 } };
+static const uint8_t prefixes[2][8] = { { 'R', 'K', 1, 1, 40, 0, 0, 0 },
+                                        { 'R', 'K', 1, 1, 45, 0, 0, 0 } };
 
 /* -- the head ------------------------------------------------------------------------------ */
 
 void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD])
 {
     memset(out, 0, BACKUP_HEAD);
-    memcpy(out, prefixes[h->house ? 1 : 0], 8);
+    memcpy(out, prefixes[h->migration ? 1 : 0], 8);
     memcpy(out + 8, h->cluster_id, ID_SIZE);
     memcpy(out + 24, h->smk_id, ID_SIZE);
     memcpy(out + 40, h->backup_id, ID_SIZE);
@@ -29,7 +31,7 @@ void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD])
     put_u64(out + 144, h->time);
     put_u64(out + 152, h->index);
     memcpy(out + 160, h->label, LIMIT_LABEL);
-    put_u32(out + 192, h->sheet_size);
+    put_u32(out + 192, h->share_manifest_size);
     put_u32(out + 196, h->box_size);
 }
 
@@ -68,8 +70,8 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out)
     if (in.size < BACKUP_HEAD || !bytes_equal(bytes_of(at, 2), bytes_of(prefixes[0], 2))) {
         return ERR_MALFORMED;
     }
-    h.house = at[4] == prefixes[1][4];
-    const uint8_t *prefix = prefixes[h.house ? 1 : 0];
+    h.migration = at[4] == prefixes[1][4];
+    const uint8_t *prefix = prefixes[h.migration ? 1 : 0];
     if (!bytes_equal(bytes_of(at, 8), bytes_of(prefix, 8))) {
         return at[4] == prefix[4] ? ERR_UNSUPPORTED : ERR_MALFORMED;
     }
@@ -83,9 +85,9 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out)
     h.time = get_u64(at + 144);
     h.index = get_u64(at + 152);
     TRY(take_text(at + 160, h.label));
-    h.sheet_size = get_u32(at + 192);
+    h.share_manifest_size = get_u32(at + 192);
     h.box_size = get_u32(at + 196);
-    if (h.sheet_size > LIMIT_BACKUP_SHEET || h.box_size > LIMIT_BACKUP_BOX) {
+    if (h.share_manifest_size > LIMIT_BACKUP_SHARE_MANIFEST || h.box_size > LIMIT_BACKUP_BOX) {
         return ERR_MALFORMED;
     }
     *out = h;
@@ -94,34 +96,35 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out)
 
 /* -- the sheet ------------------------------------------------------------------------------- */
 
-size_t backup_sheet_write(const struct backup_sheet *s, uint8_t out[LIMIT_BACKUP_SHEET])
+size_t backup_share_manifest_write(const struct backup_share_manifest *s,
+                                   uint8_t out[LIMIT_BACKUP_SHARE_MANIFEST])
 {
     assert(s->count > 0 && s->count <= LIMIT_SHARES);
     memset(out, 0, FIRST_COMMIT);
     out[0] = s->needed;
     out[1] = s->count;
     for (unsigned i = 0; i < s->count; i++) {
-        uint8_t *at = out + FIRST_COMMIT + (size_t)i * SHEET_ROW;
+        uint8_t *at = out + FIRST_COMMIT + (size_t)i * SHARE_MANIFEST_ROW;
         memcpy(at, s->row[i].commit, BACKUP_COMMIT);
         memcpy(at + BACKUP_COMMIT, s->row[i].holder, LIMIT_LABEL);
     }
-    return FIRST_COMMIT + (size_t)s->count * SHEET_ROW;
+    return FIRST_COMMIT + (size_t)s->count * SHARE_MANIFEST_ROW;
 }
 
-enum err backup_sheet_parse(struct bytes in, struct backup_sheet *out)
+enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manifest *out)
 {
-    struct backup_sheet s = { .needed = 0 };
-    if (in.size < FIRST_COMMIT + SHEET_ROW || !bytes_all_zero(bytes_of(in.data + 2, 6))) {
+    struct backup_share_manifest s = { .needed = 0 };
+    if (in.size < FIRST_COMMIT + SHARE_MANIFEST_ROW || !bytes_all_zero(bytes_of(in.data + 2, 6))) {
         return ERR_MALFORMED;
     }
     s.needed = in.data[0];
     s.count = in.data[1];
     if (s.needed == 0 || s.needed > LIMIT_SHARES_NEEDED || s.count < s.needed ||
-        s.count > LIMIT_SHARES || in.size != FIRST_COMMIT + (size_t)s.count * SHEET_ROW) {
+        s.count > LIMIT_SHARES || in.size != FIRST_COMMIT + (size_t)s.count * SHARE_MANIFEST_ROW) {
         return ERR_MALFORMED;
     }
     for (unsigned i = 0; i < s.count; i++) {
-        const uint8_t *at = in.data + FIRST_COMMIT + (size_t)i * SHEET_ROW;
+        const uint8_t *at = in.data + FIRST_COMMIT + (size_t)i * SHARE_MANIFEST_ROW;
         memcpy(s.row[i].commit, at, BACKUP_COMMIT);
         TRY(take_text(at + BACKUP_COMMIT, s.row[i].holder));
     }
@@ -139,7 +142,7 @@ static void iv_of(uint64_t number, bool last, uint8_t out[12])
     out[11] = last ? 1 : 0;
 }
 
-enum err backup_piece_seal(const uint8_t key[CRYPT_KEY],
+enum err backup_chunk_seal(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
                            bool last,
@@ -147,13 +150,13 @@ enum err backup_piece_seal(const uint8_t key[CRYPT_KEY],
                            uint8_t *out)
 {
     uint8_t iv[12];
-    assert(plain.size <= LIMIT_BACKUP_PIECE);
+    assert(plain.size <= LIMIT_BACKUP_CHUNK);
     iv_of(number, last, iv);
     put_u32(out, (uint32_t)plain.size | (last ? UINT32_C(1) << 31 : 0));
     return gcm_seal(key, iv, bytes_of(backup_id, ID_SIZE), plain, out + 4, out + 4 + plain.size);
 }
 
-enum err backup_piece_open(const uint8_t key[CRYPT_KEY],
+enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
                            bool last,
@@ -170,11 +173,12 @@ enum err backup_piece_open(const uint8_t key[CRYPT_KEY],
                       sealed.data + size, out);
 }
 
-/* -- the end ------------------------------------------------------------------------------------- */
+/* -- the end -------------------------------------------------------------------------------------
+ */
 
 void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID])
 {
-    put_u64(out, e->pieces);
+    put_u64(out, e->chunks);
     put_u64(out + 8, e->rows);
     put_u64(out + 16, e->objects);
     memcpy(out + 24, e->digest, DIGEST_SIZE);
@@ -201,7 +205,7 @@ enum err backup_end_verify(const struct backup_head *h, struct bytes end, struct
     }
     backup_signed_text(h->cluster_id, h->backup_id, end.data, text);
     TRY(ed25519_verify(h->id_pub, bytes_of(text, sizeof(text)), end.data + BACKUP_END_SAID));
-    out->pieces = get_u64(end.data);
+    out->chunks = get_u64(end.data);
     out->rows = get_u64(end.data + 8);
     out->objects = get_u64(end.data + 16);
     memcpy(out->digest, end.data + 24, DIGEST_SIZE);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file of a backup (docs/design/crypto-spec.md 10): its front, the rows in sealed pieces, its
+/* The file of a backup (docs/internals/formats.md 10): its front, the rows in sealed pieces, its
  * end. What can be read of it without a secret, and the pieces for who has their key.
  *
  * Pure functions, any thread; a reader reads its descriptor. */
@@ -15,14 +15,15 @@
 
 #define BACKUP_HEAD 200u
 struct backup_head {
-    bool house; /* one keyring for another cluster (proto/backup/house.h): recovery_pub is of the core there */
+    bool migration; /* one keyring for another cluster (proto/backup/migration.h): recovery_pub is
+                       of the core there */
     uint8_t cluster_id[ID_SIZE], smk_id[ID_SIZE], backup_id[ID_SIZE];
     uint8_t core_id[ID_SIZE], id_pub[32]; /* whose signature is at the end */
     uint64_t recovery_version;            /* of the recovery key */
     uint8_t recovery_pub[32];
     uint64_t time, index;
     char label[LIMIT_LABEL + 1]; /* the cluster's */
-    uint32_t sheet_size, box_size;
+    uint32_t share_manifest_size, box_size;
 };
 void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD]);
 /* ERR_MALFORMED: no backup, nor a keyring; ERR_UNSUPPORTED: of another release's format. */
@@ -36,7 +37,7 @@ bool backup_is_unconfirmed(const struct backup_head *h);
 
 /* Who holds the shares of a recovery key, how many of them open it, and by what each is known. */
 #define BACKUP_COMMIT 16u
-struct backup_sheet {
+struct backup_share_manifest {
     uint8_t needed, count;
     struct {
         uint8_t commit[BACKUP_COMMIT]; /* share n + 1 */
@@ -44,22 +45,23 @@ struct backup_sheet {
     } row[LIMIT_SHARES];
 };
 /* Returns the size written. */
-size_t backup_sheet_write(const struct backup_sheet *s, uint8_t out[LIMIT_BACKUP_SHEET]);
-enum err backup_sheet_parse(struct bytes in, struct backup_sheet *out) MUST_USE;
+size_t backup_share_manifest_write(const struct backup_share_manifest *s,
+                                   uint8_t out[LIMIT_BACKUP_SHARE_MANIFEST]);
+enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manifest *out) MUST_USE;
 
 /* -- the pieces ---------------------------------------------------------------------------- */
 
 /* u32 size, its highest bit in the last piece || ciphertext || tag */
-#define BACKUP_PIECE_OVERHEAD (4u + CRYPT_TAG)
-/* number: from 0. out: plain.size + BACKUP_PIECE_OVERHEAD. */
-enum err backup_piece_seal(const uint8_t key[CRYPT_KEY],
+#define BACKUP_CHUNK_OVERHEAD (4u + CRYPT_TAG)
+/* number: from 0. out: plain.size + BACKUP_CHUNK_OVERHEAD. */
+enum err backup_chunk_seal(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
                            bool last,
                            struct bytes plain,
                            uint8_t *out) MUST_USE;
 /* sealed: without the size. out: sealed.size - CRYPT_TAG. ERR_BAD_TAG. */
-enum err backup_piece_open(const uint8_t key[CRYPT_KEY],
+enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
                            bool last,
@@ -74,7 +76,7 @@ enum err backup_piece_open(const uint8_t key[CRYPT_KEY],
 #define BACKUP_END_SAID 88u
 #define BACKUP_END (BACKUP_END_SAID + 64u)
 struct backup_end {
-    uint64_t pieces, rows, objects;
+    uint64_t chunks, rows, objects;
     uint8_t digest[DIGEST_SIZE]; /* of all rows behind the first */
     uint8_t hash[DIGEST_SIZE];   /* of the file before this end */
 };
@@ -99,9 +101,9 @@ enum err backup_reader_open(int fd, struct backup_reader **out, const char **why
 void backup_reader_close(struct backup_reader *r); /* NULL is fine */
 const struct backup_head *backup_reader_head(const struct backup_reader *r);
 /* Empty where the head says `house`: a request stands there. */
-const struct backup_sheet *backup_reader_sheet(const struct backup_reader *r);
+const struct backup_share_manifest *backup_reader_share_manifest(const struct backup_reader *r);
 struct bytes backup_reader_front(const struct backup_reader *r); /* head, sheet and box */
-/* The next piece as backup_piece_open takes it, borrowed until the next call. ERR_NOTFOUND after
+/* The next piece as backup_chunk_open takes it, borrowed until the next call. ERR_NOTFOUND after
  * the last: then the end was read, and count, hash and signature were right. */
 enum err backup_reader_next(struct backup_reader *r,
                             struct bytes *sealed,

@@ -8,7 +8,7 @@
 
 #include "base/file.h"
 #include "proto/backup/backup.h"
-#include "proto/backup/house.h"
+#include "proto/backup/migration.h"
 
 #define LAST_BIT (UINT32_C(1) << 31)
 #define CUT "it is cut off: copy it anew, or take another one"
@@ -16,14 +16,14 @@
 struct backup_reader {
     int fd;
     struct backup_head head;
-    struct backup_sheet sheet;
+    struct backup_share_manifest share_manifest;
     struct backup_end end;
     struct digest *hash;
-    uint64_t pieces;
+    uint64_t chunks;
     bool ended;
     size_t front_size;
     uint8_t front[LIMIT_BACKUP_FRONT];
-    uint8_t piece[LIMIT_BACKUP_PIECE + CRYPT_TAG];
+    uint8_t chunk[LIMIT_BACKUP_CHUNK + CRYPT_TAG];
 };
 
 static enum err say(const char **why, enum err e, const char *text)
@@ -55,13 +55,15 @@ static enum err read_front(struct backup_reader *r, const char **why)
                    e == ERR_UNSUPPORTED ? "it is of a newer release: take that one's ringkeep"
                                         : "it is no backup of Ringkeep");
     }
-    const size_t rest = (size_t)r->head.sheet_size + r->head.box_size;
+    const size_t rest = (size_t)r->head.share_manifest_size + r->head.box_size;
     TRY(read_exactly(r, r->front + BACKUP_HEAD, rest, why));
     r->front_size = BACKUP_HEAD + rest;
-    const struct bytes sheet = bytes_of(r->front + BACKUP_HEAD, r->head.sheet_size);
-    struct house_request request;
-    if ((r->head.house ? house_request_read(sheet, &request) : backup_sheet_parse(sheet, &r->sheet)) !=
-        ERR_OK) {
+    const struct bytes share_manifest =
+        bytes_of(r->front + BACKUP_HEAD, r->head.share_manifest_size);
+    struct migration_request request;
+    if ((r->head.migration
+             ? migration_request_read(share_manifest, &request)
+             : backup_share_manifest_parse(share_manifest, &r->share_manifest)) != ERR_OK) {
         return say(why, ERR_DATA_INVALID, "its beginning was changed");
     }
     digest_add(r->hash, backup_reader_front(r));
@@ -98,9 +100,9 @@ const struct backup_head *backup_reader_head(const struct backup_reader *r)
     return &r->head;
 }
 
-const struct backup_sheet *backup_reader_sheet(const struct backup_reader *r)
+const struct backup_share_manifest *backup_reader_share_manifest(const struct backup_reader *r)
 {
-    return &r->sheet;
+    return &r->share_manifest;
 }
 
 struct bytes backup_reader_front(const struct backup_reader *r)
@@ -130,8 +132,9 @@ static enum err read_end(struct backup_reader *r, const char **why)
     if (backup_end_verify(&r->head, bytes_of(end, BACKUP_END), &r->end) != ERR_OK) {
         return say(why, ERR_DATA_INVALID, "its signature is not of the core that it names");
     }
-    const bool whole = r->end.pieces == r->pieces &&
-                       bytes_equal(bytes_of(hash, sizeof(hash)), bytes_of(r->end.hash, sizeof(hash)));
+    const bool whole =
+        r->end.chunks == r->chunks &&
+        bytes_equal(bytes_of(hash, sizeof(hash)), bytes_of(r->end.hash, sizeof(hash)));
     return whole ? ERR_NOTFOUND
                  : say(why, ERR_DATA_INVALID, "it was changed since it was made, or damaged");
 }
@@ -147,15 +150,15 @@ enum err backup_reader_next(struct backup_reader *r,
     }
     TRY(read_exactly(r, head, sizeof(head), why));
     const uint32_t size = get_u32(head) & ~LAST_BIT;
-    if (size > LIMIT_BACKUP_PIECE) {
+    if (size > LIMIT_BACKUP_CHUNK) {
         return say(why, ERR_DATA_INVALID, "it was changed since it was made, or damaged");
     }
-    TRY(read_exactly(r, r->piece, size + CRYPT_TAG, why));
-    *sealed = bytes_of(r->piece, size + CRYPT_TAG);
+    TRY(read_exactly(r, r->chunk, size + CRYPT_TAG, why));
+    *sealed = bytes_of(r->chunk, size + CRYPT_TAG);
     *last = (get_u32(head) & LAST_BIT) != 0;
     digest_add(r->hash, bytes_of(head, sizeof(head)));
     digest_add(r->hash, *sealed);
-    r->pieces++;
+    r->chunks++;
     r->ended = *last;
     return ERR_OK;
 }

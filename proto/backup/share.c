@@ -16,7 +16,8 @@
 #define SCRYPT_LOG_N 17u
 #define LETTERS ((size_t)BACKUP_SHARE / 2 * 5)
 #define FIRST ENVELOPE_WORDS_MAX
-#define FIRST_TEXT ((size_t)ENVELOPE_WORDS_TEXT(FIRST)) /* its words, and what parts them from the others */
+#define FIRST_TEXT                                                                                 \
+    ((size_t)ENVELOPE_WORDS_TEXT(FIRST)) /* its words, and what parts them from the others */
 
 void backup_share_wipe(struct backup_share *s)
 {
@@ -103,9 +104,9 @@ enum err backup_share_read(const char *text, struct backup_share *out)
     if (e == ERR_OK) {
         words[FIRST_TEXT - 1] = '\0';
         e = envelope_words_parse(words, bytes, FIRST);
-        e = e == ERR_OK ? envelope_words_parse(words + FIRST_TEXT, bytes + FIRST,
-                                               BACKUP_SHARE - FIRST)
-                        : e;
+        e = e == ERR_OK
+                ? envelope_words_parse(words + FIRST_TEXT, bytes + FIRST, BACKUP_SHARE - FIRST)
+                : e;
         e = e == ERR_OK ? decode(bytes, out) : ERR_DATA_INVALID; /* a letter that no word has */
     }
     bytes_wipe(words, sizeof(words));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A share of a recovery key as its holder keeps it: 22 words with a checksum, on paper or in a
- * file, and under a PIN where he wants one (docs/design/crypto-spec.md 10). Holds a secret: wipe
+ * file, and under a PIN where he wants one (docs/internals/formats.md 10). Holds a secret: wipe
  * it. Pure functions, any thread. */
 #ifndef RINGKEEP_PROTO_BACKUP_SHARE_H
 #define RINGKEEP_PROTO_BACKUP_SHARE_H

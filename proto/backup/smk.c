@@ -55,7 +55,8 @@ static enum err take_label(const uint8_t *at, char out[LIMIT_LABEL + 1])
     memcpy(out, at, LIMIT_LABEL);
     out[LIMIT_LABEL] = '\0';
     const size_t size = strlen(out);
-    return smk_backup_is_label(bytes_of(at, size)) && bytes_all_zero(bytes_of(at + size, LIMIT_LABEL - size))
+    return smk_backup_is_label(bytes_of(at, size)) &&
+                   bytes_all_zero(bytes_of(at + size, LIMIT_LABEL - size))
                ? ERR_OK
                : ERR_MALFORMED;
 }
@@ -65,7 +66,8 @@ enum err smk_backup_read(struct bytes file, struct smk_backup *out)
     const uint8_t *at = file.data;
     struct smk_backup h;
     uint8_t text[SIGNED_SIZE];
-    if (file.size < sizeof(prefix) || !bytes_equal(bytes_of(at, 2), bytes_of(prefix, 2)) || at[4] != prefix[4]) {
+    if (file.size < sizeof(prefix) || !bytes_equal(bytes_of(at, 2), bytes_of(prefix, 2)) ||
+        at[4] != prefix[4]) {
         return ERR_MALFORMED;
     }
     if (!bytes_equal(bytes_of(at, sizeof(prefix)), bytes_of(prefix, sizeof(prefix)))) {
@@ -81,7 +83,9 @@ enum err smk_backup_read(struct bytes file, struct smk_backup *out)
     memcpy(h.id_pub, at + 72, 32);
     memcpy(h.domain_id, at + 104, ID_SIZE);
     h.time = get_u64(at + 120);
-    TRY(ed25519_verify(h.id_pub, signed_text(at, text), at + SMK_BACKUP_SAID) == ERR_OK ? ERR_OK : ERR_BAD_TAG);
+    TRY(ed25519_verify(h.id_pub, signed_text(at, text), at + SMK_BACKUP_SAID) == ERR_OK
+            ? ERR_OK
+            : ERR_BAD_TAG);
     TRY(take_label(at + 128, h.cluster));
     TRY(take_label(at + 160, h.label));
     *out = h;

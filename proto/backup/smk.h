@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file in which a Backup HSM keeps an SMK (docs/design/crypto-spec.md 11): what can be read of it
- * without a secret. Pure functions, any thread. */
+/* The file in which a Backup HSM keeps an SMK (docs/internals/formats.md 11): what can be read of
+ * it without a secret. Pure functions, any thread. */
 #ifndef RINGKEEP_PROTO_BACKUP_SMK_H
 #define RINGKEEP_PROTO_BACKUP_SMK_H
 

@@ -13,15 +13,15 @@ static const struct hash_row hashes[HASH_COUNT] = {
 #define OID(...) __VA_ARGS__
 #define OID_SIZE(...) sizeof((uint8_t[]){ __VA_ARGS__ })
 #define DIGEST(hash, text, bytes, ...)                                                             \
-    [HASH_##hash] = { text,                                                                        \
-                      { CKM_##hash, CKG_MGF1_##hash, CKD_##hash##_KDF, CKM_##hash##_HMAC,          \
-                        CKK_##hash##_HMAC },                                                       \
-                      DIGEST_##hash,                                                               \
-                      bytes,                                                                       \
-                      OID_SIZE(__VA_ARGS__) + 10,                                                  \
-                      { 0x30, OID_SIZE(__VA_ARGS__) + 8 + (bytes), 0x30,                           \
-                        OID_SIZE(__VA_ARGS__) + 4, 0x06, OID_SIZE(__VA_ARGS__), __VA_ARGS__, 0x05, \
-                        0x00, 0x04, bytes } },
+    [HASH_##hash] = {                                                                              \
+        text,                                                                                      \
+        { CKM_##hash, CKG_MGF1_##hash, CKD_##hash##_KDF, CKM_##hash##_HMAC, CKK_##hash##_HMAC },   \
+        DIGEST_##hash,                                                                             \
+        bytes,                                                                                     \
+        OID_SIZE(__VA_ARGS__) + 10,                                                                \
+        { 0x30, OID_SIZE(__VA_ARGS__) + 8 + (bytes), 0x30, OID_SIZE(__VA_ARGS__) + 4, 0x06,        \
+          OID_SIZE(__VA_ARGS__), __VA_ARGS__, 0x05, 0x00, 0x04, bytes }                            \
+    },
 #define BARE_DIGEST(...)
 #include "base/crypt/digest.def"
 #undef OID
@@ -58,14 +58,16 @@ enum {
 
 static const struct mechanism_row rows[ROWS] = {
 #define MECHANISM(name, does, use, keys, hash, parameter, result, least, most, approved)           \
-    { name, #name, least, most, use, approved, 0, { keys }, HASH_##hash, PARAMETER_##parameter,    \
+    { name,           #name, least,    most,        use,                                           \
+      approved,       0,     { keys }, HASH_##hash, PARAMETER_##parameter,                         \
       RESULT_##result },
 #define SECRET(name, type, least, most, step, approved)                                            \
-    { name, #name,          least,     most,           CKF_GENERATE, approved, CKA_VALUE_LEN,      \
-      { type, type }, HASH_NONE, PARAMETER_none, RESULT_CORE },
+    { name,          #name,          least,     most,           CKF_GENERATE, approved,            \
+      CKA_VALUE_LEN, { type, type }, HASH_NONE, PARAMETER_none, RESULT_CORE },
 #define PAIR(name, makes, type, needed, least, most, approved)                                     \
-    { name, #name,          least,     most,           CKF_GENERATE_KEY_PAIR, approved, needed,    \
-      { type, type }, HASH_NONE, PARAMETER_none, RESULT_CORE },
+    { name,       #name,  least,          most,      CKF_GENERATE_KEY_PAIR,                        \
+      approved,   needed, { type, type }, HASH_NONE, PARAMETER_none,                               \
+      RESULT_CORE },
 #include "proto/table/mechanism.def"
 };
 
@@ -80,7 +82,8 @@ const struct mechanism_row *mechanism_find(uint64_t number)
 {
     switch (number) {
 #define MECHANISM(name, ...)                                                                       \
-    case name: return &rows[ROW_##name];
+    case name:                                                                                     \
+        return &rows[ROW_##name];
 #define SECRET MECHANISM
 #define PAIR MECHANISM
 #include "proto/table/mechanism.def"
@@ -88,7 +91,7 @@ const struct mechanism_row *mechanism_find(uint64_t number)
     }
 }
 
-const struct mechanism_row *mechanism_maker(uint64_t key_type)
+const struct mechanism_row *mechanism_generator(uint64_t key_type)
 {
     for (size_t i = 0; i < ROWS; i++) {
         if (rows[i].needed != 0 && rows[i].key_type[0] == key_type) {

@@ -69,7 +69,7 @@ struct mechanism_row {
 const struct mechanism_row *mechanism_rows(size_t *count);
 const struct mechanism_row *mechanism_find(uint64_t number); /* NULL: not supported */
 /* The one that makes keys of this type. */
-const struct mechanism_row *mechanism_maker(uint64_t key_type);
+const struct mechanism_row *mechanism_generator(uint64_t key_type);
 
 /* A digest, signature or HMAC whose data may come in parts, each to another core. */
 bool mechanism_continues(uint64_t number);

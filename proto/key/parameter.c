@@ -89,9 +89,9 @@ static enum err take_zeros(struct bytes wire, size_t *at)
 #define STRUCTURE(form)
 #include "proto/table/parameter.def"
 
-enum err mechanism_piece_next(struct bytes pieces, size_t *at, struct mechanism_piece *out)
+enum err mechanism_chunk_next(struct bytes chunks, size_t *at, struct mechanism_chunk *out)
 {
-    return *at == pieces.size ? ERR_NOTFOUND : take_piece(pieces, at, out);
+    return *at == chunks.size ? ERR_NOTFOUND : take_chunk(chunks, at, out);
 }
 
 /* -- writing -------------------------------------------------------------------------- */

@@ -39,13 +39,15 @@ enum mechanism_parameter {
 #include "proto/table/parameter.def"
 
 /* Of SP 800-108, one after the other behind struct mechanism_kbkdf. */
-enum mechanism_piece_kind {
-    MECHANISM_PIECE_COUNTER = 1, /* `bits` wide, big-endian; no bytes */
-    MECHANISM_PIECE_BYTES = 2,
-    MECHANISM_PIECE_LENGTH = 3,    /* of the derived key in bits, `bits` wide, big-endian */
-    MECHANISM_PIECE_ITERATION = 4, /* feedback: the last result */
+enum mechanism_chunk_kind {
+    MECHANISM_CHUNK_COUNTER = 1, /* `bits` wide, big-endian; no bytes */
+    MECHANISM_CHUNK_BYTES = 2,
+    MECHANISM_CHUNK_LENGTH = 3,    /* of the derived key in bits, `bits` wide, big-endian */
+    MECHANISM_CHUNK_ITERATION = 4, /* feedback: the last result */
 };
 /* From *at = 0; ERR_NOTFOUND at the end. */
-enum err mechanism_piece_next(struct bytes pieces, size_t *at, struct mechanism_piece *out) MUST_USE;
+enum err mechanism_chunk_next(struct bytes chunks,
+                              size_t *at,
+                              struct mechanism_chunk *out) MUST_USE;
 
 #endif

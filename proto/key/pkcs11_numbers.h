@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* PKCS#11 with what p11-kit's header lacks of 3.0 and 3.2: numbers, and structures of parameters. Names and
- * layouts are the standard's. Numbers of mechanisms and attributes stand in their tables. */
+/* PKCS#11 with what p11-kit's header lacks of 3.0 and 3.2: numbers, and structures of parameters.
+ * Names and layouts are the standard's. Numbers of mechanisms and attributes stand in their tables.
+ */
 #ifndef RINGKEEP_PROTO_KEY_PKCS11_NUMBERS_H
 #define RINGKEEP_PROTO_KEY_PKCS11_NUMBERS_H
 

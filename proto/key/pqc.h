@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 
 /* What a core can do, bits: members tell each other, and it lies in the replicated state
- * (docs/design/consistency.md 26), so a bit keeps its meaning. */
+ * (docs/internals/replication.md 26), so a bit keeps its meaning. */
 enum pqc_ability { PQC_ML_KEM = 1, PQC_ML_DSA = 2, PQC_SLH_DSA = 4, PQC_ALL = 7 };
 
 #define PQC_PRIVATE_MAX 128u

@@ -2,7 +2,7 @@
 /* The attributes of the search index, as the core, the daemon and the client agree on them.
  *
  * The store holds a tag for each: a keyed hash that only a core can compute
- * (docs/design/crypto-spec.md 2). An empty or absent value has no tag, written as zeros. */
+ * (docs/internals/formats.md 2). An empty or absent value has no tag, written as zeros. */
 #ifndef RINGKEEP_PROTO_KEY_SEARCH_H
 #define RINGKEEP_PROTO_KEY_SEARCH_H
 

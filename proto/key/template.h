@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attribute lists as docs/design/crypto-spec.md 2 has them under "A": TLV u32 type, u32 len,
+/* Attribute lists as docs/internals/formats.md 2 has them under "A": TLV u32 type, u32 len,
  * value; types ascending, each once, at most 64. The same bytes travel in templates from the
  * client, lie in section A of a blob and come back from FIND. CK_ULONG is u64 here, CK_BBOOL
  * one byte. */

@@ -13,7 +13,10 @@ _Static_assert(RECORD_ROW + ID_SIZE + SMK_BOX_INNER == PLAIN, "the box");
 static const uint8_t used_once[12]; /* each key is */
 
 /* HK(DK or CUK, backup id, "smk-backup" or "smk-backup-set", cluster id || SMK id, 32) */
-static enum err key_of(const uint8_t from[CRYPT_KEY], const char *label, const uint8_t *head, uint8_t out[CRYPT_KEY])
+static enum err key_of(const uint8_t from[CRYPT_KEY],
+                       const char *label,
+                       const uint8_t *head,
+                       uint8_t out[CRYPT_KEY])
 {
     return crypt_hk(bytes_of(from, CRYPT_KEY), bytes_of(head + 40, ID_SIZE), label,
                     bytes_of(head + 8, 2 * (size_t)ID_SIZE), out, CRYPT_KEY);
@@ -30,10 +33,11 @@ enum err smk_box_lock(const struct smk_box_keys *keys,
     bytes_wipe(set.tk, sizeof(set.tk));
     bytes_wipe(set.lk_private, sizeof(set.lk_private));
     smk_set_encode(&set, plain);
-    memcpy(plain + SMK_SET_SIZE, keys->heir, 32);
+    memcpy(plain + SMK_SET_SIZE, keys->successor, 32);
     enum err e = key_of(cuk, "smk-backup-set", head, k);
     if (e == ERR_OK) {
-        e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)), inner, inner + KEYS);
+        e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)),
+                     inner, inner + KEYS);
     }
     smk_set_wipe(&set);
     bytes_wipe(plain, sizeof(plain));
@@ -48,14 +52,18 @@ enum err smk_box_unlock(const struct smk_box *box,
     KEY_SCOPED(k);
     uint8_t plain[KEYS];
     TRY(key_of(cuk, "smk-backup-set", head, k));
-    TRY(gcm_unseal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(box->inner, KEYS), box->inner + KEYS, plain));
-    memcpy(out->heir, plain + SMK_SET_SIZE, 32);
+    TRY(gcm_unseal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(box->inner, KEYS),
+                   box->inner + KEYS, plain));
+    memcpy(out->successor, plain + SMK_SET_SIZE, 32);
     const enum err e = smk_set_decode(bytes_of(plain, SMK_SET_SIZE), &out->set);
     bytes_wipe(plain, sizeof(plain));
     return e;
 }
 
-enum err smk_box_seal(const struct smk_box *box, const uint8_t dk[CRYPT_KEY], const uint8_t *head, uint8_t out[SMK_BACKUP_BOX])
+enum err smk_box_seal(const struct smk_box *box,
+                      const uint8_t dk[CRYPT_KEY],
+                      const uint8_t *head,
+                      uint8_t out[SMK_BACKUP_BOX])
 {
     KEY_SCOPED(k);
     uint8_t plain[PLAIN];
@@ -64,45 +72,56 @@ enum err smk_box_seal(const struct smk_box *box, const uint8_t dk[CRYPT_KEY], co
     memcpy(plain + RECORD_ROW + ID_SIZE, box->inner, SMK_BOX_INNER);
     enum err e = key_of(dk, "smk-backup", head, k);
     if (e == ERR_OK) {
-        e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)), out, out + PLAIN);
+        e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)),
+                     out, out + PLAIN);
     }
     bytes_wipe(plain, sizeof(plain));
     return e;
 }
 
-enum err smk_box_open(const uint8_t *sealed, const uint8_t dk[CRYPT_KEY], const uint8_t *head, struct smk_box *out)
+enum err smk_box_open(const uint8_t *sealed,
+                      const uint8_t dk[CRYPT_KEY],
+                      const uint8_t *head,
+                      struct smk_box *out)
 {
     KEY_SCOPED(k);
     uint8_t plain[PLAIN];
     TRY(key_of(dk, "smk-backup", head, k));
-    TRY(gcm_unseal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(sealed, PLAIN), sealed + PLAIN, plain));
+    TRY(gcm_unseal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(sealed, PLAIN),
+                   sealed + PLAIN, plain));
     memcpy(out->cuk_id, plain + RECORD_ROW, ID_SIZE);
     memcpy(out->inner, plain + RECORD_ROW + ID_SIZE, SMK_BOX_INNER);
     enum err e = record_row_decode(plain, &out->co);
-    e = e == ERR_OK && (out->co.role != RECORD_CO || (out->co.flags & RECORD_NO_WRAP) != 0) ? ERR_BAD_CONTENT : e;
+    e = e == ERR_OK && (out->co.role != RECORD_CO || (out->co.flags & RECORD_NO_WRAP) != 0)
+            ? ERR_BAD_CONTENT
+            : e;
     bytes_wipe(plain, sizeof(plain));
     return e;
 }
 
-/* -- the heir's row ------------------------------------------------------------------------------ */
+/* -- the heir's row ------------------------------------------------------------------------------
+ */
 
 /* The id is that of a recovery key whose version has 56 bits: the highest eight are ff. */
-static bool is_heir(const struct blob_roster_row *row)
+static bool is_successor(const struct blob_membership_row *row)
 {
     return envelope_is_recovery(row->member_id) && row->member_id[8] == 0xff;
 }
 
-enum err roster_put_heir(struct roster *r, const uint8_t id_pub[32], uint64_t time, const uint8_t file_hash[32])
+enum err membership_put_successor(struct membership *r,
+                                  const uint8_t id_pub[32],
+                                  uint64_t time,
+                                  const uint8_t file_hash[32])
 {
-    struct blob_roster_row row = { .state = BLOB_ROSTER_REMOVED, .suite = BLOB_SUITE };
+    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_REMOVED, .suite = BLOB_SUITE };
     unsigned kept = 0;
     for (unsigned i = 0; i < r->count; i++) {
-        if (!is_heir(&r->row[i])) {
+        if (!is_successor(&r->row[i])) {
             r->row[kept++] = r->row[i];
         }
     }
     r->count = (uint8_t)kept;
-    TRY(roster_make_room(r));
+    TRY(membership_make_space(r));
     r->version++;
     memset(row.member_id, 0xfe, 8);
     row.member_id[8] = 0xff;
@@ -112,5 +131,5 @@ enum err roster_put_heir(struct roster *r, const uint8_t id_pub[32], uint64_t ti
     memcpy(row.id_pub, id_pub, 32);
     put_u64(row.ak_pub, time);
     memcpy(row.spki_hash, file_hash, 32);
-    return roster_put(r, &row);
+    return membership_put(r, &row);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Object blobs: header 128 || A || tagA || K || tagK (docs/design/crypto-spec.md 2).
+/* Object blobs: header 128 || A || tagA || K || tagK (docs/internals/formats.md 2).
  *
  * Opens, checks, seals and re-seals. All inputs and outputs are private memory: a blob in
  * shared memory must be copied as a whole before it comes here, since GCM reads its input twice
@@ -98,8 +98,8 @@ size_t seal_curve_public_size(unsigned curve);
 /* What key material must measure for class, type and bits: RSA private n k, e 8,
  * d k, p q dp dq qi h each (k = ceil(bits/8), h = ceil(bits/16)), RSA public n k,
  * e 8; EC, Ed, X private: private, public (EC: 04||X||Y); public alone; ML-KEM, ML-DSA,
- * SLH-DSA: as proto/table/pqc.def says, private alone, public alone; secret bits/8. ERR_BAD_CONTENT for a combination that may not be. Data and
- * certificate: any size; *any is set. */
+ * SLH-DSA: as proto/table/pqc.def says, private alone, public alone; secret bits/8. ERR_BAD_CONTENT
+ * for a combination that may not be. Data and certificate: any size; *any is set. */
 enum err seal_material_size(const struct key_info *k, size_t *size, bool *any) MUST_USE;
 
 /* K plaintext. decode: borrows material from plain. ERR_BAD_CONTENT.

@@ -94,7 +94,7 @@ enum err seal_material_size(const struct key_info *k, size_t *size, bool *any)
 }
 
 /* RSA: n has exactly `bits` bits. EC: the public point is uncompressed. */
-static bool material_begins_well(const struct key_info *k)
+static bool material_begins_ok(const struct key_info *k)
 {
     if (k->class != SEAL_CLASS_PUBLIC && k->class != SEAL_CLASS_PRIVATE) {
         return true;
@@ -125,7 +125,7 @@ static enum err check_info(const struct key_info *k)
         }
     }
     TRY(seal_material_size(k, &size, &any));
-    if (!any && (k->material.size != size || !material_begins_well(k))) {
+    if (!any && (k->material.size != size || !material_begins_ok(k))) {
         return ERR_BAD_CONTENT;
     }
     return ERR_OK;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* State slots of the core (docs/design/crypto-spec.md 1, sks/smk/smk.h): sealed under STK, two
+/* State slots of the core (docs/internals/formats.md 1, sks/smk/smk.h): sealed under STK, two
  * files in turn. No I/O here; any thread. */
 #include <assert.h>
 #include <string.h>

@@ -15,7 +15,7 @@
 /* Labels of the keys of one cluster, by use. */
 static const char *const use_label[SMK_USES] = {
     [SMK_RECORD] = "record",
-    [SMK_ROSTER] = "roster",
+    [SMK_MEMBERSHIP] = "roster",
     [SMK_INVITE] = "invite",
     [SMK_SYSTEM] = "system",
     [SMK_CLUSTER_RECORD] = "cluster-record",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The key hierarchy (docs/design/crypto-spec.md 1): ids, derivations, the SMK set (primary,
+/* The key hierarchy (docs/internals/formats.md 1): ids, derivations, the SMK set (primary,
  * rollover, TK, LK) plain and sealed at rest, the core's state slots, and the rules for
  * rollover and login keys.
  *
@@ -35,7 +35,7 @@ enum err smk_blob_key(const uint8_t kk[CRYPT_KEY],
                       uint8_t out[CRYPT_KEY]) MUST_USE;
 
 /* REC, ROS, INV, SYS and the cluster record's key, of one cluster. */
-enum smk_use { SMK_RECORD, SMK_ROSTER, SMK_INVITE, SMK_SYSTEM, SMK_CLUSTER_RECORD, SMK_USES };
+enum smk_use { SMK_RECORD, SMK_MEMBERSHIP, SMK_INVITE, SMK_SYSTEM, SMK_CLUSTER_RECORD, SMK_USES };
 enum err smk_cluster_key(const uint8_t smk[CRYPT_KEY],
                          enum smk_use use,
                          const uint8_t cluster_id[ID_SIZE],

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Each role with each verb, over each door: what `account roles` says is what REST, the shell by ssh and the command
-line at a person's desk do. Called by tests/e2e/37_week.sh; the argument: accounts and their roles. No request has a
+line at a person's desk do. Called by tests/e2e/admin_week.sh; the argument: accounts and their roles. No request has a
 password, and there is no terminal to ask at; what needs none gets arguments that name nothing. So nothing changes,
 which is looked at in the end: but for `keyring request`, which the audit log notes, and which leaves nothing else."""
 import concurrent.futures

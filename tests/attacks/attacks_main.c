@@ -61,12 +61,14 @@ static bool run_row(size_t i, const struct face *f, const char *where)
     struct attack a = { 0 };
     rows[i].run(&a, f);
     if (a.wrong[0] == 0 && (a.refusals == 0 || a.twins == 0)) {
-        (void)snprintf(a.wrong, sizeof a.wrong, "%u refusals and %u twins tried", a.refusals, a.twins);
+        (void)snprintf(a.wrong, sizeof a.wrong, "%u refusals and %u twins tried", a.refusals,
+                       a.twins);
     }
     if (a.wrong[0] != 0) {
         printf("  %s\n", a.wrong);
     }
-    printf("%s attack row %u %s (%s, %s)\n", a.wrong[0] == 0 ? "ok" : "not ok", rows[i].number, rows[i].name, f->name, where);
+    printf("%s attack row %u %s (%s, %s)\n", a.wrong[0] == 0 ? "ok" : "not ok", rows[i].number,
+           rows[i].name, f->name, where);
     (void)fflush(stdout);
     return a.wrong[0] == 0;
 }
@@ -76,11 +78,13 @@ int main(int argc, char **argv)
     const char *only = getenv("ROW");
     bool good = true;
     if (argc != 5) {
-        (void)fprintf(stderr, "usage: attacks pkcs11 WHERE MODULE PIN_FILE, or frames WHERE CONF PIN_FILE\n");
+        (void)fprintf(
+            stderr, "usage: attacks pkcs11 WHERE MODULE PIN_FILE, or frames WHERE CONF PIN_FILE\n");
         return 2;
     }
     const bool module = strcmp(argv[1], "pkcs11") == 0;
-    const struct face *f = module ? face_p11_open(argv[3], argv[4]) : face_frames_open(argv[3], argv[4]);
+    const struct face *f =
+        module ? face_p11_open(argv[3], argv[4]) : face_frames_open(argv[3], argv[4]);
     if (f == NULL) {
         printf("not ok attacks: %s has no login at %s\n", argv[1], argv[2]);
         return 1;

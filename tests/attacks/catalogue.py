@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that rows.def, elsewhere.txt and docs/attacks.md speak of the same attacks.
+"""Checks that rows.def, elsewhere.txt and docs/internals/attack-tests.md speak of the same attacks.
 
 Every row that is claimed is tested; at most five are skipped; each test that is named
 exists; the page has one line a row and says where it is tested; what broken.sh takes out is
@@ -12,7 +12,7 @@ import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 CLAIMED = [*range(1, 61), *range(63, 68), *range(70, 84)]
-PAGE = TOP / "docs/attacks.md"
+PAGE = TOP / "docs/internals/attack-tests.md"
 LINE = re.compile(r"^\| (\d+) \| (.*?) \| (.*?) \|$")
 
 
@@ -27,7 +27,7 @@ def rows_elsewhere():
 
 
 def unit_exists(program, pattern):
-    source = TOP / f"tests/unit/{program}.c"
+    source = next((TOP / "tests/unit").rglob(f"{program}.c"), TOP / "tests/unit/none")
     names = re.findall(r"^(?:Test\(\w+, |ATTACK\()(\w+)", source.read_text(), re.M) if source.exists() else []
     return any(fnmatch.fnmatch("x/" + name, pattern) for name in names)
 
@@ -35,7 +35,7 @@ def unit_exists(program, pattern):
 def exists(kind, what, pattern):
     if kind == "unit":
         return unit_exists(what, pattern)
-    places = {"plain": f"tests/plain/{what}.c", "e2e": f"tests/e2e/{what}.sh", "fuzz": f"tests/fuzz/{what}.c"}
+    places = {"plain": f"tests/standalone/{what}.c", "e2e": f"tests/e2e/{what}.sh", "fuzz": f"tests/fuzz/{what}.c"}
     return (TOP / places[kind]).exists()
 
 
@@ -73,10 +73,10 @@ def main():
         row, words = int(found[1]), where(int(found[1]), faces, others)
         seen.append(row)
         if found[3] != words and "--write" not in sys.argv:
-            wrong.append(f"docs/attacks.md, row {row}: it is tested by: {words} (tests/attacks/catalogue.py --write)")
+            wrong.append(f"docs/internals/attack-tests.md, row {row}: it is tested by: {words} (tests/attacks/catalogue.py --write)")
         lines[i] = f"| {row} | {found[2]} | {words} |"
     if seen != CLAIMED:
-        wrong.append(f"docs/attacks.md: these rows are missing, too many or not in order: {sorted(set(CLAIMED) ^ set(seen))}")
+        wrong.append(f"docs/internals/attack-tests.md: these rows are missing, too many or not in order: {sorted(set(CLAIMED) ^ set(seen))}")
     if "--write" in sys.argv:
         PAGE.write_text("\n".join(lines) + "\n")
     for line in wrong:

@@ -25,9 +25,9 @@ elsewhere_said() {
 }
 elsewhere_plain() {
     local arguments=""
-    [ ! -e "tests/plain/$1.run" ] || read -r _ arguments <"tests/plain/$1.run"
+    [ ! -e "tests/standalone/$1.run" ] || read -r _ arguments <"tests/standalone/$1.run"
     # shellcheck disable=SC2086
-    elsewhere_once "$1" "$BUILD/tests/plain/$1" $arguments
+    elsewhere_once "$1" "$BUILD/tests/standalone/$1" $arguments
     elsewhere_said "$1" "$2"
 }
 # A script has a cluster of its own, with ports of its own.

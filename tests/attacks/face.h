@@ -39,19 +39,46 @@ struct face_data {
 struct face {
     const char *name;
     CK_RV (*generate)(CK_MECHANISM_TYPE mechanism, struct face_list list, struct face_object *out);
-    CK_RV (*pair)(CK_MECHANISM_TYPE mechanism, struct face_list public_list, struct face_list private_list, struct face_object out[2]);
+    CK_RV (*pair)
+    (CK_MECHANISM_TYPE mechanism,
+     struct face_list public_list,
+     struct face_list private_list,
+     struct face_object out[2]);
     CK_RV (*create)(struct face_list list, struct face_object *out);
     /* VERIFY: out is the signature; else it receives, size in and out. */
-    CK_RV (*operate)(enum face_act act, CK_MECHANISM *mechanism, const struct face_object *key, struct face_data in, struct face_data *out);
-    CK_RV (*wrap)(CK_MECHANISM *mechanism, const struct face_object *wrapping, const struct face_object *key, struct face_data *out);
-    CK_RV (*unwrap)(CK_MECHANISM *mechanism, const struct face_object *key, struct face_data wrapped, struct face_list list, struct face_object *out);
-    CK_RV (*derive)(CK_MECHANISM *mechanism, const struct face_object *base, struct face_list list, struct face_object *out);
+    CK_RV (*operate)
+    (enum face_act act,
+     CK_MECHANISM *mechanism,
+     const struct face_object *key,
+     struct face_data in,
+     struct face_data *out);
+    CK_RV (*wrap)
+    (CK_MECHANISM *mechanism,
+     const struct face_object *wrapping,
+     const struct face_object *key,
+     struct face_data *out);
+    CK_RV (*unwrap)
+    (CK_MECHANISM *mechanism,
+     const struct face_object *key,
+     struct face_data wrapped,
+     struct face_list list,
+     struct face_object *out);
+    CK_RV (*derive)
+    (CK_MECHANISM *mechanism,
+     const struct face_object *base,
+     struct face_list list,
+     struct face_object *out);
     CK_RV (*copy)(const struct face_object *object, struct face_list list, struct face_object *out);
     CK_RV (*set)(const struct face_object *object, struct face_list list);
     CK_RV (*get)(const struct face_object *object, CK_ATTRIBUTE *attribute);
     CK_RV (*destroy)(const struct face_object *object);
     /* Signs with a key that asks for the password at each use; pin NULL: the own one. */
-    CK_RV (*sign_with_login)(CK_MECHANISM *mechanism, const struct face_object *key, const char *pin, struct face_data in, struct face_data *out);
+    CK_RV (*sign_with_login)
+    (CK_MECHANISM *mechanism,
+     const struct face_object *key,
+     const char *pin,
+     struct face_data in,
+     struct face_data *out);
     /* Mixes seed into the generator where the interface has that, then draws. */
     CK_RV (*random)(struct face_data seed, struct face_data *out);
     /* Every object that the login sees. */

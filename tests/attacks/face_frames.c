@@ -40,7 +40,8 @@ static void append_tlv(struct face_list list, bool with_material, struct buf *ou
         put_u32(head, (uint32_t)sorted[i].type);
         put_u32(head + 4, (uint32_t)sorted[i].ulValueLen);
         if (buf_append(out, bytes_of(head, 8), TLV_LIMIT) != ERR_OK ||
-            buf_append(out, bytes_of(sorted[i].pValue, sorted[i].ulValueLen), TLV_LIMIT) != ERR_OK) {
+            buf_append(out, bytes_of(sorted[i].pValue, sorted[i].ulValueLen), TLV_LIMIT) !=
+                ERR_OK) {
             abort();
         }
     }
@@ -67,7 +68,9 @@ static bool take(void *arg, const struct ringkeep_object *object)
     memcpy(out->id, object->object_id, ID_SIZE);
     buf_clear(&out->blob);
     buf_clear(&out->attributes);
-    if (object->blob_size > 0 && buf_append(&out->attributes, bytes_of(object->attributes, object->attributes_size), TLV_LIMIT) != ERR_OK) {
+    if (object->blob_size > 0 &&
+        buf_append(&out->attributes, bytes_of(object->attributes, object->attributes_size),
+                   TLV_LIMIT) != ERR_OK) {
         return false;
     }
     return buf_append(&out->blob, bytes_of(object->blob, object->blob_size), TLV_LIMIT) == ERR_OK;
@@ -106,8 +109,9 @@ static CK_RV pair(CK_MECHANISM_TYPE mechanism,
     struct taking t = { out, 0, 2 };
     append_tlv(private_list, true, &private_tlv);
     append_tlv(public_list, true, &public_tlv);
-    return rv_from_err(ringkeep_generate(client, keyring, mechanism, private_tlv.data, private_tlv.size,
-                                         public_tlv.data, public_tlv.size, is_token(private_list), take, &t));
+    return rv_from_err(ringkeep_generate(client, keyring, mechanism, private_tlv.data,
+                                         private_tlv.size, public_tlv.data, public_tlv.size,
+                                         is_token(private_list), take, &t));
 }
 
 static bool is_key_of_secrets(struct face_list list)
@@ -126,7 +130,9 @@ static CK_RV create(struct face_list list, struct face_object *out)
     if (!is_key_of_secrets(list) && private != NULL && *(CK_BYTE *)private->pValue != 0) {
         const CK_ATTRIBUTE *value = p11_attr_find(list.attributes, list.count, CKA_VALUE);
         append_tlv(list, false, &tlv);
-        return rv_from_err(ringkeep_import(client, keyring, tlv.data, tlv.size, value == NULL ? NULL : value->pValue, value == NULL ? 0 : value->ulValueLen, is_token(list), take, &t));
+        return rv_from_err(ringkeep_import(
+            client, keyring, tlv.data, tlv.size, value == NULL ? NULL : value->pValue,
+            value == NULL ? 0 : value->ulValueLen, is_token(list), take, &t));
     }
     if (!is_key_of_secrets(list)) {
         append_tlv(list, true, &tlv);
@@ -134,9 +140,10 @@ static CK_RV create(struct face_list list, struct face_object *out)
     }
     append_tlv(list, false, &tlv);
     const CK_RV rv = p11_material_encode(list.attributes, list.count, &material);
-    return rv != CKR_OK ? rv
-                        : rv_from_err(ringkeep_import(client, keyring, tlv.data, tlv.size, material.data,
-                                                      material.size, is_token(list), take, &t));
+    return rv != CKR_OK
+               ? rv
+               : rv_from_err(ringkeep_import(client, keyring, tlv.data, tlv.size, material.data,
+                                             material.size, is_token(list), take, &t));
 }
 
 static CK_RV operate(enum face_act act,
@@ -155,8 +162,8 @@ static CK_RV operate(enum face_act act,
     size_t size = verifies ? 0 : out->size;
     raw_parameter(mechanism, &parameter);
     const CK_RV rv = rv_from_err(ringkeep_operate(
-        client, keyring, operations[act], &key, mechanism->mechanism, parameter.data, parameter.size,
-        in.data, in.size, verifies ? out->data : NULL, verifies ? out->size : 0,
+        client, keyring, operations[act], &key, mechanism->mechanism, parameter.data,
+        parameter.size, in.data, in.size, verifies ? out->data : NULL, verifies ? out->size : 0,
         verifies ? NULL : out->data, &size));
     out->size = verifies ? out->size : size;
     return rv;
@@ -190,8 +197,8 @@ static CK_RV unwrap(CK_MECHANISM *mechanism,
     append_tlv(list, true, &tlv);
     raw_parameter(mechanism, &parameter);
     return rv_from_err(ringkeep_unwrap(client, keyring, &by, mechanism->mechanism, parameter.data,
-                                       parameter.size, wrapped.data, wrapped.size, tlv.data, tlv.size,
-                                       is_token(list), take, &t));
+                                       parameter.size, wrapped.data, wrapped.size, tlv.data,
+                                       tlv.size, is_token(list), take, &t));
 }
 
 static CK_RV derive(CK_MECHANISM *mechanism,
@@ -206,7 +213,8 @@ static CK_RV derive(CK_MECHANISM *mechanism,
     append_tlv(list, true, &tlv);
     raw_parameter(mechanism, &parameter);
     return rv_from_err(ringkeep_derive(client, keyring, &key, mechanism->mechanism, parameter.data,
-                                       parameter.size, tlv.data, tlv.size, is_token(list), take, &t));
+                                       parameter.size, tlv.data, tlv.size, is_token(list), take,
+                                       &t));
 }
 
 static CK_RV copy(const struct face_object *object, struct face_list list, struct face_object *out)
@@ -226,7 +234,8 @@ static CK_RV set(const struct face_object *object, struct face_list list)
     const struct ringkeep_key key = key_of(object);
     struct taking t = { &ignored, 0, 1 };
     append_tlv(list, true, &tlv);
-    const CK_RV rv = rv_from_err(ringkeep_change(client, keyring, &key, tlv.data, tlv.size, take, &t));
+    const CK_RV rv =
+        rv_from_err(ringkeep_change(client, keyring, &key, tlv.data, tlv.size, take, &t));
     face_object_drop(&ignored);
     return rv;
 }
@@ -243,7 +252,8 @@ static bool look(void *arg, const struct ringkeep_object *object)
     if (memcmp(object->object_id, l->id, ID_SIZE) != 0) {
         return true;
     }
-    l->rv = p11_attr_fill(bytes_of(object->attributes, object->attributes_size), false, l->attribute);
+    l->rv =
+        p11_attr_fill(bytes_of(object->attributes, object->attributes_size), false, l->attribute);
     return false;
 }
 
@@ -253,7 +263,8 @@ static CK_RV get(const struct face_object *object, CK_ATTRIBUTE *attribute)
     if (p11_material_attribute(attribute->type)) {
         const struct ringkeep_key key = key_of(object);
         size_t size = attribute->pValue == NULL ? 0 : attribute->ulValueLen;
-        const CK_RV rv = rv_from_err(ringkeep_reveal(client, keyring, &key, attribute->pValue, &size));
+        const CK_RV rv =
+            rv_from_err(ringkeep_reveal(client, keyring, &key, attribute->pValue, &size));
         attribute->ulValueLen = rv == CKR_OK ? size : CK_UNAVAILABLE_INFORMATION;
         return rv;
     }
@@ -305,18 +316,21 @@ static CK_RV sign_with_login(CK_MECHANISM *mechanism,
     BUF_SCOPED parameter = { 0 };
     size_t size = out->size;
     raw_parameter(mechanism, &parameter);
-    CK_RV rv = rv_from_err(ringkeep_context_login(client, keyring, object->id, text, strlen(text), authorization));
+    CK_RV rv = rv_from_err(
+        ringkeep_context_login(client, keyring, object->id, text, strlen(text), authorization));
     if (rv != CKR_OK) {
         return rv;
     }
     key.authorization = authorization;
-    rv = rv_from_err(ringkeep_operate(client, keyring, RINGKEEP_SIGN, &key, mechanism->mechanism, parameter.data, parameter.size, in.data, in.size, NULL, 0, out->data, &size));
+    rv = rv_from_err(ringkeep_operate(client, keyring, RINGKEEP_SIGN, &key, mechanism->mechanism,
+                                      parameter.data, parameter.size, in.data, in.size, NULL, 0,
+                                      out->data, &size));
     out->size = size;
     return rv;
 }
 
 /* No frame takes a seed. */
-static CK_RV draw(struct face_data seed, struct face_data *out)
+static CK_RV get_random(struct face_data seed, struct face_data *out)
 {
     (void)seed;
     return rv_from_err(ringkeep_random(client, out->data, out->size));
@@ -358,7 +372,11 @@ static CK_RV as_client(const char *conf)
     return rv_from_err(ringkeep_open(conf, &client, &text));
 }
 
-static const struct face face = { "frames", generate, pair, create, operate, wrap, unwrap, derive, copy, set, get, destroy, sign_with_login, draw, count, use_keyring, login, login_bytes, logout, as_client };
+static const struct face face = {
+    "frames", generate,    pair,   create,   operate,         wrap,       unwrap, derive,
+    copy,     set,         get,    destroy,  sign_with_login, get_random, count,  use_keyring,
+    login,    login_bytes, logout, as_client
+};
 
 const struct face *face_frames_open(const char *conf, const char *pin_file)
 {
@@ -366,7 +384,8 @@ const struct face *face_frames_open(const char *conf, const char *pin_file)
     const int e = ringkeep_open(conf, &client, &text);
     const CK_RV rv = e != 0 ? CKR_GENERAL_ERROR : use_keyring("demo");
     if (rv != CKR_OK) {
-        (void)fprintf(stderr, "error: no keyring for this client: %s %s (0x%lx)\n", ringkeep_error_text(e), text, rv);
+        (void)fprintf(stderr, "error: no keyring for this client: %s %s (0x%lx)\n",
+                      ringkeep_error_text(e), text, rv);
         return NULL;
     }
     face_pins_at(pin_file);

@@ -34,12 +34,12 @@ const char *face_pin(const char *path)
     return pin;
 }
 
-static char pin_folder[4096];
+static char pin_directory[4096];
 
 void face_pins_at(const char *pin_file)
 {
-    (void)snprintf(pin_folder, sizeof pin_folder, "%s", pin_file);
-    char *slash = strrchr(pin_folder, '/');
+    (void)snprintf(pin_directory, sizeof pin_directory, "%s", pin_file);
+    char *slash = strrchr(pin_directory, '/');
     if (slash != NULL) {
         *slash = 0;
     }
@@ -48,7 +48,7 @@ void face_pins_at(const char *pin_file)
 const char *face_pin_of(const char *name)
 {
     char path[4352];
-    (void)snprintf(path, sizeof path, "%s/%s.pin", pin_folder, name);
+    (void)snprintf(path, sizeof path, "%s/%s.pin", pin_directory, name);
     return face_pin(path);
 }
 
@@ -80,19 +80,28 @@ static CK_RV sign(CK_MECHANISM *m, CK_OBJECT_HANDLE key, struct face_data in, st
     return rv != CKR_OK ? rv : p11->C_Sign(session, in.data, in.size, out->data, &out->size);
 }
 
-static CK_RV verify(CK_MECHANISM *m, CK_OBJECT_HANDLE key, struct face_data in, struct face_data *out)
+static CK_RV verify(CK_MECHANISM *m,
+                    CK_OBJECT_HANDLE key,
+                    struct face_data in,
+                    struct face_data *out)
 {
     CK_RV rv = p11->C_VerifyInit(session, m, key);
     return rv != CKR_OK ? rv : p11->C_Verify(session, in.data, in.size, out->data, out->size);
 }
 
-static CK_RV encrypt(CK_MECHANISM *m, CK_OBJECT_HANDLE key, struct face_data in, struct face_data *out)
+static CK_RV encrypt(CK_MECHANISM *m,
+                     CK_OBJECT_HANDLE key,
+                     struct face_data in,
+                     struct face_data *out)
 {
     CK_RV rv = p11->C_EncryptInit(session, m, key);
     return rv != CKR_OK ? rv : p11->C_Encrypt(session, in.data, in.size, out->data, &out->size);
 }
 
-static CK_RV decrypt(CK_MECHANISM *m, CK_OBJECT_HANDLE key, struct face_data in, struct face_data *out)
+static CK_RV decrypt(CK_MECHANISM *m,
+                     CK_OBJECT_HANDLE key,
+                     struct face_data in,
+                     struct face_data *out)
 {
     CK_RV rv = p11->C_DecryptInit(session, m, key);
     return rv != CKR_OK ? rv : p11->C_Decrypt(session, in.data, in.size, out->data, &out->size);
@@ -104,9 +113,11 @@ static CK_RV operate(enum face_act act,
                      struct face_data in,
                      struct face_data *out)
 {
-    static CK_RV (*const acts[])(CK_MECHANISM *, CK_OBJECT_HANDLE, struct face_data, struct face_data *) = {
-        [FACE_SIGN] = sign, [FACE_VERIFY] = verify, [FACE_ENCRYPT] = encrypt, [FACE_DECRYPT] = decrypt
-    };
+    static CK_RV (*const acts[])(CK_MECHANISM *, CK_OBJECT_HANDLE, struct face_data,
+                                 struct face_data *) = { [FACE_SIGN] = sign,
+                                                         [FACE_VERIFY] = verify,
+                                                         [FACE_ENCRYPT] = encrypt,
+                                                         [FACE_DECRYPT] = decrypt };
     return acts[act](mechanism, key->handle, in, out);
 }
 
@@ -133,7 +144,8 @@ static CK_RV derive(CK_MECHANISM *mechanism,
                     struct face_list list,
                     struct face_object *out)
 {
-    return p11->C_DeriveKey(session, mechanism, base->handle, list.attributes, list.count, &out->handle);
+    return p11->C_DeriveKey(session, mechanism, base->handle, list.attributes, list.count,
+                            &out->handle);
 }
 
 static CK_RV copy(const struct face_object *object, struct face_list list, struct face_object *out)
@@ -188,14 +200,17 @@ static CK_RV sign_with_login(CK_MECHANISM *mechanism,
     }
     rv = p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_UTF8CHAR *)(uintptr_t)text, strlen(text));
     /* Also after a refused login, as an attacker would; that ends the operation. */
-    const CK_RV signs = p11->C_Sign(session, in.data, in.size, rv == CKR_OK ? out->data : signature, rv == CKR_OK ? &out->size : &size);
+    const CK_RV signs = p11->C_Sign(session, in.data, in.size, rv == CKR_OK ? out->data : signature,
+                                    rv == CKR_OK ? &out->size : &size);
     return rv != CKR_OK && signs != CKR_OK ? rv : signs;
 }
 
-static CK_RV draw(struct face_data seed, struct face_data *out)
+static CK_RV get_random(struct face_data seed, struct face_data *out)
 {
     const CK_RV rv = p11->C_SeedRandom(session, seed.data, seed.size);
-    return rv != CKR_OK && rv != CKR_RANDOM_SEED_NOT_SUPPORTED ? rv : p11->C_GenerateRandom(session, out->data, out->size);
+    return rv != CKR_OK && rv != CKR_RANDOM_SEED_NOT_SUPPORTED
+               ? rv
+               : p11->C_GenerateRandom(session, out->data, out->size);
 }
 
 static CK_RV count(CK_ULONG *out)
@@ -231,7 +246,8 @@ static CK_RV use_keyring(const char *label)
         if (p11->C_GetTokenInfo(slots[i], &info) == CKR_OK && is_label(info.label, label)) {
             (void)p11->C_Logout(session);
             (void)p11->C_CloseSession(session);
-            return p11->C_OpenSession(slots[i], CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session);
+            return p11->C_OpenSession(slots[i], CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+                                      &session);
         }
     }
     return rv != CKR_OK ? rv : CKR_SLOT_ID_INVALID;
@@ -246,7 +262,11 @@ static CK_RV as_client(const char *conf)
     return p11->C_Initialize(&args);
 }
 
-static const struct face face = { "pkcs11", generate, pair, create, operate, wrap, unwrap, derive, copy, set, get, destroy, sign_with_login, draw, count, use_keyring, login, login_bytes, logout, as_client };
+static const struct face face = {
+    "pkcs11", generate,    pair,   create,   operate,         wrap,       unwrap, derive,
+    copy,     set,         get,    destroy,  sign_with_login, get_random, count,  use_keyring,
+    login,    login_bytes, logout, as_client
+};
 
 static CK_RV open_session(void)
 {

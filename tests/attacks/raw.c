@@ -30,13 +30,17 @@ static void put_pss(const CK_MECHANISM *m, struct buf *out)
 static void put_oaep(const CK_MECHANISM *m, struct buf *out)
 {
     const CK_RSA_PKCS_OAEP_PARAMS *p = m->pParameter;
-    must(mechanism_oaep_append(out, &(struct mechanism_oaep){ p->hashAlg, p->mgf, bytes_of(p->pSourceData, p->ulSourceDataLen) }));
+    must(mechanism_oaep_append(
+        out, &(struct mechanism_oaep){ p->hashAlg, p->mgf,
+                                       bytes_of(p->pSourceData, p->ulSourceDataLen) }));
 }
 
 static void put_gcm(const CK_MECHANISM *m, struct buf *out)
 {
     const CK_GCM_PARAMS *p = m->pParameter;
-    must(mechanism_gcm_append(out, &(struct mechanism_gcm){ (uint32_t)p->ulTagBits, bytes_of(p->pIv, p->ulIvLen), bytes_of(p->pAAD, p->ulAADLen) }));
+    must(mechanism_gcm_append(out, &(struct mechanism_gcm){ (uint32_t)p->ulTagBits,
+                                                            bytes_of(p->pIv, p->ulIvLen),
+                                                            bytes_of(p->pAAD, p->ulAADLen) }));
 }
 
 static void put_ctr(const CK_MECHANISM *m, struct buf *out)
@@ -48,16 +52,19 @@ static void put_ctr(const CK_MECHANISM *m, struct buf *out)
 static void put_ecdh(const CK_MECHANISM *m, struct buf *out)
 {
     const CK_ECDH1_DERIVE_PARAMS *p = m->pParameter;
-    must(mechanism_ecdh_append(out, &(struct mechanism_ecdh){ (uint32_t)p->kdf, bytes_of(p->pSharedData, p->ulSharedDataLen), bytes_of(p->pPublicData, p->ulPublicDataLen) }));
+    must(mechanism_ecdh_append(
+        out,
+        &(struct mechanism_ecdh){ (uint32_t)p->kdf, bytes_of(p->pSharedData, p->ulSharedDataLen),
+                                  bytes_of(p->pPublicData, p->ulPublicDataLen) }));
 }
 
 static const struct {
     CK_MECHANISM_TYPE type;
     void (*put)(const CK_MECHANISM *m, struct buf *out);
 } layouts[] = {
-    { CKM_RSA_PKCS_PSS, put_pss },      { CKM_SHA256_RSA_PKCS_PSS, put_pss },
-    { CKM_RSA_PKCS_OAEP, put_oaep },    { CKM_AES_GCM, put_gcm },
-    { CKM_AES_CTR, put_ctr },           { CKM_ECDH1_DERIVE, put_ecdh },
+    { CKM_RSA_PKCS_PSS, put_pss },   { CKM_SHA256_RSA_PKCS_PSS, put_pss },
+    { CKM_RSA_PKCS_OAEP, put_oaep }, { CKM_AES_GCM, put_gcm },
+    { CKM_AES_CTR, put_ctr },        { CKM_ECDH1_DERIVE, put_ecdh },
 };
 
 void raw_parameter(const CK_MECHANISM *m, struct buf *out)
@@ -83,11 +90,16 @@ struct guess {
 
 /* What envelope_pin_seal does with a password that it takes (proto/envelope.c). The format has
  * a byte for the size and 255 for the text: what is longer runs on into the next field. */
-static void seal(const struct ringkeep_client *c, const struct guess *g, const struct client_challenge *ch, uint8_t out[ENVELOPE_PIN])
+static void seal(const struct ringkeep_client *c,
+                 const struct guess *g,
+                 const struct client_challenge *ch,
+                 uint8_t out[ENVELOPE_PIN])
 {
     static const uint8_t zero_iv[12];
     struct envelope_context context = { .role = (uint8_t)g->role };
-    uint8_t plain[PLAIN] = { ENVELOPE_LOGIN, (uint8_t)(g->pin.size > LIMIT_PASSWORD ? LIMIT_PASSWORD : g->pin.size) };
+    uint8_t plain[PLAIN] = {
+        ENVELOPE_LOGIN, (uint8_t)(g->pin.size > LIMIT_PASSWORD ? LIMIT_PASSWORD : g->pin.size)
+    };
     uint8_t own[32], shared[32], salt[64], key[CRYPT_KEY], aad[3 + ENVELOPE_PIN_CONTEXT] = "pin";
     memcpy(context.cluster_id, c->config.cluster_id, ID_SIZE);
     memcpy(context.challenge, ch->challenge, ID_SIZE);
@@ -103,8 +115,10 @@ static void seal(const struct ringkeep_client *c, const struct guess *g, const s
     memcpy(salt, out, 32);
     memcpy(salt + 32, ch->key.lk_pub, 32);
     must(x25519_shared(own, ch->key.lk_pub, shared));
-    must(crypt_hk(bytes_of(shared, 32), bytes_of(salt, 64), "pin", bytes_of(aad + 3, ENVELOPE_PIN_CONTEXT), key, sizeof key));
-    must(gcm_seal(key, zero_iv, bytes_of(aad, sizeof aad), bytes_of(plain, sizeof plain), out + 32, out + 32 + PLAIN));
+    must(crypt_hk(bytes_of(shared, 32), bytes_of(salt, 64), "pin",
+                  bytes_of(aad + 3, ENVELOPE_PIN_CONTEXT), key, sizeof key));
+    must(gcm_seal(key, zero_iv, bytes_of(aad, sizeof aad), bytes_of(plain, sizeof plain), out + 32,
+                  out + 32 + PLAIN));
 }
 
 static enum err attempt(struct client_call *call, void *arg)
@@ -126,9 +140,12 @@ static enum err attempt(struct client_call *call, void *arg)
     return client_call_exchange(call, FRAME_LOGIN, &m, &arena, &reply);
 }
 
-enum err raw_login(struct ringkeep_client *c, const uint8_t keyring[ID_SIZE], unsigned role, struct face_data pin)
+enum err raw_login(struct ringkeep_client *c,
+                   const uint8_t keyring[ID_SIZE],
+                   unsigned role,
+                   struct face_data pin)
 {
     struct guess g = { keyring, role, pin };
     struct client_request r = { .attempt = attempt, .arg = &g };
-    return client_call_tell(c, &r);
+    return client_call_report(c, &r);
 }

@@ -13,6 +13,9 @@ struct ringkeep_client;
 void raw_parameter(const CK_MECHANISM *m, struct buf *out);
 /* What a member says to this password, also to an empty one and one of up to 500 bytes. No
  * login is kept. */
-enum err raw_login(struct ringkeep_client *c, const uint8_t keyring[ID_SIZE], unsigned role, struct face_data pin);
+enum err raw_login(struct ringkeep_client *c,
+                   const uint8_t keyring[ID_SIZE],
+                   unsigned role,
+                   struct face_data pin);
 
 #endif

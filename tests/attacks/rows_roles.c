@@ -30,15 +30,16 @@ static void try_all(struct attack *a, const struct face *f, const struct face_ob
     const struct {
         CK_RV rv;
         const char *what;
-    } tries[] = {
+    } attempts[] = {
         { encrypts(f, key), "used" },
         { f->set(key, LIST(label)), "changed" },
         { f->copy(key, LIST(label), &out), "copied" },
         { f->destroy(key), "destroyed" },
         { store_aes(f, &out), "another one made" },
     };
-    for (unsigned i = 0; i < sizeof tries / sizeof tries[0]; i++) {
-        attack_refused(a, tries[i].rv, tries[i].what, CKR_USER_NOT_LOGGED_IN, CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID);
+    for (unsigned i = 0; i < sizeof attempts / sizeof attempts[0]; i++) {
+        attack_refused(a, attempts[i].rv, attempts[i].what, CKR_USER_NOT_LOGGED_IN,
+                       CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID);
     }
 }
 
@@ -84,10 +85,12 @@ void row_50(struct attack *a, const struct face *f)
     attack_twin(a, as_role(f, ATTACK_CU, "attacks-cu"), "the CU logs in");
     for (unsigned i = 0; i < 10; i++) {
         rv = f->login(ATTACK_CU, "never the right one");
-        attack_refused(a, rv, "a wrong password", CKR_PIN_INCORRECT, i == 9 ? CKR_PIN_LOCKED : 0, 0);
+        attack_refused(a, rv, "a wrong password", CKR_PIN_INCORRECT, i == 9 ? CKR_PIN_LOCKED : 0,
+                       0);
     }
     for (unsigned i = 0; i < 4; i++) {
-        attack_refused(a, as_role(f, ATTACK_CU, "attacks-cu"), "the right one after ten wrong", CKR_PIN_LOCKED, 0, 0);
+        attack_refused(a, as_role(f, ATTACK_CU, "attacks-cu"), "the right one after ten wrong",
+                       CKR_PIN_LOCKED, 0, 0);
     }
     attack_twin(a, as_role(f, CKU_USER, "attacks-co"), "another role is not locked");
     go_back(a, f);
@@ -98,7 +101,8 @@ void row_51(struct attack *a, const struct face *f)
 {
     attack_twin(a, f->client(attack_stranger()), "another client of the cluster");
     for (unsigned i = 0; i < 12; i++) {
-        attack_refused(a, f->login(CKU_USER, "never the right one"), "a stranger's guess", CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, CKR_SLOT_ID_INVALID);
+        attack_refused(a, f->login(CKU_USER, "never the right one"), "a stranger's guess",
+                       CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, CKR_SLOT_ID_INVALID);
     }
     attack_twin(a, f->client(attack_conf()), "the client again");
     go_back(a, f);
@@ -110,13 +114,18 @@ void row_52(struct attack *a, const struct face *f)
     const CK_ULONG size = strlen(face_pin_of("demo"));
     memset(large, 'a', sizeof large);
     memcpy(text, face_pin_of("demo"), size);
-    const struct face_data tries[] = { { NULL, 0 }, { large, 0 }, { large, 300 }, { text, size + 1 }, { text, size - 1 }, { invalid, sizeof invalid } };
-    for (unsigned i = 0; i < sizeof tries / sizeof tries[0]; i++) {
-        attack_refused(a, f->login_bytes(CKU_USER, tries[i]), "a password that is none", CKR_PIN_INCORRECT, CKR_PIN_LEN_RANGE, strcmp(f->name, "frames") == 0 ? MALFORMED : CKR_ARGUMENTS_BAD);
+    const struct face_data attempts[] = { { NULL, 0 },        { large, 0 },
+                                          { large, 300 },     { text, size + 1 },
+                                          { text, size - 1 }, { invalid, sizeof invalid } };
+    for (unsigned i = 0; i < sizeof attempts / sizeof attempts[0]; i++) {
+        attack_refused(a, f->login_bytes(CKU_USER, attempts[i]), "a password that is none",
+                       CKR_PIN_INCORRECT, CKR_PIN_LEN_RANGE,
+                       strcmp(f->name, "frames") == 0 ? MALFORMED : CKR_ARGUMENTS_BAD);
         OBJECT_OF_FACE out = { 0 };
         attack_refused(a, store_aes(f, &out), "a key made after it", CKR_USER_NOT_LOGGED_IN, 0, 0);
         if (i == 3) {
-            attack_twin(a, f->login_bytes(CKU_USER, (struct face_data){ text, size }), "the right one");
+            attack_twin(a, f->login_bytes(CKU_USER, (struct face_data){ text, size }),
+                        "the right one");
         }
     }
     attack_twin(a, f->login(CKU_USER, NULL), "the right one");
@@ -135,14 +144,18 @@ void row_53(struct attack *a, const struct face *f)
     attack_twin(a, encrypts(f, &key), "uses it");
     attack_refused(a, store_aes(f, &out), "the CU makes a key", CKR_USER_NOT_LOGGED_IN, 0, 0);
     attack_refused(a, f->destroy(&key), "the CU destroys one", CKR_USER_NOT_LOGGED_IN, 0, 0);
-    attack_refused(a, f->set(&key, LIST(label)), "the CU changes one", CKR_USER_NOT_LOGGED_IN, 0, 0);
-    attack_refused(a, f->copy(&key, LIST(label), &out), "the CU copies one", CKR_USER_NOT_LOGGED_IN, 0, 0);
+    attack_refused(a, f->set(&key, LIST(label)), "the CU changes one", CKR_USER_NOT_LOGGED_IN, 0,
+                   0);
+    attack_refused(a, f->copy(&key, LIST(label), &out), "the CU copies one", CKR_USER_NOT_LOGGED_IN,
+                   0, 0);
     attack_twin(a, as_role(f, ATTACK_LCO, "attacks-lco"), "the LCO");
     attack_twin(a, encrypts(f, &key), "uses it");
-    attack_refused(a, f->destroy(&key), "the LCO destroys one that is not its own", CKR_USER_NOT_LOGGED_IN, 0, 0);
+    attack_refused(a, f->destroy(&key), "the LCO destroys one that is not its own",
+                   CKR_USER_NOT_LOGGED_IN, 0, 0);
     attack_twin(a, as_role(f, CKU_SO, "attacks-so"), "the KRSO");
     try_all(a, f, &key);
-    attack_refused(a, as_role(f, CKU_SO, "attacks-cu"), "the CU's password for the KRSO", CKR_PIN_INCORRECT, 0, 0);
+    attack_refused(a, as_role(f, CKU_SO, "attacks-cu"), "the CU's password for the KRSO",
+                   CKR_PIN_INCORRECT, 0, 0);
     attack_twin(a, as_role(f, CKU_SO, "attacks-so"), "the KRSO's own clears the count");
     attack_twin(a, as_role(f, CKU_USER, "attacks-co"), "the KRCO");
     attack_twin(a, f->destroy(&key), "destroys it");
@@ -160,7 +173,8 @@ void row_54(struct attack *a, const struct face *f)
     attack_twin(a, as_role(f, CKU_USER, "attacks-gcm"), "its KRCO");
     attack_twin(a, store_aes(f, &here), "has a key");
     attack_twin(a, f->count(&before), "counted");
-    attack_refused(a, encrypts(f, &key), "a key of the other keyring used", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
+    attack_refused(a, encrypts(f, &key), "a key of the other keyring used",
+                   CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
     attack_refused(a, f->destroy(&key), "and destroyed", CKR_OBJECT_HANDLE_INVALID, 0, 0);
     const CK_RV foreign = encrypts(f, &key);
     for (unsigned i = 0; i < 200; i++) {
@@ -168,7 +182,8 @@ void row_54(struct attack *a, const struct face *f)
         attack_twin(a, f->random(bytes, &bytes), "a number");
         memcpy(&random.handle, random.id, sizeof random.handle);
         const CK_RV rv = encrypts(f, &random);
-        attack_refused(a, rv, "a number of chance used", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
+        attack_refused(a, rv, "a number of chance used", CKR_OBJECT_HANDLE_INVALID,
+                       CKR_KEY_HANDLE_INVALID, 0);
         attack_must(a, rv == foreign, "with the answer that a key of others gets");
     }
     attack_twin(a, f->count(&after), "counted again");
@@ -190,10 +205,16 @@ void row_55(struct attack *a, const struct face *f)
     attack_twin(a, store_aes(f, &lasting), "a stored key");
     attack_twin(a, f->client(attack_stranger()), "another client");
     for (unsigned i = 0; i < 2; i++) {
-        attack_refused(a, encrypts(f, &key), "a session key of another client", CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN);
-        attack_refused(a, encrypts(f, &lasting), "a key of another client", CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN);
-        attack_refused(a, f->destroy(&lasting), "and destroyed", CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN);
-        attack_refused(a, f->login(CKU_USER, NULL), "the right password of another client", CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, 0);
+        attack_refused(a, encrypts(f, &key), "a session key of another client",
+                       CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID,
+                       CKR_USER_NOT_LOGGED_IN);
+        attack_refused(a, encrypts(f, &lasting), "a key of another client",
+                       CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID,
+                       CKR_USER_NOT_LOGGED_IN);
+        attack_refused(a, f->destroy(&lasting), "and destroyed", CKR_OBJECT_HANDLE_INVALID,
+                       CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN);
+        attack_refused(a, f->login(CKU_USER, NULL), "the right password of another client",
+                       CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, 0);
     }
     attack_twin(a, f->client(attack_conf()), "the client itself");
     go_back(a, f);
@@ -203,10 +224,12 @@ void row_55(struct attack *a, const struct face *f)
 
 void row_58(struct attack *a, const struct face *f)
 {
-    static const char *const labels[] = { "demo", "attacks-gcm", "attacks-roles", "no such keyring" };
+    static const char *const labels[] = { "demo", "attacks-gcm", "attacks-roles",
+                                          "no such keyring" };
     attack_twin(a, f->client(attack_stranger()), "another client");
     for (unsigned i = 0; i < 4; i++) {
-        attack_refused(a, f->keyring(labels[i]), "a keyring that is not its own", CKR_SLOT_ID_INVALID, 0, 0);
+        attack_refused(a, f->keyring(labels[i]), "a keyring that is not its own",
+                       CKR_SLOT_ID_INVALID, 0, 0);
     }
     attack_twin(a, f->client(attack_conf()), "the client itself");
     for (unsigned i = 0; i < 3; i++) {

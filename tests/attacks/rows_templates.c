@@ -18,7 +18,9 @@ void row_24(struct attack *a, const struct face *f)
     static CK_BYTE bomb[40000];
     OBJECT_OF_FACE key = { 0 };
     CK_ATTRIBUTE inner[] = { { CKA_WRAP_TEMPLATE, NULL, 0 } };
-    CK_ATTRIBUTE itself[] = { { CKA_WRAP_TEMPLATE, inner, sizeof inner } }, cut[] = { { CKA_UNWRAP_TEMPLATE, bomb, 13 } }, large[] = { { CKA_UNWRAP_TEMPLATE, bomb, sizeof bomb } };
+    CK_ATTRIBUTE itself[] = { { CKA_WRAP_TEMPLATE, inner, sizeof inner } },
+                 cut[] = { { CKA_UNWRAP_TEMPLATE, bomb, 13 } },
+                 large[] = { { CKA_UNWRAP_TEMPLATE, bomb, sizeof bomb } };
     CK_ATTRIBUTE many[65];
     static CK_BYTE labels[65];
     inner[0].pValue = inner;
@@ -30,44 +32,61 @@ void row_24(struct attack *a, const struct face *f)
     for (CK_ULONG i = 0; i < 65; i++) {
         many[i] = (CK_ATTRIBUTE){ CKA_VENDOR_DEFINED + i, &labels[i], 1 };
     }
-    attack_refused(a, attack_make_aes(f, 32, LIST(itself), &key), "a list that holds itself", CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID, 0);
-    attack_refused(a, attack_make_aes(f, 32, LIST(cut), &key), "a list cut off", CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID, 0);
-    attack_refused(a, attack_make_aes(f, 32, LIST(large), &key), "5,000 lists in lists", CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID, 0);
-    attack_refused(a, f->generate(CKM_AES_KEY_GEN, LIST(many), &key), "65 attributes", CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_TYPE_INVALID, MALFORMED);
+    attack_refused(a, attack_make_aes(f, 32, LIST(itself), &key), "a list that holds itself",
+                   CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID, 0);
+    attack_refused(a, attack_make_aes(f, 32, LIST(cut), &key), "a list cut off",
+                   CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID, 0);
+    attack_refused(a, attack_make_aes(f, 32, LIST(large), &key), "5,000 lists in lists",
+                   CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_VALUE_INVALID, 0);
+    attack_refused(a, f->generate(CKM_AES_KEY_GEN, LIST(many), &key), "65 attributes",
+                   CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_TYPE_INVALID, MALFORMED);
     attack_twin(a, attack_make_kek(f, 32, &key), "a plain list");
 }
 
 void row_25(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE key = { 0 };
-    CK_ATTRIBUTE both[] = { YES(CKA_SENSITIVE), NO(CKA_SENSITIVE) }, back[] = { NO(CKA_EXTRACTABLE), YES(CKA_EXTRACTABLE) }, twice[] = { YES(CKA_ENCRYPT), YES(CKA_ENCRYPT) }, once[] = { YES(CKA_ENCRYPT) };
+    CK_ATTRIBUTE both[] = { YES(CKA_SENSITIVE), NO(CKA_SENSITIVE) },
+                 back[] = { NO(CKA_EXTRACTABLE), YES(CKA_EXTRACTABLE) },
+                 twice[] = { YES(CKA_ENCRYPT), YES(CKA_ENCRYPT) }, once[] = { YES(CKA_ENCRYPT) };
     const struct face_list bad[] = { LIST(both), LIST(back), LIST(twice) };
     for (unsigned i = 0; i < 3; i++) {
-        attack_refused(a, attack_make_aes(f, 32, bad[i], &key), "the same attribute twice", CKR_TEMPLATE_INCONSISTENT, MALFORMED, 0);
+        attack_refused(a, attack_make_aes(f, 32, bad[i], &key), "the same attribute twice",
+                       CKR_TEMPLATE_INCONSISTENT, MALFORMED, 0);
     }
     attack_twin(a, attack_make_aes(f, 32, LIST(once), &key), "once");
 }
 
 void row_26(struct attack *a, const struct face *f)
 {
-    static const CK_ATTRIBUTE_TYPE flags[] = { CKA_SENSITIVE, CKA_EXTRACTABLE, CKA_ENCRYPT, CKA_DECRYPT, CKA_SIGN, CKA_VERIFY, CKA_WRAP, CKA_UNWRAP, CKA_DERIVE, CKA_MODIFIABLE, CKA_COPYABLE, CKA_DESTROYABLE, CKA_WRAP_WITH_TRUSTED };
+    static const CK_ATTRIBUTE_TYPE flags[] = {
+        CKA_SENSITIVE, CKA_EXTRACTABLE, CKA_ENCRYPT,          CKA_DECRYPT, CKA_SIGN,
+        CKA_VERIFY,    CKA_WRAP,        CKA_UNWRAP,           CKA_DERIVE,  CKA_MODIFIABLE,
+        CKA_COPYABLE,  CKA_DESTROYABLE, CKA_WRAP_WITH_TRUSTED
+    };
     static CK_BYTE values[] = { 2, 0xff };
     OBJECT_OF_FACE key = { 0 };
     CK_BYTE wide[8] = { 1 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     for (unsigned i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        CK_ATTRIBUTE two[] = { { flags[i], &values[0], 1 } }, all[] = { { flags[i], &values[1], 1 } }, none[] = { { flags[i], wide, 0 } }, long_one[] = { { flags[i], wide, 8 } };
+        CK_ATTRIBUTE two[] = { { flags[i], &values[0], 1 } },
+                     all[] = { { flags[i], &values[1], 1 } }, none[] = { { flags[i], wide, 0 } },
+                     long_one[] = { { flags[i], wide, 8 } };
         const struct face_list bad[] = { LIST(two), LIST(all), LIST(none), LIST(long_one) };
         const int was = attack_flag(f, &key, flags[i]);
         for (unsigned k = 0; k < 4; k++) {
             OBJECT_OF_FACE made = { 0 };
-            attack_refused(a, attack_make_aes(f, 32, bad[k], &made), "a boolean that is none", CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
-            attack_refused(a, f->set(&key, bad[k]), "set to one that is none", CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, CKR_ATTRIBUTE_READ_ONLY);
+            attack_refused(a, attack_make_aes(f, 32, bad[k], &made), "a boolean that is none",
+                           CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
+            attack_refused(a, f->set(&key, bad[k]), "set to one that is none",
+                           CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT,
+                           CKR_ATTRIBUTE_READ_ONLY);
         }
         attack_must(a, attack_flag(f, &key, flags[i]) == was, "the flag stays");
     }
     CK_ATTRIBUTE number[] = { NO(CKA_TOKEN), { CKA_VALUE_LEN, wide, 3 } };
-    attack_refused(a, f->generate(CKM_AES_KEY_GEN, LIST(number), &key), "a number of three bytes", CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
+    attack_refused(a, f->generate(CKM_AES_KEY_GEN, LIST(number), &key), "a number of three bytes",
+                   CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
 }
 
 /* -- objects that forbid ------------------------------------------------------------------ */
@@ -83,8 +102,10 @@ static CK_RV store_aes(const struct face *f, struct face_list more, struct face_
 
 void row_30(struct attack *a, const struct face *f)
 {
-    CK_ATTRIBUTE label[] = { { CKA_LABEL, (void *)(uintptr_t) "new", 3 } }, undo[] = { YES(CKA_DESTROYABLE) };
-    CK_ATTRIBUTE stays[] = { NO(CKA_DESTROYABLE) }, fixed[] = { NO(CKA_MODIFIABLE) }, single[] = { NO(CKA_COPYABLE) };
+    CK_ATTRIBUTE label[] = { { CKA_LABEL, (void *)(uintptr_t) "new", 3 } },
+                 undo[] = { YES(CKA_DESTROYABLE) };
+    CK_ATTRIBUTE stays[] = { NO(CKA_DESTROYABLE) }, fixed[] = { NO(CKA_MODIFIABLE) },
+                 single[] = { NO(CKA_COPYABLE) };
     OBJECT_OF_FACE eternal = { 0 };
     OBJECT_OF_FACE frozen = { 0 };
     OBJECT_OF_FACE only = { 0 };
@@ -95,8 +116,10 @@ void row_30(struct attack *a, const struct face *f)
     attack_twin(a, store_aes(f, LIST(single), &only), "one without copies");
     attack_twin(a, f->count(&before), "counted");
     attack_refused(a, f->destroy(&eternal), "destroyed", CKR_ACTION_PROHIBITED, 0, 0);
-    attack_refused(a, f->set(&eternal, LIST(undo)), "made destroyable", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
-    attack_refused(a, f->set(&frozen, LIST(label)), "changed", CKR_ACTION_PROHIBITED, CKR_ATTRIBUTE_READ_ONLY, 0);
+    attack_refused(a, f->set(&eternal, LIST(undo)), "made destroyable", CKR_ATTRIBUTE_READ_ONLY, 0,
+                   0);
+    attack_refused(a, f->set(&frozen, LIST(label)), "changed", CKR_ACTION_PROHIBITED,
+                   CKR_ATTRIBUTE_READ_ONLY, 0);
     attack_refused(a, f->copy(&only, LIST(label), &copy), "copied", CKR_ACTION_PROHIBITED, 0, 0);
     attack_twin(a, f->count(&after), "counted again");
     attack_must(a, before == after, "nothing came, nothing went");
@@ -110,20 +133,25 @@ void row_30(struct attack *a, const struct face *f)
 void row_31(struct attack *a, const struct face *f)
 {
     struct face_object pair[2] = { { 0 }, { 0 } };
-    CK_ATTRIBUTE public_list[] = { YES(CKA_TOKEN), { CKA_EC_PARAMS, attack_p256, sizeof attack_p256 } };
+    CK_ATTRIBUTE public_list[] = { YES(CKA_TOKEN),
+                                   { CKA_EC_PARAMS, attack_p256, sizeof attack_p256 } };
     CK_ATTRIBUTE private_list[] = { YES(CKA_TOKEN), YES(CKA_ALWAYS_AUTHENTICATE), YES(CKA_SIGN) };
     CK_ATTRIBUTE off[] = { NO(CKA_ALWAYS_AUTHENTICATE) };
     CK_BYTE text[8] = "message", signature[128];
     CK_MECHANISM m = { CKM_ECDSA_SHA256, NULL, 0 };
     struct face_data in = { text, sizeof text }, out = { signature, sizeof signature };
-    attack_twin(a, f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), pair), "a key that asks each time");
-    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "signed without", CKR_USER_NOT_LOGGED_IN, 0, 0);
+    attack_twin(a, f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), pair),
+                "a key that asks each time");
+    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "signed without",
+                   CKR_USER_NOT_LOGGED_IN, 0, 0);
     out.size = sizeof signature;
-    attack_refused(a, f->sign_with_login(&m, &pair[1], "not the password", in, &out), "with a wrong password", CKR_PIN_INCORRECT, CKR_USER_NOT_LOGGED_IN, 0);
+    attack_refused(a, f->sign_with_login(&m, &pair[1], "not the password", in, &out),
+                   "with a wrong password", CKR_PIN_INCORRECT, CKR_USER_NOT_LOGGED_IN, 0);
     out.size = sizeof signature;
     attack_twin(a, f->sign_with_login(&m, &pair[1], NULL, in, &out), "with the right one");
     out.size = sizeof signature;
-    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "a second time on one login", CKR_USER_NOT_LOGGED_IN, 0, 0);
+    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "a second time on one login",
+                   CKR_USER_NOT_LOGGED_IN, 0, 0);
     attack_refused(a, f->set(&pair[1], LIST(off)), "set not to ask", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
     attack_twin(a, f->destroy(&pair[1]), "destroyed");
     attack_twin(a, f->destroy(&pair[0]), "and its public key");
@@ -140,7 +168,7 @@ static CK_RV use_stored(const struct face *f, const void *arg, CK_BYTE out[32])
 }
 
 /* Another program has used it, and knows of no destruction. It may sit at a member that
- * lags by a moment: only strict keyrings wait for all (57_strict). */
+ * lags by a moment: only strict keyrings wait for all (strict_keyrings). */
 static void used_by_another(struct attack *a, const struct face *f)
 {
     CK_ATTRIBUTE usage[] = { YES(CKA_ENCRYPT) };
@@ -155,14 +183,16 @@ static void used_by_another(struct attack *a, const struct face *f)
         (void)usleep(20000);
         rv = attack_other_do(&other, out);
     }
-    attack_refused(a, rv, "used there afterwards", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
+    attack_refused(a, rv, "used there afterwards", CKR_OBJECT_HANDLE_INVALID,
+                   CKR_KEY_HANDLE_INVALID, 0);
     attack_other_end(&other);
 }
 
 /* This client was told that the key is gone: whichever member it asks then must know. */
 void row_32(struct attack *a, const struct face *f)
 {
-    CK_ATTRIBUTE usage[] = { YES(CKA_ENCRYPT) }, label[] = { { CKA_LABEL, (void *)(uintptr_t) "back", 4 } };
+    CK_ATTRIBUTE usage[] = { YES(CKA_ENCRYPT) },
+                 label[] = { { CKA_LABEL, (void *)(uintptr_t) "back", 4 } };
     CK_BYTE iv[16] = { 0 }, block[16] = { 0 }, out[64] = { 0 };
     CK_MECHANISM m = { CKM_AES_CBC, iv, sizeof iv };
     for (unsigned i = 0; i < 3; i++) {
@@ -170,14 +200,18 @@ void row_32(struct attack *a, const struct face *f)
         OBJECT_OF_FACE copy = { 0 };
         struct face_data got = { out, sizeof out };
         attack_twin(a, store_aes(f, LIST(usage), &key), "a stored key");
-        attack_twin(a, f->operate(FACE_ENCRYPT, &m, &key, (struct face_data){ block, 16 }, &got), "encrypts");
+        attack_twin(a, f->operate(FACE_ENCRYPT, &m, &key, (struct face_data){ block, 16 }, &got),
+                    "encrypts");
         attack_twin(a, f->destroy(&key), "is destroyed");
         for (unsigned k = 0; k < 6; k++) {
             got.size = sizeof out;
-            attack_refused(a, f->operate(FACE_ENCRYPT, &m, &key, (struct face_data){ block, 16 }, &got), "and used at once", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
+            attack_refused(
+                a, f->operate(FACE_ENCRYPT, &m, &key, (struct face_data){ block, 16 }, &got),
+                "and used at once", CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
         }
         attack_refused(a, f->set(&key, LIST(label)), "changed", CKR_OBJECT_HANDLE_INVALID, 0, 0);
-        attack_refused(a, f->copy(&key, LIST(label), &copy), "copied", CKR_OBJECT_HANDLE_INVALID, 0, 0);
+        attack_refused(a, f->copy(&key, LIST(label), &copy), "copied", CKR_OBJECT_HANDLE_INVALID, 0,
+                       0);
         attack_refused(a, f->destroy(&key), "destroyed again", CKR_OBJECT_HANDLE_INVALID, 0, 0);
     }
     used_by_another(a, f);

@@ -8,9 +8,9 @@
  *
  * op: create, set, get, use, destroy, login, sign (of the key that stays). r: ok, none
  * (there is no such object), no (a write that was refused and did nothing), maybe (one
- * whose outcome is not known), fail (nothing was learnt), wrong (a signature that does not verify). Times: CLOCK_MONOTONIC, ns.
- * "weak":1: a read of what another client may have changed, so it may be late. The
- * label says which call made an object, even where no answer came; v is its CKA_ID.
+ * whose outcome is not known), fail (nothing was learnt), wrong (a signature that does not verify).
+ * Times: CLOCK_MONOTONIC, ns. "weak":1: a read of what another client may have changed, so it may
+ * be late. The label says which call made an object, even where no answer came; v is its CKA_ID.
  * Signatures are verified by OpenSSL with the public key of the creation's answer.
  *
  * chaos_client CONF KEYRING PIN_FILE SECONDS SEED NAME */
@@ -31,9 +31,9 @@
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
 
-#define OBJECTS 24u   /* that this client keeps at a time */
-#define FOREIGN 16u   /* of other clients that it knows */
-#define SEEN 8192u    /* rows of one list that are looked at */
+#define OBJECTS 24u /* that this client keeps at a time */
+#define FOREIGN 16u /* of other clients that it knows */
+#define SEEN 8192u  /* rows of one list that are looked at */
 #define THREADS 4u
 #define POINT 65u
 #define LABEL 32u
@@ -51,7 +51,7 @@ struct seen {
 
 struct worker {
     unsigned number;
-    uint64_t chance; /* xorshift, never 0 */
+    uint64_t randomness; /* xorshift, never 0 */
     struct seen *seen;
     size_t seen_count;
 };
@@ -79,12 +79,12 @@ static uint64_t now_ns(void)
     return clock_system()->mono_ns(clock_system()->impl);
 }
 
-static uint64_t draw(struct worker *w, uint64_t below)
+static uint64_t generate(struct worker *w, uint64_t below)
 {
-    w->chance ^= w->chance << 13;
-    w->chance ^= w->chance >> 7;
-    w->chance ^= w->chance << 17;
-    return w->chance % below;
+    w->randomness ^= w->randomness << 13;
+    w->randomness ^= w->randomness >> 7;
+    w->randomness ^= w->randomness << 17;
+    return w->randomness % below;
 }
 
 static uint64_t next_number(void)
@@ -97,7 +97,10 @@ static uint64_t next_number(void)
 
 /* -- what is written down ------------------------------------------------------------ */
 
-static struct call begin(const struct worker *w, const char *op, const char *label, const uint8_t *id)
+static struct call begin(const struct worker *w,
+                         const char *op,
+                         const char *label,
+                         const uint8_t *id)
 {
     struct call c = { .worker = w, .op = op, .id = id };
     (void)snprintf(c.label, sizeof c.label, "%s", label);
@@ -110,10 +113,12 @@ static void note(const struct call *c, const char *outcome, int error)
     char hex[33] = "";
     const uint64_t end = now_ns();
     (void)pthread_mutex_lock(&lock);
-    printf("{\"p\":\"%s\",\"t\":%u,\"op\":\"%s\",\"o\":\"%s\",\"id\":\"%s\",\"v\":%llu,\"r\":\"%s\",\"e\":%d,"
+    printf("{\"p\":\"%s\",\"t\":%u,\"op\":\"%s\",\"o\":\"%s\",\"id\":\"%s\",\"v\":%llu,\"r\":\"%"
+           "s\",\"e\":%d,"
            "\"s\":%llu,\"f\":%llu%s%s}\n",
-           name, c->worker->number, c->op, c->label, c->id == NULL ? "" : hex_from(bytes_of(c->id, 16), hex),
-           (unsigned long long)c->value, outcome, error, (unsigned long long)c->start, (unsigned long long)end,
+           name, c->worker->number, c->op, c->label,
+           c->id == NULL ? "" : hex_from(bytes_of(c->id, 16), hex), (unsigned long long)c->value,
+           outcome, error, (unsigned long long)c->start, (unsigned long long)end,
            c->weak ? ",\"weak\":1" : "", c->second ? ",\"second\":1" : "");
     (void)pthread_mutex_unlock(&lock);
 }
@@ -129,7 +134,12 @@ static void rest(int error)
 
 static void note_write(const struct call *c, int error)
 {
-    note(c, error == ERR_OK ? "ok" : error == ERR_NOTFOUND ? "none" : error == ERR_REFUSED ? "no" : "maybe", error);
+    note(c,
+         error == ERR_OK         ? "ok"
+         : error == ERR_NOTFOUND ? "none"
+         : error == ERR_REFUSED  ? "no"
+                                 : "maybe",
+         error);
     rest(error);
 }
 
@@ -173,8 +183,9 @@ static int create(struct worker *w, const char *label, struct object *out)
     struct call c = begin(w, "create", label, out->id);
     int error = fill_templates(label, &private_list, &public_list);
     if (error == ERR_OK) {
-        error = ringkeep_generate(client, keyring_id, CKM_EC_KEY_PAIR_GEN, private_list.data, private_list.size,
-                                  public_list.data, public_list.size, true, on_made, out);
+        error = ringkeep_generate(client, keyring_id, CKM_EC_KEY_PAIR_GEN, private_list.data,
+                                  private_list.size, public_list.data, public_list.size, true,
+                                  on_made, out);
     }
     note_write(&c, error);
     if (error == ERR_OK) {
@@ -202,7 +213,9 @@ static EVP_PKEY *public_key(const uint8_t point[POINT])
     return key;
 }
 
-static bool verifies(const uint8_t point[POINT], const uint8_t hash[32], const uint8_t signature[64])
+static bool verifies(const uint8_t point[POINT],
+                     const uint8_t hash[32],
+                     const uint8_t signature[64])
 {
     bool good = false;
     uint8_t *der = NULL;
@@ -229,12 +242,12 @@ static void use(struct worker *w, const char *op, const struct object *o, bool w
     uint8_t hash[32], signature[256];
     size_t size = sizeof signature;
     for (unsigned i = 0; i < sizeof hash; i++) {
-        hash[i] = (uint8_t)draw(w, 256);
+        hash[i] = (uint8_t)generate(w, 256);
     }
     struct call c = begin(w, op, o->label, o->id);
     c.weak = weak;
-    const int error = ringkeep_operate(client, keyring_id, RINGKEEP_SIGN, &key, CKM_ECDSA, NULL, 0, hash,
-                                       sizeof hash, NULL, 0, signature, &size);
+    const int error = ringkeep_operate(client, keyring_id, RINGKEEP_SIGN, &key, CKM_ECDSA, NULL, 0,
+                                       hash, sizeof hash, NULL, 0, signature, &size);
     const bool known = !bytes_all_zero(bytes_of(o->point, POINT));
     if (error == ERR_OK && (size != 64 || (known && !verifies(o->point, hash, signature)))) {
         note(&c, "wrong", 0);
@@ -253,7 +266,8 @@ static void change(struct worker *w, const struct object *o)
     put_u64(value, c.value);
     int error = template_put(&list, CKA_ID, bytes_of(value, 8));
     if (error == ERR_OK) {
-        error = ringkeep_set_attributes(client, keyring_id, o->id, list.data, list.size, NULL, NULL);
+        error =
+            ringkeep_set_attributes(client, keyring_id, o->id, list.data, list.size, NULL, NULL);
     }
     note_write(&c, error);
 }
@@ -271,7 +285,8 @@ static void destroy(struct worker *w, const struct object *o)
 static int login(struct worker *w)
 {
     struct call c = begin(w, "login", "", NULL);
-    const int error = ringkeep_login(client, keyring_id, RINGKEEP_ROLE_KRCO, password, strlen(password));
+    const int error =
+        ringkeep_login(client, keyring_id, RINGKEEP_ROLE_KRCO, password, strlen(password));
     note_read(&c, error);
     return error;
 }
@@ -311,7 +326,7 @@ static void learn_foreign(struct worker *w)
     for (size_t i = 0; i < w->seen_count; i++) {
         const struct seen *s = &w->seen[i];
         if (is_shared(s->label) && !is_own(s->label)) {
-            struct object *o = &foreign[draw(w, FOREIGN)];
+            struct object *o = &foreign[generate(w, FOREIGN)];
             memset(o, 0, sizeof *o);
             memcpy(o->label, s->label, LABEL);
             memcpy(o->id, s->id, 16);
@@ -356,7 +371,8 @@ static void make_one(struct worker *w, unsigned slot)
     char label[LABEL] = "";
     struct object made;
     const uint64_t n = next_number();
-    (void)snprintf(label, sizeof label, "%c.%s.%llu", n % 8 == 0 ? 's' : 'o', name, (unsigned long long)n);
+    (void)snprintf(label, sizeof label, "%c.%s.%llu", n % 8 == 0 ? 's' : 'o', name,
+                   (unsigned long long)n);
     if (create(w, label, &made) == ERR_OK) {
         (void)pthread_mutex_lock(&lock);
         own[slot] = made;
@@ -378,7 +394,7 @@ static void end_one(struct worker *w, unsigned slot, const struct object *o)
 static void work_on_foreign(struct worker *w, uint64_t what)
 {
     (void)pthread_mutex_lock(&lock);
-    const struct object o = foreign[draw(w, FOREIGN)];
+    const struct object o = foreign[generate(w, FOREIGN)];
     (void)pthread_mutex_unlock(&lock);
     if (o.label[0] == 0) {
         return;
@@ -394,8 +410,8 @@ static void work_on_foreign(struct worker *w, uint64_t what)
 
 static void work(struct worker *w)
 {
-    const unsigned slot = (unsigned)draw(w, OBJECTS);
-    const uint64_t what = draw(w, 1000);
+    const unsigned slot = (unsigned)generate(w, OBJECTS);
+    const uint64_t what = generate(w, 1000);
     (void)pthread_mutex_lock(&lock);
     const struct object o = own[slot];
     (void)pthread_mutex_unlock(&lock);
@@ -404,7 +420,7 @@ static void work(struct worker *w)
     } else if (what < 30) {
         list(w);
     } else if (what < 80) {
-        work_on_foreign(w, draw(w, 100));
+        work_on_foreign(w, generate(w, 100));
     } else if (o.label[0] == 0) {
         make_one(w, slot);
     } else if (what < 250) {
@@ -500,7 +516,10 @@ int main(int argc, char **argv)
     name = argv[6];
     const uint64_t seconds = strtoull(argv[4], NULL, 10);
     for (unsigned i = 0; i < THREADS; i++) {
-        workers[i] = (struct worker){ .number = i, .chance = (strtoull(argv[5], NULL, 10) + i + 1) * 0x9e3779b97f4a7c15u | 1 };
+        workers[i] =
+            (struct worker){ .number = i,
+                             .randomness =
+                                 (strtoull(argv[5], NULL, 10) + i + 1) * 0x9e3779b97f4a7c15u | 1 };
     }
     end_ns = now_ns() + seconds * 1000000000u;
     int error = ringkeep_open(argv[1], &client, &text);
@@ -508,7 +527,8 @@ int main(int argc, char **argv)
     error = error != ERR_OK ? error : read_password(argv[3]);
     error = error != ERR_OK ? error : login(&workers[0]);
     if (error != ERR_OK) {
-        (void)fprintf(stderr, "%s: %s %s\n", name, ringkeep_error_text(error), text == NULL ? "" : text);
+        (void)fprintf(stderr, "%s: %s %s\n", name, ringkeep_error_text(error),
+                      text == NULL ? "" : text);
         return 1;
     }
     if (seconds == 0) {

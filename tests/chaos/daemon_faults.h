@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The file `faults` of a member under `make chaos`, little-endian as the machine is:
  * written by nemesis.py, mapped by the test's daemon. All zero: nothing goes wrong. */
-#ifndef RINGKEEP_TESTS_DAEMON_FAULTS_H
-#define RINGKEEP_TESTS_DAEMON_FAULTS_H
+#ifndef RINGKEEP_TESTS_CHAOS_DAEMON_FAULTS_H
+#define RINGKEEP_TESTS_CHAOS_DAEMON_FAULTS_H
 
 #include <stdint.h>
 

@@ -5,7 +5,7 @@
 # network namespace on a bridge in a namespace of this run's own; otherwise all are on
 # loopback, without the faults of the network. Exit 1: something is wrong, and the seed
 # is said; 3: porcupine cannot be had, and all else is right. The short run of make test is
-# tests/e2e/85_chaos.sh, for which CHAOS_SAVE names where the record of the run is left.
+# tests/e2e/chaos_short.sh, for which CHAOS_SAVE names where the record of the run is left.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 network=no

@@ -18,7 +18,7 @@ trap '' PIPE # the load may be through before it is asked
 # -- writes ---------------------------------------------------------------------------------
 t "a cluster of three is up" up
 mkfifo "$DIR/asked" "$DIR/told"
-"$BUILD/tests/plain/soak_writer" "$RINGKEEP_CONF" demo "$(pin demo)" "$WRITES" <"$DIR/asked" >"$DIR/told" &
+"$BUILD/tests/standalone/soak_writer" "$RINGKEEP_CONF" demo "$(pin demo)" "$WRITES" <"$DIR/asked" >"$DIR/told" &
 writer=$!
 exec 7>"$DIR/asked" 8<"$DIR/told"
 gap() { # since the last time, into $seen
@@ -63,16 +63,16 @@ run() { # COMMAND..: its lines are in $DIR/said
     return "$code"
 }
 export RACES=$((RACES / 4)) # half of them for each kind of strictness, two runs a script
-t "no stale use, each use confirmed" run tests/e2e/57_strict.sh
+t "no stale use, each use confirmed" run tests/e2e/strict_keyrings.sh
 grep '^# strict' "$DIR/said"
-t "no stale use, by lease" run tests/e2e/63_lease.sh
+t "no stale use, by lease" run tests/e2e/strict_lease.sh
 grep '^# lease' "$DIR/said"
 t "simulated clusters" run "$BUILD/ringkeep-sim" --seeds="$SEEDS" --first="${FIRST:-1000001}"
 tail -n 1 "$DIR/said" | sed 's/^/# /'
 
 # -- speed, which make test does not judge: there, others share the machine -------------------------
 export JUDGE_SPEED=yes
-for name in 27_hand_over 41_worker_deaths 54_parts 67_steering; do
+for name in leader_handover worker_deaths multipart load_balancing; do
     t "nobody waits for long: $name" run "tests/e2e/$name.sh"
     grep '^# ' "$DIR/said"
 done

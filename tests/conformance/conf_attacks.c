@@ -48,7 +48,8 @@ static void stale(void)
     session = first;
     want(CKR_OK, f->C_CloseSession(s), "row 54: it closes");
     want(CKR_SESSION_HANDLE_INVALID, f->C_GetObjectSize(s, o, &size), "row 54: a stale session");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, o, &size), "row 54: a stale object");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, o, &size),
+         "row 54: a stale object");
     want(CKR_OK, conf_open(CKF_RW_SESSION, &s), "row 54: the next session");
     want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s - 1), "row 54: is not the stale one");
     want(CKR_OK, f->C_CloseSession(s), "row 54: it closes, too");
@@ -68,7 +69,8 @@ static void many_sessions(void)
         (void)f->C_CloseSession(s[i]);
     }
     free(s);
-    want(CKR_OK, f->C_GetSessionInfo(session, &(CK_SESSION_INFO){ 0 }), "row 76: the first goes on");
+    want(CKR_OK, f->C_GetSessionInfo(session, &(CK_SESSION_INFO){ 0 }),
+         "row 76: the first goes on");
 }
 
 static void many_attributes(void)
@@ -84,7 +86,8 @@ static void many_attributes(void)
     for (CK_ULONG i = 0; i < count; i++) {
         list[i] = (CK_ATTRIBUTE){ CKA_CLASS, &class_data, sizeof(class_data) };
     }
-    want(CKR_TEMPLATE_INCONSISTENT, f->C_CreateObject(session, list, count, &o), "row 76: a million attributes");
+    want(CKR_TEMPLATE_INCONSISTENT, f->C_CreateObject(session, list, count, &o),
+         "row 76: a million attributes");
     const CK_RV rv = f->C_FindObjectsInit(session, list, count);
     want(CKR_OK, rv, "row 76: a search for as many");
     want(CKR_OK, f->C_FindObjectsFinal(session), "row 76: ends");
@@ -105,13 +108,16 @@ static void much_data(void)
     }
     (void)f->C_EncryptInit(session, &ctr, keys.aes);
     out_size = size;
-    want(CKR_DATA_LEN_RANGE, f->C_Encrypt(session, data, size, data, &out_size), "row 76: 64 MiB to encrypt");
+    want(CKR_DATA_LEN_RANGE, f->C_Encrypt(session, data, size, data, &out_size),
+         "row 76: 64 MiB to encrypt");
     (void)f->C_SignInit(session, &rsa, keys.rsa_private);
     out_size = sizeof(out);
-    want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, data, size, out, &out_size), "row 76: 64 MiB to sign, no room");
+    want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, data, size, out, &out_size),
+         "row 76: 64 MiB to sign, no room");
     CK_BYTE room[256];
     out_size = sizeof(room);
-    want(CKR_DATA_LEN_RANGE, f->C_Sign(session, data, size, room, &out_size), "row 76: 64 MiB to sign");
+    want(CKR_DATA_LEN_RANGE, f->C_Sign(session, data, size, room, &out_size),
+         "row 76: 64 MiB to sign");
     free(data);
 }
 

@@ -82,7 +82,8 @@ static const struct call calls_three_two[] = {
 #undef SESSION
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
-static void each(const struct call *list, size_t count, enum takes takes, CK_RV wanted, const char *name)
+static void each(
+    const struct call *list, size_t count, enum takes takes, CK_RV wanted, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
         fresh();
@@ -114,8 +115,7 @@ void conf_before(void)
     ROW("GetSlotInfo", CKR_OK, f->C_GetSlotInfo(slot, NULL))                                       \
     ROW("GetTokenInfo", CKR_OK, f->C_GetTokenInfo(slot, NULL))                                     \
     ROW("WaitForSlotEvent", CKR_OK, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, NULL, NULL))             \
-    ROW("WaitForSlotEvent, reserved", CKR_OK,                                                      \
-        f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &b.slot, &b))                                        \
+    ROW("WaitForSlotEvent, reserved", CKR_OK, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &b.slot, &b))  \
     ROW("GetMechanismList", CKR_OK, f->C_GetMechanismList(slot, NULL, NULL))                       \
     ROW("GetMechanismInfo", CKR_OK, f->C_GetMechanismInfo(slot, CKM_RSA_PKCS, NULL))               \
     ROW("OpenSession", CKR_OK, f->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, NULL))       \
@@ -192,7 +192,8 @@ void conf_before(void)
     ROW("VerifyRecover, size", f->C_VerifyRecoverInit(session, &b.rsa, keys.rsa_public),           \
         f->C_VerifyRecover(session, b.bytes, 256, b.bytes, NULL))                                  \
     ROW("GenerateKey, mechanism", CKR_OK, f->C_GenerateKey(session, NULL, NULL, 0, &b.object))     \
-    ROW("GenerateKey, template", CKR_OK, f->C_GenerateKey(session, &b.aes_gen, NULL, 1, &b.object)) \
+    ROW("GenerateKey, template", CKR_OK,                                                           \
+        f->C_GenerateKey(session, &b.aes_gen, NULL, 1, &b.object))                                 \
     ROW("GenerateKey, handle", CKR_OK, f->C_GenerateKey(session, &b.aes_gen, NULL, 0, NULL))       \
     ROW("GenerateKeyPair, mechanism", CKR_OK,                                                      \
         f->C_GenerateKeyPair(session, NULL, NULL, 0, NULL, 0, &b.object, &b.object))               \
@@ -239,18 +240,24 @@ static void over(void)
     fresh();
     (void)f->C_SignInit(session, &b.rsa, keys.rsa_private);
     (void)f->C_Sign(session, b.bytes, 16, b.bytes, NULL);
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, b.bytes, 1), "C_Sign: an error ends the operation");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, b.bytes, 1),
+         "C_Sign: an error ends the operation");
     conf_again();
     (void)f->C_DigestInit(session, &b.sha256);
     (void)f->C_DigestUpdate(session, NULL, 16);
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestUpdate(session, b.bytes, 1), "C_DigestUpdate: an error ends the operation");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestUpdate(session, b.bytes, 1),
+         "C_DigestUpdate: an error ends the operation");
     conf_again();
     (void)f->C_EncryptInit(session, &b.ecb, keys.aes);
-    want(CKR_DATA_LEN_RANGE, f->C_Encrypt(session, b.bytes, 15, b.bytes, &b.size), "C_Encrypt: no whole block");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Encrypt(session, b.bytes, 16, b.bytes, &b.size), "C_Encrypt: an error ends the operation");
+    want(CKR_DATA_LEN_RANGE, f->C_Encrypt(session, b.bytes, 15, b.bytes, &b.size),
+         "C_Encrypt: no whole block");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Encrypt(session, b.bytes, 16, b.bytes, &b.size),
+         "C_Encrypt: an error ends the operation");
     (void)f->C_VerifyInit(session, &b.rsa, keys.rsa_public);
-    want(CKR_SIGNATURE_LEN_RANGE, f->C_Verify(session, b.bytes, 16, b.bytes, 255), "C_Verify: a short signature");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Verify(session, b.bytes, 16, b.bytes, 256), "C_Verify: an error ends the operation");
+    want(CKR_SIGNATURE_LEN_RANGE, f->C_Verify(session, b.bytes, 16, b.bytes, 255),
+         "C_Verify: a short signature");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Verify(session, b.bytes, 16, b.bytes, 256),
+         "C_Verify: an error ends the operation");
 }
 
 void conf_calls(void)
@@ -258,10 +265,12 @@ void conf_calls(void)
     each(calls, COUNT(calls), TAKES_SESSION, CKR_SESSION_HANDLE_INVALID, "no session");
     each(calls, COUNT(calls), TAKES_SLOT, CKR_SLOT_ID_INVALID, "no slot");
     if (f3 != NULL) {
-        each(calls_three, COUNT(calls_three), TAKES_SESSION, CKR_SESSION_HANDLE_INVALID, "no session");
+        each(calls_three, COUNT(calls_three), TAKES_SESSION, CKR_SESSION_HANDLE_INVALID,
+             "no session");
     }
     if (f32 != NULL) {
-        each(calls_three_two, COUNT(calls_three_two), TAKES_SESSION, CKR_SESSION_HANDLE_INVALID, "no session");
+        each(calls_three_two, COUNT(calls_three_two), TAKES_SESSION, CKR_SESSION_HANDLE_INVALID,
+             "no session");
     }
     nulls();
     over();

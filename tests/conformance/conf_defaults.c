@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Attribute by attribute: what an object has of which its template said nothing
- * (docs/pkcs11.md), and which attributes may be changed afterwards. */
+ * (docs/reference/pkcs11.md), and which attributes may be changed afterwards. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +10,10 @@ enum kind { FLAG, NUMBER, EMPTY, SOME };
 enum who { RSA_PUBLIC, RSA_PRIVATE, EC_PUBLIC, EC_PRIVATE, AES, GENERIC, DATA, CERTIFICATE, WHO };
 
 static CK_OBJECT_HANDLE made[WHO];
-static const char *const names[WHO] = { "RSA public", "RSA private", "EC public", "EC private", "AES", "generic secret", "data", "certificate" };
+static const char *const names[WHO] = {
+    "RSA public", "RSA private",    "EC public", "EC private",
+    "AES",        "generic secret", "data",      "certificate"
+};
 #define NOTHING CK_UNAVAILABLE_INFORMATION
 
 static const struct row {
@@ -51,12 +54,18 @@ static void make_all(void)
                                         { CKA_CERTIFICATE_TYPE, &x509, sizeof(x509) },
                                         { CKA_SUBJECT, der, sizeof(der) },
                                         { CKA_VALUE, der, sizeof(der) } };
-    want(CKR_OK, pair(CKM_RSA_PKCS_KEY_PAIR_GEN, (CK_ATTRIBUTE){ CKA_MODULUS_BITS, &size, sizeof(size) }, RSA_PUBLIC), "a bare RSA pair");
-    want(CKR_OK, pair(CKM_EC_KEY_PAIR_GEN, (CK_ATTRIBUTE){ CKA_EC_PARAMS, p256, sizeof(p256) }, EC_PUBLIC), "a bare EC pair");
+    want(CKR_OK,
+         pair(CKM_RSA_PKCS_KEY_PAIR_GEN, (CK_ATTRIBUTE){ CKA_MODULUS_BITS, &size, sizeof(size) },
+              RSA_PUBLIC),
+         "a bare RSA pair");
+    want(CKR_OK,
+         pair(CKM_EC_KEY_PAIR_GEN, (CK_ATTRIBUTE){ CKA_EC_PARAMS, p256, sizeof(p256) }, EC_PUBLIC),
+         "a bare EC pair");
     want(CKR_OK, secret(CKM_AES_KEY_GEN, AES), "a bare AES key");
     want(CKR_OK, secret(CKM_GENERIC_SECRET_KEY_GEN, GENERIC), "a bare secret");
     want(CKR_OK, f->C_CreateObject(session, &bare_data, 1, &made[DATA]), "bare data");
-    want(CKR_OK, f->C_CreateObject(session, bare_certificate, 4, &made[CERTIFICATE]), "a bare certificate");
+    want(CKR_OK, f->C_CreateObject(session, bare_certificate, 4, &made[CERTIFICATE]),
+         "a bare certificate");
 }
 
 static bool fits(const struct row *r, CK_RV rv, const CK_ATTRIBUTE *a, const void *value)
@@ -82,8 +91,8 @@ static void one(const struct row *r)
     char line[96];
     CK_ATTRIBUTE a = { r->type, value, sizeof(value) };
     const CK_RV rv = f->C_GetAttributeValue(session, made[r->who], &a, 1);
-    (void)snprintf(line, sizeof(line), "%s: CKA_%s (0x%lx, %ld bytes, first %u)", names[r->who], r->name, rv,
-                   (long)a.ulValueLen, value[0]);
+    (void)snprintf(line, sizeof(line), "%s: CKA_%s (0x%lx, %ld bytes, first %u)", names[r->who],
+                   r->name, rv, (long)a.ulValueLen, value[0]);
     check(fits(r, rv, &a, value), line);
 }
 
@@ -105,7 +114,8 @@ static const struct attribute {
     enum change change;
     unsigned classes;
 } attributes[] = {
-#define ATTRIBUTE(type, form, take, change, classes, flag, limit) { CKA_##type, #type, change, classes },
+#define ATTRIBUTE(type, form, take, change, classes, flag, limit)                                  \
+    { CKA_##type, #type, change, classes },
 #include "proto/table/attribute.def"
 #undef ATTRIBUTE
 };

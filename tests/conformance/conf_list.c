@@ -22,9 +22,10 @@ void conf_list(void)
     want(CKR_OK, f->C_FindObjectsFinal(session), "C_FindObjectsFinal");
     for (CK_ULONG i = 0; i < n; i++) {
         CK_BYTE unique[64] = "", label[64] = "";
-        CK_ATTRIBUTE a[] = { { CKA_UNIQUE_ID, unique, sizeof(unique) }, { CKA_LABEL, label, sizeof(label) } };
+        CK_ATTRIBUTE a[] = { { CKA_UNIQUE_ID, unique, sizeof(unique) },
+                             { CKA_LABEL, label, sizeof(label) } };
         want(CKR_OK, f->C_GetAttributeValue(session, found[i], a, 2), "C_GetAttributeValue");
-        printf("object %lu %.*s %.*s class %lu\n", found[i], (int)a[0].ulValueLen, (char *)unique, (int)a[1].ulValueLen,
-               (char *)label, conf_number(found[i], CKA_CLASS));
+        printf("object %lu %.*s %.*s class %lu\n", found[i], (int)a[0].ulValueLen, (char *)unique,
+               (int)a[1].ulValueLen, (char *)label, conf_number(found[i], CKA_CLASS));
     }
 }

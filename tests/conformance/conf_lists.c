@@ -34,19 +34,24 @@ static void interfaces(void)
     want(CKR_ARGUMENTS_BAD, f3->C_GetInterfaceList(list, NULL), "no count");
     want(CKR_OK, f3->C_GetInterface(NULL, NULL, &one, 0), "the default interface");
     check(strcmp(one->pInterfaceName, "PKCS 11") == 0, "is PKCS 11");
-    check(((CK_VERSION *)one->pFunctionList)->major == 3 && ((CK_VERSION *)one->pFunctionList)->minor == 2, "is of version 3.2");
-    check(none_null(one->pFunctionList, sizeof(struct p11_functions_three_two)), "no entry of 3.2 is NULL");
+    check(((CK_VERSION *)one->pFunctionList)->major == 3 &&
+              ((CK_VERSION *)one->pFunctionList)->minor == 2,
+          "is of version 3.2");
+    check(none_null(one->pFunctionList, sizeof(struct p11_functions_three_two)),
+          "no entry of 3.2 is NULL");
     want(CKR_OK, f3->C_GetInterface(name, &v31, &one, 0), "3.1 by version");
     check(((CK_VERSION *)one->pFunctionList)->minor == 1, "is 3.1");
     want(CKR_OK, f3->C_GetInterface(name, &v30, &one, 0), "3.0 by version");
     check(((CK_VERSION *)one->pFunctionList)->minor == 0, "is 3.0");
-    check(none_null(one->pFunctionList, sizeof(struct p11_functions_three)), "no entry of 3.0 is NULL");
+    check(none_null(one->pFunctionList, sizeof(struct p11_functions_three)),
+          "no entry of 3.0 is NULL");
     want(CKR_OK, f3->C_GetInterface(name, &v240, &one, 0), "2.40 by version");
     check(((CK_VERSION *)one->pFunctionList)->major == 2, "is 2.40");
     want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, &v99, &one, 0), "a version that is none");
     want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(other, NULL, &one, 0), "a name that is none");
     want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, NULL, 0), "nowhere to put it");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, &one, CKF_INTERFACE_FORK_SAFE), "fork-safe it is not");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, &one, CKF_INTERFACE_FORK_SAFE),
+         "fork-safe it is not");
 }
 
 static CK_RV mutex_make(void **m)
@@ -65,7 +70,8 @@ static void initialize(void)
 {
     CK_C_INITIALIZE_ARGS a = { .flags = CKF_OS_LOCKING_OK };
     want(CKR_CRYPTOKI_ALREADY_INITIALIZED, f->C_Initialize(&a), "C_Initialize twice");
-    want(CKR_CRYPTOKI_ALREADY_INITIALIZED, f->C_Initialize(NULL), "C_Initialize twice, without arguments");
+    want(CKR_CRYPTOKI_ALREADY_INITIALIZED, f->C_Initialize(NULL),
+         "C_Initialize twice, without arguments");
     a.pReserved = &a;
     want(CKR_ARGUMENTS_BAD, f->C_Initialize(&a), "C_Initialize: reserved");
     a.pReserved = NULL;
@@ -90,8 +96,11 @@ static void tokens(void)
     CK_SLOT_ID list[64];
     CK_ULONG count = 0, whole;
     want(CKR_OK, f->C_GetInfo(&info), "C_GetInfo");
-    check(info.cryptokiVersion.major == 2 && info.cryptokiVersion.minor == 40, "tells the version of its list");
-    check(info.flags == 0 && is_padded(info.manufacturerID, 32) && is_padded(info.libraryDescription, 32), "padded, no flags");
+    check(info.cryptokiVersion.major == 2 && info.cryptokiVersion.minor == 40,
+          "tells the version of its list");
+    check(info.flags == 0 && is_padded(info.manufacturerID, 32) &&
+              is_padded(info.libraryDescription, 32),
+          "padded, no flags");
     want(CKR_OK, f->C_GetSlotList(CK_TRUE, NULL, &count), "how many slots");
     whole = count;
     count = 0;
@@ -100,12 +109,16 @@ static void tokens(void)
     count = 64;
     want(CKR_OK, f->C_GetSlotList(CK_FALSE, list, &count), "all slots");
     want(CKR_OK, f->C_GetSlotInfo(slot, &s), "C_GetSlotInfo");
-    check((s.flags & CKF_TOKEN_PRESENT) != 0 && is_padded(s.slotDescription, 64) && is_padded(s.manufacturerID, 32), "a token is in it");
+    check((s.flags & CKF_TOKEN_PRESENT) != 0 && is_padded(s.slotDescription, 64) &&
+              is_padded(s.manufacturerID, 32),
+          "a token is in it");
     want(CKR_OK, f->C_GetTokenInfo(slot, &t), "C_GetTokenInfo");
-    check((t.flags & (CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG)) ==
+    check((t.flags &
+           (CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG)) ==
               (CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG),
           "initialised, wants a login, has chance");
-    check(is_padded(t.label, 32) && is_padded(t.model, 16) && is_padded(t.serialNumber, 16), "its texts are padded");
+    check(is_padded(t.label, 32) && is_padded(t.model, 16) && is_padded(t.serialNumber, 16),
+          "its texts are padded");
     check(t.ulMinPinLen <= t.ulMaxPinLen && t.ulMaxPinLen > 0, "PIN lengths");
     want(CKR_NO_EVENT, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, list, NULL), "no slot has changed");
 }
@@ -113,8 +126,10 @@ static void tokens(void)
 /* Flags of one mechanism that no standard knows, or none at all. */
 static bool flags_fit(CK_FLAGS flags)
 {
-    const CK_FLAGS work = CKF_ENCRYPT | CKF_DECRYPT | CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER | CKF_VERIFY |
-                          CKF_VERIFY_RECOVER | CKF_GENERATE | CKF_GENERATE_KEY_PAIR | CKF_WRAP | CKF_UNWRAP | CKF_DERIVE | 0x30000000ul; /* CKF_ENCAPSULATE, CKF_DECAPSULATE */
+    const CK_FLAGS work = CKF_ENCRYPT | CKF_DECRYPT | CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER |
+                          CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_GENERATE | CKF_GENERATE_KEY_PAIR |
+                          CKF_WRAP | CKF_UNWRAP | CKF_DERIVE |
+                          0x30000000ul;   /* CKF_ENCAPSULATE, CKF_DECAPSULATE */
     const CK_FLAGS curves = 0x01f00000ul; /* CKF_EC_.. */
     return (flags & work) != 0 && (flags & ~(work | curves | CKF_HW)) == 0;
 }
@@ -139,15 +154,17 @@ static void mechanisms(void)
     }
     check(bad == 0, "each has information that fits");
     check(twice == 0, "none is there twice");
-    want(CKR_MECHANISM_INVALID, f->C_GetMechanismInfo(slot, 0x80000001ul, &info), "a mechanism that is none");
+    want(CKR_MECHANISM_INVALID, f->C_GetMechanismInfo(slot, 0x80000001ul, &info),
+         "a mechanism that is none");
 }
 
-static void chance(void)
+static void randomness(void)
 {
     CK_BYTE a[64] = { 0 }, b[64] = { 0 };
     want(CKR_OK, f->C_GenerateRandom(session, a, sizeof(a)), "C_GenerateRandom");
     CK_RV rv = f->C_SeedRandom(session, a, sizeof(a));
-    check(rv == CKR_OK || rv == CKR_RANDOM_SEED_NOT_SUPPORTED, "C_SeedRandom takes a seed or says that it takes none");
+    check(rv == CKR_OK || rv == CKR_RANDOM_SEED_NOT_SUPPORTED,
+          "C_SeedRandom takes a seed or says that it takes none");
     want(CKR_OK, f->C_GenerateRandom(session, b, sizeof(b)), "C_GenerateRandom after a seed");
     check(memcmp(a, b, sizeof(a)) != 0, "gives something else");
     want(CKR_OK, f->C_GenerateRandom(session, a, 0), "no bytes at all");
@@ -166,5 +183,5 @@ void conf_lists(void)
     initialize();
     tokens();
     mechanisms();
-    chance();
+    randomness();
 }

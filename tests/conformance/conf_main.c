@@ -115,7 +115,9 @@ CK_RV conf_aes(CK_OBJECT_HANDLE *out)
     return f->C_GenerateKey(session, &m, list, 4, out);
 }
 
-CK_RV conf_token_pair(const char *label, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+CK_RV conf_token_pair(const char *label,
+                      CK_OBJECT_HANDLE *public_key,
+                      CK_OBJECT_HANDLE *private_key)
 {
     CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
     CK_MECHANISM m = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
@@ -198,7 +200,7 @@ static CK_RV list_slots(CK_SLOT_ID *all, CK_ULONG *count)
 {
     const unsigned allowed = getenv("CONFORMANCE_SLOW_START") != NULL ? 4 : 1;
     CK_RV rv = CKR_DEVICE_ERROR;
-    for (unsigned tries = 0; tries < allowed && rv == CKR_DEVICE_ERROR; tries++) {
+    for (unsigned attempts = 0; attempts < allowed && rv == CKR_DEVICE_ERROR; attempts++) {
         rv = f->C_GetSlotList(CK_TRUE, all, count);
     }
     return rv;
@@ -226,10 +228,15 @@ static CK_RV make_pair(CK_MECHANISM_TYPE type,
                        CK_OBJECT_HANDLE *private_key)
 {
     CK_MECHANISM m = { type, NULL, 0 };
-    CK_ATTRIBUTE public_list[] = { { CKA_TOKEN, &no, 1 }, { CKA_VERIFY, &yes, 1 }, parameter,
-                                   { CKA_ENCRYPT, &yes, 1 }, { CKA_VERIFY_RECOVER, &yes, 1 } };
-    CK_ATTRIBUTE private_list[] = { { CKA_TOKEN, &no, 1 }, { CKA_SIGN, &yes, 1 },
-                                    { CKA_DECRYPT, &yes, 1 }, { CKA_SIGN_RECOVER, &yes, 1 } };
+    CK_ATTRIBUTE public_list[] = { { CKA_TOKEN, &no, 1 },
+                                   { CKA_VERIFY, &yes, 1 },
+                                   parameter,
+                                   { CKA_ENCRYPT, &yes, 1 },
+                                   { CKA_VERIFY_RECOVER, &yes, 1 } };
+    CK_ATTRIBUTE private_list[] = { { CKA_TOKEN, &no, 1 },
+                                    { CKA_SIGN, &yes, 1 },
+                                    { CKA_DECRYPT, &yes, 1 },
+                                    { CKA_SIGN_RECOVER, &yes, 1 } };
     const bool rsa = type == CKM_RSA_PKCS_KEY_PAIR_GEN;
     return f->C_GenerateKeyPair(session, &m, public_list, rsa ? 5 : 3, private_list, rsa ? 4 : 2,
                                 public_key, private_key);
@@ -241,8 +248,10 @@ static CK_RV make_keys(void)
     static CK_BYTE ed25519[] = { 0x06, 0x03, 0x2b, 0x65, 0x70 };
     CK_ULONG bits = 2048, size = 32;
     CK_MECHANISM secret = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
-    CK_ATTRIBUTE hmac[] = { { CKA_VALUE_LEN, &size, sizeof(size) }, { CKA_TOKEN, &no, 1 },
-                            { CKA_SIGN, &yes, 1 }, { CKA_VERIFY, &yes, 1 } };
+    CK_ATTRIBUTE hmac[] = { { CKA_VALUE_LEN, &size, sizeof(size) },
+                            { CKA_TOKEN, &no, 1 },
+                            { CKA_SIGN, &yes, 1 },
+                            { CKA_VERIFY, &yes, 1 } };
     const CK_ATTRIBUTE rsa = { CKA_MODULUS_BITS, &bits, sizeof(bits) };
     const CK_ATTRIBUTE ec = { CKA_EC_PARAMS, p256, sizeof(p256) };
     const CK_ATTRIBUTE ed = { CKA_EC_PARAMS, ed25519, sizeof(ed25519) };

@@ -5,7 +5,8 @@
 
 #include "tests/conformance/conformance.h"
 
-static CK_OBJECT_CLASS class_data = CKO_DATA, class_certificate = CKO_CERTIFICATE, class_secret = CKO_SECRET_KEY;
+static CK_OBJECT_CLASS class_data = CKO_DATA, class_certificate = CKO_CERTIFICATE,
+                       class_secret = CKO_SECRET_KEY;
 static CK_CERTIFICATE_TYPE x509 = CKC_X_509;
 
 /* The letter of C_GetAttributeValue: all that can be filled is, whatever the error. */
@@ -18,7 +19,8 @@ static void values(void)
                             { CKA_LABEL, small, sizeof(small) },
                             { CKA_VALUE, NULL, 0 } };
     const CK_RV rv = f->C_GetAttributeValue(session, keys.data, list, 4);
-    check(rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_BUFFER_TOO_SMALL, "an attribute that the object lacks, a short buffer");
+    check(rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_BUFFER_TOO_SMALL,
+          "an attribute that the object lacks, a short buffer");
     check(class_found == CKO_DATA, "the first is filled all the same");
     check(list[1].ulValueLen == CK_UNAVAILABLE_INFORMATION, "the one it lacks has no length");
     check(list[2].ulValueLen == CK_UNAVAILABLE_INFORMATION, "the one without room has no length");
@@ -31,34 +33,44 @@ static void values(void)
     want(CKR_OK, f->C_GetAttributeValue(session, keys.data, &one, 1), "with room to spare");
     check(one.ulValueLen == 11 && memcmp(label, "conformance", 11) == 0, "length and value");
     one.ulValueLen = 10;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetAttributeValue(session, keys.data, &one, 1), "one byte short");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetAttributeValue(session, 0x7fffff, &one, 1), "an object that is none");
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetAttributeValue(session, keys.data, &one, 1),
+         "one byte short");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetAttributeValue(session, 0x7fffff, &one, 1),
+         "an object that is none");
     want(CKR_OBJECT_HANDLE_INVALID, f->C_GetAttributeValue(session, 0, &one, 1), "handle 0");
     want(CKR_OK, f->C_GetAttributeValue(session, keys.data, &one, 0), "no attribute at all");
 }
 
 static void secrets(void)
 {
-    static const CK_ATTRIBUTE_TYPE of_rsa[] = { CKA_PRIVATE_EXPONENT, CKA_PRIME_1, CKA_PRIME_2,
-                                                CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_COEFFICIENT };
+    static const CK_ATTRIBUTE_TYPE of_rsa[] = { CKA_PRIVATE_EXPONENT, CKA_PRIME_1,
+                                                CKA_PRIME_2,          CKA_EXPONENT_1,
+                                                CKA_EXPONENT_2,       CKA_COEFFICIENT };
     CK_BYTE room[1024] = { 0 };
     char name[32];
     for (size_t i = 0; i < sizeof(of_rsa) / sizeof(of_rsa[0]); i++) {
         CK_ATTRIBUTE a = { of_rsa[i], room, sizeof(room) };
         (void)snprintf(name, sizeof(name), "0x%lx", of_rsa[i]);
-        want_of(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.rsa_private, &a, 1), name, "RSA is not told");
+        want_of(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.rsa_private, &a, 1),
+                name, "RSA is not told");
         check(a.ulValueLen == CK_UNAVAILABLE_INFORMATION, "and has no length");
         a.ulValueLen = sizeof(room);
-        want_of(CKR_ATTRIBUTE_TYPE_INVALID, f->C_GetAttributeValue(session, keys.aes, &a, 1), name, "AES has none");
+        want_of(CKR_ATTRIBUTE_TYPE_INVALID, f->C_GetAttributeValue(session, keys.aes, &a, 1), name,
+                "AES has none");
         a.ulValueLen = sizeof(room);
-        want_of(CKR_ATTRIBUTE_TYPE_INVALID, f->C_GetAttributeValue(session, keys.rsa_public, &a, 1), name, "a public key has none");
+        want_of(CKR_ATTRIBUTE_TYPE_INVALID, f->C_GetAttributeValue(session, keys.rsa_public, &a, 1),
+                name, "a public key has none");
     }
     CK_ATTRIBUTE value = { CKA_VALUE, room, sizeof(room) };
-    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.aes, &value, 1), "the value of an AES key is not told");
+    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.aes, &value, 1),
+         "the value of an AES key is not told");
     value.ulValueLen = sizeof(room);
-    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.ec_private, &value, 1), "nor that of an EC key");
-    CK_ATTRIBUTE mixed[] = { { CKA_VALUE, room, sizeof(room) }, { CKA_KEY_TYPE, room, sizeof(CK_ULONG) } };
-    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.aes, mixed, 2), "with another attribute");
+    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.ec_private, &value, 1),
+         "nor that of an EC key");
+    CK_ATTRIBUTE mixed[] = { { CKA_VALUE, room, sizeof(room) },
+                             { CKA_KEY_TYPE, room, sizeof(CK_ULONG) } };
+    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.aes, mixed, 2),
+         "with another attribute");
     CK_KEY_TYPE type;
     memcpy(&type, room, sizeof(type));
     check(type == CKK_AES, "which is filled");
@@ -73,10 +85,12 @@ static void search(void)
     CK_ATTRIBUTE wrong[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) }, by_label };
     CK_ATTRIBUTE vendor = { 0x80001234ul, &flag, 1 }, huge = { ~(CK_ULONG)0xfe, &flag, 1 };
     CK_ATTRIBUTE trust = { CKA_CLASS, &class_vendor, sizeof(class_vendor) };
-    CK_ATTRIBUTE empty_id[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) }, { CKA_ID, NULL, 0 } };
+    CK_ATTRIBUTE empty_id[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) },
+                                { CKA_ID, NULL, 0 } };
     CK_ATTRIBUTE odd = { CKA_CLASS, &class_data, 3 };
     CK_BYTE guess[32] = { 0 };
-    CK_ATTRIBUTE secret[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) }, { CKA_VALUE, guess, 32 } };
+    CK_ATTRIBUTE secret[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) },
+                              { CKA_VALUE, guess, 32 } };
     CK_OBJECT_HANDLE o = 0, two_at_once[2];
     CK_ULONG n = 0;
     check(conf_count(&by_label, 1, &o) == 1 && o == keys.data, "by label");
@@ -133,16 +147,24 @@ static void creation(void)
     want(CKR_ATTRIBUTE_TYPE_INVALID, make(modulus, 2), "an attribute that the class lacks");
     CK_ATTRIBUTE vendor[] = { c, { 0x80001234ul, value, 16 } };
     want(CKR_ATTRIBUTE_TYPE_INVALID, make(vendor, 2), "an attribute that nobody knows");
-    CK_ATTRIBUTE no_type[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) }, { CKA_VALUE, value, 16 } };
+    CK_ATTRIBUTE no_type[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) },
+                               { CKA_VALUE, value, 16 } };
     want(CKR_TEMPLATE_INCOMPLETE, make(no_type, 2), "a key without a type");
-    CK_ATTRIBUTE key_type[] = { no_type[0], no_type[1], { CKA_KEY_TYPE, &type_none, sizeof(type_none) } };
+    CK_ATTRIBUTE key_type[] = { no_type[0],
+                                no_type[1],
+                                { CKA_KEY_TYPE, &type_none, sizeof(type_none) } };
     want(CKR_ATTRIBUTE_VALUE_INVALID, make(key_type, 3), "a key of a type that is none");
     CK_ATTRIBUTE no_material[] = { no_type[0], { CKA_KEY_TYPE, &aes, sizeof(aes) } };
     want(CKR_TEMPLATE_INCOMPLETE, make(no_material, 2), "an AES key without its value");
-    CK_ATTRIBUTE short_key[] = { no_type[0], { CKA_KEY_TYPE, &aes, sizeof(aes) }, { CKA_VALUE, value, 15 } };
+    CK_ATTRIBUTE short_key[] = { no_type[0],
+                                 { CKA_KEY_TYPE, &aes, sizeof(aes) },
+                                 { CKA_VALUE, value, 15 } };
     const CK_RV rv = make(short_key, 3);
     check(rv == CKR_KEY_SIZE_RANGE || rv == CKR_ATTRIBUTE_VALUE_INVALID, "an AES key of 15 bytes");
-    CK_ATTRIBUTE local[] = { no_type[0], { CKA_KEY_TYPE, &aes, sizeof(aes) }, { CKA_VALUE, value, 16 }, { CKA_LOCAL, &yes, 1 } };
+    CK_ATTRIBUTE local[] = { no_type[0],
+                             { CKA_KEY_TYPE, &aes, sizeof(aes) },
+                             { CKA_VALUE, value, 16 },
+                             { CKA_LOCAL, &yes, 1 } };
     check(make(local, 4) != CKR_OK, "a key that claims to be made here");
 }
 
@@ -162,13 +184,20 @@ static void generations(void)
     CK_ATTRIBUTE aes[] = { { CKA_VALUE_LEN, &size, sizeof(size) }, { 0x80001234ul, some, 4 } };
     CK_ATTRIBUTE rsa[] = { { CKA_MODULUS_BITS, &bits, sizeof(bits) }, { 0x80001234ul, some, 4 } };
     want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_AES_KEY_GEN, NULL, NULL, 0), "AES without a length");
-    want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_GENERIC_SECRET_KEY_GEN, NULL, NULL, 0), "a secret without a length");
-    want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, NULL, 0), "RSA without a length");
-    want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_EC_KEY_PAIR_GEN, NULL, NULL, 0), "EC without a curve");
-    want(CKR_ATTRIBUTE_TYPE_INVALID, generate(CKM_AES_KEY_GEN, NULL, aes, 2), "AES with an attribute that nobody knows");
-    want(CKR_ATTRIBUTE_TYPE_INVALID, generate(CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, rsa, 2), "RSA with an attribute that nobody knows");
-    want(CKR_OK, generate(CKM_AES_KEY_GEN, some, aes, 1), "AES with a parameter that it does not take");
-    want(CKR_OK, generate(CKM_RSA_PKCS_KEY_PAIR_GEN, some, rsa, 1), "RSA with a parameter that it does not take");
+    want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_GENERIC_SECRET_KEY_GEN, NULL, NULL, 0),
+         "a secret without a length");
+    want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, NULL, 0),
+         "RSA without a length");
+    want(CKR_TEMPLATE_INCOMPLETE, generate(CKM_EC_KEY_PAIR_GEN, NULL, NULL, 0),
+         "EC without a curve");
+    want(CKR_ATTRIBUTE_TYPE_INVALID, generate(CKM_AES_KEY_GEN, NULL, aes, 2),
+         "AES with an attribute that nobody knows");
+    want(CKR_ATTRIBUTE_TYPE_INVALID, generate(CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, rsa, 2),
+         "RSA with an attribute that nobody knows");
+    want(CKR_OK, generate(CKM_AES_KEY_GEN, some, aes, 1),
+         "AES with a parameter that it does not take");
+    want(CKR_OK, generate(CKM_RSA_PKCS_KEY_PAIR_GEN, some, rsa, 1),
+         "RSA with a parameter that it does not take");
 }
 
 /* The errors of the key that a call works with are the call's own. */
@@ -177,19 +206,28 @@ static void keys_from_keys(void)
     CK_BYTE wrapped[40] = { 1 };
     CK_KEY_TYPE aes = CKK_AES;
     CK_MECHANISM m = { CKM_AES_KEY_WRAP, NULL, 0 }, ecdh = { CKM_ECDH1_DERIVE, NULL, 0 };
-    CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) }, { CKA_KEY_TYPE, &aes, sizeof(aes) } };
+    CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) },
+                            { CKA_KEY_TYPE, &aes, sizeof(aes) } };
     CK_OBJECT_HANDLE o = 0;
-    want(CKR_UNWRAPPING_KEY_HANDLE_INVALID, f->C_UnwrapKey(session, &m, 0x7fffff, wrapped, 40, list, 2, &o), "C_UnwrapKey by a key that is none");
-    want(CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT, f->C_UnwrapKey(session, &m, keys.rsa_private, wrapped, 40, list, 2, &o), "C_UnwrapKey by a key of another type");
-    want(CKR_KEY_HANDLE_INVALID, f->C_DeriveKey(session, &ecdh, 0x7fffff, list, 2, &o), "C_DeriveKey of a key that is none");
+    want(CKR_UNWRAPPING_KEY_HANDLE_INVALID,
+         f->C_UnwrapKey(session, &m, 0x7fffff, wrapped, 40, list, 2, &o),
+         "C_UnwrapKey by a key that is none");
+    want(CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT,
+         f->C_UnwrapKey(session, &m, keys.rsa_private, wrapped, 40, list, 2, &o),
+         "C_UnwrapKey by a key of another type");
+    want(CKR_KEY_HANDLE_INVALID, f->C_DeriveKey(session, &ecdh, 0x7fffff, list, 2, &o),
+         "C_DeriveKey of a key that is none");
 }
 
 static void allowed_mechanisms(void)
 {
-    CK_MECHANISM make_it = { CKM_AES_KEY_GEN, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 }, cmac = { CKM_AES_CMAC, NULL, 0 };
+    CK_MECHANISM make_it = { CKM_AES_KEY_GEN, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 },
+                 cmac = { CKM_AES_CMAC, NULL, 0 };
     CK_MECHANISM_TYPE only[] = { CKM_AES_CMAC };
     CK_ULONG size = 32;
-    CK_ATTRIBUTE list[] = { { CKA_VALUE_LEN, &size, sizeof(size) }, { CKA_SIGN, &yes, 1 }, { CKA_ENCRYPT, &yes, 1 },
+    CK_ATTRIBUTE list[] = { { CKA_VALUE_LEN, &size, sizeof(size) },
+                            { CKA_SIGN, &yes, 1 },
+                            { CKA_ENCRYPT, &yes, 1 },
                             { CKA_ALLOWED_MECHANISMS, only, sizeof(only) } };
     CK_OBJECT_HANDLE o = 0;
     want(CKR_OK, f->C_GenerateKey(session, &make_it, list, 4, &o), "a key with one mechanism");
@@ -214,7 +252,8 @@ static void copies(void)
     want(CKR_OBJECT_HANDLE_INVALID, f->C_DestroyObject(session, o), "a destroy of none");
     CK_ATTRIBUTE weaker = { CKA_SENSITIVE, &no, 1 };
     CK_RV rv = f->C_CopyObject(session, keys.aes, &weaker, 1, &o);
-    check(rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT, "no copy is less sensitive");
+    check(rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT,
+          "no copy is less sensitive");
     rv = f->C_CopyObject(session, keys.aes, NULL, 0, &o);
     want(CKR_OK, rv, "a copy of a key");
     CK_BYTE text[16] = { 0 }, a[16], b[16];
@@ -234,9 +273,11 @@ static void copy_of_a_public_key(void)
     CK_BYTE hash[32] = { 3 }, signature[64], label[16];
     CK_ULONG size = sizeof(signature);
     CK_MECHANISM m = { CKM_ECDSA, NULL, 0 };
-    CK_ATTRIBUTE out_of_token[] = { { CKA_TOKEN, &no, 1 }, CONF_LABEL("outside") }, read = { CKA_LABEL, label, sizeof(label) };
+    CK_ATTRIBUTE out_of_token[] = { { CKA_TOKEN, &no, 1 }, CONF_LABEL("outside") },
+                 read = { CKA_LABEL, label, sizeof(label) };
     want(CKR_OK, conf_token_pair("to copy", &public_key, &private_key), "a key pair of the token");
-    want(CKR_OK, f->C_CopyObject(session, public_key, out_of_token, 2, &copy), "its public key, copied to the session");
+    want(CKR_OK, f->C_CopyObject(session, public_key, out_of_token, 2, &copy),
+         "its public key, copied to the session");
     check(conf_flag(copy, CKA_TOKEN) == 0, "is of the session");
     want(CKR_OK, f->C_GetAttributeValue(session, copy, &read, 1), "its label");
     check(read.ulValueLen == 7 && memcmp(label, "outside", 7) == 0, "is the other one");
@@ -261,28 +302,38 @@ static void changes(void)
     want(CKR_OK, f->C_GetAttributeValue(session, o, &read, 1), "its label");
     check(read.ulValueLen == 7 && memcmp(label, "changed", 7) == 0, "is the new one");
     want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, o, &fixed, 1), "its class stays");
-    want(CKR_ATTRIBUTE_TYPE_INVALID, f->C_SetAttributeValue(session, o, &vendor, 1), "an attribute that nobody knows");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_SetAttributeValue(session, 0x7fffff, &to, 1), "an object that is none");
-    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, keys.aes, &sensitive, 1), "sensitive stays");
-    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, keys.aes, &extractable, 1), "what does not leave stays");
+    want(CKR_ATTRIBUTE_TYPE_INVALID, f->C_SetAttributeValue(session, o, &vendor, 1),
+         "an attribute that nobody knows");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_SetAttributeValue(session, 0x7fffff, &to, 1),
+         "an object that is none");
+    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, keys.aes, &sensitive, 1),
+         "sensitive stays");
+    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, keys.aes, &extractable, 1),
+         "what does not leave stays");
     want(CKR_OK, f->C_DestroyObject(session, o), "C_DestroyObject");
     want(CKR_OBJECT_HANDLE_INVALID, f->C_GetAttributeValue(session, o, &read, 1), "it is gone");
 }
 
 static void certificates(void)
 {
-    CK_BYTE subject[] = { 0x30, 0x00 }, serial[] = { 0x02, 0x01, 0x07 }, value[] = { 0x30, 0x03, 0x02, 0x01, 0x01 };
+    CK_BYTE subject[] = { 0x30, 0x00 }, serial[] = { 0x02, 0x01, 0x07 },
+            value[] = { 0x30, 0x03, 0x02, 0x01, 0x01 };
     CK_BYTE id[] = { 1, 2, 3, 4 };
     CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_certificate, sizeof(class_certificate) },
                             { CKA_CERTIFICATE_TYPE, &x509, sizeof(x509) },
-                            { CKA_TOKEN, &no, 1 }, { CKA_PRIVATE, &no, 1 },
-                            CONF_LABEL("certificate"), { CKA_ID, id, sizeof(id) },
-                            { CKA_SUBJECT, subject, sizeof(subject) }, { CKA_ISSUER, subject, sizeof(subject) },
-                            { CKA_SERIAL_NUMBER, serial, sizeof(serial) }, { CKA_VALUE, value, sizeof(value) } };
+                            { CKA_TOKEN, &no, 1 },
+                            { CKA_PRIVATE, &no, 1 },
+                            CONF_LABEL("certificate"),
+                            { CKA_ID, id, sizeof(id) },
+                            { CKA_SUBJECT, subject, sizeof(subject) },
+                            { CKA_ISSUER, subject, sizeof(subject) },
+                            { CKA_SERIAL_NUMBER, serial, sizeof(serial) },
+                            { CKA_VALUE, value, sizeof(value) } };
     CK_OBJECT_HANDLE o = 0, found = 0;
     want(CKR_OK, f->C_CreateObject(session, list, 10, &o), "a certificate");
     CK_ATTRIBUTE by_issuer[] = { list[7], list[8] };
-    check(conf_count(by_issuer, 2, &found) == 1 && found == o, "is found by issuer and serial number");
+    check(conf_count(by_issuer, 2, &found) == 1 && found == o,
+          "is found by issuer and serial number");
     check(conf_count(&list[9], 1, &found) == 1 && found == o, "and by its value");
     check(conf_count(&list[5], 1, &found) == 1 && found == o, "and by its id");
     check(conf_number(o, CKA_CERTIFICATE_CATEGORY) == 0, "its category is not told");
@@ -311,5 +362,6 @@ void conf_objects(void)
     certificates();
     want(CKR_OK, f->C_GetObjectSize(session, keys.data, &size), "C_GetObjectSize");
     check(size > 0, "is something");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, 0x7fffff, &size), "of an object that is none");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, 0x7fffff, &size),
+         "of an object that is none");
 }

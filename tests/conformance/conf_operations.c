@@ -23,7 +23,11 @@ static const struct signing {
 } signings[] = {
     { "RSA_PKCS", { CKM_RSA_PKCS, NULL, 0 }, &keys.rsa_private, &keys.rsa_public, 51 },
     { "SHA256_RSA_PKCS", { CKM_SHA256_RSA_PKCS, NULL, 0 }, &keys.rsa_private, &keys.rsa_public, 0 },
-    { "SHA256_RSA_PKCS_PSS", { CKM_SHA256_RSA_PKCS_PSS, &pss, sizeof(pss) }, &keys.rsa_private, &keys.rsa_public, 0 },
+    { "SHA256_RSA_PKCS_PSS",
+      { CKM_SHA256_RSA_PKCS_PSS, &pss, sizeof(pss) },
+      &keys.rsa_private,
+      &keys.rsa_public,
+      0 },
     { "ECDSA", { CKM_ECDSA, NULL, 0 }, &keys.ec_private, &keys.ec_public, 32 },
     { "ECDSA_SHA256", { CKM_ECDSA_SHA256, NULL, 0 }, &keys.ec_private, &keys.ec_public, 0 },
     { "EDDSA", { CKM_EDDSA, NULL, 0 }, &keys.ed_private, &keys.ed_public, 0 },
@@ -54,12 +58,15 @@ static void sign_one(const struct signing *s)
     CK_MECHANISM m = s->m;
     conf_again();
     want_of(CKR_OK, f->C_SignInit(session, &m, *s->sign), s->name, "C_SignInit");
-    want_of(CKR_OPERATION_ACTIVE, f->C_SignInit(session, &m, *s->sign), s->name, "C_SignInit twice");
+    want_of(CKR_OPERATION_ACTIVE, f->C_SignInit(session, &m, *s->sign), s->name,
+            "C_SignInit twice");
     want_of(CKR_OK, f->C_Sign(session, text, data, NULL, &size), s->name, "how long");
     size--;
-    want_of(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, text, data, whole, &size), s->name, "a byte short");
+    want_of(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, text, data, whole, &size), s->name,
+            "a byte short");
     want_of(CKR_OK, f->C_Sign(session, text, data, whole, &size), s->name, "C_Sign");
-    want_of(CKR_OPERATION_NOT_INITIALIZED, f->C_Sign(session, text, data, whole, &size), s->name, "C_Sign again");
+    want_of(CKR_OPERATION_NOT_INITIALIZED, f->C_Sign(session, text, data, whole, &size), s->name,
+            "C_Sign again");
     want_of(CKR_OK, verify_whole(s, whole, size, data), s->name, "C_Verify");
     want_of(CKR_OK, verify_parts(s, whole, size, data), s->name, "verify in parts");
     (void)f->C_SignInit(session, &m, *s->sign);
@@ -67,11 +74,15 @@ static void sign_one(const struct signing *s)
     (void)f->C_SignUpdate(session, text + 1, data - 1);
     want_of(CKR_OK, f->C_SignFinal(session, NULL, &parts_size), s->name, "how long, in parts");
     want_of(CKR_OK, f->C_SignFinal(session, parts, &parts_size), s->name, "C_SignFinal");
-    want_of(CKR_OK, verify_whole(s, parts, parts_size, data), s->name, "what was signed in parts verifies");
+    want_of(CKR_OK, verify_whole(s, parts, parts_size, data), s->name,
+            "what was signed in parts verifies");
     whole[7] ^= 1;
-    want_of(CKR_SIGNATURE_INVALID, verify_whole(s, whole, size, data), s->name, "another signature");
-    want_of(CKR_SIGNATURE_LEN_RANGE, verify_whole(s, whole, size - 1, data), s->name, "a short signature");
-    want_of(CKR_SIGNATURE_INVALID, verify_parts(s, parts, parts_size, data - 1), s->name, "other data");
+    want_of(CKR_SIGNATURE_INVALID, verify_whole(s, whole, size, data), s->name,
+            "another signature");
+    want_of(CKR_SIGNATURE_LEN_RANGE, verify_whole(s, whole, size - 1, data), s->name,
+            "a short signature");
+    want_of(CKR_SIGNATURE_INVALID, verify_parts(s, parts, parts_size, data - 1), s->name,
+            "other data");
 }
 
 static const struct cipher {
@@ -86,13 +97,15 @@ static const struct cipher {
     { "AES_GCM", { CKM_AES_GCM, &gcm, sizeof(gcm) }, 61, 16 },
 };
 
-static CK_RV decrypt_parts(CK_MECHANISM *m, CK_BYTE *sealed, CK_ULONG size, CK_BYTE *out, CK_ULONG *out_size)
+static CK_RV decrypt_parts(
+    CK_MECHANISM *m, CK_BYTE *sealed, CK_ULONG size, CK_BYTE *out, CK_ULONG *out_size)
 {
     CK_ULONG first = *out_size, second, third;
     CK_RV rv = f->C_DecryptInit(session, m, keys.aes);
     rv = rv == CKR_OK ? f->C_DecryptUpdate(session, sealed, 5, out, &first) : rv;
     second = *out_size - first;
-    rv = rv == CKR_OK ? f->C_DecryptUpdate(session, sealed + 5, size - 5, out + first, &second) : rv;
+    rv =
+        rv == CKR_OK ? f->C_DecryptUpdate(session, sealed + 5, size - 5, out + first, &second) : rv;
     third = *out_size - first - second;
     rv = rv == CKR_OK ? f->C_DecryptFinal(session, out + first + second, &third) : rv;
     *out_size = first + second + third;
@@ -106,11 +119,13 @@ static void cipher_one(const struct cipher *c)
     CK_MECHANISM m = c->m;
     conf_again();
     want_of(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), c->name, "C_EncryptInit");
-    want_of(CKR_OPERATION_ACTIVE, f->C_EncryptInit(session, &m, keys.aes), c->name, "C_EncryptInit twice");
+    want_of(CKR_OPERATION_ACTIVE, f->C_EncryptInit(session, &m, keys.aes), c->name,
+            "C_EncryptInit twice");
     want_of(CKR_OK, f->C_Encrypt(session, text, c->size, NULL, &size), c->name, "how long");
     check(size >= c->size + c->more, "is enough");
     size = c->size + c->more - 1;
-    want_of(CKR_BUFFER_TOO_SMALL, f->C_Encrypt(session, text, c->size, whole, &size), c->name, "a byte short");
+    want_of(CKR_BUFFER_TOO_SMALL, f->C_Encrypt(session, text, c->size, whole, &size), c->name,
+            "a byte short");
     want_of(CKR_OK, f->C_Encrypt(session, text, c->size, whole, &size), c->name, "C_Encrypt");
     check(size == c->size + c->more, "is as long as it must be");
     (void)f->C_EncryptInit(session, &m, keys.aes);
@@ -120,7 +135,8 @@ static void cipher_one(const struct cipher *c)
     second = 128 - first;
     (void)f->C_EncryptUpdate(session, text + 7, c->size - 7, parts + first, &second);
     CK_ULONG last = 128 - first - second;
-    want_of(CKR_OK, f->C_EncryptFinal(session, parts + first + second, &last), c->name, "C_EncryptFinal");
+    want_of(CKR_OK, f->C_EncryptFinal(session, parts + first + second, &last), c->name,
+            "C_EncryptFinal");
     check(first + second + last == size && memcmp(whole, parts, size) == 0, "parts give the same");
     (void)f->C_DecryptInit(session, &m, keys.aes);
     want_of(CKR_OK, f->C_Decrypt(session, whole, size, back, &back_size), c->name, "C_Decrypt");
@@ -146,14 +162,16 @@ static void long_data(void)
     (void)f->C_VerifyInit(session, &ec, keys.ec_public);
     want(CKR_OK, f->C_Verify(session, much, sizeof(much), signature, size), "verify as a whole");
     (void)f->C_SignInit(session, &ec, keys.ec_private);
-    want(CKR_OK, f->C_Sign(session, much, sizeof(much), whole, &whole_size), "are signed as a whole");
+    want(CKR_OK, f->C_Sign(session, much, sizeof(much), whole, &whole_size),
+         "are signed as a whole");
     (void)f->C_VerifyInit(session, &ec, keys.ec_public);
     (void)f->C_VerifyUpdate(session, much, 150000);
     want(CKR_OK, f->C_VerifyUpdate(session, much, 50000), "to be verified in parts");
     want(CKR_OK, f->C_VerifyFinal(session, whole, whole_size), "verify in parts");
     (void)f->C_VerifyInit(session, &ec, keys.ec_public);
     (void)f->C_VerifyUpdate(session, much, 150000);
-    want(CKR_SIGNATURE_INVALID, f->C_VerifyFinal(session, whole, whole_size), "a part of them does not");
+    want(CKR_SIGNATURE_INVALID, f->C_VerifyFinal(session, whole, whole_size),
+         "a part of them does not");
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     want(CKR_OK, f->C_SignUpdate(session, much, sizeof(much)), "a MAC of them in parts");
     size = sizeof(signature);
@@ -175,38 +193,53 @@ static void tags(void)
     want(CKR_OK, f->C_DecryptUpdate(session, sealed, size, out, &out_size), "GCM: an update");
     check(out_size == 0 && out[0] == 0, "GCM: gives nothing before the tag");
     out_size = 128;
-    want(CKR_ENCRYPTED_DATA_INVALID, f->C_DecryptFinal(session, out, &out_size), "GCM: a wrong tag");
+    want(CKR_ENCRYPTED_DATA_INVALID, f->C_DecryptFinal(session, out, &out_size),
+         "GCM: a wrong tag");
     check(out[0] == 0, "GCM: nothing came out");
 }
 
 static void handles(void)
 {
-    CK_MECHANISM rsa = { CKM_RSA_PKCS, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 }, none = { 0x80001234ul, NULL, 0 };
+    CK_MECHANISM rsa = { CKM_RSA_PKCS, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 },
+                 none = { 0x80001234ul, NULL, 0 };
     CK_MECHANISM ec = { CKM_ECDSA, NULL, 0 }, cbc = { CKM_AES_CBC, iv, 15 };
     want(CKR_KEY_HANDLE_INVALID, f->C_SignInit(session, &rsa, 0x7fffff), "a key that is none");
     want(CKR_KEY_HANDLE_INVALID, f->C_SignInit(session, &rsa, 0), "handle 0");
-    want(CKR_MECHANISM_INVALID, f->C_SignInit(session, &none, keys.rsa_private), "a mechanism that is none");
-    want(CKR_MECHANISM_INVALID, f->C_SignInit(session, &ecb, keys.rsa_private), "a mechanism that does not sign");
-    want(CKR_KEY_FUNCTION_NOT_PERMITTED, f->C_SignInit(session, &rsa, keys.rsa_public), "a key that does not sign");
-    want(CKR_KEY_TYPE_INCONSISTENT, f->C_SignInit(session, &ec, keys.rsa_private), "a key of another type");
-    want(CKR_MECHANISM_PARAM_INVALID, f->C_EncryptInit(session, &cbc, keys.aes), "a vector of 15 bytes");
+    want(CKR_MECHANISM_INVALID, f->C_SignInit(session, &none, keys.rsa_private),
+         "a mechanism that is none");
+    want(CKR_MECHANISM_INVALID, f->C_SignInit(session, &ecb, keys.rsa_private),
+         "a mechanism that does not sign");
+    want(CKR_KEY_FUNCTION_NOT_PERMITTED, f->C_SignInit(session, &rsa, keys.rsa_public),
+         "a key that does not sign");
+    want(CKR_KEY_TYPE_INCONSISTENT, f->C_SignInit(session, &ec, keys.rsa_private),
+         "a key of another type");
+    want(CKR_MECHANISM_PARAM_INVALID, f->C_EncryptInit(session, &cbc, keys.aes),
+         "a vector of 15 bytes");
     want(CKR_KEY_HANDLE_INVALID, f->C_EncryptInit(session, &ecb, 0x7fffff), "encrypt with none");
-    want(CKR_WRAPPING_KEY_HANDLE_INVALID, f->C_WrapKey(session, &ecb, 0x7fffff, keys.hmac, text, &(CK_ULONG){ 64 }), "wrap by none");
-    want(CKR_UNWRAPPING_KEY_HANDLE_INVALID, f->C_UnwrapKey(session, &ecb, 0x7fffff, text, 16, NULL, 0, &(CK_ULONG){ 0 }), "unwrap by none");
-    want(CKR_KEY_HANDLE_INVALID, f->C_DeriveKey(session, &ecb, 0x7fffff, NULL, 0, &(CK_ULONG){ 0 }), "derive from none");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Sign(session, text, 16, text, &(CK_ULONG){ 64 }), "nothing was begun");
+    want(CKR_WRAPPING_KEY_HANDLE_INVALID,
+         f->C_WrapKey(session, &ecb, 0x7fffff, keys.hmac, text, &(CK_ULONG){ 64 }), "wrap by none");
+    want(CKR_UNWRAPPING_KEY_HANDLE_INVALID,
+         f->C_UnwrapKey(session, &ecb, 0x7fffff, text, 16, NULL, 0, &(CK_ULONG){ 0 }),
+         "unwrap by none");
+    want(CKR_KEY_HANDLE_INVALID, f->C_DeriveKey(session, &ecb, 0x7fffff, NULL, 0, &(CK_ULONG){ 0 }),
+         "derive from none");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Sign(session, text, 16, text, &(CK_ULONG){ 64 }),
+         "nothing was begun");
 }
 
 static void two_at_a_time(void)
 {
     CK_BYTE sealed[64], digest[32], alone[32], back[64];
     CK_ULONG room = 64, none = 64, size = 32;
-    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, sha = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 };
+    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, sha = { CKM_SHA256, NULL, 0 },
+                 hmac = { CKM_SHA256_HMAC, NULL, 0 };
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestEncryptUpdate(session, text, 64, sealed, &room), "digest and encrypt: both must be begun");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestEncryptUpdate(session, text, 64, sealed, &room),
+         "digest and encrypt: both must be begun");
     (void)f->C_DigestInit(session, &sha);
     room = 64;
-    want(CKR_OK, f->C_DigestEncryptUpdate(session, text, 64, sealed, &room), "C_DigestEncryptUpdate");
+    want(CKR_OK, f->C_DigestEncryptUpdate(session, text, 64, sealed, &room),
+         "C_DigestEncryptUpdate");
     none = 64 - room;
     want(CKR_OK, f->C_EncryptFinal(session, sealed + room, &none), "its encryption ends");
     want(CKR_OK, f->C_DigestFinal(session, digest, &size), "its digest ends");
@@ -217,14 +250,17 @@ static void two_at_a_time(void)
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_DigestInit(session, &sha);
     room = 64;
-    want(CKR_OK, f->C_DigestEncryptUpdate(session, back, 64, back, &room), "C_DigestEncryptUpdate in its place");
+    want(CKR_OK, f->C_DigestEncryptUpdate(session, back, 64, back, &room),
+         "C_DigestEncryptUpdate in its place");
     (void)f->C_EncryptFinal(session, back + room, &(CK_ULONG){ 64 - room });
     (void)f->C_DigestFinal(session, digest, &size);
-    check(memcmp(back, sealed, 64) == 0 && memcmp(digest, alone, 32) == 0, "digests the text, not what took its place");
+    check(memcmp(back, sealed, 64) == 0 && memcmp(digest, alone, 32) == 0,
+          "digests the text, not what took its place");
     (void)f->C_DecryptInit(session, &ecb, keys.aes);
     (void)f->C_DigestInit(session, &sha);
     room = 64;
-    want(CKR_OK, f->C_DecryptDigestUpdate(session, sealed, 64, back, &room), "C_DecryptDigestUpdate");
+    want(CKR_OK, f->C_DecryptDigestUpdate(session, sealed, 64, back, &room),
+         "C_DecryptDigestUpdate");
     none = 64 - room;
     want(CKR_OK, f->C_DecryptFinal(session, back + room, &none), "its decryption ends");
     (void)f->C_DigestUpdate(session, back + room, none);
@@ -242,14 +278,17 @@ static void two_at_a_time(void)
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     room = 64;
-    want(CKR_OK, f->C_SignEncryptUpdate(session, back, 64, back, &room), "C_SignEncryptUpdate in its place");
+    want(CKR_OK, f->C_SignEncryptUpdate(session, back, 64, back, &room),
+         "C_SignEncryptUpdate in its place");
     (void)f->C_EncryptFinal(session, back + room, &(CK_ULONG){ 64 - room });
     (void)f->C_SignFinal(session, digest, &size);
-    check(memcmp(back, sealed, 64) == 0 && memcmp(digest, alone, 32) == 0, "signs the text, not what took its place");
+    check(memcmp(back, sealed, 64) == 0 && memcmp(digest, alone, 32) == 0,
+          "signs the text, not what took its place");
     (void)f->C_DecryptInit(session, &ecb, keys.aes);
     (void)f->C_VerifyInit(session, &hmac, keys.hmac);
     room = 64;
-    want(CKR_OK, f->C_DecryptVerifyUpdate(session, sealed, 64, back, &room), "C_DecryptVerifyUpdate");
+    want(CKR_OK, f->C_DecryptVerifyUpdate(session, sealed, 64, back, &room),
+         "C_DecryptVerifyUpdate");
     none = 64 - room;
     want(CKR_OK, f->C_DecryptFinal(session, back + room, &none), "its decryption ends");
     (void)f->C_VerifyUpdate(session, back + room, none);
@@ -266,27 +305,30 @@ static void long_texts(void)
         clear[i] = (CK_BYTE)(i * 13 >> 3);
     }
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
-        CK_MECHANISM m = { types[i], types[i] == CKM_AES_ECB ? NULL : first, types[i] == CKM_AES_ECB ? 0 : 16 };
+        CK_MECHANISM m = { types[i], types[i] == CKM_AES_ECB ? NULL : first,
+                           types[i] == CKM_AES_ECB ? 0 : 16 };
         const CK_ULONG whole = types[i] == CKM_AES_CBC_PAD ? 200001 : 200000;
         CK_ULONG size = sizeof(sealed), room = sizeof(back), got = 0, bad = 0;
         char name[32];
         (void)snprintf(name, sizeof(name), "0x%lx", types[i]);
         (void)f->C_EncryptInit(session, &m, keys.aes);
-        want_of(CKR_OK, f->C_Encrypt(session, clear, whole, sealed, &size), name, "200,000 bytes are encrypted in one call");
+        want_of(CKR_OK, f->C_Encrypt(session, clear, whole, sealed, &size), name,
+                "200,000 bytes are encrypted in one call");
         (void)f->C_DecryptInit(session, &m, keys.aes);
         want_of(CKR_OK, f->C_Decrypt(session, sealed, size, back, &room), name, "and decrypted");
         check(room == whole && memcmp(clear, back, whole) == 0, "are the same");
         memset(back, 0, sizeof(back));
         (void)f->C_DecryptInit(session, &m, keys.aes);
         for (CK_ULONG at = 0; at < size; at += 1024) {
-            const CK_ULONG piece = size - at < 1024 ? size - at : 1024;
+            const CK_ULONG chunk = size - at < 1024 ? size - at : 1024;
             room = 1024 + 16;
-            bad += f->C_DecryptUpdate(session, sealed + at, piece, back + got, &room) != CKR_OK;
+            bad += f->C_DecryptUpdate(session, sealed + at, chunk, back + got, &room) != CKR_OK;
             got += room;
         }
         check(bad == 0 && got + 16 >= size, "in pieces all but a block comes out on the way");
         room = 16;
-        want_of(CKR_OK, f->C_DecryptFinal(session, back + got, &room), name, "the end fits a block");
+        want_of(CKR_OK, f->C_DecryptFinal(session, back + got, &room), name,
+                "the end fits a block");
         check(got + room == whole && memcmp(clear, back, whole) == 0, "all of it is the same");
     }
 }

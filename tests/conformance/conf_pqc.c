@@ -18,41 +18,60 @@ struct hash_context {
 
 static CK_BYTE text[100] = "a text that is signed", signature[LIMIT_SIGNATURE];
 
-static CK_RV pair(CK_MECHANISM_TYPE type, CK_ULONG set, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+static CK_RV pair(CK_MECHANISM_TYPE type,
+                  CK_ULONG set,
+                  CK_OBJECT_HANDLE *public_key,
+                  CK_OBJECT_HANDLE *private_key)
 {
     CK_MECHANISM m = { type, NULL, 0 };
     const bool kem = type == CKM_ML_KEM_KEY_PAIR_GEN;
-    CK_ATTRIBUTE public_list[] = { { CKA_TOKEN, &no, 1 }, { CKA_PARAMETER_SET, &set, sizeof(set) }, { kem ? CKA_ENCAPSULATE : CKA_VERIFY, &yes, 1 } };
-    CK_ATTRIBUTE private_list[] = { { CKA_TOKEN, &no, 1 }, { kem ? CKA_DECAPSULATE : CKA_SIGN, &yes, 1 } };
-    return f->C_GenerateKeyPair(session, &m, public_list, 3, private_list, 2, public_key, private_key);
+    CK_ATTRIBUTE public_list[] = { { CKA_TOKEN, &no, 1 },
+                                   { CKA_PARAMETER_SET, &set, sizeof(set) },
+                                   { kem ? CKA_ENCAPSULATE : CKA_VERIFY, &yes, 1 } };
+    CK_ATTRIBUTE private_list[] = { { CKA_TOKEN, &no, 1 },
+                                    { kem ? CKA_DECAPSULATE : CKA_SIGN, &yes, 1 } };
+    return f->C_GenerateKeyPair(session, &m, public_list, 3, private_list, 2, public_key,
+                                private_key);
 }
 
-static void signs(CK_MECHANISM_TYPE generation, CK_MECHANISM_TYPE type, CK_ULONG set, CK_ULONG expected)
+static void signs(CK_MECHANISM_TYPE generation,
+                  CK_MECHANISM_TYPE type,
+                  CK_ULONG set,
+                  CK_ULONG expected)
 {
     CK_OBJECT_HANDLE public_key = 0, private_key = 0;
     CK_BYTE said[] = "context";
-    struct context c = { CKH_HEDGE_REQUIRED, said, 7 }, long_one = { CKH_HEDGE_PREFERRED, signature, 256 };
-    CK_MECHANISM plain = { type, NULL, 0 }, with = { type, &c, sizeof(c) }, too_long = { type, &long_one, sizeof(long_one) };
+    struct context c = { CKH_HEDGE_REQUIRED, said, 7 },
+                   long_one = { CKH_HEDGE_PREFERRED, signature, 256 };
+    CK_MECHANISM plain = { type, NULL, 0 }, with = { type, &c, sizeof(c) },
+                 too_long = { type, &long_one, sizeof(long_one) };
     CK_ULONG size = 0;
     want(CKR_OK, pair(generation, set, &public_key, &private_key), "C_GenerateKeyPair");
-    check(conf_number(public_key, CKA_PARAMETER_SET) == set && conf_number(private_key, CKA_PARAMETER_SET) == set, "both have their parameter set");
-    want(CKR_MECHANISM_PARAM_INVALID, f->C_SignInit(session, &too_long, private_key), "a context of 256 bytes");
+    check(conf_number(public_key, CKA_PARAMETER_SET) == set &&
+              conf_number(private_key, CKA_PARAMETER_SET) == set,
+          "both have their parameter set");
+    want(CKR_MECHANISM_PARAM_INVALID, f->C_SignInit(session, &too_long, private_key),
+         "a context of 256 bytes");
     want(CKR_OK, f->C_SignInit(session, &plain, private_key), "C_SignInit without a parameter");
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), NULL, &size), "how long");
     check(size == expected, "as long as the standard says");
     size = expected - 1;
-    want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, text, sizeof(text), signature, &size), "a byte short");
+    want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, text, sizeof(text), signature, &size),
+         "a byte short");
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "C_Sign");
     check(size == expected, "gives as many bytes");
     (void)f->C_VerifyInit(session, &plain, public_key);
     want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size), "C_Verify");
     (void)f->C_VerifyInit(session, &with, public_key);
-    want(CKR_SIGNATURE_INVALID, f->C_Verify(session, text, sizeof(text), signature, size), "with a context that it was not made with");
+    want(CKR_SIGNATURE_INVALID, f->C_Verify(session, text, sizeof(text), signature, size),
+         "with a context that it was not made with");
     (void)f->C_VerifyInit(session, &plain, public_key);
-    want(CKR_SIGNATURE_LEN_RANGE, f->C_Verify(session, text, sizeof(text), signature, size - 1), "a short signature");
+    want(CKR_SIGNATURE_LEN_RANGE, f->C_Verify(session, text, sizeof(text), signature, size - 1),
+         "a short signature");
     (void)f->C_SignInit(session, &with, private_key);
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "with a context");
-    want(CKR_OK, f32->C_VerifySignatureInit(session, &with, public_key, signature, size), "C_VerifySignatureInit");
+    want(CKR_OK, f32->C_VerifySignatureInit(session, &with, public_key, signature, size),
+         "C_VerifySignatureInit");
     want(CKR_OK, f32->C_VerifySignature(session, text, sizeof(text)), "C_VerifySignature");
 }
 
@@ -61,7 +80,8 @@ static void hashes(void)
     CK_OBJECT_HANDLE public_key = 0, private_key = 0;
     CK_BYTE digest[32];
     struct hash_context h = { { CKH_HEDGE_PREFERRED, NULL, 0 }, CKM_SHA256 };
-    CK_MECHANISM own = { CKM_HASH_ML_DSA_SHA256, NULL, 0 }, of_digest = { CKM_HASH_ML_DSA, &h, sizeof(h) }, sha = { CKM_SHA256, NULL, 0 };
+    CK_MECHANISM own = { CKM_HASH_ML_DSA_SHA256, NULL, 0 },
+                 of_digest = { CKM_HASH_ML_DSA, &h, sizeof(h) }, sha = { CKM_SHA256, NULL, 0 };
     CK_ULONG size = sizeof(signature), digest_size = sizeof(digest);
     want(CKR_OK, pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_44, &public_key, &private_key), "a pair");
     (void)f->C_SignInit(session, &own, private_key);
@@ -71,10 +91,12 @@ static void hashes(void)
     (void)f->C_DigestInit(session, &sha);
     (void)f->C_Digest(session, text, sizeof(text), digest, &digest_size);
     want(CKR_OK, f->C_VerifyInit(session, &of_digest, public_key), "CKM_HASH_ML_DSA");
-    want(CKR_OK, f->C_Verify(session, digest, digest_size, signature, size), "takes the digest of the same");
+    want(CKR_OK, f->C_Verify(session, digest, digest_size, signature, size),
+         "takes the digest of the same");
     of_digest.pParameter = NULL;
     of_digest.ulParameterLen = 0;
-    want(CKR_MECHANISM_PARAM_INVALID, f->C_VerifyInit(session, &of_digest, public_key), "and must be told of which hash");
+    want(CKR_MECHANISM_PARAM_INVALID, f->C_VerifyInit(session, &of_digest, public_key),
+         "and must be told of which hash");
 }
 
 static CK_RV mac(CK_OBJECT_HANDLE key, CK_BYTE out[32])
@@ -90,30 +112,48 @@ static void shares(CK_ULONG set, CK_ULONG expected)
     CK_OBJECT_HANDLE public_key = 0, private_key = 0, here = 0, there = 0;
     CK_OBJECT_CLASS secret = CKO_SECRET_KEY;
     CK_KEY_TYPE generic = CKK_GENERIC_SECRET;
-    CK_ATTRIBUTE list[] = { { CKA_CLASS, &secret, sizeof(secret) }, { CKA_KEY_TYPE, &generic, sizeof(generic) }, { CKA_SIGN, &yes, 1 }, { CKA_TOKEN, &no, 1 } };
+    CK_ATTRIBUTE list[] = { { CKA_CLASS, &secret, sizeof(secret) },
+                            { CKA_KEY_TYPE, &generic, sizeof(generic) },
+                            { CKA_SIGN, &yes, 1 },
+                            { CKA_TOKEN, &no, 1 } };
     CK_MECHANISM m = { CKM_ML_KEM, NULL, 0 }, other = { CKM_SHA256, NULL, 0 };
     CK_BYTE sent[LIMIT_ENCAPSULATED], a[32], b[32];
     CK_ULONG size = 0;
     want(CKR_OK, pair(CKM_ML_KEM_KEY_PAIR_GEN, set, &public_key, &private_key), "a pair of ML-KEM");
-    want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, NULL, &size, NULL), "how long");
+    want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, NULL, &size, NULL),
+         "how long");
     check(size == expected, "as long as the standard says");
     size--;
-    want(CKR_BUFFER_TOO_SMALL, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here), "a byte short");
-    want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here), "C_EncapsulateKey");
-    want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there), "C_DecapsulateKey");
+    want(CKR_BUFFER_TOO_SMALL,
+         f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here),
+         "a byte short");
+    want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here),
+         "C_EncapsulateKey");
+    want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there),
+         "C_DecapsulateKey");
     want(CKR_OK, mac(here, a), "the one secret signs");
     want(CKR_OK, mac(there, b), "and the other");
     check(memcmp(a, b, sizeof(a)) == 0, "they are the same");
     sent[7] ^= 1;
-    want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there), "of what was changed on its way");
+    want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there),
+         "of what was changed on its way");
     (void)mac(there, b);
     check(memcmp(a, b, sizeof(a)) != 0, "comes another");
-    want(CKR_WRAPPED_KEY_LEN_RANGE, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size - 1, &there), "a byte is missing");
-    want(CKR_KEY_FUNCTION_NOT_PERMITTED, f32->C_EncapsulateKey(session, &m, private_key, list, 4, sent, &size, &here), "the private key encapsulates nothing");
-    want(CKR_MECHANISM_INVALID, f32->C_EncapsulateKey(session, &other, public_key, list, 4, sent, &size, &here), "another mechanism");
-    want(CKR_KEY_TYPE_INCONSISTENT, f32->C_EncapsulateKey(session, &m, keys.rsa_public, list, 4, sent, &size, &here), "another key");
+    want(CKR_WRAPPED_KEY_LEN_RANGE,
+         f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size - 1, &there),
+         "a byte is missing");
+    want(CKR_KEY_FUNCTION_NOT_PERMITTED,
+         f32->C_EncapsulateKey(session, &m, private_key, list, 4, sent, &size, &here),
+         "the private key encapsulates nothing");
+    want(CKR_MECHANISM_INVALID,
+         f32->C_EncapsulateKey(session, &other, public_key, list, 4, sent, &size, &here),
+         "another mechanism");
+    want(CKR_KEY_TYPE_INCONSISTENT,
+         f32->C_EncapsulateKey(session, &m, keys.rsa_public, list, 4, sent, &size, &here),
+         "another key");
     list[3].pValue = &yes;
-    want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here), "a secret of the token");
+    want(CKR_OK, f32->C_EncapsulateKey(session, &m, public_key, list, 4, sent, &size, &here),
+         "a secret of the token");
     check(conf_flag(here, CKA_TOKEN) == 1, "is stored");
     want(CKR_OK, f->C_DestroyObject(session, here), "and destroyed");
 }
@@ -128,26 +168,37 @@ static void imports(void)
     CK_ULONG set = CKP_ML_DSA_65, size = sizeof(signature);
     CK_BYTE seed[32] = { 1, 2, 3 };
     CK_MECHANISM m = { CKM_ML_DSA, NULL, 0 };
-    CK_ATTRIBUTE read = { CKA_VALUE, value, sizeof(value) }, hidden = { CKA_SEED, seed, sizeof(seed) };
-    CK_ATTRIBUTE public_list[] = { { CKA_CLASS, &public_class, sizeof(public_class) }, { CKA_KEY_TYPE, &type, sizeof(type) },
-                                   { CKA_PARAMETER_SET, &set, sizeof(set) }, { CKA_VALUE, value, sizeof(value) }, { CKA_VERIFY, &yes, 1 } };
-    CK_ATTRIBUTE private_list[] = { { CKA_CLASS, &private_class, sizeof(private_class) }, { CKA_KEY_TYPE, &type, sizeof(type) },
-                                    { CKA_PARAMETER_SET, &set, sizeof(set) }, { CKA_SEED, seed, sizeof(seed) }, { CKA_SIGN, &yes, 1 } };
+    CK_ATTRIBUTE read = { CKA_VALUE, value, sizeof(value) },
+                 hidden = { CKA_SEED, seed, sizeof(seed) };
+    CK_ATTRIBUTE public_list[] = { { CKA_CLASS, &public_class, sizeof(public_class) },
+                                   { CKA_KEY_TYPE, &type, sizeof(type) },
+                                   { CKA_PARAMETER_SET, &set, sizeof(set) },
+                                   { CKA_VALUE, value, sizeof(value) },
+                                   { CKA_VERIFY, &yes, 1 } };
+    CK_ATTRIBUTE private_list[] = { { CKA_CLASS, &private_class, sizeof(private_class) },
+                                    { CKA_KEY_TYPE, &type, sizeof(type) },
+                                    { CKA_PARAMETER_SET, &set, sizeof(set) },
+                                    { CKA_SEED, seed, sizeof(seed) },
+                                    { CKA_SIGN, &yes, 1 } };
     want(CKR_OK, pair(CKM_ML_DSA_KEY_PAIR_GEN, set, &public_key, &private_key), "a pair");
-    want(CKR_OK, f->C_GetAttributeValue(session, public_key, &read, 1), "the public key's CKA_VALUE");
+    want(CKR_OK, f->C_GetAttributeValue(session, public_key, &read, 1),
+         "the public key's CKA_VALUE");
     check(read.ulValueLen == sizeof(value), "is the key");
-    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, private_key, &hidden, 1), "the seed is not told");
+    want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, private_key, &hidden, 1),
+         "the seed is not told");
     want(CKR_OK, f->C_CreateObject(session, public_list, 5, &again), "the public key once more");
     (void)f->C_SignInit(session, &m, private_key);
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "the pair signs");
     (void)f->C_VerifyInit(session, &m, again);
     want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size), "which it verifies");
-    want(CKR_OK, f->C_CreateObject(session, private_list, 5, &private_key), "a private key by its seed");
+    want(CKR_OK, f->C_CreateObject(session, private_list, 5, &private_key),
+         "a private key by its seed");
     (void)f->C_SignInit(session, &m, private_key);
     size = sizeof(signature);
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "signs");
     private_list[3].type = CKA_VALUE;
-    want(CKR_TEMPLATE_INCOMPLETE, f->C_CreateObject(session, private_list, 5, &private_key), "without a seed");
+    want(CKR_TEMPLATE_INCOMPLETE, f->C_CreateObject(session, private_list, 5, &private_key),
+         "without a seed");
 }
 
 void conf_pqc(void)
@@ -161,12 +212,19 @@ void conf_pqc(void)
         CK_MECHANISM m = { CKM_ML_KEM, NULL, 0 };
         CK_BYTE sent[LIMIT_ENCAPSULATED];
         CK_ULONG size = sizeof(sent);
-        want(CKR_MECHANISM_INVALID, pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65, &a, &b), "a pair where a member cannot use it");
-        want(CKR_MECHANISM_INVALID, f32->C_EncapsulateKey(session, &m, keys.rsa_public, NULL, 0, sent, &size, &a), "C_EncapsulateKey there");
+        want(CKR_MECHANISM_INVALID, pair(CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65, &a, &b),
+             "a pair where a member cannot use it");
+        want(CKR_MECHANISM_INVALID,
+             f32->C_EncapsulateKey(session, &m, keys.rsa_public, NULL, 0, sent, &size, &a),
+             "C_EncapsulateKey there");
         return;
     }
-    check((info.flags & (CKF_ENCAPSULATE | CKF_DECAPSULATE)) == (CKF_ENCAPSULATE | CKF_DECAPSULATE), "CKM_ML_KEM encapsulates and decapsulates");
-    want(CKR_TEMPLATE_INCOMPLETE, f->C_GenerateKeyPair(session, &(CK_MECHANISM){ CKM_ML_DSA_KEY_PAIR_GEN, NULL, 0 }, NULL, 0, NULL, 0, &a, &b), "a pair of no parameter set");
+    check((info.flags & (CKF_ENCAPSULATE | CKF_DECAPSULATE)) == (CKF_ENCAPSULATE | CKF_DECAPSULATE),
+          "CKM_ML_KEM encapsulates and decapsulates");
+    want(CKR_TEMPLATE_INCOMPLETE,
+         f->C_GenerateKeyPair(session, &(CK_MECHANISM){ CKM_ML_DSA_KEY_PAIR_GEN, NULL, 0 }, NULL, 0,
+                              NULL, 0, &a, &b),
+         "a pair of no parameter set");
     signs(CKM_ML_DSA_KEY_PAIR_GEN, CKM_ML_DSA, CKP_ML_DSA_65, 3309);
     signs(CKM_SLH_DSA_KEY_PAIR_GEN, CKM_SLH_DSA, CKP_SLH_DSA_SHA2_128F, 17088);
     hashes();

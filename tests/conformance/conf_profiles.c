@@ -5,7 +5,8 @@
 static bool has_profile(CK_ULONG id)
 {
     CK_OBJECT_CLASS profile = CKO_PROFILE;
-    CK_ATTRIBUTE list[] = { { CKA_CLASS, &profile, sizeof(profile) }, { CKA_PROFILE_ID, &id, sizeof(id) } };
+    CK_ATTRIBUTE list[] = { { CKA_CLASS, &profile, sizeof(profile) },
+                            { CKA_PROFILE_ID, &id, sizeof(id) } };
     CK_OBJECT_HANDLE o = 0;
     return conf_count(list, 2, &o) == 1 && conf_number(o, CKA_PROFILE_ID) == id &&
            conf_flag(o, CKA_TOKEN) == 1 && conf_flag(o, CKA_PRIVATE) == 0;
@@ -22,7 +23,8 @@ void conf_profiles(void)
     check(has_profile(CKP_BASELINE_PROVIDER), "baseline provider");
     check(has_profile(CKP_EXTENDED_PROVIDER), "extended provider");
     check(has_profile(CKP_AUTHENTICATION_TOKEN), "authentication token");
-    want(CKR_ACTION_PROHIBITED, f->C_SetAttributeValue(session, o, &label, 1), "a profile is not changed");
+    want(CKR_ACTION_PROHIBITED, f->C_SetAttributeValue(session, o, &label, 1),
+         "a profile is not changed");
     want(CKR_ACTION_PROHIBITED, f->C_DestroyObject(session, o), "nor destroyed");
     want(CKR_ACTION_PROHIBITED, f->C_CopyObject(session, o, NULL, 0, &o), "nor copied");
 }

@@ -5,12 +5,22 @@
 
 #include "tests/conformance/conformance.h"
 
-#define YES(type) { type, &yes, 1 }
-#define NO(type) { type, &no, 1 }
-#define OF(type, value) { type, &(value), sizeof(value) }
+#define YES(type)                                                                                  \
+    {                                                                                              \
+        type, &yes, 1                                                                              \
+    }
+#define NO(type)                                                                                   \
+    {                                                                                              \
+        type, &no, 1                                                                               \
+    }
+#define OF(type, value)                                                                            \
+    {                                                                                              \
+        type, &(value), sizeof(value)                                                              \
+    }
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
-static CK_OBJECT_CLASS class_data = CKO_DATA, class_certificate = CKO_CERTIFICATE, class_private = CKO_PRIVATE_KEY, class_secret = CKO_SECRET_KEY;
+static CK_OBJECT_CLASS class_data = CKO_DATA, class_certificate = CKO_CERTIFICATE,
+                       class_private = CKO_PRIVATE_KEY, class_secret = CKO_SECRET_KEY;
 static CK_KEY_TYPE type_rsa = CKK_RSA, type_aes = CKK_AES, type_generic = CKK_GENERIC_SECRET;
 
 /* -- templates that name every usage --------------------------------------------------- */
@@ -20,16 +30,25 @@ static void every_usage_named(void)
     CK_ULONG bits = 2048, size = 32;
     CK_OBJECT_HANDLE pair[2] = { 0, 0 }, key = 0;
     CK_MECHANISM rsa = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 }, aes = { CKM_AES_KEY_GEN, NULL, 0 };
-    CK_ATTRIBUTE of_public[] = { OF(CKA_MODULUS_BITS, bits), YES(CKA_ENCRYPT), YES(CKA_VERIFY), YES(CKA_WRAP) };
+    CK_ATTRIBUTE of_public[] = { OF(CKA_MODULUS_BITS, bits), YES(CKA_ENCRYPT), YES(CKA_VERIFY),
+                                 YES(CKA_WRAP) };
     CK_ATTRIBUTE of_private[] = { YES(CKA_DECRYPT), YES(CKA_SIGN), YES(CKA_UNWRAP) };
-    CK_ATTRIBUTE secret[] = { OF(CKA_VALUE_LEN, size), YES(CKA_ENCRYPT), YES(CKA_DECRYPT), YES(CKA_WRAP), YES(CKA_UNWRAP) };
-    want(CKR_OK, f->C_GenerateKeyPair(session, &rsa, of_public, COUNT(of_public), of_private, COUNT(of_private), &pair[0], &pair[1]), "an RSA pair with every usage named");
-    check(conf_flag(pair[1], CKA_SIGN) == 1 && conf_flag(pair[1], CKA_DECRYPT) == 1, "its private key signs and decrypts");
-    want(CKR_OK, f->C_GenerateKey(session, &aes, secret, COUNT(secret), &key), "an AES key with every usage named");
-    check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_DECRYPT) == 1, "it encrypts and decrypts");
+    CK_ATTRIBUTE secret[] = { OF(CKA_VALUE_LEN, size), YES(CKA_ENCRYPT), YES(CKA_DECRYPT),
+                              YES(CKA_WRAP), YES(CKA_UNWRAP) };
+    want(CKR_OK,
+         f->C_GenerateKeyPair(session, &rsa, of_public, COUNT(of_public), of_private,
+                              COUNT(of_private), &pair[0], &pair[1]),
+         "an RSA pair with every usage named");
+    check(conf_flag(pair[1], CKA_SIGN) == 1 && conf_flag(pair[1], CKA_DECRYPT) == 1,
+          "its private key signs and decrypts");
+    want(CKR_OK, f->C_GenerateKey(session, &aes, secret, COUNT(secret), &key),
+         "an AES key with every usage named");
+    check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_DECRYPT) == 1,
+          "it encrypts and decrypts");
 }
 
-/* A key never both wraps and decrypts (docs/attacks.md, row 1): the attributes say what is true. */
+/* A key never both wraps and decrypts (docs/internals/attack-tests.md, row 1): the attributes say
+ * what is true. */
 static void wraps_nothing(void)
 {
     CK_ULONG size = 32;
@@ -37,14 +56,22 @@ static void wraps_nothing(void)
     CK_OBJECT_HANDLE key = 0;
     CK_MECHANISM aes = { CKM_AES_KEY_GEN, NULL, 0 };
     CK_ATTRIBUTE made[] = { OF(CKA_VALUE_LEN, size), YES(CKA_DECRYPT), YES(CKA_WRAP) };
-    CK_ATTRIBUTE brought[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes), OF(CKA_VALUE, value), YES(CKA_ENCRYPT), YES(CKA_UNWRAP) };
+    CK_ATTRIBUTE brought[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes),
+                               OF(CKA_VALUE, value), YES(CKA_ENCRYPT), YES(CKA_UNWRAP) };
     CK_ATTRIBUTE wraps[] = { OF(CKA_VALUE_LEN, size), YES(CKA_WRAP), YES(CKA_UNWRAP) };
-    want(CKR_OK, f->C_GenerateKey(session, &aes, made, COUNT(made), &key), "a key to decrypt and wrap");
-    check(conf_flag(key, CKA_DECRYPT) == 1 && conf_flag(key, CKA_WRAP) == 0, "decrypts and does not wrap");
-    want(CKR_OK, f->C_CreateObject(session, brought, COUNT(brought), &key), "a key brought along to encrypt and unwrap");
-    check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_UNWRAP) == 0, "encrypts and does not unwrap");
-    want(CKR_OK, f->C_GenerateKey(session, &aes, wraps, COUNT(wraps), &key), "a key to wrap and unwrap alone");
-    check(conf_flag(key, CKA_WRAP) == 1 && conf_flag(key, CKA_UNWRAP) == 1 && conf_flag(key, CKA_ENCRYPT) == 0, "does that");
+    want(CKR_OK, f->C_GenerateKey(session, &aes, made, COUNT(made), &key),
+         "a key to decrypt and wrap");
+    check(conf_flag(key, CKA_DECRYPT) == 1 && conf_flag(key, CKA_WRAP) == 0,
+          "decrypts and does not wrap");
+    want(CKR_OK, f->C_CreateObject(session, brought, COUNT(brought), &key),
+         "a key brought along to encrypt and unwrap");
+    check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_UNWRAP) == 0,
+          "encrypts and does not unwrap");
+    want(CKR_OK, f->C_GenerateKey(session, &aes, wraps, COUNT(wraps), &key),
+         "a key to wrap and unwrap alone");
+    check(conf_flag(key, CKA_WRAP) == 1 && conf_flag(key, CKA_UNWRAP) == 1 &&
+              conf_flag(key, CKA_ENCRYPT) == 0,
+          "does that");
 }
 
 /* -- copies ------------------------------------------------------------------------------ */
@@ -56,7 +83,8 @@ static void copies_that_forbid(void)
     const CK_OBJECT_HANDLE of[] = { keys.ec_public, keys.ec_private, keys.aes, keys.data };
     for (unsigned i = 0; i < 2 * COUNT(of); i++) {
         CK_ATTRIBUTE off = { flags[i % 2], &no, 1 };
-        want(CKR_OK, f->C_CopyObject(session, of[i / 2], &off, 1, &copy), i % 2 == 0 ? "a copy that is not modifiable" : "a copy that is not destroyable");
+        want(CKR_OK, f->C_CopyObject(session, of[i / 2], &off, 1, &copy),
+             i % 2 == 0 ? "a copy that is not modifiable" : "a copy that is not destroyable");
         check(conf_flag(copy, flags[i % 2]) == 0, "says so");
     }
 }
@@ -64,13 +92,17 @@ static void copies_that_forbid(void)
 static void copies_elsewhere(void)
 {
     CK_OBJECT_HANDLE copy = 0;
-    CK_ATTRIBUTE other = OF(CKA_CLASS, class_certificate), same = OF(CKA_CLASS, class_data), hidden = YES(CKA_PRIVATE);
+    CK_ATTRIBUTE other = OF(CKA_CLASS, class_certificate), same = OF(CKA_CLASS, class_data),
+                 hidden = YES(CKA_PRIVATE);
     CK_BYTE value[32];
     CK_ATTRIBUTE read = OF(CKA_VALUE, value);
     const CK_RV rv = f->C_CopyObject(session, keys.data, &other, 1, &copy);
-    check(rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT, "a copy of another class is refused");
-    want(CKR_OK, f->C_CopyObject(session, keys.data, &same, 1, &copy), "a copy that names its own class");
-    want(CKR_OK, f->C_CopyObject(session, keys.data, &hidden, 1, &copy), "a private copy of a public object");
+    check(rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT,
+          "a copy of another class is refused");
+    want(CKR_OK, f->C_CopyObject(session, keys.data, &same, 1, &copy),
+         "a copy that names its own class");
+    want(CKR_OK, f->C_CopyObject(session, keys.data, &hidden, 1, &copy),
+         "a private copy of a public object");
     check(conf_flag(copy, CKA_PRIVATE) == 1, "is private");
     want(CKR_OK, f->C_GetAttributeValue(session, copy, &read, 1), "its value");
     check(read.ulValueLen == 10 && memcmp(value, "some data", 10) == 0, "is the same");
@@ -85,11 +117,16 @@ static void probed_mechanisms(void)
     CK_ULONG size = sizeof(bytes);
     CK_OBJECT_HANDLE o = 0;
     CK_ATTRIBUTE strange[] = { { 0x80001234ul, bytes, 4 }, { CKA_MODULUS, bytes, 4 } };
-    want(CKR_MECHANISM_INVALID, f->C_GenerateKey(session, &m, strange, 2, &o), "C_GenerateKey by a mechanism that is none, whatever the template");
-    want(CKR_MECHANISM_INVALID, f->C_GenerateKeyPair(session, &m, strange, 2, strange, 2, &o, &o), "C_GenerateKeyPair, too");
-    want(CKR_MECHANISM_INVALID, f->C_DeriveKey(session, &m, 0x7fffff, strange, 2, &o), "C_DeriveKey, too");
-    want(CKR_MECHANISM_INVALID, f->C_UnwrapKey(session, &m, 0x7fffff, bytes, 16, strange, 2, &o), "C_UnwrapKey, too");
-    want(CKR_MECHANISM_INVALID, f->C_WrapKey(session, &m, 0x7fffff, 0x7fffff, bytes, &size), "C_WrapKey, too");
+    want(CKR_MECHANISM_INVALID, f->C_GenerateKey(session, &m, strange, 2, &o),
+         "C_GenerateKey by a mechanism that is none, whatever the template");
+    want(CKR_MECHANISM_INVALID, f->C_GenerateKeyPair(session, &m, strange, 2, strange, 2, &o, &o),
+         "C_GenerateKeyPair, too");
+    want(CKR_MECHANISM_INVALID, f->C_DeriveKey(session, &m, 0x7fffff, strange, 2, &o),
+         "C_DeriveKey, too");
+    want(CKR_MECHANISM_INVALID, f->C_UnwrapKey(session, &m, 0x7fffff, bytes, 16, strange, 2, &o),
+         "C_UnwrapKey, too");
+    want(CKR_MECHANISM_INVALID, f->C_WrapKey(session, &m, 0x7fffff, 0x7fffff, bytes, &size),
+         "C_WrapKey, too");
 }
 
 static void parameters_that_nobody_wants(void)
@@ -110,17 +147,22 @@ static void parameters_that_nobody_wants(void)
 
 static void check_values(void)
 {
-    static const CK_BYTE of_zeros[3] = { 0x66, 0xe9, 0x4b }; /* AES-128 of zeros under zeros: FIPS 197 by openssl enc */
+    static const CK_BYTE of_zeros[3] = {
+        0x66, 0xe9, 0x4b
+    }; /* AES-128 of zeros under zeros: FIPS 197 by openssl enc */
     CK_BYTE value[16] = { 0 }, good[3], read[8], bad[3] = { 1, 2, 3 };
     CK_OBJECT_HANDLE o = 0;
-    CK_ATTRIBUTE list[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes), OF(CKA_VALUE, value), YES(CKA_ENCRYPT), OF(CKA_CHECK_VALUE, good) };
+    CK_ATTRIBUTE list[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes),
+                            OF(CKA_VALUE, value), YES(CKA_ENCRYPT), OF(CKA_CHECK_VALUE, good) };
     CK_ATTRIBUTE asked = OF(CKA_CHECK_VALUE, read);
     memcpy(good, of_zeros, sizeof(good));
-    want(CKR_OK, f->C_CreateObject(session, list, 5, &o), "a key with CKA_CHECK_VALUE in its template");
+    want(CKR_OK, f->C_CreateObject(session, list, 5, &o),
+         "a key with CKA_CHECK_VALUE in its template");
     want(CKR_OK, f->C_GetAttributeValue(session, o, &asked, 1), "CKA_CHECK_VALUE can be read");
     check(asked.ulValueLen == 3 && memcmp(read, of_zeros, 3) == 0, "and is that of the key");
     list[4].pValue = bad;
-    want(CKR_ATTRIBUTE_VALUE_INVALID, f->C_CreateObject(session, list, 5, &o), "another key's is refused");
+    want(CKR_ATTRIBUTE_VALUE_INVALID, f->C_CreateObject(session, list, 5, &o),
+         "another key's is refused");
 }
 
 static void keys_for_one_hmac(void)
@@ -129,7 +171,8 @@ static void keys_for_one_hmac(void)
     CK_BYTE value[32] = { 3 }, mac[64], again[64];
     CK_ULONG size = sizeof(mac);
     CK_OBJECT_HANDLE special = 0, generic = 0;
-    CK_ATTRIBUTE list[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type), OF(CKA_VALUE, value), YES(CKA_SIGN) };
+    CK_ATTRIBUTE list[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type),
+                            OF(CKA_VALUE, value), YES(CKA_SIGN) };
     CK_MECHANISM m = { CKM_SHA256_HMAC, NULL, 0 }, other = { CKM_SHA512_HMAC, NULL, 0 };
     want(CKR_OK, f->C_CreateObject(session, list, 4, &special), "a key of type CKK_SHA256_HMAC");
     check(conf_number(special, CKA_KEY_TYPE) == CKK_SHA256_HMAC, "reads so");
@@ -153,8 +196,14 @@ enum { N, E, D, P, Q, DP, DQ, QI, PARTS };
 
 static CK_RV import_parts(unsigned parts, CK_OBJECT_HANDLE *out)
 {
-    static const CK_ATTRIBUTE all[PARTS] = { OF(CKA_MODULUS, part_N), OF(CKA_PUBLIC_EXPONENT, part_E), OF(CKA_PRIVATE_EXPONENT, part_D), OF(CKA_PRIME_1, part_P), OF(CKA_PRIME_2, part_Q), OF(CKA_EXPONENT_1, part_DP), OF(CKA_EXPONENT_2, part_DQ), OF(CKA_COEFFICIENT, part_QI) };
-    CK_ATTRIBUTE list[4 + PARTS] = { OF(CKA_CLASS, class_private), OF(CKA_KEY_TYPE, type_rsa), YES(CKA_SIGN) };
+    static const CK_ATTRIBUTE all[PARTS] = {
+        OF(CKA_MODULUS, part_N),          OF(CKA_PUBLIC_EXPONENT, part_E),
+        OF(CKA_PRIVATE_EXPONENT, part_D), OF(CKA_PRIME_1, part_P),
+        OF(CKA_PRIME_2, part_Q),          OF(CKA_EXPONENT_1, part_DP),
+        OF(CKA_EXPONENT_2, part_DQ),      OF(CKA_COEFFICIENT, part_QI)
+    };
+    CK_ATTRIBUTE list[4 + PARTS] = { OF(CKA_CLASS, class_private), OF(CKA_KEY_TYPE, type_rsa),
+                                     YES(CKA_SIGN) };
     CK_ULONG count = 3;
     for (unsigned i = 0; i < PARTS; i++) {
         if ((parts & 1u << i) != 0) {
@@ -178,7 +227,7 @@ static void rsa_keys_without_primes(void)
     static const struct {
         const char *name;
         unsigned parts;
-    } tries[] = {
+    } attempts[] = {
         { "RSA from n, e, d", 1u << N | 1u << E | 1u << D },
         { "RSA from n, e, d, p, q", 31u },
         { "RSA from n, d", 1u << N | 1u << D },
@@ -186,12 +235,13 @@ static void rsa_keys_without_primes(void)
         { "RSA from n, e, d, p", 1u << N | 1u << E | 1u << D | 1u << P },
     };
     CK_OBJECT_HANDLE key = 0;
-    for (unsigned i = 0; i < COUNT(tries); i++) {
-        want(CKR_OK, import_parts(tries[i].parts, &key), tries[i].name);
+    for (unsigned i = 0; i < COUNT(attempts); i++) {
+        want(CKR_OK, import_parts(attempts[i].parts, &key), attempts[i].name);
         want(CKR_OK, signs(key), "signs");
     }
     part_D[sizeof(part_D) - 1] ^= 2;
-    want(CKR_ATTRIBUTE_VALUE_INVALID, import_parts(tries[0].parts, &key), "a d that belongs to another key is refused");
+    want(CKR_ATTRIBUTE_VALUE_INVALID, import_parts(attempts[0].parts, &key),
+         "a d that belongs to another key is refused");
     part_D[sizeof(part_D) - 1] ^= 2;
 }
 
@@ -205,7 +255,8 @@ static void rsa_sizes_between(void)
         CK_ATTRIBUTE list[] = { OF(CKA_MODULUS_BITS, bits) };
         char name[32];
         (void)snprintf(name, sizeof(name), "%lu bits", bits);
-        want_of(CKR_OK, f->C_GenerateKeyPair(session, &m, list, 1, NULL, 0, &pair[0], &pair[1]), name, "an RSA pair");
+        want_of(CKR_OK, f->C_GenerateKeyPair(session, &m, list, 1, NULL, 0, &pair[0], &pair[1]),
+                name, "an RSA pair");
         check(conf_number(pair[0], CKA_MODULUS_BITS) == bits, "has that size");
         want(CKR_OK, signs(pair[1]), "signs");
     }
@@ -224,7 +275,8 @@ static void much_under_gcm(void)
         much[i] = (CK_BYTE)(i * 7 + i / 251);
     }
     (void)f->C_EncryptInit(session, &m, keys.aes);
-    want(CKR_OK, f->C_Encrypt(session, much, sizeof(much), sealed, &size), "AES-GCM over 300,001 bytes");
+    want(CKR_OK, f->C_Encrypt(session, much, sizeof(much), sealed, &size),
+         "AES-GCM over 300,001 bytes");
     check(size == sizeof(much) + 16, "has its size");
     (void)f->C_DecryptInit(session, &m, keys.aes);
     want(CKR_OK, f->C_Decrypt(session, sealed, size, back, &back_size), "is decrypted");
@@ -240,7 +292,8 @@ static void much_under_gcm(void)
     memset(back, 0, sizeof(back));
     back_size = sizeof(back);
     (void)f->C_DecryptInit(session, &m, keys.aes);
-    check(f->C_Decrypt(session, sealed, size, back, &back_size) != CKR_OK, "a changed byte is found");
+    check(f->C_Decrypt(session, sealed, size, back, &back_size) != CKR_OK,
+          "a changed byte is found");
     check(back[0] == 0 && back[1] == 0 && back[200] == 0, "and nothing comes out");
 }
 

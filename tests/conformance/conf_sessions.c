@@ -18,10 +18,12 @@ static void opening(void)
 {
     CK_SESSION_HANDLE s = 0;
     CK_SESSION_INFO info;
-    want(CKR_SESSION_PARALLEL_NOT_SUPPORTED, f->C_OpenSession(slot, CKF_RW_SESSION, NULL, NULL, &s), "not serial");
+    want(CKR_SESSION_PARALLEL_NOT_SUPPORTED, f->C_OpenSession(slot, CKF_RW_SESSION, NULL, NULL, &s),
+         "not serial");
     want(CKR_OK, conf_open(0, &s), "a read-only one");
     want(CKR_OK, f->C_GetSessionInfo(s, &info), "C_GetSessionInfo");
-    check(info.slotID == slot && info.flags == CKF_SERIAL_SESSION && info.ulDeviceError == 0, "tells slot and flags");
+    check(info.slotID == slot && info.flags == CKF_SERIAL_SESSION && info.ulDeviceError == 0,
+          "tells slot and flags");
     check(info.state == CKS_RO_USER_FUNCTIONS, "is logged in as all others are");
     want(CKR_OK, f->C_CloseSession(s), "C_CloseSession");
     want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s), "C_CloseSession twice");
@@ -33,9 +35,11 @@ static void login_errors(void)
 {
     CK_BYTE wrong[] = "this is not it";
     want(CKR_USER_ALREADY_LOGGED_IN, conf_login(session), "C_Login twice");
-    want(CKR_USER_ANOTHER_ALREADY_LOGGED_IN, f->C_Login(session, CKU_SO, wrong, sizeof(wrong) - 1), "the SO beside the user");
+    want(CKR_USER_ANOTHER_ALREADY_LOGGED_IN, f->C_Login(session, CKU_SO, wrong, sizeof(wrong) - 1),
+         "the SO beside the user");
     want(CKR_USER_TYPE_INVALID, f->C_Login(session, 77, pin, pin_size), "a user that is none");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Login(session, CKU_CONTEXT_SPECIFIC, pin, pin_size), "a context login without an operation");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Login(session, CKU_CONTEXT_SPECIFIC, pin, pin_size),
+         "a context login without an operation");
     want(CKR_OK, f->C_Logout(session), "C_Logout");
     want(CKR_USER_NOT_LOGGED_IN, f->C_Logout(session), "C_Logout twice");
     check(state_of(session) == CKS_RW_PUBLIC_SESSION, "is public then");
@@ -60,7 +64,8 @@ static void read_only(void)
     check(conf_count(&label, 1, NULL) == 1, "another session sees its object");
     want(CKR_OK, f->C_CloseSession(s), "it closes");
     check(conf_count(&label, 1, NULL) == 0, "its object goes with it");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, o, &(CK_ULONG){ 0 }), "so does the handle");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, o, &(CK_ULONG){ 0 }),
+         "so does the handle");
 }
 
 /* The keys of the set-up are of the session `session`: only others close. */
@@ -115,8 +120,10 @@ static void who_may_change(void)
             (void)f->C_Logout(session);
         }
         want(CKR_OK, conf_open(rows[i].flags, &s), rows[i].who);
-        want_of(rows[i].data, f->C_SetAttributeValue(s, data, &label, 1), rows[i].who, "changes data");
-        want_of(rows[i].key, f->C_SetAttributeValue(s, pair[1], &label, 1), rows[i].who, "changes a private key");
+        want_of(rows[i].data, f->C_SetAttributeValue(s, data, &label, 1), rows[i].who,
+                "changes data");
+        want_of(rows[i].key, f->C_SetAttributeValue(s, pair[1], &label, 1), rows[i].who,
+                "changes a private key");
         want(CKR_OK, f->C_CloseSession(s), "its end");
     }
     want(CKR_OK, conf_login(session), "the user again");
@@ -130,5 +137,6 @@ void conf_logins(void)
 {
     who_may_change();
     login_errors();
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, keys.aes, &(CK_ULONG){ 0 }), "a logout ends private session objects");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, keys.aes, &(CK_ULONG){ 0 }),
+         "a logout ends private session objects");
 }

@@ -38,7 +38,9 @@ static void note(CK_RV rv)
 static void find_key(CK_SESSION_HANDLE s)
 {
     CK_OBJECT_CLASS class_private = CKO_PRIVATE_KEY;
-    CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_private, sizeof(class_private) }, { CKA_TOKEN, &yes, 1 }, CONF_LABEL("shared") };
+    CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_private, sizeof(class_private) },
+                            { CKA_TOKEN, &yes, 1 },
+                            CONF_LABEL("shared") };
     CK_OBJECT_HANDLE found = 0;
     CK_ULONG n = 0;
     note(f->C_FindObjectsInit(s, list, 3));
@@ -237,7 +239,8 @@ void conf_end(void)
         (void)pthread_join(threads[i], NULL);
     }
     check(started == 8 && wrong == 0, "the calls are done or not initialised");
-    want(CKR_CRYPTOKI_NOT_INITIALIZED, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &event, NULL), "it is over");
+    want(CKR_CRYPTOKI_NOT_INITIALIZED, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &event, NULL),
+         "it is over");
     want(CKR_OK, f->C_Initialize(NULL), "C_Initialize once more");
     want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a session");
 }

@@ -9,25 +9,32 @@ void conf_recover(void)
     CK_BYTE text[32] = "to be recovered", signature[256], back[256];
     CK_ULONG size = 256, back_size = 256;
     CK_MECHANISM m = { CKM_RSA_PKCS, NULL, 0 }, raw = { CKM_ECDSA, NULL, 0 };
-    want(CKR_MECHANISM_INVALID, f->C_SignRecoverInit(session, &raw, keys.ec_private), "a mechanism without recovery");
+    want(CKR_MECHANISM_INVALID, f->C_SignRecoverInit(session, &raw, keys.ec_private),
+         "a mechanism without recovery");
     want(CKR_OK, f->C_SignRecoverInit(session, &m, keys.rsa_private), "C_SignRecoverInit");
     want(CKR_OK, f->C_SignRecover(session, text, 32, NULL, &size), "how long");
     want(CKR_OK, f->C_SignRecover(session, text, 32, signature, &size), "C_SignRecover");
     check(size == 256, "as long as the modulus");
     want(CKR_OK, f->C_VerifyRecoverInit(session, &m, keys.rsa_public), "C_VerifyRecoverInit");
     back_size = 31;
-    want(CKR_BUFFER_TOO_SMALL, f->C_VerifyRecover(session, signature, 256, back, &back_size), "a byte short");
+    want(CKR_BUFFER_TOO_SMALL, f->C_VerifyRecover(session, signature, 256, back, &back_size),
+         "a byte short");
     want(CKR_OK, f->C_VerifyRecover(session, signature, 256, back, &back_size), "C_VerifyRecover");
     check(back_size == 32 && memcmp(back, text, 32) == 0, "gives the data");
     (void)f->C_VerifyInit(session, &m, keys.rsa_public);
-    want(CKR_OK, f->C_Verify(session, text, 32, signature, 256), "C_Verify takes the signature, too");
+    want(CKR_OK, f->C_Verify(session, text, 32, signature, 256),
+         "C_Verify takes the signature, too");
     signature[9] ^= 1;
     (void)f->C_VerifyRecoverInit(session, &m, keys.rsa_public);
-    want(CKR_SIGNATURE_INVALID, f->C_VerifyRecover(session, signature, 256, back, &back_size), "another signature");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_VerifyRecover(session, signature, 256, back, &back_size), "the error ends it");
+    want(CKR_SIGNATURE_INVALID, f->C_VerifyRecover(session, signature, 256, back, &back_size),
+         "another signature");
+    want(CKR_OPERATION_NOT_INITIALIZED,
+         f->C_VerifyRecover(session, signature, 256, back, &back_size), "the error ends it");
     (void)f->C_VerifyRecoverInit(session, &m, keys.rsa_public);
-    want(CKR_SIGNATURE_LEN_RANGE, f->C_VerifyRecover(session, signature, 255, back, &back_size), "a short signature");
-    want(CKR_KEY_FUNCTION_NOT_PERMITTED, f->C_SignRecoverInit(session, &m, keys.rsa_public), "a key that does not sign");
+    want(CKR_SIGNATURE_LEN_RANGE, f->C_VerifyRecover(session, signature, 255, back, &back_size),
+         "a short signature");
+    want(CKR_KEY_FUNCTION_NOT_PERMITTED, f->C_SignRecoverInit(session, &m, keys.rsa_public),
+         "a key that does not sign");
 }
 
 static void cancel(void)
@@ -35,19 +42,23 @@ static void cancel(void)
     CK_BYTE data[16] = { 0 };
     CK_OBJECT_HANDLE o;
     CK_ULONG n;
-    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, sha = { CKM_SHA256, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 };
+    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, sha = { CKM_SHA256, NULL, 0 },
+                 hmac = { CKM_SHA256_HMAC, NULL, 0 };
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_DigestInit(session, &sha);
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     (void)f->C_FindObjectsInit(session, NULL, 0);
-    want(CKR_OK, f3->C_SessionCancel(session, CKF_ENCRYPT | CKF_FIND_OBJECTS), "C_SessionCancel of two of four");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_EncryptUpdate(session, data, 16, data, &n), "the encryption is over");
+    want(CKR_OK, f3->C_SessionCancel(session, CKF_ENCRYPT | CKF_FIND_OBJECTS),
+         "C_SessionCancel of two of four");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_EncryptUpdate(session, data, 16, data, &n),
+         "the encryption is over");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_FindObjects(session, &o, 1, &n), "the search is over");
     want(CKR_OK, f->C_DigestUpdate(session, data, 16), "the digest goes on");
     want(CKR_OK, f->C_SignUpdate(session, data, 16), "the signature goes on");
     want(CKR_OK, f3->C_SessionCancel(session, ~0ul), "C_SessionCancel of all");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestUpdate(session, data, 16), "the digest is over");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, data, 16), "the signature is over");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, data, 16),
+         "the signature is over");
     want(CKR_OK, f3->C_SessionCancel(session, CKF_SIGN), "C_SessionCancel of nothing");
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     want(CKR_OK, f->C_SignInit(session, NULL, 0), "C_SignInit without a mechanism ends it, too");
@@ -64,13 +75,18 @@ void conf_signed_first(void)
     }
     (void)f->C_SignInit(session, &m, keys.rsa_private);
     want(CKR_OK, f->C_Sign(session, data, 64, signature, &size), "a signature");
-    want(CKR_ARGUMENTS_BAD, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, NULL, 256), "C_VerifySignatureInit without one");
-    want(CKR_OK, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size), "C_VerifySignatureInit");
-    want(CKR_OPERATION_ACTIVE, f->C_VerifyInit(session, &m, keys.rsa_public), "one verification at a time");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Verify(session, data, 64, signature, size), "C_Verify is of another kind");
+    want(CKR_ARGUMENTS_BAD, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, NULL, 256),
+         "C_VerifySignatureInit without one");
+    want(CKR_OK, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size),
+         "C_VerifySignatureInit");
+    want(CKR_OPERATION_ACTIVE, f->C_VerifyInit(session, &m, keys.rsa_public),
+         "one verification at a time");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_Verify(session, data, 64, signature, size),
+         "C_Verify is of another kind");
     want(CKR_OK, f32->C_VerifySignature(session, data, 64), "C_VerifySignature");
     want(CKR_OPERATION_NOT_INITIALIZED, f32->C_VerifySignature(session, data, 64), "it is over");
-    want(CKR_OK, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size), "once more");
+    want(CKR_OK, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size),
+         "once more");
     want(CKR_OK, f32->C_VerifySignatureUpdate(session, data, 10), "C_VerifySignatureUpdate");
     want(CKR_OK, f32->C_VerifySignatureUpdate(session, data + 10, 54), "the rest");
     want(CKR_OK, f32->C_VerifySignatureFinal(session), "C_VerifySignatureFinal");
@@ -79,18 +95,24 @@ void conf_signed_first(void)
     (void)f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, 255);
     want(CKR_SIGNATURE_LEN_RANGE, f32->C_VerifySignature(session, data, 64), "a short signature");
     (void)f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size);
-    want(CKR_OK, f32->C_VerifySignatureInit(session, NULL, 0, NULL, 0), "without a mechanism it ends");
+    want(CKR_OK, f32->C_VerifySignatureInit(session, NULL, 0, NULL, 0),
+         "without a mechanism it ends");
     (void)f->C_VerifyInit(session, &m, keys.rsa_public);
-    want(CKR_OPERATION_NOT_INITIALIZED, f32->C_VerifySignature(session, data, 64), "C_VerifyInit begins another kind");
+    want(CKR_OPERATION_NOT_INITIALIZED, f32->C_VerifySignature(session, data, 64),
+         "C_VerifyInit begins another kind");
 }
 
 static void messages(void)
 {
     CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 };
-    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageEncryptInit(session, &ecb, keys.aes), "C_MessageEncryptInit");
-    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageDecryptInit(session, &ecb, keys.aes), "C_MessageDecryptInit");
-    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageSignInit(session, &ecb, keys.aes), "C_MessageSignInit");
-    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageVerifyInit(session, &ecb, keys.aes), "C_MessageVerifyInit");
+    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageEncryptInit(session, &ecb, keys.aes),
+         "C_MessageEncryptInit");
+    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageDecryptInit(session, &ecb, keys.aes),
+         "C_MessageDecryptInit");
+    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageSignInit(session, &ecb, keys.aes),
+         "C_MessageSignInit");
+    want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageVerifyInit(session, &ecb, keys.aes),
+         "C_MessageVerifyInit");
     want(CKR_FUNCTION_NOT_SUPPORTED, f3->C_MessageSignFinal(session), "C_MessageSignFinal");
 }
 
@@ -101,12 +123,17 @@ void conf_three(void)
         return;
     }
     want(CKR_OK, f3->first.C_GetInfo(&info), "C_GetInfo of 3.x");
-    check(info.cryptokiVersion.major == 3 && info.cryptokiVersion.minor == f3->first.version.minor, "says the version of its list");
+    check(info.cryptokiVersion.major == 3 && info.cryptokiVersion.minor == f3->first.version.minor,
+          "says the version of its list");
     CK_UTF8CHAR krco[] = "krco", other[] = "somebody";
-    want(CKR_USER_ALREADY_LOGGED_IN, f3->C_LoginUser(session, CKU_USER, pin, pin_size, NULL, 0), "C_LoginUser without a name is C_Login");
-    want(CKR_USER_ALREADY_LOGGED_IN, f3->C_LoginUser(session, CKU_USER, pin, pin_size, krco, 4), "C_LoginUser by the role's name");
-    want(CKR_USER_TYPE_INVALID, f3->C_LoginUser(session, CKU_USER, pin, pin_size, other, 8), "a name that is none");
-    want(CKR_USER_TYPE_INVALID, f3->C_LoginUser(session, CKU_SO, pin, pin_size, krco, 4), "a name of another type");
+    want(CKR_USER_ALREADY_LOGGED_IN, f3->C_LoginUser(session, CKU_USER, pin, pin_size, NULL, 0),
+         "C_LoginUser without a name is C_Login");
+    want(CKR_USER_ALREADY_LOGGED_IN, f3->C_LoginUser(session, CKU_USER, pin, pin_size, krco, 4),
+         "C_LoginUser by the role's name");
+    want(CKR_USER_TYPE_INVALID, f3->C_LoginUser(session, CKU_USER, pin, pin_size, other, 8),
+         "a name that is none");
+    want(CKR_USER_TYPE_INVALID, f3->C_LoginUser(session, CKU_SO, pin, pin_size, krco, 4),
+         "a name of another type");
     want(CKR_ARGUMENTS_BAD, f3->C_LoginUser(session, CKU_USER, pin, pin_size, NULL, 4), "no name");
     cancel();
     messages();

@@ -2,8 +2,8 @@
 /* The conformance suite: a PKCS#11 module through its function lists, to the letter of
  * PKCS#11 3.2. Groups print "ok NAME" or "not ok NAME"; what a group makes is of its
  * session, but for what they say. One thread, but for the stress group. */
-#ifndef RINGKEEP_TESTS_CONFORMANCE_H
-#define RINGKEEP_TESTS_CONFORMANCE_H
+#ifndef RINGKEEP_TESTS_CONFORMANCE_CONFORMANCE_H
+#define RINGKEEP_TESTS_CONFORMANCE_CONFORMANCE_H
 
 #include <stdbool.h>
 
@@ -12,14 +12,17 @@
 #include "proto/key/pkcs11_numbers.h"
 
 #define CONF_PIN 256
-#define CONF_LABEL(text) { CKA_LABEL, (void *)(unsigned long)(text), sizeof(text) - 1 }
+#define CONF_LABEL(text)                                                                           \
+    {                                                                                              \
+        CKA_LABEL, (void *)(unsigned long)(text), sizeof(text) - 1                                 \
+    }
 
-extern CK_FUNCTION_LIST_PTR f;          /* 2.40 */
-extern struct p11_functions_three *f3;        /* 3.x, or NULL: the module ends at 2.40 */
-extern struct p11_functions_three_two *f32;   /* the same, or NULL: it ends before 3.2 */
-extern const char *group;               /* that runs */
+extern CK_FUNCTION_LIST_PTR f;              /* 2.40 */
+extern struct p11_functions_three *f3;      /* 3.x, or NULL: the module ends at 2.40 */
+extern struct p11_functions_three_two *f32; /* the same, or NULL: it ends before 3.2 */
+extern const char *group;                   /* that runs */
 extern CK_SLOT_ID slot;
-extern CK_SESSION_HANDLE session;       /* of the group: read-write, logged in */
+extern CK_SESSION_HANDLE session; /* of the group: read-write, logged in */
 extern CK_BYTE pin[CONF_PIN];
 extern CK_ULONG pin_size;
 extern CK_BBOOL yes, no;
@@ -41,28 +44,30 @@ void conf_again(void);
 CK_RV conf_login(CK_SESSION_HANDLE s);
 CK_RV conf_data(const char *label, CK_BBOOL *token, CK_OBJECT_HANDLE *out);
 CK_RV conf_aes(CK_OBJECT_HANDLE *out);
-CK_RV conf_token_pair(const char *label, CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key); /* P-256 */
+CK_RV conf_token_pair(const char *label,
+                      CK_OBJECT_HANDLE *public_key,
+                      CK_OBJECT_HANDLE *private_key); /* P-256 */
 /* The number of objects that the template finds, at most 64; `first` may be NULL. */
 CK_ULONG conf_count(CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *first);
 CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* or ~0 */
 int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);        /* 0, 1, or -1 */
 
-void conf_before(void);     /* not initialised */
+void conf_before(void); /* not initialised */
 void conf_lists(void);
-void conf_calls(void);      /* every function: wrong session, slot, NULL */
+void conf_calls(void); /* every function: wrong session, slot, NULL */
 void conf_sessions(void);
 void conf_objects(void);
 void conf_defaults(void);
 void conf_changes(void);
 void conf_digests(void);
 void conf_operations(void);
-void conf_programs(void);   /* what programs send that work elsewhere */
+void conf_programs(void); /* what programs send that work elsewhere */
 void conf_recover(void);
 void conf_three(void);
 void conf_signed_first(void); /* C_VerifySignature.. */
 void conf_pqc(void);
 void conf_profiles(void);
-void conf_oasis(void);      /* last, too: it begins anew */
+void conf_oasis(void); /* last, too: it begins anew */
 void conf_stress(void);
 void conf_fork(void);
 void conf_digest_key(void); /* where keyring policy 9 is on */

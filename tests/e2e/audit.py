@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""An audit log read from docs/design/audit-log.md alone: a second implementation, that a mistake in the
+"""An audit log read from docs/internals/audit-format.md alone: a second implementation, that a mistake in the
 first one cannot share. audit.py IDENTITY FILE..: checks the files, one after the other, against the
 Ed25519 key of the core, in hex. Prints how many records they have, or what is wrong."""
 import hashlib

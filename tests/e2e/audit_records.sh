@@ -2,14 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the audit log records: every changing command over socket, SSH and REST, also with the log full; export
 # files that are taken away; classes for the whole cluster.
-# shellcheck source=tests/lib/people.sh
-. "$(dirname "$0")/../lib/people.sh"
-people_alone "$0" "$@"
+# shellcheck source=tests/lib/ssh_users.sh
+. "$(dirname "$0")/../lib/ssh_users.sh"
+ssh_users_alone "$0" "$@"
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-trap people_end EXIT
-no_ssh=$(people_missing)
-[ -n "$no_ssh" ] || t "this machine has its own users" people_machine
+trap ssh_users_end EXIT
+no_ssh=$(ssh_users_missing)
+[ -n "$no_ssh" ] || t "this machine has its own users" ssh_users_machine
 export URL=https://127.0.0.1:$((8443 + BASE))
 po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)") LOG=$DIR/m1/audit
 auditor() { admin "$@" --auditor-pin-file "$(pin auditor)"; }
@@ -52,13 +52,13 @@ t "is recorded with its command" recorded 'command: account delete","result":"PI
 t "every command over the socket" table socket root
 t "every command over REST" table rest mona
 ssh_ready() {
-    people_sshd $((BASE + 99)) mona && admin m1 account add-key mona "$(cat "$DIR/own/mona.pub")" "${po[@]}" &&
-        wait_ok 20 "the daemon to write her down" people_keyed mona && people_users
+    ssh_users_sshd $((BASE + 99)) mona && admin m1 account add-key mona "$(cat "$DIR/own/mona.pub")" "${po[@]}" &&
+        wait_ok 20 "the daemon to write her down" ssh_users_keyed mona && ssh_users_users
 }
 if [ -z "$no_ssh" ]; then
     t "sshd lets the monitor in" ssh_ready
     t "every command over SSH" table ssh mona
-    t "she is refused before a password is asked" refused_text 1 "your role is monitor" people_desk mona keyring delete demo destroy
+    t "she is refused before a password is asked" refused_text 1 "your role is monitor" ssh_users_desk mona keyring delete demo destroy
     t "and that record names the keyring" recorded 'command: keyring delete","result":"ROLE","account":"mona".*"keyring":"[0-9a-f]{32}".*keyring=demo'
 else
     skip "every command over SSH" "$no_ssh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A member without a majority makes a backup, which is marked. unit/appliance_backups.c shows that
+# A member without a majority makes a backup, which is marked. tests/unit/appliance/appliance_backups.c shows that
 # its time does not matter to a restore.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"

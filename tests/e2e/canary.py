@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Looks for secrets where they must not be. For tests/e2e/60_canary.sh; as root.
+"""Looks for secrets where they must not be. For tests/e2e/secret_leaks.sh; as root.
 
   hold FILE..             holds the secrets of these files in its own memory until
                           stdin ends: what a search must find
@@ -15,7 +15,7 @@
   streams NEEDLES FILE    which are in a capture; prints also "ports A B .."
 
 NEEDLES is a JSON object: name to hex bytes. A line "NAME WHERE" for each find. The
-search itself is tests/plain/needles, fast enough for thousands of secrets.
+search itself is tests/standalone/needles, fast enough for thousands of secrets.
 RINGKEEP_TEST_BUILD names its build."""
 import ctypes
 import json
@@ -45,7 +45,7 @@ class Search:
                 self.list.write(f"{data.hex()} {name}{form}\n")
                 self.longest = max(self.longest, len(data))
         self.list.flush()
-        program = os.path.join(os.environ.get("RINGKEEP_TEST_BUILD", "build/dev"), "tests/plain/needles")
+        program = os.path.join(os.environ.get("RINGKEEP_TEST_BUILD", "build/dev"), "tests/standalone/needles")
         self.child = subprocess.Popen([program, self.list.name], stdin=subprocess.PIPE)
 
     def look(self, where, data):

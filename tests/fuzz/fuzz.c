@@ -99,10 +99,10 @@ void fuzz_request_read(struct fuzz_input *in,
                        struct fuzz_request *out)
 {
     size_t rows = 0;
-    const struct core_verb_row *row = core_verb_rows(&rows);
+    const struct core_command_row *row = core_command_rows(&rows);
     memset(&out->request, 0, sizeof out->request);
     out->row = &row[fuzz_u8(in) % rows];
-    out->request.verb = out->row->verb;
+    out->request.command = out->row->command;
     out->handle = fuzz_u8(in);
     out->request.number = fuzz_u8(in);
     out->request.mechanism = fuzz_u8(in);
@@ -124,9 +124,9 @@ void fuzz_line_write(struct buf *out, const struct fuzz_line *line)
 {
     static const uint8_t unchanged[4] = { FUZZ_UNCHANGED, 0, 0, 0 };
     size_t rows = 0;
-    const struct core_verb_row *row = core_verb_rows(&rows);
+    const struct core_command_row *row = core_command_rows(&rows);
     uint8_t head[5] = { 0, line->handle, line->number, line->mechanism, line->count };
-    while (row[head[0]].verb != line->verb) {
+    while (row[head[0]].command != line->command) {
         head[0]++;
         fuzz_must(head[0] < rows, "a seed names a verb of proto/table/core.def");
     }
@@ -144,13 +144,14 @@ void fuzz_line_write(struct buf *out, const struct fuzz_line *line)
     append(out, unchanged, sizeof unchanged);
 }
 
-void fuzz_line_plain(const struct core_verb_row *row, uint8_t handle, struct buf *out)
+void fuzz_line_plain(const struct core_command_row *row, uint8_t handle, struct buf *out)
 {
     static const uint8_t zeros[32];
-    struct fuzz_line line = { .verb = row->verb, .handle = handle };
+    struct fuzz_line line = { .command = row->command, .handle = handle };
     while (line.count < CORE_SECTIONS && row->limit[line.count] > 0) {
         const size_t limit = row->limit[line.count];
-        line.section[line.count++].bytes = bytes_of(zeros, limit < sizeof zeros ? limit : sizeof zeros);
+        line.section[line.count++].bytes =
+            bytes_of(zeros, limit < sizeof zeros ? limit : sizeof zeros);
     }
     fuzz_line_write(out, &line);
 }

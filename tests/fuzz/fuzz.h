@@ -3,8 +3,8 @@
  * and a short script language for requests to the core. A target defines
  * LLVMFuzzerTestOneInput and fuzz_seeds; run with --seeds=DIR it writes its seeds
  * there and ends. One thread. */
-#ifndef RINGKEEP_TESTS_FUZZ_H
-#define RINGKEEP_TESTS_FUZZ_H
+#ifndef RINGKEEP_TESTS_FUZZ_FUZZ_H
+#define RINGKEEP_TESTS_FUZZ_FUZZ_H
 
 #include "base/bytes.h"
 #include "proto/core.h"
@@ -38,7 +38,7 @@ void fuzz_must(bool holds, const char *rule);
 typedef struct bytes (*fuzz_item_cb)(void *arg, unsigned item);
 struct fuzz_request {
     struct core_request request;
-    const struct core_verb_row *row;
+    const struct core_command_row *row;
     unsigned handle; /* for the target to choose */
     uint8_t changed[LIMIT_RING_LARGE];
 };
@@ -53,13 +53,13 @@ struct fuzz_section {
     struct bytes bytes;
 };
 struct fuzz_line {
-    unsigned verb; /* CORE_.. */
+    unsigned command; /* CORE_.. */
     uint8_t handle, number, mechanism, count;
     struct fuzz_section section[CORE_SECTIONS];
 };
 void fuzz_line_write(struct buf *out, const struct fuzz_line *line);
 
 /* For a verb that no line is written for: this handle, short sections of zeros. */
-void fuzz_line_plain(const struct core_verb_row *row, uint8_t handle, struct buf *out);
+void fuzz_line_plain(const struct core_command_row *row, uint8_t handle, struct buf *out);
 
 #endif

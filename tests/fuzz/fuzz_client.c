@@ -15,7 +15,7 @@
 
 #define CALL_MS 400u /* what is tried again is not for long */
 #define OBJECTS 3u
-#define PIECE 600u /* of an input, for one answer */
+#define CHUNK 600u /* of an input, for one answer */
 
 static struct fake_cluster cluster;
 static struct buf attributes;
@@ -54,7 +54,7 @@ static void twist(const struct frame *request, struct buf *out)
         if (how == TWIST_PAYLOAD) {
             buf_clear(&payload);
         }
-        fuzz_must(buf_append(&payload, fuzz_bytes(&input, at % PIECE), LIMIT_FRAME_CLIENT) ==
+        fuzz_must(buf_append(&payload, fuzz_bytes(&input, at % CHUNK), LIMIT_FRAME_CLIENT) ==
                       ERR_OK,
                   "it fits");
     }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sequences of frames from three clients through the daemon's door, dispatch and
- * operations, over the member of tests/lib/kit/appliance.h: a real store, a core and a
+ * operations, over the member of tests/lib/fixture/appliance.h: a real store, a core and a
  * cluster that answer, refuse, are late. Rules besides memory: every reply is a message
  * with an error of the table, and nobody is served with another connection's session. */
 #include "appliance/request/dispatch.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/lib/kit/appliance.h"
+#include "tests/lib/fixture/appliance.h"
 
 #include <peer.pb-c.h>
 
@@ -38,8 +38,8 @@ struct caller {
     struct buf in;
 };
 
-static struct appliance_kit kit;
-static struct server *door;
+static struct appliance_fixture fixture;
+static struct server *listener;
 static struct caller callers[CLIENTS];
 static unsigned arriving;      /* whose connection is being taken */
 static bool foreign[REQUESTS]; /* the request names a session of somebody else */
@@ -57,7 +57,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     c->conn = conn;
     sample_spki(c->spki_hash, 1 + arriving);
     (void)hex_from(bytes_of(c->spki_hash, sizeof c->spki_hash), c->who);
-    client_door_share(kit.a.clients, c);
+    client_listener_share(fixture.a.clients, c);
     server_set_user(conn, c);
     return server_know(conn);
 }
@@ -65,7 +65,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
 static void on_frame(void *arg, struct server_conn *conn, const struct frame *frame)
 {
     (void)arg;
-    dispatch_frame(&kit.a, server_user(conn), frame);
+    dispatch_frame(&fixture.a, server_user(conn), frame);
     dispatch_frames_end(conn);
 }
 
@@ -73,7 +73,7 @@ static void on_close(void *arg, struct server_conn *conn)
 {
     struct client *c = server_user(conn);
     (void)arg;
-    sessions_end_all(kit.a.sessions, &c->sessions);
+    sessions_end_all(fixture.a.sessions, &c->sessions);
 }
 
 static void on_free(void *arg, struct server_conn *conn)
@@ -90,37 +90,37 @@ static void disconnect(unsigned who)
     callers[who].fd = -1;
     callers[who].session = 0;
     buf_drop(&callers[who].in);
-    kit_spin(&kit);
+    fixture_spin(&fixture);
 }
 
 static void reconnect(unsigned who)
 {
     disconnect(who);
     arriving = who;
-    kit_pair(&kit, door);
-    callers[who].fd = kit.fd;
-    kit.fd = -1;
+    fixture_pair(&fixture, listener);
+    callers[who].fd = fixture.fd;
+    fixture.fd = -1;
 }
 
 static void start(void)
 {
-    const struct server_options options = { .loop = &kit.loop,
-                                            .clock = &kit.clock,
+    const struct server_options options = { .loop = &fixture.loop,
+                                            .clock = &fixture.clock,
                                             .name = "fuzz",
                                             .connections = 2 * CLIENTS,
                                             .strangers = CLIENTS,
                                             .frame_limit = LIMIT_FRAME_CLIENT,
                                             .handlers = { on_ready, on_frame, on_close, on_free,
                                                           NULL, NULL } };
-    kit_start(&kit);
-    kit.version = COMMAND_VERSION;
-    sample_client_put(&kit.f.command, &kit.f.sample, 2, "second");
-    kit_apply(&kit);
-    sample_assign(&kit.f.command, &kit.f.sample, 1, 2);
-    kit_apply(&kit);
-    sample_client_put(&kit.f.command, &kit.f.sample, 3, "third");
-    kit_apply(&kit);
-    fuzz_must(server_open(&options, &door) == ERR_OK, "a door");
+    fixture_start(&fixture);
+    fixture.version = COMMAND_VERSION;
+    sample_client_put(&fixture.f.command, &fixture.f.sample, 2, "second");
+    fixture_apply_command(&fixture);
+    sample_assign(&fixture.f.command, &fixture.f.sample, 1, 2);
+    fixture_apply_command(&fixture);
+    sample_client_put(&fixture.f.command, &fixture.f.sample, 3, "third");
+    fixture_apply_command(&fixture);
+    fuzz_must(server_open(&options, &listener) == ERR_OK, "a door");
     requests = objects = 0;
     for (unsigned i = 0; i < CLIENTS; i++) {
         callers[i].fd = -1;
@@ -143,22 +143,22 @@ static void end_waiting(void)
     bool waits = true;
     for (unsigned i = 0; i < 100 && waits; i++) {
         waits = false;
-        uv_walk(&kit.loop, hurry, &waits);
+        uv_walk(&fixture.loop, hurry, &waits);
         (void)usleep(waits ? 1500 : 0);
-        kit_spin(&kit);
+        fixture_spin(&fixture);
     }
 }
 
 static void stop(void)
 {
-    kit.hold_core = false;
+    fixture.hold_core = false;
     for (unsigned i = 0; i < CLIENTS; i++) {
         disconnect(i);
     }
     end_waiting();
     buf_drop(&last_blob);
-    server_close(door);
-    kit_stop(&kit);
+    server_close(listener);
+    fixture_stop(&fixture);
 }
 
 /* -- a message, field by field ----------------------------------------------------------------- */
@@ -218,7 +218,7 @@ static uint64_t number(struct fuzz_input *in, const char *name, unsigned choice,
         return ROLE_KRCO;
     }
     if (strcmp(name, "base_index") == 0 && choice <= CHOICE_GOOD) {
-        return kit.f.index;
+        return fixture.f.index;
     }
     return strcmp(name, "major") == 0 ? PROTOCOL_MAJOR : choice;
 }
@@ -266,7 +266,7 @@ static void value(struct fuzz_input *in,
         return;
     }
     if (strstr(name, "template") != NULL) {
-        kit_list(4, "a label", &list);
+        fixture_list(4, "a label", &list);
         put_sized(out, buf_bytes(&list));
         return;
     }
@@ -376,26 +376,26 @@ static void send_frame(unsigned who, unsigned type, struct bytes payload)
 
 static void act(struct fuzz_input *in, unsigned who, unsigned what)
 {
-    size_t verbs = 0;
-    const struct core_verb_row *rows = core_verb_rows(&verbs);
+    size_t commands = 0;
+    const struct core_command_row *rows = core_command_rows(&commands);
     switch (what) {
         case ACT_CORE_ERROR: {
-            const unsigned verb = rows[fuzz_u8(in) % verbs].verb;
-            kit.answer[verb % CORE_VERB_NUMBERS] = err_from_wire(fuzz_u8(in) % ERR_COUNT);
+            const unsigned command = rows[fuzz_u8(in) % commands].command;
+            fixture.answer[command % CORE_COMMAND_NUMBERS] = err_from_wire(fuzz_u8(in) % ERR_COUNT);
             break;
         }
-        case ACT_CORE_WAITS: kit.hold_core = true; break;
-        case ACT_CORE_GOES_ON: kit.hold_core = false; break;
+        case ACT_CORE_WAITS: fixture.hold_core = true; break;
+        case ACT_CORE_GOES_ON: fixture.hold_core = false; break;
         case ACT_REFUSE:
-            kit.refusals = fuzz_u8(in) % 4;
-            kit.propose_error = kit.refusals % 2 == 0 ? ERR_TIMEOUT : ERR_NOT_LEADER;
-            kit.lose_answer = kit.refusals > 1;
+            fixture.refusals = fuzz_u8(in) % 4;
+            fixture.propose_error = fixture.refusals % 2 == 0 ? ERR_TIMEOUT : ERR_NOT_LEADER;
+            fixture.lose_answer = fixture.refusals > 1;
             break;
         case ACT_LATER:
-            kit.now_ms += UINT64_C(500) * fuzz_u8(in);
+            fixture.now_ms += UINT64_C(500) * fuzz_u8(in);
             end_waiting();
             break;
-        case ACT_ROLE: kit.role = fuzz_u8(in) % 10; break;
+        case ACT_ROLE: fixture.role = fuzz_u8(in) % 10; break;
         case ACT_RECONNECT: reconnect(who); break;
         default: {
             const unsigned type = fuzz_u16(in);
@@ -419,7 +419,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             fill(&in, descriptors[what], who, &payload);
             send_frame(who, what, buf_bytes(&payload));
         }
-        kit_spin(&kit);
+        fixture_spin(&fixture);
         for (unsigned c = 0; c < CLIENTS; c++) {
             take_replies(c);
         }

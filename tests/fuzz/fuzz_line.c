@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lines that people type into an account's shell. The fuzzers are linked without client/shell, so the
+/* Lines that people type into an account's shell. The fuzzers are linked without client/cli, so the
  * one file is in here, with a few verbs. */
-#include "client/shell/line.c" /* NOLINT(bugprone-suspicious-include) */
+#include "client/cli/line.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/fuzz/fuzz.h"
 
-const struct shell_verb *verb_at(size_t n)
+const struct cli_command *command_at(size_t n)
 {
-    static const struct shell_verb verbs[] = { { "status", "", "x", NULL },       { "keyring list", "", "x", NULL },
-                                               { "keyring create", "", "x", NULL }, { "key list", "", "x", NULL },
-                                               { "member list", "", "x", NULL },  { "hidden", "", "", NULL } };
-    return n < sizeof(verbs) / sizeof(verbs[0]) ? &verbs[n] : NULL;
+    static const struct cli_command commands[] = {
+        { "status", "", "x", NULL },         { "keyring list", "", "x", NULL },
+        { "keyring create", "", "x", NULL }, { "key list", "", "x", NULL },
+        { "member list", "", "x", NULL },    { "hidden", "", "", NULL }
+    };
+    return n < sizeof(commands) / sizeof(commands[0]) ? &commands[n] : NULL;
 }
 
-static bool all(const void *arg, const char *verb)
+static bool all(const void *arg, const char *command)
 {
     (void)arg;
-    return strcmp(verb, "hidden") != 0;
+    return strcmp(command, "hidden") != 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -70,7 +70,7 @@ static void derivations(struct fuzz_input *in)
     struct mechanism_ecdh ecdh;
     struct mechanism_hkdf hkdf;
     struct mechanism_kbkdf kbkdf;
-    struct mechanism_piece piece;
+    struct mechanism_chunk chunk;
     struct mechanism_size mac;
     size_t at = 0;
     if (mechanism_ctr_parse(b, &ctr) == ERR_OK) {
@@ -81,11 +81,12 @@ static void derivations(struct fuzz_input *in)
         fuzz_must(ecdh.shared.size + ecdh.point.size <= b.size, "a point lies in its parameter");
     }
     if (mechanism_hkdf_parse(b, &hkdf) == ERR_OK) {
-        fuzz_must(hkdf.salt.size + hkdf.info.size <= b.size, "salt and info lie in their parameter");
+        fuzz_must(hkdf.salt.size + hkdf.info.size <= b.size,
+                  "salt and info lie in their parameter");
     }
     if (mechanism_kbkdf_parse(b, &kbkdf) == ERR_OK) {
-        while (mechanism_piece_next(kbkdf.pieces, &at, &piece) == ERR_OK) {
-            fuzz_must(piece.bytes.size <= kbkdf.pieces.size, "a piece lies in its parameter");
+        while (mechanism_chunk_next(kbkdf.chunks, &at, &chunk) == ERR_OK) {
+            fuzz_must(chunk.bytes.size <= kbkdf.chunks.size, "a piece lies in its parameter");
         }
     }
 }
@@ -126,8 +127,7 @@ static void change(struct fuzz_input *in)
     const uint32_t usage = info.usage;
     const struct bytes template = fuzz_bytes(in, size);
     const struct bytes before = fuzz_rest(in);
-    if (attributes_check(before, false) != ERR_OK ||
-        buf_append(&a, before, LIMIT_BLOB) != ERR_OK) {
+    if (attributes_check(before, false) != ERR_OK || buf_append(&a, before, LIMIT_BLOB) != ERR_OK) {
         return;
     }
     if (object_change(template, &a, &info) == ERR_OK) {
@@ -137,7 +137,8 @@ static void change(struct fuzz_input *in)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static void (*const subjects[])(struct fuzz_input *) = { list, edit, parameters, make, change, derivations };
+    static void (*const subjects[])(struct fuzz_input *) = { list, edit,   parameters,
+                                                             make, change, derivations };
     struct fuzz_input in = fuzz_open(data, size);
     subjects[fuzz_u8(&in) % (sizeof subjects / sizeof subjects[0])](&in);
     return 0;
@@ -161,13 +162,16 @@ static void seed_derivations(void)
     const struct mechanism_hkdf hkdf = { true, true, CKM_SHA256, t, t };
     const struct mechanism_size mac = { 16 };
     const struct mechanism_kbkdf kbkdf = { .prf = CKM_SHA256_HMAC, .iv = t };
-    const struct mechanism_piece counter = { MECHANISM_PIECE_COUNTER, 32, { NULL, 0 } };
-    const struct mechanism_piece fixed = { MECHANISM_PIECE_BYTES, 0, t };
+    const struct mechanism_chunk counter = { MECHANISM_CHUNK_COUNTER, 32, { NULL, 0 } };
+    const struct mechanism_chunk fixed = { MECHANISM_CHUNK_BYTES, 0, t };
     struct buf made[5] = { { 0 } };
-    fuzz_must(mechanism_ctr_append(&made[0], &ctr) == ERR_OK && mechanism_size_append(&made[1], &mac) == ERR_OK &&
-                  mechanism_ecdh_append(&made[2], &ecdh) == ERR_OK && mechanism_hkdf_append(&made[3], &hkdf) == ERR_OK &&
+    fuzz_must(mechanism_ctr_append(&made[0], &ctr) == ERR_OK &&
+                  mechanism_size_append(&made[1], &mac) == ERR_OK &&
+                  mechanism_ecdh_append(&made[2], &ecdh) == ERR_OK &&
+                  mechanism_hkdf_append(&made[3], &hkdf) == ERR_OK &&
                   mechanism_kbkdf_append(&made[4], &kbkdf) == ERR_OK &&
-                  mechanism_piece_append(&made[4], &counter) == ERR_OK && mechanism_piece_append(&made[4], &fixed) == ERR_OK,
+                  mechanism_chunk_append(&made[4], &counter) == ERR_OK &&
+                  mechanism_chunk_append(&made[4], &fixed) == ERR_OK,
               "parameters can be made");
     const char *const names[] = { "ctr", "size", "ecdh", "hkdf", "kbkdf" };
     for (size_t i = 0; i < 5; i++) {
@@ -178,8 +182,9 @@ static void seed_derivations(void)
 
 void fuzz_seeds(void)
 {
-    static const uint8_t lists[] = { 0 }, edits[] = { 1, 0, 1, 1, 1, 3, 0, 3, 'a', 'b', 'c' }, params[] = { 2 },
-                         made[] = { 3, 0, 0, 4, 0 }, changes[] = { 4, 9, 0, 0xff, 1, 0xff, 0x1f };
+    static const uint8_t lists[] = { 0 }, edits[] = { 1, 0, 1, 1, 1, 3, 0, 3, 'a', 'b', 'c' },
+                         params[] = { 2 }, made[] = { 3, 0, 0, 4, 0 },
+                         changes[] = { 4, 9, 0, 0xff, 1, 0xff, 0x1f };
     const struct mechanism_gcm gcm = { 128, bytes_of(edits, 11), bytes_of(edits, 3) };
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, bytes_of(edits, 3) };
     BUF_SCOPED t = { 0 };
@@ -188,10 +193,12 @@ void fuzz_seeds(void)
     fuzz_must(template_put_bool(&t, CKA_ENCRYPT, true) == ERR_OK &&
                   template_put(&t, CKA_LABEL, bytes_of_text("label")) == ERR_OK &&
                   template_put_u64(&t, CKA_CLASS, CKO_SECRET_KEY) == ERR_OK &&
-                  mechanism_gcm_append(&p, &gcm) == ERR_OK && mechanism_oaep_append(&q, &oaep) == ERR_OK,
+                  mechanism_gcm_append(&p, &gcm) == ERR_OK &&
+                  mechanism_oaep_append(&q, &oaep) == ERR_OK,
               "seeds can be made");
     /* Found: it was taken into an object that then could not be sealed. */
-    static const uint8_t empty_date[] = { 3, 0, 0, 4, 0, 0x12, 2, 0, 0x40, 8, 0, 0, 0, 0x11, 1, 0, 0, 0, 0, 0, 0 };
+    static const uint8_t empty_date[] = { 3, 0, 0,    4, 0, 0x12, 2, 0, 0x40, 8, 0,
+                                          0, 0, 0x11, 1, 0, 0,    0, 0, 0,    0 };
     fuzz_seed("an_empty_date_in_a_template", bytes_of(empty_date, sizeof empty_date));
     seed("list", lists, sizeof lists, buf_bytes(&t));
     seed("edit", edits, sizeof edits, bytes_of(NULL, 0));

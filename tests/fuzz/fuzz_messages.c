@@ -71,7 +71,8 @@ static size_t fill(const ProtobufCMessageDescriptor *m, uint8_t *out)
     for (unsigned i = 0; i < m->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->fields[i];
         const bool sized = f->type == PROTOBUF_C_TYPE_BYTES || f->type == PROTOBUF_C_TYPE_STRING;
-        const uint64_t key = (uint64_t)f->id << 3 | (sized || f->type == PROTOBUF_C_TYPE_MESSAGE ? 2u : 0u);
+        const uint64_t key =
+            (uint64_t)f->id << 3 | (sized || f->type == PROTOBUF_C_TYPE_MESSAGE ? 2u : 0u);
         for (uint64_t k = key; k > 0 || n == 0; k >>= 7) {
             out[n++] = (uint8_t)((k & 0x7f) | (k > 0x7f ? 0x80 : 0));
         }
@@ -101,9 +102,10 @@ void fuzz_seeds(void)
     }
     BUF_SCOPED frames = { 0 };
     out[0] = MESSAGES;
-    fuzz_must(buf_append(&frames, bytes_of(out, 1), 1024) == ERR_OK &&
-                  frame_append(&frames, FRAME_HELLO, 7, bytes_of(out, 9), LIMIT_FRAME_CLIENT) == ERR_OK &&
-                  frame_append(&frames, FRAME_SIGN, 8, bytes_of(out, 90), LIMIT_FRAME_CLIENT) == ERR_OK,
-              "frames can be made");
+    fuzz_must(
+        buf_append(&frames, bytes_of(out, 1), 1024) == ERR_OK &&
+            frame_append(&frames, FRAME_HELLO, 7, bytes_of(out, 9), LIMIT_FRAME_CLIENT) == ERR_OK &&
+            frame_append(&frames, FRAME_SIGN, 8, bytes_of(out, 90), LIMIT_FRAME_CLIENT) == ERR_OK,
+        "frames can be made");
     fuzz_seed("STREAM", buf_bytes(&frames));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bodies and queries of REST requests: a byte for the verb, the rest is what came. What is taken is a
- * request that the admin door can read, and printed as `ringkeep seal` does it is the same one again. */
+/* Bodies and queries of REST requests: a byte for the verb, the rest is what came. What is taken is
+ * a request that the admin door can read, and printed as `ringkeep seal` does it is the same one
+ * again. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,26 +15,30 @@
 
 #define BODY 65536u
 
-static size_t verbs(void)
+static size_t commands(void)
 {
-    struct answer_verb v;
+    struct answer_command v;
     size_t count = 0;
-    while (answer_verb(count, &v)) {
+    while (answer_command(count, &v)) {
         count++;
     }
     return count;
 }
 
-static void check_again(const struct answer_verb *v, const Ringkeep__AdminRequest *m, const struct buf *frame)
+static void check_again(const struct answer_command *v,
+                        const Ringkeep__AdminRequest *m,
+                        const struct buf *frame)
 {
     BUF_SCOPED body = { 0 }, again = { 0 };
     char wrong[FORM_WRONG];
     json_t *object = answer_json_request(m);
     char *text = json_dumps(object, 0);
     json_decref(object);
-    fuzz_must(text != NULL && buf_append(&body, bytes_of_text(text), 8 * BODY) == ERR_OK, "a request can be printed");
+    fuzz_must(text != NULL && buf_append(&body, bytes_of_text(text), 8 * BODY) == ERR_OK,
+              "a request can be printed");
     free(text);
-    fuzz_must(form_frame(v, &body, &again, wrong) == ERR_OK && bytes_equal(buf_bytes(&again), buf_bytes(frame)),
+    fuzz_must(form_frame(v, &body, &again, wrong) == ERR_OK &&
+                  bytes_equal(buf_bytes(&again), buf_bytes(frame)),
               "what is printed of a request is this request");
 }
 
@@ -42,47 +47,56 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct fuzz_input in = fuzz_open(data, size);
     BUF_SCOPED text = { 0 }, frame = { 0 };
     MESSAGE_SCOPED *arena = NULL;
-    struct answer_verb v;
+    struct answer_command v;
     struct frame f;
     void *message = NULL;
     size_t used = 0;
     char wrong[FORM_WRONG];
-    (void)answer_verb(fuzz_u8(&in) % verbs(), &v);
+    (void)answer_command(fuzz_u8(&in) % commands(), &v);
     fuzz_must(buf_append(&text, fuzz_rest(&in), BODY) == ERR_OK, "memory");
-    if (v.looks && (text.size == 0 || text.data[text.size - 1] != '\0')) {
+    if (v.read_only && (text.size == 0 || text.data[text.size - 1] != '\0')) {
         return 0; /* the door puts a zero behind each part of a query */
     }
     if (form_frame(&v, &text, &frame, wrong) != ERR_OK) {
         return 0;
     }
-    fuzz_must(frame_parse(buf_bytes(&frame), LIMIT_FRAME_ADMIN, &f, &used) == ERR_OK && used == frame.size, "one frame");
-    fuzz_must(message_unpack(&ringkeep__admin_request__descriptor, f.payload, &arena, &message) == ERR_OK, "that can be read");
-    if (!v.looks) {
+    fuzz_must(frame_parse(buf_bytes(&frame), LIMIT_FRAME_ADMIN, &f, &used) == ERR_OK &&
+                  used == frame.size,
+              "one frame");
+    fuzz_must(message_unpack(&ringkeep__admin_request__descriptor, f.payload, &arena, &message) ==
+                  ERR_OK,
+              "that can be read");
+    if (!v.read_only) {
         check_again(&v, message, &frame);
     }
     return 0;
 }
 
-static void seed(const char *verb, const char *text, size_t size)
+static void seed(const char *command, const char *text, size_t size)
 {
     BUF_SCOPED out = { 0 };
-    struct answer_verb v;
+    struct answer_command v;
     uint8_t number = 0;
-    while (answer_verb(number, &v) && strcmp(v.verb, verb) != 0) {
+    while (answer_command(number, &v) && strcmp(v.command, command) != 0) {
         number++;
     }
-    fuzz_must(buf_append(&out, bytes_of(&number, 1), BODY) == ERR_OK && buf_append(&out, bytes_of(text, size), BODY) == ERR_OK, "a seed");
-    fuzz_seed(verb, buf_bytes(&out));
+    fuzz_must(buf_append(&out, bytes_of(&number, 1), BODY) == ERR_OK &&
+                  buf_append(&out, bytes_of(text, size), BODY) == ERR_OK,
+              "a seed");
+    fuzz_seed(command, buf_bytes(&out));
 }
-#define SEED(verb, text) seed(verb, text, sizeof(text) - 1)
+#define SEED(command, text) seed(command, text, sizeof(text) - 1)
 
 void fuzz_seeds(void)
 {
     SEED("objects", "keyring=payments\0after=12\0");
     SEED("cluster inherit", "{}");
-    SEED("member remove", "{\"member\": \"m2\", \"for_cause\": true, \"logins\": [{\"purpose\": \"po\", \"challenge\": \"00\", \"envelope\": \"ff\"}]}");
-    SEED("keyring create", "{\"label\": \"\\u00fc\", \"keyring_id\": \"00\", \"policies\": {\"9\": 1, \"52\": 2}}");
-    SEED("keyring batch", "{\"keyring\": [{\"label\": \"a\", \"id\": \"0001\"}, {\"label\": \"b\", \"id\": \"0203\"}], \"identity\": \"dual\"}");
+    SEED("member remove", "{\"member\": \"m2\", \"for_cause\": true, \"logins\": [{\"purpose\": "
+                          "\"po\", \"challenge\": \"00\", \"envelope\": \"ff\"}]}");
+    SEED("keyring create",
+         "{\"label\": \"\\u00fc\", \"keyring_id\": \"00\", \"policies\": {\"9\": 1, \"52\": 2}}");
+    SEED("keyring batch", "{\"keyring\": [{\"label\": \"a\", \"id\": \"0001\"}, {\"label\": \"b\", "
+                          "\"id\": \"0203\"}], \"identity\": \"dual\"}");
     SEED("policy set", "{\"changes\": {\"33\": 10}, \"dry_run\": true}");
     SEED("member promote", "\xff\xfe{\0\"\0m\0e\0m\0b\0e\0r\0\"\0:\0\"\0m\0\"\0}\0");
 }

@@ -10,11 +10,11 @@
 #include "sks/attributes.h"
 #include "sks/clone.h"
 #include "sks/continuation.h"
-#include "sks/roster/invite.h"
+#include "sks/membership/invite.h"
 #include "sks/smk/seal.h"
 #include "sks/smk/box.h"
-#include "sks/lent.h"
-#include "sks/roster/ticket.h"
+#include "sks/delegation.h"
+#include "sks/membership/ticket.h"
 #include "tests/fuzz/fuzz.h"
 
 static const uint8_t key[CRYPT_KEY] = "a key of 32 bytes for everything";
@@ -58,13 +58,13 @@ static void raw_records(struct bytes b)
     (void)blob_record_parse(b, BLOB_CLUSTER_RECORD, &h);
 }
 
-static void raw_roster(struct bytes b)
+static void raw_membership(struct bytes b)
 {
-    struct blob_roster_header h;
-    struct blob_roster_row row;
-    if (blob_roster_parse(b, &h) == ERR_OK) {
+    struct blob_membership_header h;
+    struct blob_membership_row row;
+    if (blob_membership_parse(b, &h) == ERR_OK) {
         for (unsigned i = 0; i < h.count; i++) {
-            blob_roster_row(b, i, &row);
+            blob_membership_row(b, i, &row);
         }
     }
 }
@@ -74,15 +74,15 @@ static void raw_small(struct bytes b)
     struct blob_ticket_header ticket;
     struct blob_invite_header invite;
     struct clone_request request;
-    struct roster_beacon beacon;
-    struct roster_statement statement;
+    struct membership_signed_heartbeat signed_heartbeat;
+    struct membership_statement statement;
     struct envelope_login_key l;
     struct envelope_identities i;
     (void)blob_ticket_parse(b, &ticket);
     (void)blob_invite_parse(b, &invite);
     (void)clone_request_decode(b, &request);
-    (void)roster_beacon_parse(b, &beacon);
-    (void)roster_statement_parse(b, &statement);
+    (void)membership_signed_heartbeat_parse(b, &signed_heartbeat);
+    (void)membership_statement_parse(b, &statement);
     (void)envelope_login_key_parse(b, &l);
     (void)envelope_identities_decode(b, &i);
 }
@@ -98,7 +98,8 @@ static void raw_continuation(struct bytes b)
     }
     fuzz_must(xaes_open(key, &x) == ERR_OK, "a key");
     if (continuation_open(x, &c, b, state) == ERR_OK) {
-        fuzz_must(continuation_seal_with(x, &c, state, b.data + CONTINUATION_HEADER - CRYPT_NONCE, again) == ERR_OK &&
+        fuzz_must(continuation_seal_with(x, &c, state, b.data + CONTINUATION_HEADER - CRYPT_NONCE,
+                                         again) == ERR_OK &&
                       bytes_equal(bytes_of(again, sizeof again), b),
                   "a continuation has one encoding");
     }
@@ -120,11 +121,11 @@ static void raw_envelopes(struct bytes b)
 
 static void state(struct bytes b)
 {
-    static struct keeper_state s;
+    static struct keymgr_state s;
     SECRET_SCOPED back = { 0 };
     memset(&s, 0, sizeof s);
-    if (keeper_state_decode(b, &s) == ERR_OK) {
-        fuzz_must(keeper_state_encode(&s, &back) == ERR_OK, "a state that decodes encodes");
+    if (keymgr_state_decode(b, &s) == ERR_OK) {
+        fuzz_must(keymgr_state_encode(&s, &back) == ERR_OK, "a state that decodes encodes");
     }
 }
 
@@ -197,7 +198,8 @@ static void invite_body(struct bytes b)
     }
     blob_prefix_write(BLOB_INVITE, sealed);
     memcpy(sealed + BLOB_PREFIX, id, ID_SIZE);
-    fuzz_must(xaes_seal_once(key, nonce, bytes_of(sealed, BLOB_INVITE_HEADER), b, sealed + BLOB_INVITE_HEADER,
+    fuzz_must(xaes_seal_once(key, nonce, bytes_of(sealed, BLOB_INVITE_HEADER), b,
+                             sealed + BLOB_INVITE_HEADER,
                              sealed + BLOB_INVITE_HEADER + b.size) == ERR_OK,
               "sealing works");
     (void)invite_open(bytes_of(sealed, sizeof sealed), id, &opener, 1800000000, &i);
@@ -214,8 +216,8 @@ static void slot(struct bytes b)
     (void)smk_slot_open(b, key, id, &sequence, &body);
     secret_drop(&body);
     fuzz_must(smk_slot_seal(key, id, 7, b, &sealed) == ERR_OK &&
-                  smk_slot_open(buf_bytes(&sealed), key, id, &sequence, &body) == ERR_OK && sequence == 7 &&
-                  bytes_equal(secret_bytes(&body), b),
+                  smk_slot_open(buf_bytes(&sealed), key, id, &sequence, &body) == ERR_OK &&
+                  sequence == 7 && bytes_equal(secret_bytes(&body), b),
               "a slot opens as it was sealed");
 }
 
@@ -278,22 +280,24 @@ static void blob(struct bytes b)
     }
 }
 
-static void lent_body(struct bytes b)
+static void delegation_body(struct bytes b)
 {
-    uint8_t sealed[LENT_SIZE] = { 0 }, again[LENT_SIZE];
-    struct lent l = { 0 };
-    if (b.size != LENT_SEALED) {
+    uint8_t sealed[DELEGATION_SIZE] = { 0 }, again[DELEGATION_SIZE];
+    struct delegation l = { 0 };
+    if (b.size != DELEGATION_SEALED) {
         return;
     }
-    blob_prefix_write(BLOB_LENT, sealed);
+    blob_prefix_write(BLOB_DELEGATION, sealed);
     fuzz_must(smk_tk_id(key, sealed + 8) == ERR_OK, "an id is made");
     memcpy(sealed + 24, id, ID_SIZE);
-    const uint8_t *nonce = sealed + LENT_HEADER - CRYPT_NONCE;
-    fuzz_must(xaes_seal_once(key, nonce, bytes_of(sealed, LENT_HEADER), b, sealed + LENT_HEADER,
-                             sealed + LENT_HEADER + b.size) == ERR_OK,
+    const uint8_t *nonce = sealed + DELEGATION_HEADER - CRYPT_NONCE;
+    fuzz_must(xaes_seal_once(key, nonce, bytes_of(sealed, DELEGATION_HEADER), b,
+                             sealed + DELEGATION_HEADER,
+                             sealed + DELEGATION_HEADER + b.size) == ERR_OK,
               "a body seals");
-    if (lent_open(bytes_of(sealed, sizeof sealed), key, id, &l) == ERR_OK) {
-        fuzz_must(lent_seal_with(&l, key, nonce, again) == ERR_OK && memcmp(sealed, again, sizeof again) == 0,
+    if (delegation_open(bytes_of(sealed, sizeof sealed), key, id, &l) == ERR_OK) {
+        fuzz_must(delegation_seal_with(&l, key, nonce, again) == ERR_OK &&
+                      memcmp(sealed, again, sizeof again) == 0,
                   "a lent power has one encoding");
     }
 }
@@ -309,7 +313,8 @@ static void smk_file(struct bytes b)
         return;
     }
     memcpy(file, b.data, b.size);
-    fuzz_must(ed25519_public(key, file + 72) == ERR_OK && smk_backup_sign(key, file) == ERR_OK, "a file is signed");
+    fuzz_must(ed25519_public(key, file + 72) == ERR_OK && smk_backup_sign(key, file) == ERR_OK,
+              "a file is signed");
     if (smk_backup_read(bytes_of(file, sizeof file), &said) == ERR_OK) {
         smk_backup_head_write(&said, again);
         fuzz_must(memcmp(again, file, sizeof again) == 0, "a head has one encoding");
@@ -318,11 +323,30 @@ static void smk_file(struct bytes b)
 }
 
 static void (*const formats[])(struct bytes) = {
-    raw_blob, raw_records, raw_roster, raw_small,   raw_envelopes, state,
-    set,      record_body, ticket_body, sections, blob, raw_continuation,
-    invite_body, slot, clone_parameters, unwrapped, lent_body, smk_file,
+    raw_blob,         raw_records, raw_membership,  raw_small, raw_envelopes,    state,       set,
+    record_body,      ticket_body, sections,        blob,      raw_continuation, invite_body, slot,
+    clone_parameters, unwrapped,   delegation_body, smk_file,
 };
-enum { RAW_BLOB, RAW_RECORDS, RAW_ROSTER, RAW_SMALL, RAW_ENVELOPES, STATE, SET, RECORD_BODY, TICKET_BODY, SECTIONS, BLOB, RAW_CONTINUATION, INVITE_BODY, SLOT, CLONE_PARAMETERS, UNWRAPPED, LENT_BODY, SMK_FILE };
+enum {
+    RAW_BLOB,
+    RAW_RECORDS,
+    RAW_MEMBERSHIP,
+    RAW_SMALL,
+    RAW_ENVELOPES,
+    STATE,
+    SET,
+    RECORD_BODY,
+    TICKET_BODY,
+    SECTIONS,
+    BLOB,
+    RAW_CONTINUATION,
+    INVITE_BODY,
+    SLOT,
+    CLONE_PARAMETERS,
+    UNWRAPPED,
+    DELEGATION_BODY,
+    SMK_FILE
+};
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -353,7 +377,9 @@ static void seed_blob(void)
                                    .type = SEAL_KEY_AES,
                                    .bits = 128,
                                    .material = bytes_of(material, sizeof material) };
-    struct seal_draft draft = { .kind = BLOB_TOKEN, .generation = 1, .a = bytes_of(a, sizeof a), .info = &info };
+    struct seal_draft draft = {
+        .kind = BLOB_TOKEN, .generation = 1, .a = bytes_of(a, sizeof a), .info = &info
+    };
     uint8_t out[1024] = { sizeof a, 0 }, k[256];
     size_t size = 0;
     memcpy(draft.object_id, id, ID_SIZE);
@@ -368,11 +394,16 @@ static void seed_blob(void)
 
 static void seed_record(void)
 {
-    struct record r = { .kind = BLOB_RECORD, .version = 1, .epoch = 1, .state = RECORD_CREATED, .row_count = 1 };
+    struct record r = {
+        .kind = BLOB_RECORD, .version = 1, .epoch = 1, .state = RECORD_CREATED, .row_count = 1
+    };
     uint8_t sealed[LIMIT_RECORD], body[LIMIT_RECORD];
     size_t size = 0;
     memcpy(r.owner_id, id, ID_SIZE);
-    r.row[0] = (struct record_row){ .role = RECORD_KRCO, .flags = RECORD_NO_WRAP | RECORD_MUST_CHANGE, .log_n = 15, .max_fail = 10 };
+    r.row[0] = (struct record_row){ .role = RECORD_KRCO,
+                                    .flags = RECORD_NO_WRAP | RECORD_MUST_CHANGE,
+                                    .log_n = 15,
+                                    .max_fail = 10 };
     fuzz_must(record_seal(&r, &opener, sealed, &size) == ERR_OK, "a record seals");
     seed("record_raw", RAW_RECORDS, bytes_of(sealed, size));
     const size_t plain = size - BLOB_RECORD_HEADER - BLOB_TAG;
@@ -385,10 +416,10 @@ static void seed_record(void)
 
 static void seed_state(void)
 {
-    static struct keeper_state s;
+    static struct keymgr_state s;
     SECRET_SCOPED body = { 0 };
     policy_set_initial(POLICY_OF_HSM, &s.policy);
-    fuzz_must(keeper_state_encode(&s, &body) == ERR_OK, "a state encodes");
+    fuzz_must(keymgr_state_encode(&s, &body) == ERR_OK, "a state encodes");
     seed("state", STATE, secret_bytes(&body));
 }
 
@@ -409,13 +440,21 @@ static void seed_continuation(void)
 /* Of each type that can be wrapped. */
 static void seed_unwrapped(void)
 {
-    static const uint8_t pkcs8[] = { 0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20 };
+    static const uint8_t pkcs8[] = { 0x30, 0x2e, 2,    1,    0, 0x30, 5, 6,
+                                     3,    0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20 };
     static const uint8_t material[32] = "an Edwards key or an AES one....";
-    const struct key_info aes = { .class = SEAL_CLASS_SECRET, .type = SEAL_KEY_AES, .bits = 256, .material = bytes_of(material, sizeof material) };
+    const struct key_info aes = { .class = SEAL_CLASS_SECRET,
+                                  .type = SEAL_KEY_AES,
+                                  .bits = 256,
+                                  .material = bytes_of(material, sizeof material) };
     uint8_t out[LIMIT_WRAPPED], ec[48 + 97] = { [0 ... 47] = 1, [48] = 4 };
-    const struct key_info p384 = { .class = SEAL_CLASS_PRIVATE, .type = SEAL_KEY_EC, .bits = SEAL_CURVE_P384, .material = bytes_of(ec, sizeof ec) };
+    const struct key_info p384 = { .class = SEAL_CLASS_PRIVATE,
+                                   .type = SEAL_KEY_EC,
+                                   .bits = SEAL_CURVE_P384,
+                                   .material = bytes_of(ec, sizeof ec) };
     size_t size = 0;
-    fuzz_must(wrapping_encode_whole(&aes, out, sizeof out, &size) == ERR_OK, "a key is encoded whole");
+    fuzz_must(wrapping_encode_whole(&aes, out, sizeof out, &size) == ERR_OK,
+              "a key is encoded whole");
     seed("unwrapped_whole", UNWRAPPED, bytes_of(out, size));
     fuzz_must(wrapping_encode(&p384, out, sizeof out, &size) == ERR_OK, "a private key is encoded");
     seed("unwrapped_ec", UNWRAPPED, bytes_of(out, size));
@@ -427,7 +466,8 @@ static void seed_unwrapped(void)
 static void seed_slot(void)
 {
     BUF_SCOPED sealed = { 0 };
-    fuzz_must(smk_slot_seal(key, id, 1, bytes_of(key, sizeof key), &sealed) == ERR_OK, "a slot seals");
+    fuzz_must(smk_slot_seal(key, id, 1, bytes_of(key, sizeof key), &sealed) == ERR_OK,
+              "a slot seals");
     seed("slot", SLOT, buf_bytes(&sealed));
 }
 
@@ -463,10 +503,10 @@ void fuzz_seeds(void)
     small[0] = RECORD_PO;
     put_u64(small + 16, 1); /* its end */
     small[24] = 'a';
-    seed("lent", LENT_BODY, bytes_of(small, LENT_SEALED));
-    memset(small, 0, LENT_SEALED);
-    blob_prefix_write(BLOB_ROSTER, small);
-    seed("roster", RAW_ROSTER, bytes_of(small, 256));
+    seed("lent", DELEGATION_BODY, bytes_of(small, DELEGATION_SEALED));
+    memset(small, 0, DELEGATION_SEALED);
+    blob_prefix_write(BLOB_MEMBERSHIP, small);
+    seed("roster", RAW_MEMBERSHIP, bytes_of(small, 256));
     blob_prefix_write(BLOB_TICKET, small);
     seed("ticket_raw", RAW_SMALL, bytes_of(small, BLOB_TICKET_SIZE));
     blob_prefix_write(BLOB_INVITE, small);

@@ -166,7 +166,8 @@ static void seed_audit(void)
     audit_tree_root(&t, seal.root);
     fuzz_must(ed25519_public(audit_key, seal.next) == ERR_OK, "a key");
     size_t size = audit_seal_sign(audit_key, audit_key, line, audit_seal_body(&seal, line));
-    size_t used = 1 + (size_t)snprintf(text + 1, sizeof text - 1, "%.*s\n%s\n", (int)size, line, record);
+    size_t used =
+        1 + (size_t)snprintf(text + 1, sizeof text - 1, "%.*s\n%s\n", (int)size, line, record);
     audit_leaf(bytes_of_text(record), leaf);
     fuzz_must(audit_tree_add(&t, 0, leaf) == ERR_OK, "a leaf");
     audit_tree_root(&t, seal.root);
@@ -191,7 +192,9 @@ void fuzz_seeds(void)
     fuzz_must(envelope_token_encode(&t, text + 1) == ERR_OK, "a token with policies");
     fuzz_seed("token-policies", bytes_of((uint8_t *)text, 1 + strlen(text + 1)));
     fuzz_seed("words", bytes_of_text("\1lusab-babad-lusab-babad-lusab-babad"));
-    fuzz_seed("config", bytes_of_text("\2[one]\ntext = a # b\nnumber = 7\n[two]\nflag = yes\nlist = x\nlist = y\n"));
+    fuzz_seed("config",
+              bytes_of_text(
+                  "\2[one]\ntext = a # b\nnumber = 7\n[two]\nflag = yes\nlist = x\nlist = y\n"));
     seed_certificate();
     seed_audit();
     fuzz_seed("date", bytes_of_text("\0012026-12-01T10:15:02.5+01:00"));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What strangers send to the HTTP door: the input is what comes in on one connection, in pieces; its
- * first byte says at which site. The library takes it apart, our handlers answer, and behind REST the
- * admin door. A whole request for a page that there is has to be answered afterwards, on another
- * connection. */
+/* What strangers send to the HTTP door: the input is what comes in on one connection, in pieces;
+ * its first byte says at which site. The library takes it apart, our handlers answer, and behind
+ * REST the admin door. A whole request for a page that there is has to be answered afterwards, on
+ * another connection. */
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tests/lib/kit/appliance.h"
+#include "tests/lib/fixture/appliance.h"
 
 #include "appliance/rest/rest.h"
-#include "appliance/web/inside.h"
+#include "appliance/web/internal.h"
 #include "base/crypt/digest.h"
 #include "proto/account.h"
 
@@ -23,13 +23,14 @@
 #define ACCOUNT "rkt_of_a_monitor"
 #define TURNS 40u
 
-static struct appliance_kit kit;
+static struct appliance_fixture fixture;
 static struct web web;
 
 static void write_token(void)
 {
-    (void)snprintf(kit.settings.watch_token, sizeof kit.settings.watch_token, "%s/token", kit.tls);
-    const int fd = open(kit.settings.watch_token, O_WRONLY | O_CREAT, 0600);
+    (void)snprintf(fixture.settings.monitoring_token, sizeof fixture.settings.monitoring_token,
+                   "%s/token", fixture.tls);
+    const int fd = open(fixture.settings.monitoring_token, O_WRONLY | O_CREAT, 0600);
     fuzz_must(fd >= 0 && write(fd, TOKEN "\n", sizeof TOKEN) == sizeof TOKEN, "a token");
     (void)close(fd);
 }
@@ -37,9 +38,11 @@ static void write_token(void)
 static void apply(unsigned field, const void *message)
 {
     uint32_t version = 0;
-    sample_no_request(&kit.f.sample);
-    fuzz_must(command_build(&kit.f.command, &kit.f.sample.origin, field, message) == ERR_OK &&
-                  command_stamp(&kit.f.command, kit.f.sample.stamp_s, &version) == ERR_OK && fixture_apply(&kit.f) == ERR_OK,
+    sample_no_request(&fixture.f.sample);
+    fuzz_must(command_build(&fixture.f.command, &fixture.f.sample.origin, field, message) ==
+                      ERR_OK &&
+                  command_stamp(&fixture.f.command, fixture.f.sample.stamp_s, &version) == ERR_OK &&
+                  fixture_apply(&fixture.f) == ERR_OK,
               "a command");
 }
 
@@ -55,31 +58,34 @@ static void make_account(void)
     account.create = 1;
     Ringkeep__AccountKey key = RINGKEEP__ACCOUNT_KEY__INIT;
     key.kind = ACCOUNT_TOKEN;
-    key.id = kit_data(hash, sizeof hash);
+    key.id = fixture_data(hash, sizeof hash);
     key.has_end_s = 1;
     key.end_s = UINT64_MAX / 2;
     Ringkeep__AccountKeyPut put = RINGKEEP__ACCOUNT_KEY_PUT__INIT;
     put.name = name;
     put.key = &key;
-    apply(RINGKEEP__COMMAND__VERB_ACCOUNT_PUT, &account);
-    apply(RINGKEEP__COMMAND__VERB_ACCOUNT_KEY_PUT, &put);
-    fixture_commit(&kit.f);
+    apply(RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &account);
+    apply(RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &put);
+    fixture_commit(&fixture.f);
 }
 
 static void begin(void)
 {
-    kit_start(&kit);
+    fixture_start(&fixture);
     make_account();
-    (void)snprintf(kit.settings.watch_listen, sizeof kit.settings.watch_listen, "127.0.0.1:1");
-    (void)snprintf(kit.settings.raft, sizeof kit.settings.raft, "/tmp");
+    (void)snprintf(fixture.settings.monitoring_listen, sizeof fixture.settings.monitoring_listen,
+                   "127.0.0.1:1");
+    (void)snprintf(fixture.settings.raft, sizeof fixture.settings.raft, "/tmp");
     write_token();
-    web.a = &kit.a;
-    web.listener[WEB_WATCH] = web.listener[WEB_REST] = -1;
+    web.a = &fixture.a;
+    web.listen_fd[WEB_MONITORING] = web.listen_fd[WEB_REST] = -1;
     web.plain = true;
-    fuzz_must(watch_open(&kit.a, &web.watch) == ERR_OK && rest_open(&kit.a, &web.rest) == ERR_OK &&
-                  web_door_open(&web, 1u << WEB_WATCH | 1u << WEB_REST, &web.door) == ERR_OK,
+    fuzz_must(monitoring_open(&fixture.a, &web.monitoring) == ERR_OK &&
+                  rest_open(&fixture.a, &web.rest) == ERR_OK &&
+                  web_listener_open(&web, 1u << WEB_MONITORING | 1u << WEB_REST, &web.listener) ==
+                      ERR_OK,
               "a door");
-    kit_spin(&kit);
+    fixture_spin(&fixture);
 }
 
 /* Turns the door until the other end is closed, or nothing more comes. What was answered is in
@@ -88,9 +94,9 @@ static void turn(int fd, char *out, size_t size)
 {
     size_t used = 0;
     for (unsigned i = 0; i < TURNS; i++) {
-        web_door_wake(web.door); /* so that no turn waits */
-        fuzz_must(web_door_turn(web.door), "the door goes on");
-        kit_spin(&kit);
+        web_listener_wake(web.listener); /* so that no turn waits */
+        fuzz_must(web_listener_turn(web.listener), "the door goes on");
+        fixture_spin(&fixture);
         const ssize_t n = recv(fd, out + used, size - 1 - used, MSG_DONTWAIT);
         if (n == 0) {
             break;
@@ -101,11 +107,12 @@ static void turn(int fd, char *out, size_t size)
     out[used] = '\0';
 }
 
-static int connect_door(enum web_site site)
+static int connect_listener(enum web_site site)
 {
     int fds[2];
-    fuzz_must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) == 0, "a pair");
-    web_door_adopt(web.door, site, fds[0]);
+    fuzz_must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) == 0,
+              "a pair");
+    web_listener_adopt(web.listener, site, fds[0]);
     return fds[1];
 }
 
@@ -114,16 +121,17 @@ static void leave(int fd)
 {
     (void)close(fd);
     for (unsigned i = 0; i < 3; i++) {
-        web_door_wake(web.door);
-        fuzz_must(web_door_turn(web.door), "the door goes on");
+        web_listener_wake(web.listener);
+        fuzz_must(web_listener_turn(web.listener), "the door goes on");
     }
 }
 
 static bool says(enum web_site site, const char *request, const char *answer)
 {
     static char out[65536];
-    const int fd = connect_door(site);
-    fuzz_must(send(fd, request, strlen(request), MSG_NOSIGNAL) == (ssize_t)strlen(request), "a request");
+    const int fd = connect_listener(site);
+    fuzz_must(send(fd, request, strlen(request), MSG_NOSIGNAL) == (ssize_t)strlen(request),
+              "a request");
     turn(fd, out, sizeof out);
     leave(fd);
     return strncmp(out, answer, strlen(answer)) == 0;
@@ -133,42 +141,50 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static char out[65536];
     struct fuzz_input in = fuzz_open(data, size);
-    if (web.door == NULL) {
+    if (web.listener == NULL) {
         begin();
     }
-    const enum web_site site = fuzz_u8(&in) % 2 == 0 ? WEB_WATCH : WEB_REST;
-    const int fd = connect_door(site);
+    const enum web_site site = fuzz_u8(&in) % 2 == 0 ? WEB_MONITORING : WEB_REST;
+    const int fd = connect_listener(site);
     while (in.left > 0) {
-        const struct bytes piece = fuzz_bytes(&in, 1 + (size_t)fuzz_u8(&in) * 16);
-        if (send(fd, piece.data, piece.size, MSG_NOSIGNAL | MSG_DONTWAIT) < 0) {
+        const struct bytes chunk = fuzz_bytes(&in, 1 + (size_t)fuzz_u8(&in) * 16);
+        if (send(fd, chunk.data, chunk.size, MSG_NOSIGNAL | MSG_DONTWAIT) < 0) {
             break;
         }
-        web_door_wake(web.door);
-        fuzz_must(web_door_turn(web.door), "the door goes on");
+        web_listener_wake(web.listener);
+        fuzz_must(web_listener_turn(web.listener), "the door goes on");
     }
     turn(fd, out, sizeof out);
-    const bool guessed = memmem(data, size, TOKEN, sizeof TOKEN - 1) != NULL || memmem(data, size, ACCOUNT, sizeof ACCOUNT - 1) != NULL;
-    fuzz_must(guessed || strstr(out, "ringkeep_ready") == NULL, "metrics only for who has the token");
+    const bool guessed = memmem(data, size, TOKEN, sizeof TOKEN - 1) != NULL ||
+                         memmem(data, size, ACCOUNT, sizeof ACCOUNT - 1) != NULL;
+    fuzz_must(guessed || strstr(out, "ringkeep_ready") == NULL,
+              "metrics only for who has the token");
     fuzz_must(guessed || strstr(out, "{\"ok\": true") == NULL, "REST only for who has an account");
     leave(fd);
     /* That it lives, or that its loop stands still while this clock goes on. */
-    fuzz_must(says(WEB_WATCH, "GET /live HTTP/1.1\r\nHost: m1\r\n\r\n", "HTTP/1.1 "), "others are answered");
-    fuzz_must(says(WEB_REST, "GET /api/v1/whoami HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer " ACCOUNT "\r\n\r\n", "HTTP/1.1 200 "),
+    fuzz_must(says(WEB_MONITORING, "GET /live HTTP/1.1\r\nHost: m1\r\n\r\n", "HTTP/1.1 "),
+              "others are answered");
+    fuzz_must(says(WEB_REST,
+                   "GET /api/v1/whoami HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer " ACCOUNT
+                   "\r\n\r\n",
+                   "HTTP/1.1 200 "),
               "and so are accounts");
-    kit.now_ms += 1000; /* an account may ask 20 times a second */
+    fixture.now_ms += 1000; /* an account may ask 20 times a second */
     return 0;
 }
 
 static void seed_at(enum web_site site, const char *name, const char *request)
 {
     BUF_SCOPED out = { 0 };
-    fuzz_must(buf_append(&out, bytes_of(site == WEB_REST ? "\1\xff" : "\0\xff", 2), 8) == ERR_OK && buf_append(&out, bytes_of_text(request), 65536) == ERR_OK, "a seed");
+    fuzz_must(buf_append(&out, bytes_of(site == WEB_REST ? "\1\xff" : "\0\xff", 2), 8) == ERR_OK &&
+                  buf_append(&out, bytes_of_text(request), 65536) == ERR_OK,
+              "a seed");
     fuzz_seed(name, buf_bytes(&out));
 }
 
 static void seed(const char *name, const char *request)
 {
-    seed_at(WEB_WATCH, name, request);
+    seed_at(WEB_MONITORING, name, request);
 }
 
 #define HEAD " HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer " ACCOUNT "\r\n"
@@ -176,13 +192,22 @@ static void seed(const char *name, const char *request)
 static void seed_rest(void)
 {
     seed_at(WEB_REST, "rest-get", "GET /api/v1/objects?keyring=one&after=%31" HEAD "\r\n");
-    seed_at(WEB_REST, "rest-page", "GET / HTTP/1.1\r\nHost: m1\r\n\r\nGET /api/openapi.json HTTP/1.1\r\nHost: m1\r\n\r\n");
-    seed_at(WEB_REST, "rest-post", "POST /api/v1/member/promote" HEAD JSON "Content-Length: 15\r\n\r\n{\"member\":\"m2\"}");
-    seed_at(WEB_REST, "rest-refused", "POST /api/v1/member/promote HTTP/1.1\r\nHost: m1\r\nContent-Length: 2\r\n\r\n{}");
-    seed_at(WEB_REST, "rest-chunks", "POST /api/v1/cluster/inherit" HEAD JSON "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n");
-    seed_at(WEB_REST, "rest-then-post", "GET /live" HEAD "\r\nPOST /nothing" HEAD "Content-Length: 2\r\n\r\n{}");
-    seed_at(WEB_REST, "rest-then-body", "GET /" HEAD "\r\nGET /api/openapi.json" HEAD "Content-Length: 3\r\n\r\na");
-    seed_at(WEB_REST, "rest-two", "GET /api/v1/status" HEAD "\r\nHEAD /api/v1/member/list" HEAD "\r\n");
+    seed_at(WEB_REST, "rest-page",
+            "GET / HTTP/1.1\r\nHost: m1\r\n\r\nGET /api/openapi.json HTTP/1.1\r\nHost: m1\r\n\r\n");
+    seed_at(WEB_REST, "rest-post",
+            "POST /api/v1/member/promote" HEAD JSON
+            "Content-Length: 15\r\n\r\n{\"member\":\"m2\"}");
+    seed_at(WEB_REST, "rest-refused",
+            "POST /api/v1/member/promote HTTP/1.1\r\nHost: m1\r\nContent-Length: 2\r\n\r\n{}");
+    seed_at(WEB_REST, "rest-chunks",
+            "POST /api/v1/cluster/inherit" HEAD JSON
+            "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n");
+    seed_at(WEB_REST, "rest-then-post",
+            "GET /live" HEAD "\r\nPOST /nothing" HEAD "Content-Length: 2\r\n\r\n{}");
+    seed_at(WEB_REST, "rest-then-body",
+            "GET /" HEAD "\r\nGET /api/openapi.json" HEAD "Content-Length: 3\r\n\r\na");
+    seed_at(WEB_REST, "rest-two",
+            "GET /api/v1/status" HEAD "\r\nHEAD /api/v1/member/list" HEAD "\r\n");
 }
 
 void fuzz_seeds(void)
@@ -192,10 +217,14 @@ void fuzz_seeds(void)
     seed("ready", "HEAD /ready HTTP/1.1\r\nHost: m1\r\nConnection: close\r\n\r\n");
     seed("metrics", "GET /metrics HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer " TOKEN "\r\n\r\n");
     seed("refused", "GET /metrics HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer no\r\n\r\n");
-    seed("two", "GET /live HTTP/1.1\r\nHost: m1\r\n\r\nGET /%6cive?a=b HTTP/1.1\r\nHost: m1\r\n\r\n");
+    seed("two",
+         "GET /live HTTP/1.1\r\nHost: m1\r\n\r\nGET /%6cive?a=b HTTP/1.1\r\nHost: m1\r\n\r\n");
     seed("post", "POST /metrics HTTP/1.1\r\nHost: m1\r\nContent-Length: 3\r\n\r\nabc");
-    seed("chunks", "PUT / HTTP/1.1\r\nHost: m1\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n");
-    seed("socket", "GET / HTTP/1.1\r\nHost: m1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+    seed("chunks",
+         "PUT / HTTP/1.1\r\nHost: m1\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n");
+    seed("socket", "GET / HTTP/1.1\r\nHost: m1\r\nConnection: Upgrade\r\nUpgrade: "
+                   "websocket\r\nSec-WebSocket-Version: 13\r\n"
                    "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n");
-    seed("http2", "GET / HTTP/1.1\r\nHost: m1\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n");
+    seed("http2", "GET / HTTP/1.1\r\nHost: m1\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: "
+                  "h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n");
 }

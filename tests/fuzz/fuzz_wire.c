@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hsm-sim/keeper/keeper.h"
+#include "hsm-sim/keymgr/keymgr.h"
 #include "tests/fuzz/fuzz.h"
 
 static void request(struct bytes b)
@@ -32,16 +32,16 @@ static void reply(struct bytes b)
 static void fixed(struct bytes b)
 {
     struct core_status status;
-    struct keeper_keys keys;
+    struct keymgr_keys keys;
     struct core_role role;
-    uint8_t back[KEEPER_KEYS_SIZE], row[CORE_ROLE_SIZE];
+    uint8_t back[KEYMGR_KEYS_SIZE], row[CORE_ROLE_SIZE];
     (void)core_status_decode(b, &status);
     if (core_role_decode(b, &role) == ERR_OK) {
         core_role_encode(&role, row);
         fuzz_must(memcmp(row, b.data, sizeof row) == 0, "a role's row has one encoding");
     }
-    if (keeper_keys_decode(b, &keys) == ERR_OK) {
-        keeper_keys_encode(&keys, back);
+    if (keymgr_keys_decode(b, &keys) == ERR_OK) {
+        keymgr_keys_encode(&keys, back);
         fuzz_must(memcmp(back, b.data, sizeof back) == 0, "KEYS has one encoding");
     }
 }
@@ -61,9 +61,9 @@ void fuzz_seeds(void)
     static uint8_t bytes[1 + LIMIT_RING_LARGE];
     static const uint8_t filler[64];
     size_t rows = 0;
-    const struct core_verb_row *row = core_verb_rows(&rows);
+    const struct core_command_row *row = core_command_rows(&rows);
     for (size_t i = 0; i < rows; i++) {
-        struct core_request r = { .verb = row[i].verb, .handle = 1, .number = 2 };
+        struct core_request r = { .command = row[i].command, .handle = 1, .number = 2 };
         for (unsigned s = 0; s < CORE_SECTIONS; s++) {
             r.section[s] = bytes_of(filler, row[i].limit[s] < 64 ? row[i].limit[s] : 64);
         }
@@ -75,10 +75,10 @@ void fuzz_seeds(void)
     bytes[0] = 1;
     core_reply_encode(&r, bytes + 1);
     fuzz_seed("reply", bytes_of(bytes, 1 + core_reply_size(&r)));
-    const struct keeper_keys keys = { .role = 6, .has_bk = 1, .expires = 9, .policies = 5 };
+    const struct keymgr_keys keys = { .role = 6, .has_bk = 1, .expires = 9, .policies = 5 };
     bytes[0] = 2;
-    keeper_keys_encode(&keys, bytes + 1);
-    fuzz_seed("keys", bytes_of(bytes, 1 + KEEPER_KEYS_SIZE));
+    keymgr_keys_encode(&keys, bytes + 1);
+    fuzz_seed("keys", bytes_of(bytes, 1 + KEYMGR_KEYS_SIZE));
     const struct core_role role = { .role = 6, .flags = 1, .failures = 2, .most = 10, .wait_s = 3 };
     core_role_encode(&role, bytes + 1);
     fuzz_seed("role", bytes_of(bytes, 1 + CORE_ROLE_SIZE));

@@ -11,7 +11,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/lib/kit/worker.h"
+#include "tests/lib/fixture/worker.h"
 
 #define REQUESTS 8u
 #define FIRST_DIGEST 250u /* as a line's mechanism */
@@ -52,8 +52,9 @@ enum {
 };
 
 static const uint8_t known[32] = "a key whose bytes the test knows";
-static const uint8_t sixteen[16] = "sixteen bytes...", digest[32] = "a digest of thirty-two bytes....";
-static struct worker_kit kit;
+static const uint8_t sixteen[16] = "sixteen bytes...",
+                     digest[32] = "a digest of thirty-two bytes....";
+static struct worker_fixture fixture;
 static struct buf pool[ITEMS];
 static bool made;
 
@@ -79,26 +80,26 @@ static void make_keys(void)
                                    .usage = SEAL_ENCRYPT | SEAL_DECRYPT,
                                    .flags = SEAL_SENSITIVE | SEAL_MODIFIABLE,
                                    .material = bytes_of(known, sizeof known) };
-    worker_kit_rsa_pair(&kit, blob, a);
+    worker_fixture_rsa_pair(&fixture, blob, a);
     put(ITEM_RSA_PUBLIC, buf_bytes(&blob[0]));
     put(ITEM_RSA, buf_bytes(&blob[1]));
-    worker_kit_drop(blob, 2);
-    worker_kit_drop(a, 2);
-    worker_kit_ec_pair(&kit, SEAL_CURVE_P256, blob, a);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+    worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
     make_ecdh(buf_bytes(&a[0]));
     put(ITEM_EC_PUBLIC, buf_bytes(&blob[0]));
     put(ITEM_EC, buf_bytes(&blob[1]));
-    worker_kit_drop(blob, 2);
-    worker_kit_drop(a, 2);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
     DONE(template_put_u64(&t, CKA_VALUE_LEN, 32));
-    DONE(worker_kit_generate(&kit, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]));
+    DONE(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]));
     put(ITEM_AES, buf_bytes(&blob[0]));
-    worker_kit_drop(blob, 1);
-    worker_kit_drop(a, 1);
-    pool[ITEM_KNOWN] = worker_kit_seal(&kit, &info);
+    worker_fixture_drop(blob, 1);
+    worker_fixture_drop(a, 1);
+    pool[ITEM_KNOWN] = worker_fixture_seal(&fixture, &info);
 }
 
-static void make_pieces(void)
+static void make_chunks(void)
 {
     const struct mechanism_pss pss = { CKM_SHA256, CKG_MGF1_SHA256, 32 };
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
@@ -113,14 +114,15 @@ static void make_pieces(void)
     DONE(mechanism_gcm_append(&pool[ITEM_GCM], &gcm));
     DONE(template_put_u64(&pool[ITEM_TEMPLATE_AES], CKA_VALUE_LEN, 32));
     DONE(template_put_bool(&pool[ITEM_TEMPLATE_AES], CKA_SENSITIVE, true));
-    DONE(template_put(&pool[ITEM_TEMPLATE_EC], CKA_EC_PARAMS, worker_kit_curve(SEAL_CURVE_P384)));
+    DONE(template_put(&pool[ITEM_TEMPLATE_EC], CKA_EC_PARAMS,
+                      worker_fixture_curve(SEAL_CURVE_P384)));
     DONE(template_put(&pool[ITEM_TEMPLATE_CHANGE], CKA_LABEL, bytes_of_text("label")));
     DONE(template_put_u64(import, CKA_CLASS, CKO_SECRET_KEY));
     DONE(template_put_u64(import, CKA_KEY_TYPE, CKK_AES));
     DONE(template_put_u64(cert, CKA_CLASS, CKO_DATA));
     DONE(template_put(cert, CKA_VALUE, bytes_of_text("value")));
-    pool[ITEM_ENVELOPE] = worker_kit_envelope(&kit, buf_bytes(import), bytes_of(sixteen, 16),
-                                              bytes_of(known, sizeof known));
+    pool[ITEM_ENVELOPE] = worker_fixture_envelope(
+        &fixture, buf_bytes(import), bytes_of(sixteen, 16), bytes_of(known, sizeof known));
 }
 
 static struct bytes sealed_secret(unsigned item, uint32_t usage, uint32_t flags)
@@ -131,7 +133,7 @@ static struct bytes sealed_secret(unsigned item, uint32_t usage, uint32_t flags)
                                    .usage = usage,
                                    .flags = flags,
                                    .material = bytes_of(digest, sizeof digest) };
-    pool[item] = worker_kit_seal(&kit, &info);
+    pool[item] = worker_fixture_seal(&fixture, &info);
     return buf_bytes(&pool[item]);
 }
 
@@ -140,12 +142,12 @@ static void make_parameters(void)
     const struct bytes text = bytes_of(digest, 9);
     const struct mechanism_hkdf hkdf = { true, true, CKM_SHA256, text, text };
     const struct mechanism_kbkdf kbkdf = { .prf = CKM_SHA256_HMAC };
-    const struct mechanism_piece counter = { MECHANISM_PIECE_COUNTER, 32, { NULL, 0 } };
-    const struct mechanism_piece fixed = { MECHANISM_PIECE_BYTES, 0, text };
+    const struct mechanism_chunk counter = { MECHANISM_CHUNK_COUNTER, 32, { NULL, 0 } };
+    const struct mechanism_chunk fixed = { MECHANISM_CHUNK_BYTES, 0, text };
     DONE(mechanism_hkdf_append(&pool[ITEM_HKDF], &hkdf));
     DONE(mechanism_kbkdf_append(&pool[ITEM_KBKDF], &kbkdf));
-    DONE(mechanism_piece_append(&pool[ITEM_KBKDF], &counter));
-    DONE(mechanism_piece_append(&pool[ITEM_KBKDF], &fixed));
+    DONE(mechanism_chunk_append(&pool[ITEM_KBKDF], &counter));
+    DONE(mechanism_chunk_append(&pool[ITEM_KBKDF], &fixed));
 }
 
 /* What goes with keys from keys: made as a client would. */
@@ -161,16 +163,18 @@ static void make_wrapping(void)
     DONE(template_put_u64(&pool[ITEM_TEMPLATE_UNWRAPPED], CKA_KEY_TYPE, CKK_GENERIC_SECRET));
     DONE(template_put_u64(&pool[ITEM_TEMPLATE_DERIVED], CKA_KEY_TYPE, CKK_GENERIC_SECRET));
     DONE(template_put_u64(&pool[ITEM_TEMPLATE_DERIVED], CKA_VALUE_LEN, 32));
-    DONE(worker_kit_wrap(&kit, CKM_RINGKEEP_KEY_WRAP, &pool[ITEM_KEK], &pool[ITEM_OPEN], bytes_of(NULL, 0), &pool[ITEM_WRAPPED]));
-    worker_kit_request(&kit, CORE_PART, KIT_USER);
-    kit.request.mechanism = CKM_SHA256_RSA_PKCS;
-    kit.request.number = CONTINUATION_SIGN;
-    kit.request.section[0] = buf_bytes(&pool[ITEM_RSA]);
-    kit.request.section[1] = bytes_of(digest, sizeof digest);
-    DONE(worker_kit_answer(&kit));
-    pool[ITEM_CONTINUATION] = worker_kit_take(&kit, 0);
+    DONE(worker_fixture_wrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &pool[ITEM_KEK], &pool[ITEM_OPEN],
+                             bytes_of(NULL, 0), &pool[ITEM_WRAPPED]));
+    worker_fixture_request(&fixture, CORE_PART, FIXTURE_USER);
+    fixture.request.mechanism = CKM_SHA256_RSA_PKCS;
+    fixture.request.number = CONTINUATION_SIGN;
+    fixture.request.section[0] = buf_bytes(&pool[ITEM_RSA]);
+    fixture.request.section[1] = bytes_of(digest, sizeof digest);
+    DONE(worker_fixture_answer(&fixture));
+    pool[ITEM_CONTINUATION] = worker_fixture_take(&fixture, 0);
     envelope_key_purpose(ENVELOPE_KEY_ASSIGN, h.object_id, purpose);
-    pool[ITEM_KEY_ENVELOPE] = worker_kit_envelope(&kit, bytes_of(purpose, sizeof purpose), bytes_of(sixteen, 16), bytes_of(digest, 12));
+    pool[ITEM_KEY_ENVELOPE] = worker_fixture_envelope(&fixture, bytes_of(purpose, sizeof purpose),
+                                                      bytes_of(sixteen, 16), bytes_of(digest, 12));
 }
 
 static struct bytes item(void *arg, unsigned which)
@@ -185,7 +189,8 @@ static void check_reply(const struct core_reply *r)
               "an error of the table");
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         const struct bytes s = r->section[i];
-        fuzz_must(s.size == 0 || (s.data >= kit.out && s.data + s.size <= kit.out + sizeof kit.out),
+        fuzz_must(s.size == 0 || (s.data >= fixture.out &&
+                                  s.data + s.size <= fixture.out + sizeof fixture.out),
                   "sections lie in the reply");
         fuzz_must(s.size < sizeof known || memmem(s.data, s.size, known, sizeof known) == NULL,
                   "a sensitive key does not leave the core");
@@ -206,26 +211,26 @@ static void ask(struct fuzz_input *in)
     static struct fuzz_request q;
     fuzz_request_read(in, item, NULL, &q);
     /* Making RSA keys takes seconds and no parser. */
-    const bool slow = q.row->verb == CORE_GENERATE_PAIR || q.row->verb == CORE_CA_CREATE;
+    const bool slow = q.row->command == CORE_GENERATE_PAIR || q.row->command == CORE_CA_CREATE;
     q.request.mechanism = mechanism_of(q.request.mechanism);
-    if (q.row->runs != CORE_RUNS_WORKER || !core_verb_fits(q.row, &q.request) ||
+    if (q.row->runs != CORE_RUNS_WORKER || !core_command_fits(q.row, &q.request) ||
         (slow && q.request.mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN)) {
         return;
     }
     q.request.handle = q.handle;
-    kit.request = q.request;
-    memcpy(kit.request.request_id, sixteen, sizeof kit.request.request_id);
-    (void)worker_kit_answer(&kit);
-    check_reply(&kit.reply);
+    fixture.request = q.request;
+    memcpy(fixture.request.request_id, sixteen, sizeof fixture.request.request_id);
+    (void)worker_fixture_answer(&fixture);
+    check_reply(&fixture.reply);
 }
 
 static void prepare(void)
 {
     if (!made) {
-        worker_kit_open(&kit);
-        worker_kit_policy(&kit, POLICY_DIGEST_KEY, 1);
+        worker_fixture_open(&fixture);
+        worker_fixture_policy(&fixture, POLICY_DIGEST_KEY, 1);
         make_keys();
-        make_pieces();
+        make_chunks();
         make_parameters();
         make_wrapping();
         made = true;
@@ -244,23 +249,51 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 /* -- seeds ------------------------------------------------------------------------- */
 
-#define ITEM(i) { .item = (i) }
+#define ITEM(i)                                                                                    \
+    {                                                                                              \
+        .item = (i)                                                                                \
+    }
 /* verb, key, parameter, data, for each mechanism; then the others. */
 static const struct fuzz_line others[] = {
-    { CORE_GENERATE_KEY, KIT_USER, BLOB_TOKEN, 0, 2, { ITEM(ITEM_TEMPLATE_AES), ITEM(ITEM_ID) } },
-    { CORE_GENERATE_PAIR, KIT_USER, BLOB_SESSION, 0, 4, { ITEM(ITEM_TEMPLATE_EC), ITEM(0), ITEM(ITEM_ID), ITEM(ITEM_DIGEST) } },
-    { CORE_IMPORT, KIT_USER, BLOB_TOKEN, 0, 4, { ITEM(ITEM_TEMPLATE_IMPORT), ITEM(ITEM_CHALLENGE), ITEM(ITEM_ENVELOPE), ITEM(ITEM_ID) } },
-    { CORE_CREATE_PUBLIC, KIT_USER, 0, 0, 2, { ITEM(ITEM_TEMPLATE_CERT), ITEM(ITEM_ID) } },
-    { CORE_ATTRIBUTES, KIT_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
-    { CORE_OPEN_CHECK, KIT_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
-    { CORE_OBJECT_TAGS, KIT_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
-    { CORE_SEARCH_TAGS, KIT_USER, 0, 0, 1, { ITEM(ITEM_TEMPLATE_CERT) } },
-    { CORE_RESTORE_OBJECT, KIT_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
-    { CORE_SET_ATTRIBUTES, KIT_USER, 0, 0, 2, { ITEM(ITEM_KNOWN), ITEM(ITEM_TEMPLATE_CHANGE) } },
+    { CORE_GENERATE_KEY,
+      FIXTURE_USER,
+      BLOB_TOKEN,
+      0,
+      2,
+      { ITEM(ITEM_TEMPLATE_AES), ITEM(ITEM_ID) } },
+    { CORE_GENERATE_PAIR,
+      FIXTURE_USER,
+      BLOB_SESSION,
+      0,
+      4,
+      { ITEM(ITEM_TEMPLATE_EC), ITEM(0), ITEM(ITEM_ID), ITEM(ITEM_DIGEST) } },
+    { CORE_IMPORT,
+      FIXTURE_USER,
+      BLOB_TOKEN,
+      0,
+      4,
+      { ITEM(ITEM_TEMPLATE_IMPORT), ITEM(ITEM_CHALLENGE), ITEM(ITEM_ENVELOPE), ITEM(ITEM_ID) } },
+    { CORE_CREATE_PUBLIC, FIXTURE_USER, 0, 0, 2, { ITEM(ITEM_TEMPLATE_CERT), ITEM(ITEM_ID) } },
+    { CORE_ATTRIBUTES, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
+    { CORE_OPEN_CHECK, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
+    { CORE_OBJECT_TAGS, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
+    { CORE_SEARCH_TAGS, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_TEMPLATE_CERT) } },
+    { CORE_RESTORE_OBJECT, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
+    { CORE_SET_ATTRIBUTES,
+      FIXTURE_USER,
+      0,
+      0,
+      2,
+      { ITEM(ITEM_KNOWN), ITEM(ITEM_TEMPLATE_CHANGE) } },
     { CORE_CA_CREATE, 0, 0, 0, 1, { ITEM(ITEM_ID) } },
-    { CORE_ISSUE, KIT_OFFICER, 0, 0, 5, { ITEM(ITEM_EC), ITEM(ITEM_DIGEST), ITEM(ITEM_DIGEST), ITEM(ITEM_ID), ITEM(ITEM_ID) } },
-    { CORE_DIGEST, KIT_USER, 0, FIRST_DIGEST + 1, 2, { ITEM(ITEM_DIGEST), ITEM(ITEM_AES) } },
-    { CORE_RANDOM, KIT_USER, 32, 0, 0, { { 0 } } },
+    { CORE_ISSUE,
+      FIXTURE_OFFICER,
+      0,
+      0,
+      5,
+      { ITEM(ITEM_EC), ITEM(ITEM_DIGEST), ITEM(ITEM_DIGEST), ITEM(ITEM_ID), ITEM(ITEM_ID) } },
+    { CORE_DIGEST, FIXTURE_USER, 0, FIRST_DIGEST + 1, 2, { ITEM(ITEM_DIGEST), ITEM(ITEM_AES) } },
+    { CORE_RANDOM, FIXTURE_USER, 32, 0, 0, { { 0 } } },
 };
 
 #define OTHERS (sizeof others / sizeof others[0])
@@ -282,17 +315,64 @@ static void seed_keys_of_keys(void)
     const uint8_t whole = row_of(CKM_RINGKEEP_KEY_WRAP), hkdf = row_of(CKM_HKDF_DERIVE);
     const uint8_t kbkdf = row_of(CKM_SP800_108_COUNTER_KDF), ecdh = row_of(CKM_ECDH1_DERIVE);
     const struct fuzz_line lines[] = {
-        { CORE_WRAP, KIT_USER, 0, whole, 5, { ITEM(ITEM_KEK), ITEM(ITEM_OPEN), ITEM(0), ITEM(0), ITEM(ITEM_RECORD) } },
-        { CORE_UNWRAP, KIT_USER, BLOB_TOKEN, whole, 5, { ITEM(ITEM_KEK), ITEM(ITEM_TEMPLATE_UNWRAPPED), ITEM(0), ITEM(ITEM_WRAPPED), ITEM(ITEM_ID) } },
-        { CORE_DERIVE, KIT_USER, BLOB_SESSION, hkdf, 4, { ITEM(ITEM_OPEN), ITEM(ITEM_TEMPLATE_DERIVED), ITEM(ITEM_HKDF), ITEM(ITEM_ID) } },
-        { CORE_DERIVE, KIT_USER, BLOB_SESSION, kbkdf, 4, { ITEM(ITEM_OPEN), ITEM(ITEM_TEMPLATE_DERIVED), ITEM(ITEM_KBKDF), ITEM(ITEM_ID) } },
-        { CORE_DERIVE, KIT_USER, BLOB_SESSION, ecdh, 4, { ITEM(ITEM_EC), ITEM(ITEM_TEMPLATE_DERIVED), ITEM(ITEM_ECDH), ITEM(ITEM_ID) } },
-        { CORE_COPY, KIT_USER, BLOB_TOKEN, 0, 3, { ITEM(ITEM_OPEN), ITEM(ITEM_TEMPLATE_CHANGE), ITEM(ITEM_ID) } },
-        { CORE_REVEAL, KIT_USER, CKA_VALUE, 0, 1, { ITEM(ITEM_OPEN) } },
-        { CORE_DESTROY_CHECK, KIT_USER, 0, 0, 1, { ITEM(ITEM_OPEN) } },
-        { CORE_KEY_AUTH, KIT_USER, ENVELOPE_KEY_ASSIGN, 0, 3, { ITEM(ITEM_OPEN), ITEM(ITEM_CHALLENGE), ITEM(ITEM_KEY_ENVELOPE) } },
-        { CORE_PART, KIT_USER, CONTINUATION_SIGN, row_of(CKM_SHA256_RSA_PKCS), 2, { ITEM(ITEM_RSA), ITEM(ITEM_DIGEST) } },
-        { CORE_SIGN, KIT_USER, 0, row_of(CKM_SHA256_RSA_PKCS), 6, { ITEM(ITEM_RSA), ITEM(0), ITEM(ITEM_DIGEST), ITEM(0), ITEM(0), ITEM(ITEM_CONTINUATION) } },
+        { CORE_WRAP,
+          FIXTURE_USER,
+          0,
+          whole,
+          5,
+          { ITEM(ITEM_KEK), ITEM(ITEM_OPEN), ITEM(0), ITEM(0), ITEM(ITEM_RECORD) } },
+        { CORE_UNWRAP,
+          FIXTURE_USER,
+          BLOB_TOKEN,
+          whole,
+          5,
+          { ITEM(ITEM_KEK), ITEM(ITEM_TEMPLATE_UNWRAPPED), ITEM(0), ITEM(ITEM_WRAPPED),
+            ITEM(ITEM_ID) } },
+        { CORE_DERIVE,
+          FIXTURE_USER,
+          BLOB_SESSION,
+          hkdf,
+          4,
+          { ITEM(ITEM_OPEN), ITEM(ITEM_TEMPLATE_DERIVED), ITEM(ITEM_HKDF), ITEM(ITEM_ID) } },
+        { CORE_DERIVE,
+          FIXTURE_USER,
+          BLOB_SESSION,
+          kbkdf,
+          4,
+          { ITEM(ITEM_OPEN), ITEM(ITEM_TEMPLATE_DERIVED), ITEM(ITEM_KBKDF), ITEM(ITEM_ID) } },
+        { CORE_DERIVE,
+          FIXTURE_USER,
+          BLOB_SESSION,
+          ecdh,
+          4,
+          { ITEM(ITEM_EC), ITEM(ITEM_TEMPLATE_DERIVED), ITEM(ITEM_ECDH), ITEM(ITEM_ID) } },
+        { CORE_COPY,
+          FIXTURE_USER,
+          BLOB_TOKEN,
+          0,
+          3,
+          { ITEM(ITEM_OPEN), ITEM(ITEM_TEMPLATE_CHANGE), ITEM(ITEM_ID) } },
+        { CORE_REVEAL, FIXTURE_USER, CKA_VALUE, 0, 1, { ITEM(ITEM_OPEN) } },
+        { CORE_DESTROY_CHECK, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_OPEN) } },
+        { CORE_KEY_AUTH,
+          FIXTURE_USER,
+          ENVELOPE_KEY_ASSIGN,
+          0,
+          3,
+          { ITEM(ITEM_OPEN), ITEM(ITEM_CHALLENGE), ITEM(ITEM_KEY_ENVELOPE) } },
+        { CORE_PART,
+          FIXTURE_USER,
+          CONTINUATION_SIGN,
+          row_of(CKM_SHA256_RSA_PKCS),
+          2,
+          { ITEM(ITEM_RSA), ITEM(ITEM_DIGEST) } },
+        { CORE_SIGN,
+          FIXTURE_USER,
+          0,
+          row_of(CKM_SHA256_RSA_PKCS),
+          6,
+          { ITEM(ITEM_RSA), ITEM(0), ITEM(ITEM_DIGEST), ITEM(0), ITEM(0),
+            ITEM(ITEM_CONTINUATION) } },
     };
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         const char name[] = { 'k', 'e', 'y', 's', (char)('a' + i), 0 };
@@ -304,18 +384,23 @@ static void seed_keys_of_keys(void)
 
 static void seed_operations(void)
 {
-    static const unsigned verbs[] = { CORE_SIGN, CORE_VERIFY, CORE_ENCRYPT, CORE_DECRYPT };
+    static const unsigned commands[] = { CORE_SIGN, CORE_VERIFY, CORE_ENCRYPT, CORE_DECRYPT };
     static const unsigned parameters[] = { FUZZ_LITERAL, ITEM_PSS, ITEM_OAEP, ITEM_GCM, ITEM_IV };
     for (uint8_t mechanism = 0; mechanism < 64; mechanism++) {
         BUF_SCOPED out = { 0 };
         for (unsigned v = 0; v < 4; v++) {
-            const struct fuzz_line line = {
-                verbs[v], KIT_USER, 0, mechanism, 4,
-                { ITEM(1u + (mechanism + v) % ITEM_KNOWN), ITEM(parameters[mechanism % 5u]), ITEM(ITEM_DIGEST), ITEM(ITEM_RSA) }
-            };
+            const struct fuzz_line line = { commands[v],
+                                            FIXTURE_USER,
+                                            0,
+                                            mechanism,
+                                            4,
+                                            { ITEM(1u + (mechanism + v) % ITEM_KNOWN),
+                                              ITEM(parameters[mechanism % 5u]), ITEM(ITEM_DIGEST),
+                                              ITEM(ITEM_RSA) } };
             fuzz_line_write(&out, &line);
         }
-        const char name[] = { 'o', 'p', (char)('a' + mechanism / 26), (char)('a' + mechanism % 26), 0 };
+        const char name[] = { 'o', 'p', (char)('a' + mechanism / 26), (char)('a' + mechanism % 26),
+                              0 };
         fuzz_seed(name, buf_bytes(&out));
     }
 }
@@ -323,16 +408,16 @@ static void seed_operations(void)
 static void plain_seeds(void)
 {
     size_t rows = 0;
-    const struct core_verb_row *row = core_verb_rows(&rows);
+    const struct core_command_row *row = core_command_rows(&rows);
     for (size_t i = 0; i < rows; i++) {
-        const bool operates = row[i].verb >= CORE_SIGN && row[i].verb <= CORE_DECRYPT;
+        const bool operates = row[i].command >= CORE_SIGN && row[i].command <= CORE_DECRYPT;
         size_t at = 0;
-        while (at < OTHERS && others[at].verb != row[i].verb) {
+        while (at < OTHERS && others[at].command != row[i].command) {
             at++;
         }
         if (row[i].runs == CORE_RUNS_WORKER && !operates && at == OTHERS) {
             BUF_SCOPED one = { 0 };
-            fuzz_line_plain(&row[i], KIT_USER, &one);
+            fuzz_line_plain(&row[i], FIXTURE_USER, &one);
             fuzz_seed(row[i].name, buf_bytes(&one));
         }
     }
@@ -344,7 +429,7 @@ void fuzz_seeds(void)
     for (size_t i = 0; i < OTHERS; i++) {
         BUF_SCOPED out = { 0 };
         fuzz_line_write(&out, &others[i]);
-        fuzz_seed(core_verb_find(others[i].verb)->name, buf_bytes(&out));
+        fuzz_seed(core_command_find(others[i].command)->name, buf_bytes(&out));
     }
     seed_operations();
     seed_keys_of_keys();

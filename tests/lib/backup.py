@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A backup read by a second implementation of docs/design/crypto-spec.md 10.
+"""A backup read by a second implementation of docs/internals/formats.md 10.
 
 backup.py FILE SHARE...   opens it with its shares and checks all that the page says
 backup.py --wrong SHARE   writes a share with another secret and a right checksum"""

@@ -50,7 +50,7 @@ void sample_begin(struct sample *s)
 {
     memset(s, 0, sizeof(*s));
     s->stamp_s = STAMP;
-    sample_id(s->origin.incarnation, 'I', 1);
+    sample_id(s->origin.recovery_epoch, 'I', 1);
 }
 
 void sample_request(struct sample *s, unsigned n, unsigned client, uint64_t base_index)
@@ -149,50 +149,51 @@ void sample_invite(struct buf *out, unsigned invite)
     sample_id(at + 40, 'V', invite);
 }
 
-static void roster_row(uint8_t out[BLOB_ROSTER_ROW], unsigned member, unsigned state)
+static void membership_row(uint8_t out[BLOB_MEMBERSHIP_ROW], unsigned member, unsigned state)
 {
-    struct blob_roster_row row = { .state = (uint8_t)state, .suite = BLOB_SUITE };
+    struct blob_membership_row row = { .state = (uint8_t)state, .suite = BLOB_SUITE };
     sample_id(row.member_id, 'M', member);
     memset(row.id_pub, (int)(0x40 + member), sizeof(row.id_pub));
     memset(row.ak_pub, (int)(0x80 + member), sizeof(row.ak_pub));
     sample_member_spki(row.spki_hash, member);
-    blob_roster_row_write(&row, out);
+    blob_membership_row_write(&row, out);
 }
 
-void sample_roster(struct buf *out, uint64_t version, unsigned active, unsigned removed)
+void sample_membership(struct buf *out, uint64_t version, unsigned active, unsigned removed)
 {
     const unsigned count = (unsigned)__builtin_popcount(active | removed);
-    uint8_t *at = room(out, BLOB_ROSTER_HEADER + count * BLOB_ROSTER_ROW + 24 + BLOB_TAG);
-    uint8_t *row = at + BLOB_ROSTER_HEADER;
-    memset(at, 0, BLOB_ROSTER_HEADER);
-    blob_prefix_write(BLOB_ROSTER, at);
+    uint8_t *at = room(out, BLOB_MEMBERSHIP_HEADER + count * BLOB_MEMBERSHIP_ROW + 24 + BLOB_TAG);
+    uint8_t *row = at + BLOB_MEMBERSHIP_HEADER;
+    memset(at, 0, BLOB_MEMBERSHIP_HEADER);
+    blob_prefix_write(BLOB_MEMBERSHIP, at);
     sample_id(at + 8, 'S', 1);
     sample_id(at + 24, 'C', 1);
     put_u64(at + 40, version);
-    put_u32(at + 48, LIMIT_INHERIT_WINDOW_S);
+    put_u32(at + 48, LIMIT_PEER_UNSEAL_WINDOW_S);
     at[52] = (uint8_t)count;
-    for (unsigned i = 0; i < LIMIT_ROSTER_ROWS; i++) {
+    for (unsigned i = 0; i < LIMIT_MEMBERSHIP_ROWS; i++) {
         if (((active | removed) >> i & 1u) != 0) {
-            roster_row(row, i + 1,
-                       (removed >> i & 1u) != 0 ? BLOB_ROSTER_REMOVED : BLOB_ROSTER_ACTIVE);
-            row += BLOB_ROSTER_ROW;
+            membership_row(row, i + 1,
+                           (removed >> i & 1u) != 0 ? BLOB_MEMBERSHIP_REMOVED
+                                                    : BLOB_MEMBERSHIP_ACTIVE);
+            row += BLOB_MEMBERSHIP_ROW;
         }
     }
 }
 
 /* -- commands ---------------------------------------------------------------------- */
 
-static void pack(struct buf *out, struct sample *s, unsigned field, void *verb)
+static void pack(struct buf *out, struct sample *s, unsigned field, void *op)
 {
     uint32_t version = 0;
     if (s->edit != NULL) {
-        s->edit(verb);
+        s->edit(op);
         s->edit = NULL;
     }
-    must(command_build(out, &s->origin, field, verb));
+    must(command_build(out, &s->origin, field, op));
     must(command_stamp(out, s->stamp_s, &version));
 }
-#define PACK(NAME, verb) pack(out, s, RINGKEEP__COMMAND__VERB_##NAME, (verb))
+#define PACK(NAME, op) pack(out, s, RINGKEEP__COMMAND__OP_##NAME, (op))
 
 /* A blob's kk_id, in clear. */
 #define BLOB_KK_ID 40u
@@ -235,19 +236,19 @@ void sample_init(struct buf *out, struct sample *s, unsigned active)
     Ringkeep__ClusterInit init = RINGKEEP__CLUSTER_INIT__INIT;
     struct member_text member;
     uint8_t cluster[ID_SIZE], domain[ID_SIZE];
-    BUF_SCOPED roster = { 0 };
+    BUF_SCOPED membership = { 0 };
     BUF_SCOPED record = { 0 };
     BUF_SCOPED ca = { 0 };
     sample_id(cluster, 'C', 1);
     sample_id(domain, 'D', 1);
-    sample_roster(&roster, 1, active, 0);
+    sample_membership(&membership, 1, active, 0);
     sample_cluster_record(&record, 1, 0);
     sample_blob(&ca, BLOB_SYSTEM, 0, 1, 1, 40);
     member_row(&member, 1);
     init.cluster_id = binary(cluster, ID_SIZE);
-    init.incarnation = binary(s->origin.incarnation, ID_SIZE);
+    init.recovery_epoch = binary(s->origin.recovery_epoch, ID_SIZE);
     init.domain_id = binary(domain, ID_SIZE);
-    init.roster = binary_of(&roster);
+    init.membership = binary_of(&membership);
     init.cluster_record = binary_of(&record);
     init.member = &member.row;
     init.ca_blob = binary_of(&ca);
@@ -272,16 +273,19 @@ void sample_cluster_recover(struct buf *out, struct sample *s, unsigned from, un
     uint8_t old[ID_SIZE], fresh[ID_SIZE];
     sample_id(old, 'I', from);
     sample_id(fresh, 'I', to);
-    m.from = binary(from == 0 ? s->origin.incarnation : old, ID_SIZE);
-    m.incarnation = binary(fresh, ID_SIZE);
+    m.from = binary(from == 0 ? s->origin.recovery_epoch : old, ID_SIZE);
+    m.recovery_epoch = binary(fresh, ID_SIZE);
     PACK(CLUSTER_RECOVER, &m);
 }
 
-void sample_cluster_raise(struct buf *out, struct sample *s, uint32_t to, uint64_t roster_version)
+void sample_cluster_raise(struct buf *out,
+                          struct sample *s,
+                          uint32_t to,
+                          uint64_t membership_version)
 {
     Ringkeep__ClusterRaise m = RINGKEEP__CLUSTER_RAISE__INIT;
     m.version = to;
-    m.roster_version = roster_version;
+    m.membership_version = membership_version;
     PACK(CLUSTER_RAISE, &m);
 }
 
@@ -311,28 +315,28 @@ void sample_trial(struct buf *out, struct sample *s)
     PACK(TRIAL, &m);
 }
 
-void sample_member_reader(struct buf *out, struct sample *s, unsigned member, bool reader)
+void sample_member_non_voting(struct buf *out, struct sample *s, unsigned member, bool non_voting)
 {
-    Ringkeep__MemberReader put = RINGKEEP__MEMBER_READER__INIT;
+    Ringkeep__MemberNonVoting put = RINGKEEP__MEMBER_NON_VOTING__INIT;
     uint8_t id[ID_SIZE];
     sample_id(id, 'M', member);
     put.member_id = binary(id, ID_SIZE);
-    put.reader = reader;
-    PACK(MEMBER_READER, &put);
+    put.non_voting = non_voting;
+    PACK(MEMBER_NON_VOTING, &put);
 }
 
-void sample_roster_put(struct buf *out,
-                       struct sample *s,
-                       uint64_t version,
-                       unsigned active,
-                       unsigned removed,
-                       unsigned joiner)
+void sample_membership_put(struct buf *out,
+                           struct sample *s,
+                           uint64_t version,
+                           unsigned active,
+                           unsigned removed,
+                           unsigned joiner)
 {
-    Ringkeep__RosterPut put = RINGKEEP__ROSTER_PUT__INIT;
+    Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
     struct member_text m;
-    BUF_SCOPED roster = { 0 };
-    sample_roster(&roster, version, active, removed);
-    put.roster = binary_of(&roster);
+    BUF_SCOPED membership = { 0 };
+    sample_membership(&membership, version, active, removed);
+    put.membership = binary_of(&membership);
     put.version = version;
     if (joiner != 0) {
         member_row(&m, joiner);
@@ -340,23 +344,24 @@ void sample_roster_put(struct buf *out,
         put.has_knows = s->knows != 0;
         put.knows = s->knows;
     }
-    PACK(ROSTER_PUT, &put);
+    PACK(MEMBERSHIP_PUT, &put);
 }
 
-void sample_smk_restored(struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before)
+void sample_smk_restored(
+    struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before)
 {
     Ringkeep__SmkRestored put = RINGKEEP__SMK_RESTORED__INIT;
     struct member_text m, old;
-    BUF_SCOPED roster = { 0 };
-    sample_roster(&roster, version, 1u << (member - 1), 1u << (before - 1));
+    BUF_SCOPED membership = { 0 };
+    sample_membership(&membership, version, 1u << (member - 1), 1u << (before - 1));
     member_row(&m, member);
     member_row(&old, before);
     m.row.raft_id = old.row.raft_id;
     m.row.name = old.name;
-    put.roster = binary_of(&roster);
+    put.membership = binary_of(&membership);
     put.version = version;
     put.member = &m.row;
-    put.heirs = binary("heirs", 5);
+    put.successors = binary("heirs", 5);
     PACK(SMK_RESTORED, &put);
 }
 
@@ -431,59 +436,59 @@ void sample_keyring_reset(struct buf *out,
                           uint64_t version,
                           uint64_t epoch)
 {
-    Ringkeep__KeyringReset verb = RINGKEEP__KEYRING_RESET__INIT;
+    Ringkeep__KeyringReset op = RINGKEEP__KEYRING_RESET__INIT;
     uint8_t id[ID_SIZE], kk_id[ID_SIZE];
     BUF_SCOPED record = { 0 };
     sample_id(id, 'K', keyring);
     sample_record(&record, keyring, version, epoch);
-    verb.keyring_id = binary(id, ID_SIZE);
-    verb.record = binary_of(&record);
-    verb.version = version;
-    verb.epoch = epoch;
-    verb.label = (char *)(uintptr_t)label;
+    op.keyring_id = binary(id, ID_SIZE);
+    op.record = binary_of(&record);
+    op.version = version;
+    op.epoch = epoch;
+    op.label = (char *)(uintptr_t)label;
     sample_id(kk_id, 'k', s->key);
-    verb.has_kk_id = s->key != 0;
-    verb.kk_id = binary(kk_id, ID_SIZE);
-    PACK(KEYRING_RESET, &verb);
+    op.has_kk_id = s->key != 0;
+    op.kk_id = binary(kk_id, ID_SIZE);
+    PACK(KEYRING_RESET, &op);
 }
 
 void sample_keyring_delete(struct buf *out, struct sample *s, unsigned keyring)
 {
-    Ringkeep__KeyringDelete verb = RINGKEEP__KEYRING_DELETE__INIT;
+    Ringkeep__KeyringDelete op = RINGKEEP__KEYRING_DELETE__INIT;
     uint8_t id[ID_SIZE];
     sample_id(id, 'K', keyring);
-    verb.keyring_id = binary(id, ID_SIZE);
-    PACK(KEYRING_DELETE, &verb);
+    op.keyring_id = binary(id, ID_SIZE);
+    PACK(KEYRING_DELETE, &op);
 }
 
-void sample_keyring_shelve(struct buf *out, struct sample *s, unsigned keyring)
+void sample_keyring_soft_delete(struct buf *out, struct sample *s, unsigned keyring)
 {
-    Ringkeep__KeyringShelve verb = RINGKEEP__KEYRING_SHELVE__INIT;
+    Ringkeep__KeyringSoftDelete op = RINGKEEP__KEYRING_SOFT_DELETE__INIT;
     uint8_t id[ID_SIZE];
     sample_id(id, 'K', keyring);
-    verb.keyring_id = binary(id, ID_SIZE);
-    PACK(KEYRING_SHELVE, &verb);
+    op.keyring_id = binary(id, ID_SIZE);
+    PACK(KEYRING_SOFT_DELETE, &op);
 }
 
 void sample_keyring_return(struct buf *out, struct sample *s, unsigned keyring, const char *label)
 {
-    Ringkeep__KeyringReturn verb = RINGKEEP__KEYRING_RETURN__INIT;
+    Ringkeep__KeyringReturn op = RINGKEEP__KEYRING_RETURN__INIT;
     uint8_t id[ID_SIZE];
     sample_id(id, 'K', keyring);
-    verb.keyring_id = binary(id, ID_SIZE);
-    verb.label = (char *)(uintptr_t)label;
-    PACK(KEYRING_RETURN, &verb);
+    op.keyring_id = binary(id, ID_SIZE);
+    op.label = (char *)(uintptr_t)label;
+    PACK(KEYRING_RETURN, &op);
 }
 
 void sample_keyring_end(struct buf *out, struct sample *s, unsigned keyring, bool now)
 {
-    Ringkeep__KeyringEnd verb = RINGKEEP__KEYRING_END__INIT;
+    Ringkeep__KeyringEnd op = RINGKEEP__KEYRING_END__INIT;
     uint8_t id[ID_SIZE];
     sample_id(id, 'K', keyring);
-    verb.keyring_id = binary(id, ID_SIZE);
-    verb.has_now = now;
-    verb.now = now;
-    PACK(KEYRING_END, &verb);
+    op.keyring_id = binary(id, ID_SIZE);
+    op.has_now = now;
+    op.now = now;
+    PACK(KEYRING_END, &op);
 }
 
 void sample_client_put(struct buf *out, struct sample *s, unsigned client, const char *name)
@@ -677,7 +682,12 @@ static void grow(struct audit_tree *t, const char *text, unsigned from, unsigned
     }
 }
 
-void sample_audit_head(struct buf *out, struct sample *s, unsigned member, const char *text, unsigned from, unsigned to)
+void sample_audit_head(struct buf *out,
+                       struct sample *s,
+                       unsigned member,
+                       const char *text,
+                       unsigned from,
+                       unsigned to)
 {
     static const uint8_t key[32] = { 7 };
     Ringkeep__AuditHead m = RINGKEEP__AUDIT_HEAD__INIT;
@@ -708,16 +718,16 @@ void sample_audit_classes(struct buf *out, struct sample *s, uint64_t generation
     PACK(AUDIT_CLASSES, &m);
 }
 
-void sample_beacon_put(struct buf *out, struct sample *s, unsigned member)
+void sample_signed_heartbeat_put(struct buf *out, struct sample *s, unsigned member)
 {
-    Ringkeep__BeaconPut put = RINGKEEP__BEACON_PUT__INIT;
-    uint8_t id[ID_SIZE], beacon[128];
+    Ringkeep__SignedHeartbeatPut put = RINGKEEP__SIGNED_HEARTBEAT_PUT__INIT;
+    uint8_t id[ID_SIZE], signed_heartbeat[128];
     sample_id(id, 'M', member);
-    memset(beacon, 0xbe, sizeof(beacon));
-    memcpy(beacon, id, ID_SIZE);
+    memset(signed_heartbeat, 0xbe, sizeof(signed_heartbeat));
+    memcpy(signed_heartbeat, id, ID_SIZE);
     put.member_id = binary(id, ID_SIZE);
-    put.beacon = binary(beacon, sizeof(beacon));
-    PACK(BEACON_PUT, &put);
+    put.signed_heartbeat = binary(signed_heartbeat, sizeof(signed_heartbeat));
+    PACK(SIGNED_HEARTBEAT_PUT, &put);
 }
 
 void sample_cluster_record_put(struct buf *out, struct sample *s, uint64_t version, uint64_t epoch)

@@ -2,8 +2,8 @@
 /* Commands for tests, made of small numbers: keyring 1, object 7, client 2. Ids,
  * blobs and records are deterministic and have valid clear headers; what is
  * sealed in them is filler. A failure to build ends the test program. */
-#ifndef RINGKEEP_TESTS_COMMAND_SAMPLES_H
-#define RINGKEEP_TESTS_COMMAND_SAMPLES_H
+#ifndef RINGKEEP_TESTS_LIB_COMMAND_SAMPLES_H
+#define RINGKEEP_TESTS_LIB_COMMAND_SAMPLES_H
 
 #include "keyring/store/command.h"
 
@@ -12,9 +12,9 @@
 struct sample {
     struct command_origin origin;
     uint64_t stamp_s;
-    void (*edit)(void *verb_message);
+    void (*edit)(void *op_message);
     unsigned key; /* the keyring's, of blobs and records; 0: the first, and records do not say it */
-    uint32_t knows; /* of a joiner, the highest command version; 0: not said */
+    uint32_t knows;      /* of a joiner, the highest command version; 0: not said */
     const uint8_t *tags; /* SEARCH_TAGS bytes, for objects that are made or changed; NULL: none */
 };
 /* The incarnation of sample_init, no request id, a fixed stamp. */
@@ -41,7 +41,7 @@ void sample_record(struct buf *out, unsigned keyring, uint64_t version, uint64_t
 void sample_cluster_record(struct buf *out, uint64_t version, uint64_t epoch);
 void sample_invite(struct buf *out, unsigned invite);
 /* Bit i of a mask is member i + 1. */
-void sample_roster(struct buf *out, uint64_t version, unsigned active, unsigned removed);
+void sample_membership(struct buf *out, uint64_t version, unsigned active, unsigned removed);
 
 /* Packed commands; out is cleared first. */
 void sample_init(struct buf *out,
@@ -49,23 +49,27 @@ void sample_init(struct buf *out,
                  unsigned active); /* member 1, roster version 1 */
 void sample_member_put(struct buf *out, struct sample *s, unsigned member);
 void sample_cluster_recover(struct buf *out, struct sample *s, unsigned from, unsigned to);
-void sample_cluster_raise(struct buf *out, struct sample *s, uint32_t to, uint64_t roster_version);
+void sample_cluster_raise(struct buf *out,
+                          struct sample *s,
+                          uint32_t to,
+                          uint64_t membership_version);
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair);
 void sample_backup_made(struct buf *out, struct sample *s);
 void sample_cluster_clock(struct buf *out, struct sample *s, uint64_t to_s);
 /* A command of the next release, as tests have it. */
 #define SAMPLE_NEXT 99u
 void sample_trial(struct buf *out, struct sample *s);
-void sample_member_reader(struct buf *out, struct sample *s, unsigned member, bool reader);
+void sample_member_non_voting(struct buf *out, struct sample *s, unsigned member, bool non_voting);
 /* joiner 0: without a member row. */
-void sample_roster_put(struct buf *out,
-                       struct sample *s,
-                       uint64_t version,
-                       unsigned active,
-                       unsigned removed,
-                       unsigned joiner);
+void sample_membership_put(struct buf *out,
+                           struct sample *s,
+                           uint64_t version,
+                           unsigned active,
+                           unsigned removed,
+                           unsigned joiner);
 /* A core as the only member, in the place of the one that `before` had. */
-void sample_smk_restored(struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before);
+void sample_smk_restored(
+    struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before);
 void sample_invite_put(struct buf *out, struct sample *s, unsigned invite, uint64_t expiry);
 void sample_invite_spend(struct buf *out, struct sample *s, unsigned invite);
 /* label NULL: none given. */
@@ -79,7 +83,7 @@ void sample_keyring_put(struct buf *out,
 void sample_keyring_activate(
     struct buf *out, struct sample *s, unsigned keyring, uint64_t version, uint64_t epoch);
 void sample_keyring_delete(struct buf *out, struct sample *s, unsigned keyring);
-void sample_keyring_shelve(struct buf *out, struct sample *s, unsigned keyring);
+void sample_keyring_soft_delete(struct buf *out, struct sample *s, unsigned keyring);
 void sample_keyring_return(struct buf *out, struct sample *s, unsigned keyring, const char *label);
 void sample_keyring_end(struct buf *out, struct sample *s, unsigned keyring, bool now);
 void sample_client_put(struct buf *out, struct sample *s, unsigned client, const char *name);
@@ -126,10 +130,16 @@ void sample_key_resolve(struct buf *out,
                         unsigned object,
                         unsigned attempt,
                         bool ok);
-/* The head of a log with `to` records, for who has the one of `from`. What is in them hangs on `text`. */
-void sample_audit_head(struct buf *out, struct sample *s, unsigned member, const char *text, unsigned from, unsigned to);
+/* The head of a log with `to` records, for who has the one of `from`. What is in them hangs on
+ * `text`. */
+void sample_audit_head(struct buf *out,
+                       struct sample *s,
+                       unsigned member,
+                       const char *text,
+                       unsigned from,
+                       unsigned to);
 void sample_audit_classes(struct buf *out, struct sample *s, uint64_t generation);
-void sample_beacon_put(struct buf *out, struct sample *s, unsigned member);
+void sample_signed_heartbeat_put(struct buf *out, struct sample *s, unsigned member);
 void sample_cluster_record_put(struct buf *out, struct sample *s, uint64_t version, uint64_t epoch);
 void sample_login_key_put(struct buf *out, struct sample *s, unsigned member);
 /* seconds 0: it is over. */
@@ -147,18 +157,23 @@ void sample_client_affinity(struct buf *out, struct sample *s, unsigned client, 
 
 /* Out of a backup: objects first .. first + count - 1 (4 at most), then their keyring, of record
  * version 70 and epoch 60. */
-void sample_keyring_stage(struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count);
+void sample_keyring_stage(
+    struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count);
 /* destroyed_s 0: no tombstone is named. */
 void sample_object_restore(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t destroyed_s);
 void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label);
 /* KeyringDelete that remembers the assignments, and KeyringRestore that gives them back. */
 void sample_keyring_retire(struct buf *out, struct sample *s, unsigned keyring);
-void sample_keyring_reassign(struct buf *out, struct sample *s, unsigned keyring, const char *label);
-void sample_keyring_restore(struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects);
+void sample_keyring_reassign(struct buf *out,
+                             struct sample *s,
+                             unsigned keyring,
+                             const char *label);
+void sample_keyring_restore(
+    struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects);
 void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, unsigned object);
 /* Any verb that a test has filled in. */
-void sample_verb(struct buf *out, struct sample *s, unsigned field, void *verb);
+void sample_command(struct buf *out, struct sample *s, unsigned field, void *op);
 
 /* A fixed log with every verb and some refusals: entry i, whose index is i + 1,
  * for i < SAMPLE_LOG. */

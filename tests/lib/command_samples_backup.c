@@ -16,11 +16,11 @@ static ProtobufCBinaryData binary(struct bytes b)
     return (ProtobufCBinaryData){ b.size, (uint8_t *)(uintptr_t)b.data };
 }
 
-void sample_verb(struct buf *out, struct sample *s, unsigned field, void *verb)
+void sample_command(struct buf *out, struct sample *s, unsigned field, void *op)
 {
     uint32_t version = 0;
     buf_clear(out);
-    enum err e = command_build(out, &s->origin, field, verb);
+    enum err e = command_build(out, &s->origin, field, op);
     e = e == ERR_OK ? command_stamp(out, s->stamp_s, &version) : e;
     assert(e == ERR_OK);
 }
@@ -63,7 +63,8 @@ static void add_object(struct rows *r, unsigned keyring, unsigned object)
 
 /* -- commands ---------------------------------------------------------------------------------- */
 
-void sample_keyring_stage(struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count)
+void sample_keyring_stage(
+    struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count)
 {
     Ringkeep__KeyringStage stage = RINGKEEP__KEYRING_STAGE__INIT;
     struct rows rows = { .count = 0 };
@@ -76,12 +77,16 @@ void sample_keyring_stage(struct buf *out, struct sample *s, unsigned keyring, u
     stage.keyring_id = binary(bytes_of(id, ID_SIZE));
     stage.n_rows = count;
     stage.rows = rows.list;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_STAGE, &stage);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_KEYRING_STAGE, &stage);
     drop_rows(&rows);
 }
 
-static void restore_keyring(struct buf *out, struct sample *s, unsigned keyring, const char *label,
-                            unsigned objects, bool reassign)
+static void restore_keyring(struct buf *out,
+                            struct sample *s,
+                            unsigned keyring,
+                            const char *label,
+                            unsigned objects,
+                            bool reassign)
 {
     Ringkeep__KeyringRestore restore = RINGKEEP__KEYRING_RESTORE__INIT;
     Ringkeep__KeyringRow row = RINGKEEP__KEYRING_ROW__INIT;
@@ -100,10 +105,11 @@ static void restore_keyring(struct buf *out, struct sample *s, unsigned keyring,
     row.active = 1;
     restore.keyring = &row;
     restore.has_reassign = restore.reassign = reassign;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_RESTORE, &restore);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_KEYRING_RESTORE, &restore);
 }
 
-void sample_keyring_restore(struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects)
+void sample_keyring_restore(
+    struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects)
 {
     restore_keyring(out, s, keyring, label, objects, false);
 }
@@ -120,7 +126,7 @@ void sample_keyring_retire(struct buf *out, struct sample *s, unsigned keyring)
     sample_id(id, 'K', keyring);
     m.keyring_id = binary(bytes_of(id, ID_SIZE));
     m.has_keep_slots = m.keep_slots = 1;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_DELETE, &m);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &m);
 }
 
 void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label)
@@ -130,7 +136,7 @@ void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, 
     sample_id(id, 'K', keyring);
     m.keyring_id = binary(bytes_of(id, ID_SIZE));
     m.label = (char *)(uintptr_t)label;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_KEYRING_RENAME, &m);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_KEYRING_RENAME, &m);
 }
 
 void sample_object_restore(
@@ -151,7 +157,7 @@ void sample_object_restore(
     m.failed = 2;
     m.has_destroyed_s = destroyed_s != 0;
     m.destroyed_s = destroyed_s;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_OBJECT_RESTORE, &m);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m);
 }
 
 void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, unsigned object)
@@ -161,6 +167,6 @@ void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, un
     add_object(&rows, keyring, object);
     restore.n_rows = 1;
     restore.rows = rows.list;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_RESTORE_ROWS, &restore);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_RESTORE_ROWS, &restore);
     drop_rows(&rows);
 }

@@ -24,5 +24,5 @@ void sample_objects_reseal(struct buf *out,
     reseal.keyring_id = (ProtobufCBinaryData){ ID_SIZE, id };
     reseal.n_objects = object != 0;
     reseal.objects = &list;
-    sample_verb(out, s, RINGKEEP__COMMAND__VERB_OBJECTS_RESEAL, &reseal);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_OBJECTS_RESEAL, &reseal);
 }

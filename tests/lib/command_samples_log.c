@@ -28,11 +28,11 @@ static void log_spend(struct buf *o, struct sample *s)
 }
 static void log_join(struct buf *o, struct sample *s)
 {
-    sample_roster_put(o, s, 2, 3, 0, 2);
+    sample_membership_put(o, s, 2, 3, 0, 2);
 }
 static void log_third(struct buf *o, struct sample *s)
 {
-    sample_roster_put(o, s, 3, 7, 0, 3);
+    sample_membership_put(o, s, 3, 7, 0, 3);
 }
 static void log_member(struct buf *o, struct sample *s)
 {
@@ -42,9 +42,9 @@ static void log_stranger(struct buf *o, struct sample *s)
 {
     sample_member_put(o, s, 9);
 }
-static void log_beacon(struct buf *o, struct sample *s)
+static void log_signed_heartbeat(struct buf *o, struct sample *s)
 {
-    sample_beacon_put(o, s, 2);
+    sample_signed_heartbeat_put(o, s, 2);
 }
 static void log_login_key(struct buf *o, struct sample *s)
 {
@@ -160,7 +160,7 @@ static void log_delete(struct buf *o, struct sample *s)
 }
 static void log_remove(struct buf *o, struct sample *s)
 {
-    sample_roster_put(o, s, 4, 5, 2, 0);
+    sample_membership_put(o, s, 4, 5, 2, 0);
 }
 static void log_reserve3(struct buf *o, struct sample *s)
 {
@@ -194,7 +194,7 @@ static const struct {
 } entries[] = {
     { log_init, 0, 0, 0 },         { log_again, 0, 0, 0 },      { log_invite, 1, 7, 1 },
     { log_spend, 0, 0, 2 },        { log_join, 0, 0, 3 },       { log_third, 0, 0, 3 },
-    { log_member, 0, 0, 3 },       { log_stranger, 0, 0, 3 },   { log_beacon, 0, 0, 4 },
+    { log_member, 0, 0, 3 },       { log_stranger, 0, 0, 3 },   { log_signed_heartbeat, 0, 0, 4 },
     { log_login_key, 0, 0, 4 },    { log_record, 2, 7, 5 },     { log_keyring, 3, 7, 5 },
     { log_second, 4, 7, 6 },       { log_taken, 5, 7, 6 },      { log_activate, 6, 7, 7 },
     { log_activate2, 7, 7, 7 },    { log_stale, 8, 7, 7 },      { log_client, 9, 7, 8 },

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/keeper/test.h"
+#include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/worker/worker.h"
 #include "sks/record.h"
 
@@ -29,11 +29,11 @@ struct local_call {
 
 struct core_local {
     struct core seam;
-    struct keeper *keeper;
+    struct keymgr *keymgr;
     struct worker *worker;
     int state_fd[2], audit_fd;
     struct local_call *first, **last;
-    unsigned ended, keeper_calls;
+    unsigned ended, keymgr_calls;
     struct secret out; /* LIMIT_RING_LARGE */
 };
 
@@ -76,7 +76,7 @@ static enum err local_ask(void *impl,
 {
     struct core_local *l = impl;
     struct asked asked = { .scratch = scratch, .scratch_size = scratch_size, .reply = reply };
-    keeper_answer(l->keeper, request, internal, on_asked, &asked);
+    keymgr_answer(l->keymgr, request, internal, on_asked, &asked);
     assert(asked.done); /* no verb for workers waits for scrypt */
     return asked.error;
 }
@@ -90,7 +90,7 @@ static enum err local_call(void *impl,
                            void *arg)
 {
     struct core_local *l = impl;
-    const struct core_verb_row *row = NULL;
+    const struct core_command_row *row = NULL;
     size_t size = core_request_size(request);
     struct local_call *c;
     (void)timeout_ms;
@@ -109,10 +109,10 @@ static enum err local_call(void *impl,
     return ERR_OK;
 }
 
-static void on_keeper(void *arg, const struct core_reply *reply)
+static void on_keymgr(void *arg, const struct core_reply *reply)
 {
     struct local_call *c = arg;
-    c->owner->keeper_calls--;
+    c->owner->keymgr_calls--;
     finish(c, reply->error, reply);
 }
 
@@ -125,9 +125,9 @@ static void run(struct core_local *l, struct local_call *c)
         finish(c, e, NULL);
         return;
     }
-    if (core_verb_find(request.verb)->runs == CORE_RUNS_KEEPER) {
-        l->keeper_calls++;
-        keeper_answer(l->keeper, &request, false, on_keeper, c);
+    if (core_command_find(request.command)->runs == CORE_RUNS_KEYMGR) {
+        l->keymgr_calls++;
+        keymgr_answer(l->keymgr, &request, false, on_keymgr, c);
         return;
     }
     worker_answer(l->worker, &request, l->out.data, l->out.size, &reply);
@@ -188,8 +188,8 @@ static enum err read_mtk(const char *dir, struct secret *mtk)
 
 static enum err open_parts(struct core_local *l, const char *dir)
 {
-    const struct keeper_link link = { .ask = local_ask, .impl = l };
-    struct keeper_options options = { .mtk_in_state = true,
+    const struct keymgr_link link = { .ask = local_ask, .impl = l };
+    struct keymgr_options options = { .mtk_in_state = true,
                                       .clock = clock_system(),
                                       .scrypt = executor_inline() };
     enum err e;
@@ -207,11 +207,11 @@ static enum err open_parts(struct core_local *l, const char *dir)
     e = read_mtk(dir, &options.mtk);
     if (e == ERR_OK) {
         record_allow_test_scrypt(true);
-        e = keeper_open(&options, &l->keeper);
+        e = keymgr_open(&options, &l->keymgr);
     }
     secret_drop(&options.mtk);
     TRY(e);
-    keeper_test_log_n(l->keeper, TEST_LOG_N);
+    keymgr_test_log_n(l->keymgr, TEST_LOG_N);
     return worker_open(clock_system(), &link, &l->worker);
 }
 
@@ -240,9 +240,9 @@ const struct core *core_local_core(struct core_local *c)
     return &c->seam;
 }
 
-struct keeper *core_local_keeper(struct core_local *c)
+struct keymgr *core_local_keymgr(struct core_local *c)
 {
-    return c->keeper;
+    return c->keymgr;
 }
 
 void core_local_close(struct core_local *c)
@@ -251,13 +251,13 @@ void core_local_close(struct core_local *c)
     if (c == NULL) {
         return;
     }
-    assert(c->keeper_calls == 0);
+    assert(c->keymgr_calls == 0);
     for (at = take_all(c); at != NULL; at = next) {
         next = at->next;
         finish(at, ERR_CANCELLED, NULL);
     }
     worker_close(c->worker);
-    keeper_close(c->keeper);
+    keymgr_close(c->keymgr);
     for (unsigned i = 0; i < 2; i++) {
         if (c->state_fd[i] >= 0) {
             close(c->state_fd[i]);

@@ -15,7 +15,7 @@ const struct core *core_local_core(struct core_local *c);
 unsigned core_local_run(struct core_local *c);
 /* Pending calls end with ERR_CANCELLED. */
 void core_local_close(struct core_local *c);
-/* Its keeper takes cheap scrypt (hsm-sim/keeper/test.h); here for tests that want more. */
-struct keeper *core_local_keeper(struct core_local *c);
+/* Its keeper takes cheap scrypt (hsm-sim/keymgr/test.h); here for tests that want more. */
+struct keymgr *core_local_keymgr(struct core_local *c);
 
 #endif

@@ -16,8 +16,8 @@ export BUILD DIR BASE
 set +e +o pipefail
 # shellcheck source=tests/lib/tally.sh
 . "$here/tests/lib/tally.sh"
-# shellcheck source=tests/lib/asks.sh
-. "$here/tests/lib/asks.sh"
+# shellcheck source=tests/lib/queries.sh
+. "$here/tests/lib/queries.sh"
 # What a failure's reader wants to know of each member: its warnings, its last lines.
 e2e_tell() {
     local m
@@ -85,7 +85,7 @@ maker_begin() { # not within t; the keys are in $DIR/made
     for _ in 1 2 3; do # a login on a crowded machine may come too late
         rm -f "$DIR/enough"
         : >"$DIR/made"
-        "$BUILD/tests/plain/key_maker" "$DIR/client/ringkeep.conf" demo "$(pin demo)" 900 4 "$DIR/enough" 15 >"$DIR/made" &
+        "$BUILD/tests/standalone/key_generator" "$DIR/client/ringkeep.conf" demo "$(pin demo)" 900 4 "$DIR/enough" 15 >"$DIR/made" &
         maker=$!
         maker_more 10 && maker_has 10 && return
     done
@@ -123,7 +123,7 @@ stop_member() {
 start_member() {
     local m=$1
     shift
-    setsid "$BUILD/ringkeep-run" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_LANES:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
+    setsid "$BUILD/ringkeep-run" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
     disown
 }
 # A program that nobody here wrote and that loads the module: under ASan the runtime

@@ -24,8 +24,9 @@ bool in_time_again(struct in_time *t)
     if (took < t->limit_ms) {
         return false;
     }
-    t->tries++;
-    cr_assert_lt(t->tries, IN_TIME_TRIES, "all %u tries took %llu ms or more, the last one %llu ms",
-                 t->tries, (unsigned long long)t->limit_ms, (unsigned long long)took);
+    t->attempts++;
+    cr_assert_lt(t->attempts, IN_TIME_ATTEMPTS,
+                 "all %u tries took %llu ms or more, the last one %llu ms", t->attempts,
+                 (unsigned long long)t->limit_ms, (unsigned long long)took);
     return true;
 }

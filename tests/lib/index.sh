@@ -5,7 +5,7 @@
 module=$BUILD/libringkeep-pkcs11.so demo_pin=$DIR/secrets/demo.pin
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 
-index_client() { "$BUILD/tests/plain/index_client" "$DIR/client/ringkeep.conf" "$1" "$demo_pin" "${@:2}"; }
+index_client() { "$BUILD/tests/standalone/index_client" "$DIR/client/ringkeep.conf" "$1" "$demo_pin" "${@:2}"; }
 unindexed() { # unindexed KEYRING
     admin m1 --json keyring list |
         python3 -c 'import json,sys; print(*(r["unindexed"] for r in json.load(sys.stdin)["rows"] if r["label"] == sys.argv[1]))' "$1"
@@ -38,7 +38,7 @@ sign_cost() {
     case $1 in
         cli_label) "${cost[@]}" "$BUILD/ringkeep" sign KEYRING label-of-key-0 "${sign[@]}" ;;
         cli_id) "${cost[@]}" "$BUILD/ringkeep" sign KEYRING "$id" "${sign[@]}" ;;
-        library_label) "${cost[@]}" "$BUILD/tests/plain/index_client" "$RINGKEEP_CONF" KEYRING "$demo_pin" sign label-of-key-0 ;;
+        library_label) "${cost[@]}" "$BUILD/tests/standalone/index_client" "$RINGKEEP_CONF" KEYRING "$demo_pin" sign label-of-key-0 ;;
         pkcs11_id)
             PIN=$(cat "$demo_pin") "${cost[@]}" pkcs11-tool --module "$module" --token-label KEYRING --login --pin env:PIN \
                 --sign --mechanism ECDSA --id "$id" --input-file "$DIR/digest" --output-file "$DIR/signature" 2>/dev/null

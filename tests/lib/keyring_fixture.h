@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One store in a folder of its own under /tmp, and commands applied to it one
  * after the other. A local failure ends the test program. */
-#ifndef RINGKEEP_TESTS_KEYRING_FIXTURE_H
-#define RINGKEEP_TESTS_KEYRING_FIXTURE_H
+#ifndef RINGKEEP_TESTS_LIB_KEYRING_FIXTURE_H
+#define RINGKEEP_TESTS_LIB_KEYRING_FIXTURE_H
 
 #include "keyring/apply/apply.h"
 #include "keyring/store/query.h"

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For scripts after e2e.sh: a program that logs in once and goes on (tests/plain/long_client), as
+# For scripts after e2e.sh: a program that logs in once and goes on (tests/standalone/long_client), as
 # a coprocess on 7 and 8.
 program() { # program CONF; not within t
-    coproc program { "$BUILD/tests/plain/long_client" "$1" demo "$(pin demo)" 2>&1; }
+    coproc program { "$BUILD/tests/standalone/long_client" "$1" demo "$(pin demo)" 2>&1; }
     # shellcheck disable=SC2154
     exec 7<&"${program[0]}" 8>&"${program[1]}"
 }

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For 57_strict.sh and 63_lease.sh: races of a destroy against uses at each of three members.
+# For strict_keyrings.sh and strict_lease.sh: races of a destroy against uses at each of three members.
 # They need `clients_at m1 m2 m3`.
 RACES=${RACES:-100}
 races() { # races COUNT: the writer at the leader, one user at each member
     local m first users=()
     first=$(at "$(await_role leader)")
     for m in m1 m2 m3; do users+=("$(at "$m")"); done
-    "$BUILD/tests/plain/strict_races" demo "$(pin demo)" "$1" "$first" "${users[@]}" >"$DIR/races"
+    "$BUILD/tests/standalone/strict_races" demo "$(pin demo)" "$1" "$first" "${users[@]}" >"$DIR/races"
 }
 none_stale() { grep '^stale 0 races' "$DIR/races"; }
 most_refused() { awk '{ exit !($6 * 2 > $4 * 3) }' "$DIR/races"; }

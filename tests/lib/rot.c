@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "keyring/store/folder.h"
+#include "keyring/store/directory.h"
 
 static unsigned rot_file(const char *path, struct bytes row, size_t at, uint8_t bits)
 {
@@ -36,9 +36,9 @@ void rot_bytes(struct store *s, struct bytes row, size_t at, uint8_t bits)
     char path[STORE_PATH];
     unsigned number = 0;
     assert(at < row.size);
-    enum err e = store_folder_current(store_dir(s), &number);
+    enum err e = store_directory_current(store_dir(s), &number);
     assert(e == ERR_OK);
-    e = store_folder_path(store_dir(s), number, "data.mdb", path);
+    e = store_directory_path(store_dir(s), number, "data.mdb", path);
     assert(e == ERR_OK);
     const unsigned found = rot_file(path, row, at, bits);
     assert(found > 0);

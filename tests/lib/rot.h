@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Damage in a store that is open, as a disk would do it: no digest that is kept knows. */
-#ifndef RINGKEEP_TESTS_ROT_H
-#define RINGKEEP_TESTS_ROT_H
+#ifndef RINGKEEP_TESTS_LIB_ROT_H
+#define RINGKEEP_TESTS_LIB_ROT_H
 
 #include "keyring/store/store.h"
 

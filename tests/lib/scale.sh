@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For tests/e2e/26_transfer.sh and bench/join_scale.sh, after deploy/lib.sh: members
+# For tests/e2e/state_transfer.sh and bench/join_scale.sh, after deploy/lib.sh: members
 # with large stores, one more member, and the longest time without a write.
 
 # write_conf m1 1 [MORE LINES OF [raft]]: before up.sh, which keeps what is there.
@@ -31,7 +31,7 @@ fill_members() {
     for m in $(members); do end_member "$m" || return 1; done
     for m in $(members); do
         owner=$(stat -c %u:%g "$DIR/$m/store/CURRENT")
-        "$BUILD/tests/plain/store_filler" "${@:3}" "$DIR/$m/store" "$1" "$2" 2>"$DIR/fill.log" || { tail -c 300 "$DIR/fill.log"; return 1; }
+        "$BUILD/tests/standalone/store_filler" "${@:3}" "$DIR/$m/store" "$1" "$2" 2>"$DIR/fill.log" || { tail -c 300 "$DIR/fill.log"; return 1; }
         chown -R "$owner" "$DIR/$m/store"
     done
     for m in $(members); do run_member "$m"; done
@@ -47,7 +47,7 @@ begin_join() {
     admin "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$DIR/secrets/so-$1.pin" --domain-pin-file "$DIR/secrets/domain.pin" "${@:2}"
 }
 
-# watch_writes FILE: key_maker's lines; "N writes, longest gap M ms, E errors" at its end.
+# watch_writes FILE: key_generator's lines; "N writes, longest gap M ms, E errors" at its end.
 watch_writes() {
     python3 -u -c '
 import sys, time

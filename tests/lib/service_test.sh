@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make service-test [RELEASE=12|13]`: packages built in that release of Debian, a bare root of it
-# made, and 35_service there with all that takes longer.
+# made, and systemd_service there with all that takes longer.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
 # shellcheck source=tests/lib/release_root.sh
@@ -26,4 +26,4 @@ export SERVICE_PACKAGES RELEASE=$release WHOLE=yes RELEASE_ROOTS
     [ -z "$why" ] || fail "no machines can be made here: $why"
     SERVICE_MORE="rsyslog rsyslog-relp rsyslog-openssl snmp openssh-server openssh-client libnss-extrausers swtpm tpm2-tools libtss2-tcti-swtpm0" service_root "$release" "$SERVICE_PACKAGES"/*.deb
 )
-RINGKEEP_TEST_BUILD=$BUILD exec unshare --net sh -c 'ip link set lo up && exec "$0"' "$repo/tests/e2e/35_service.sh"
+RINGKEEP_TEST_BUILD=$BUILD exec unshare --net sh -c 'ip link set lo up && exec "$0"' "$repo/tests/e2e/systemd_service.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A backup of an SMK read by a second implementation of docs/design/crypto-spec.md 11.
+"""A backup of an SMK read by a second implementation of docs/internals/formats.md 11.
 
 smk_backup.py FILE DOMAIN CO   opens it with the files of both secrets, checks all that the page says,
                                and prints the public key of its heir

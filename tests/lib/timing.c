@@ -69,8 +69,8 @@ static double welch(const struct timing_case *c, double *times[2], size_t sample
         const double start = timing_now_ns();
         c->run();
         times[class][n[class]++] = timing_now_ns() - start;
-        if (c->judge != NULL) {
-            c->judge();
+        if (c->evaluate != NULL) {
+            c->evaluate();
         }
     }
     const struct moments a = moments_of(times[0], samples), b = moments_of(times[1], samples);
@@ -91,7 +91,7 @@ static bool measure(const struct timing_case *c, size_t samples)
 int timing_check(const struct timing_case *c, size_t samples)
 {
     bool good = false;
-    for (unsigned i = 0; i < TIMING_TRIES && !good; i++) {
+    for (unsigned i = 0; i < TIMING_ATTEMPTS && !good; i++) {
         good = measure(c, samples << i);
     }
     printf("%s %s\n", good ? "ok" : "not ok", c->name);

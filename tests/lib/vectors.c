@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define FOLDER "/usr/lib/python3/dist-packages/cryptography_vectors/"
+#define DIRECTORY "/usr/lib/python3/dist-packages/cryptography_vectors/"
 
 static void fail(const struct vectors *v, const char *what)
 {
@@ -21,7 +21,8 @@ void vectors_open(struct vectors *v, const char *path)
     char full[512];
     memset(v, 0, sizeof *v);
     v->path = path;
-    (void)snprintf(full, sizeof full, "%s%s", path[0] == '/' || path[0] == '.' ? "" : FOLDER, path);
+    (void)snprintf(full, sizeof full, "%s%s", path[0] == '/' || path[0] == '.' ? "" : DIRECTORY,
+                   path);
     v->file = fopen(full, "r");
     if (v->file == NULL) {
         fail(v, "cannot be opened");

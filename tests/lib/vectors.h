@@ -3,8 +3,8 @@
  * lines "name = value" and "[name = value]", a record ends with the line of one of the
  * names asked for. Names keep their last value from record to record. A file that is
  * not there ends the test: the package is in deploy/packages.txt. */
-#ifndef RINGKEEP_TESTS_VECTORS_H
-#define RINGKEEP_TESTS_VECTORS_H
+#ifndef RINGKEEP_TESTS_LIB_VECTORS_H
+#define RINGKEEP_TESTS_LIB_VECTORS_H
 
 #include <stdio.h>
 

@@ -17,10 +17,10 @@ base/crypt
 proto/key
 proto
 proto/audit proto/backup
-sks sks/roster sks/smk
+sks sks/membership sks/smk
 keyring/store
 keyring/apply
-raft-glue/fences
+raft-glue/workarounds
 raft-glue
 cluster/link
 cluster/log
@@ -28,20 +28,20 @@ cluster/health
 cluster/transfer
 cluster/join
 cluster
-hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/lanes
+hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/multibuf
 hsm-sim/state
 hsm-sim/login hsm-sim/member
-hsm-sim/keeper
+hsm-sim/keymgr
 hsm-sim/worker
 hsm-sim
 appliance/task
 appliance/state
-appliance/people
-appliance/door
+appliance/ssh
+appliance/listener
 appliance/request appliance/object
-appliance/duty
+appliance/periodic
 appliance/admin appliance/account appliance/backup
-appliance/watch
+appliance/monitoring
 appliance/rest
 appliance/web
 appliance/snmp
@@ -50,7 +50,7 @@ client/base
 client/link
 client
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
-client/shell client/shell/verb client/shell/key client/shell/backup
+client/cli client/cli/command client/cli/key client/cli/backup
 """
 LEVEL = {room: level for level, line in enumerate(LAYERS.split("\n")) for room in line.split()}
 

@@ -17,7 +17,7 @@ check() { # check NAME COMMAND...
         status=1
     fi
 }
-make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_verbs.def build/borrowed/raft/rows || exit 1
+make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_ops.def build/borrowed/raft/rows || exit 1
 # unjudged TOOL CHECK: CHECK for the sources that TOOL has not passed as they are now. A change of anything
 # else that it reads, a header for one, makes all of them new.
 unjudged() {
@@ -55,10 +55,10 @@ scripts() { # those of tests/e2e are programs, too
 }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
-check words tests/lint/words.sh
+check words tests/lint/banned_calls.sh
 check functions tests/lint/functions.py
 check answers tests/lint/answers.py
-check fences tests/lint/fences.py
+check fences tests/lint/workarounds.py
 check paths tests/lint/paths.py
 check messages tests/lint/messages.py
 check attacks tests/attacks/catalogue.py

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every message of the command line has a case: what client/shell says, and what a member's
-appliance/admin and appliance/account refuse with, is named by a row of tests/unit/shell_errors.def or of the
-table in tests/e2e/32_commands.sh. A row names the message of
+"""Every message of the command line has a case: what client/cli says, and what a member's
+appliance/admin and appliance/account refuse with, is named by a row of tests/unit/client/cli/cli_errors.def or of the
+table in tests/e2e/cli_errors.sh. A row names the message of
 which its words hold most."""
 import re
 import sys
@@ -11,11 +11,11 @@ from difflib import SequenceMatcher
 from pathlib import Path
 from typing import NamedTuple
 
-TABLE, SCRIPT = "tests/unit/shell_errors.def", "tests/e2e/32_commands.sh"
+TABLE, SCRIPT = "tests/unit/client/cli/cli_errors.def", "tests/e2e/cli_errors.sh"
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # Which argument is the text; those behind it may hold more of it.
-SAYS = {"shell_say": 2, "fault": 1, "doctor_find": 5, "fprintf": 1}
+SAYS = {"cli_error": 2, "fault": 1, "doctor_find": 5, "fprintf": 1}
 REFUSES = {"admin_fail": 2, "begin_zeroize": 2}
 LEAST = 10  # letters by which a row names a message
 NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("
@@ -79,7 +79,7 @@ def of_shell(path: Path) -> Iterator[Message]:
                 if call[1] == "fprintf" and not literal.startswith(("ringkeep: ", "trouble: ")):
                     continue  # a note, or a part of one
                 if i == 0 or literal.count(" ") > 2:
-                    yield Message(source_name(path).removeprefix("shell/").removeprefix("verb/"), line, literal)
+                    yield Message(source_name(path).removeprefix("cli/").removeprefix("command/"), line, literal)
 
 
 def refusals_only(text: str) -> str:
@@ -101,7 +101,7 @@ def of_member(path: Path) -> Iterator[Message]:
     known = functions(text)
     refusing = {n for n, (_, body) in known.items() if re.search(rf"\b(?:{'|'.join(REFUSES)})\(", body)}
     refusing |= {n for n in known if re.search(rf"^static const char \*{n}\(", text, re.M) and any(f"{n}(" in known[r][1] for r in refusing)}
-    pieces = [known[n] for n in refusing] if path.stem != "words" else [(0, text)]
+    pieces = [known[n] for n in refusing] if path.stem != "error_text" else [(0, text)]
     for start, body in pieces:
         for m in re.finditer(rf"{STRING}(?:\s*{STRING})*", body):
             for literal in joined(m[0]):
@@ -136,7 +136,7 @@ def weight(message: str, words: str) -> int:
 
 
 def main() -> int:
-    messages = [m for p in sorted(Path("client/shell").rglob("*.c")) for m in of_shell(p)]
+    messages = [m for p in sorted(Path("client/cli").rglob("*.c")) for m in of_shell(p)]
     messages += [m for room in ("account", "admin") for p in sorted(Path("appliance", room).glob("*.c")) for m in of_member(p)]
     own = [m for m in messages if re.search("[a-z]{3}", "".join(fixed(m.text)))]
     named: set[tuple[str, str]] = set()

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases of strict keyrings (docs/design/consistency.md 1): once the destroy of a key is
+/* Leases of strict keyrings (docs/internals/replication.md 1): once the destroy of a key is
  * acknowledged, no use that is asked for later succeeds at any member.
  *
  *   here                            in the code
@@ -15,7 +15,7 @@
  * leases, the settler acknowledges. What others do can only delay these two, so their stores are
  * taken to show everything at once. */
 
-/* Bugs: tests/e2e/77_models.sh switches on one after the other, and each must be found. Most are
+/* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. Most are
  * in tests/sim/mutants.def, too. */
 #define own_barrier 1        /* a new leader answers before its own barrier is committed */
 #define leader_alone 2       /* a leader confirms itself */

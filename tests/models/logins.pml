@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins to a keyring (docs/design/consistency.md 3): no more wrong passwords are compared than the
+/* Logins to a keyring (docs/internals/replication.md 3): no more wrong passwords are compared than the
  * role allows, and right ones do not lock it.
  *
  *   here                            in the code
  *   reserve, resolve, expire        keyring/apply/logins.c
  *   hand_on, count_wrong, give_up   appliance/request/login.c
  *   is_first                        logins_enter, appliance/state/logins.c, and check_room
- *   begin, compare_*                keeper_count_begin, keeper_job_compare and keeper_count_end,
+ *   begin, compare_*                keymgr_count_begin, keymgr_job_compare and keymgr_count_end,
  *                                   hsm-sim/login/job.c
  *
  * A slot is a login under way. Commands are committed by a majority, which a member reaches or not.
@@ -15,7 +15,7 @@
  *   trusted   all passwords are right, and a member dies once;
  *   hostile   the daemon lies about the log, so that its core alone counts. */
 
-/* Bugs: tests/e2e/77_models.sh switches on one after the other, and each must be found. */
+/* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. */
 #define not_reserved 1      /* a try is always granted (also in tests/sim/mutants.def) */
 #define any_age 2           /* a core compares under a reservation that has expired */
 #define late_success 3      /* a right password clears the count though its reservation has expired */

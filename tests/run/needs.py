@@ -36,14 +36,14 @@ def script_needs(build: str, script: pathlib.Path) -> list[str]:
     words = set(re.findall(r"\w+", text))
     needs = ["tests/quick/ringkeep-hsm"]
     needs += [target for mention, targets in PROGRAMS.items() if mention in text for target in targets]
-    needs += [f"tests/plain/{p.stem}" for p in pathlib.Path("tests/plain").glob("*.c") if p.stem in words]
-    fences = ["fences-build"] if "tests/fences" in text else []
-    return ["programs"] + fences + [f"{build}/{target}" for target in needs]
+    needs += [f"tests/standalone/{p.stem}" for p in pathlib.Path("tests/standalone").glob("*.c") if p.stem in words]
+    workarounds = ["workarounds-build"] if "tests/workarounds" in text else []
+    return ["programs"] + workarounds + [f"{build}/{target}" for target in needs]
 
 
 def needs_of(build: str, name: str) -> list[str]:
-    for kind in ("unit", "plain"):
-        if pathlib.Path(f"tests/{kind}/{name}.c").exists():
+    for kind in ("unit", "standalone"):
+        if any(pathlib.Path(f"tests/{kind}").rglob(f"{name}.c")):
             return [f"{build}/tests/{kind}/{name}"]
     return script_needs(build, pathlib.Path(f"tests/e2e/{name}.sh"))
 

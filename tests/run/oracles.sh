@@ -5,7 +5,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 samples=$1
-programs=build/${MODE:-dev}/tests/plain
+programs=build/${MODE:-dev}/tests/standalone
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 crashed=0

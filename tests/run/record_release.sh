@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Records what users of a release have, for tests/e2e/32_released.sh: the folders of a
+# Records what users of a release have, for tests/e2e/released_data.sh: the folders of a
 # cluster of one member with keys of every kind, what was made with them, accounts, backups,
 # a keyring export with the cluster that requested it, an audit log, the PKCS#11 module and the command
 # line. Run it in a checkout of that release, built by `make programs`, with the folder to

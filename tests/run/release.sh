@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make test-release RELEASE=13`: `make test` in that release of Debian (release_root.sh), with
-# packages and a build folder of its own. ONLY and LANES as for run.sh.
+# packages and a build folder of its own. ONLY and JOBS as for run.sh.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
 "$repo/deploy/install.sh" container
@@ -11,4 +11,4 @@ why=$(release_hindrance)
 [ -z "$why" ] || fail "no Debian ${1:-} can be made here: $why"
 release_make "${1:?RELEASE=12 or 13}"
 in_release "$1" sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends make >/dev/null'
-in_release "$1" env ONLY="${ONLY:-}" ${LANES:+"LANES=$LANES"} make -C "$repo" --no-print-directory test
+in_release "$1" env ONLY="${ONLY:-}" ${JOBS:+"JOBS=$JOBS"} make -C "$repo" --no-print-directory test

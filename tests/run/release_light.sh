@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# For tests/e2e/33_release.sh, which runs it in another release of Debian: a first signature, and
+# For tests/e2e/other_debian.sh, which runs it in another release of Debian: a first signature, and
 # nginx with its keys in a keyring.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
@@ -9,7 +9,7 @@ CORE=shipped
 . "$here/tests/clients/sides.sh"
 export HERE=$here/tests/clients
 t "a cluster is up" clients_world
-signs() { # as README.md has it
+signs() { # as testing.md has it
     client key generate demo --type ec:P-256 --label first --id 01 --pin-file "$(pin demo)" &&
         client sign demo first --mechanism ECDSA_SHA256 --in "$here/README.md" --out "$DIR/signature" --pin-file "$(pin demo)" &&
         client key export-public demo 01 --out "$DIR/public.pem" --pin-file "$(pin demo)" &&

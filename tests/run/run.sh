@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds and runs every test of MODE (dev, asan) and counts them. Last line:
 # N passed, N failed, N skipped. ONLY=a,b builds and runs only the tests whose
-# name contains a or b. LANES=n runs n tests at once (tests/run/lanes.sh).
+# name contains a or b. JOBS=n runs n tests at once (tests/run/parallel.sh).
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 MODE=${MODE:-dev}
@@ -17,8 +17,8 @@ export UBSAN_OPTIONS="print_stacktrace=1"
 # A deadline ends a test that hangs. Sanitizers take a program three to ten times as long.
 deadline_factor=${DEADLINE_FACTOR:-1}
 [ "$MODE" = dev ] || deadline_factor=$((deadline_factor * 2))
-# shellcheck source=tests/run/lanes.sh
-. tests/run/lanes.sh
+# shellcheck source=tests/run/parallel.sh
+. tests/run/parallel.sh
 
 # Debian's own tools before others of their names: some scripts start python3 a thousand
 # times, and that of a version manager takes ten times as long to begin.
@@ -81,11 +81,11 @@ lines() { # NAME SECONDS COMMAND...
     if [ $((p + f + s)) -eq 0 ]; then f=1; fi
     result "$name" "$p" "$f" "$s"
 }
-plain() { # NAME: seconds and arguments are in its .run file
+standalone() { # NAME: seconds and arguments are in its .run file
     local seconds arguments
-    read -r seconds arguments <"tests/plain/$1.run"
+    read -r seconds arguments <"tests/standalone/$1.run"
     # shellcheck disable=SC2086
-    lines "$1" "$seconds" "${isolated[@]}" "$BUILD/tests/plain/$1" $arguments
+    lines "$1" "$seconds" "${isolated[@]}" "$BUILD/tests/standalone/$1" $arguments
 }
 script() { lines "$1" 1800 "${isolated[@]}" "tests/e2e/$1.sh"; }
 host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
@@ -97,11 +97,11 @@ lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
 # What compares times runs by itself at the end.
 alone=(oracle_compare oracle_decrypt oracle_keyrings oracle_nonce oracle_timing)
 # These need the machine's own network: of the container engine, of Debian's mirror, to the checker's module.
-host=(33_release 70_compose 85_chaos)
+host=(other_debian docker_compose chaos_short)
 # These run where ONLY names them: a whole Debian is fetched and Ringkeep built in it.
-asked=(33_release)
+asked=(other_debian)
 # The longest go first, so that none of them is the last one in its lane.
-first=(70_compose lint 90_fuzz tsan 61_canary_keys 65_attacks 68_clients 26_transfer 27_roles 75_sim 60_canary 55_policies 28_p11_roles)
+first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
 is_one_of() { # NAME LIST...
     local name=$1 one
@@ -110,10 +110,10 @@ is_one_of() { # NAME LIST...
     return 1
 }
 kind_of() { # NAME: how it is run; nothing: there is no such test
-    if [ -e "tests/unit/$1.c" ]; then
+    if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then
         echo unit
-    elif [ -e "tests/plain/$1.run" ]; then
-        echo plain
+    elif [ -e "tests/standalone/$1.run" ]; then
+        echo standalone
     elif [ -e "tests/e2e/$1.sh" ]; then
         if is_one_of "$1" "${host[@]}"; then echo host_script; else echo script; fi
     elif [ "$MODE" = dev ] && { [ "$1" = lint ] || [ "$1" = tsan ]; }; then
@@ -125,7 +125,7 @@ names() {
     local name
     {
         printf '%s\n' "${first[@]}"
-        for name in tests/e2e/*.sh tests/unit/*.c tests/plain/*.run; do basename "$name" | sed 's/\.[a-z]*$//'; done
+        for name in tests/e2e/*.sh tests/unit/*/*.c tests/unit/*/*/*.c tests/standalone/*.run; do basename "$name" | sed 's/\.[a-z]*$//'; done
     } | awk -v only="${ONLY//,/|}" -v asked=" ${asked[*]} " '!seen[$0]++ && (only == "" ? index(asked, " " $0 " ") == 0 : $0 ~ only)'
 }
 
@@ -145,12 +145,12 @@ if ! PATH=$build_path make -s -j"$(nproc)" MODE="$MODE" "${targets[@]}" >"$out/b
     exit 1
 fi
 
-lanes_open
+parallel_open
 for name in "${all[@]}"; do
-    is_one_of "$name" "${alone[@]}" || lanes_run "$(kind_of "$name")" "$name"
+    is_one_of "$name" "${alone[@]}" || parallel_run "$(kind_of "$name")" "$name"
 done
-lanes_wait
+parallel_wait
 for name in "${all[@]}"; do
-    is_one_of "$name" "${alone[@]}" && lanes_run "$(kind_of "$name")" "$name" && lanes_wait
+    is_one_of "$name" "${alone[@]}" && parallel_run "$(kind_of "$name")" "$name" && parallel_wait
 done
-lanes_close
+parallel_close

@@ -16,7 +16,7 @@ trap 'rm -f "$log"' EXIT
 export TSAN_OPTIONS="halt_on_error=0:exitcode=66:second_deadlock_stack=1:suppressions=$PWD/tests/run/tsan.supp"
 for program in "${programs[@]}"; do
     name=$(basename "$program") arguments=()
-    run=tests/plain/$name.run
+    run=tests/standalone/$name.run
     [ ! -e "$run" ] || read -r -a arguments <"$run"
     if timeout -v -k 10 600 "$program" "${arguments[@]:1}" >"$log" 2>&1 && ! grep -q 'WARNING: ThreadSanitizer' "$log"; then
         echo "ok $name under TSan"

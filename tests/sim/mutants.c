@@ -26,43 +26,45 @@ enum { LIST_MAX = 3 };
 static const struct {
     enum mutant mutant;
     unsigned count;
-    enum fence fences[LIST_MAX];
+    enum workaround workarounds[LIST_MAX];
 } without[] = {
-    { MUTANT_own_barrier, 2, { FENCE_OWN_BARRIER, FENCE_EARLY_ACK } },
-    { MUTANT_early_ack, 1, { FENCE_EARLY_ACK } },
-    { MUTANT_clamp_ack, 1, { FENCE_CLAMP_ACK } },
-    { MUTANT_stale_ack, 1, { FENCE_STALE_ACK } },
-    { MUTANT_two_votes, 2, { FENCE_DOUBLE_VOTE, FENCE_VOTE_ONCE } },
-    { MUTANT_log_end, 1, { FENCE_LOG_END } },
-    { MUTANT_payload_index, 3, { FENCE_INDEX_LOAD, FENCE_INDEX_RECV, FENCE_INDEX_APPLY } },
-    { MUTANT_append_error, 1, { FENCE_APPEND_ERROR } },
-    { MUTANT_disk_stall, 1, { FENCE_DISK_STALL } },
-    { MUTANT_order_in_flight, 1, { FENCE_TIMEOUT_NOW } },
-    { MUTANT_installing, 1, { FENCE_INSTALLING } },
-    { MUTANT_tail_in_flight, 1, { FENCE_TAIL_IN_FLIGHT } },
-    { MUTANT_install_error, 1, { FENCE_INSTALL_ERROR } },
-    { MUTANT_fetch_first, 1, { FENCE_FETCH_FIRST } },
-    { MUTANT_doubt_change, 1, { FENCE_DOUBT_CHANGE } },
-    { MUTANT_log_start, 1, { FENCE_LOG_START } },
-    { MUTANT_reference, 1, { FENCE_REFERENCE } },
-    { MUTANT_barrier_index, 1, { FENCE_STAMP } },
-    { MUTANT_standby_votes, 1, { FENCE_STANDBY_VOTES } },
-    { MUTANT_tell_term, 1, { FENCE_TELL_TERM } },
-    { MUTANT_alone, 1, { FENCE_ALONE } },
-    { MUTANT_stale_commit, 2, { FENCE_COMMIT_BOUND, FENCE_PART_COMMIT } },
-    { MUTANT_not_durable, 1, { FENCE_DURABLE } },
-    { MUTANT_quarantine, 2, { FENCE_BACK_VOTE, FENCE_BACK_COUNT } },
-    { MUTANT_back_vote, 1, { FENCE_BACK_VOTE } },
-    { MUTANT_back_count, 1, { FENCE_BACK_COUNT } },
-    { MUTANT_back_term, 1, { FENCE_BACK_TERM } },
-    { MUTANT_back_match, 1, { FENCE_BACK_MATCH } },
+    { MUTANT_own_barrier, 2, { WORKAROUND_OWN_BARRIER, WORKAROUND_EARLY_ACK } },
+    { MUTANT_early_ack, 1, { WORKAROUND_EARLY_ACK } },
+    { MUTANT_clamp_ack, 1, { WORKAROUND_CLAMP_ACK } },
+    { MUTANT_stale_ack, 1, { WORKAROUND_STALE_ACK } },
+    { MUTANT_two_votes, 2, { WORKAROUND_DOUBLE_VOTE, WORKAROUND_VOTE_ONCE } },
+    { MUTANT_log_end, 1, { WORKAROUND_LOG_END } },
+    { MUTANT_payload_index,
+      3,
+      { WORKAROUND_INDEX_LOAD, WORKAROUND_INDEX_RECV, WORKAROUND_INDEX_APPLY } },
+    { MUTANT_append_error, 1, { WORKAROUND_APPEND_ERROR } },
+    { MUTANT_disk_stall, 1, { WORKAROUND_DISK_STALL } },
+    { MUTANT_order_in_flight, 1, { WORKAROUND_TIMEOUT_NOW } },
+    { MUTANT_installing, 1, { WORKAROUND_INSTALLING } },
+    { MUTANT_tail_in_flight, 1, { WORKAROUND_TAIL_IN_FLIGHT } },
+    { MUTANT_install_error, 1, { WORKAROUND_INSTALL_ERROR } },
+    { MUTANT_fetch_first, 1, { WORKAROUND_FETCH_FIRST } },
+    { MUTANT_divergence_change, 1, { WORKAROUND_DIVERGENCE_CHANGE } },
+    { MUTANT_log_start, 1, { WORKAROUND_LOG_START } },
+    { MUTANT_reference, 1, { WORKAROUND_REFERENCE } },
+    { MUTANT_barrier_index, 1, { WORKAROUND_STAMP } },
+    { MUTANT_standby_votes, 1, { WORKAROUND_STANDBY_VOTES } },
+    { MUTANT_report_term, 1, { WORKAROUND_REPORT_TERM } },
+    { MUTANT_alone, 1, { WORKAROUND_ALONE } },
+    { MUTANT_stale_commit, 2, { WORKAROUND_COMMIT_BOUND, WORKAROUND_PART_COMMIT } },
+    { MUTANT_not_durable, 1, { WORKAROUND_DURABLE } },
+    { MUTANT_quarantine, 2, { WORKAROUND_BACK_VOTE, WORKAROUND_BACK_COUNT } },
+    { MUTANT_back_vote, 1, { WORKAROUND_BACK_VOTE } },
+    { MUTANT_back_count, 1, { WORKAROUND_BACK_COUNT } },
+    { MUTANT_back_term, 1, { WORKAROUND_BACK_TERM } },
+    { MUTANT_back_match, 1, { WORKAROUND_BACK_MATCH } },
 };
 
-bool mutant_takes_out(unsigned fence)
+bool mutant_takes_out(unsigned workaround)
 {
     for (size_t i = 0; mutant_on != MUTANT_none && i < sizeof(without) / sizeof(without[0]); i++) {
         for (unsigned k = 0; without[i].mutant == mutant_on && k < without[i].count; k++) {
-            if ((unsigned)without[i].fences[k] == fence) {
+            if ((unsigned)without[i].workarounds[k] == workaround) {
                 return true;
             }
         }
@@ -157,7 +159,8 @@ int mutants_run(const struct sim_plan *plan, bool brief)
             (void)printf("ok mutant %s: seed %llu: %s\n", mutants[m].name,
                          (unsigned long long)seeds, verdict);
         } else if (mutants[m].seeds == 0) {
-            (void)printf("mutant %s: by its unit tests (make fences): %s\n", mutants[m].name, mutants[m].text);
+            (void)printf("mutant %s: by its unit tests (make workarounds): %s\n", mutants[m].name,
+                         mutants[m].text);
         } else {
             (void)printf("not ok mutant %s: not caught by %llu seeds: %s\n", mutants[m].name,
                          (unsigned long long)mutants[m].seeds, mutants[m].text);

@@ -16,13 +16,13 @@ enum mutant {
 };
 
 extern enum mutant mutant_on;
-bool mutant_takes_out(unsigned fence); /* enum fence */
-uint64_t mutant_clock(void);           /* what a member's own clock shows */
-uint64_t mutant_turn_ms(void);         /* its boot clock when the loop's turn began */
-bool mutant_leads(void);               /* leader_exempt is on, and this member leads */
-bool mutant_seen(uint64_t index);      /* no_wait_again is on, and the store has index */
+bool mutant_takes_out(unsigned workaround); /* enum fence */
+uint64_t mutant_clock(void);                /* what a member's own clock shows */
+uint64_t mutant_turn_ms(void);              /* its boot clock when the loop's turn began */
+bool mutant_leads(void);                    /* leader_exempt is on, and this member leads */
+bool mutant_seen(uint64_t index);           /* no_wait_again is on, and the store has index */
 
 #define mutant(name) (mutant_on == MUTANT_##name)
-#define mutant_fence(number) mutant_takes_out(number)
+#define mutant_workaround(number) mutant_takes_out(number)
 
 #endif

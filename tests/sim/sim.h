@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A whole cluster in one thread under virtual time: the production replica, fences, applier and
- * store over a disk, network, clock and executor of the simulator (tests/README.md, "The
+ * store over a disk, network, clock and executor of the simulator (docs/internals/testing.md, "The
  * simulator").
  *
  * There is one world, `sim`, built anew in a process of its own for each seed, so
@@ -9,15 +9,15 @@
  * one at a time; each belongs to one incarnation of one member (or to nobody), and
  * is dropped when that incarnation is gone. A crash leaves the middle of libraft by
  * longjmp: the incarnation's memory is never looked at again. */
-#ifndef RINGKEEP_TESTS_SIM_H
-#define RINGKEEP_TESTS_SIM_H
+#ifndef RINGKEEP_TESTS_SIM_SIM_H
+#define RINGKEEP_TESTS_SIM_SIM_H
 
 #include <raft.h>
 #include <setjmp.h>
 #include <uv.h>
 
-#include "raft-glue/inside.h"
-#include "raft-glue/fences/manifest.h"
+#include "raft-glue/internal.h"
+#include "raft-glue/workarounds/manifest.h"
 
 enum {
     SIM_SLOTS = 7,       /* members at one time */
@@ -50,7 +50,7 @@ struct sim_result {
     char verdict[240];
     uint64_t trace, events, acks, uses, leaders, commands, virtual_us;
     uint64_t faults[FAULT_COUNT];
-    uint64_t fences[FENCE_COUNT];
+    uint64_t workarounds[WORKAROUND_COUNT];
     uint64_t fatals;
     unsigned members;
     uint64_t mix; /* bits: faults that this seed may use */
@@ -101,20 +101,20 @@ struct sim_image { /* the store's file as of a commit */
     uint8_t *data;
 };
 
-/* What a member's raft/past holds (sim_past.c). */
-struct sim_past_file {
+/* What a member's raft/past holds (sim_rollback.c). */
+struct sim_rollback_file {
     uint64_t number; /* of the write; a late one of before does not undo a later one */
     size_t size;
-    uint8_t data[PAST_ENCODED];
+    uint8_t data[ROLLBACK_ENCODED];
 };
 
-struct sim_past_state {
-    struct sim_past_file kept;
-    uint64_t wrote;         /* last number */
-    bool going;             /* it is down, and its disk goes back before it starts */
-    bool back;              /* it went back: it had `lost` */
-    bool untold;            /* and has met nobody yet who knows */
-    struct past_claim lost; /* run and cut: 0 */
+struct sim_rollback_state {
+    struct sim_rollback_file kept;
+    uint64_t wrote;             /* last number */
+    bool going;                 /* it is down, and its disk goes back before it starts */
+    bool back;                  /* it went back: it had `lost` */
+    bool unreported;            /* and has met nobody yet who knows */
+    struct rollback_claim lost; /* run and cut: 0 */
 };
 
 struct sim_clock {
@@ -129,24 +129,24 @@ struct sim_member {
     unsigned slot;
     unsigned number; /* in the roster; never another's */
     uint64_t raft_id;
-    unsigned incarnation; /* of the cluster that it is a member of */
+    unsigned recovery_epoch; /* of the cluster that it is a member of */
     char address[16], dir[96];
-    unsigned life; /* incarnation; also counts those of former ids */
+    unsigned life;  /* incarnation; also counts those of former ids */
     uint32_t knows; /* highest command version of the release that it starts with next */
-    bool exists;   /* has a data directory */
-    bool up;       /* an incarnation runs */
-    bool refused;  /* does not start any more: to be replaced */
-    bool harmed;   /* its disk was damaged: may refuse */
-    bool going;    /* its row is being deleted */
-    bool leaving;  /* removed: to be switched off */
+    bool exists;    /* has a data directory */
+    bool up;        /* an incarnation runs */
+    bool refused;   /* does not start any more: to be replaced */
+    bool harmed;    /* its disk was damaged: may refuse */
+    bool going;     /* its row is being deleted */
+    bool leaving;   /* removed: to be switched off */
     uint64_t paused_until;
     uint64_t turn_ms; /* its boot clock when the loop's turn began */
     struct sim_disk disk;
     struct sim_clock time;
     struct sim_image images[SIM_IMAGES];
     unsigned image_count, image_have; /* taken; still to be had, in a ring */
-    unsigned folder;                  /* of the store: images are of this one */
-    struct sim_past_state past;
+    unsigned directory;               /* of the store: images are of this one */
+    struct sim_rollback_state rollback;
 
     /* Of the incarnation. */
     struct replica *replica;
@@ -183,7 +183,7 @@ struct sim {
     uint64_t mix;
     unsigned threshold, trailing; /* of snapshots */
     unsigned haste;               /* of the nemesis */
-    unsigned incarnation;         /* that clients know */
+    unsigned recovery_epoch;      /* that clients know */
     bool scripted;                /* the nemesis leaves it to a script */
     bool quiet;                   /* while it is being built */
     bool healed;                  /* no more faults */
@@ -201,8 +201,8 @@ extern struct sim sim;
 
 /* -- world (sim_world.c) -------------------------------------------------------------- */
 
-uint64_t sim_draw(uint64_t low, uint64_t high); /* both included */
-bool sim_chance(unsigned permille);
+uint64_t sim_generate(uint64_t low, uint64_t high); /* both included */
+bool sim_randomness(unsigned permille);
 /* Is this fault in the seed's mix, and drawn now? Never while quiet or healed. */
 bool sim_strikes(enum sim_fault fault, unsigned permille);
 void sim_count(enum sim_fault fault);
@@ -249,8 +249,8 @@ void sim_disk_crash(struct sim_member *m);
 /* Damage that a member finds at its next start. */
 void sim_disk_harm(struct sim_member *m);
 void sim_disk_alone(struct sim_member *m); /* m as the only voter, at the log's end */
-struct past_point sim_disk_end(const struct sim_disk *d); /* its last entry */
-void sim_disk_begin(struct sim_member *m);                /* the log that a cluster begins with */
+struct rollback_point sim_disk_end(const struct sim_disk *d); /* its last entry */
+void sim_disk_begin(struct sim_member *m); /* the log that a cluster begins with */
 struct sim_entry *sim_disk_copy(const struct raft_entry *entries, unsigned n);
 void sim_death_point(void); /* the process may die here */
 /* sim_snapshot.c */
@@ -331,32 +331,32 @@ void sim_model_final(struct sim_member *m);
 
 void sim_oracle_step(struct sim_member *m);   /* after each event of m */
 void sim_oracle_commit(struct sim_member *m); /* after each commit of its store */
-void sim_oracle_told(uint64_t index);         /* some client was told of it */
+void sim_oracle_reported(uint64_t index);     /* some client was told of it */
 uint64_t sim_oracle_floor(void);              /* the highest that was told */
 uint64_t sim_oracle_command(uint64_t index);  /* the last command at or below index */
 bool sim_oracle_converged(void);
 void sim_oracle_final(void);
 
-/* sim_past.c: disks that go back in time, in seeds that have the fault. */
-bool sim_past_on(void);
-void sim_past_keep(void *arg, struct bytes past, bool now); /* replica_options.keep_past */
-bool sim_past_is_whole(const struct sim_member *m);         /* not in quarantine */
-void sim_past_hurt(struct sim_member *v);
-uint64_t sim_past_away_ms(const struct sim_member *m); /* longer that it is down */
-void sim_past_return(struct sim_member *m);            /* before its next start */
+/* sim_rollback.c: disks that go back in time, in seeds that have the fault. */
+bool sim_rollback_on(void);
+void sim_rollback_keep(void *arg, struct bytes rollback, bool now); /* replica_options.keep_past */
+bool sim_rollback_is_whole(const struct sim_member *m);             /* not in quarantine */
+void sim_rollback_hurt(struct sim_member *v);
+uint64_t sim_rollback_away_ms(const struct sim_member *m); /* longer that it is down */
+void sim_rollback_return(struct sim_member *m);            /* before its next start */
 /* Have these two said hello? If not, they begin to. */
-bool sim_past_met(const struct sim_member *from, const struct sim_member *to);
-void sim_past_boot(struct sim_member *m);
-void sim_past_create(struct sim_member *m);
-void sim_past_start(void);
-void sim_past_heal(void);
+bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to);
+void sim_rollback_boot(struct sim_member *m);
+void sim_rollback_create(struct sim_member *m);
+void sim_rollback_start(void);
+void sim_rollback_heal(void);
 
 /* sim_update.c: a rolling update, in seeds that have it. */
 void sim_update_start(void);
 bool sim_update_is_through(void);
-uint32_t sim_update_release(void); /* of a new machine */
+uint32_t sim_update_release(void);                     /* of a new machine */
 void sim_update_missed(void *arg, const char *reason); /* replica_options.stay_down */
-void sim_recover_start(void); /* sim_recover.c */
+void sim_recover_start(void);                          /* sim_recover.c */
 
 void sim_nemesis_start(void);
 void sim_nemesis_divide(uint64_t side); /* slots of one side as bits */

@@ -9,10 +9,10 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
-#include "keyring/apply/taking.h"
+#include "keyring/apply/revocation.h"
 #include "proto/frame.h"
 #include "tests/lib/command_samples.h"
 
@@ -74,7 +74,8 @@ static void rest(struct client *c)
     c->kind = IDLE;
     c->serial++;
     if (!all.closing) {
-        sim_after(sim_draw(2, sim_chance(100) ? 1000 : 80) * SIM_MS, 'b', NULL, on_begin, c);
+        sim_after(sim_generate(2, sim_randomness(100) ? 1000 : 80) * SIM_MS, 'b', NULL, on_begin,
+                  c);
     }
 }
 
@@ -144,7 +145,7 @@ static void finish(struct attempt *a)
     if (granted) {
         c->kind = COMPARE;
         c->serial++;
-        sim_after(sim_draw(1, 200) * SIM_MS, 'b', NULL, on_compared, c);
+        sim_after(sim_generate(1, 200) * SIM_MS, 'b', NULL, on_compared, c);
         return;
     }
     rest(c);
@@ -160,7 +161,7 @@ static void on_reply(struct sim_member *none, void *arg)
     if (a->error == ERR_OK) {
         finish(a);
     } else {
-        sim_after(sim_draw(5, 60) * SIM_MS, 'b', NULL, on_retry, a);
+        sim_after(sim_generate(5, 60) * SIM_MS, 'b', NULL, on_retry, a);
     }
 }
 
@@ -170,7 +171,7 @@ static void answer(struct attempt *a, enum err e, const struct outcome *o)
     *reply = *a;
     reply->error = e;
     reply->outcome = o != NULL ? *o : (struct outcome){ 0 };
-    sim_after(sim_draw(100, 2000), 'y', NULL, on_reply, reply);
+    sim_after(sim_generate(100, 2000), 'y', NULL, on_reply, reply);
 }
 
 /* -- at a member --------------------------------------------------------------------------- */
@@ -214,9 +215,9 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
         sim.result->acks++;
         sim_trace("answers request %u: %s at %llu", a->asked.request, err_name(o->error),
                   (unsigned long long)o->index);
-        sim_oracle_told(o->index);
+        sim_oracle_reported(o->index);
         sim_model_acknowledged(a->asked.request, o);
-        if (a->takes && o->error == ERR_OK && sim_strikes(FAULT_UNTOLD, 100)) {
+        if (a->takes && o->error == ERR_OK && sim_strikes(FAULT_UNREPORTED, 100)) {
             sim_member_crash(sim.cur);
         }
         if (a->settles && o->error == ERR_OK) {
@@ -241,9 +242,9 @@ static void build_change(const struct client *c,
                          struct buf *out)
 {
     const bool destroys = row->active && row->object_count > 0 && c->right;
-    const bool anew = row->active && (destroys || row->object_count == 0);
-    const uint64_t epoch = row->epoch + (anew ? 1 : 0);
-    s->key = anew ? SIM_FIRST_KEY + ++all.keys : s->key;
+    const bool again = row->active && (destroys || row->object_count == 0);
+    const uint64_t epoch = row->epoch + (again ? 1 : 0);
+    s->key = again ? SIM_FIRST_KEY + ++all.keys : s->key;
     if (destroys) {
         sample_keyring_reset(out, s, 1, "one", row->version + 1, epoch);
     } else {
@@ -256,7 +257,7 @@ static void build(const struct attempt *a, const Ringkeep__KeyringRow *row, stru
     const struct client *c = &a->asked;
     struct sample s;
     sample_begin(&s);
-    sample_id(s.origin.incarnation, 'I', sim.incarnation);
+    sample_id(s.origin.recovery_epoch, 'I', sim.recovery_epoch);
     sample_request(&s, c->request, 1, c->base);
     s.key = sim_number(row->kk_id.data);
     switch (c->kind) {
@@ -276,7 +277,7 @@ static void build(const struct attempt *a, const Ringkeep__KeyringRow *row, stru
 }
 
 /* Whom does it concern, as this member's store has it? */
-static void look_at_taking(const struct store_view *view, struct attempt *a, struct bytes command)
+static void check_at_taking(const struct store_view *view, struct attempt *a, struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
@@ -284,8 +285,8 @@ static void look_at_taking(const struct store_view *view, struct attempt *a, str
         sim_violation("a request cannot be looked at");
     }
     const Ringkeep__Command *c = message;
-    a->takes = taking_is_any(c->verb_case);
-    a->settles = taking_is_leased(view, c->verb_case, c->object_destroy); /* a union: any verb */
+    a->takes = revocation_is_any(c->op_case);
+    a->settles = revocation_is_leased(view, c->op_case, c->object_destroy); /* a union: any verb */
 }
 
 /* The request as this member makes it. False: the keyring is not there yet, and so no session
@@ -303,7 +304,7 @@ static bool prepare(struct sim_member *m, struct attempt *a, struct buf *out)
         return false;
     }
     build(a, row, out);
-    look_at_taking(view, a, buf_bytes(out));
+    check_at_taking(view, a, buf_bytes(out));
     return true;
 }
 
@@ -364,7 +365,7 @@ static void check_view(struct sim_member *m, uint64_t index, uint64_t *out)
                       (unsigned long long)index, (unsigned long long)*out);
     }
     for (unsigned i = 0; i < 4 && all.objects > 0; i++) {
-        const unsigned object = (unsigned)sim_draw(1, all.objects);
+        const unsigned object = (unsigned)sim_generate(1, all.objects);
         struct bytes value;
         sample_id(key, 'K', 1);
         sample_id(key + ID_SIZE, 'O', object);
@@ -404,11 +405,11 @@ static void on_read(struct sim_member *m, void *arg)
 static struct sim_member *choose(bool leader)
 {
     struct sim_member *m = &sim.member[all.hint];
-    if (leader && m->up && sim_chance(700)) {
+    if (leader && m->up && sim_randomness(700)) {
         return m;
     }
     for (unsigned i = 0; i < 20; i++) {
-        m = &sim.member[sim_draw(0, SIM_SLOTS - 1)];
+        m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
         if (m->up) {
             return m;
         }
@@ -453,11 +454,11 @@ static void try(struct client *c)
     }
     if (c->kind < BARRIER && sim_strikes(FAULT_LATE_COPY, 120)) {
         a->copied = true;
-        deliver(a, choose(false), sim_draw(1, 15000) * SIM_MS);
+        deliver(a, choose(false), sim_generate(1, 15000) * SIM_MS);
     }
     const bool takes = c->kind == UPDATE || c->kind == DESTROY || c->kind == CHANGE;
-    a->forwarded = c->kind < BARRIER && sim_chance(300);
-    deliver(a, choose(c->kind != READ && !a->forwarded), sim_draw(100, 2000));
+    a->forwarded = c->kind < BARRIER && sim_randomness(300);
+    deliver(a, choose(c->kind != READ && !a->forwarded), sim_generate(100, 2000));
     sim_after((takes ? TAKING_MS : ATTEMPT_MS) * (uint64_t)SIM_MS, 'b', NULL, on_retry, a);
 }
 
@@ -470,15 +471,15 @@ static void begin_read(struct client *c, uint64_t want)
 
 static void begin(struct client *c)
 {
-    const uint64_t dice = sim_draw(0, 99);
+    const uint64_t dice = sim_generate(0, 99);
     const bool some = c->mine_count > 0;
-    struct mine *x = some ? &c->mine[sim_draw(0, c->mine_count - 1)] : NULL;
+    struct mine *x = some ? &c->mine[sim_generate(0, c->mine_count - 1)] : NULL;
     if (all.closing) {
         return;
     }
     if (dice < 15) {
         c->login = ++all.logins;
-        c->right = sim_chance(500);
+        c->right = sim_randomness(500);
         ask(c, RESERVE);
     } else if (dice < 25) {
         ask(c, BARRIER);
@@ -486,13 +487,14 @@ static void begin(struct client *c)
         c->begun = sim.now;
         begin_read(c, c->seen);
     } else if (dice < 34) {
-        c->right = sim_chance(300);
+        c->right = sim_randomness(300);
         ask(c, CHANGE);
     } else if (dice < 60 || !some) {
         ask(c, CREATE);
     } else {
         c->object = x->object;
-        c->generation = x->generation + (sim_chance(100) ? 0 : 1); /* an old one, now and then */
+        c->generation =
+            x->generation + (sim_randomness(100) ? 0 : 1); /* an old one, now and then */
         ask(c, dice < 80 ? UPDATE : DESTROY);
     }
 }
@@ -501,7 +503,7 @@ void sim_clients_start(void)
 {
     for (unsigned i = 0; i < CLIENTS; i++) {
         all.client[i].number = i;
-        sim_after(sim_draw(1, 1500) * SIM_MS, 'b', NULL, on_begin, &all.client[i]);
+        sim_after(sim_generate(1, 1500) * SIM_MS, 'b', NULL, on_begin, &all.client[i]);
     }
 }
 

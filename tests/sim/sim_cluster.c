@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Members among each other: the production files for forwarded writes, read indexes, leases and
- * the list of members (cluster/log/, link/inside.c, directory.c) over questions in virtual time.
+ * the list of members (cluster/log/, link/internal.c, directory.c) over questions in virtual time.
  * What cluster.c, peer.c, door.c and link.c do for them is here: a question is answered, late, or
  * never, and its connection ends with either process. */
 #include <assert.h>
 #include <string.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
 #include "tests/lib/command_samples.h"
@@ -61,14 +61,14 @@ void link_set_deadline(struct link *l, unsigned ms)
     (void)ms;
 }
 
-void recall_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hello)
+void rollback_sync_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hello)
 {
     (void)c;
     (void)to_raft_id;
     (void)hello;
 }
 
-void recall_hello(struct cluster *c, const struct directory_row *from, const void *hello)
+void rollback_sync_hello(struct cluster *c, const struct directory_row *from, const void *hello)
 {
     (void)c;
     (void)from;
@@ -114,7 +114,7 @@ bool sim_cluster_admits(struct sim_member *from, struct sim_member *to)
            (!hello || (takes_hello(from, to) && takes_hello(to, from)));
 }
 
-static void tell(struct question *q, enum err e, const void *reply)
+static void report(struct question *q, enum err e, const void *reply)
 {
     peer_reply_cb cb = q->cb;
     q->cb = NULL;
@@ -138,7 +138,7 @@ static void on_reply(struct sim_member *m, void *arg)
     const enum err e =
         message_unpack(&ringkeep__peer_reply__descriptor, reply->frame.payload, &arena, &message);
     assert(e == ERR_OK);
-    tell(q, ERR_OK, message);
+    report(q, ERR_OK, message);
 }
 
 /* Only replies leave this way: the link of a guest is the question that it came with. */
@@ -187,7 +187,7 @@ enum err peer_call(struct cluster *c,
     struct sim_member *from = sim_member_of(c->self.raft_id);
     struct sim_member *to = sim_member_of(raft_id);
     if (to == NULL || !to->up || !is_listed(c, raft_id) || sim_net_is_cut(from, to) ||
-        !sim_past_met(from, to) || !sim_cluster_admits(from, to)) {
+        !sim_rollback_met(from, to) || !sim_cluster_admits(from, to)) {
         return ERR_UNREACHABLE;
     }
     struct question *q = sim_alloc(sizeof(*q));
@@ -223,7 +223,7 @@ static void expire(struct sim_member *m, uint64_t now_ms)
         late = q;
     }
     for (; late != NULL; late = late->next) {
-        tell(late, ERR_UNKNOWN_OUTCOME, NULL);
+        report(late, ERR_UNKNOWN_OUTCOME, NULL);
     }
 }
 
@@ -242,7 +242,7 @@ void sim_cluster_boot(struct sim_member *m)
     c->self.raft_id = m->raft_id;
     sample_id(c->self.member_id, 'M', m->number);
     sample_id(c->self.cluster_id, 'C', 1);
-    sample_id(c->self.incarnation, 'I', m->incarnation);
+    sample_id(c->self.recovery_epoch, 'I', m->recovery_epoch);
     c->has_facts = true;
     c->replica = m->replica;
     c->stale = true;

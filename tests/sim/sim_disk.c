@@ -10,7 +10,7 @@
 
 #include "command.pb-c.h"
 #include "tests/lib/command_samples.h"
-#include "raft-glue/fences/payload.h"
+#include "raft-glue/workarounds/payload.h"
 
 struct sim_write {
     struct sim_write *next;
@@ -77,7 +77,8 @@ static void make_durable(struct sim_disk *d, const struct sim_write *w)
 static void renumber(struct sim_disk *d, const struct sim_write *w)
 {
     const uint64_t have = d->last + 1 - d->first;
-    const uint64_t left = have > 0 ? sim_draw(1, sim_chance(500) && have > 3 ? 3 : have) : 0;
+    const uint64_t left =
+        have > 0 ? sim_generate(1, sim_randomness(500) && have > 3 ? 3 : have) : 0;
     struct sim_entry *old = sim_alloc((size_t)left * sizeof(*old));
     memcpy(old, &d->entries[d->last + 1 - left], (size_t)left * sizeof(*old));
     make_durable(d, w);
@@ -103,10 +104,10 @@ void sim_disk_alone(struct sim_member *m)
     sim.cur = NULL;
 }
 
-struct past_point sim_disk_end(const struct sim_disk *d)
+struct rollback_point sim_disk_end(const struct sim_disk *d)
 {
     const bool entry = d->last >= d->first;
-    return (struct past_point){ entry ? d->entries[d->last].term : d->snapshot.term, d->last };
+    return (struct rollback_point){ entry ? d->entries[d->last].term : d->snapshot.term, d->last };
 }
 
 static void append_command(struct sim_disk *d, const struct buf *command)
@@ -117,9 +118,9 @@ static void append_command(struct sim_disk *d, const struct buf *command)
     append_fixed(d, RAFT_COMMAND, payload, payload_size(command->size));
 }
 
-static void limit_keyring(void *verb)
+static void limit_keyring(void *command)
 {
-    Ringkeep__KeyringPut *put = verb;
+    Ringkeep__KeyringPut *put = command;
     put->has_strict = 1;
     put->strict = sim.strict;
     put->has_max_fail = 1;
@@ -168,12 +169,12 @@ uint64_t sim_disk_time(struct sim_member *m)
         return 3600 * (uint64_t)SIM_S;
     }
     if (sim.healed || sim.quiet) {
-        return sim_draw(100, 1000);
+        return sim_generate(100, 1000);
     }
     if (sim_strikes(FAULT_SLOW_DISK, 200)) {
-        return sim_draw(20, sim_chance(150) ? 4000 : 800) * SIM_MS;
+        return sim_generate(20, sim_randomness(150) ? 4000 : 800) * SIM_MS;
     }
-    return sim_draw(100, 8000);
+    return sim_generate(100, 8000);
 }
 
 static int write_status(struct sim_member *m)
@@ -182,7 +183,7 @@ static int write_status(struct sim_member *m)
         return RAFT_NOSPACE;
     }
     if (sim_strikes(FAULT_NO_SPACE, 3)) {
-        m->disk.full_until = sim.now + sim_draw(100, 4000) * SIM_MS;
+        m->disk.full_until = sim.now + sim_generate(100, 4000) * SIM_MS;
         return RAFT_NOSPACE;
     }
     return sim_strikes(FAULT_APPEND_ERROR, 3) ? RAFT_IOERR : 0;
@@ -201,7 +202,7 @@ static void on_written(struct sim_member *m, void *arg)
         d->writes_end = &d->writes;
     }
     const int status = w->kind == TRUNCATE ? 0 : write_status(m);
-    if (status == 0 || sim_chance(300)) {
+    if (status == 0 || sim_randomness(300)) {
         make_durable(d, w);
     }
     d->failed = status != 0;
@@ -301,8 +302,8 @@ void sim_disk_crash(struct sim_member *m)
     if (d->failed) {
         keep = 0;
     } else if (count > 0) {
-        keep = sim_strikes(FAULT_TORN, 600) ? (unsigned)sim_draw(0, count - 1)
-                                            : (unsigned)sim_draw(0, count);
+        keep = sim_strikes(FAULT_TORN, 600) ? (unsigned)sim_generate(0, count - 1)
+                                            : (unsigned)sim_generate(0, count);
     }
     for (const struct sim_write *w = d->writes; w != NULL && keep > 0; w = w->next) {
         if (w->kind == INSTALL && sim_nemesis_may_lose(m) && sim_strikes(FAULT_RENUMBER, 900)) {
@@ -322,17 +323,17 @@ void sim_disk_crash(struct sim_member *m)
 void sim_disk_harm(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
-    /* Only below the store's index; above it: sim_past.c. */
+    /* Only below the store's index; above it: sim_rollback.c. */
     if (m->committed <= d->first + 1 || d->last < m->committed || m->copied >= m->committed) {
         return;
     }
     if (sim_strikes(FAULT_LOST_TAIL, 700)) {
-        d->last = sim_draw(d->first, m->committed - 1);
+        d->last = sim_generate(d->first, m->committed - 1);
         m->harmed = true;
         sim_trace("m%u: the log is cut at %llu", m->slot, (unsigned long long)d->last);
     } else if (sim_strikes(FAULT_BIT_FLIP, 700)) {
-        d->corrupt = sim_chance(500); /* in a closed segment, else in the open one */
-        d->last = d->corrupt ? d->last : sim_draw(d->first, m->committed - 1);
+        d->corrupt = sim_randomness(500); /* in a closed segment, else in the open one */
+        d->last = d->corrupt ? d->last : sim_generate(d->first, m->committed - 1);
         m->harmed = true;
         sim_trace("m%u: a bit flips, %s", m->slot,
                   d->corrupt ? "in a closed segment" : "in the open one");
@@ -379,7 +380,7 @@ static void on_tick(struct sim_member *m, void *arg)
     const uint64_t period = SIM_HEARTBEAT_MS * SIM_MS;
     (void)arg;
     sim_after(period * 1000000u / (uint64_t)(1000000 + m->time.rate_ppm), 't', m, on_tick, NULL);
-    m->tick(&m->replica->fences.io);
+    m->tick(&m->replica->workarounds.io);
     sim_cluster_tick(m);
 }
 
@@ -389,7 +390,7 @@ static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_
     (void)ms;
     m->tick = tick;
     m->recv = recv;
-    sim_after(sim_draw(1, SIM_HEARTBEAT_MS * SIM_MS), 't', m, on_tick, NULL);
+    sim_after(sim_generate(1, SIM_HEARTBEAT_MS * SIM_MS), 't', m, on_tick, NULL);
     return 0;
 }
 

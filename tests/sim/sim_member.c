@@ -23,8 +23,8 @@ uint64_t sim_mono_us(const struct sim_member *m)
 {
     const struct sim_clock *c = &m->time;
     const uint64_t now = c->frozen_until > sim.now ? c->since : sim.now;
-    const uint64_t past = now > c->since ? now - c->since : 0;
-    return c->mono_us + past + (uint64_t)((int64_t)past * c->rate_ppm / 1000000);
+    const uint64_t rollback = now > c->since ? now - c->since : 0;
+    return c->mono_us + rollback + (uint64_t)((int64_t)rollback * c->rate_ppm / 1000000);
 }
 
 /* What the clock shows now becomes its new beginning. */
@@ -75,7 +75,7 @@ static void fill_random(void *impl, void *out, size_t size)
     uint8_t *at = out;
     (void)impl;
     for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)sim_draw(0, 255);
+        at[i] = (uint8_t)sim_generate(0, 255);
     }
 }
 
@@ -124,7 +124,7 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb cb, uint64_t timeout, uint64_t
     timer->flags = 1;
     timer->u.reserved[0] = a;
     *a = (struct alarm){ timer, true, repeat };
-    sim_after(timeout == 0 ? sim_draw(1, 50) : in_true_time(m, timeout), 'a', m, on_alarm, a);
+    sim_after(timeout == 0 ? sim_generate(1, 50) : in_true_time(m, timeout), 'a', m, on_alarm, a);
     return 0;
 }
 
@@ -155,7 +155,7 @@ void uv_close(uv_handle_t *handle, uv_close_cb cb)
     struct closing *c = sim_alloc(sizeof(*c));
     *c = (struct closing){ handle, cb };
     (void)uv_timer_stop((uv_timer_t *)handle);
-    sim_after(sim_draw(1, 50), 'a', handle->loop->data, on_closed, c);
+    sim_after(sim_generate(1, 50), 'a', handle->loop->data, on_closed, c);
 }
 
 int uv_is_active(const uv_handle_t *handle)
@@ -182,7 +182,7 @@ static void complete(void *impl, executor_done_cb done, void *arg)
     struct sim_member *m = impl;
     struct completion *c = sim_alloc(sizeof(*c));
     *c = (struct completion){ done, arg };
-    const uint64_t at = sim.now + sim_draw(5, 300);
+    const uint64_t at = sim.now + sim_generate(5, 300);
     m->completed_at = at > m->completed_at ? at : m->completed_at + 1;
     sim_after(m->completed_at - sim.now, 'c', m, on_completion, c);
 }
@@ -193,9 +193,9 @@ static unsigned current_of(const struct sim_member *m);
 /* Another member's state took the place of what was here. */
 static void note_adoption(struct sim_member *m)
 {
-    const unsigned folder = current_of(m);
-    if (folder != m->folder) {
-        m->folder = folder;
+    const unsigned directory = current_of(m);
+    if (directory != m->directory) {
+        m->directory = directory;
         m->image_count = m->image_have = 0;
         m->copied = m->committed;
     }
@@ -226,7 +226,7 @@ static void on_job(struct sim_member *m, void *arg)
     m->job_first = (m->job_first + 1) % SIM_JOBS;
     m->job_count--;
     if (m->store != NULL && sim_strikes(FAULT_STORE_FAIL, 4)) {
-        store_test_fail(m->store, (unsigned)sim_draw(1, 12));
+        store_test_fail(m->store, (unsigned)sim_generate(1, 12));
     }
     j.work(j.arg);
     if (j.done != NULL) {
@@ -241,8 +241,8 @@ static void start_job(struct sim_member *m)
 {
     if (m->job_count > 0 && !m->job_running) {
         m->job_running = true;
-        const uint64_t us =
-            sim_strikes(FAULT_SLOW_APPLY, 40) ? sim_draw(50, 3000) * SIM_MS : sim_draw(20, 2000);
+        const uint64_t us = sim_strikes(FAULT_SLOW_APPLY, 40) ? sim_generate(50, 3000) * SIM_MS
+                                                              : sim_generate(20, 2000);
         sim_after(us, 'j', m, on_job, NULL);
     }
 }
@@ -279,14 +279,14 @@ static unsigned current_of(const struct sim_member *m)
 
 static void file_of(const struct sim_member *m, char out[160])
 {
-    (void)snprintf(out, 160, "%s/%u/data.mdb", m->dir, m->folder);
+    (void)snprintf(out, 160, "%s/%u/data.mdb", m->dir, m->directory);
 }
 
 void sim_store_read(struct sim_member *m, struct sim_image *i)
 {
     char path[160];
     struct stat st;
-    m->folder = current_of(m);
+    m->directory = current_of(m);
     file_of(m, path);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0) {
@@ -308,7 +308,7 @@ void sim_store_read(struct sim_member *m, struct sim_image *i)
 void sim_store_write(struct sim_member *m, const struct sim_image *i)
 {
     char path[160];
-    m->folder = current_of(m);
+    m->directory = current_of(m);
     file_of(m, path);
     const int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     assert(fd >= 0);
@@ -336,7 +336,7 @@ static void go_back(struct sim_member *m)
     if (have == 0) {
         return;
     }
-    const unsigned back = (unsigned)sim_draw(1, have);
+    const unsigned back = (unsigned)sim_generate(1, have);
     sim_store_write(m, &m->images[(m->image_count - back) % SIM_IMAGES]);
     m->image_count -= back - 1; /* the later ones never were */
     m->image_have -= back - 1;
@@ -373,13 +373,13 @@ void sim_member_create(struct sim_member *m, unsigned slot)
     m->number = ++sim.numbers;
     m->raft_id = 1000 + m->number; /* as its row says (tests/lib/command_samples.c) */
     (void)snprintf(m->address, sizeof(m->address), "m%u", slot);
-    m->incarnation = sim.incarnation;
+    m->recovery_epoch = sim.recovery_epoch;
     m->exists = true;
     m->up = m->refused = m->harmed = m->going = m->leaving = false;
     m->image_count = m->image_have = 0;
     m->committed = m->copied = 0;
     m->replica = NULL;
-    sim_past_create(m);
+    sim_rollback_create(m);
     make_store_dir(m);
 }
 
@@ -460,8 +460,10 @@ static void open_replica(struct sim_member *m)
                                        .on_applied = sim_cluster_applied,
                                        .ask_term = sim_cluster_ask_term,
                                        .on_fetch = sim_snapshot_fetch,
-                                       .keep_past = sim_past_on() ? sim_past_keep : NULL,
-                                       .past = bytes_of(m->past.kept.data, m->past.kept.size),
+                                       .keep_rollback =
+                                           sim_rollback_on() ? sim_rollback_keep : NULL,
+                                       .rollback =
+                                           bytes_of(m->rollback.kept.data, m->rollback.kept.size),
                                        .run = m->life,
                                        .event_arg = m };
     const enum err e = replica_open(&o, &m->replica);
@@ -498,7 +500,7 @@ static void boot(struct sim_member *m, void *arg)
     }
     sim_heap_reset(m);
     open_store(m);
-    m->folder = current_of(m);
+    m->directory = current_of(m);
     open_replica(m);
     if (m->disk.corrupt) {
         m->harmed = true;
@@ -508,7 +510,7 @@ static void boot(struct sim_member *m, void *arg)
     }
     sim_cluster_boot(m);
     sim_use_boot(m);
-    sim_past_boot(m);
+    sim_rollback_boot(m);
     sim_trace("starts: id %llu, log to %llu, term %llu", (unsigned long long)m->raft_id,
               (unsigned long long)m->disk.last, (unsigned long long)m->disk.term);
 }
@@ -523,7 +525,7 @@ void sim_member_boot(struct sim_member *m)
 static void on_restart(struct sim_member *none, void *arg)
 {
     (void)none;
-    sim_past_return(arg);
+    sim_rollback_return(arg);
     sim_member_boot(arg);
 }
 
@@ -537,10 +539,10 @@ static void close_store(struct sim_member *m)
     m->store = NULL;
 }
 
-static void add_fences(const struct sim_member *m)
+static void add_workarounds(const struct sim_member *m)
 {
-    for (unsigned i = 0; m->replica != NULL && i < FENCE_COUNT; i++) {
-        sim.result->fences[i] += m->replica->fences.fired[i];
+    for (unsigned i = 0; m->replica != NULL && i < WORKAROUND_COUNT; i++) {
+        sim.result->workarounds[i] += m->replica->workarounds.fired[i];
     }
 }
 
@@ -549,7 +551,7 @@ void sim_member_crash(struct sim_member *m)
     const bool own = sim.cur == m;
     if (m->up) {
         sim_trace("m%u goes down", m->slot);
-        add_fences(m);
+        add_workarounds(m);
         close_store(m);
         sim_disk_crash(m);
         if (sim_strikes(FAULT_STORE_BACK, 400)) {
@@ -561,9 +563,9 @@ void sim_member_crash(struct sim_member *m)
         m->up = false;
         m->life++;
         sim_net_died(m);
-        const uint64_t rest =
-            sim.healed ? sim_draw(10, 100) : sim_draw(20, sim_chance(200) ? 6000 : 1500);
-        sim_after((rest + sim_past_away_ms(m)) * SIM_MS, 'r', NULL, on_restart, m);
+        const uint64_t rest = sim.healed ? sim_generate(10, 100)
+                                         : sim_generate(20, sim_randomness(200) ? 6000 : 1500);
+        sim_after((rest + sim_rollback_away_ms(m)) * SIM_MS, 'r', NULL, on_restart, m);
     }
     if (own) {
         longjmp(sim.step, 1);
@@ -584,7 +586,7 @@ void sim_member_account(void)
 {
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         if (sim.member[i].up) {
-            add_fences(&sim.member[i]);
+            add_workarounds(&sim.member[i]);
         }
     }
 }
@@ -596,7 +598,7 @@ void sim_member_show(struct sim_member *m)
         return;
     }
     const struct raft *r = sim_raft(m);
-    const struct fences *f = &m->replica->fences;
+    const struct workarounds *f = &m->replica->workarounds;
     for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
         const struct raft_progress *p = &r->leader_state.progress[i];
         sim_trace("  for %llu: progress %u, next %llu, match %llu, snapshot %llu",

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the history means, told a second time: at most once by request id and base
- * (docs/design/consistency.md 7), objects, the keyring's record and key, login attempts (3),
+ * (docs/internals/replication.md 7), objects, the keyring's record and key, login attempts (3),
  * the clock of stamps (15). Small numbers instead of ids; nothing is shared with keyring/. Each
  * member's outcome of each command is compared with it, and each store at the end. */
 #include "tests/sim/sim.h"
@@ -44,10 +44,10 @@ static struct {
     uint64_t order_first, order_end;
     uint64_t stamp, stamps[SIM_INDEXES];
     uint64_t next_handle, count;
-    unsigned incarnation;
-    uint32_t release; /* the cluster version */
-    uint64_t roster;  /* its version */
-    uint32_t rows;    /* members that have one: bit number - 1 */
+    unsigned recovery_epoch;
+    uint32_t release;    /* the cluster version */
+    uint64_t membership; /* its version */
+    uint32_t rows;       /* members that have one: bit number - 1 */
     struct {
         uint64_t version, epoch;
         unsigned key; /* that its objects lie under */
@@ -75,9 +75,9 @@ static unsigned number_of(ProtobufCBinaryData id)
 void sim_model_begin(void)
 {
     model.next_handle = 1;
-    model.incarnation = 1;
+    model.recovery_epoch = 1;
     model.release = 1;
-    model.roster = 1;
+    model.membership = 1;
     model.rows = (1u << sim.members) - 1;
 }
 
@@ -199,31 +199,31 @@ static enum err reset_keyring(const Ringkeep__KeyringReset *r, struct expected *
     return ERR_OK;
 }
 
-static enum err put_roster(const Ringkeep__RosterPut *p, struct expected *x)
+static enum err put_membership(const Ringkeep__MembershipPut *p, struct expected *x)
 {
-    const struct bytes roster = bytes_of(p->roster.data, p->roster.len);
-    struct blob_roster_header h;
-    struct blob_roster_row row;
+    const struct bytes membership = bytes_of(p->membership.data, p->membership.len);
+    struct blob_membership_header h;
+    struct blob_membership_row row;
     uint32_t active = 0;
-    if (p->version != model.roster + 1 || blob_roster_parse(roster, &h) != ERR_OK) {
+    if (p->version != model.membership + 1 || blob_membership_parse(membership, &h) != ERR_OK) {
         return ERR_REFUSED;
     }
     if (p->member != NULL && (p->has_knows ? p->knows : 1) < model.release) {
         return ERR_RELEASE;
     }
     for (unsigned i = 0; i < h.count; i++) {
-        blob_roster_row(roster, i, &row);
+        blob_membership_row(membership, i, &row);
         active |= 1u << (sim_number(row.member_id) - 1);
     }
     model.rows |= p->member != NULL ? 1u << (number_of(p->member->member_id) - 1) : 0;
     model.rows &= active;
-    x->number = model.roster = p->version;
+    x->number = model.membership = p->version;
     return ERR_OK;
 }
 
 static enum err raise_release(const Ringkeep__ClusterRaise *r, struct expected *x)
 {
-    if (r->version <= model.release || r->roster_version != model.roster) {
+    if (r->version <= model.release || r->membership_version != model.membership) {
         return ERR_REFUSED;
     }
     x->number = model.release = r->version;
@@ -232,10 +232,10 @@ static enum err raise_release(const Ringkeep__ClusterRaise *r, struct expected *
 
 static enum err cut_history(const Ringkeep__ClusterRecover *r)
 {
-    if (number_of(r->incarnation) == model.incarnation) {
+    if (number_of(r->recovery_epoch) == model.recovery_epoch) {
         return ERR_EXISTS;
     }
-    model.incarnation = number_of(r->incarnation);
+    model.recovery_epoch = number_of(r->recovery_epoch);
     return ERR_OK;
 }
 
@@ -329,19 +329,19 @@ static enum err resolve(const Ringkeep__LoginResolve *r, struct expected *x)
     return ERR_OK;
 }
 
-static enum err judge(const Ringkeep__Command *c, struct expected *x)
+static enum err evaluate(const Ringkeep__Command *c, struct expected *x)
 {
-    switch ((int)c->verb_case) {
-        case RINGKEEP__COMMAND__VERB_OBJECTS_CREATE: return create(c->objects_create, x);
-        case RINGKEEP__COMMAND__VERB_OBJECT_UPDATE: return update(c->object_update, x);
-        case RINGKEEP__COMMAND__VERB_OBJECT_DESTROY: return destroy(c->object_destroy, x);
-        case RINGKEEP__COMMAND__VERB_LOGIN_RESERVE: return reserve(c->login_reserve, x);
-        case RINGKEEP__COMMAND__VERB_LOGIN_RESOLVE: return resolve(c->login_resolve, x);
-        case RINGKEEP__COMMAND__VERB_CLUSTER_RECOVER: return cut_history(c->cluster_recover);
-        case RINGKEEP__COMMAND__VERB_CLUSTER_RAISE: return raise_release(c->cluster_raise, x);
-        case RINGKEEP__COMMAND__VERB_ROSTER_PUT: return put_roster(c->roster_put, x);
-        case RINGKEEP__COMMAND__VERB_KEYRING_PUT: return put_keyring(c->keyring_put, x);
-        case RINGKEEP__COMMAND__VERB_KEYRING_RESET: return reset_keyring(c->keyring_reset, x);
+    switch ((int)c->op_case) {
+        case RINGKEEP__COMMAND__OP_OBJECTS_CREATE: return create(c->objects_create, x);
+        case RINGKEEP__COMMAND__OP_OBJECT_UPDATE: return update(c->object_update, x);
+        case RINGKEEP__COMMAND__OP_OBJECT_DESTROY: return destroy(c->object_destroy, x);
+        case RINGKEEP__COMMAND__OP_LOGIN_RESERVE: return reserve(c->login_reserve, x);
+        case RINGKEEP__COMMAND__OP_LOGIN_RESOLVE: return resolve(c->login_resolve, x);
+        case RINGKEEP__COMMAND__OP_CLUSTER_RECOVER: return cut_history(c->cluster_recover);
+        case RINGKEEP__COMMAND__OP_CLUSTER_RAISE: return raise_release(c->cluster_raise, x);
+        case RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT: return put_membership(c->membership_put, x);
+        case RINGKEEP__COMMAND__OP_KEYRING_PUT: return put_keyring(c->keyring_put, x);
+        case RINGKEEP__COMMAND__OP_KEYRING_RESET: return reset_keyring(c->keyring_reset, x);
         default: x->known = false; return ERR_OK; /* of the beginning, and of the operator */
     }
 }
@@ -384,9 +384,9 @@ static void decide(const Ringkeep__Command *c, struct expected *x)
     }
     const bool old =
         x->request != 0 && (c->base_index > x->index || left_window(c->base_index, x->index));
-    const bool recovers = c->verb_case == RINGKEEP__COMMAND__VERB_CLUSTER_RECOVER;
-    const bool other = !recovers && number_of(c->incarnation) != model.incarnation;
-    x->error = other ? ERR_INCARNATION : old ? ERR_TOO_OLD : judge(c, x);
+    const bool recovers = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
+    const bool other = !recovers && number_of(c->recovery_epoch) != model.recovery_epoch;
+    x->error = other ? ERR_INCARNATION : old ? ERR_TOO_OLD : evaluate(c, x);
     if (x->request != 0) {
         remember(x);
     }

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "cluster/log/inside.h"
+#include "cluster/log/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "tests/lib/command_samples.h"
@@ -31,9 +31,9 @@ void sim_nemesis_divide(uint64_t side)
 
 static void cut_one_way(struct sim_member *victim)
 {
-    const bool out = sim_chance(500);
+    const bool out = sim_randomness(500);
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
-        if (i != victim->slot && sim_chance(700)) {
+        if (i != victim->slot && sim_randomness(700)) {
             sim.cut[out ? victim->slot : i][out ? i : victim->slot] = true;
         }
     }
@@ -56,7 +56,7 @@ static bool is_whole(uint64_t id, const struct sim_member *without)
 {
     const struct sim_member *m = sim_member_of(id);
     return m != NULL && !is_removed(m) && m != without && !m->refused && !m->harmed &&
-           !m->leaving && sim_past_is_whole(m);
+           !m->leaving && sim_rollback_is_whole(m);
 }
 
 struct tally {
@@ -186,7 +186,7 @@ static struct sim_member *free_slot(void)
 static void start_machine(void)
 {
     struct sim_member *m = free_slot();
-    if (m != NULL && sim.numbers < LIMIT_ROSTER_ROWS) {
+    if (m != NULL && sim.numbers < LIMIT_MEMBERSHIP_ROWS) {
         sim_member_create(m, m->slot);
         sim_member_boot(m);
     }
@@ -197,7 +197,7 @@ static void remove_server(struct sim_member *leader, const struct raft_server *s
     struct sim_member *m = sim_member_of(s->id);
     if (replica_remove(leader->replica, s->id, on_changed, leader) == ERR_OK && m != NULL) {
         m->leaving = true;
-        sim_after(sim_draw(0, 6000) * SIM_MS, 'n', NULL, switch_off, m);
+        sim_after(sim_generate(0, 6000) * SIM_MS, 'n', NULL, switch_off, m);
     }
 }
 
@@ -215,9 +215,10 @@ static bool follow_rows(struct sim_member *leader)
     }
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         const struct sim_member *m = &sim.member[i];
-        if (m->exists && !m->leaving && m->incarnation == leader->incarnation &&
+        if (m->exists && !m->leaving && m->recovery_epoch == leader->recovery_epoch &&
             has_row(leader, m->raft_id) && !is_member(leader, m) &&
-            replica_add(leader->replica, m->raft_id, m->address, on_changed, leader) != ERR_EXISTS) {
+            replica_add(leader->replica, m->raft_id, m->address, on_changed, leader) !=
+                ERR_EXISTS) {
             return true; /* else its address is a lost one's, which goes first */
         }
     }
@@ -240,14 +241,14 @@ struct row_change {
     struct sim_member *leader, *member; /* member: who goes, or NULL */
 };
 
-static void on_roster(void *arg, enum err e, const struct outcome *o)
+static void on_membership(void *arg, enum err e, const struct outcome *o)
 {
     const struct row_change *c = arg;
     sim_trace("roster: %s", err_name(e == ERR_OK ? o->error : e));
     if (c->member != NULL && e == ERR_OK && o->error != ERR_OK) {
         c->member->going = false;
     }
-    sim_after(sim_draw(0, 400) * SIM_MS, 'n', c->leader, on_rows, NULL);
+    sim_after(sim_generate(0, 400) * SIM_MS, 'n', c->leader, on_rows, NULL);
 }
 
 /* The row comes or goes first. */
@@ -269,15 +270,16 @@ static void put_row(struct sim_member *leader, uint64_t raft_id, bool joins)
     }
     sim_trace("row of member %u %s", number, joins ? "comes" : "goes");
     sample_begin(&s);
-    sample_id(s.origin.incarnation, 'I', leader->incarnation);
+    sample_id(s.origin.recovery_epoch, 'I', leader->recovery_epoch);
     s.knows = joins ? sim_member_of(raft_id)->knows : 0;
-    sample_roster_put(&command, &s, cluster->roster_version + 1, active, 0, joins ? number : 0);
+    sample_membership_put(&command, &s, cluster->membership_version + 1, active, 0,
+                          joins ? number : 0);
     struct row_change *change = sim_alloc(sizeof(*change));
     *change = (struct row_change){ leader, joins ? NULL : sim_member_of(raft_id) };
     if (change->member != NULL) {
         change->member->going = true; /* from now on it may be as good as gone */
     }
-    (void)!replica_propose(leader->replica, buf_bytes(&command), on_roster, change);
+    (void)!replica_propose(leader->replica, buf_bytes(&command), on_membership, change);
 }
 
 void sim_nemesis_forget(struct sim_member *leader, uint64_t raft_id)
@@ -292,7 +294,7 @@ static void add_member(struct sim_member *leader)
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         struct sim_member *m = &sim.member[i];
         if (m->exists && m->up && !m->leaving && !is_member(leader, m) &&
-            m->incarnation == leader->incarnation) {
+            m->recovery_epoch == leader->recovery_epoch) {
             put_row(leader, m->raft_id, true);
             return;
         }
@@ -322,21 +324,21 @@ static unsigned voters_of(struct sim_member *m)
 static void change_members(struct sim_member *leader, void *arg)
 {
     const struct raft_configuration *c = &sim_raft(leader)->configuration;
-    const struct raft_server *s = &c->servers[sim_draw(0, c->n - 1)];
+    const struct raft_server *s = &c->servers[sim_generate(0, c->n - 1)];
     const struct sim_member *m = sim_member_of(s->id);
     (void)arg;
-    if (sim_chance(500) && follow_rows(leader)) {
+    if (sim_randomness(500) && follow_rows(leader)) {
         return;
     }
     if (m == NULL || m->refused) { /* to be replaced */
         remove_member(leader, s);
-    } else if (s->role == RAFT_STANDBY && has_row(leader, s->id) && sim_chance(600)) {
+    } else if (s->role == RAFT_STANDBY && has_row(leader, s->id) && sim_randomness(600)) {
         (void)!replica_assign(leader->replica, s->id, REPLICA_VOTER, on_changed, leader);
-    } else if (voters_of(leader) >= sim.members && sim_chance(150)) {
+    } else if (voters_of(leader) >= sim.members && sim_randomness(150)) {
         remove_member(leader, s);
-    } else if (c->n < sim.members + 1 || (c->n < SIM_SLOTS && sim_chance(100))) {
+    } else if (c->n < sim.members + 1 || (c->n < SIM_SLOTS && sim_randomness(100))) {
         add_member(leader);
-    } else if (voters_of(leader) > sim.members - 1 && sim_chance(400)) {
+    } else if (voters_of(leader) > sim.members - 1 && sim_randomness(400)) {
         remove_member(leader, s);
     } else if (s->role == RAFT_VOTER && voters_of(leader) > sim.members &&
                sim_nemesis_may_lose(m)) {
@@ -351,14 +353,14 @@ static void transfer(struct sim_member *leader, void *arg)
     static unsigned turn;
     struct raft *r = sim_raft(leader);
     const bool rivals = (sim.mix >> FAULT_RIVALS & 1u) != 0; /* to one after the other */
-    const unsigned at = rivals ? ++turn : (unsigned)sim_draw(0, r->configuration.n - 1);
+    const unsigned at = rivals ? ++turn : (unsigned)sim_generate(0, r->configuration.n - 1);
     const struct raft_server *s = &r->configuration.servers[at % r->configuration.n];
     (void)arg;
     if (r->state == RAFT_LEADER && r->transfer == NULL && s->role == RAFT_VOTER) {
         (void)raft_transfer(r, &leader->transfer, s->id, NULL);
     }
     if (!sim.healed && r->state == RAFT_LEADER) {
-        sim_after(sim_draw(200, rivals ? 300 : 1500) * SIM_MS, 'n', leader, transfer, NULL);
+        sim_after(sim_generate(200, rivals ? 300 : 1500) * SIM_MS, 'n', leader, transfer, NULL);
     }
 }
 
@@ -372,7 +374,7 @@ static void on_handed_over(void *arg, enum err e, uint64_t index)
     if (e == ERR_OK && sim_raft(m)->state == RAFT_LEADER) {
         sim_violation("m%u has handed over and leads", m->slot);
     }
-    if (e == ERR_OK && sim_chance(300)) {
+    if (e == ERR_OK && sim_randomness(300)) {
         sim_member_crash(m); /* what it was for */
     }
 }
@@ -404,13 +406,13 @@ static void on_kill(struct sim_member *m, void *arg)
  * counting and old tails get wrong shows here (figure 8 of the Raft paper). */
 static void on_storm(struct sim_member *m, void *arg)
 {
-    const unsigned friend = (unsigned)sim_draw(0, SIM_SLOTS - 1);
+    const unsigned friend = (unsigned)sim_generate(0, SIM_SLOTS - 1);
     (void)arg;
     if (sim.healed || sim.scripted || sim_raft(m)->state != RAFT_LEADER) {
         return;
     }
-    sim_after(sim_draw(200, 1200) * SIM_MS, 'k', m, on_storm, NULL);
-    switch (sim_draw(0, 3)) {
+    sim_after(sim_generate(200, 1200) * SIM_MS, 'k', m, on_storm, NULL);
+    switch (sim_generate(0, 3)) {
         case 0: sim_member_crash(m); break;
         case 1: sim_nemesis_divide(1u << m->slot | 1u << friend); break;
         default: sim_nemesis_divide(1u << m->slot); break;
@@ -420,24 +422,24 @@ static void on_storm(struct sim_member *m, void *arg)
 void sim_nemesis_elected(struct sim_member *m)
 {
     if (sim_strikes(FAULT_TRANSFER, 400)) {
-        sim_after(sim_draw(0, 20000), 'n', m, transfer, NULL);
+        sim_after(sim_generate(0, 20000), 'n', m, transfer, NULL);
     }
     if (sim_strikes(FAULT_STORM, 950)) {
-        sim_after(sim_draw(100, sim_chance(700) ? 30000 : 150000), 'k', m, on_storm, NULL);
+        sim_after(sim_generate(100, sim_randomness(700) ? 30000 : 150000), 'k', m, on_storm, NULL);
     }
     if (sim_strikes(FAULT_KILL_LEADER, 300)) {
-        sim_after(sim_draw(500, 80000), 'k', m, on_kill, NULL);
+        sim_after(sim_generate(500, 80000), 'k', m, on_kill, NULL);
     }
 }
 
 static struct sim_member *victim(void)
 {
     struct sim_member *l = sim_member_leader();
-    if (l != NULL && sim_chance(450)) {
+    if (l != NULL && sim_randomness(450)) {
         return l;
     }
     for (unsigned i = 0; i < 20; i++) {
-        struct sim_member *m = &sim.member[sim_draw(0, SIM_SLOTS - 1)];
+        struct sim_member *m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
         if (m->up) {
             return m;
         }
@@ -460,24 +462,25 @@ static void hurt_process(struct sim_member *v)
         return;
     }
     if (sim_strikes(FAULT_PAUSE, 200)) {
-        v->paused_until = sim.now + sim_draw(50, 3000) * SIM_MS;
+        v->paused_until = sim.now + sim_generate(50, 3000) * SIM_MS;
     }
     if (sim_strikes(FAULT_FREEZE, 100)) {
-        sim_clock_freeze(v, sim.now + sim_draw(50, 4000) * SIM_MS);
+        sim_clock_freeze(v, sim.now + sim_generate(50, 4000) * SIM_MS);
     }
 }
 
 static void hurt_links(struct sim_member *v)
 {
     if (sim_strikes(FAULT_PARTITION, 200)) {
-        sim_nemesis_divide(sim_draw(0, 127));
+        sim_nemesis_divide(sim_generate(0, 127));
     } else if (sim_strikes(FAULT_ISLAND, 150)) {
         sim_nemesis_divide(1u << v->slot);
     } else if (sim_strikes(FAULT_OLD_SIDE, 150) && sim_member_leader() != NULL) {
-        sim_nemesis_divide(1u << sim_member_leader()->slot | 1u << sim_draw(0, sim.members - 1));
+        sim_nemesis_divide(1u << sim_member_leader()->slot |
+                           1u << sim_generate(0, sim.members - 1));
     } else if (sim_strikes(FAULT_ONE_WAY, 150)) {
         cut_one_way(v);
-    } else if (sim_chance(250)) {
+    } else if (sim_randomness(250)) {
         heal_links();
     }
 }
@@ -485,10 +488,10 @@ static void hurt_links(struct sim_member *v)
 static void hurt_clocks(struct sim_member *v)
 {
     if (sim_strikes(FAULT_JUMP, 100)) {
-        sim_clock_jump(v, sim_draw(1, 20000) * SIM_MS);
+        sim_clock_jump(v, sim_generate(1, 20000) * SIM_MS);
     }
     if (sim_strikes(FAULT_WALL, 150)) {
-        v->time.wall_offset_s = (int64_t)sim_draw(0, 7200) - 3600;
+        v->time.wall_offset_s = (int64_t)sim_generate(0, 7200) - 3600;
     }
 }
 
@@ -502,7 +505,7 @@ static void on_step(struct sim_member *none, void *arg)
     struct sim_member *v = victim();
     struct sim_member *l = sim_member_leader();
     if (l != NULL && sim_strikes(FAULT_MEMBERS, 400)) {
-        if (sim_chance(300)) {
+        if (sim_randomness(300)) {
             start_machine();
         }
         sim_after(0, 'n', l, change_members, NULL);
@@ -517,16 +520,16 @@ static void on_step(struct sim_member *none, void *arg)
         hurt_links(v);
         hurt_clocks(v);
         hurt_process(v);
-        sim_past_hurt(v);
+        sim_rollback_hurt(v);
     }
-    const uint64_t pause_ms = sim_chance(300) ? sim_draw(10, 300) : sim_draw(50, 1500);
+    const uint64_t pause_ms = sim_randomness(300) ? sim_generate(10, 300) : sim_generate(50, 1500);
     sim_after(pause_ms * SIM_MS / sim.haste, 'n', NULL, on_step, NULL);
 }
 
 void sim_nemesis_start(void)
 {
-    sim_after(sim_draw(800, 2000) * SIM_MS, 'n', NULL, on_step, NULL);
-    sim_past_start();
+    sim_after(sim_generate(800, 2000) * SIM_MS, 'n', NULL, on_step, NULL);
+    sim_rollback_start();
     sim_recover_start();
 }
 
@@ -554,7 +557,7 @@ void sim_nemesis_heal(void)
 {
     sim.healed = true;
     heal_links();
-    sim_past_heal();
+    sim_rollback_heal();
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         struct sim_member *m = &sim.member[i];
         m->paused_until = 0;

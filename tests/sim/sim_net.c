@@ -37,7 +37,7 @@ static void complete(
     }
     struct sent *s = sim_alloc(sizeof(*s));
     *s = (struct sent){ req, cb, status };
-    sim_after(held ? sim_draw(1, 4000) * SIM_MS : sim_draw(1, 500), 's', m, on_sent, s);
+    sim_after(held ? sim_generate(1, 4000) * SIM_MS : sim_generate(1, 500), 's', m, on_sent, s);
 }
 
 /* One batch a message: libraft frees that of the first entry only. */
@@ -63,7 +63,7 @@ static void unfold(struct raft_append_entries *a, const struct sim_entry *entrie
 }
 
 /* What is said about votes; entries are too many. */
-static void trace_letter(const char *how, unsigned from, const struct raft_message *m)
+static void trace_message(const char *how, unsigned from, const struct raft_message *m)
 {
     if (m->type == RAFT_IO_REQUEST_VOTE) {
         const struct raft_request_vote *v = &m->request_vote;
@@ -78,17 +78,17 @@ static void trace_letter(const char *how, unsigned from, const struct raft_messa
     }
 }
 
-static void on_letter(struct sim_member *m, void *arg)
+static void on_message(struct sim_member *m, void *arg)
 {
     const struct letter *l = arg;
     if (sim.cut[l->from][m->slot]) {
         if ((sim.mix >> FAULT_HOLD & 1u) != 0) { /* the bytes wait in some buffer */
-            sim_after(sim_draw(1, 300) * SIM_MS, 'h', m, on_letter, arg);
+            sim_after(sim_generate(1, 300) * SIM_MS, 'h', m, on_message, arg);
         }
         return;
     }
     struct raft_message copy = l->m;
-    trace_letter("gets", l->from, &l->m);
+    trace_message("gets", l->from, &l->m);
     copy.server_id = l->from_id;
     copy.server_address = sim.member[l->from].address;
     if (copy.type == RAFT_IO_APPEND_ENTRIES) {
@@ -100,14 +100,14 @@ static void on_letter(struct sim_member *m, void *arg)
         s->data.base = raft_malloc(MANIFEST_SIZE);
         memcpy(s->data.base, l->snapshot.data, MANIFEST_SIZE);
     }
-    m->recv(&m->replica->fences.io, &copy);
+    m->recv(&m->replica->workarounds.io, &copy);
 }
 
 static uint64_t arrival(unsigned from, unsigned to)
 {
-    uint64_t at = sim.now + sim_draw(100, 1500);
+    uint64_t at = sim.now + sim_generate(100, 1500);
     if (sim_strikes(FAULT_DELAY, 40)) {
-        at += sim_draw(1, 400) * SIM_MS;
+        at += sim_generate(1, 400) * SIM_MS;
     }
     if (!sim_strikes(FAULT_REORDER, 200) && at <= sim.last_arrival[from][to]) {
         at = sim.last_arrival[from][to] + 1;
@@ -130,9 +130,9 @@ static void pair_rivals(struct sim_member *from, struct sim_member *to, struct l
     struct rival *r = &first[from->slot];
     const uint64_t term = l->m.timeout_now.term;
     if (r->l != NULL && r->term == term && r->to != to) {
-        const uint64_t delay = sim_draw(100, 1500);
-        sim_after(delay, 'm', r->to, on_letter, r->l);
-        sim_after(delay + sim_draw(0, 300), 'm', to, on_letter, l);
+        const uint64_t delay = sim_generate(100, 1500);
+        sim_after(delay, 'm', r->to, on_message, r->l);
+        sim_after(delay + sim_generate(0, 300), 'm', to, on_message, l);
         sim_count(FAULT_RIVALS);
         r->l = NULL;
     } else {
@@ -157,20 +157,20 @@ static void post(struct sim_member *from, struct sim_member *to, const struct ra
     }
     const bool votes = m->type == RAFT_IO_REQUEST_VOTE || m->type == RAFT_IO_REQUEST_VOTE_RESULT;
     if (votes && (sim.mix >> FAULT_RIVALS & 1u) != 0) { /* before either is heard as a leader */
-        sim_after(sim_draw(100, 300), 'm', to, on_letter, l);
+        sim_after(sim_generate(100, 300), 'm', to, on_message, l);
         return;
     }
     if (sim_strikes(FAULT_HELD, 3)) { /* in an old connection's buffer; the next one goes on */
-        sim_after(sim_draw(1, 20000) * SIM_MS, 'm', to, on_letter, l);
+        sim_after(sim_generate(1, 20000) * SIM_MS, 'm', to, on_message, l);
         return;
     }
     uint64_t delay = arrival(from->slot, to->slot) - sim.now;
     if (m->type == RAFT_IO_TIMEOUT_NOW && sim_strikes(FAULT_TRANSFER, 700)) {
-        delay = sim_draw(1, 1300) * SIM_MS; /* meets that of the next transfer */
+        delay = sim_generate(1, 1300) * SIM_MS; /* meets that of the next transfer */
     }
-    sim_after(delay, 'm', to, on_letter, l);
+    sim_after(delay, 'm', to, on_message, l);
     if (sim_strikes(FAULT_DUPLICATE, 30)) {
-        sim_after(sim_draw(1, 600) * SIM_MS, 'm', to, on_letter, l);
+        sim_after(sim_generate(1, 600) * SIM_MS, 'm', to, on_message, l);
     }
 }
 
@@ -182,11 +182,11 @@ static void on_ended(struct sim_member *m, void *arg)
     replica_lost(m->replica, *id);
 }
 
-static void tell_ended(const struct sim_member *of, struct sim_member *to)
+static void report_ended(const struct sim_member *of, struct sim_member *to)
 {
     uint64_t *id = sim_alloc(sizeof(*id));
     *id = of->raft_id;
-    sim_after(sim_draw(100, 1500), 'e', to, on_ended, id);
+    sim_after(sim_generate(100, 1500), 'e', to, on_ended, id);
 }
 
 void sim_net_died(const struct sim_member *m)
@@ -194,16 +194,16 @@ void sim_net_died(const struct sim_member *m)
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         struct sim_member *other = &sim.member[i];
         if (other != m && other->up && !sim.cut[m->slot][i]) {
-            tell_ended(m, other);
+            report_ended(m, other);
         }
     }
 }
 
 uint64_t sim_net_delay(void)
 {
-    uint64_t us = sim_draw(100, 1500);
-    us += sim_strikes(FAULT_DELAY, 40) ? sim_draw(1, 400) * SIM_MS : 0;
-    return us + (sim_strikes(FAULT_HELD, 20) ? sim_draw(1, 20000) * SIM_MS : 0);
+    uint64_t us = sim_generate(100, 1500);
+    us += sim_strikes(FAULT_DELAY, 40) ? sim_generate(1, 400) * SIM_MS : 0;
+    return us + (sim_strikes(FAULT_HELD, 20) ? sim_generate(1, 20000) * SIM_MS : 0);
 }
 
 bool sim_net_is_cut(const struct sim_member *from, const struct sim_member *to)
@@ -221,7 +221,7 @@ bool sim_net_waits(const struct sim_member *from,
         return false;
     }
     if ((sim.mix >> FAULT_HOLD & 1u) != 0) {
-        sim_after(sim_draw(1, 300) * SIM_MS, 'h', to, run, arg);
+        sim_after(sim_generate(1, 300) * SIM_MS, 'h', to, run, arg);
     }
     return true;
 }
@@ -236,10 +236,10 @@ int sim_net_send(struct raft_io *io,
     sim_death_point();
     const bool there = to != NULL && to->up;
     const bool held = there && sim.cut[from->slot][to->slot] && (sim.mix >> FAULT_HOLD & 1u) != 0;
-    const bool met = there && sim_past_met(from, to) && sim_cluster_admits(from, to);
+    const bool met = there && sim_rollback_met(from, to) && sim_cluster_admits(from, to);
     if (!met || (sim.cut[from->slot][to->slot] && !held) || sim_strikes(FAULT_LOSS, 60)) {
-        if (met && sim_chance(200)) { /* the connection ends, though both live */
-            tell_ended(from, to);
+        if (met && sim_randomness(200)) { /* the connection ends, though both live */
+            report_ended(from, to);
         }
         complete(from, req, cb, RAFT_NOCONNECTION, false);
         return 0;

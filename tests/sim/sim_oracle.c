@@ -9,13 +9,13 @@
 
 #include <string.h>
 
-#include "raft-glue/fences/payload.h"
+#include "raft-glue/workarounds/payload.h"
 
 struct canon {
     uint64_t term, hash;
     uint64_t seen_term; /* term of the member that applied it first */
     unsigned short type;
-    bool known, told;
+    bool known, reported;
     bool has_digest;
     uint8_t digest[DIGEST_SIZE];
 };
@@ -40,7 +40,7 @@ static uint64_t hash_of(const struct raft_buffer *b)
 
 static const char *mark(uint64_t index)
 {
-    return history.at[index].told ? " (ACKNOWLEDGED)" : "";
+    return history.at[index].reported ? " (ACKNOWLEDGED)" : "";
 }
 
 /* -- the committed prefix -------------------------------------------------------------- */
@@ -71,7 +71,7 @@ static void first_seen(struct sim_member *m, uint64_t index, const struct raft_e
 
 static void check_applied(struct sim_member *m, uint64_t index)
 {
-    const struct raft_entry *e = fences_entry(sim_raft(m), index);
+    const struct raft_entry *e = workarounds_entry(sim_raft(m), index);
     if (index >= SIM_INDEXES) {
         sim_violation("the history is longer than the simulator holds");
     }
@@ -97,7 +97,7 @@ static void check_complete(struct sim_member *m)
 {
     const struct raft *r = sim_raft(m);
     for (uint64_t i = history.end; i > 0; i--) {
-        const struct raft_entry *e = fences_entry(r, i);
+        const struct raft_entry *e = workarounds_entry(r, i);
         const struct canon *c = &history.at[i];
         if (c->seen_term >= r->current_term || (e == NULL && i <= r->log.offset)) {
             continue;
@@ -221,13 +221,13 @@ void sim_oracle_commit(struct sim_member *m)
 /* -- what clients were told
  * -------------------------------------------------------------------------- */
 
-void sim_oracle_told(uint64_t index)
+void sim_oracle_reported(uint64_t index)
 {
     if (index > history.end) {
         sim_violation("a client was told of index %llu, the history ends at %llu",
                       (unsigned long long)index, (unsigned long long)history.end);
     }
-    history.at[index].told = true;
+    history.at[index].reported = true;
     history.floor = index > history.floor ? index : history.floor;
 }
 
@@ -251,7 +251,7 @@ uint64_t sim_oracle_command(uint64_t index)
 bool sim_oracle_converged(void)
 {
     struct sim_member *leader = sim_member_leader();
-    if (leader == NULL || !leader->replica->fences.leader_ready || !sim_clients_idle() ||
+    if (leader == NULL || !leader->replica->workarounds.leader_ready || !sim_clients_idle() ||
         !sim_update_is_through()) {
         return false;
     }

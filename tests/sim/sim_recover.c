@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A majority that is lost for good (docs/design/consistency.md 9), once, in seeds of three
+/* A majority that is lost for good (docs/internals/replication.md 9), once, in seeds of three
  * members that have it: a leader is cut off with a long tail that nobody acknowledged, the two
  * others go on in a newer term, one of these dies. The operator recovers whoever has more, and
  * it goes on alone as a new incarnation. The other one comes back as it was: each refuses the
@@ -37,7 +37,7 @@ static void on_renamed(void *arg, enum err e, const struct outcome *o)
     (void)arg;
     if (e == ERR_OK && (o->error == ERR_OK || o->error == ERR_EXISTS)) {
         recovery.renamed = true;
-        sim.incarnation = 2; /* clients are told that history was cut */
+        sim.recovery_epoch = 2; /* clients are told that history was cut */
     }
 }
 
@@ -62,14 +62,14 @@ static void on_forget(struct sim_member *m, void *arg)
     sim_nemesis_forget(m, *id);
 }
 
-static void on_look(struct sim_member *none, void *arg)
+static void on_check(struct sim_member *none, void *arg)
 {
     struct sim_member *m = recovery.last;
     (void)none;
     if (sim.healed) {
         return;
     }
-    sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_look, arg);
+    sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_check, arg);
     if (!recovery.renamed) {
         sim_after(0, 'e', m, on_leads, arg);
         return;
@@ -102,7 +102,7 @@ static void stop(struct sim_member *m)
 /* a and b are left. */
 static void recover(struct sim_member *a, struct sim_member *b)
 {
-    const struct past_point of_a = sim_disk_end(&a->disk), of_b = sim_disk_end(&b->disk);
+    const struct rollback_point of_a = sim_disk_end(&a->disk), of_b = sim_disk_end(&b->disk);
     struct sim_member *best = recover_has_more(of_a, of_b) ? a : b;
     struct sim_member *other = best == a ? b : a;
     sim_trace("left are m%u (%llu, term %llu) and m%u (%llu, term %llu): m%u is recovered", a->slot,
@@ -113,12 +113,12 @@ static void recover(struct sim_member *a, struct sim_member *b)
     for (unsigned i = 0; i < sim.members; i++) {
         recovery.lost[i] = sim.member[i].raft_id;
     }
-    best->incarnation = 2;
+    best->recovery_epoch = 2;
     best->refused = false;
     sim_disk_alone(best);
     sim_member_boot(best);
-    sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_look, NULL);
-    sim_after(sim_draw(500, 4000) * SIM_MS, 'e', NULL, on_return, other);
+    sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_check, NULL);
+    sim_after(sim_generate(500, 4000) * SIM_MS, 'e', NULL, on_return, other);
 }
 
 static void on_lost(struct sim_member *none, void *arg)
@@ -126,7 +126,8 @@ static void on_lost(struct sim_member *none, void *arg)
     struct sim_member *l = sim_member_leader();
     struct sim_member *left = NULL;
     (void)none;
-    if (l == NULL || l == recovery.old || !l->replica->fences.leader_ready || !are_all_there()) {
+    if (l == NULL || l == recovery.old || !l->replica->workarounds.leader_ready ||
+        !are_all_there()) {
         sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_lost, arg);
         return;
     }
@@ -134,7 +135,7 @@ static void on_lost(struct sim_member *none, void *arg)
         struct sim_member *m = &sim.member[i];
         left = m != l && m != recovery.old ? m : left;
     }
-    struct sim_member *dies = sim_chance(500) ? l : left;
+    struct sim_member *dies = sim_randomness(500) ? l : left;
     left = dies == l ? left : l;
     stop(dies);
     stop(left);
@@ -167,7 +168,7 @@ static void on_cut(struct sim_member *none, void *arg)
 {
     struct sim_member *l = sim_member_leader();
     (void)none;
-    if (l == NULL || !l->replica->fences.leader_ready || !are_all_there()) {
+    if (l == NULL || !l->replica->workarounds.leader_ready || !are_all_there()) {
         sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_cut, arg);
         return;
     }
@@ -181,6 +182,6 @@ static void on_cut(struct sim_member *none, void *arg)
 void sim_recover_start(void)
 {
     if ((sim.mix >> FAULT_RECOVER & 1u) != 0) {
-        sim_after(sim_draw(FIRST_MS, LAST_MS) * SIM_MS, 'e', NULL, on_cut, NULL);
+        sim_after(sim_generate(FIRST_MS, LAST_MS) * SIM_MS, 'e', NULL, on_cut, NULL);
     }
 }

@@ -37,9 +37,9 @@ static const char *const fault_texts[] = {
 #include "tests/sim/faults.def"
 #undef X
 };
-static const char *const fence_names[] = {
+static const char *const workaround_names[] = {
 #define X(name, fault, text, tests) fault " " #name,
-#include "raft-glue/fences/fences.def"
+#include "raft-glue/workarounds/workarounds.def"
 #undef X
 };
 
@@ -166,8 +166,8 @@ static void add(struct sim_totals *t, uint64_t seed, const struct sim_result *r)
     for (unsigned i = 0; i < FAULT_COUNT; i++) {
         t->sum.faults[i] += r->faults[i];
     }
-    for (unsigned i = 0; i < FENCE_COUNT; i++) {
-        t->sum.fences[i] += r->fences[i];
+    for (unsigned i = 0; i < WORKAROUND_COUNT; i++) {
+        t->sum.workarounds[i] += r->workarounds[i];
     }
 }
 
@@ -302,8 +302,9 @@ static void print_mix(const struct sim_totals *t)
                      fault_texts[i]);
     }
     (void)printf("fences that acted\n");
-    for (unsigned i = 0; i < FENCE_COUNT; i++) {
-        (void)printf("  %-20s %9llu\n", fence_names[i], (unsigned long long)t->sum.fences[i]);
+    for (unsigned i = 0; i < WORKAROUND_COUNT; i++) {
+        (void)printf("  %-20s %9llu\n", workaround_names[i],
+                     (unsigned long long)t->sum.workarounds[i]);
     }
 }
 

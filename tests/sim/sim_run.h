@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Many seeds: a process each, on `jobs` processors. */
-#ifndef RINGKEEP_TESTS_SIM_RUN_H
-#define RINGKEEP_TESTS_SIM_RUN_H
+#ifndef RINGKEEP_TESTS_SIM_SIM_RUN_H
+#define RINGKEEP_TESTS_SIM_SIM_RUN_H
 
 #include "tests/sim/mutants.h"
 #include "tests/sim/sim.h"

@@ -11,20 +11,20 @@ enum { FAULTY_S = 15, AFTER_S = 3, END_S = 30 };
 
 /* Swarm: each seed has a subset of the faults of its own, which finds more than all
  * of them at once. */
-static uint64_t draw_mix(void)
+static uint64_t generate_mix(void)
 {
     static const unsigned permille[] = {
-#define X(name, chance, text) chance,
+#define X(name, randomness, text) randomness,
 #include "tests/sim/faults.def"
 #undef X
     };
     uint64_t mix = 0;
     for (unsigned i = 0; i < FAULT_OLD_IMAGE; i++) {
-        mix |= sim_chance(permille[i]) ? (uint64_t)1 << i : 0;
+        mix |= sim_randomness(permille[i]) ? (uint64_t)1 << i : 0;
     }
     const uint64_t random = sim.random;
     for (unsigned i = FAULT_OLD_IMAGE; i < FAULT_COUNT; i++) {
-        mix |= sim_chance(permille[i]) ? (uint64_t)1 << i : 0;
+        mix |= sim_randomness(permille[i]) ? (uint64_t)1 << i : 0;
     }
     sim.random = random;
     return mix;
@@ -52,7 +52,7 @@ static void begin(void)
         struct sim_member *m = &sim.member[i];
         m->slot = i;
         if ((sim.mix >> FAULT_RATE & 1u) != 0) {
-            m->time.rate_ppm = (int64_t)sim_draw(0, 20000) - 10000;
+            m->time.rate_ppm = (int64_t)sim_generate(0, 20000) - 10000;
         }
         if (i < sim.members) {
             sim_member_create(m, i);
@@ -90,16 +90,16 @@ void sim_seed(
     sim.random = seed * 0x9e3779b97f4a7c15u + members;
     sim.members = members;
     sim.result = result;
-    sim.mix = (draw_mix() | with) & only;
+    sim.mix = (generate_mix() | with) & only;
     sim.mix = sort_out(sim.mix, members);
-    sim.incarnation = 1;
+    sim.recovery_epoch = 1;
     result->mix = sim.mix;
     result->members = members;
-    const bool small = sim_chance(500);
+    const bool small = sim_randomness(500);
     sim.threshold = small ? 16 : 50;
     sim.trailing = small ? 4 : 20;
-    sim.haste = sim_chance(600) ? 1 : 4;
-    sim.strict = sim_chance(600) ? POLICY_STRICT_LEASE : POLICY_STRICT_CONFIRM;
+    sim.haste = sim_randomness(600) ? 1 : 4;
+    sim.strict = sim_randomness(600) ? POLICY_STRICT_LEASE : POLICY_STRICT_CONFIRM;
     sim.quiet = true;
     sim_model_begin();
     begin();

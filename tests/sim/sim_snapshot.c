@@ -161,10 +161,10 @@ int __wrap_mdb_env_copyfd2(MDB_env *env, int fd, unsigned flags);
 int __wrap_mdb_env_copyfd2(MDB_env *env, int fd, unsigned flags)
 {
     char from[200], to[40];
-    const char *folder = NULL;
-    const int code = mdb_env_get_path(env, &folder);
+    const char *directory = NULL;
+    const int code = mdb_env_get_path(env, &directory);
     (void)flags;
-    (void)snprintf(from, sizeof(from), "%s/data.mdb", folder);
+    (void)snprintf(from, sizeof(from), "%s/data.mdb", directory);
     (void)snprintf(to, sizeof(to), "/proc/self/fd/%d", fd);
     if (code == MDB_SUCCESS) {
         copy_file(from, to);
@@ -214,6 +214,6 @@ void sim_snapshot_fetch(void *arg, uint64_t source, const struct replica_manifes
     struct fetch *f = sim_alloc(sizeof(*f));
     *f = (struct fetch){ source, *m };
     const uint64_t ms =
-        sim_strikes(FAULT_FETCH_FAILS, 200) ? sim_draw(400, 4000) : sim_draw(5, 400);
+        sim_strikes(FAULT_FETCH_FAILS, 200) ? sim_generate(400, 4000) : sim_generate(5, 400);
     sim_after(ms * SIM_MS, 'f', member, on_fetched, f);
 }

@@ -48,7 +48,7 @@ static void ask(struct sim_member *leader, void *arg)
     BUF_SCOPED command = { 0 };
     (void)arg;
     sample_begin(&s);
-    sample_id(s.origin.incarnation, 'I', sim.incarnation);
+    sample_id(s.origin.recovery_epoch, 'I', sim.recovery_epoch);
     sample_trial(&command, &s);
     (void)!replica_propose(leader->replica, buf_bytes(&command), on_outcome, NULL);
 }
@@ -64,8 +64,8 @@ static void raise_version(struct sim_member *leader, void *arg)
         return;
     }
     sample_begin(&s);
-    sample_id(s.origin.incarnation, 'I', sim.incarnation);
-    sample_cluster_raise(&command, &s, SAMPLE_NEXT, cluster->roster_version);
+    sample_id(s.origin.recovery_epoch, 'I', sim.recovery_epoch);
+    sample_cluster_raise(&command, &s, SAMPLE_NEXT, cluster->membership_version);
     if (cluster->cluster_version < SAMPLE_NEXT) {
         (void)!replica_propose(leader->replica, buf_bytes(&command), on_raised, NULL);
     }
@@ -101,13 +101,13 @@ static void on_step(struct sim_member *none, void *arg)
         sim_count(FAULT_UPDATE);
         sim_member_crash(old);
     }
-    sim_after(sim_draw(200, 1500) * SIM_MS, 'u', NULL, on_step, NULL);
+    sim_after(sim_generate(200, 1500) * SIM_MS, 'u', NULL, on_step, NULL);
 }
 
 void sim_update_start(void)
 {
     if ((sim.mix >> FAULT_UPDATE & 1u) != 0) {
-        update.begins = sim_draw(3, 9) * SIM_S;
+        update.begins = sim_generate(3, 9) * SIM_S;
         sim_after(2 * (uint64_t)SIM_S, 'u', NULL, on_step, NULL);
     }
 }

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Uses of a strict keyring's keys at every member, judged as appliance/request/strict.c does: under the
- * member's lease or confirmed by a majority, and by a core that knows the keyring's record
- * (appliance/state/sure.h). What must hold, by real time: whoever asks after a destroy, lock or
- * change of policy was acknowledged meets a state, and a core, that have it; so the use fails
- * (docs/design/consistency.md 1 and 2). */
-#define RINGKEEP_MUTANTS /* appliance/state/sure.h has two */
+/* Uses of a strict keyring's keys at every member, judged as appliance/request/strict.c does: under
+ * the member's lease or confirmed by a majority, and by a core that knows the keyring's record
+ * (appliance/state/strict_sync.h). What must hold, by real time: whoever asks after a destroy, lock
+ * or change of policy was acknowledged meets a state, and a core, that have it; so the use fails
+ * (docs/internals/replication.md 1 and 2). */
+#define RINGKEEP_MUTANTS /* appliance/state/strict_sync.h has two */
 #include "tests/sim/mutants.h"
 
 #include <string.h>
 
-#include "appliance/state/sure.h"
-#include "cluster/log/inside.h"
+#include "appliance/state/strict_sync.h"
+#include "cluster/log/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
@@ -27,8 +27,8 @@ struct use {
 
 /* The keeper's record, and the worker's copy of its policies. */
 struct core {
-    struct sure sure;
-    uint64_t keeper, worker, worker_ms;
+    struct strict_sync strict_sync;
+    uint64_t keymgr, worker, worker_ms;
 };
 
 static struct core cores[SIM_SLOTS];
@@ -36,7 +36,7 @@ static struct {
     uint64_t index, version;
 } acknowledged;
 
-static void judge(struct sim_member *m, void *arg);
+static void evaluate(struct sim_member *m, void *arg);
 
 /* -- the core ------------------------------------------------------------------------- */
 
@@ -49,9 +49,9 @@ static void on_record(struct sim_member *m, void *arg)
 {
     const struct record *r = arg;
     struct core *c = &cores[m->slot];
-    c->keeper = r->version > c->keeper ? r->version : c->keeper;
-    sure_note(&c->sure, c->keeper, clock_mono_ms(&m->clock));
-    judge(m, r->use);
+    c->keymgr = r->version > c->keymgr ? r->version : c->keymgr;
+    strict_sync_note(&c->strict_sync, c->keymgr, clock_mono_ms(&m->clock));
+    evaluate(m, r->use);
 }
 
 /* The version of the keyring in this view. */
@@ -68,24 +68,26 @@ static bool core_passes(struct sim_member *m, struct use *u, uint64_t version)
 {
     struct core *c = &cores[m->slot];
     uint64_t wait_ms = 0;
-    if (c->keeper == 0) { /* the first session opens and shows the record */
-        c->keeper = c->sure.version = version;
+    if (c->keymgr == 0) { /* the first session opens and shows the record */
+        c->keymgr = c->strict_sync.version = version;
     }
-    const enum sure_step step = sure_look(&c->sure, version, clock_mono_ms(&m->clock), &wait_ms);
-    if (step == SURE_TELL) {
+    const enum strict_sync_step step =
+        strict_sync_check(&c->strict_sync, version, clock_mono_ms(&m->clock), &wait_ms);
+    if (step == STRICT_SYNC_REPORT) {
         struct record *r = sim_alloc(sizeof(*r));
         *r = (struct record){ u, version };
-        sim_after(sim_draw(50, 5000), 'u', m, on_record, r);
-    } else if (step == SURE_WAIT) {
-        sim_after(wait_ms * SIM_MS, 'u', m, judge, u);
+        sim_after(sim_generate(50, 5000), 'u', m, on_record, r);
+    } else if (step == STRICT_SYNC_WAIT) {
+        sim_after(wait_ms * SIM_MS, 'u', m, evaluate, u);
     }
-    return step == SURE_PASSES;
+    return step == STRICT_SYNC_PASSES;
 }
 
 /* -- what must hold --------------------------------------------------------------------- */
 
 /* A machine whose clocks stood still with it keeps its lease for so much longer: that is
- * the limit of strict=lease (docs/SECURITY-MODEL.md), shown by the hunt for frozen_lease. */
+ * the limit of strict=lease (docs/concepts/security-model.md), shown by the hunt for frozen_lease.
+ */
 static bool was_frozen(const struct sim_member *m)
 {
     return sim.now < m->time.frozen_until + (LIMIT_USE_LEASE_MS + 100) * SIM_MS &&
@@ -97,7 +99,7 @@ static void use_key(struct sim_member *m, const struct use *u, const struct stor
     struct core *c = &cores[m->slot];
     const uint64_t now_ms = clock_mono_ms(&m->clock);
     if (c->worker == 0 || now_ms - c->worker_ms >= LIMIT_KEY_CHECK_MS) {
-        c->worker = c->keeper;
+        c->worker = c->keymgr;
         c->worker_ms = now_ms;
     }
     sim.result->uses++;
@@ -126,7 +128,7 @@ static void on_fresh(void *arg, enum err e, uint64_t index)
     (void)index;
     if (e == ERR_OK) {
         u->confirmed = true;
-        judge(sim.cur, u);
+        evaluate(sim.cur, u);
     }
 }
 
@@ -137,7 +139,7 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
     }
 }
 
-static void judge(struct sim_member *m, void *arg)
+static void evaluate(struct sim_member *m, void *arg)
 {
     struct use *u = arg;
     struct cluster *c = sim_cluster(m);
@@ -164,21 +166,21 @@ static void ask(struct sim_member *m, uint64_t delay)
 {
     struct use *u = sim_alloc(sizeof(*u));
     *u = (struct use){ .floor = acknowledged.index, .version = acknowledged.version };
-    sim_after(delay, 'u', m, judge, u);
+    sim_after(delay, 'u', m, evaluate, u);
 }
 
 /* Often enough that a lease is renewed while there is a majority. */
 static void on_user(struct sim_member *m, void *arg)
 {
     (void)arg;
-    ask(m, sim_draw(100, 1500));
-    sim_after(sim_draw(50, 1200) * SIM_MS, 'u', m, on_user, NULL);
+    ask(m, sim_generate(100, 1500));
+    sim_after(sim_generate(50, 1200) * SIM_MS, 'u', m, on_user, NULL);
 }
 
 void sim_use_boot(struct sim_member *m)
 {
     memset(&cores[m->slot], 0, sizeof(cores[m->slot]));
-    sim_after(sim_draw(1, 500) * SIM_MS, 'u', m, on_user, NULL);
+    sim_after(sim_generate(1, 500) * SIM_MS, 'u', m, on_user, NULL);
 }
 
 void sim_use_acknowledged(uint64_t index)
@@ -188,7 +190,8 @@ void sim_use_acknowledged(uint64_t index)
     acknowledged.version = version > acknowledged.version ? version : acknowledged.version;
     for (unsigned i = 0; i < SIM_SLOTS && !sim.healed; i++) {
         if (sim.member[i].up) {
-            ask(&sim.member[i], sim_chance(500) ? sim_draw(50, 3000) : sim_draw(1, 1500) * SIM_MS);
+            ask(&sim.member[i],
+                sim_randomness(500) ? sim_generate(50, 3000) : sim_generate(1, 1500) * SIM_MS);
         }
     }
 }

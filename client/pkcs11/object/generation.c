@@ -11,23 +11,23 @@
 
 /* The row that makes keys under this number, which takes no parameter; one that is given is not
  * looked at. */
-static const struct mechanism_row *maker_of(CK_MECHANISM_TYPE type)
+static const struct mechanism_row *generator_of(CK_MECHANISM_TYPE type)
 {
     /* GnuTLS 3.7 and Knot ask for a pair by the name of its signatures. */
     const struct mechanism_row *row =
-        type == CKM_EDDSA ? mechanism_maker(CKK_EC_EDWARDS) : mechanism_find(type);
+        type == CKM_EDDSA ? mechanism_generator(CKK_EC_EDWARDS) : mechanism_find(type);
     return row == NULL || row->needed == 0 ? NULL : row;
 }
 
 bool p11_generation_known(CK_MECHANISM_TYPE mechanism, bool pair)
 {
-    const struct mechanism_row *row = maker_of(mechanism);
+    const struct mechanism_row *row = generator_of(mechanism);
     return row != NULL && (row->flags == CKF_GENERATE_KEY_PAIR) == pair;
 }
 
 CK_RV p11_generation_check(const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list, CK_ULONG count)
 {
-    const struct mechanism_row *row = maker_of(mechanism->mechanism);
+    const struct mechanism_row *row = generator_of(mechanism->mechanism);
     if (row == NULL) {
         return CKR_MECHANISM_INVALID;
     }
@@ -110,8 +110,9 @@ static CK_RV to_lists(struct pair_template public_one,
 }
 
 /* What a public key is made of; all else is the caller's. */
-static const CK_ATTRIBUTE_TYPE material[] = { CKA_CLASS,         CKA_KEY_TYPE, CKA_MODULUS,  CKA_PUBLIC_EXPONENT,
-                                              CKA_EC_PARAMS,     CKA_EC_POINT, CKA_PARAMETER_SET, CKA_VALUE };
+static const CK_ATTRIBUTE_TYPE material[] = { CKA_CLASS,           CKA_KEY_TYPE,  CKA_MODULUS,
+                                              CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT,
+                                              CKA_PARAMETER_SET,   CKA_VALUE };
 
 static enum err take_material(const struct p11_object *made,
                               CK_ATTRIBUTE_TYPE type,

@@ -39,10 +39,10 @@ static CK_RV copy_in_core(struct p11_session *s,
 }
 
 /* What nothing seals is made anew where the copy is private, or a key of the session. */
-static bool is_sealed_anew(const struct p11_object *o,
-                           const CK_ATTRIBUTE *attributes,
-                           CK_ULONG count,
-                           bool token)
+static bool is_sealed_again(const struct p11_object *o,
+                            const CK_ATTRIBUTE *attributes,
+                            CK_ULONG count,
+                            bool token)
 {
     return !o->is_private && (p11_flag_of(attributes, count, CKA_PRIVATE, false) ||
                               (!token && p11_object_is_open_key(o)));
@@ -60,14 +60,14 @@ static CK_RV copy_object(struct p11_session *s,
     if (p11_object_is_profile(o)) {
         return CKR_ACTION_PROHIBITED;
     }
-    const bool anew = is_sealed_anew(o, attributes, count, m.token);
-    if (p11_object_is_local(o) && !anew) {
+    const bool again = is_sealed_again(o, attributes, count, m.token);
+    if (p11_object_is_local(o) && !again) {
         return p11_local_copy(s, o, attributes, count, out);
     }
     CK_RV rv = p11_write_allowed(s, m.token);
     if (rv == CKR_OK) {
-        rv = anew ? p11_local_seal(s, o, attributes, count, &m)
-                  : copy_in_core(s, o, attributes, count, &m);
+        rv = again ? p11_local_seal(s, o, attributes, count, &m)
+                   : copy_in_core(s, o, attributes, count, &m);
     }
     *out = m.handles[0];
     return rv;
@@ -300,7 +300,7 @@ void p11_value_drop(struct p11_value *v)
 }
 
 /* The core decides; this only saves it the question. */
-static bool may_be_told(const struct p11_object *o)
+static bool may_be_reported(const struct p11_object *o)
 {
     uint64_t class_number = 0;
     struct bytes value = { 0 };
@@ -317,13 +317,13 @@ static bool may_be_told(const struct p11_object *o)
            (class_number == CKO_DATA || class_number == CKO_CERTIFICATE);
 }
 
-bool p11_value_told(struct p11_session *s, const struct p11_object *o, struct p11_value *v)
+bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struct p11_value *v)
 {
     const struct ringkeep_key key = p11_key_of(o);
     BUF_SCOPED value = { 0 };
     uint8_t *at = NULL;
     size_t size = LIMIT_BLOB;
-    if (v->asked || !may_be_told(o)) {
+    if (v->asked || !may_be_reported(o)) {
         return v->tlv.size > 0;
     }
     v->asked = true;
@@ -332,9 +332,9 @@ bool p11_value_told(struct p11_session *s, const struct p11_object *o, struct p1
         return false;
     }
     value.size = size;
-    const bool told = template_put(&v->tlv, CKA_VALUE, buf_bytes(&value)) == ERR_OK;
+    const bool reported = template_put(&v->tlv, CKA_VALUE, buf_bytes(&value)) == ERR_OK;
     bytes_wipe(value.data, value.size);
-    return told;
+    return reported;
 }
 
 /* -- logins for one key --------------------------------------------------------------------- */

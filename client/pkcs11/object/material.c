@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Key material of an import: docs/design/crypto-spec.md 2, "Material". RSA: n k, e 8, d k, p q
- * dp dq qi h each; EC: private, 04||X||Y; ML-KEM, ML-DSA: the seed; SLH-DSA, secret: the bytes. Numbers are big-endian and
- * left-padded. */
+/* Key material of an import: docs/internals/formats.md 2, "Material". RSA: n k, e 8, d k, p q
+ * dp dq qi h each; EC: private, 04||X||Y; ML-KEM, ML-DSA: the seed; SLH-DSA, secret: the bytes.
+ * Numbers are big-endian and left-padded. */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>
@@ -12,8 +12,9 @@
 
 #define RSA_MAX_BYTES 1024u
 
-static const CK_ATTRIBUTE_TYPE types[] = { CKA_VALUE,      CKA_PRIVATE_EXPONENT, CKA_PRIME_1,
-                                           CKA_PRIME_2,    CKA_EXPONENT_1,       CKA_EXPONENT_2,
+static const CK_ATTRIBUTE_TYPE types[] = { CKA_VALUE,       CKA_PRIVATE_EXPONENT,
+                                           CKA_PRIME_1,     CKA_PRIME_2,
+                                           CKA_EXPONENT_1,  CKA_EXPONENT_2,
                                            CKA_COEFFICIENT, CKA_SEED };
 
 bool p11_material_attribute(CK_ATTRIBUTE_TYPE type)
@@ -180,7 +181,8 @@ CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct
         case CKK_EC_EDWARDS:
         case CKK_EC_MONTGOMERY: return encode_ec(attributes, count, out);
         case CKK_ML_KEM:
-        case CKK_ML_DSA: return encode_bytes(attributes, count, CKA_SEED, out); /* all follows from it */
+        case CKK_ML_DSA:
+            return encode_bytes(attributes, count, CKA_SEED, out); /* all follows from it */
         case CKK_SLH_DSA:
         case CKK_AES:
         case CKK_AES_XTS:

@@ -248,7 +248,7 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
     const bool is_key = rv == CKR_OK && object_is_key(&o);
     const bool found = rv == CKR_OK;
     for (CK_ULONG i = 0; found && i < count; i++) {
-        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_told(s, &o, &value)
+        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_reported(s, &o, &value)
                         ? p11_attr_fill(buf_bytes(&value.tlv), false, &attributes[i])
                         : p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
         rv = rv == CKR_OK ? one : rv;
@@ -416,13 +416,13 @@ static CK_RV search(struct p11_session *s, struct search *q)
     CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
     const struct ringkeep_filter filter = { .attributes = indexed.data,
                                             .attributes_size = indexed.size };
-    rv = rv == CKR_OK ? p11_objects_look_up(s, &filter, &candidates) : rv;
+    rv = rv == CKR_OK ? p11_objects_check_up(s, &filter, &candidates) : rv;
     if (rv == CKR_OK) {
         p11_lock();
         rv = collect(s, q, candidates);
         p11_unlock();
     }
-    ringkeep_look_end(candidates);
+    ringkeep_check_end(candidates);
     return rv;
 }
 

@@ -85,7 +85,8 @@ enum err p11_rule_value(struct bytes tlv, CK_ATTRIBUTE_TYPE type, struct bytes *
         return e;
     }
     /* The value of public data; of private data the core tells it. */
-    const bool value = type == CKA_VALUE && class_of(tlv) != P && !p11_attr_says(tlv, CKA_PRIVATE, true);
+    const bool value =
+        type == CKA_VALUE && class_of(tlv) != P && !p11_attr_says(tlv, CKA_PRIVATE, true);
     if (!value && (!rule->usual || type == CKA_CERTIFICATE_TYPE)) {
         return ERR_NOTFOUND;
     }
@@ -172,9 +173,9 @@ CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count)
 /* -- usages --------------------------------------------------------------------------------- */
 
 /* All but WRAP and UNWRAP. */
-static const uint32_t others[] = { CKA_ENCRYPT,     CKA_DECRYPT,        CKA_SIGN,
-                                   CKA_SIGN_RECOVER, CKA_VERIFY,         CKA_VERIFY_RECOVER,
-                                   CKA_DERIVE,       CKA_ENCAPSULATE,    CKA_DECAPSULATE };
+static const uint32_t others[] = { CKA_ENCRYPT,      CKA_DECRYPT,     CKA_SIGN,
+                                   CKA_SIGN_RECOVER, CKA_VERIFY,      CKA_VERIFY_RECOVER,
+                                   CKA_DERIVE,       CKA_ENCAPSULATE, CKA_DECAPSULATE };
 #define OTHERS (sizeof(others) / sizeof(others[0]))
 
 static enum err take_off(uint32_t usage, struct buf *tlv)

@@ -30,8 +30,8 @@ CK_RV p11_rule_change(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count
 /* Of what a copy is to have otherwise: CKR_ACTION_PROHIBITED, and what a change says; it may
  * lie elsewhere and say what the object says, and no flag goes on. */
 CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count);
-/* A key that wraps does nothing else (docs/objects.md), and programs name every usage: where a
- * template has another one, WRAP and UNWRAP go off. The object's attributes say so. */
+/* A key that wraps does nothing else (docs/reference/objects.md), and programs name every usage:
+ * where a template has another one, WRAP and UNWRAP go off. The object's attributes say so. */
 enum err p11_rule_narrow(struct buf *tlv) MUST_USE;
 /* What p11_rule_narrow leaves of CKA_WRAP. */
 bool p11_rule_wraps(const CK_ATTRIBUTE *list, CK_ULONG count);

@@ -70,11 +70,11 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 typedef bool (*drop_cb)(const struct p11_object *o, uint64_t number);
 
 /* From place `from` on. */
-static void drop_where(struct p11_slot *slot, size_t from, drop_cb doomed, uint64_t number)
+static void drop_where(struct p11_slot *slot, size_t from, drop_cb purging, uint64_t number)
 {
     size_t kept = from;
     for (size_t i = from; i < slot->count; i++) {
-        if (doomed(&slot->objects[i], number)) {
+        if (purging(&slot->objects[i], number)) {
             clear_object(&slot->objects[i]);
         } else {
             slot->objects[kept++] = slot->objects[i];
@@ -120,7 +120,7 @@ static bool is_stale(const struct p11_object *o, uint64_t refresh)
 void p11_objects_clear(struct p11_slot *slot, bool private_only)
 {
     drop_where(slot, 0, private_only ? is_private : is_any, 0);
-    ringkeep_look_end(slot->shown);
+    ringkeep_check_end(slot->shown);
     slot->shown = NULL;
 }
 
@@ -130,7 +130,7 @@ void p11_objects_free(struct p11_slot *slot)
         clear_object(&slot->objects[i]);
     }
     free(slot->objects);
-    ringkeep_look_end(slot->shown);
+    ringkeep_check_end(slot->shown);
     slot->shown = NULL;
     slot->objects = NULL;
     slot->count = slot->capacity = 0;
@@ -141,7 +141,7 @@ void p11_objects_end_session(struct p11_slot *slot, CK_SESSION_HANDLE session)
     drop_where(slot, lower_bound(slot, P11_SESSION_OBJECT), is_of_session, session);
 }
 
-static CK_RV make_room(struct p11_slot *slot, size_t at)
+static CK_RV make_space(struct p11_slot *slot, size_t at)
 {
     if (slot->count == OBJECTS_MAX) {
         return CKR_HOST_MEMORY;
@@ -185,7 +185,7 @@ static CK_RV store(struct p11_slot *slot,
 {
     const size_t at = lower_bound(slot, handle);
     if (at == slot->count || slot->objects[at].handle != handle) {
-        const CK_RV rv = make_room(slot, at);
+        const CK_RV rv = make_space(slot, at);
         if (rv != CKR_OK) {
             return rv;
         }
@@ -283,7 +283,7 @@ static void take_answer(struct refresh *r, struct client_catalogue **now)
             drop_where(slot, 0, before == NULL ? is_stale : is_lost, r->number);
         }
     }
-    ringkeep_look_end(before);
+    ringkeep_check_end(before);
 }
 
 /* Both with the lock. */
@@ -307,14 +307,14 @@ CK_RV p11_objects_refresh(struct p11_session *s)
     p11_lock();
     struct refresh r = begin_refresh(s->slot);
     p11_unlock();
-    const int error = ringkeep_look(p11_client(), s->slot->info.keyring_id, &now);
+    const int error = ringkeep_check(p11_client(), s->slot->info.keyring_id, &now);
     p11_lock();
     if (error == 0 && r.number > s->slot->refreshed) {
         take_answer(&r, &now);
     }
     end_refresh(s->slot);
     p11_unlock();
-    ringkeep_look_end(now);
+    ringkeep_check_end(now);
     return error != 0 ? p11_session_rv(s, error) : r.rv;
 }
 
@@ -347,9 +347,9 @@ static void take_found(struct refresh *r, const struct client_catalogue *found, 
     }
 }
 
-CK_RV p11_objects_look_up(struct p11_session *s,
-                          const struct ringkeep_filter *filter,
-                          struct client_catalogue **found)
+CK_RV p11_objects_check_up(struct p11_session *s,
+                           const struct ringkeep_filter *filter,
+                           struct client_catalogue **found)
 {
     struct p11_slot *slot = s->slot;
     const bool named = search_names_a_key(bytes_of(filter->attributes, filter->attributes_size));
@@ -359,7 +359,7 @@ CK_RV p11_objects_look_up(struct p11_session *s,
     const bool ask = slot->shown == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
     struct refresh r = begin_refresh(slot);
     p11_unlock();
-    const int error = ask ? ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found)
+    const int error = ask ? ringkeep_check_up(p11_client(), slot->info.keyring_id, filter, found)
                           : (int)ERR_UNSUPPORTED;
     p11_lock();
     const bool partial = error == 0 && slot->shown == NULL && r.number > slot->refreshed;
@@ -410,8 +410,8 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     if (handle >= P11_PROFILE_OBJECT || handle == 0) {
         return CKR_OBJECT_HANDLE_INVALID;
     }
-    const CK_RV rv = p11_objects_look_up(s, &filter, &found);
-    ringkeep_look_end(found);
+    const CK_RV rv = p11_objects_check_up(s, &filter, &found);
+    ringkeep_check_end(found);
     if (rv != CKR_OK) {
         return rv;
     }

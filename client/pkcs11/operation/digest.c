@@ -27,10 +27,10 @@ static void begin(struct p11_digest *d, CK_MECHANISM_TYPE mechanism, enum digest
     d->mechanism = mechanism;
 }
 
-static void add(struct p11_digest *d, struct bytes piece)
+static void add(struct p11_digest *d, struct bytes chunk)
 {
-    digest_run_add(d->run, piece);
-    d->unsaveable = d->unsaveable || buf_append(&d->seen, piece, LIMIT_DIGEST_STATE) != ERR_OK;
+    digest_run_add(d->run, chunk);
+    d->unsaveable = d->unsaveable || buf_append(&d->seen, chunk, LIMIT_DIGEST_STATE) != ERR_OK;
 }
 
 /* A digest that a core goes on with: data, then the key's value; out NULL: more follows. */
@@ -46,13 +46,13 @@ static CK_RV ask(struct p11_session *s,
     return error == (int)ERR_POLICY ? CKR_KEY_INDIGESTIBLE : p11_session_rv(s, error);
 }
 
-static CK_RV take(struct p11_session *s, struct bytes piece)
+static CK_RV take(struct p11_session *s, struct bytes chunk)
 {
     s->digest.parts = true;
     if (s->digest.sealed != NULL) {
-        return piece.size == 0 ? CKR_OK : ask(s, NULL, piece, NULL, NULL);
+        return chunk.size == 0 ? CKR_OK : ask(s, NULL, chunk, NULL, NULL);
     }
-    add(&s->digest, piece);
+    add(&s->digest, chunk);
     return CKR_OK;
 }
 
@@ -174,15 +174,15 @@ static CK_RV digest_key(struct p11_session *s, CK_OBJECT_HANDLE key)
 {
     struct p11_object o = { 0 };
     P11_VALUE_SCOPED value = { 0 };
-    struct bytes told = { 0 };
+    struct bytes reported = { 0 };
     CK_RV rv = p11_object_get(s, key, &o);
     if (rv != CKR_OK || !is_secret_key(&o)) {
         p11_object_copy_drop(&o);
         return rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
     }
-    if (s->digest.sealed == NULL && p11_value_told(s, &o, &value) &&
-        template_get(buf_bytes(&value.tlv), CKA_VALUE, &told) == ERR_OK) {
-        digest_run_add(s->digest.run, told);
+    if (s->digest.sealed == NULL && p11_value_reported(s, &o, &value) &&
+        template_get(buf_bytes(&value.tlv), CKA_VALUE, &reported) == ERR_OK) {
+        digest_run_add(s->digest.run, reported);
     } else {
         rv = digest_there(s, &o);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What C_GetMechanismList tells: the core's mechanisms as far as the keyring's policies let
- * them and all members can do them, and those that this module does itself since no secret has a part in them. */
+ * them and all members can do them, and those that this module does itself since no secret has a
+ * part in them. */
 #include "client/pkcs11/object/rule.h"
 
 #include <string.h>
@@ -117,17 +118,18 @@ size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_ME
  * core decides in the end. */
 static void ask(struct p11_slot *slot)
 {
-    struct ringkeep_policies told = { .effective = { 0 } };
+    struct ringkeep_policies reported = { .effective = { 0 } };
     struct policy_set effective;
     uint32_t abilities = UINT32_MAX;
     p11_busy();
     p11_unlock();
-    const int error =
-        ringkeep_policies_within(p11_client(), slot->info.keyring_id, &told, &abilities, LIMIT_LOOK_MS);
+    const int error = ringkeep_policies_within(p11_client(), slot->info.keyring_id, &reported,
+                                               &abilities, LIMIT_READ_BARRIER_MS);
     p11_lock();
     p11_idle();
-    memcpy(effective.value, told.effective, sizeof(effective.value));
-    slot->bounds = error == 0 ? (struct p11_bounds){ policy_bits(&effective), abilities } : everything;
+    memcpy(effective.value, reported.effective, sizeof(effective.value));
+    slot->bounds =
+        error == 0 ? (struct p11_bounds){ policy_bits(&effective), abilities } : everything;
     slot->policies_known = true;
 }
 

@@ -159,7 +159,7 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 }
 
 /* A decryption may give less than its bound; all else is as long as it must be, or the member
- * that answered is no member (docs/attacks.md, row 78). */
+ * that answered is no member (docs/internals/attack-tests.md, row 78). */
 static CK_RV take_result(struct p11_work *w, size_t size, size_t bound)
 {
     if (w->kind == P11_VERIFY) {
@@ -189,7 +189,7 @@ static bool goes_on(const struct p11_work *w)
 /* How much one operation takes, where it is sent as a whole. */
 static size_t most_data(const struct p11_work *w)
 {
-    return w->mechanism == CKM_AES_GCM ? LIMIT_DATA_WHOLE : LIMIT_DATA;
+    return w->mechanism == CKM_AES_GCM ? LIMIT_DATA_STREAM : LIMIT_DATA;
 }
 
 /* To a core, which seals how far it is; any member goes on from there. */
@@ -280,7 +280,7 @@ static CK_RV send(struct p11_session *s,
         data = bytes_of(NULL, 0);
     }
     buf_clear(&w->result);
-    if (buf_reserve(&w->result, room + 1, LIMIT_DATA_WHOLE + LIMIT_FRAME_CLIENT, &out) != ERR_OK) {
+    if (buf_reserve(&w->result, room + 1, LIMIT_DATA_STREAM + LIMIT_FRAME_CLIENT, &out) != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
     const int error = run(s, w, data, signature, out, &room);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Mechanism parameters of callers to the layouts of proto/key/parameter.h, and how long a result will
- * be, so that a length query and a short buffer cost no request. Pointers of the caller are
+/* Mechanism parameters of callers to the layouts of proto/key/parameter.h, and how long a result
+ * will be, so that a length query and a short buffer cost no request. Pointers of the caller are
  * followed only after the length of the structure that holds them was looked at. */
 #include "client/pkcs11/p11.h"
 
@@ -12,7 +12,7 @@
 
 #define BLOCK_SIZE 16u
 #define CORE_IV 12u /* what the core adds where it made the IV */
-#define PIECES_MAX 16u
+#define CHUNKS_MAX 16u
 
 /* Copies a structure of exactly `size` bytes. */
 static enum err take(const CK_MECHANISM *m, void *out, size_t size)
@@ -89,9 +89,9 @@ static enum err encode_oaep(const CK_MECHANISM *m, struct buf *out)
     CK_RSA_PKCS_OAEP_PARAMS given;
     TRY(take(m, &given, sizeof(given)));
     /* OpenSSL's pkcs11 provider names neither where its user did not: what RFC 8017 means then. */
-    const bool unsaid = given.hashAlg == 0 && given.mgf == 0;
-    struct mechanism_oaep p = { unsaid ? CKM_SHA_1 : given.hashAlg,
-                                unsaid ? CKG_MGF1_SHA1 : given.mgf,
+    const bool unreported = given.hashAlg == 0 && given.mgf == 0;
+    struct mechanism_oaep p = { unreported ? CKM_SHA_1 : given.hashAlg,
+                                unreported ? CKG_MGF1_SHA1 : given.mgf,
                                 { NULL, 0 } };
     TRY(take_bytes(given.pSourceData, given.ulSourceDataLen, LIMIT_PARAMETER, &p.label));
     return mechanism_oaep_append(out, &p);
@@ -189,37 +189,37 @@ static enum err take_format(const struct ck_prf_data_param *d, void *out, size_t
     return take(&m, out, size);
 }
 
-static enum err counter_piece(const struct ck_prf_data_param *d, struct mechanism_piece *out)
+static enum err counter_chunk(const struct ck_prf_data_param *d, struct mechanism_chunk *out)
 {
     struct ck_sp800_108_counter_format f;
     TRY(take_format(d, &f, sizeof(f)));
-    out->kind = MECHANISM_PIECE_COUNTER;
+    out->kind = MECHANISM_CHUNK_COUNTER;
     TRY(take_number(f.ulWidthInBits, 0, 64, 1, &out->bits));
     return f.bLittleEndian == CK_FALSE ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
-static enum err length_piece(const struct ck_prf_data_param *d, struct mechanism_piece *out)
+static enum err length_chunk(const struct ck_prf_data_param *d, struct mechanism_chunk *out)
 {
     struct ck_sp800_108_dkm_length_format f;
     TRY(take_format(d, &f, sizeof(f)));
-    out->kind = MECHANISM_PIECE_LENGTH;
+    out->kind = MECHANISM_CHUNK_LENGTH;
     TRY(take_number(f.ulWidthInBits, 0, 64, 1, &out->bits));
     return f.bLittleEndian == CK_FALSE && f.dkmLengthMethod == CK_SP800_108_DKM_LENGTH_SUM_OF_KEYS
                ? ERR_OK
                : ERR_MECHANISM_PARAM;
 }
 
-static enum err one_piece(const struct ck_prf_data_param *d,
+static enum err one_chunk(const struct ck_prf_data_param *d,
                           bool feedback,
-                          struct mechanism_piece *out)
+                          struct mechanism_chunk *out)
 {
-    *out = (struct mechanism_piece){ .kind = MECHANISM_PIECE_ITERATION };
+    *out = (struct mechanism_chunk){ .kind = MECHANISM_CHUNK_ITERATION };
     switch (d->type) {
-        case CK_SP800_108_ITERATION_VARIABLE: return feedback ? ERR_OK : counter_piece(d, out);
-        case CK_SP800_108_COUNTER: return feedback ? counter_piece(d, out) : ERR_MECHANISM_PARAM;
-        case CK_SP800_108_DKM_LENGTH: return length_piece(d, out);
+        case CK_SP800_108_ITERATION_VARIABLE: return feedback ? ERR_OK : counter_chunk(d, out);
+        case CK_SP800_108_COUNTER: return feedback ? counter_chunk(d, out) : ERR_MECHANISM_PARAM;
+        case CK_SP800_108_DKM_LENGTH: return length_chunk(d, out);
         case CK_SP800_108_BYTE_ARRAY:
-            out->kind = MECHANISM_PIECE_BYTES;
+            out->kind = MECHANISM_CHUNK_BYTES;
             return take_bytes(d->pValue, d->ulValueLen, LIMIT_PARAMETER, &out->bytes);
         default: return ERR_MECHANISM_PARAM;
     }
@@ -230,16 +230,16 @@ static enum err append_kbkdf(const struct ck_sp800_108_feedback_kdf_params *give
                              struct buf *out)
 {
     struct mechanism_kbkdf p = { .prf = given->prfType };
-    if (given->ulNumberOfDataParams > PIECES_MAX || given->pDataParams == NULL ||
+    if (given->ulNumberOfDataParams > CHUNKS_MAX || given->pDataParams == NULL ||
         given->ulAdditionalDerivedKeys != 0) {
         return ERR_MECHANISM_PARAM;
     }
     TRY(take_bytes(given->pIV, given->ulIVLen, 64, &p.iv));
     TRY(mechanism_kbkdf_append(out, &p));
     for (CK_ULONG i = 0; i < given->ulNumberOfDataParams; i++) {
-        struct mechanism_piece piece;
-        TRY(one_piece(&given->pDataParams[i], feedback, &piece));
-        TRY(mechanism_piece_append(out, &piece));
+        struct mechanism_chunk chunk;
+        TRY(one_chunk(&given->pDataParams[i], feedback, &chunk));
+        TRY(mechanism_chunk_append(out, &chunk));
     }
     return ERR_OK;
 }

@@ -35,7 +35,7 @@ const char *fake_cluster_path(struct fake_cluster *c, const char *name)
     static _Thread_local char paths[8][128];
     static _Thread_local unsigned next;
     char *path = paths[next++ % 8];
-    (void)snprintf(path, 128, "%s/%s", c->folder, name);
+    (void)snprintf(path, 128, "%s/%s", c->directory, name);
     return path;
 }
 
@@ -72,12 +72,14 @@ static void issue(struct fake_cluster *c, const char *name, const char *ca, cons
     }
     X509_set_version(cert, 2);
     ASN1_INTEGER_set(X509_get_serialNumber(cert), 1 + (long)strlen(name));
-    X509_NAME_add_entry_by_NID(X509_get_subject_name(cert), NID_commonName, MBSTRING_UTF8, (const unsigned char *)name, -1, -1, 0);
+    X509_NAME_add_entry_by_NID(X509_get_subject_name(cert), NID_commonName, MBSTRING_UTF8,
+                               (const unsigned char *)name, -1, -1, 0);
     X509_set_issuer_name(cert, X509_get_subject_name(ca_cert));
     X509_gmtime_adj(X509_getm_notBefore(cert), -86400L);
     X509_gmtime_adj(X509_getm_notAfter(cert), 86400L * 10);
     X509_set_pubkey(cert, key);
-    add_extension(cert, ca_cert, NID_basic_constraints, ca == NULL ? "critical,CA:TRUE" : "critical,CA:FALSE");
+    add_extension(cert, ca_cert, NID_basic_constraints,
+                  ca == NULL ? "critical,CA:TRUE" : "critical,CA:FALSE");
     if (usage != NULL) {
         add_extension(cert, ca_cert, NID_ext_key_usage, usage);
     }
@@ -102,7 +104,7 @@ static void issue(struct fake_cluster *c, const char *name, const char *ca, cons
 static size_t identities(struct fake_cluster *c, uint8_t out[ENVELOPE_IDENTITIES_MAX])
 {
     struct envelope_identities i = { 0 };
-    i.roster_version = c->roster_version;
+    i.membership_version = c->membership_version;
     i.count = (uint8_t)c->count;
     for (unsigned n = 0; n < c->count; n++) { /* ids ascend by number */
         memcpy(i.row[n].member_id, c->member[n].member_id, ID_SIZE);
@@ -115,7 +117,8 @@ static void statement(struct fake_member *m, uint8_t out[ENVELOPE_LOGIN_KEY])
 {
     struct fake_cluster *c = m->cluster;
     const uint64_t now = clock_wall_s(clock_system());
-    const enum err e = envelope_login_key_sign(c->lk_pub, c->lk_version, now, m->member_id, c->cluster_id, m->id_private, out);
+    const enum err e = envelope_login_key_sign(c->lk_pub, c->lk_version, now, m->member_id,
+                                               c->cluster_id, m->id_private, out);
     assert(e == ERR_OK);
 }
 
@@ -128,7 +131,8 @@ struct answer {
     char label[16];
     Ringkeep__ObjectInfo object[FAKE_PAGE], *object_pointer[FAKE_PAGE];
     ProtobufCBinaryData blob[2];
-    uint8_t challenge[ID_SIZE], l[ENVELOPE_LOGIN_KEY], i[ENVELOPE_IDENTITIES_MAX], login_reply[ENVELOPE_LOGIN_REPLY];
+    uint8_t challenge[ID_SIZE], l[ENVELOPE_LOGIN_KEY], i[ENVELOPE_IDENTITIES_MAX],
+        login_reply[ENVELOPE_LOGIN_REPLY];
     uint8_t data[70000];
 };
 
@@ -170,7 +174,10 @@ static void on_challenge(struct fake_member *m, struct answer *a)
     fake_member_sign(m, &a->reply, a->data);
 }
 
-static enum err on_login(struct fake_member *m, const Ringkeep__Login *q, bool change, struct answer *a)
+static enum err on_login(struct fake_member *m,
+                         const Ringkeep__Login *q,
+                         bool change,
+                         struct answer *a)
 {
     struct fake_cluster *c = m->cluster;
     struct envelope_context context = { 0 };
@@ -183,7 +190,7 @@ static enum err on_login(struct fake_member *m, const Ringkeep__Login *q, bool c
     context.role = (uint8_t)q->role;
     envelope_pin_context(&context, packed);
     TRY(envelope_pin_open(client_pb_bytes(q->envelope), c->lk_private, packed, &pin));
-    if (pin.verb != (change ? (unsigned)ENVELOPE_CHANGE : fake_cluster_login_verb(c))) {
+    if (pin.command != (change ? (unsigned)ENVELOPE_CHANGE : fake_cluster_login_command(c))) {
         return ERR_REFUSED;
     }
     if (!bytes_equal(bytes_of(pin.pin, pin.pin_size), bytes_of_text(c->password))) {
@@ -192,8 +199,8 @@ static enum err on_login(struct fake_member *m, const Ringkeep__Login *q, bool c
     if (change) {
         memcpy(c->password, pin.new_pin, pin.new_pin_size);
         c->password[pin.new_pin_size] = '\0';
-        c->ticket_good = c->ticket_good && !c->key_anew;
-        a->reply.has_logged_out = a->reply.logged_out = c->key_anew;
+        c->ticket_good = c->ticket_good && !c->key_again;
+        a->reply.has_logged_out = a->reply.logged_out = c->key_again;
     } else {
         random_fill(random_system(), c->ticket, sizeof(c->ticket));
         c->ticket_good = true;
@@ -226,8 +233,9 @@ static void put_object(const struct fake_cluster *c, struct answer *a, const str
     info->handle = o->handle;
     info->generation = 1;
     info->is_private = o->is_private;
-    info->attributes = c->attributes.size > 0 ? client_pb_of(c->attributes.data, c->attributes.size)
-                                              : client_pb_of("\0\0\0\0\x08\0\0\0\x03\0\0\0\0\0\0\0", 16);
+    info->attributes = c->attributes.size > 0
+                           ? client_pb_of(c->attributes.data, c->attributes.size)
+                           : client_pb_of("\0\0\0\0\x08\0\0\0\x03\0\0\0\0\0\0\0", 16);
     a->object_pointer[a->reply.n_objects++] = info;
     a->reply.objects = a->object_pointer;
 }
@@ -241,7 +249,8 @@ static void on_find(struct fake_cluster *c, const Ringkeep__Find *q, struct answ
     a->reply.has_more = 1;
     for (unsigned i = 0; i < c->object_count; i++) {
         const struct fake_object *o = &c->object[i];
-        if (o->handle <= (q->has_after_handle ? q->after_handle : 0) || (o->is_private && q->session % 2 == 0)) {
+        if (o->handle <= (q->has_after_handle ? q->after_handle : 0) ||
+            (o->is_private && q->session % 2 == 0)) {
             continue;
         }
         if (a->reply.n_objects == FAKE_PAGE) {
@@ -253,7 +262,9 @@ static void on_find(struct fake_cluster *c, const Ringkeep__Find *q, struct answ
 }
 
 /* At most once, as the store would. */
-static const uint8_t *note_write(struct fake_cluster *c, const Ringkeep__Write *w, const uint8_t *object_id)
+static const uint8_t *note_write(struct fake_cluster *c,
+                                 const Ringkeep__Write *w,
+                                 const uint8_t *object_id)
 {
     assert(c->request_count < 64 && c->write_count < 64);
     memcpy(c->request_id[c->request_count], w->request_id.data, ID_SIZE);
@@ -368,8 +379,9 @@ static enum err on_random(const Ringkeep__Random *q, struct answer *a)
 static const void *descriptor_of(unsigned type)
 {
     switch (type) {
-#define FRAME(number, name, message) \
-    case number: return number < 64 ? (const void *)&ringkeep__##message##__descriptor : NULL;
+#define FRAME(number, name, message)                                                               \
+    case number:                                                                                   \
+        return number < 64 ? (const void *)&ringkeep__##message##__descriptor : NULL;
 #include "proto/table/frame.def"
 #undef FRAME
         default: return NULL;
@@ -394,14 +406,19 @@ static enum err handle(struct fake_member *m, unsigned type, const void *q, stru
         case FRAME_GENERATE: return on_generate(c, q, a);
         case FRAME_IMPORT: return on_import(c, q, a);
         case FRAME_RANDOM: return on_random(q, a);
-        case FRAME_REFRESH: set(&a->reply.has_ticket, &a->reply.ticket, c->ticket, sizeof(c->ticket)); return ERR_OK;
+        case FRAME_REFRESH:
+            set(&a->reply.has_ticket, &a->reply.ticket, c->ticket, sizeof(c->ticket));
+            return ERR_OK;
         case FRAME_CLOSE: return ERR_OK;
         case FRAME_DESTROY: on_destroy(c, q); return ERR_OK;
         default: return c->other == NULL ? ERR_UNSUPPORTED : c->other(type, &a->reply);
     }
 }
 
-static void do_request(struct fake_member *m, const struct frame *f, const struct fake_script *s, struct buf *out)
+static void do_request(struct fake_member *m,
+                       const struct frame *f,
+                       const struct fake_script *s,
+                       struct buf *out)
 {
     struct fake_cluster *c = m->cluster;
     struct answer *a = calloc(1, sizeof(*a));
@@ -422,10 +439,11 @@ static void do_request(struct fake_member *m, const struct frame *f, const struc
     a->reply.index = c->index;
     a->reply.has_map_epoch = 1;
     a->reply.map_epoch = c->map_epoch;
-    set(&a->reply.has_incarnation, &a->reply.incarnation, c->incarnation, ID_SIZE);
+    set(&a->reply.has_recovery_epoch, &a->reply.recovery_epoch, c->recovery_epoch, ID_SIZE);
     const unsigned type = f->type | FRAME_REPLY;
     const uint64_t id = s->fault == FAKE_WRONG_ID ? f->request + 1 : f->request;
-    e = message_append(out, s->fault == FAKE_WRONG_TYPE ? type + 1 : type, id, &a->reply, LIMIT_FRAME_CLIENT);
+    e = message_append(out, s->fault == FAKE_WRONG_TYPE ? type + 1 : type, id, &a->reply,
+                       LIMIT_FRAME_CLIENT);
     assert(e == ERR_OK);
     if (c->twist != NULL) {
         c->twist(f, out);
@@ -457,7 +475,8 @@ static bool answer_request(struct fake_member *m, const struct frame *f, struct 
     enum err e = ERR_OK;
     if (s.fault == FAKE_GARBAGE) {
         memset(junk, 0x7f, sizeof(junk));
-        e = frame_append(out, f->type | FRAME_REPLY, f->request, bytes_of(junk, sizeof(junk)), 4096);
+        e = frame_append(out, f->type | FRAME_REPLY, f->request, bytes_of(junk, sizeof(junk)),
+                         4096);
     } else if (s.fault == FAKE_NOISE || s.fault == FAKE_TOO_LONG) {
         e = buf_append(out, s.fault == FAKE_NOISE ? bytes_of(noise, 64) : bytes_of(huge, 16), 4096);
     } else if (s.fault != FAKE_CLOSE && s.fault != FAKE_SILENT) {
@@ -519,7 +538,8 @@ static bool serve_frames(struct fake_member *m, struct tls_conn *tls, int fd, st
     }
 }
 
-static bool serve_bytes(struct fake_member *m, struct tls_conn *tls, int fd, struct buf *in, bool *shaken)
+static bool serve_bytes(
+    struct fake_member *m, struct tls_conn *tls, int fd, struct buf *in, bool *shaken)
 {
     uint8_t chunk[16384];
     size_t got = 0;
@@ -685,14 +705,16 @@ void fake_cluster_stop(struct fake_cluster *c, unsigned member)
     m->up = false;
 }
 
-/* -- the whole ---------------------------------------------------------------------------------- */
+/* -- the whole ----------------------------------------------------------------------------------
+ */
 
 static void write_config(struct fake_cluster *c, unsigned seeds)
 {
     char hex[2 * ID_SIZE + 1];
     FILE *file = fopen(fake_cluster_path(c, "ringkeep.conf"), "we");
     assert(file != NULL);
-    (void)fprintf(file, "[client]\ncertificate = client.crt\n[cluster]\nid = %s\n", hex_from(bytes_of(c->cluster_id, ID_SIZE), hex));
+    (void)fprintf(file, "[client]\ncertificate = client.crt\n[cluster]\nid = %s\n",
+                  hex_from(bytes_of(c->cluster_id, ID_SIZE), hex));
     for (unsigned i = 0; i < seeds; i++) {
         (void)fprintf(file, "member = %s\n", c->member[i].address);
     }
@@ -704,7 +726,7 @@ void fake_cluster_pin(struct fake_cluster *c, unsigned members)
     struct envelope_pinned pins = { 0 };
     memcpy(pins.lk_pub, c->lk_pub, 32);
     pins.lk_version = c->lk_version;
-    pins.identities.roster_version = c->roster_version;
+    pins.identities.membership_version = c->membership_version;
     pins.identities.count = (uint8_t)members;
     for (unsigned n = 0; n < members; n++) {
         memcpy(pins.identities.row[n].member_id, c->member[n].member_id, ID_SIZE);
@@ -743,8 +765,8 @@ void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds)
     struct tls_options o = { .server = true, .trust = TLS_TRUST_CA, .resumption = true };
     BUF_SCOPED der = { 0 };
     memset(c, 0, sizeof(*c));
-    (void)snprintf(c->folder, sizeof(c->folder), "/tmp/fake_cluster.XXXXXX");
-    const char *made = mkdtemp(c->folder);
+    (void)snprintf(c->directory, sizeof(c->directory), "/tmp/fake_cluster.XXXXXX");
+    const char *made = mkdtemp(c->directory);
     assert(made != NULL && count <= FAKE_MEMBERS);
     (void)pthread_mutex_init(&c->mutex, NULL);
     enum err e = crypt_init();
@@ -762,10 +784,10 @@ void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds)
     e = x509_cert_spki_hash(buf_bytes(&der), c->client_spki);
     assert(e == ERR_OK);
     random_fill(random_system(), c->cluster_id, ID_SIZE);
-    random_fill(random_system(), c->incarnation, ID_SIZE);
+    random_fill(random_system(), c->recovery_epoch, ID_SIZE);
     random_fill(random_system(), c->keyring_id, ID_SIZE);
     c->lk_version = 1000;
-    c->roster_version = c->map_epoch = 3;
+    c->membership_version = c->map_epoch = 3;
     c->index = c->changed_index = 100;
     c->count = c->in_map = count;
     (void)snprintf(c->password, sizeof(c->password), "correct horse");
@@ -779,7 +801,9 @@ void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds)
 
 void fake_cluster_close(struct fake_cluster *c)
 {
-    static const char *const names[] = { "ca.key", "ca.crt", "server.key", "server.crt", "client.key", "client.crt", "ringkeep.conf", "login.state", "login.state.members" };
+    static const char *const names[] = { "ca.key",        "ca.crt",      "server.key",
+                                         "server.crt",    "client.key",  "client.crt",
+                                         "ringkeep.conf", "login.state", "login.state.members" };
     for (unsigned n = 0; n < c->count; n++) {
         fake_cluster_stop(c, n);
     }
@@ -787,6 +811,6 @@ void fake_cluster_close(struct fake_cluster *c)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         (void)unlink(fake_cluster_path(c, names[i]));
     }
-    (void)rmdir(c->folder);
+    (void)rmdir(c->directory);
     (void)pthread_mutex_destroy(&c->mutex);
 }

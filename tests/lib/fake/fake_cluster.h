@@ -2,8 +2,8 @@
 /* A cluster for tests of the client: members are threads behind real loopback
  * TLS, with a scripted fault per request type; its "core" opens envelopes with
  * proto/envelope. No raft, no disk: one shared state under one lock. */
-#ifndef RINGKEEP_TESTS_FAKE_CLUSTER_H
-#define RINGKEEP_TESTS_FAKE_CLUSTER_H
+#ifndef RINGKEEP_TESTS_LIB_FAKE_FAKE_CLUSTER_H
+#define RINGKEEP_TESTS_LIB_FAKE_FAKE_CLUSTER_H
 
 #include <pthread.h>
 
@@ -18,21 +18,21 @@
 /* What a member does with a request of one type. */
 enum fake_fault {
     FAKE_NONE,
-    FAKE_ERROR,       /* answers `error` and does nothing */
-    FAKE_CLOSE,       /* ends the connection instead of an answer */
-    FAKE_DO_CLOSE,    /* does it, then ends the connection */
-    FAKE_DO_ERROR,    /* does it, then answers `error` */
-    FAKE_SILENT,      /* never answers */
-    FAKE_GARBAGE,     /* a frame whose payload is no message */
-    FAKE_NOISE,       /* bytes that are no frame */
-    FAKE_WRONG_ID,    /* the answer to another request */
+    FAKE_ERROR,    /* answers `error` and does nothing */
+    FAKE_CLOSE,    /* ends the connection instead of an answer */
+    FAKE_DO_CLOSE, /* does it, then ends the connection */
+    FAKE_DO_ERROR, /* does it, then answers `error` */
+    FAKE_SILENT,   /* never answers */
+    FAKE_GARBAGE,  /* a frame whose payload is no message */
+    FAKE_NOISE,    /* bytes that are no frame */
+    FAKE_WRONG_ID, /* the answer to another request */
     FAKE_WRONG_TYPE,
-    FAKE_TOO_LONG,    /* announces four gigabytes */
-    FAKE_TRUNCATED,   /* half an answer, then the end */
-    FAKE_TWICE,       /* the answer two times */
-    FAKE_BARE,        /* does it, then answers ok with nothing in it */
-    FAKE_TAMPER,      /* does it, with a damaged login reply */
-    FAKE_SLOW         /* answers after 300 ms */
+    FAKE_TOO_LONG,  /* announces four gigabytes */
+    FAKE_TRUNCATED, /* half an answer, then the end */
+    FAKE_TWICE,     /* the answer two times */
+    FAKE_BARE,      /* does it, then answers ok with nothing in it */
+    FAKE_TAMPER,    /* does it, with a damaged login reply */
+    FAKE_SLOW       /* answers after 300 ms */
 };
 
 struct fake_script {
@@ -70,21 +70,21 @@ struct fake_object {
 };
 
 struct fake_cluster {
-    char folder[64]; /* ca, server and client files, ringkeep.conf, login.state */
+    char directory[64]; /* ca, server and client files, ringkeep.conf, login.state */
     pthread_mutex_t mutex;
     unsigned count;
     struct fake_member member[FAKE_MEMBERS];
     struct tls_context *tls;
-    uint8_t cluster_id[ID_SIZE], incarnation[ID_SIZE], keyring_id[ID_SIZE], client_spki[32];
+    uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE], keyring_id[ID_SIZE], client_spki[32];
     uint8_t lk_private[32], lk_pub[32];
-    uint64_t lk_version, roster_version, map_epoch, index, changed_index;
+    uint64_t lk_version, membership_version, map_epoch, index, changed_index;
     unsigned in_map; /* the first so many members are in the map */
     struct fake_first first;
     char password[64];
     uint8_t ticket[264];
     bool ticket_good;
     bool release_1; /* its cores sign no list of members and know one purpose of a password */
-    bool key_anew; /* a change of the password ends the logins of before */
+    bool key_again; /* a change of the password ends the logins of before */
     unsigned logins;
     uint64_t next_session;
     struct fake_object object[FAKE_OBJECTS];
@@ -92,7 +92,8 @@ struct fake_cluster {
     struct bytes attributes; /* of every object, where it has a size; borrowed */
     /* NULL, or what changes an answer on its way: out ends with its one frame */
     void (*twist)(const struct frame *request, struct buf *out);
-    enum err (*other)(unsigned type, struct Ringkeep__Reply *reply); /* what the fake does not know; or NULL */
+    enum err (*other)(unsigned type,
+                      struct Ringkeep__Reply *reply); /* what the fake does not know; or NULL */
     /* writes: request ids seen, in order, with what each asked for */
     uint8_t request_id[64][ID_SIZE];
     uint64_t base_index[64];
@@ -104,12 +105,18 @@ struct fake_cluster {
 /* Starts `count` members; the client's configuration names the first `seeds`. */
 void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds);
 void fake_cluster_close(struct fake_cluster *c);
-void fake_cluster_stop(struct fake_cluster *c, unsigned member);  /* as kill -9 */
+void fake_cluster_stop(struct fake_cluster *c, unsigned member); /* as kill -9 */
 /* As a pulled cable: what arrives is dropped before it is acknowledged, no end is told. */
 void fake_cluster_cut(struct fake_cluster *c, unsigned member);
 void fake_cluster_start(struct fake_cluster *c, unsigned member); /* at its old address */
-void fake_cluster_script(struct fake_cluster *c, unsigned member, unsigned type, enum fake_fault fault, enum err error, unsigned times);
-void fake_cluster_script_all(struct fake_cluster *c, unsigned type, enum fake_fault fault, enum err error, unsigned times);
+void fake_cluster_script(struct fake_cluster *c,
+                         unsigned member,
+                         unsigned type,
+                         enum fake_fault fault,
+                         enum err error,
+                         unsigned times);
+void fake_cluster_script_all(
+    struct fake_cluster *c, unsigned type, enum fake_fault fault, enum err error, unsigned times);
 void fake_cluster_script_first(struct fake_cluster *c, unsigned type, enum fake_fault fault);
 unsigned fake_cluster_first(struct fake_cluster *c);
 unsigned fake_cluster_seen(struct fake_cluster *c, unsigned member, unsigned type);
@@ -125,6 +132,6 @@ void fake_cluster_pin(struct fake_cluster *c, unsigned members);
 void fake_cluster_rotate(struct fake_cluster *c); /* a new LK */
 /* fake_list.c: with a challenge; and what a login's envelope must hold. */
 void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *room);
-unsigned fake_cluster_login_verb(const struct fake_cluster *c);
+unsigned fake_cluster_login_command(const struct fake_cluster *c);
 
 #endif

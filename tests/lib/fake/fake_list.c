@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the fake cores of release 2 say beyond those of release 1 (tests/lib/fake/fake_cluster.h). */
+/* What the fake cores of release 2 say beyond those of release 1 (tests/lib/fake/fake_cluster.h).
+ */
 #include <assert.h>
 
 #include "client.pb-c.h"
@@ -18,7 +19,7 @@ void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint
     }
 }
 
-unsigned fake_cluster_login_verb(const struct fake_cluster *c)
+unsigned fake_cluster_login_command(const struct fake_cluster *c)
 {
     return c->release_1 ? (unsigned)ENVELOPE_LOGIN : (unsigned)ENVELOPE_ENTER;
 }

@@ -4,14 +4,20 @@
 
 #include "tests/lib/fake/fake_cluster.h"
 
-void fake_cluster_script(struct fake_cluster *c, unsigned member, unsigned type, enum fake_fault fault, enum err error, unsigned times)
+void fake_cluster_script(struct fake_cluster *c,
+                         unsigned member,
+                         unsigned type,
+                         enum fake_fault fault,
+                         enum err error,
+                         unsigned times)
 {
     (void)pthread_mutex_lock(&c->mutex);
     c->member[member].script[type] = (struct fake_script){ fault, error, times };
     (void)pthread_mutex_unlock(&c->mutex);
 }
 
-void fake_cluster_script_all(struct fake_cluster *c, unsigned type, enum fake_fault fault, enum err error, unsigned times)
+void fake_cluster_script_all(
+    struct fake_cluster *c, unsigned type, enum fake_fault fault, enum err error, unsigned times)
 {
     for (unsigned i = 0; i < c->count; i++) {
         fake_cluster_script(c, i, type, fault, error, times);

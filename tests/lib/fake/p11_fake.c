@@ -35,7 +35,8 @@ CK_RV p11_fake_connect(struct p11_fake *p)
     CK_ULONG slots = 1;
     CK_RV rv = p->f->C_GetSlotList(CK_TRUE, &p->slot, &slots);
     if (rv == CKR_OK) {
-        rv = p->f->C_OpenSession(p->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &p->session);
+        rv = p->f->C_OpenSession(p->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
+                                 &p->session);
     }
     return rv == CKR_OK ? p11_fake_login(p, p->session) : rv;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The PKCS#11 module as a program has it, over a fake cluster of one member: initialised,
  * its one slot known, one session that is logged in. */
-#ifndef RINGKEEP_TESTS_P11_FAKE_H
-#define RINGKEEP_TESTS_P11_FAKE_H
+#ifndef RINGKEEP_TESTS_LIB_FAKE_P11_FAKE_H
+#define RINGKEEP_TESTS_LIB_FAKE_P11_FAKE_H
 
 #include "client/pkcs11/p11.h"
 #include "tests/lib/fake/fake_cluster.h"

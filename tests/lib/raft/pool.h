@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* libraft is never closed: it ends with its process. A member that a test stops may therefore
  * still have a snapshot or a segment under way in libuv's pool of threads. */
-#ifndef RINGKEEP_TESTS_POOL_H
-#define RINGKEEP_TESTS_POOL_H
+#ifndef RINGKEEP_TESTS_LIB_RAFT_POOL_H
+#define RINGKEEP_TESTS_LIB_RAFT_POOL_H
 
 #include <uv.h>
 

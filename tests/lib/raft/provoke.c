@@ -12,15 +12,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { LATER_MS = 10000, TRIES = 8 };
+enum { LATER_MS = 10000, ATTEMPTS = 8 };
 
 struct raft_net net;
-static char *folder; /* net's, shared with the parent, which removes it */
+static char *directory; /* net's, shared with the parent, which removes it */
 
 void provoke_prepare(unsigned members, void (*use_heap)(void))
 {
     raft_net_prepare(&net, members, false);
-    memcpy(folder, net.dir, sizeof net.dir);
+    memcpy(directory, net.dir, sizeof net.dir);
     net.use_heap = use_heap;
     if (use_heap != NULL) {
         use_heap();
@@ -44,13 +44,13 @@ void need_later(raft_net_check_cb check)
     need(raft_net_until(&net, LATER_MS, check, NULL));
 }
 
-static void remove_folder(void)
+static void remove_directory(void)
 {
     char command[128];
-    (void)snprintf(command, sizeof command, "rm -rf '%s'", folder);
-    const int rc = folder[0] != '\0' ? system(command) : 0;
+    (void)snprintf(command, sizeof command, "rm -rf '%s'", directory);
+    const int rc = directory[0] != '\0' ? system(command) : 0;
     assert(rc == 0);
-    folder[0] = '\0';
+    directory[0] = '\0';
 }
 
 /* A member that ended itself unforeseen had its disk held for too long: a slow machine. */
@@ -76,18 +76,19 @@ static enum end run_once(const struct fault *f, bool without)
         const struct rlimit none = { 0, 0 };
         (void)setrlimit(RLIMIT_CORE, &none);
         if (without) {
-            (void)signal(SIGSEGV, SIG_DFL); /* ASan would make a report of the crash that is meant */
+            (void)signal(SIGSEGV,
+                         SIG_DFL); /* ASan would make a report of the crash that is meant */
         }
         if (getenv("PROVOKE_LOG") == NULL) {
             (void)!freopen("/dev/null", "w", stderr);
         }
-        fence_take_out(without ? f->fence : FENCE_COUNT);
+        workaround_take_out(without ? f->workaround : WORKAROUND_COUNT);
         _exit((int)f->run());
     }
     int status = 0;
     const pid_t ended = waitpid(child, &status, 0);
     assert(ended == child);
-    remove_folder();
+    remove_directory();
     return end_of(status, without ? f->harm : f->saved);
 }
 
@@ -96,7 +97,7 @@ static int run(const struct fault *f, bool without)
     const char *name = without ? f->without : f->name;
     const enum end foreseen = without ? f->harm : f->saved;
     enum end e = MISSED;
-    for (unsigned i = 0; i < TRIES && e == MISSED; i++) {
+    for (unsigned i = 0; i < ATTEMPTS && e == MISSED; i++) {
         e = run_once(f, without);
     }
     printf("%s %s\n", e == foreseen ? "ok" : "not ok", name);
@@ -111,8 +112,9 @@ int provoke_all(const struct fault *faults, size_t count)
 {
     int failed = 0;
     const char *only = getenv("PROVOKE_ONLY");
-    folder = mmap(NULL, sizeof net.dir, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    assert(folder != MAP_FAILED);
+    directory =
+        mmap(NULL, sizeof net.dir, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    assert(directory != MAP_FAILED);
     for (size_t i = 0; i < count; i++) {
         if (only == NULL || strstr(faults[i].name, only) != NULL) {
             failed |= run(&faults[i], true);

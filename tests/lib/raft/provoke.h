@@ -3,11 +3,11 @@
  * messages, disks and deaths come in the one order that hurts, once without a fence and
  * once with it. Each run is a process of its own, since some end by libraft's assertion, by
  * a double free, or by our own last word. A run that missed its order (a slow machine) is
- * done again. For programs that can take fences out (tests/lib/raft/fence_switch.h). */
-#ifndef RINGKEEP_TESTS_PROVOKE_H
-#define RINGKEEP_TESTS_PROVOKE_H
+ * done again. For programs that can take fences out (tests/lib/raft/workaround_switch.h). */
+#ifndef RINGKEEP_TESTS_LIB_RAFT_PROVOKE_H
+#define RINGKEEP_TESTS_LIB_RAFT_PROVOKE_H
 
-#include "tests/lib/raft/fence_switch.h"
+#include "tests/lib/raft/workaround_switch.h"
 #include "tests/lib/raft/raft_net.h"
 
 /* How a run ended; BROKEN: otherwise than foreseen. */
@@ -27,7 +27,7 @@ enum end {
 
 struct fault {
     const char *name, *without; /* the tests with the fence, and without it */
-    enum fence fence;
+    enum workaround workaround;
     enum end harm, saved; /* without it, and with it */
     enum end (*run)(void);
 };

@@ -14,14 +14,20 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raft-glue/inside.h"
-#include "tests/lib/raft/graveyard.h"
+#include "raft-glue/internal.h"
+#include "tests/lib/raft/stopped_members.h"
 #include "tests/lib/raft/pool.h"
 #include "tests/lib/raft/raft_sample.h"
 
 #define GIB_4 ((size_t)1 << 32) /* TSan has no room for 1 TiB */
 
-enum { ELECTION_MS = 200, HEARTBEAT_MS = 40, PATIENCE_MS = 20000, QUIET_MS = 30, STEP_MOST_NS = 10000000 };
+enum {
+    ELECTION_MS = 200,
+    HEARTBEAT_MS = 40,
+    PATIENCE_MS = 20000,
+    QUIET_MS = 30,
+    STEP_MOST_NS = 10000000
+};
 
 struct raft_net_job {
     struct raft_net_job *next;
@@ -294,7 +300,7 @@ static bool carry_term(struct raft_net *n, struct raft_net_term *t)
     }
     if (t->answered) {
         if (!n->hold_terms) {
-            replica_told_term(t->asker, t->to_id, t->round, t->term);
+            replica_reported_term(t->asker, t->to_id, t->round, t->term);
         }
         return n->hold_terms;
     }

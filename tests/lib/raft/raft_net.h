@@ -6,8 +6,8 @@
  * that a killed member is simply never stepped again: libraft cannot be closed
  * safely, and its timers would go on in a shared loop. The applier runs jobs at
  * its member's turn, or, with `threads`, on an executor's thread. */
-#ifndef RINGKEEP_TESTS_RAFT_NET_H
-#define RINGKEEP_TESTS_RAFT_NET_H
+#ifndef RINGKEEP_TESTS_LIB_RAFT_RAFT_NET_H
+#define RINGKEEP_TESTS_LIB_RAFT_RAFT_NET_H
 
 #include <uv.h>
 
@@ -33,7 +33,7 @@ struct raft_net_node {
     struct executor executor;
     struct executor_thread *thread;
     struct raft_net_job *jobs, **jobs_end;
-    bool hold; /* run no jobs of the applier: it falls behind */
+    bool hold;   /* run no jobs of the applier: it falls behind */
     bool frozen; /* not stepped, as a process that was stopped */
     replica_accepted_cb accept;
     void *accept_arg;
@@ -56,7 +56,7 @@ struct raft_net {
     size_t map_size;              /* of each store; 0: 4 GiB */
     unsigned election_ms;         /* 0: a short one */
     enum err bootstrap;           /* what the next bootstrap must answer */
-    void (*use_heap)(void);       /* a heap of the test's for libraft; a bootstrap puts its own back */
+    void (*use_heap)(void); /* a heap of the test's for libraft; a bootstrap puts its own back */
     struct raft_net_node nodes[RAFT_NET_NODES];
     bool cut[RAFT_NET_NODES][RAFT_NET_NODES];
     struct raft_net_stream {
@@ -69,7 +69,7 @@ struct raft_net {
     unsigned terms_asked;
     struct clock clock; /* of all members and all waits; only the stepping thread reads it */
     uint64_t now_ns, looked_ns; /* what it said last, and the machine's time then */
-    uint64_t wall_s; /* what all members take for the time of day */
+    uint64_t wall_s;            /* what all members take for the time of day */
 };
 
 /* How a call came back. */

@@ -10,10 +10,10 @@
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
-#define FIELD(name) ((unsigned)RINGKEEP__COMMAND__VERB_##name)
+#define FIELD(name) ((unsigned)RINGKEEP__COMMAND__OP_##name)
 
 static const uint8_t cluster_id[ID_SIZE] = "sample-cluster0";
-static const uint8_t incarnation[ID_SIZE] = "sample-incarnat";
+static const uint8_t recovery_epoch[ID_SIZE] = "sample-incarnat";
 static const uint8_t domain_id[ID_SIZE] = "sample-domain00";
 static const uint8_t member_id[ID_SIZE] = "sample-member00";
 static const uint8_t keyring_id[ID_SIZE] = "sample-keyring0";
@@ -28,14 +28,14 @@ static ProtobufCBinaryData binary(const void *data, size_t size)
 static void build(struct buf *out,
                   const struct command_origin *origin,
                   unsigned field,
-                  const void *verb)
+                  const void *command)
 {
     struct command_origin o = { 0 };
     if (origin != NULL) {
         o = *origin;
     }
-    memcpy(o.incarnation, incarnation, ID_SIZE);
-    const enum err e = command_build(out, &o, field, verb);
+    memcpy(o.recovery_epoch, recovery_epoch, ID_SIZE);
+    const enum err e = command_build(out, &o, field, command);
     assert(e == ERR_OK);
 }
 
@@ -62,25 +62,25 @@ static size_t make_blob(
     return BLOB_OVERHEAD + filler + BLOB_K_MIN;
 }
 
-static size_t make_roster(uint8_t *out)
+static size_t make_membership(uint8_t *out)
 {
-    struct blob_roster_row row = { .state = BLOB_ROSTER_ACTIVE, .suite = BLOB_SUITE };
+    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE, .suite = BLOB_SUITE };
     memcpy(row.member_id, member_id, ID_SIZE);
     memcpy(row.spki_hash, spki, sizeof(spki));
-    memset(out, 0, BLOB_ROSTER_HEADER + BLOB_ROSTER_ROW + 40);
-    blob_prefix_write(BLOB_ROSTER, out);
+    memset(out, 0, BLOB_MEMBERSHIP_HEADER + BLOB_MEMBERSHIP_ROW + 40);
+    blob_prefix_write(BLOB_MEMBERSHIP, out);
     memcpy(out + 24, cluster_id, ID_SIZE);
     put_u64(out + 40, 1);
     out[52] = 1;
-    blob_roster_row_write(&row, out + BLOB_ROSTER_HEADER);
-    return BLOB_ROSTER_HEADER + BLOB_ROSTER_ROW + 40;
+    blob_membership_row_write(&row, out + BLOB_MEMBERSHIP_HEADER);
+    return BLOB_MEMBERSHIP_HEADER + BLOB_MEMBERSHIP_ROW + 40;
 }
 
 void raft_sample_cluster(struct buf *out)
 {
     static const uint8_t cert[] = "certificate";
     static char name[] = "m1", address[] = "127.0.0.1:1", label[] = "sample";
-    uint8_t roster[BLOB_ROSTER_HEADER + BLOB_ROSTER_ROW + 40], record[256], ca[512];
+    uint8_t membership[BLOB_MEMBERSHIP_HEADER + BLOB_MEMBERSHIP_ROW + 40], record[256], ca[512];
     Ringkeep__MemberRow m = RINGKEEP__MEMBER_ROW__INIT;
     m.member_id = binary(member_id, ID_SIZE);
     m.raft_id = 1;
@@ -89,9 +89,9 @@ void raft_sample_cluster(struct buf *out)
     m.spki_hash = binary(spki, sizeof(spki));
     Ringkeep__ClusterInit init = RINGKEEP__CLUSTER_INIT__INIT;
     init.cluster_id = binary(cluster_id, ID_SIZE);
-    init.incarnation = binary(incarnation, ID_SIZE);
+    init.recovery_epoch = binary(recovery_epoch, ID_SIZE);
     init.domain_id = binary(domain_id, ID_SIZE);
-    init.roster = binary(roster, make_roster(roster));
+    init.membership = binary(membership, make_membership(membership));
     init.cluster_record = binary(record, make_record(record, BLOB_CLUSTER_RECORD, cluster_id));
     init.member = &m;
     init.ca_blob = binary(ca, make_blob(ca, BLOB_SYSTEM, cluster_id, keyring_id, 8));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Commands that apply accepts, without a core: sealed parts are filler, since apply
  * looks at clear headers only. One cluster, one keyring, any number of objects. */
-#ifndef RINGKEEP_TESTS_RAFT_SAMPLE_H
-#define RINGKEEP_TESTS_RAFT_SAMPLE_H
+#ifndef RINGKEEP_TESTS_LIB_RAFT_RAFT_SAMPLE_H
+#define RINGKEEP_TESTS_LIB_RAFT_RAFT_SAMPLE_H
 
 #include "base/bytes.h"
 #include "keyring/store/store.h"

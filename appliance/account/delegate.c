@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* po lend, co lend: what an officer's password gives, for a while and to one account. Whoever got
+ * it keeps it; the cluster has no copy. Loop thread. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "appliance/admin/handlers.h"
+#include "appliance/admin/request.h"
+#include "appliance/state/accounts.h"
+#include "proto/account.h"
+#include "proto/delegation.h"
+
+#define USUAL_S 28800u /* 8 h */
+
+/* "8h", "30m", "2d"; NULL: the usual. 0: none of these, or too long. */
+static uint64_t seconds_of(const char *text)
+{
+    static const struct {
+        char unit;
+        unsigned seconds;
+    } units[] = { { 'm', 60 }, { 'h', 3600 }, { 'd', 86400 } };
+    char *end = NULL;
+    if (text == NULL) {
+        return USUAL_S;
+    }
+    const unsigned long count = *text >= '0' && *text <= '9' ? strtoul(text, &end, 10) : 0;
+    for (size_t i = 0; i < sizeof units / sizeof units[0] && count > 0; i++) {
+        if (*end == units[i].unit && end[1] == '\0' &&
+            count <= LIMIT_DELEGATE_S / units[i].seconds) {
+            return (uint64_t)count * units[i].seconds;
+        }
+    }
+    return 0;
+}
+
+static void on_delegation(struct admin_request *r, const struct core_reply *core)
+{
+    char text[DELEGATION_TEXT], end[32] = "";
+    const time_t when = (time_t)core->number;
+    struct tm tm;
+    if (core->section[0].size != DELEGATION_SIZE) {
+        admin_fail(r, ERR_PROTOCOL, NULL);
+        return;
+    }
+    if (gmtime_r(&when, &tm) != NULL) {
+        (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    }
+    admin_text(r, "power", delegation_text(core->section[0].data, text));
+    admin_text(r, "ends", end);
+    bytes_wipe(text, sizeof text);
+    admin_done(r);
+}
+
+static void delegate(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t holder[LIMIT_ACCOUNT];
+    if (!admin_view(r, &view, NULL)) {
+        return;
+    }
+    if (accounts_holder(view, admin_argument(r, "account"), holder) != ERR_OK) {
+        admin_fail(r, ERR_NOTFOUND, "no such account: see ringkeep account list");
+        return;
+    }
+    const struct core_request q = { .command = CORE_DELEGATE,
+                                    .handle = r->handle,
+                                    .number = seconds_of(admin_argument(r, "for")),
+                                    .section = { bytes_of(holder, sizeof holder) } };
+    admin_core(r, &q, "lending", on_delegation);
+}
+
+static void begin(struct admin_request *r, const char *purpose, unsigned role)
+{
+    if (admin_argument(r, "account") == NULL) {
+        admin_fail(r, ERR_USAGE, "say which account gets it: see ringkeep account list");
+    } else if (seconds_of(admin_argument(r, "for")) == 0) {
+        admin_fail(r, ERR_USAGE, "for how long: 30m, 8h or 2d, a week at most");
+    } else {
+        admin_act(r, purpose, role, delegate);
+    }
+}
+
+void admin_po_delegate(struct admin_request *r)
+{
+    begin(r, "po", ROLE_PO);
+}
+
+void admin_co_delegate(struct admin_request *r)
+{
+    begin(r, "co", ROLE_CO);
+}

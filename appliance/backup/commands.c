@@ -1,0 +1,541 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Administrative verbs about backups: the recovery key, making and listing, and the way of a file
+ * to and from this member, in pieces. Loop thread. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "appliance/account/access.h"
+#include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
+#include "appliance/admin/request.h"
+#include "appliance/backup/internal.h"
+#include "base/syserr.h"
+#include "keyring/store/rows.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+static bool is_there(struct admin_request *r)
+{
+    if (r->a->backups == NULL) {
+        admin_fail(r, ERR_UNSUPPORTED, NULL);
+        return false;
+    }
+    return true;
+}
+
+/* A number in an argument; UINT64_MAX: none. */
+static uint64_t number_of(const struct admin_request *r, const char *name)
+{
+    const char *text = admin_argument(r, name);
+    char *end = NULL;
+    const uint64_t n = text == NULL ? 0 : strtoull(text, &end, 10);
+    return text == NULL || *text < '0' || *text > '9' || *end != '\0' ? UINT64_MAX : n;
+}
+
+/* -- backup key ----------------------------------------------------------------------------------
+ */
+
+struct key_state {
+    uint64_t needed;
+    size_t count;
+    uint8_t holders[LIMIT_SHARES][LIMIT_LABEL];
+    uint8_t request_id[ID_SIZE];
+    struct buf sealed;
+};
+
+static void drop_key(void *state)
+{
+    buf_drop(&((struct key_state *)state)->sealed);
+}
+
+static void give_key(struct admin_request *r)
+{
+    const struct key_state *k = r->state;
+    if (r->a->backups != NULL) {
+        r->a->backups->schedule.retry_at_ms = 0; /* it may have failed for want of this key */
+    }
+    admin_data(r, "shares", buf_bytes(&k->sealed));
+    admin_data(r, "request", bytes_of(k->request_id, ID_SIZE));
+    admin_done(r);
+}
+
+static void on_committed(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, give_key);
+}
+
+/* The shares leave once every member will know the key. */
+static void on_key(struct admin_request *r, const struct core_reply *core)
+{
+    struct key_state *k = r->state;
+    Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
+    if (buf_append(&k->sealed, core->section[2], LIMIT_KEYMGR_FRAME) != ERR_OK) {
+        admin_fail(r, ERR_NOMEM, NULL);
+        return;
+    }
+    put.membership = wire_data(core->section[0]);
+    put.version = core->number;
+    put.has_recovery = 1;
+    put.recovery = wire_data(core->section[1]);
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "writing the recovery key",
+                  on_committed);
+}
+
+static void make_key(struct admin_request *r)
+{
+    struct key_state *k = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    if (!admin_view(r, &view, &row)) {
+        return;
+    }
+    struct core_request q = { .command = CORE_RECOVERY_KEY,
+                              .handle = r->handle,
+                              .number = k->needed,
+                              .section = { wire_bytes(row->membership),
+                                           bytes_of(k->holders, k->count * LIMIT_LABEL) } };
+    random_fill(r->a->random, k->request_id, ID_SIZE);
+    memcpy(q.request_id, k->request_id, ID_SIZE);
+    admin_core(r, &q, "making the recovery key", on_key);
+}
+
+/* "alice,bob,carol" */
+static enum err read_holders(struct key_state *k, const char *names)
+{
+    while (names != NULL && k->count < LIMIT_SHARES) {
+        const size_t size = strcspn(names, ",");
+        if (size == 0 || size > LIMIT_LABEL) {
+            return ERR_USAGE;
+        }
+        memcpy(k->holders[k->count], names, size);
+        for (size_t i = 0; i < k->count; i++) {
+            if (memcmp(k->holders[i], k->holders[k->count], LIMIT_LABEL) == 0) {
+                return ERR_USAGE;
+            }
+        }
+        k->count++;
+        names = names[size] == '\0' ? NULL : names + size + 1;
+    }
+    return names == NULL && k->needed >= 1 && k->needed <= LIMIT_SHARES_NEEDED &&
+                   k->needed <= k->count
+               ? ERR_OK
+               : ERR_USAGE;
+}
+
+void admin_backup_key(struct admin_request *r)
+{
+    struct key_state *k = admin_state(r, sizeof *k, drop_key);
+    if (k == NULL) {
+        return;
+    }
+    k->needed = number_of(r, "needed");
+    if (read_holders(k, admin_argument(r, "holders")) != ERR_OK) {
+        admin_fail(r, ERR_USAGE,
+                   "say how many shares open a backup, 1 to 7, and name who holds one, at most 16 "
+                   "different names of 1 to 32 bytes: ringkeep backup key 2 alice,bob,carol");
+        return;
+    }
+    admin_act(r, "po", ROLE_PO, make_key);
+}
+
+/* -- making, and what becomes of a job
+ * --------------------------------------------------------------- */
+
+static void on_begun(void *arg, enum err e, const char *text)
+{
+    struct admin_request *r = arg;
+    if (e != ERR_OK) {
+        admin_fail(r, e, text);
+        return;
+    }
+    backup_job_record(r);
+    admin_done(r);
+}
+
+void admin_backup_create(struct admin_request *r)
+{
+    if (!is_there(r)) {
+        return;
+    }
+    struct backups *b = r->a->backups;
+    const bool busy = b->busy;
+    const enum err e = backup_make(b, on_begun, r);
+    if (e != ERR_OK) {
+        admin_fail(r, e,
+                   busy ? "another backup or restore is under way: ringkeep backup list" : b->text);
+        return;
+    }
+    admin_text(r, "job_id", b->job_id);
+}
+
+void admin_backup_progress(struct admin_request *r)
+{
+    if (!is_there(r)) {
+        return;
+    }
+    struct backup_job j;
+    if (!backup_job_find(r->a->backups, admin_argument(r, "job_id"), &j)) {
+        admin_fail(r, ERR_NOTFOUND,
+                   "this member knows no job with this id: it has restarted, or "
+                   "many jobs have run since; see ringkeep backup list");
+        return;
+    }
+    const char *result = j.error == ERR_OK ? "done" : "failed";
+    admin_text(r, "state", j.busy ? "under way" : j.what[0] == '\0' ? "none" : result);
+    admin_text(r, "job", j.what);
+    admin_text(r, "job_id", j.id);
+    admin_number(r, "done", j.done);
+    admin_number(r, "total", j.total);
+    admin_number(r, "error", j.busy ? 0 : (uint64_t)j.error);
+    admin_text(r, "text", j.busy ? "" : j.text);
+    admin_text(r, "backup", j.name);
+    admin_done(r);
+}
+
+/* -- the folder: its thread does the work, and the request waits for it
+ * ---------------------------------- */
+
+struct job {
+    struct admin_request *r;
+    char path[BACKUP_PATH];
+    uint64_t offset;
+    struct bytes data; /* that comes; the request's */
+    enum err error;
+    char text[256];
+    /* what was found there */
+    struct backup_file *files;
+    size_t count;
+    uint8_t *chunk;
+    struct backups_known known;
+    struct backup_owner owner;
+};
+
+static void drop_job(void *state)
+{
+    struct job *x = state;
+    free(x->files);
+    free(x->chunk);
+}
+
+/* NULL: the request has ended. */
+static struct job *begin_job(struct admin_request *r)
+{
+    struct job *x = is_there(r) ? admin_state(r, sizeof *x, drop_job) : NULL;
+    if (x != NULL) {
+        x->r = r;
+    }
+    return x;
+}
+
+static void run_job(struct job *x, executor_work_cb work, executor_done_cb done)
+{
+    const enum err e = backup_directory_post(x->r->a->backups, work, done, x);
+    if (e != ERR_OK) {
+        admin_fail(x->r, e, e == ERR_BUSY ? BACKUP_SILENT : NULL);
+    }
+}
+
+/* Who asks for the status next is told of it. */
+static void end_change(struct job *x, const char *text)
+{
+    struct backups *b = x->r->a->backups; /* NULL: the daemon stops */
+    if (x->error != ERR_OK) {
+        admin_fail(x->r, x->error, text);
+        return;
+    }
+    if (b != NULL) {
+        b->known = x->known;
+    }
+    admin_done(x->r);
+}
+
+static void run_list(void *arg)
+{
+    struct job *x = arg;
+    backup_owner_read(x->r->a, &x->owner);
+    x->count = backup_list(x->r->a->settings, &x->files);
+}
+
+static const char *kind_of(const struct backup_file *f, const struct backup_owner *owner)
+{
+    if (owner->known && !backup_is_own(&f->head, owner)) {
+        return "other cluster";
+    }
+    return backup_is_scheduled(f, owner) ? "scheduled" : "kept";
+}
+
+static void on_listed(void *arg)
+{
+    const struct job *x = arg;
+    struct admin_request *r = x->r;
+    for (size_t i = 0; i < x->count && i < ADMIN_ROWS; i++) {
+        admin_row_begin(r);
+        admin_text(r, "backup", x->files[i].name);
+        admin_number(r, "time", x->files[i].head.time);
+        admin_number(r, "index", x->files[i].head.index);
+        admin_number(r, "objects", x->files[i].end.objects);
+        admin_number(r, "bytes", x->files[i].size);
+        admin_text(r, "majority", backup_is_unconfirmed(&x->files[i].head) ? "no" : "");
+        admin_text(r, "cluster", x->files[i].head.label);
+        admin_text(r, "kind", kind_of(&x->files[i], &x->owner));
+        admin_row_end(r);
+    }
+    admin_done(r);
+}
+
+void admin_backup_list(struct admin_request *r)
+{
+    struct job *x = begin_job(r);
+    if (x != NULL) {
+        run_job(x, run_list, on_listed);
+    }
+}
+
+/* The path of the argument `backup`. NULL: the request has ended. */
+static struct job *begin_at_file(struct admin_request *r)
+{
+    const char *name = admin_argument(r, "backup");
+    if (name == NULL || (!backup_is_name(name) && !backup_is_migration(name))) {
+        admin_fail(r, ERR_NOTFOUND, "no such backup: ringkeep backup list");
+        return NULL;
+    }
+    struct job *x = begin_job(r);
+    if (x != NULL) {
+        backup_path(r->a->settings, name, x->path);
+    }
+    return x;
+}
+
+static void run_read(void *arg)
+{
+    struct job *x = arg;
+    x->chunk = malloc(LIMIT_BACKUP_READ);
+    const int fd = x->chunk == NULL ? -1 : open(x->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const ssize_t n = fd < 0 || x->offset > INT64_MAX
+                          ? -1
+                          : pread(fd, x->chunk, LIMIT_BACKUP_READ, (off_t)x->offset);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    x->error = n < 0 ? ERR_NOTFOUND : ERR_OK;
+    x->count = n < 0 ? 0 : (size_t)n;
+}
+
+static void on_read(void *arg)
+{
+    const struct job *x = arg;
+    if (x->error != ERR_OK) {
+        admin_fail(x->r, x->error, "no such backup: ringkeep backup list");
+        return;
+    }
+    admin_data(x->r, "data", bytes_of(x->chunk, x->count));
+    admin_done(x->r);
+}
+
+void admin_backup_read(struct admin_request *r)
+{
+    const char *name = admin_argument(r, "backup");
+    if (name != NULL && !backup_is_migration(name) && !access_reads_backups(r->a->store, r->who)) {
+        admin_fail(
+            r, ERR_ROLE,
+            "your role reads exported keyrings alone: backups take one that may 'backup create'");
+        return;
+    }
+    struct job *x = begin_at_file(r);
+    if (x != NULL) {
+        x->offset = number_of(r, "offset");
+        run_job(x, run_read, on_read);
+    }
+}
+
+#define FOREIGN "this backup belongs to another cluster: delete it there, or as root on this member"
+
+/* An account's rights end at its own cluster, also in a shared directory. Root owns the machine. */
+static void restrict_account(struct job *x)
+{
+    if (x->r->who->kind != ADMIN_LOCAL) {
+        backup_owner_read(x->r->a, &x->owner);
+    }
+}
+
+static bool is_forbidden(const struct job *x)
+{
+    struct backup_file f = { .size = 0 };
+    (void)snprintf(f.name, sizeof f.name, "%s", strrchr(x->path, '/') + 1);
+    return x->owner.known && backup_file_verify(x->r->a->settings, &f) &&
+           !backup_is_own(&f.head, &x->owner);
+}
+
+static void run_delete(void *arg)
+{
+    struct job *x = arg;
+    if (is_forbidden(x)) {
+        x->error = ERR_REFUSED;
+        (void)snprintf(x->text, sizeof x->text, FOREIGN);
+        return;
+    }
+    const int why = unlink(x->path) == 0 ? 0 : errno;
+    x->error = why == 0 ? ERR_OK : why == ENOENT ? ERR_NOTFOUND : ERR_REFUSED;
+    (void)snprintf(x->text, sizeof x->text, "cannot delete %.180s: %s", x->path, strerror(why));
+    backups_scan(x->r->a, &x->known);
+}
+
+static void on_deleted(void *arg)
+{
+    struct job *x = arg;
+    end_change(x, x->error == ERR_NOTFOUND ? "no such backup: ringkeep backup list" : x->text);
+}
+
+void admin_backup_delete(struct admin_request *r)
+{
+    struct job *x = begin_at_file(r);
+    if (x != NULL) {
+        restrict_account(x);
+        run_job(x, run_delete, on_deleted);
+    }
+}
+
+static void run_preview(void *arg)
+{
+    struct job *x = arg;
+    x->error = access(x->path, F_OK) != 0 ? ERR_NOTFOUND : is_forbidden(x) ? ERR_REFUSED : ERR_OK;
+}
+
+static void on_previewed(void *arg)
+{
+    const struct job *x = arg;
+    if (x->error == ERR_OK) {
+        admin_preview(x->r, "delete the backup %s", x->path);
+    } else {
+        admin_fail(x->r, x->error,
+                   x->error == ERR_REFUSED ? FOREIGN : "no such backup: ringkeep backup list");
+    }
+}
+
+void admin_backup_delete_preview(struct admin_request *r)
+{
+    struct job *x = begin_at_file(r);
+    if (x != NULL) {
+        restrict_account(x);
+        run_job(x, run_preview, on_previewed);
+    }
+}
+
+/* In order from 0 on; a new one takes the place of what was sent before. Where it does not fit,
+ * nothing of it stays. */
+static enum err take_chunk(const char *path, uint64_t offset, struct bytes data)
+{
+    struct stat st = { 0 };
+    const int fd =
+        open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | (offset == 0 ? O_TRUNC : 0), 0600);
+    if (fd < 0 || fstat(fd, &st) != 0 || (uint64_t)st.st_size != offset) {
+        (void)syserr_code(fd < 0 ? errno : ESPIPE, "write the uploaded backup to %s", path);
+        (void)(fd < 0 ? 0 : close(fd));
+        return ERR_REFUSED;
+    }
+    errno = ENOSPC; /* a short write sets none */
+    const bool fits = pwrite(fd, data.data, data.size, (off_t)offset) == (ssize_t)data.size;
+    if (close(fd) != 0 || !fits) {
+        (void)syserr("write the uploaded backup to %s", path);
+        (void)unlink(path);
+        return ERR_FULL;
+    }
+    return ERR_OK;
+}
+
+static void run_put(void *arg)
+{
+    struct job *x = arg;
+    const struct settings *s = x->r->a->settings;
+    if (backup_free_space(s->backup_directory, x->data.size, s->disk_floor, x->text,
+                          sizeof x->text) != ERR_OK) {
+        (void)unlink(x->path);
+        x->error = ERR_FULL;
+        return;
+    }
+    x->error = take_chunk(x->path, x->offset, x->data);
+    (void)snprintf(x->text, sizeof x->text, "%s", syserr_text(ERR_IO));
+}
+
+static void on_put(void *arg)
+{
+    const struct job *x = arg;
+    if (x->error != ERR_OK) {
+        admin_fail(x->r, x->error, x->text);
+        return;
+    }
+    admin_done(x->r);
+}
+
+void admin_backup_put(struct admin_request *r)
+{
+    struct job *x = begin_job(r);
+    if (x == NULL) {
+        return;
+    }
+    if (backup_job_waits(r->a->backups) || !admin_argument_data(r, "data", &x->data)) {
+        admin_fail(r, ERR_BUSY, "another backup or restore is under way: ringkeep backup list");
+        return;
+    }
+    x->offset = number_of(r, "offset");
+    backup_path(r->a->settings, BACKUP_UPLOAD, x->path);
+    run_job(x, run_put, on_put);
+}
+
+static void run_drilled(void *arg)
+{
+    struct job *x = arg;
+    x->error = backup_drill_write(x->r->a, &x->known);
+    backups_scan(x->r->a, &x->known);
+}
+
+static void on_drilled(void *arg)
+{
+    end_change(arg, "the folder of the backups cannot be written to");
+}
+
+/* A drill runs outside this member, which cannot check the report. So it believes only root on its
+ * own machine, who could write the result's file anyway. NULL: the report is accepted. */
+static const char *drill_refusal(const struct admin_request *r)
+{
+    struct bytes id = { NULL, 0 };
+    struct backup_owner owner;
+    backup_owner_read(r->a, &owner);
+    if (r->who->kind != ADMIN_LOCAL) {
+        return "only root on this member can record a drill: run ringkeep backup drill there";
+    }
+    if (admin_argument_data(r, "cluster_id", &id) && owner.known &&
+        !bytes_equal(id, bytes_of(owner.cluster_id, ID_SIZE))) {
+        return "the drill was of another cluster's backup";
+    }
+    return NULL;
+}
+
+void admin_backup_drilled(struct admin_request *r)
+{
+    const char *refusal = drill_refusal(r);
+    if (refusal != NULL) {
+        admin_fail(r, ERR_POLICY, refusal);
+        return;
+    }
+    const char *ok = admin_argument(r, "well");
+    const uint64_t opened = number_of(r, "opened"), objects = number_of(r, "objects");
+    struct job *x = begin_job(r);
+    if (x == NULL) {
+        return;
+    }
+    x->known = (struct backups_known){
+        .drill_s = clock_wall_s(r->a->clock),
+        .drill_succeeded = ok != NULL && strcmp(ok, "yes") == 0,
+        .drill_opened = opened == UINT64_MAX ? 0 : opened,
+        .drill_objects = objects == UINT64_MAX ? 0 : objects,
+    };
+    run_job(x, run_drilled, on_drilled);
+}

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The backup directory: names, listing, and what status reports about it. Names begin with the
+ * date, which may be wrong; retention.c does not rely on it. Any thread. */
+#include "appliance/backup/internal.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+#define ENDING ".rkbackup"
+#define MIGRATION_ENDING ".rkkeyring"
+#define DRILL "drill"
+
+static bool ends_in(const char *name, const char *with)
+{
+    const size_t size = strlen(name), ending = strlen(with);
+    return size > ending && size < BACKUP_NAME && name[0] != '.' &&
+           strspn(name, "0123456789abcdefghijklmnopqrstuvwxyz-.") == size &&
+           strcmp(name + size - ending, with) == 0;
+}
+
+bool backup_is_name(const char *name)
+{
+    return ends_in(name, ENDING);
+}
+
+bool backup_is_migration(const char *name)
+{
+    return ends_in(name, MIGRATION_ENDING);
+}
+
+void backup_path(const struct settings *s, const char *name, char out[BACKUP_PATH])
+{
+    (void)snprintf(out, BACKUP_PATH, "%s/%s", s->backup_directory, name);
+}
+
+static void make_name(const struct backup_head *h, const char *tag, char out[BACKUP_NAME])
+{
+    const time_t at = (time_t)h->time;
+    struct tm utc = { 0 };
+    char when[20] = "", hex[9];
+    (void)gmtime_r(&at, &utc);
+    (void)strftime(when, sizeof when, "%Y%m%d-%H%M%S", &utc);
+    (void)snprintf(out, BACKUP_NAME, "%.19s-%.8s%.19s%s", when,
+                   hex_from(bytes_of(h->backup_id, 4), hex), tag,
+                   h->migration ? MIGRATION_ENDING : ENDING);
+}
+
+void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME])
+{
+    make_name(h, "", out);
+}
+
+/* -- whose a file is ------------------------------------------------------------------------- */
+
+void backup_owner_read(const struct appliance *a, struct backup_owner *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    *out = (struct backup_owner){ .known = false };
+    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+        row->cluster_id.len == ID_SIZE && row->recovery_epoch.len == ID_SIZE) {
+        out->known = true;
+        memcpy(out->cluster_id, row->cluster_id.data, ID_SIZE);
+        memcpy(out->recovery_epoch, row->recovery_epoch.data, ID_SIZE);
+    }
+}
+
+bool backup_is_own(const struct backup_head *h, const struct backup_owner *owner)
+{
+    return owner->known && memcmp(h->cluster_id, owner->cluster_id, ID_SIZE) == 0;
+}
+
+void backup_scheduled_name(const struct backup_head *h,
+                           const struct backup_owner *owner,
+                           char out[BACKUP_NAME])
+{
+    char tag[20], hex[9];
+    (void)snprintf(tag, sizeof tag, BACKUP_SCHEDULED "%.8s",
+                   hex_from(bytes_of(owner->recovery_epoch, 4), hex));
+    make_name(h, tag, out);
+}
+
+bool backup_is_scheduled(const struct backup_file *f, const struct backup_owner *owner)
+{
+    char name[BACKUP_NAME];
+    backup_scheduled_name(&f->head, owner, name);
+    return backup_is_own(&f->head, owner) && strcmp(name, f->name) == 0;
+}
+
+/* -- listing --------------------------------------------------------------------------------- */
+
+static int newest_first(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*b)->d_name, (*a)->d_name);
+}
+
+static int is_ours(const struct dirent *entry)
+{
+    return backup_is_name(entry->d_name) ? 1 : 0;
+}
+
+/* Returns the open file, or -1 if it does not begin like a backup. */
+static int open_head(const struct settings *s, struct backup_file *f)
+{
+    char path[BACKUP_PATH];
+    uint8_t head[BACKUP_HEAD];
+    backup_path(s, f->name, path);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd >= 0 && read(fd, head, sizeof head) == (ssize_t)sizeof head &&
+        backup_head_parse(bytes_of(head, sizeof head), &f->head) == ERR_OK) {
+        return fd;
+    }
+    file_close(&fd);
+    return -1;
+}
+
+bool backup_file_verify(const struct settings *s, struct backup_file *f)
+{
+    uint8_t end[BACKUP_END];
+    struct stat st;
+    FD_SCOPED fd = open_head(s, f);
+    const bool good = fd >= 0 && fstat(fd, &st) == 0 && backup_read_end(fd, end) == ERR_OK &&
+                      backup_end_verify(&f->head, bytes_of(end, sizeof end), &f->end) == ERR_OK;
+    f->size = good ? (uint64_t)st.st_size : 0;
+    return good;
+}
+
+void backup_each(const struct settings *s,
+                 bool (*visit)(void *arg, struct backup_file *f),
+                 void *arg)
+{
+    struct dirent **found = NULL;
+    const int n = scandir(s->backup_directory, &found, is_ours, newest_first);
+    bool more = true;
+    for (int i = 0; i < n; i++) {
+        struct backup_file f = { .size = 0 };
+        (void)snprintf(f.name, sizeof f.name, "%.63s", found[i]->d_name);
+        free(found[i]);
+        const int fd = more ? open_head(s, &f) : -1;
+        if (fd >= 0) {
+            (void)close(fd);
+            more = visit(arg, &f);
+        }
+    }
+    free(found);
+}
+
+struct listing {
+    const struct settings *s;
+    struct backup_file *files;
+    size_t count;
+};
+
+static bool add_to_list(void *arg, struct backup_file *f)
+{
+    struct listing *l = arg;
+    if (backup_file_verify(l->s, f)) {
+        l->files[l->count++] = *f;
+    }
+    return l->count < LIMIT_BACKUPS;
+}
+
+size_t backup_list(const struct settings *s, struct backup_file **out)
+{
+    struct listing l = { .s = s, .files = calloc(LIMIT_BACKUPS, sizeof *l.files) };
+    if (l.files != NULL) {
+        backup_each(s, add_to_list, &l);
+    }
+    *out = l.files;
+    return l.count;
+}
+
+enum err backup_free_space(
+    const char *path, uint64_t size, uint64_t floor, char *text, size_t text_size)
+{
+    struct statvfs disk;
+    if (statvfs(path, &disk) != 0) {
+        (void)snprintf(text, text_size, "%s: there is no such folder, or the daemon may not use it",
+                       path);
+        return ERR_REFUSED;
+    }
+    const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    if (free_bytes < floor + size) {
+        (void)snprintf(text, text_size,
+                       "the disk of %s has %llu MiB free, and %llu are needed: make room there",
+                       path, (unsigned long long)(free_bytes >> 20),
+                       (unsigned long long)((floor + size) >> 20) + 1);
+        return ERR_FULL;
+    }
+    return ERR_OK;
+}
+
+/* -- what status and metrics tell ----------------------------------------------------------------
+ */
+
+/* Each cluster has its own file. Earlier releases wrote one for the directory, named DRILL. */
+static void drill_path(const struct settings *s,
+                       const struct backup_owner *owner,
+                       char out[BACKUP_PATH])
+{
+    char name[BACKUP_NAME], hex[2 * ID_SIZE + 1];
+    (void)snprintf(name, sizeof name, DRILL "-%s",
+                   hex_from(bytes_of(owner->cluster_id, ID_SIZE), hex));
+    backup_path(s, name, out);
+}
+
+enum err backup_drill_write(const struct appliance *a, const struct backups_known *drill)
+{
+    char path[BACKUP_PATH], text[96];
+    struct backup_owner owner;
+    backup_owner_read(a, &owner);
+    drill_path(a->settings, &owner, path);
+    (void)snprintf(text, sizeof text, "%llu %d\n%llu %llu\n", (unsigned long long)drill->drill_s,
+                   drill->drill_succeeded ? 1 : 0, (unsigned long long)drill->drill_opened,
+                   (unsigned long long)drill->drill_objects);
+    return file_replace(path, bytes_of_text(text), 0600) == ERR_OK ? ERR_OK : ERR_REFUSED;
+}
+
+static bool read_drill(const char *path, struct backups_known *out)
+{
+    char line[64] = "";
+    FILE *f = fopen(path, "re");
+    if (f == NULL) {
+        return false;
+    }
+    char *rest = fgets(line, sizeof line, f);
+    out->drill_s = rest == NULL ? 0 : strtoull(line, &rest, 10);
+    out->drill_succeeded = rest != NULL && strcmp(rest, " 1\n") == 0;
+    rest = fgets(line, sizeof line, f);
+    out->drill_opened = rest == NULL ? 0 : strtoull(line, &rest, 10);
+    out->drill_objects = rest == NULL ? 0 : strtoull(rest, NULL, 10);
+    (void)fclose(f);
+    return true;
+}
+
+struct survey {
+    const struct settings *s;
+    struct backup_owner owner;
+    uint64_t now_s;
+    bool shared; /* with another cluster */
+    struct backups_known *known;
+};
+
+/* Checks the signature only of a file that would change the result. */
+static bool note_backup(void *arg, struct backup_file *f)
+{
+    struct survey *v = arg;
+    struct backups_known *k = v->known;
+    const uint64_t at = f->head.time;
+    if (!backup_is_own(&f->head, &v->owner)) {
+        v->shared = true;
+    } else if (at > v->now_s + LIMIT_BACKUP_SKEW_S) {
+        k->future_dated = k->future_dated || backup_file_verify(v->s, f);
+    } else {
+        const bool scheduled = at > k->scheduled_s && backup_is_scheduled(f, &v->owner);
+        if ((scheduled || at > k->last_s) && backup_file_verify(v->s, f)) {
+            k->last_s = at > k->last_s ? at : k->last_s;
+            k->scheduled_s = scheduled ? at : k->scheduled_s;
+        }
+    }
+    return true;
+}
+
+void backups_scan(const struct appliance *a, struct backups_known *out)
+{
+    char path[BACKUP_PATH];
+    struct survey v = { .s = a->settings, .now_s = clock_wall_s(a->clock), .known = out };
+    *out = (struct backups_known){ .last_s = 0 };
+    backup_owner_read(a, &v.owner);
+    backup_each(v.s, note_backup, &v);
+    drill_path(v.s, &v.owner, path);
+    if (!read_drill(path, out) && !v.shared) {
+        backup_path(v.s, DRILL, path);
+        (void)read_drill(path, out);
+    }
+}

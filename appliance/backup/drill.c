@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a drill asks of the member that it restored: does the core open what came back? Without a
+ * password it opens the key of the cluster's CA, the record of each keyring and all public objects.
+ * Private ones lie under the keys of their keyrings, too: one keyring's are opened with its
+ * password.
+ *
+ * A login here is counted by the core alone, not in the log as those of programs are. So only a
+ * member that was restored for a drill does this: whoever has the shares for that could guess
+ * without any core. Loop thread. */
+#include <p11-kit/pkcs11.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/admin/find.h"
+#include "appliance/admin/handlers.h"
+#include "appliance/backup/internal.h"
+#include "appliance/periodic/periodic.h"
+#include "appliance/state/sessions.h"
+#include "proto/key/template.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define BUSY_MS 50u
+
+static const uint8_t no_client[32]; /* the hash of its key: this is the local door */
+
+struct trial {
+    struct backups *b;
+    /* where it stands */
+    enum store_table table; /* STORE_KEYRINGS, then STORE_SOFT_DELETED */
+    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
+    bool begun, in_keyring; /* there is such a keyring, such an object */
+    char label[LIMIT_LABEL + 1];
+    uint64_t handle; /* of the keyring, without a login */
+    /* the keyring whose password was given */
+    uint64_t login;
+    uint8_t login_id[ID_SIZE];
+    /* what came of it */
+    uint64_t closed;
+    char first[160]; /* that does not open */
+};
+
+static void next_keyring(struct trial *t);
+static void next_object(struct trial *t);
+
+/* -- its end ------------------------------------------------------------------------------------
+ */
+
+static void finish(struct trial *t, enum err e, const char *text)
+{
+    struct backups *b = t->b;
+    if (t->login != 0) {
+        sessions_close_handle(b->a->sessions, t->login);
+    }
+    free(t);
+    backup_job_end(b, e, text);
+}
+
+static void finish_all(struct trial *t)
+{
+    char text[256];
+    if (t->closed > 0) {
+        (void)snprintf(text, sizeof text, "%s%s", t->first,
+                       t->closed > 1 ? ", and others do not either" : "");
+        finish(t, ERR_BAD_CONTENT, text);
+        return;
+    }
+    finish(t, ERR_OK, "");
+}
+
+/* Asks the core; where that fails at once, the answer is this error. */
+static void ask(struct trial *t, const struct core_request *q, core_reply_cb cb)
+{
+    const enum err e = core_call(t->b->a->core, q, LIMIT_CALL_MS, cb, t);
+    if (e != ERR_OK) {
+        finish(t, e, NULL);
+    }
+}
+
+/* -- objects ------------------------------------------------------------------------------------
+ */
+
+static bool is_login(const struct trial *t)
+{
+    return t->login != 0 && memcmp(t->login_id, t->keyring_id, ID_SIZE) == 0;
+}
+
+static void note_closed(struct trial *t, const char *label, int size)
+{
+    char hex[2 * ID_SIZE + 1];
+    if (t->closed++ == 0) {
+        (void)snprintf(t->first, sizeof t->first, "keyring %s: the object %.*s%s%s does not open",
+                       t->label, size, label, size > 0 ? ", " : "",
+                       hex_from(bytes_of(t->object_id, ID_SIZE), hex));
+    }
+}
+
+/* Its key does not open. Its label may. */
+static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct trial *t = arg;
+    struct bytes label = { NULL, 0 };
+    if (e == ERR_OK && reply != NULL &&
+        template_get(reply->section[0], CKA_LABEL, &label) != ERR_OK) {
+        label.size = 0;
+    }
+    note_closed(t, (const char *)label.data, label.size > 64 ? 64 : (int)label.size);
+    next_object(t);
+}
+
+static void on_object(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct trial *t = arg;
+    (void)reply;
+    if (e == ERR_OK) {
+        atomic_fetch_add(&t->b->done, 1u);
+        next_object(t);
+        return;
+    }
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    if (store_view_open(t->b->a->store, &view) != ERR_OK ||
+        query_object(view, t->keyring_id, t->object_id, &row) != ERR_OK) {
+        on_attributes(t, ERR_NOTFOUND, NULL);
+        return;
+    }
+    const struct core_request q = { .command = CORE_ATTRIBUTES,
+                                    .handle = is_login(t) ? t->login : t->handle,
+                                    .section = { wire_bytes(row->blob) } };
+    ask(t, &q, on_attributes);
+}
+
+/* The next one that the core can open. ERR_NOTFOUND: the keyring has no more. */
+static enum err find_object(struct trial *t,
+                            const struct store_view *view,
+                            Ringkeep__ObjectRow **out)
+{
+    struct bytes key, value;
+    uint8_t from[2 * ID_SIZE + 1] = { 0 };
+    for (;;) {
+        struct blob_header h;
+        memcpy(from, t->keyring_id, ID_SIZE);
+        memcpy(from + ID_SIZE, t->object_id, ID_SIZE);
+        TRY(store_seek(view, STORE_OBJECTS, bytes_of(t->keyring_id, ID_SIZE),
+                       bytes_of(from, t->in_keyring ? sizeof from : ID_SIZE), &key, &value));
+        memcpy(t->object_id, key.data + ID_SIZE, ID_SIZE);
+        t->in_keyring = true;
+        TRY(rows_unpack(STORE_OBJECTS, value, out));
+        const enum err e = blob_parse(wire_bytes((*out)->blob), &h);
+        if (e != ERR_OK || h.kind == BLOB_PUBLIC || is_login(t)) {
+            return ERR_OK;
+        }
+        rows_drop(*out);
+        *out = NULL;
+    }
+}
+
+static void next_object(struct trial *t)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    enum err e = backup_job_stopped(t->b);
+    e = e == ERR_OK ? store_view_open(t->b->a->store, &view) : e;
+    e = e == ERR_OK ? find_object(t, view, &row) : e;
+    if (e == ERR_NOTFOUND) {
+        sessions_close_handle(t->b->a->sessions, t->handle);
+        next_keyring(t);
+        return;
+    }
+    if (e != ERR_OK) {
+        finish(t, e, NULL);
+        return;
+    }
+    const struct core_request q = { .command = CORE_OPEN_CHECK,
+                                    .handle = is_login(t) ? t->login : t->handle,
+                                    .section = { wire_bytes(row->blob) } };
+    ask(t, &q, on_object);
+}
+
+/* -- keyrings -----------------------------------------------------------------------------------
+ */
+
+static void on_record(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct trial *t = arg;
+    char text[128];
+    if (e != ERR_OK || reply == NULL) {
+        (void)snprintf(text, sizeof text, "the record of keyring %s does not open", t->label);
+        finish(t, e, text);
+        return;
+    }
+    t->handle = reply->number;
+    t->in_keyring = false;
+    next_object(t);
+}
+
+static void open_record(struct trial *t, const Ringkeep__KeyringRow *row)
+{
+    const struct core_request q = { .command = CORE_OPEN_PUBLIC,
+                                    .section = { wire_bytes(row->record),
+                                                 bytes_of(no_client, sizeof no_client) } };
+    (void)snprintf(t->label, sizeof t->label, "%s", row->label);
+    ask(t, &q, on_record);
+}
+
+static enum err find_keyring(struct trial *t, const struct store_view *view, struct bytes *value)
+{
+    const struct bytes none = { NULL, 0 };
+    struct bytes key;
+    uint8_t from[ID_SIZE + 1] = { 0 };
+    memcpy(from, t->keyring_id, ID_SIZE);
+    TRY(store_seek(view, t->table, none, t->begun ? bytes_of(from, sizeof from) : none, &key,
+                   value));
+    memcpy(t->keyring_id, key.data, ID_SIZE);
+    t->begun = true;
+    return ERR_OK;
+}
+
+static enum err begin_keyring(struct trial *t)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct bytes value;
+    TRY(store_view_open(t->b->a->store, &view));
+    enum err e = find_keyring(t, view, &value);
+    if (e == ERR_NOTFOUND && t->table == STORE_KEYRINGS) {
+        t->table = STORE_SOFT_DELETED;
+        t->begun = false;
+        e = find_keyring(t, view, &value);
+    }
+    TRY(e);
+    if (t->table == STORE_SOFT_DELETED) {
+        ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
+        TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
+        open_record(t, row->keyring);
+        return ERR_OK;
+    }
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    TRY(rows_unpack(STORE_KEYRINGS, value, &row));
+    open_record(t, row);
+    return ERR_OK;
+}
+
+static void next_keyring(struct trial *t)
+{
+    const enum err e = begin_keyring(t);
+    if (e == ERR_NOTFOUND) {
+        finish_all(t);
+    } else if (e != ERR_OK) {
+        finish(t, e, NULL);
+    }
+}
+
+/* -- the CA's key ---------------------------------------------------------------------------------
+ */
+
+static void open_ca(void *arg);
+
+/* It signs this member's certificate. */
+static void on_certificate(void *arg, enum err e)
+{
+    struct trial *t = arg;
+    if (e == ERR_BUSY && appliance_later(t->b->a, BUSY_MS, open_ca, t) == ERR_OK) {
+        return;
+    }
+    if (e != ERR_OK) {
+        finish(t, e, "the key of the cluster's CA does not open");
+        return;
+    }
+    next_keyring(t);
+}
+
+static void open_ca(void *arg)
+{
+    struct trial *t = arg;
+    certificate_renew(periodic_certificate(t->b->a->periodic), on_certificate, t);
+}
+
+/* -- the request
+ * ------------------------------------------------------------------------------------ */
+
+static struct trial *trial_of(const struct admin_request *r)
+{
+    return *(struct trial **)r->state;
+}
+
+static void drop_trial(void *state)
+{
+    free(*(struct trial **)state); /* NULL once it is under way */
+}
+
+static void begin(struct admin_request *r)
+{
+    struct trial *t = trial_of(r);
+    STORE_VIEW_SCOPED *view = NULL;
+    if (!admin_view(r, &view, NULL)) {
+        return;
+    }
+    const enum err e = backup_job_begin(t->b, "drill");
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return;
+    }
+    atomic_store(&t->b->total, store_count(view, STORE_OBJECTS));
+    *(struct trial **)r->state = NULL;
+    admin_text(r, "job_id", t->b->job_id);
+    backup_job_record(r);
+    admin_done(r);
+    open_ca(t);
+}
+
+static void on_open(struct admin_request *r, const struct core_reply *core)
+{
+    trial_of(r)->login = core->number;
+    begin(r);
+}
+
+/* The record of the keyring whose password was given. */
+static bool find_record(struct admin_request *r, struct Ringkeep__KeyringRow **out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct trial *t = trial_of(r);
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->login_id)) {
+        return false;
+    }
+    const enum err e = query_keyring(view, t->login_id, out);
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+    }
+    return e == ERR_OK;
+}
+
+static void on_login(struct admin_request *r, const struct core_reply *core)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (!find_record(r, &row)) {
+        return;
+    }
+    const struct core_request q = { .command = CORE_OPEN,
+                                    .section = { core->section[0], wire_bytes(row->record),
+                                                 bytes_of(no_client, sizeof no_client) } };
+    admin_core(r, &q, "opening the keyring", on_open);
+}
+
+static void log_in(struct admin_request *r)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    uint8_t now[8], id[ID_SIZE];
+    struct core_request q = { .command = CORE_LOGIN, .number = ROLE_KRCO };
+    if (!find_record(r, &row)) {
+        return;
+    }
+    if (admin_envelope(r, "password", &q.section[0], &q.section[1]) != ERR_OK) {
+        admin_fail(r, ERR_USAGE, "a password's envelope is missing");
+        return;
+    }
+    put_u64(now, clock_boot_ms(r->a->clock));
+    random_fill(r->a->random, id, sizeof id);
+    q.section[2] = wire_bytes(row->record);
+    q.section[3] = bytes_of(no_client, sizeof no_client);
+    q.section[4] = bytes_of(id, sizeof id);
+    q.section[5] = bytes_of(now, sizeof now);
+    admin_core(r, &q, "the login to the keyring", on_login);
+}
+
+void admin_backup_try(struct admin_request *r)
+{
+    struct trial **t = admin_state(r, sizeof *t, drop_trial);
+    if (t == NULL) {
+        return;
+    }
+    if (r->a->backups == NULL || !r->a->backups->drill) {
+        admin_fail(r, ERR_REFUSED,
+                   "only a member that was made for it does this: ringkeep backup drill");
+        return;
+    }
+    *t = calloc(1, sizeof **t);
+    if (*t == NULL) {
+        admin_fail(r, ERR_NOMEM, NULL);
+        return;
+    }
+    (*t)->b = r->a->backups;
+    (*t)->table = STORE_KEYRINGS;
+    if (admin_argument(r, "keyring") != NULL) {
+        log_in(r);
+    } else {
+        begin(r);
+    }
+}

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keyrings that move to another cluster: asked for by a request of a core there, made like a
+ * backup, taken like a keyring out of one. Loop thread. */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/admin/find.h"
+#include "appliance/admin/handlers.h"
+#include "appliance/backup/restore.h"
+#include "appliance/state/sessions.h"
+#include "appliance/task/core_port.h"
+#include "keyring/store/query.h"
+#include "proto/backup/migration.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define OBJECT_SIZE 2048u /* of most objects, in a file */
+
+/* -- there: keyring request -------------------------------------------------------------------- */
+
+static void on_request(struct admin_request *r, const struct core_reply *core)
+{
+    admin_data(r, "request", core->section[0]);
+    admin_number(r, "until", core->number);
+    admin_done(r);
+}
+
+void admin_keyring_request(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    if (!admin_view(r, &view, &row)) {
+        return;
+    }
+    const struct core_request q = { .command = CORE_MIGRATION_REQUEST,
+                                    .section = { bytes_of_text(row->label) } };
+    admin_core(r, &q, "making the request", on_request);
+}
+
+/* -- here: keyring export
+ * ---------------------------------------------------------------------------- */
+
+struct export
+{
+    struct backup_migration migration;
+    struct admin_request *r;
+    enum err error;
+    char text[256];
+};
+
+static void drop_export(void *state)
+{
+    struct backup_migration *h = &((struct export *)state)->migration;
+    store_view_close(h->view);
+    secret_drop(&h->key);
+}
+
+static void on_sealed(struct admin_request *r, const struct core_reply *core)
+{
+    struct backups *b = r->a->backups; /* NULL: the daemon stops */
+    struct export *x = r->state;
+    const enum err e =
+        b == NULL ? ERR_CANCELLED : backup_make_migration(b, &x->migration, core->section[0]);
+    if (e != ERR_OK) {
+        admin_fail(r, e,
+                   e == ERR_BUSY ? "a backup or restore is under way: ringkeep backup list" : NULL);
+        return;
+    }
+    admin_text(r, "job_id", b->job_id);
+    backup_job_record(r);
+    admin_done(r);
+}
+
+static enum err make_key(struct backup_migration *h)
+{
+    TRY(secret_alloc(&h->key, CRYPT_KEY));
+    return crypt_random(h->key.data, CRYPT_KEY);
+}
+
+static void seal_keyring(struct admin_request *r)
+{
+    struct backup_migration *h = &((struct export *)r->state)->migration;
+    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct core_request q = { .command = CORE_MIGRATION_SEAL, .handle = r->handle };
+    if (!admin_view(r, &h->view, &cluster) || !admin_find_keyring(r, h->view, h->keyring_id)) {
+        return;
+    }
+    enum err e = query_keyring(h->view, h->keyring_id, &row);
+    e = e == ERR_OK ? make_key(h) : e;
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+        return;
+    }
+    h->objects = row->object_count;
+    if (!admin_argument_data(r, "to", &q.section[0]) ||
+        !admin_argument_data(r, "proof", &q.section[1])) {
+        admin_fail(r, ERR_USAGE,
+                   "give the request of the other cluster: --to FILE, which 'ringkeep keyring "
+                   "request' makes there");
+        return;
+    }
+    q.number = store_view_index(h->view);
+    q.section[2] = wire_bytes(row->record);
+    q.section[3] = secret_bytes(&h->key);
+    q.section[4] = bytes_of_text(cluster->label);
+    admin_core(r, &q, "sealing the keyring", on_sealed);
+}
+
+static void run_space(void *arg)
+{
+    struct export *x = arg;
+    const struct settings *s = x->r->a->settings;
+    x->error = backup_free_space(s->backup_directory, x->migration.objects * OBJECT_SIZE,
+                                 s->disk_floor, x->text, sizeof x->text);
+}
+
+static void on_space(void *arg)
+{
+    struct export *x = arg;
+    const struct backups *b = x->r->a->backups; /* NULL: the daemon stops */
+    const enum err stopped = b == NULL ? ERR_CANCELLED : backup_job_stopped(b);
+    const enum err e = stopped != ERR_OK ? stopped : x->error;
+    if (e != ERR_OK) {
+        admin_fail(x->r, e, x->text[0] != '\0' ? x->text : NULL);
+        return;
+    }
+    seal_keyring(x->r);
+}
+
+/* No view is open while the folder is waited for: it would make the store's file grow. */
+static void ask_room(struct admin_request *r)
+{
+    struct export *x = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (r->a->backups == NULL) {
+        admin_fail(r, ERR_UNSUPPORTED, NULL);
+        return;
+    }
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, x->migration.keyring_id)) {
+        return;
+    }
+    enum err e = query_keyring(view, x->migration.keyring_id, &row);
+    if (e == ERR_OK) {
+        x->r = r;
+        x->migration.objects = row->object_count;
+        e = backup_directory_post(r->a->backups, run_space, on_space, x);
+    }
+    if (e != ERR_OK) {
+        admin_fail(r, e, e == ERR_BUSY ? BACKUP_SILENT : NULL);
+    }
+}
+
+void admin_keyring_export(struct admin_request *r)
+{
+    if (admin_state(r, sizeof(struct export), drop_export) != NULL) {
+        admin_act(r, "co", ROLE_CO, ask_room);
+    }
+}
+
+/* -- there: keyring import
+ * ------------------------------------------------------------------------------- */
+
+static const char *open_text(enum err e)
+{
+    static const struct {
+        enum err error;
+        const char *text;
+    } rows[] = {
+        { ERR_WRONG_KEY, "the keyring is sealed to the core of another member: import it at the "
+                         "one whose request it was made for" },
+        { ERR_EXISTS, "this keyring was taken once already, and a file is good once: make a new "
+                      "request for another export" },
+        { ERR_TICKET_EXPIRED,
+          "the time of the request is over: make a new one, and export the keyring again" },
+        { ERR_BAD_TAG, "the file was changed since it was made" },
+        { ERR_MALFORMED, "the file was changed since it was made" },
+        { ERR_FULL, "the keyring has objects of four other clusters already" },
+        { ERR_POLICY, "HSM policies 7 and 16 let no keyring into this core" },
+        { ERR_REFUSED, "this is not the file that the CO has confirmed: try again, and look at "
+                       "this member if it stays so" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (rows[i].error == e) {
+            return rows[i].text;
+        }
+    }
+    return NULL;
+}
+
+static void on_open(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = restore_of(arg);
+    e = e == ERR_OK && reply->section[0].size != CRYPT_KEY ? ERR_PROTOCOL : e;
+    if (e != ERR_OK) {
+        restore_fail(x, e, open_text(e));
+        return;
+    }
+    x->run = reply->number;
+    e = secret_copy(&x->key, reply->section[0]);
+    e = e == ERR_OK ? restore_scan(x) : e;
+    if (e != ERR_OK) {
+        restore_fail(x, e, NULL);
+    }
+}
+
+static void open_keyring(struct admin_request *r)
+{
+    const struct restore *x = restore_of(r);
+    struct core_request q = { .command = CORE_MIGRATION_OPEN,
+                              .handle = r->handle,
+                              .section = { bytes_of(x->front, x->front_size),
+                                           bytes_of(x->end, BACKUP_END) } };
+    if (!admin_argument_data(r, "proof", &q.section[2])) {
+        admin_fail(r, ERR_USAGE, NULL);
+        return;
+    }
+    r->doing = "opening the keyring";
+    task_core(&r->task, &q, on_open);
+}
+
+static void on_ends(struct restore *x)
+{
+    const struct settings *s = x->b->a->settings;
+    if (x->error != ERR_OK || !x->head.migration) {
+        restore_fail(x, ERR_USAGE, "no keyring was sent");
+        return;
+    }
+    const enum err e = backup_free_space(s->store, RESTORE_TIMES * x->size, s->disk_floor, x->text,
+                                         sizeof x->text);
+    if (e != ERR_OK) {
+        restore_fail(x, e, NULL);
+        return;
+    }
+    admin_act(x->request, "co", ROLE_CO, open_keyring);
+}
+
+void admin_keyring_import(struct admin_request *r)
+{
+    struct restore *x = restore_begin(r, "import");
+    if (x != NULL) {
+        x->kind = RESTORE_MIGRATION;
+        restore_read_ends(x, on_ends);
+    }
+}
+
+/* Said before the file is spent. */
+static enum err check_free(struct restore *x, const char *label)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t id[ID_SIZE];
+    TRY(store_view_open(x->b->a->store, &view));
+    enum err e = rows_exist(view, STORE_KEYRINGS, wire_bytes(x->keyring->keyring_id));
+    e = e == ERR_NOTFOUND ? rows_exist(view, STORE_SOFT_DELETED, wire_bytes(x->keyring->keyring_id))
+                          : e;
+    if (e == ERR_OK) {
+        (void)snprintf(
+            x->text, sizeof x->text,
+            "this cluster has the keyring already; one that was deleted lately comes back by "
+            "ringkeep keyring undelete, or goes for good by ringkeep keyring delete %s destroy",
+            x->keyring->label);
+        return ERR_EXISTS;
+    }
+    if (e == ERR_NOTFOUND && admin_find_is_keyring(view, label, id)) {
+        (void)snprintf(x->text, sizeof x->text, "another keyring has this label: give --label");
+        return ERR_EXISTS;
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+void restore_migration_begin(struct restore *x)
+{
+    const char *given = admin_argument(x->request, "label");
+    const char *label = given != NULL ? given : x->keyring->label;
+    enum err e = check_free(x, label);
+    e = e == ERR_OK ? restore_feed(x, label) : e;
+    if (e != ERR_OK) {
+        restore_fail(x, e, NULL);
+    }
+}
+
+static void on_taken(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    e = e == ERR_OK ? restore_take_record(x, reply->section[0]) : e;
+    if (e != ERR_OK) {
+        restore_end(x, e, "the core did not take the keyring: see its log, and make a new request");
+        return;
+    }
+    restore_put_keyring(x);
+}
+
+void restore_migration_take(struct restore *x)
+{
+    const struct core_request q = { .command = CORE_MIGRATION_TAKE, .number = x->run };
+    task_extend(&x->b->task, LIMIT_REQUEST_MS);
+    const enum err e = task_ask(&x->b->task, &q, on_taken, x);
+    if (e != ERR_OK) {
+        restore_end(x, e, NULL);
+    }
+}

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A restore of the whole cluster that does not get to its end leaves a half of it. The member is
+ * made as empty as it was, and the backup can be restored again.
+ *
+ * A member that was in use never loses its data here. A mark in the store's folder says what may be
+ * removed, and
+ * - it is written, durably, while neither store nor log of this member hold anything;
+ * - while it is there this member serves nobody, whatever its core is (appliance_state);
+ * - it is gone, durably, before that ends.
+ * So whoever finds the mark finds data that nobody has used. It also names the incarnation that the
+ * restore drew: beside other data, which somebody has copied here, it means nothing.
+ *
+ * Libraft cannot be closed (docs/internals/libraft-workarounds.md, B16), and what it has open
+ * cannot be removed. So the daemon ends, is started again, and removes the half before it opens
+ * anything. The same happens where it was killed. Loop thread. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "appliance/backup/internal.h"
+#include "appliance/task/core_port.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "keyring/store/directory.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+#include "raft-glue/log_names.h"
+
+#define LEAVE_MS 1000u /* whoever asked hears why before */
+#define MARK_TEXT (2u * ID_SIZE + 1u)
+
+/* Rows are coming; all are there, and the core is asked to take the keys; all is being removed. */
+enum half { HALF_ROWS, HALF_WHOLE, HALF_GOING, HALF_NONE };
+static const char *const names[] = { "restore.rows", "restore.whole", "restore.going" };
+
+static void path_of(const struct settings *s, const char *name, char out[BACKUP_PATH])
+{
+    (void)snprintf(out, BACKUP_PATH, "%s/%s", s->store, name);
+}
+
+static enum half find(const struct settings *s)
+{
+    char path[BACKUP_PATH];
+    for (unsigned i = 0; i < HALF_NONE; i++) {
+        path_of(s, names[i], path);
+        if (access(path, F_OK) == 0) {
+            return (enum half)i;
+        }
+    }
+    return HALF_NONE;
+}
+
+static enum err move(const struct settings *s, enum half from, enum half to)
+{
+    char old[BACKUP_PATH], new[BACKUP_PATH];
+    path_of(s, names[from], old);
+    path_of(s, names[to], new);
+    return rename(old, new) == 0 ? file_sync_directory(s->store) : syserr("rename %s", old);
+}
+
+static enum err drop(const struct settings *s, enum half mark)
+{
+    char path[BACKUP_PATH];
+    path_of(s, names[mark], path);
+    return unlink(path) == 0 ? file_sync_directory(s->store) : syserr("remove %s", path);
+}
+
+/* -- a restore --------------------------------------------------------------------------------- */
+
+static enum err check_empty(const struct appliance *a)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    char name[LOG_NAME_SIZE];
+    TRY(store_view_open(a->store, &view));
+    const enum err e = query_cluster(view, &row);
+    const bool empty = e == ERR_NOTFOUND && store_view_index(view) == 0 &&
+                       log_find_file(a->settings->raft, name) != ERR_OK;
+    return empty ? ERR_OK : ERR_EXISTS;
+}
+
+static enum err write_mark(const struct settings *s, const uint8_t recovery_epoch[ID_SIZE])
+{
+    char path[BACKUP_PATH], text[MARK_TEXT];
+    path_of(s, names[HALF_ROWS], path);
+    (void)hex_from(bytes_of(recovery_epoch, ID_SIZE), text);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool good =
+        fd >= 0 && write(fd, text, sizeof text - 1) == (ssize_t)sizeof text - 1 && fsync(fd) == 0;
+    const bool closed = fd >= 0 && close(fd) == 0;
+    if (!good || !closed || file_sync_directory(s->store) != ERR_OK) {
+        (void)unlink(path);
+        return ERR_FULL;
+    }
+    return ERR_OK;
+}
+
+enum err partial_restore_begin(struct backups *b, const uint8_t recovery_epoch[ID_SIZE])
+{
+    TRY(check_empty(b->a));
+    TRY(write_mark(b->a->settings, recovery_epoch));
+    b->a->restoring = true;
+    return ERR_OK;
+}
+
+enum err partial_restore_complete(const struct backups *b)
+{
+    return move(b->a->settings, HALF_ROWS, HALF_WHOLE);
+}
+
+static void leave(struct backups *b, const char *reason)
+{
+    if (b->a->restart != NULL) {
+        b->a->restart(NULL, reason);
+    }
+}
+
+void partial_restore_end(struct backups *b)
+{
+    if (drop(b->a->settings, HALF_WHOLE) == ERR_OK) {
+        b->a->restoring = false;
+    } else {
+        leave(b,
+              "the store's folder cannot be written to"); /* partial_restore_check goes on there */
+    }
+}
+
+void partial_restore_leave(struct backups *b)
+{
+    const size_t used = strlen(b->text);
+    (void)snprintf(b->text + used, sizeof b->text - used,
+                   "; this member starts again, as empty as before");
+    b->leaves = true;
+    uv_timer_set_repeat(&b->timer, LEAVE_MS);
+    (void)uv_timer_again(&b->timer); /* fails for one that never began */
+}
+
+/* -- after a start ----------------------------------------------------------------------------- */
+
+/* All rows were there when the daemon ended. The core alone knows whether it has the keys: then all
+ * is well. Else nothing can open the rows, and they go. */
+static void evaluate(struct backups *b)
+{
+    const struct core_status *core = core_port_status(b->a->port);
+    uint8_t id[ID_SIZE];
+    cluster_id(b->a->cluster, id);
+    if (core->state >= CORE_MEMBER && memcmp(core->cluster_id, id, ID_SIZE) == 0) {
+        partial_restore_end(b);
+        log_info("backup: the restore that was under way is complete");
+    } else if (move(b->a->settings, HALF_WHOLE, HALF_ROWS) == ERR_OK) {
+        leave(b, "a restore was cut off before the core had the keys");
+    }
+}
+
+void partial_restore_check(struct backups *b)
+{
+    if (b->leaves) {
+        leave(b, "a restore failed: what there is of it is removed");
+    } else if (b->a->restoring && !b->busy && core_port_answering(b->a->port) &&
+               cluster_is_member(b->a->cluster)) {
+        evaluate(b);
+    }
+}
+
+bool partial_restore_is_there(const struct settings *s)
+{
+    return find(s) != HALF_NONE;
+}
+
+/* -- before anything is open
+ * ----------------------------------------------------------------------- */
+
+static enum err read_mark(const struct settings *s, uint8_t recovery_epoch[ID_SIZE])
+{
+    char path[BACKUP_PATH], text[MARK_TEXT] = "";
+    path_of(s, names[HALF_ROWS], path);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
+    (void)(fd < 0 ? 0 : close(fd));
+    return n < 0 ? syserr("read %s", path) : hex_to(text, recovery_epoch, ID_SIZE);
+}
+
+/* ERR_NOTFOUND: the data are of another history than the mark. A store without a cluster's row has
+ * applied nothing. */
+static enum err compare(struct store *store, const uint8_t recovery_epoch[ID_SIZE])
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    TRY(store_view_open(store, &view));
+    const enum err e = query_cluster(view, &row);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    return bytes_equal(wire_bytes(row->recovery_epoch), bytes_of(recovery_epoch, ID_SIZE))
+               ? ERR_OK
+               : ERR_NOTFOUND;
+}
+
+static enum err check_mark(const struct settings *s)
+{
+    struct store *store = NULL;
+    uint8_t recovery_epoch[ID_SIZE];
+    const enum err read = read_mark(s, recovery_epoch);
+    if (read != ERR_OK) {
+        return read == ERR_IO
+                   ? read
+                   : ERR_NOTFOUND; /* cut off while it was written: nothing came after it */
+    }
+    TRY(store_open(s->store, &store));
+    const enum err e = compare(store, recovery_epoch);
+    store_close(store);
+    return e;
+}
+
+/* The log's folder was empty when the mark was written: our files in it came with the restore. */
+static enum err empty_log(const struct settings *s)
+{
+    char name[LOG_NAME_SIZE], path[SETTINGS_PATH + sizeof name];
+    while (log_find_file(s->raft, name) == ERR_OK) {
+        (void)snprintf(path, sizeof path, "%s/%s", s->raft, name);
+        if (remove(path) != 0) {
+            return syserr("remove %s", path);
+        }
+    }
+    return file_sync_directory(s->raft);
+}
+
+enum err backups_clear_partial_restore(const struct settings *s)
+{
+    enum half mark = find(s);
+    if (mark == HALF_ROWS) {
+        const enum err e = check_mark(s);
+        if (e == ERR_NOTFOUND) {
+            return drop(s, HALF_ROWS);
+        }
+        TRY(e);
+        TRY(move(s, HALF_ROWS, HALF_GOING));
+        mark = HALF_GOING;
+    }
+    if (mark != HALF_GOING) {
+        return ERR_OK;
+    }
+    TRY(empty_log(s));
+    TRY(store_directory_clear(s->store));
+    log_warn("backup: a restore did not get to its end: what there was of it is removed, and it "
+             "can begin again");
+    return drop(s, HALF_GOING);
+}

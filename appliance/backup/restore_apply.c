@@ -1,0 +1,519 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rows of a backup go through the log, some hundred in a command, so that every member has
+ * them. A cluster that begins anew serves nobody before its core is the first member; a keyring is
+ * seen by nobody before its own row comes last. */
+#include "appliance/backup/restore.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/periodic/periodic.h"
+#include "appliance/state/sessions.h"
+#include "appliance/task/core_port.h"
+#include "keyring/store/query.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define ROWS 2048u
+#define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* then no more rows go in */
+#define BUSY_MS 50u
+#define AGAIN 400u /* times that a write is sent once more while there is no leader */
+
+struct batch {
+    Ringkeep__RestoredRow row[ROWS], *pointer[ROWS];
+    size_t count, used;
+    bool last;
+    uint8_t data[LIMIT_COMMAND];
+};
+
+/* -- the thread: rows into batches --------------------------------------------------------------
+ */
+
+static bool is_wanted(struct restore *x, const struct backup_row *row)
+{
+    if (x->kind == RESTORE_CLUSTER) {
+        return row->table != EXPORT_CLUSTER;
+    }
+    if (row->table == EXPORT_DESTROYED) {
+        restore_destroyed_cancel(x, row->key);
+    }
+    if (row->table != EXPORT_OBJECT || row->key.size != 2 * (size_t)ID_SIZE ||
+        memcmp(row->key.data, x->source_id, ID_SIZE) != 0) {
+        return false;
+    }
+    const bool gone = !x->with_destroyed && restore_is_destroyed(x, row->key.data + ID_SIZE);
+    x->left_out += gone ? 1 : 0;
+    return !gone;
+}
+
+static void add(struct batch *b, const struct backup_row *row)
+{
+    Ringkeep__RestoredRow *r = &b->row[b->count];
+    uint8_t *at = b->data + b->used;
+    ringkeep__restored_row__init(r);
+    memcpy(at, row->key.data, row->key.size);
+    if (row->value.size > 0) {
+        memcpy(at + row->key.size, row->value.data, row->value.size);
+    }
+    r->table = row->table;
+    r->key = wire_array(at, row->key.size);
+    r->value = wire_array(at + row->key.size, row->value.size);
+    b->pointer[b->count++] = r;
+    b->used += row->key.size + row->value.size;
+}
+
+static enum err fill(struct restore *x)
+{
+    struct batch *b = x->batch;
+    struct backup_row row;
+    const char *why = NULL;
+    b->count = b->used = 0;
+    TRY(x->kind != RESTORE_CLUSTER && x->destroyed == NULL ? restore_destroyed_load(x) : ERR_OK);
+    TRY(x->rows == NULL ? backup_rows_open(x->path, x->key.data, &x->rows, &why) : ERR_OK);
+    while (b->count < ROWS && b->used < BYTES) {
+        const enum err e = backup_rows_next(x->rows, &row, &why);
+        if (e == ERR_NOTFOUND) {
+            b->last = true;
+            return ERR_OK;
+        }
+        if (e != ERR_OK || row.key.size + row.value.size > sizeof b->data - b->used) {
+            (void)snprintf(x->text, sizeof x->text, "the backup changed while it was read: %s",
+                           why != NULL ? why : "");
+            return ERR_DATA_INVALID;
+        }
+        if (is_wanted(x, &row)) {
+            add(b, &row);
+        }
+    }
+    return backup_job_stopped(x->b);
+}
+
+static void run_fill(void *arg)
+{
+    struct restore *x = arg;
+    x->error = fill(x);
+}
+
+/* -- the loop thread: batches into the log
+ * --------------------------------------------------------- */
+
+static void on_filled(void *arg);
+static void all_written(struct restore *x);
+
+static void next_batch(struct restore *x)
+{
+    const enum err e = backup_job_post(x->b, run_fill, on_filled, x);
+    if (e != ERR_OK) {
+        restore_end(x, e, NULL);
+    }
+}
+
+/* Rows that were written already are the same ones. BUSY: of a keyring that was deleted, objects
+ * are still going, or too much waits for its turn. */
+bool restore_again(struct restore *x, enum err e, void (*cb)(void *))
+{
+    const bool lost = e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM;
+    x->lost += lost ? 1 : 0;
+    return (e == ERR_BUSY || (lost && x->lost <= AGAIN)) && backup_job_stopped(x->b) == ERR_OK &&
+           appliance_later(x->b->a, BUSY_MS, cb, x) == ERR_OK;
+}
+
+static const char *write_text(const struct restore *x, enum err e)
+{
+    if (x->kind == RESTORE_CLUSTER) {
+        return e == ERR_FULL
+                   ? "the disk is full, and nothing was brought back: make room, and restore again"
+                   : "the rows could not be written, and nothing was brought back: restore again";
+    }
+    return e == ERR_FULL ? "a member's disk is full, and nothing was brought back: ringkeep status "
+                           "says which; make room, and try again"
+           : e == ERR_EXISTS ? "the keyring is there; one that was deleted lately comes back by "
+                               "ringkeep keyring undelete"
+                             : NULL;
+}
+
+static void on_written(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct restore *x = arg;
+    e = e == ERR_OK ? outcome->error : e;
+    if (restore_again(x, e, restore_batch_ready)) {
+        return;
+    }
+    if (e != ERR_OK) {
+        restore_end(x, e, write_text(x, e));
+        return;
+    }
+    x->last_index = outcome->index;
+    x->staged += x->batch->count;
+    x->waiting = outcome->number;
+    atomic_fetch_add(&x->b->done, x->batch->count);
+    if (x->batch->last) {
+        all_written(x);
+    } else {
+        next_batch(x);
+    }
+}
+
+static enum err propose(struct restore *x)
+{
+    struct batch *b = x->batch;
+    struct task *t = &x->b->task;
+    task_extend(t, LIMIT_CALL_MS);
+    if (x->kind == RESTORE_CLUSTER) {
+        Ringkeep__RestoreRows m = RINGKEEP__RESTORE_ROWS__INIT;
+        m.n_rows = b->count;
+        m.rows = b->pointer;
+        m.last = b->last;
+        return task_send(t, NULL, RINGKEEP__COMMAND__OP_RESTORE_ROWS, &m, on_written, x);
+    }
+    Ringkeep__KeyringStage m = RINGKEEP__KEYRING_STAGE__INIT;
+    m.keyring_id = x->keyring->keyring_id;
+    m.n_rows = b->count;
+    m.rows = b->pointer;
+    return task_send(t, NULL, RINGKEEP__COMMAND__OP_KEYRING_STAGE, &m, on_written, x);
+}
+
+void restore_batch_ready(void *restore)
+{
+    struct restore *x = restore;
+    const bool nothing_to_stage = x->kind == RESTORE_KEYS || x->batch->count == 0;
+    if (x->error == ERR_OK && x->kind != RESTORE_CLUSTER && nothing_to_stage) {
+        if (x->batch->last) {
+            all_written(x);
+        } else {
+            next_batch(x);
+        }
+        return;
+    }
+    const enum err e = x->error == ERR_OK ? propose(x) : x->error;
+    if (e != ERR_OK && !(x->error == ERR_OK && restore_again(x, e, restore_batch_ready))) {
+        restore_end(x, e, x->error == ERR_OK ? write_text(x, e) : NULL);
+    }
+}
+
+static void on_filled(void *arg)
+{
+    struct restore *x = arg;
+    if (x->error == ERR_OK && (x->kind == RESTORE_KEYS || x->kind == RESTORE_COPY)) {
+        restore_reseal_batch(x);
+    } else {
+        restore_batch_ready(x);
+    }
+}
+
+struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i)
+{
+    return i < x->batch->count ? &x->batch->row[i] : NULL;
+}
+
+void restore_rewind(struct restore *x)
+{
+    backup_rows_close(x->rows);
+    x->rows = NULL;
+    x->batch->last = false;
+    next_batch(x);
+}
+
+static enum err begin_feeding(struct restore *x)
+{
+    x->batch = calloc(1, sizeof *x->batch);
+    if (x->batch == NULL) {
+        return ERR_NOMEM;
+    }
+    atomic_store(&x->b->total, atomic_load(&x->b->done));
+    atomic_store(&x->b->done, 0);
+    return ERR_OK;
+}
+
+/* -- a whole cluster
+ * ------------------------------------------------------------------------------------ */
+
+static void on_certificate(void *arg, enum err e)
+{
+    (void)e; /* periodic.c tries again */
+    restore_end(arg, ERR_OK,
+                "restored: this member is the cluster's first; let the others join: ringkeep "
+                "member invite");
+}
+
+static void on_known(void *arg)
+{
+    struct restore *x = arg;
+    if (x->b->a->periodic == NULL) {
+        on_certificate(x, ERR_OK);
+        return;
+    }
+    certificate_renew(periodic_certificate(x->b->a->periodic), on_certificate, x);
+}
+
+static void on_member(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    (void)reply;
+    if (e != ERR_OK) {
+        restore_end(x, e,
+                    "the core did not take the cluster's keys: see its log, and restore again");
+        return;
+    }
+    x->b->drill = x->drill;
+    partial_restore_end(x->b);
+    core_port_refresh(x->b->a->port, on_known, x);
+}
+
+/* The rows that a backup would have now. */
+struct compared {
+    struct restore *x;
+    struct digest *digest;
+    uint64_t rows;
+};
+
+static enum err add_row(void *arg, unsigned table, struct bytes key, struct bytes value)
+{
+    struct compared *c = arg;
+    uint8_t head[BACKUP_ROW_HEAD];
+    backup_row_head(table, key, value, head);
+    if (c->rows++ > 0) {
+        digest_add(c->digest, bytes_of(head, sizeof head));
+        digest_add(c->digest, key);
+        digest_add(c->digest, value);
+    }
+    return backup_job_stopped(c->x->b);
+}
+
+static enum err compare(struct restore *x)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct compared c = { .x = x };
+    uint8_t digest[DIGEST_SIZE];
+    struct backup_end end;
+    TRY(backup_end_verify(&x->head, bytes_of(x->end, BACKUP_END), &end));
+    TRY(store_check(x->b->a->store, x->text, sizeof x->text));
+    TRY(store_view_open(x->b->a->store, &view));
+    c.digest = digest_begin();
+    const enum err e = export_rows(view, add_row, &c);
+    digest_end(c.digest, digest);
+    TRY(e);
+    return c.rows == end.rows && memcmp(digest, end.digest, sizeof digest) == 0 ? ERR_OK
+                                                                                : ERR_BAD_CONTENT;
+}
+
+static void run_compare(void *arg)
+{
+    struct restore *x = arg;
+    x->error = compare(x);
+}
+
+static void on_compared(void *arg)
+{
+    struct restore *x = arg;
+    const struct core_request q = { .command = CORE_RESTORE, .number = x->run };
+    task_extend(&x->b->task, LIMIT_REQUEST_MS);
+    enum err e = x->error == ERR_OK ? partial_restore_complete(x->b) : x->error;
+    e = e == ERR_OK ? task_ask(&x->b->task, &q, on_member, x) : e;
+    if (e != ERR_OK) {
+        restore_end(
+            x, e, "the store is not what the backup says: look at this machine's disk and memory");
+    }
+}
+
+static void on_visible(void *arg, enum err e, uint64_t index)
+{
+    struct restore *x = arg;
+    (void)index;
+    e = e == ERR_OK ? backup_job_post(x->b, run_compare, on_compared, x) : e;
+    if (e != ERR_OK) {
+        restore_end(x, e, NULL);
+    }
+}
+
+static void on_created(void *arg, enum err e, const char *text)
+{
+    struct restore *x = arg;
+    e = e == ERR_OK ? begin_feeding(x) : e;
+    if (e != ERR_OK) {
+        restore_end(x, e, text);
+        return;
+    }
+    next_batch(x);
+}
+
+void restore_cluster_begin(struct restore *x)
+{
+    const struct appliance *a = x->b->a;
+    const Ringkeep__ClusterRow *old = x->cluster;
+    Ringkeep__ClusterInit m = RINGKEEP__CLUSTER_INIT__INIT;
+    Ringkeep__ClusterRestored from = RINGKEEP__CLUSTER_RESTORED__INIT;
+    Ringkeep__MemberRow member = RINGKEEP__MEMBER_ROW__INIT;
+    random_fill(a->random, x->recovery_epoch, ID_SIZE);
+    memcpy(x->member_id, core_port_status(a->port)->core_id, ID_SIZE);
+    cluster_self_row(a->cluster, x->member_id, &member);
+    from.next_order = old->next_order;
+    from.has_next_affinity = old->has_next_affinity;
+    from.next_affinity = old->next_affinity;
+    from.has_next_account = old->has_next_account;
+    from.next_account = old->next_account;
+    from.recovery = old->recovery;
+    from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));
+    m.cluster_id = wire_array(x->head.cluster_id, ID_SIZE);
+    m.recovery_epoch = wire_array(x->recovery_epoch, ID_SIZE);
+    m.domain_id = wire_data(buf_bytes(&x->part[RESTORE_DOMAIN]));
+    m.membership = wire_data(buf_bytes(&x->part[RESTORE_MEMBERSHIP]));
+    m.cluster_record = wire_data(buf_bytes(&x->part[RESTORE_RECORD]));
+    m.member = &member;
+    m.ca_blob = old->ca_blob;
+    m.ca_cert = old->ca_cert;
+    m.label = old->label;
+    m.restored = &from;
+    enum err e = partial_restore_begin(x->b, x->recovery_epoch);
+    e = e == ERR_OK ? cluster_create(a->cluster, x->member_id, &m, on_created, x) : e;
+    if (e != ERR_OK) {
+        on_created(x, e,
+                   e == ERR_FULL
+                       ? "the disk is full, and nothing was changed: make room, and restore again"
+                       : "this member's folders store and raft are not empty: stop it, delete "
+                         "them, and start it");
+    }
+}
+
+/* -- one keyring
+ * -------------------------------------------------------------------------------------------- */
+
+static void say_restored(struct restore *x, enum err e)
+{
+    char text[256], clients[80] = "give it to its clients: ringkeep keyring assign";
+    if (x->reassigned > 0) {
+        (void)snprintf(clients, sizeof clients,
+                       "clients that have it again, in the same slots: %llu",
+                       (unsigned long long)x->reassigned);
+    }
+    (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s; %s", x->label,
+                   x->kind == RESTORE_MIGRATION ? "here"
+                   : x->kind == RESTORE_COPY    ? "a new copy"
+                                                : "back",
+                   (unsigned long long)x->staged,
+                   x->left_out == 0 ? ""
+                   : x->kind == RESTORE_MIGRATION
+                       ? "; what was destroyed in this cluster stays so"
+                       : "; what was destroyed since stays so (--with-destroyed)",
+                   clients);
+    restore_end(
+        x, e,
+        e == ERR_OK ? text
+        : e == ERR_EXISTS
+            ? "another keyring has this label: give --label, or the keyring is there already"
+            : NULL);
+}
+
+/* It is there: by an earlier try whose answer was lost? Versions are drawn for one restore. */
+static void on_found(void *arg, enum err e, uint64_t index)
+{
+    struct restore *x = arg;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    (void)index;
+    e = e == ERR_OK ? store_view_open(x->b->a->store, &view) : e;
+    e = e == ERR_OK ? query_keyring(view, x->keyring->keyring_id.data, &row) : e;
+    say_restored(x, e == ERR_OK && row->version == x->keyring->version ? ERR_OK : ERR_EXISTS);
+}
+
+static void on_restored(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct restore *x = arg;
+    e = e == ERR_OK ? outcome->error : e;
+    if (restore_again(x, e, restore_put_keyring) ||
+        (e == ERR_EXISTS && x->lost > 0 &&
+         cluster_wait_visible(x->b->a->cluster, outcome->index, LIMIT_CALL_MS, on_found, x) ==
+             ERR_OK)) {
+        return;
+    }
+    x->reassigned = e == ERR_OK ? outcome->number : 0;
+    say_restored(x, e);
+}
+
+void restore_put_keyring(void *restore)
+{
+    struct restore *x = restore;
+    Ringkeep__KeyringRestore m = RINGKEEP__KEYRING_RESTORE__INIT;
+    Ringkeep__KeyringRow row = *x->keyring;
+    row.label = x->label;
+    row.object_count = x->staged;
+    m.keyring = &row;
+    m.has_reassign = m.reassign =
+        x->kind == RESTORE_KEYRING && cluster_version(x->b->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
+    task_extend(&x->b->task, LIMIT_CALL_MS);
+    const enum err e =
+        task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_RESTORE, &m, on_restored, x);
+    if (e != ERR_OK && !restore_again(x, e, restore_put_keyring)) {
+        restore_end(x, e, NULL);
+    }
+}
+
+static void all_written(struct restore *x)
+{
+    if (x->kind != RESTORE_CLUSTER && x->waiting > x->staged) {
+        restore_end(x, ERR_BUSY,
+                    "an earlier restore of this keyring was cut off, and its objects go an hour "
+                    "after its last try: try again then");
+        return;
+    }
+    if (x->kind == RESTORE_MIGRATION) {
+        restore_migration_take(x);
+        return;
+    }
+    if (x->kind == RESTORE_KEYS) {
+        restore_reseal_end(x);
+        return;
+    }
+    if (x->kind != RESTORE_CLUSTER) {
+        restore_put_keyring(x);
+        return;
+    }
+    task_extend(&x->b->task, LIMIT_CALL_MS);
+    const enum err e =
+        cluster_wait_visible(x->b->a->cluster, x->last_index, LIMIT_CALL_MS, on_visible, x);
+    if (e != ERR_OK) {
+        restore_end(x, e, NULL);
+    }
+}
+
+static enum err replace_bytes(ProtobufCBinaryData *field, struct bytes with)
+{
+    uint8_t *copy = malloc(with.size);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    memcpy(copy, with.data, with.size);
+    free(field->data);
+    field->data = copy;
+    field->len = with.size;
+    return ERR_OK;
+}
+
+enum err restore_take_record(struct restore *x, struct bytes record)
+{
+    struct blob_record_header h;
+    TRY(blob_record_parse(record, BLOB_RECORD, &h));
+    TRY(replace_bytes(&x->keyring->record, record));
+    TRY(replace_bytes(&x->keyring->keyring_id, bytes_of(h.owner_id, ID_SIZE)));
+    x->keyring->version = h.version;
+    x->keyring->epoch = h.epoch;
+    return ERR_OK;
+}
+
+enum err restore_feed(struct restore *x, const char *label)
+{
+    x->with_destroyed =
+        x->kind == RESTORE_KEYS || admin_argument(x->request, "with_destroyed") != NULL;
+    if (x->kind != RESTORE_COPY) {
+        memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);
+    }
+    TRY(begin_feeding(x));
+    (void)snprintf(x->label, sizeof x->label, "%s", label);
+    restore_let_go(x);
+    next_batch(x);
+    return ERR_OK;
+}

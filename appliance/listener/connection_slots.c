@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Who may be at a door, how many and for how long, so that nobody takes all places
+ * (docs/internals/load-balancing.md 7). Loop thread. */
+#include "appliance/listener/internal.h"
+
+#include <string.h>
+
+#include "base/limits.h"
+#include "base/log.h"
+
+void server_log(struct server *s, const char *what, enum err e)
+{
+    const uint64_t second = clock_mono_ms(s->o.clock) / 1000;
+    if (s->log_s != second) {
+        s->log_s = second;
+        s->log_lines = 0;
+    }
+    if (s->log_lines++ < LIMIT_REFUSALS_LOGGED) {
+        log_security("door", s->o.name, what, err_name(e));
+    }
+}
+
+/* -- the lists ---------------------------------------------------------------------- */
+
+void server_list_add(struct server_conn *c, enum server_connection_slot place)
+{
+    struct server_list *list = &c->server->lists[place];
+    c->place = place;
+    c->newer = NULL;
+    c->older = list->newest;
+    *(list->newest != NULL ? &list->newest->newer : &list->oldest) = c;
+    list->newest = c;
+    list->count++;
+}
+
+void server_list_remove(struct server_conn *c)
+{
+    struct server_list *list = &c->server->lists[c->place];
+    *(c->newer != NULL ? &c->newer->older : &list->newest) = c->older;
+    *(c->older != NULL ? &c->older->newer : &list->oldest) = c->newer;
+    list->count--;
+}
+
+unsigned server_connections(const struct server *s)
+{
+    unsigned count = 0;
+    for (unsigned place = 0; place < SERVER_CONNECTION_SLOTS; place++) {
+        count += s->lists[place].count;
+    }
+    return count;
+}
+
+/* -- how many ------------------------------------------------------------------------- */
+
+/* A client is known within milliseconds: who has been a stranger for longest is none. */
+void server_make_space(struct server *s)
+{
+    const struct server_list *strangers = &s->lists[SLOT_UNKNOWN];
+    if (strangers->count > s->o.strangers) {
+        server_log(s, "too many connections that show no key", ERR_FULL);
+        server_drop(strangers->oldest);
+    }
+}
+
+enum err server_know(struct server_conn *c)
+{
+    struct server *s = c->server;
+    if (c->place != SLOT_UNKNOWN) {
+        return ERR_OK;
+    }
+    if (s->lists[SLOT_KNOWN].count >= s->o.connections) {
+        server_log(s, "too many connections", ERR_BUSY);
+        return ERR_BUSY;
+    }
+    if (c->tls != NULL) {
+        TRY(tls_peer_spki_hash(c->tls, c->spki_hash));
+        const enum err e = server_share_join(c);
+        if (e != ERR_OK) {
+            server_log(s, "too many connections of one client", e);
+            return e;
+        }
+    }
+    server_list_remove(c);
+    server_list_add(c, SLOT_KNOWN);
+    c->in.limit = s->o.frame_limit;
+    return ERR_OK;
+}
+
+/* -- how long ------------------------------------------------------------------------- */
+
+/* NULL: it may stay. */
+static const char *overdue(const struct server_conn *c, uint64_t now)
+{
+    if (c->place == SLOT_UNKNOWN) {
+        return now - c->since_ms > LIMIT_HANDSHAKE_MS ? "no login of the connection in time" : NULL;
+    }
+    if (c->part_ms != 0 && now - c->part_ms > LIMIT_FRAME_MS) {
+        return "a frame that does not end";
+    }
+    return c->writing && now - c->sending_ms > LIMIT_FRAME_MS ? "does not read its answers" : NULL;
+}
+
+void server_sweep(struct server *s)
+{
+    const uint64_t now = clock_mono_ms(s->o.clock);
+    for (unsigned place = 0; place < SLOT_LEAVING; place++) {
+        struct server_conn *older = NULL;
+        for (struct server_conn *c = s->lists[place].newest; c != NULL; c = older) {
+            const char *why = overdue(c, now);
+            older = c->older;
+            if (why != NULL) {
+                server_log(s, why, ERR_TIMEOUT);
+                server_drop(c);
+            }
+        }
+    }
+}

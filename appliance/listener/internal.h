@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Inside of the framed server: server.c (listening, lifetimes),
+ * appliance/listener/connection_slots.c (how many may be there, and for how long),
+ * appliance/listener/stream.c (bytes), appliance/listener/scheduling.c (how much of whom is done at
+ * once). Not for others. */
+#ifndef RINGKEEP_APPLIANCE_LISTENER_INTERNAL_H
+#define RINGKEEP_APPLIANCE_LISTENER_INTERNAL_H
+
+#include "appliance/listener/server.h"
+#include "base/reject.h"
+#include "proto/stream.h"
+
+#define SERVER_CHUNK 65536u
+#define SERVER_CLEAR 16384u
+#define SERVER_SWEEP_MS 500u
+
+/* Where a connection stands. Strangers have shown no key that is known; those who
+ * leave have no descriptor any more, but somebody may hold them. */
+enum server_connection_slot { SLOT_UNKNOWN, SLOT_KNOWN, SLOT_LEAVING, SERVER_CONNECTION_SLOTS };
+struct server_list {
+    struct server_conn *newest, *oldest;
+    unsigned count;
+};
+
+/* What all connections of one key have together. */
+struct server_share {
+    struct server_share *next;
+    uint8_t spki_hash[X509_SPKI_HASH];
+    unsigned connections;
+    uint64_t turn; /* of the loop, that `taken` counts requests of */
+    unsigned taken;
+};
+#define SERVER_SHARES 256u /* buckets */
+
+struct server {
+    struct server_options o;
+    struct tls_context *tls; /* owned; NULL: plain */
+    union {
+        uv_handle_t handle;
+        uv_stream_t stream;
+        uv_tcp_t tcp;
+        uv_pipe_t pipe;
+    } listener;
+    struct turn_away *away;
+    bool listening, local, closing;
+    char path[108]; /* of the local socket */
+    uv_prepare_t flush;
+    uv_timer_t sweep;
+    uv_idle_t hurry;
+    unsigned handles; /* of the four above, not yet closed */
+    struct server_list lists[SERVER_CONNECTION_SLOTS];
+    struct server_share *shares[SERVER_SHARES];
+    uint64_t turn;
+    unsigned sharing, shared; /* clients that sent something: in this turn, in the last */
+    struct server_conn *later, *later_last; /* whose requests wait for the next */
+    unsigned later_count;
+    struct server_conn *dirty;
+    uint64_t log_s; /* second that log_lines counts */
+    unsigned log_lines;
+    uint8_t chunk[SERVER_CHUNK];
+    uint8_t clear[SERVER_CLEAR]; /* one TLS record, decrypted; wiped after use */
+};
+
+struct server_conn {
+    struct server *server;
+    union {
+        uv_handle_t handle;
+        uv_stream_t stream;
+        uv_tcp_t tcp;
+        uv_pipe_t pipe;
+    } io;
+    enum server_connection_slot place;
+    struct server_conn *older, *newer, *dirty_next, *later_next, *later_last;
+    struct server_share *share; /* NULL: not known by a key */
+    struct server_share alone;  /* then */
+    struct tls_conn *tls;       /* NULL: plain */
+    struct frames in;           /* keeps no memory while no part of a frame is there */
+    struct buf out;             /* clear bytes, until the end of the turn */
+    struct buf sending;         /* on its way to the kernel */
+    uv_write_t write;
+    uint64_t since_ms;
+    uint64_t part_ms;                  /* since when a part of a frame is there; 0: none */
+    uint64_t sending_ms;               /* while `writing`: since when */
+    uint8_t spki_hash[X509_SPKI_HASH]; /* of a known one, with TLS */
+    unsigned held;
+    bool ready, ending, shut, closing, closed, writing, is_dirty, is_later;
+    void *user;
+};
+
+void server_list_add(struct server_conn *c, enum server_connection_slot place);
+void server_list_remove(struct server_conn *c);
+/* For one more stranger the oldest may have to go. */
+void server_make_space(struct server *s);
+/* Drops those whose time is over. */
+void server_sweep(struct server *s);
+/* A line of the security log, LIMIT_REFUSALS_LOGGED a second at most. */
+void server_log(struct server *s, const char *what, enum err e);
+
+/* ERR_BUSY: its key has as many connections as it may. */
+enum err server_share_join(struct server_conn *c) MUST_USE;
+void server_share_leave(struct server_conn *c);
+/* One more request in this turn? */
+bool server_turn_takes(struct server_conn *c);
+void server_turn_wait(struct server_conn *c);
+void server_turn_forget(struct server_conn *c);
+void server_turn_begin(struct server *s);
+
+/* Takes what lies there since an earlier turn, then reads on. */
+void server_stream_go_on(struct server_conn *c);
+void server_stream_start(struct server_conn *c);
+void server_stream_dirty(struct server_conn *c);
+void server_stream_flush(struct server_conn *c);
+/* Handshake over: tells the owner. */
+void server_became_ready(struct server_conn *c);
+
+#endif

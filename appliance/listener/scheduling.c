@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How many requests are taken from whom in one turn of the loop: of each client as many as of
+ * any other, however many connections it has. What it sent besides waits for the next turn,
+ * and is not read on until then. Loop thread. */
+#include "appliance/listener/internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/limits.h"
+
+/* -- one client's share --------------------------------------------------------------- */
+
+static struct server_share **find(struct server *s, const uint8_t spki_hash[X509_SPKI_HASH])
+{
+    struct server_share **at = &s->shares[get_u64(spki_hash) % SERVER_SHARES];
+    while (*at != NULL && memcmp((*at)->spki_hash, spki_hash, X509_SPKI_HASH) != 0) {
+        at = &(*at)->next;
+    }
+    return at;
+}
+
+enum err server_share_join(struct server_conn *c)
+{
+    struct server_share **at = find(c->server, c->spki_hash);
+    if (*at == NULL) {
+        *at = calloc(1, sizeof **at);
+        if (*at == NULL) {
+            return ERR_NOMEM;
+        }
+        memcpy((*at)->spki_hash, c->spki_hash, X509_SPKI_HASH);
+    }
+    if ((*at)->connections >= c->server->o.per_key) {
+        return ERR_BUSY;
+    }
+    c->share = *at;
+    c->share->connections++;
+    return ERR_OK;
+}
+
+void server_share_leave(struct server_conn *c)
+{
+    struct server_share *share = c->share;
+    c->share = NULL;
+    if (share != NULL && --share->connections == 0) {
+        *find(c->server, share->spki_hash) = share->next;
+        free(share);
+    }
+}
+
+bool server_turn_takes(struct server_conn *c)
+{
+    struct server *s = c->server;
+    struct server_share *share = c->share != NULL ? c->share : &c->alone;
+    unsigned most = LIMIT_TURN_REQUESTS / (s->shared > 0 ? s->shared : 1);
+    most = most > LIMIT_TURN_SHARE   ? LIMIT_TURN_SHARE
+           : most < LIMIT_TURN_LEAST ? LIMIT_TURN_LEAST
+                                     : most;
+    if (share->turn != s->turn) {
+        share->turn = s->turn;
+        share->taken = 0;
+        s->sharing++;
+    }
+    if (share->taken >= most) {
+        return false;
+    }
+    share->taken++;
+    return true;
+}
+
+/* -- who waits for the next turn --------------------------------------------------------- */
+
+static void on_hurry(uv_idle_t *idle)
+{
+    (void)idle; /* the loop does not sleep while it is active */
+}
+
+void server_turn_wait(struct server_conn *c)
+{
+    struct server *s = c->server;
+    if (c->is_later) {
+        return;
+    }
+    c->is_later = true;
+    s->later_count++;
+    c->later_next = NULL;
+    c->later_last = s->later_last;
+    *(s->later_last != NULL ? &s->later_last->later_next : &s->later) = c;
+    s->later_last = c;
+    (void)uv_read_stop(&c->io.stream);
+    (void)uv_idle_start(&s->hurry, on_hurry);
+}
+
+void server_turn_forget(struct server_conn *c)
+{
+    struct server *s = c->server;
+    if (!c->is_later) {
+        return;
+    }
+    c->is_later = false;
+    s->later_count--;
+    *(c->later_last != NULL ? &c->later_last->later_next : &s->later) = c->later_next;
+    *(c->later_next != NULL ? &c->later_next->later_last : &s->later_last) = c->later_last;
+    if (s->later == NULL) {
+        (void)uv_idle_stop(&s->hurry);
+    }
+}
+
+/* Those that are out of their share again go to the end of the queue. */
+void server_turn_begin(struct server *s)
+{
+    unsigned count = s->later_count;
+    s->turn++;
+    s->shared = s->sharing;
+    s->sharing = 0;
+    while (count-- > 0 && s->later != NULL) {
+        struct server_conn *c = s->later;
+        server_turn_forget(c);
+        server_stream_go_on(c);
+    }
+}

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Bytes of one connection: what was read goes through TLS (if any) into whole
+ * frames; what is answered waits for the end of the loop's turn and leaves in one
+ * TLS write. A frame that breaks the rules ends its connection and no other. Loop
+ * thread. */
+#include "appliance/listener/internal.h"
+
+#include <assert.h>
+
+#include "base/limits.h"
+
+#define KEPT_OUT ((size_t)65536) /* of a queue that is kept while requests are under way */
+/* What was sealed at once: the queue and what TLS adds. */
+#define SENDING_LIMIT ((size_t)2 * (size_t)LIMIT_SEND_QUEUE)
+
+/* A bad peer: one line, and out. */
+static void refuse(struct server_conn *c, enum err e)
+{
+    server_log(c->server, "connection refused for what it sent", e);
+    server_end(c);
+}
+
+/* Hands out the whole frames that are there, as many as the client has a right to now. */
+static enum err take_frames(struct server_conn *c)
+{
+    struct frame frame;
+    enum err e = ERR_OK;
+    while (!c->ending && !c->closing && (e = frames_next(&c->in, &frame)) == ERR_OK) {
+        if (!server_turn_takes(c)) {
+            frames_undo(&c->in);
+            server_turn_wait(c);
+            break;
+        }
+        c->part_ms = 0;
+        c->server->o.handlers.on_frame(c->server->o.handlers.arg, c, &frame);
+    }
+    if (c->server->o.on_frames_end != NULL) {
+        c->server->o.on_frames_end(c);
+    }
+    e = e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e != ERR_OK || c->closing) {
+        frames_drop(&c->in);
+        return e;
+    }
+    return frames_settle(&c->in);
+}
+
+static enum err take_plain(struct server_conn *c, struct bytes chunk)
+{
+    TRY(frames_delegate(&c->in, chunk));
+    return take_frames(c);
+}
+
+static enum err take_clear(struct server_conn *c)
+{
+    uint8_t *clear = c->server->clear;
+    bool closed = false;
+    size_t got = 1;
+    while (got > 0 && !closed && !c->closing && !c->ending && tls_has_part(c->tls)) {
+        TRY(tls_read(c->tls, clear, SERVER_CLEAR, &got, &closed));
+        const enum err e = got > 0 ? take_plain(c, bytes_of(clear, got)) : ERR_OK;
+        bytes_wipe(clear, got);
+        TRY(e);
+    }
+    if (closed) {
+        server_drop(c);
+    }
+    return ERR_OK;
+}
+
+static enum err take_cipher(struct server_conn *c, struct bytes chunk)
+{
+    TRY(tls_feed(c->tls, chunk));
+    if (!c->ready) {
+        bool done = false;
+        const enum err e = tls_handshake(c->tls, &done);
+        server_stream_dirty(c); /* the answer, or the alert that says why not */
+        TRY(e);
+        if (!done) {
+            return ERR_OK;
+        }
+        server_became_ready(c);
+    }
+    return c->closing ? ERR_OK : take_clear(c);
+}
+
+/* Whoever begins a frame ends it in time (appliance/listener/connection_slots.c looks). */
+static void note_part(struct server_conn *c)
+{
+    if (c->is_later ||
+        (frames_rest(&c->in).size == 0 && (c->tls == NULL || !tls_has_part(c->tls)))) {
+        c->part_ms = 0;
+    } else if (c->part_ms == 0) {
+        c->part_ms = clock_mono_ms(c->server->o.clock);
+    }
+}
+
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+{
+    struct server_conn *c = handle->data;
+    (void)suggested;
+    *out = uv_buf_init((char *)c->server->chunk, SERVER_CHUNK);
+}
+
+static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
+{
+    struct server_conn *c = stream->data;
+    if (got < 0) {
+        server_drop(c);
+        return;
+    }
+    if (got == 0 || c->ending || c->closing) {
+        return;
+    }
+    const struct bytes chunk = bytes_of(buf->base, (size_t)got);
+    const enum err e = c->tls != NULL ? take_cipher(c, chunk) : take_plain(c, chunk);
+    if (c->tls == NULL) {
+        bytes_wipe(buf->base, (size_t)got);
+    }
+    if (e != ERR_OK && !c->closing) {
+        refuse(c, e);
+    }
+    note_part(c);
+}
+
+void server_stream_go_on(struct server_conn *c)
+{
+    const enum err e = take_frames(c);
+    if (e != ERR_OK && !c->closing) {
+        refuse(c, e);
+    }
+    note_part(c);
+    if (!c->is_later && !c->closing) {
+        server_stream_start(c);
+    }
+}
+
+void server_stream_start(struct server_conn *c)
+{
+    c->io.handle.data = c;
+    if (uv_read_start(&c->io.stream, on_alloc, on_read) != 0) {
+        server_drop(c);
+    }
+}
+
+void server_stream_dirty(struct server_conn *c)
+{
+    if (!c->is_dirty && !c->closing) {
+        c->is_dirty = true;
+        c->dirty_next = c->server->dirty;
+        c->server->dirty = c;
+    }
+}
+
+/* -- out ---------------------------------------------------------------------- */
+
+static void on_written(uv_write_t *write, int status)
+{
+    struct server_conn *c = write->data;
+    c->writing = false;
+    buf_drop(&c->sending);
+    if (status != 0) {
+        server_drop(c);
+    }
+    server_stream_flush(c);
+    server_release(c);
+}
+
+/* A connection with requests under way answers again soon. */
+static void empty_out(struct server_conn *c)
+{
+    if (c->held == 0 || c->out.capacity > KEPT_OUT) {
+        buf_drop(&c->out);
+        return;
+    }
+    bytes_wipe(c->out.data, c->out.size);
+    buf_clear(&c->out);
+}
+
+/* What may leave now: ciphertext, or the plain bytes themselves. */
+static enum err seal(struct server_conn *c, struct bytes *pending)
+{
+    if (c->tls == NULL) {
+        *pending = buf_bytes(&c->out);
+        return ERR_OK;
+    }
+    if (c->out.size > 0) {
+        TRY(tls_write(c->tls, buf_bytes(&c->out)));
+        empty_out(c);
+    }
+    if (c->ending && !c->shut) {
+        c->shut = true;
+        tls_shutdown(c->tls);
+    }
+    *pending = tls_pending(c->tls);
+    return ERR_OK;
+}
+
+static void sent(struct server_conn *c, size_t size)
+{
+    if (c->tls != NULL) {
+        tls_sent(c->tls, size);
+    } else {
+        buf_drop(&c->out);
+    }
+}
+
+/* The kernel takes all of it as a rule; the rest waits in `sending`. */
+static enum err push(struct server_conn *c, struct bytes pending)
+{
+    uv_buf_t chunk = uv_buf_init((char *)(uintptr_t)pending.data, (unsigned)pending.size);
+    int done = uv_try_write(&c->io.stream, &chunk, 1);
+    if (done == UV_EAGAIN) {
+        done = 0;
+    }
+    if (done < 0) {
+        return ERR_IO;
+    }
+    const struct bytes rest = bytes_of(pending.data + done, pending.size - (size_t)done);
+    if (rest.size > 0) {
+        TRY(buf_append(&c->sending, rest, SENDING_LIMIT));
+    }
+    sent(c, pending.size);
+    if (c->sending.size == 0) {
+        return ERR_OK;
+    }
+    chunk = uv_buf_init((char *)c->sending.data, (unsigned)c->sending.size);
+    c->write.data = c;
+    if (uv_write(&c->write, &c->io.stream, &chunk, 1, on_written) != 0) {
+        return ERR_IO;
+    }
+    c->writing = true;
+    c->sending_ms = clock_mono_ms(c->server->o.clock);
+    server_hold(c);
+    return ERR_OK;
+}
+
+void server_stream_flush(struct server_conn *c)
+{
+    struct bytes pending = { 0 };
+    if (c->closing || c->writing) {
+        return;
+    }
+    enum err e = seal(c, &pending);
+    if (e == ERR_OK && pending.size > 0) {
+        e = push(c, pending);
+    }
+    if (e != ERR_OK || (c->ending && !c->writing)) {
+        server_drop(c);
+    }
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Inside of appliance/monitoring/. Not for others. */
+#ifndef RINGKEEP_APPLIANCE_MONITORING_INTERNAL_H
+#define RINGKEEP_APPLIANCE_MONITORING_INTERNAL_H
+
+#include <pthread.h>
+
+#include "appliance/state/counts.h"
+#include "appliance/monitoring/monitoring.h"
+#include "keyring/store/store.h"
+
+/* Clients whose certificate ends soon; so many of them by name. */
+#define MONITORING_ENDING 32u
+struct monitoring_ending {
+    uint64_t count;
+    struct {
+        char name[LIMIT_NAME + 1];
+        double left_s;
+    } row[MONITORING_ENDING];
+};
+/* Their certificates are looked through in pieces: LIMIT_ENDING_ROWS each time. */
+struct monitoring_walk {
+    uint8_t from[STORE_KEY_MAX];
+    size_t from_size;
+    struct monitoring_ending now, last; /* of this walk so far, and of the last whole one */
+    bool whole;                         /* there was one */
+};
+/* The last whole walk's, or what is known so far. */
+const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k);
+
+struct monitoring {
+    struct appliance *a;
+    uv_timer_t timer;
+    struct monitoring_reported next; /* the loop thread's */
+    pthread_mutex_t lock;            /* around copies of `told` alone */
+    struct monitoring_reported reported;
+    struct monitoring_walk walk; /* the asker's */
+};
+
+/* Everything in `seen`. */
+void monitoring_see(struct monitoring *w, struct monitoring_seen *out);
+
+/* -- text -- */
+/* A sample's line; labels without the braces, or "". */
+enum err monitoring_sample(struct buf *out,
+                           const char *name,
+                           const char *labels,
+                           double value) MUST_USE;
+/* A label's value as the text form wants it: whatever was there, it stays text. */
+#define MONITORING_LABEL 512u
+void monitoring_label(const char *text, char out[MONITORING_LABEL]);
+/* The samples of a metric that has labels: series.c. */
+typedef enum err monitoring_series(const struct monitoring *w,
+                                   const struct monitoring_snapshot *f,
+                                   const char *name,
+                                   struct buf *out);
+#define VALUE(name, type, object, source, help)
+#define SERIES(name, type, labels, writer, help) monitoring_series monitoring_series_##writer;
+#define ALERT(name, severity, metric, test, bound, seconds, text)
+#include "appliance/monitoring/metric.def"
+#undef VALUE
+#undef SERIES
+#undef ALERT
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What only the loop thread may look at. All of it is at hand: no question, no read of the disk. */
+#include <math.h>
+#include <stdio.h>
+
+#include "appliance/backup/backup.h"
+#include "appliance/periodic/export.h"
+#include "appliance/request/client_listener.h"
+#include "appliance/state/catalogue.h"
+#include "appliance/state/logins.h"
+#include "appliance/state/sessions.h"
+#include "appliance/task/core_port.h"
+#include "appliance/monitoring/snapshot.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+static const char *core_unready(const struct appliance *a)
+{
+    if (!core_port_answering(a->port)) {
+        return "the core does not answer";
+    }
+    if (core_port_status(a->port)->unhealthy != 0) {
+        return "the core failed its self-test";
+    }
+    if (!cluster_is_member(a->cluster)) {
+        return "this member belongs to no cluster";
+    }
+    if (cluster_is_damaged(a->cluster)) {
+        return "this member's state is damaged and is being replaced";
+    }
+    return appliance_state(a) == CORE_AUTHORIZED ? NULL
+                                                 : "not authorized: ringkeep cluster authorize";
+}
+
+const char *monitoring_unready(const struct appliance *a)
+{
+    const char *why = core_unready(a);
+    struct replica_status raft = { 0 };
+    if (why != NULL) {
+        return why;
+    }
+    if (a->clients == NULL || !client_listener_listening(a->clients)) {
+        return "the client door is not open yet";
+    }
+    cluster_replica_status(a->cluster, &raft);
+    if (raft.leader_id == 0) {
+        return "no leader is known";
+    }
+    return cluster_stale_s(a->cluster) <= LIMIT_READY_STALE_S
+               ? NULL
+               : "no majority has confirmed this member's state of late";
+}
+
+static void report_cluster(const struct appliance *a, struct monitoring_reported *out)
+{
+    struct scrub now;
+    out->is_member = cluster_is_member(a->cluster);
+    out->damaged = cluster_is_damaged(a->cluster);
+    out->in_divergence = cluster_in_divergence(a->cluster);
+    out->stale_s = cluster_stale_s(a->cluster);
+    cluster_replica_status(a->cluster, &out->raft);
+    out->members = cluster_members(a->cluster, out->member, LIMIT_MEMBERS);
+    cluster_scrub_status(a->cluster, &now, &out->scrub);
+}
+
+static void report_audit(const struct appliance *a, struct monitoring_reported *out)
+{
+    const struct audit_export_status *f = a->audit == NULL ? NULL : audit_export_status(a->audit);
+    if (f != NULL && f->known) {
+        out->audited = true;
+        out->audit_percent = (int)f->percent;
+        out->audit_records = f->core.records;
+        out->audit_lost = f->core.lost;
+    }
+}
+
+static void report_backups(const struct appliance *a, struct monitoring_reported *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    out->backup_missing = out->backup_failing = (double)NAN;
+    if (a->settings->backup_every_h != 0) {
+        out->backup_failing = backups_schedule_failure(a->backups) != NULL ? 1 : 0;
+    }
+    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+        row->has_recovery) {
+        out->backup_missing = backups_exist(a->backups, row) ? 0 : 1;
+    }
+}
+
+void monitoring_report(const struct appliance *a, struct monitoring_reported *out)
+{
+    const char *why = monitoring_unready(a);
+    *out = (struct monitoring_reported){ .reported_ms = clock_mono_ms(a->clock) };
+    (void)snprintf(out->unready, sizeof out->unready, "%s", why == NULL ? "" : why);
+    out->answering = core_port_answering(a->port);
+    out->core = *core_port_status(a->port);
+    out->authorized = out->answering && appliance_state(a) == CORE_AUTHORIZED;
+    if (a->rings != NULL) {
+        out->rings = core_rings_stats(a->rings);
+    }
+    out->connections = a->clients == NULL ? 0 : client_listener_connections(a->clients);
+    out->sessions = sessions_count(a->sessions);
+    out->logins_waiting = logins_waiting(a->logins);
+    out->catalogue = catalogue_size(a->catalogue);
+    if (cluster_is_member(a->cluster)) {
+        report_cluster(a, out);
+    }
+    report_audit(a, out);
+    report_backups(a, out);
+}
+
+/* -- members --------------------------------------------------------------------------- */
+
+bool monitoring_is_silent(const struct cluster_member *m)
+{
+    return !m->self && !m->alive;
+}
+
+const struct cluster_member *monitoring_self(const struct monitoring_reported *t)
+{
+    for (unsigned i = 0; i < t->members; i++) {
+        if (t->member[i].self) {
+            return &t->member[i];
+        }
+    }
+    return NULL;
+}
+
+unsigned monitoring_silent(const struct monitoring_reported *t)
+{
+    unsigned silent = 0;
+    for (unsigned i = 0; i < t->members; i++) {
+        silent += monitoring_is_silent(&t->member[i]) ? 1 : 0;
+    }
+    return silent;
+}
+
+static bool votes(const struct cluster_member *m)
+{
+    return m->vote == REPLICA_VOTER;
+}
+
+unsigned monitoring_voters(const struct monitoring_reported *t)
+{
+    unsigned voters = 0;
+    for (unsigned i = 0; i < t->members; i++) {
+        voters += votes(&t->member[i]) ? 1 : 0;
+    }
+    return voters;
+}
+
+/* Who is in quarantine does not help (docs/internals/replication.md 12). */
+int monitoring_spare(const struct monitoring_reported *t)
+{
+    int helping = 0;
+    for (unsigned i = 0; i < t->members; i++) {
+        const struct cluster_member *m = &t->member[i];
+        helping +=
+            votes(m) && !monitoring_is_silent(m) && m->rollback != REPLICA_ROLLBACK_BEHIND ? 1 : 0;
+    }
+    return helping - (int)(monitoring_voters(t) / 2 + 1);
+}

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Metrics with labels. What never happened has no line. */
+#include <ctype.h>
+#include <stdio.h>
+
+#include "appliance/state/uses.h"
+#include "appliance/monitoring/internal.h"
+#include "keyring/store/query.h"
+#include "proto/frame.h"
+#include "proto/policy.h"
+
+#include <command.pb-c.h>
+
+static const char *const stricts[COUNTS_STRICT] = { [POLICY_STRICT_NONE] = "none",
+                                                    [POLICY_STRICT_LEASE] = "lease",
+                                                    [POLICY_STRICT_CONFIRM] = "confirm" };
+
+static const char *lower(const char *name, char out[32])
+{
+    size_t i = 0;
+    for (; i < 31 && name[i] != '\0'; i++) {
+        out[i] = (char)tolower((unsigned char)name[i]);
+    }
+    out[i] = '\0';
+    return out;
+}
+
+static enum err put_count(struct buf *out, const char *name, const char *labels, uint64_t count)
+{
+    return count == 0 ? ERR_OK : monitoring_sample(out, name, labels, (double)count);
+}
+
+/* -- requests ----------------------------------------------------------------------------- */
+
+/* Kind and strictness as one number, so that one loop sees all. */
+#define CELLS (COUNTS_KINDS * COUNTS_STRICT)
+struct cell {
+    unsigned kind, strict;
+    char labels[96];
+};
+static struct cell cell_of(unsigned number)
+{
+    struct cell c = { .kind = number / COUNTS_STRICT, .strict = number % COUNTS_STRICT };
+    char kind[32];
+    (void)snprintf(c.labels, sizeof c.labels, "kind=\"%s\",strict=\"%s\"",
+                   lower(frame_name(c.kind), kind), stricts[c.strict]);
+    return c;
+}
+
+static enum err put_results(const struct counts *c,
+                            const struct cell *cell,
+                            const char *name,
+                            struct buf *out)
+{
+    char labels[MONITORING_LABEL], result[32];
+    for (unsigned e = 0; e < ERR_COUNT; e++) {
+        (void)snprintf(labels, sizeof labels, "%s,result=\"%s\"", cell->labels,
+                       lower(err_name((enum err)e), result));
+        TRY(put_count(out, name, labels, counts_read(&c->request[cell->kind][cell->strict][e])));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_requests(const struct monitoring *w,
+                                    const struct monitoring_snapshot *f,
+                                    const char *name,
+                                    struct buf *out)
+{
+    (void)f;
+    for (unsigned i = 0; i < CELLS; i++) {
+        const struct cell cell = cell_of(i);
+        const bool any = counts_answered(w->a->counts, cell.kind, cell.strict) > 0;
+        TRY(any ? put_results(w->a->counts, &cell, name, out) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+/* Each bucket counts those below it, too; the count is the last one's, whatever is added
+ * meanwhile. */
+static enum err put_times(const struct counts_times *t,
+                          const char *labels,
+                          const char *name,
+                          struct buf *out)
+{
+    char full[MONITORING_LABEL], part[96], most[32] = "";
+    uint64_t all = 0;
+    (void)snprintf(part, sizeof part, "%s_bucket", name);
+    for (unsigned i = 0; i < COUNTS_BUCKETS; i++) {
+        all += counts_read(&t->bucket[i]);
+        if (i < COUNTS_BUCKETS - 1) {
+            (void)snprintf(most, sizeof most, "%g", (double)counts_bucket_us[i] / 1e6);
+        }
+        (void)snprintf(full, sizeof full, "%s,le=\"%s\"", labels,
+                       i < COUNTS_BUCKETS - 1 ? most : "+Inf");
+        TRY(monitoring_sample(out, part, full, (double)all));
+    }
+    (void)snprintf(part, sizeof part, "%s_sum", name);
+    TRY(monitoring_sample(out, part, labels, (double)counts_read(&t->sum_ns) / 1e9));
+    (void)snprintf(part, sizeof part, "%s_count", name);
+    return monitoring_sample(out, part, labels, (double)all);
+}
+
+enum err monitoring_series_durations(const struct monitoring *w,
+                                     const struct monitoring_snapshot *f,
+                                     const char *name,
+                                     struct buf *out)
+{
+    (void)f;
+    for (unsigned i = 0; i < CELLS; i++) {
+        const struct cell cell = cell_of(i);
+        const bool any = counts_answered(w->a->counts, cell.kind, cell.strict) > 0;
+        TRY(any ? put_times(&w->a->counts->times[cell.kind][cell.strict], cell.labels, name, out)
+                : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_admin(const struct monitoring *w,
+                                 const struct monitoring_snapshot *f,
+                                 const char *name,
+                                 struct buf *out)
+{
+    char labels[MONITORING_LABEL], result[32];
+    (void)f;
+    for (unsigned e = 0; e < ERR_COUNT; e++) {
+        (void)snprintf(labels, sizeof labels, "result=\"%s\"",
+                       lower(err_name((enum err)e), result));
+        TRY(put_count(out, name, labels, counts_read(&w->a->counts->admin[e])));
+    }
+    return ERR_OK;
+}
+
+/* -- keyrings ------------------------------------------------------------------------------ */
+
+static enum err put_keyring(const struct counts_keyring *k,
+                            const char *label,
+                            const char *name,
+                            struct buf *out)
+{
+    static const char *const results[] = { "failed", "ok" };
+    char labels[MONITORING_LABEL + 64], text[MONITORING_LABEL];
+    monitoring_label(label, text);
+    for (unsigned i = 0; i < 2; i++) {
+        (void)snprintf(labels, sizeof labels, "keyring=\"%s\",result=\"%s\"", text, results[i]);
+        TRY(monitoring_sample(out, name, labels, (double)counts_read(&k->answered[i])));
+    }
+    return ERR_OK;
+}
+
+/* Labels are looked up now: a keyring that was deleted has none, and no line. */
+static enum err put_used(const struct store_view *view,
+                         const struct counts_keyring *k,
+                         const char *name,
+                         struct buf *out)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    const bool there = atomic_load_explicit(&k->used, memory_order_acquire) &&
+                       query_keyring(view, k->id, &row) == ERR_OK;
+    return there ? put_keyring(k, row->label, name, out) : ERR_OK;
+}
+
+enum err monitoring_series_keyrings(const struct monitoring *w,
+                                    const struct monitoring_snapshot *f,
+                                    const char *name,
+                                    struct buf *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    (void)f;
+    if (w->a->counts->keyrings == NULL || store_view_open(w->a->store, &view) != ERR_OK) {
+        return ERR_OK;
+    }
+    for (unsigned i = 0; i < COUNTS_KEYRINGS; i++) {
+        TRY(put_used(view, &w->a->counts->keyrings[i], name, out));
+    }
+    return ERR_OK;
+}
+
+/* -- keys ------------------------------------------------------------------------------------ */
+
+#define USES_AT_ONCE 64u
+
+static enum err put_use(const struct store_view *view,
+                        const struct use *u,
+                        const char *name,
+                        double value,
+                        struct buf *out)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    char labels[MONITORING_LABEL + 80], text[MONITORING_LABEL], hex[2 * ID_SIZE + 1];
+    if (query_keyring(view, u->keyring_id, &row) != ERR_OK || !row->count_uses) {
+        return ERR_OK;
+    }
+    monitoring_label(row->label, text);
+    (void)snprintf(labels, sizeof labels, "keyring=\"%s\",key=\"%s\"", text,
+                   hex_from(bytes_of(u->object_id, ID_SIZE), hex));
+    return monitoring_sample(out, name, labels, value);
+}
+
+static enum err put_uses(const struct monitoring *w, const char *name, bool last, struct buf *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct use use[USES_AT_ONCE];
+    unsigned from = 0, count = 0;
+    if (w->a->uses == NULL || store_view_open(w->a->store, &view) != ERR_OK) {
+        return ERR_OK;
+    }
+    for (unsigned i = 0; i < LIMIT_USES_SHOWN; i++) {
+        const unsigned at = i % USES_AT_ONCE;
+        if (at == 0 && (i == 0 || from != 0)) {
+            count = uses_copy(w->a->uses, NULL, use, USES_AT_ONCE, &from);
+        } else if (at == 0) {
+            break;
+        }
+        TRY(at < count ? put_use(view, &use[at], name,
+                                 (double)(last ? use[at].last_s : use[at].count), out)
+                       : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_key_uses(const struct monitoring *w,
+                                    const struct monitoring_snapshot *f,
+                                    const char *name,
+                                    struct buf *out)
+{
+    (void)f;
+    return put_uses(w, name, false, out);
+}
+
+enum err monitoring_series_key_last(const struct monitoring *w,
+                                    const struct monitoring_snapshot *f,
+                                    const char *name,
+                                    struct buf *out)
+{
+    (void)f;
+    return put_uses(w, name, true, out);
+}
+
+/* -- members ------------------------------------------------------------------------------- */
+
+/* kind: what the name is of, the label's own. */
+static enum err put_named(
+    struct buf *out, const char *metric, const char *kind, const char *name, double value)
+{
+    char labels[MONITORING_LABEL + 16], text[MONITORING_LABEL];
+    monitoring_label(name, text);
+    (void)snprintf(labels, sizeof labels, "%s=\"%s\"", kind, text);
+    return monitoring_sample(out, metric, labels, value);
+}
+
+enum err monitoring_series_members_alive(const struct monitoring *w,
+                                         const struct monitoring_snapshot *f,
+                                         const char *name,
+                                         struct buf *out)
+{
+    (void)w;
+    for (unsigned i = 0; i < f->reported.members; i++) {
+        const struct cluster_member *m = &f->reported.member[i];
+        TRY(put_named(out, name, "member", m->name, monitoring_is_silent(m) ? 0 : 1));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_members_applied(const struct monitoring *w,
+                                           const struct monitoring_snapshot *f,
+                                           const char *name,
+                                           struct buf *out)
+{
+    (void)w;
+    for (unsigned i = 0; i < f->reported.members; i++) {
+        const struct cluster_member *m = &f->reported.member[i];
+        TRY(put_named(out, name, "member", m->name,
+                      (double)(m->self ? f->reported.raft.visible_index : m->applied_index)));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_ending(const struct monitoring *w,
+                                  const struct monitoring_snapshot *f,
+                                  const char *name,
+                                  struct buf *out)
+{
+    const struct monitoring_ending *e = monitoring_ending(&w->walk);
+    (void)f;
+    for (unsigned i = 0; i < e->count && i < MONITORING_ENDING; i++) {
+        TRY(put_named(out, name, "client", e->row[i].name, e->row[i].left_s));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_info(const struct monitoring *w,
+                                const struct monitoring_snapshot *f,
+                                const char *name,
+                                struct buf *out)
+{
+    char labels[MONITORING_LABEL + 64], text[MONITORING_LABEL];
+    (void)f;
+    monitoring_label(w->a->settings->name, text);
+    (void)snprintf(labels, sizeof labels, "version=\"%s\",member=\"%s\"", RINGKEEP_VERSION, text);
+    return monitoring_sample(out, name, labels, 1);
+}

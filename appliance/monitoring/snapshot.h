@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* All that metrics are made from, as of a moment. The loop thread tells what only it may look at,
+ * once a second; who asks adds the rest by itself (collect.c), so that an answer costs the loop
+ * nothing. */
+#ifndef RINGKEEP_APPLIANCE_MONITORING_SNAPSHOT_H
+#define RINGKEEP_APPLIANCE_MONITORING_SNAPSHOT_H
+
+#include "appliance/task/appliance.h"
+
+#define MONITORING_REASON 96u
+
+/* Told by the loop thread: publish.c. */
+struct monitoring_reported {
+    uint64_t reported_ms;            /* monotonic; 0: nothing yet */
+    char unready[MONITORING_REASON]; /* why this member serves no clients; empty: it does */
+    bool authorized, answering;      /* the core */
+    struct core_status core;
+    struct core_rings_stats rings;
+    unsigned connections, sessions, logins_waiting;
+    size_t catalogue;
+    bool is_member, damaged, in_divergence;
+    uint64_t stale_s;
+    struct replica_status raft;
+    struct cluster_member member[LIMIT_MEMBERS];
+    unsigned members;
+    struct scrub scrub;
+    bool audited; /* the audit log is known */
+    int audit_percent;
+    uint64_t audit_records, audit_lost;
+    double backup_missing, backup_failing; /* NAN: no recovery key; no schedule */
+};
+
+/* Looked at by who asks: collect.c. */
+struct monitoring_seen {
+    uint64_t logins_refused;
+    uint64_t keyrings, objects, clients;
+    uint64_t deleted;       /* keyrings that can be taken back */
+    uint64_t locked;        /* keyrings with a role that takes no password now */
+    uint64_t clock_ahead_s; /* the cluster's time before this machine's */
+    uint64_t store_size, store_limit, disk_free;
+    double server_left_s, ca_left_s; /* certificates; NAN: there is none */
+    uint64_t ending;                 /* clients whose certificate ends within LIMIT_ENDING_DAYS */
+    double cpu_s;
+    uint64_t memory, files, files_limit;
+    double backup_s, drill_s, drill_succeeded, drill_opened; /* NAN: there was none */
+};
+
+struct monitoring_snapshot {
+    struct monitoring_reported reported;
+    struct monitoring_seen seen;
+};
+
+/* Why this member serves no clients now, for people; NULL: it does. Loop thread. */
+const char *monitoring_unready(const struct appliance *a);
+/* Loop thread. */
+void monitoring_report(const struct appliance *a, struct monitoring_reported *out);
+
+/* -- of members, as this one sees them -- */
+bool monitoring_is_silent(const struct cluster_member *m);
+/* This member's own row; NULL: there is none yet. */
+const struct cluster_member *monitoring_self(const struct monitoring_reported *t);
+unsigned monitoring_silent(const struct monitoring_reported *t);
+unsigned monitoring_voters(const struct monitoring_reported *t);
+/* Voters that may still fail before writes stop; below 0: they have. */
+int monitoring_spare(const struct monitoring_reported *t);
+
+#endif

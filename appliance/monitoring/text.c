@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rows of metric.def as text: https://prometheus.io/docs/instrumenting/exposition_formats */
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/monitoring/internal.h"
+
+/* -- sources that take more than a field ------------------------------------------------ */
+
+/* Of what is not there, nothing is said: it would raise an alert. */
+static double monitoring_if(bool is_there, int value)
+{
+    return is_there ? (double)value : (double)NAN;
+}
+
+static double monitoring_age(uint64_t s)
+{
+    return s == UINT64_MAX ? (double)INFINITY : (double)s;
+}
+
+static uint64_t monitoring_lag(const struct monitoring_reported *t)
+{
+    return t->raft.commit_index > t->raft.visible_index
+               ? t->raft.commit_index - t->raft.visible_index
+               : 0;
+}
+
+static bool monitoring_is_wrong(const struct monitoring_reported *t)
+{
+    const struct cluster_member *self = monitoring_self(t);
+    const bool scrubbed = t->scrub.differs || t->scrub.damaged > 0 || t->scrub.error != ERR_OK;
+    return t->damaged || t->raft.stuck_index != 0 || scrubbed || (self != NULL && self->differs);
+}
+
+static unsigned monitoring_shortage(const struct monitoring_reported *t)
+{
+    const struct cluster_member *self = monitoring_self(t);
+    return self == NULL ? 0 : (unsigned)self->space;
+}
+
+/* -- lines ------------------------------------------------------------------------------ */
+
+static enum err put(struct buf *out, const char *text, int size)
+{
+    return size < 0 ? ERR_TOO_LARGE : buf_append(out, bytes_of(text, (size_t)size), LIMIT_METRICS);
+}
+
+/* A whole number as one: most are. */
+static int number(double value, char *out, size_t size)
+{
+    if (isinf(value)) {
+        return snprintf(out, size, value > 0 ? "+Inf" : "-Inf");
+    }
+    const bool whole = value > -1e15 && value < 1e15 && trunc(value) == value;
+    return snprintf(out, size, whole ? "%.0f" : "%.9g", value);
+}
+
+enum err monitoring_sample(struct buf *out, const char *name, const char *labels, double value)
+{
+    char line[MONITORING_LABEL + 256], text[40];
+    if (isnan(value)) {
+        return ERR_OK;
+    }
+    (void)number(value, text, sizeof text);
+    const bool bare = labels[0] == '\0';
+    const int n = snprintf(line, sizeof line, "%s%s%s%s %s\n", name, bare ? "" : "{", labels,
+                           bare ? "" : "}", text);
+    return put(out, line, n < (int)sizeof line ? n : -1);
+}
+
+static enum err head(struct buf *out, const char *name, const char *type, const char *help)
+{
+    char text[512];
+    const int n =
+        snprintf(text, sizeof text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+    return put(out, text, n < (int)sizeof text ? n : -1);
+}
+
+/* How many bytes the character at `at` has in UTF-8; 0: it is none. */
+static size_t character(const unsigned char *at)
+{
+    static const struct {
+        unsigned char mask, is, least; /* of the first byte; of the second, where that is more */
+        size_t size;
+    } kinds[] = {
+        { 0x80, 0x00, 0, 1 }, { 0xe0, 0xc0, 0, 2 }, { 0xf0, 0xe0, 0xa0, 3 }, { 0xf8, 0xf0, 0x90, 4 }
+    };
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if ((at[0] & kinds[i].mask) != kinds[i].is) {
+            continue;
+        }
+        for (size_t j = 1; j < kinds[i].size; j++) {
+            if ((at[j] & 0xc0) != 0x80) {
+                return 0; /* the zero at the end, too */
+            }
+        }
+        const bool overlong = (kinds[i].size == 2 && at[0] < 0xc2) ||
+                              ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].least);
+        const bool beyond =
+            (at[0] == 0xed && at[1] >= 0xa0) || at[0] > 0xf4 || (at[0] == 0xf4 && at[1] >= 0x90);
+        return overlong || beyond ? 0 : kinds[i].size;
+    }
+    return 0;
+}
+
+void monitoring_label(const char *text, char out[MONITORING_LABEL])
+{
+    const unsigned char *at = (const unsigned char *)text;
+    size_t used = 0;
+    while (*at != '\0' && used + 6 < MONITORING_LABEL) {
+        const size_t size = character(at);
+        if (size == 0 || *at < ' ' || *at == 0x7f) {
+            used += (size_t)snprintf(out + used, MONITORING_LABEL - used, "\\\\x%02x", *at++);
+            continue;
+        }
+        if (*at == '\\' || *at == '"') {
+            out[used++] = '\\';
+        }
+        memcpy(out + used, at, size);
+        used += size;
+        at += size;
+    }
+    out[used] = '\0';
+}
+
+/* -- all rows --------------------------------------------------------------------------- */
+
+static enum err put_value(
+    struct buf *out, const char *name, const char *type, const char *help, double value)
+{
+    if (isnan(value)) {
+        return ERR_OK;
+    }
+    TRY(head(out, name, type, help));
+    return monitoring_sample(out, name, "", value);
+}
+
+static enum err put_values(const struct monitoring_snapshot *f, struct buf *out)
+{
+    const struct monitoring_reported *t = &f->reported;
+    const struct monitoring_seen *s = &f->seen;
+    const struct {
+        const char *name, *type, *help;
+        double value;
+    } rows[] = {
+#define GAUGE "gauge"
+#define COUNTER "counter"
+#define BALANCE "gauge"
+#define HISTOGRAM "histogram"
+#define VALUE(name, type, object, source, help) { #name, type, help, (double)(source) },
+#define SERIES(name, type, labels, writer, help)
+#define ALERT(name, severity, metric, test, bound, seconds, text)
+#include "appliance/monitoring/metric.def"
+#undef VALUE
+#undef SERIES
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        TRY(put_value(out, rows[i].name, rows[i].type, rows[i].help, rows[i].value));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_text(struct monitoring *w, const struct monitoring_snapshot *f, struct buf *out)
+{
+    static const struct {
+        const char *name, *type, *help;
+        monitoring_series *write;
+    } rows[] = {
+#define VALUE(name, type, object, source, help)
+#define SERIES(name, type, labels, writer, help) { #name, type, help, monitoring_series_##writer },
+#include "appliance/monitoring/metric.def"
+#undef VALUE
+#undef SERIES
+#undef ALERT
+    };
+    TRY(put_values(f, out));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const size_t before = out->size;
+        TRY(head(out, rows[i].name, rows[i].type, rows[i].help));
+        const size_t headed = out->size;
+        TRY(rows[i].write(w, f, rows[i].name, out));
+        out->size = out->size == headed ? before : out->size;
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* CA file and server certificate. Loop thread; the files are small. */
+#include "appliance/periodic/certificate.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/request/client_listener.h"
+#include "base/log.h"
+#include "base/crypt/x509.h"
+#include "base/syserr.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define TLS_PATH (SETTINGS_PATH + 64)
+
+static void tls_path(const struct certificate *c, const char *name, char out[TLS_PATH])
+{
+    settings_tls_path(c->a->settings, name, out, TLS_PATH);
+}
+
+static void finish(struct certificate *c, enum err e)
+{
+    certificate_cb cb = c->cb;
+    c->asking = false;
+    c->cb = NULL;
+    if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO && e != ERR_BUSY) { /* the door says those */
+        log_warn("server certificate: %s", syserr_text(e));
+    }
+    if (cb != NULL) {
+        cb(c->arg, e);
+    }
+}
+
+/* Not valid yet, or expired sooner than any that was made under a right clock. */
+static bool is_misdated(struct bytes ca, uint64_t now_s)
+{
+    int64_t left_s = 0;
+    return !x509_cert_is_current(ca, now_s) &&
+           x509_cert_remaining_s(ca, now_s, &left_s) == ERR_OK &&
+           (left_s > 0 || (int64_t)now_s + left_s < (int64_t)LIMIT_CERT_CA_MISDATED_S);
+}
+
+/* Sets *stale where tls/ca.crt is not valid now: the CA was made under a wrong clock, and the core
+ * has to sign it again with other dates. Such a copy stays for as long as the store's is no use. */
+static enum err write_ca(const struct certificate *c, const Ringkeep__ClusterRow *row, bool *stale)
+{
+    char path[TLS_PATH];
+    BUF_SCOPED have = { 0 };
+    const struct bytes stored = wire_bytes(row->ca_cert);
+    tls_path(c, "ca.crt", path);
+    *stale = false;
+    if (certificate_ca(c->a, stored, &have) == ERR_OK && !bytes_equal(buf_bytes(&have), stored)) {
+        return ERR_OK;
+    }
+    *stale = is_misdated(stored, clock_wall_s(c->a->clock));
+    buf_clear(&have);
+    if (x509_cert_read(path, &have) == ERR_OK && bytes_equal(buf_bytes(&have), stored)) {
+        return ERR_OK;
+    }
+    TRY(x509_cert_write(path, stored));
+    const bool open = c->a->clients != NULL && client_listener_listening(c->a->clients);
+    return open ? client_listener_reload(c->a->clients) : ERR_OK;
+}
+
+static bool is_same_key(struct bytes one, struct bytes other)
+{
+    uint8_t a[X509_SPKI_HASH], b[X509_SPKI_HASH];
+    return x509_cert_spki_hash(one, a) == ERR_OK && x509_cert_spki_hash(other, b) == ERR_OK &&
+           memcmp(a, b, sizeof a) == 0;
+}
+
+enum err certificate_ca(const struct appliance *a, struct bytes stored, struct buf *out)
+{
+    char path[TLS_PATH];
+    const uint64_t now_s = clock_wall_s(a->clock);
+    settings_tls_path(a->settings, "ca.crt", path, sizeof path);
+    if (!x509_cert_is_current(stored, now_s) && x509_cert_read(path, out) == ERR_OK &&
+        x509_cert_is_current(buf_bytes(out), now_s) && is_same_key(buf_bytes(out), stored)) {
+        return ERR_OK;
+    }
+    buf_clear(out);
+    return buf_append(out, stored, LIMIT_BLOB);
+}
+
+static bool has_names(struct bytes der, const struct settings_names *names)
+{
+    bool all = x509_cert_name_count(der) == names->count;
+    for (unsigned i = 0; i < names->count && all; i++) {
+        all = x509_cert_names(der, names->host[i]);
+    }
+    return all;
+}
+
+/* One that is not valid yet was issued while the clock was ahead. */
+static bool is_needed(const struct certificate *c, const struct settings_names *names)
+{
+    char path[TLS_PATH];
+    BUF_SCOPED have = { 0 };
+    int64_t left = 0;
+    const int64_t half = (int64_t)LIMIT_CERT_SERVER_DAYS * 86400 / 2;
+    const uint64_t now_s = clock_wall_s(c->a->clock);
+    tls_path(c, "server.crt", path);
+    return x509_cert_read(path, &have) != ERR_OK ||
+           x509_cert_remaining_s(buf_bytes(&have), now_s, &left) != ERR_OK || left < half ||
+           !x509_cert_is_current(buf_bytes(&have), now_s) || !has_names(buf_bytes(&have), names);
+}
+
+static void proceed(struct certificate *c, bool with_ca);
+
+static void on_ca_signed(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct certificate *c = arg;
+    char path[TLS_PATH];
+    if (c->closed != NULL) {
+        c->asking = false;
+        c->closed(c->owner);
+        return;
+    }
+    tls_path(c, "ca.crt", path);
+    if (e == ERR_OK && reply != NULL) {
+        e = x509_cert_write(path, reply->section[0]);
+    }
+    if (e == ERR_OK && c->a->clients != NULL && client_listener_listening(c->a->clients)) {
+        e = client_listener_reload(c->a->clients);
+    }
+    if (e != ERR_OK) {
+        finish(c, e);
+        return;
+    }
+    log_security("certificate", c->a->settings->name, "CA certificate signed with new dates", "OK");
+    proceed(c, false);
+}
+
+static enum err sign_ca(struct certificate *c, const Ringkeep__ClusterRow *row)
+{
+    const struct core_request q = {
+        .command = CORE_ISSUE,
+        .number = KEYMGR_SYS_CA,
+        .section = { wire_bytes(row->ca_blob),
+                     wire_bytes(row->ca_cert), [5] = wire_bytes(row->ca_cert) }
+    };
+    return core_call(c->a->core, &q, LIMIT_CALL_MS, on_ca_signed, c);
+}
+
+static void on_issued(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct certificate *c = arg;
+    char path[TLS_PATH];
+    if (c->closed != NULL) {
+        c->asking = false;
+        c->closed(c->owner);
+        return;
+    }
+    tls_path(c, "server.crt", path);
+    if (e == ERR_OK && reply != NULL) {
+        e = x509_cert_write(path, reply->section[0]);
+    }
+    if (e == ERR_OK && c->a->clients != NULL) {
+        e = client_listener_reload(c->a->clients);
+    }
+    if (e == ERR_OK) {
+        log_security("certificate", c->a->settings->name, "server certificate renewed", "OK");
+    }
+    finish(c, e);
+}
+
+/* The member's name, in the characters that the core allows in a subject. */
+static void subject_of(const char *name, char out[LIMIT_NAME + 1])
+{
+    (void)snprintf(out, LIMIT_NAME + 1, "%s", name);
+    for (char *at = out; *at != '\0'; at++) {
+        if (isalnum((unsigned char)*at) == 0 && strchr(" .,-_@:/+()", *at) == NULL) {
+            *at = '_';
+        }
+    }
+}
+
+static enum err issue(struct certificate *c, const Ringkeep__ClusterRow *row, const char *names)
+{
+    char key[TLS_PATH], self[TLS_PATH], subject[LIMIT_NAME + 1];
+    uint8_t hash[X509_SPKI_HASH];
+    BUF_SCOPED spki = { 0 };
+    tls_path(c, "server.key", key);
+    tls_path(c, "server-self.crt", self);
+    subject_of(c->a->settings->name, subject);
+    TRY(x509_make_identity(key, self, c->a->settings->name));
+    TRY(x509_key_spki(key, &spki, hash));
+    const struct core_request q = { .command = CORE_ISSUE,
+                                    .number = KEYMGR_SYS_SERVER,
+                                    .section = { wire_bytes(row->ca_blob), wire_bytes(row->ca_cert),
+                                                 buf_bytes(&spki), bytes_of_text(subject),
+                                                 bytes_of_text(names) } };
+    return core_call(c->a->core, &q, LIMIT_CALL_MS, on_issued, c);
+}
+
+static enum err begin(struct certificate *c, bool with_ca, bool *waits)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct settings_names names;
+    bool stale_ca = false;
+    TRY(store_view_open(c->a->store, &view));
+    TRY(query_cluster(view, &row));
+    TRY(settings_names(c->a->settings, &names, NULL, 0));
+    TRY(with_ca ? write_ca(c, row, &stale_ca) : ERR_OK);
+    if (!stale_ca && !is_needed(c, &names)) {
+        return ERR_OK;
+    }
+    TRY(appliance_state_check(c->a, CORE_AUTHORIZED));
+    TRY(stale_ca ? sign_ca(c, row) : issue(c, row, names.list));
+    *waits = true;
+    return ERR_OK;
+}
+
+static void proceed(struct certificate *c, bool with_ca)
+{
+    bool waits = false;
+    enum err e = begin(c, with_ca, &waits);
+    if (waits) {
+        return;
+    }
+    if (e == ERR_OK && c->a->clients != NULL && !client_listener_listening(c->a->clients)) {
+        e = client_listener_reload(c->a->clients);
+    }
+    finish(c, e);
+}
+
+void certificate_renew(struct certificate *c, certificate_cb cb, void *arg)
+{
+    if (c->asking) {
+        if (cb != NULL) {
+            cb(arg, ERR_BUSY);
+        }
+        return;
+    }
+    c->asking = true;
+    c->cb = cb;
+    c->arg = arg;
+    proceed(c, true);
+}

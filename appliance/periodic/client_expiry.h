@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Clients whose certificates end soon, for `status`: all are looked at again and again, a few each
+ * second. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_PERIODIC_CLIENT_EXPIRY_H
+#define RINGKEEP_APPLIANCE_PERIODIC_CLIENT_EXPIRY_H
+
+#include "appliance/task/appliance.h"
+
+struct expiry_found {
+    unsigned clients; /* within LIMIT_ENDING_DAYS, or over */
+    int64_t first_s;  /* until the first of them ends */
+    char first[LIMIT_NAME + 1];
+};
+struct expiry {
+    uint8_t next[32];          /* where the walk goes on */
+    struct expiry_found found; /* by the walk under way, */
+    struct expiry_found last;  /* and by the last whole one */
+};
+void expiry_check(struct expiry *e, const struct appliance *a);
+
+#endif

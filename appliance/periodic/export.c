@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* From the core's audit log to files (export.h). A round asks the core how its log is, reads what
+ * is there, has it written and synced by a thread of the loop's pool, and tells the core to let go.
+ */
+#include "appliance/periodic/export.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "appliance/periodic/export_files.h"
+#include "appliance/task/core_port.h"
+#include "appliance/task/task.h"
+#include "base/log.h"
+#include "base/syserr.h"
+
+#define CHUNKS ((size_t)1024 * 1024) /* written and synced at once */
+
+struct audit_export {
+    struct appliance *a;
+    struct task task;
+    struct audit_export_status snapshot;
+    struct export_file file;
+    uint8_t log[ID_SIZE]; /* the core's log when the file was chosen */
+    bool diverged;        /* the last file that was resumed is not a copy of the core's log */
+    bool report;          /* the next mark records an interruption */
+    uint64_t next_at;     /* the next file begins there; 0: not decided */
+    bool busy, closing, rotate, started;
+    struct buf text;
+    uv_work_t work;
+    enum err written;
+    int write_errno;
+};
+
+/* -- files ------------------------------------------------------------------------------------- */
+
+static enum err begin_file(struct audit_export *x, uint64_t at)
+{
+    x->started = false; /* unless this succeeds */
+    TRY(export_file_create(&x->file, x->a->settings->audit, at, clock_wall_s(x->a->clock)));
+    (void)snprintf(x->snapshot.file, sizeof x->snapshot.file, "%s", x->file.path);
+    x->snapshot.position = at;
+    x->snapshot.whole = 0;
+    x->next_at = 0;
+    x->started = true;
+    return ERR_OK;
+}
+
+/* The core has released what it exported, so only the administrator knows if a copy exists. */
+static void note_interruption(struct audit_export *x, const char *cause)
+{
+    struct audit_export_status *f = &x->snapshot;
+    char now[24];
+    audit_time_text(clock_wall_s(x->a->clock), now);
+    (void)snprintf(f->interrupted, sizeof f->interrupted,
+                   "%s: %s; records that the core had released exist only in copies of it", now,
+                   cause);
+    log_warn("audit export to %s: %s", x->a->settings->audit, cause);
+    x->report = true;
+}
+
+/* The new file may begin in the middle of the log: then another one follows at once, which can be
+ * read alone. */
+static enum err begin_after_gap(struct audit_export *x, uint64_t at)
+{
+    x->rotate = x->rotate || at > 0;
+    return begin_file(x, at);
+}
+
+static enum err replace_file(struct audit_export *x)
+{
+    char cause[160];
+    (void)snprintf(cause, sizeof cause, "%.64s was moved, deleted or changed while in use",
+                   strrchr(x->file.path, '/') + 1);
+    note_interruption(x, cause);
+    export_file_close(&x->file);
+    /* With `hold` the core still has some or all of that file, and exports it again. */
+    const uint64_t from = x->snapshot.core.from;
+    return begin_after_gap(x, from > x->file.begins ? from : x->file.begins);
+}
+
+/* Continues the file that reaches furthest into what the core still has. Whatever both have is
+ * compared before the core releases it. */
+static enum err start(struct audit_export *x)
+{
+    const struct audit_status *core = &x->snapshot.core;
+    const bool first = x->snapshot.file[0] == '\0';
+    export_file_close(&x->file);
+    memcpy(x->log, core->log, ID_SIZE);
+    if (x->diverged || export_file_resume(&x->file, x->a->settings->audit, core) != ERR_OK) {
+        TRY(begin_after_gap(x, core->from));
+        if (first && !x->diverged && core->from > 0) {
+            note_interruption(x, "the previous file is missing, or does not match the core's log");
+        }
+        x->diverged = false;
+        return ERR_OK;
+    }
+    (void)snprintf(x->snapshot.file, sizeof x->snapshot.file, "%s", x->file.path);
+    x->snapshot.position = core->from > x->file.begins ? core->from : x->file.begins;
+    x->snapshot.whole = x->snapshot.position - x->file.begins;
+    x->next_at = 0;
+    x->started = true;
+    return ERR_OK;
+}
+
+/* Each round makes sure that it writes to a file that is still there and fits the core's log. */
+static enum err check_file(struct audit_export *x)
+{
+    const struct audit_export_status *f = &x->snapshot;
+    const bool in_range = f->position >= f->core.from && f->position <= f->core.to;
+    if (x->started && in_range && !export_file_is_intact(&x->file)) {
+        return replace_file(x);
+    }
+    return x->started && in_range && memcmp(x->log, f->core.log, ID_SIZE) == 0 ? ERR_OK : start(x);
+}
+
+/* -- a round --------------------------------------------------------------------------------------
+ */
+
+static void next_chunk(struct audit_export *x);
+
+static void end_round(struct audit_export *x, enum err e)
+{
+    if (e != ERR_OK && e != x->snapshot.problem) {
+        log_error("the audit log is not written to %s: %s", x->a->settings->audit, syserr_text(e));
+    }
+    x->snapshot.problem = e;
+    x->busy = false;
+    buf_clear(&x->text);
+    if (x->closing) {
+        audit_export_close(x);
+    }
+}
+
+static bool ask(struct audit_export *x, unsigned command, uint64_t number, core_reply_cb cb)
+{
+    const struct core_request q = { .command = command, .number = number };
+    task_extend(&x->task, LIMIT_REQUEST_MS);
+    return !x->closing && task_ask(&x->task, &q, cb, x) == ERR_OK;
+}
+
+/* Up to where this file goes. */
+static uint64_t end_of(const struct audit_export *x)
+{
+    return x->next_at != 0 ? x->next_at : x->snapshot.core.to;
+}
+
+static void on_released(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_export *x = arg;
+    (void)e; /* held by the Auditor, or another second */
+    (void)reply;
+    const bool ends = x->next_at != 0 && x->snapshot.position == x->next_at;
+    x->snapshot.whole = x->snapshot.position >= end_of(x) ? x->snapshot.position - x->file.begins
+                                                          : x->snapshot.whole;
+    const enum err begun = ends ? begin_file(x, x->next_at) : ERR_OK;
+    if (begun != ERR_OK || x->closing || x->snapshot.position >= end_of(x)) {
+        end_round(x, begun);
+    } else {
+        next_chunk(x);
+    }
+}
+
+static void write_text(uv_work_t *work)
+{
+    struct audit_export *x = work->data;
+    x->written = export_file_write(&x->file, x->snapshot.position, buf_bytes(&x->text));
+    x->write_errno = errno;
+}
+
+static void on_written(uv_work_t *work, int status)
+{
+    struct audit_export *x = work->data;
+    if (status == 0 && x->written == ERR_NOTFOUND) {
+        end_round(x, ERR_OK); /* nothing is released; the next round replaces the file */
+        return;
+    }
+    if (status == 0 && x->written == ERR_CORRUPT) {
+        note_interruption(x, "the previous file does not match the core's log");
+        x->diverged = true;
+    }
+    if (status != 0 || x->written != ERR_OK) {
+        x->started = false; /* what is there of it is looked at anew */
+        const int code = status != 0 ? status : x->write_errno;
+        end_round(x, x->diverged ? ERR_OK : syserr_code(code, "write %s", x->snapshot.file));
+        return;
+    }
+    x->snapshot.position += x->text.size;
+    buf_clear(&x->text);
+    if (!ask(x, CORE_AUDIT_RELEASE, x->snapshot.position, on_released)) {
+        end_round(x, ERR_OK);
+    }
+}
+
+static void on_chunk(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_export *x = arg;
+    if (e == ERR_OK) {
+        const uint64_t left = end_of(x) - x->snapshot.position - x->text.size;
+        struct bytes chunk = reply->section[0];
+        chunk.size = chunk.size < left ? chunk.size : (size_t)left;
+        e = chunk.size == 0 ? ERR_PROTOCOL : buf_append(&x->text, chunk, 2 * CHUNKS);
+    }
+    if (e != ERR_OK || x->closing) {
+        x->started = x->started && e != ERR_NOTFOUND;
+        end_round(x, e == ERR_NOTFOUND ? ERR_OK : e);
+        return;
+    }
+    next_chunk(x);
+}
+
+static void next_chunk(struct audit_export *x)
+{
+    const uint64_t at = x->snapshot.position + x->text.size;
+    if (at < end_of(x) && x->text.size < CHUNKS) {
+        if (!ask(x, CORE_AUDIT_READ, at, on_chunk)) {
+            end_round(x, ERR_OK);
+        }
+        return;
+    }
+    x->work.data = x;
+    if (uv_queue_work(x->a->loop, &x->work, write_text, on_written) != 0) {
+        end_round(x, ERR_NOMEM);
+    }
+}
+
+static void on_marked(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_export *x = arg;
+    if (e == ERR_OK) {
+        x->next_at = reply->number;
+        x->rotate = x->report = false;
+    }
+    if (x->next_at == x->snapshot.position && x->next_at != 0) {
+        e = begin_file(x, x->next_at);
+    }
+    if (x->snapshot.position < end_of(x) && !x->closing && e != ERR_IO) {
+        next_chunk(x);
+    } else {
+        end_round(x, e == ERR_AUDIT_FULL ? ERR_OK : e);
+    }
+}
+
+static bool is_due(const struct audit_export *x)
+{
+    const struct settings *s = x->a->settings;
+    const uint64_t size = x->snapshot.position - x->file.begins;
+    return x->next_at == 0 && (x->rotate || x->report || size >= s->audit_rotate_size ||
+                               (size > 0 && clock_wall_s(x->a->clock) - x->file.began_s >=
+                                                s->audit_rotate_hours * 3600));
+}
+
+/* The log and the store come first on a disk that is nearly full. */
+static bool has_space(const struct audit_export *x)
+{
+    struct statvfs v;
+    return statvfs(x->a->settings->audit, &v) != 0 ||
+           (uint64_t)v.f_bavail * v.f_frsize > x->a->settings->disk_floor;
+}
+
+/* Once for each bound that it passes. */
+static void warn(struct audit_export *x, unsigned before)
+{
+    const unsigned now = x->snapshot.percent;
+    if ((before < AUDIT_EXPORT_WARN && now >= AUDIT_EXPORT_WARN) ||
+        (before < AUDIT_EXPORT_ALARM && now >= AUDIT_EXPORT_ALARM)) {
+        log_warn("the core's audit log is %u %% full: is there room in %s?", now,
+                 x->a->settings->audit);
+    }
+}
+
+static void on_status(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_export *x = arg;
+    struct audit_export_status *f = &x->snapshot;
+    e = e == ERR_OK ? audit_status_decode(reply->section[0], &f->core) : e;
+    f->known = e == ERR_OK;
+    if (e != ERR_OK || x->closing) {
+        end_round(x, ERR_OK); /* the core does not answer: others say so */
+        return;
+    }
+    const unsigned before = f->percent;
+    f->percent = (unsigned)(100 * (f->core.to - f->core.from) / f->core.size);
+    warn(x, before);
+    core_port_set_audit_classes(x->a->port, f->core.choice);
+    e = check_file(x);
+    e = e == ERR_OK && !has_space(x) ? syserr_code(ENOSPC, "keep [raft] disk_floor free") : e;
+    if (e != ERR_OK) {
+        end_round(x, e);
+    } else if (is_due(x) && ask(x, CORE_AUDIT_MARK, x->report ? 1 : 0, on_marked)) {
+        return;
+    } else if (f->position < end_of(x)) {
+        next_chunk(x);
+    } else {
+        end_round(x, ERR_OK);
+    }
+}
+
+void audit_export_round(struct audit_export *x)
+{
+    if (!x->busy && !x->closing) {
+        x->busy = ask(x, CORE_AUDIT_STATUS, 0, on_status);
+    }
+}
+
+void audit_export_rotate(struct audit_export *x)
+{
+    x->rotate = true;
+}
+
+const struct audit_export_status *audit_export_status(const struct audit_export *x)
+{
+    return &x->snapshot;
+}
+
+/* -- life
+ * ---------------------------------------------------------------------------------------------- */
+
+enum err audit_export_open(struct appliance *a, struct audit_export **out)
+{
+    struct audit_export *x = calloc(1, sizeof *x);
+    if (x == NULL) {
+        return ERR_NOMEM;
+    }
+    x->a = a;
+    x->file.fd = -1;
+    task_begin(&x->task, a, LIMIT_REQUEST_MS, x);
+    *out = x;
+    return ERR_OK;
+}
+
+void audit_export_close(struct audit_export *x)
+{
+    if (x == NULL) {
+        return;
+    }
+    x->closing = true;
+    if (!x->busy) {
+        export_file_close(&x->file);
+        buf_drop(&x->text);
+        free(x);
+    }
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Carries the core's audit log out to files (docs/operations/audit.md), each second what is there.
+ * The core lets go of what is on this disk. A file is named by when it began and by the place in
+ * the log at which it does, so that its size says how far it reaches; the next begins at a seal
+ * from which it can be read alone. Loop thread; writing is done beside it. */
+#ifndef RINGKEEP_APPLIANCE_PERIODIC_EXPORT_H
+#define RINGKEEP_APPLIANCE_PERIODIC_EXPORT_H
+
+#include "appliance/task/appliance.h"
+#include "proto/audit/audit.h"
+
+struct audit_export;
+enum err audit_export_open(struct appliance *a, struct audit_export **out) MUST_USE;
+/* Frees itself once what is under way has ended. NULL is fine. */
+void audit_export_close(struct audit_export *x);
+void audit_export_round(struct audit_export *x);
+/* The next round begins another file. */
+void audit_export_rotate(struct audit_export *x);
+
+/* Percent of the core's room from which on the log warns, and again. */
+#define AUDIT_EXPORT_WARN 75u
+#define AUDIT_EXPORT_ALARM 90u
+struct audit_export_status {
+    bool known; /* the core has said how its log is */
+    struct audit_status core;
+    unsigned percent;  /* of the room in the core */
+    uint64_t position; /* up to where the files reach */
+    uint64_t whole;    /* bytes of `file` that end with a seal: what readers get */
+    enum err problem;  /* why nothing is written now */
+    char file[SETTINGS_PATH + 80];
+    char interrupted[288]; /* when and how a file last went missing; empty: none did */
+};
+const struct audit_export_status *audit_export_status(const struct audit_export *x);
+
+/* The files of a folder in order; the caller frees each name and the list. */
+enum err audit_export_list(const char *directory, char ***names, size_t *count) MUST_USE;
+
+#endif

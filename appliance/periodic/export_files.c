@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists, creates, resumes and appends to the files of the exported audit log (export_files.h). */
+#include "appliance/periodic/export_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "appliance/periodic/export.h"
+#include "base/file.h"
+#include "base/syserr.h"
+
+#define ENDING ".log"
+#define FLAGS (O_RDWR | O_APPEND | O_NOFOLLOW | O_CLOEXEC)
+#define NAME_ATTEMPTS 60u
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static bool is_export(const char *name)
+{
+    int size = 0; /* the date and the position, as name_file writes them; others are not ours */
+    (void)sscanf(name, "%*[0-9]T%*[0-9]Z-%*[0-9]%n", &size);
+    return size > 0 && strcmp(name + size, ENDING) == 0;
+}
+
+enum err audit_export_list(const char *directory, char ***names, size_t *count)
+{
+    DIR *dir = opendir(directory);
+    struct dirent *entry;
+    char **list = NULL;
+    size_t n = 0;
+    if (dir == NULL) {
+        return ERR_NOTFOUND;
+    }
+    while ((entry = readdir(dir)) !=
+           NULL) { // NOLINT(concurrency-mt-unsafe): this folder is one thread's
+        char **more = is_export(entry->d_name) ? realloc(list, (n + 1) * sizeof *list) : NULL;
+        if (more != NULL) {
+            list = more;
+            list[n] = strdup(entry->d_name);
+            n += list[n] != NULL ? 1 : 0;
+        }
+    }
+    (void)closedir(dir);
+    if (n > 1) {
+        qsort(list, n, sizeof *list, by_name);
+    }
+    *names = list;
+    *count = n;
+    return ERR_OK;
+}
+
+static void free_list(char **names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        free(names[i]);
+    }
+    free(names);
+}
+
+void export_file_close(struct export_file *f)
+{
+    if (f->fd >= 0) {
+        (void)close(f->fd);
+    }
+    f->fd = -1;
+}
+
+bool export_file_is_intact(const struct export_file *f)
+{
+    struct stat opened, named;
+    return f->fd >= 0 && fstat(f->fd, &opened) == 0 && lstat(f->path, &named) == 0 &&
+           opened.st_dev == named.st_dev && opened.st_ino == named.st_ino &&
+           (uint64_t)opened.st_size == f->size;
+}
+
+/* -- new files -------------------------------------------------------------------------------- */
+
+/* 20261221T101502Z-000000123456.log */
+static void name_file(struct export_file *f, const char *directory, uint64_t time_s)
+{
+    const time_t t = (time_t)time_s;
+    char date[32] = "";
+    struct tm utc;
+    if (gmtime_r(&t, &utc) != NULL) {
+        (void)strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", &utc);
+    }
+    (void)snprintf(f->path, sizeof f->path, "%s/%s-%012llu" ENDING, directory, date,
+                   (unsigned long long)f->begins);
+}
+
+enum err export_file_create(struct export_file *f,
+                            const char *directory,
+                            uint64_t begins,
+                            uint64_t now_s)
+{
+    if (f->begins == begins && f->size == 0 && export_file_is_intact(f)) {
+        return ERR_OK; /* it is that file already */
+    }
+    export_file_close(f);
+    *f = (struct export_file){ .fd = -1, .begins = begins, .began_s = now_s };
+    (void)mkdir(directory, 0750);
+    /* If the name is taken, the file is named after a later second. */
+    for (unsigned i = 0; i < NAME_ATTEMPTS && f->fd < 0 && (i == 0 || errno == EEXIST); i++) {
+        name_file(f, directory, now_s + i);
+        f->fd = open(f->path, FLAGS | O_CREAT | O_EXCL, 0640);
+    }
+    if (f->fd < 0) {
+        return syserr("create %s", f->path);
+    }
+    (void)!file_sync_directory(directory);
+    return ERR_OK;
+}
+
+/* -- resuming --------------------------------------------------------------------------------- */
+
+/* Whether the last seal near the end of the file belongs to this log. */
+static bool ends_in_log(const struct export_file *f, const uint8_t log[ID_SIZE])
+{
+    uint8_t tail[4 * LIMIT_AUDIT_LINE];
+    const size_t size = f->size < sizeof tail ? (size_t)f->size : sizeof tail;
+    struct audit_seal seal;
+    bool same = false;
+    if (pread(f->fd, tail, size, (off_t)(f->size - size)) != (ssize_t)size) {
+        return false;
+    }
+    const uint8_t *line = tail, *end = NULL;
+    while ((end = memchr(line, '\n', (size_t)(tail + size - line))) != NULL) {
+        if (audit_seal_read(bytes_of(line, (size_t)(end - line)), &seal) == ERR_OK) {
+            same = memcmp(seal.log, log, ID_SIZE) == 0;
+        }
+        line = end + 1;
+    }
+    return same;
+}
+
+enum match {
+    MATCH_NONE,
+    MATCH_OFFSETS, /* it ends in the core's range: perhaps the log from before a zeroize */
+    MATCH_LOG      /* it ends in the core's log, perhaps beyond it if the core was put back */
+};
+
+/* Opens f if it matches. Names say nothing about order: the clock may have been wrong. */
+static enum match open_match(struct export_file *f, const struct audit_status *core)
+{
+    struct stat st;
+    f->begins = strtoull(strrchr(f->path, '-') + 1, NULL, 10);
+    if (lstat(f->path, &st) != 0 || !S_ISREG(st.st_mode)) {
+        return MATCH_NONE;
+    }
+    f->size = (uint64_t)st.st_size;
+    f->began_s = (uint64_t)st.st_mtime;
+    const uint64_t end = f->begins + f->size;
+    if (end < f->begins || end < core->from || (f->size == 0 && end != core->from)) {
+        return MATCH_NONE;
+    }
+    f->fd = open(f->path, FLAGS);
+    if (f->fd < 0) {
+        return MATCH_NONE;
+    }
+    if (f->size == 0 || ends_in_log(f, core->log)) {
+        return MATCH_LOG;
+    }
+    return end <= core->to ? MATCH_OFFSETS : MATCH_NONE;
+}
+
+enum err export_file_resume(struct export_file *f,
+                            const char *directory,
+                            const struct audit_status *core)
+{
+    char **names = NULL;
+    size_t count = 0;
+    enum match best = MATCH_NONE;
+    export_file_close(f);
+    TRY(audit_export_list(directory, &names, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct export_file other = { .fd = -1 };
+        (void)snprintf(other.path, sizeof other.path, "%s/%s", directory, names[i]);
+        const enum match m = open_match(&other, core);
+        const bool further = other.begins + other.size >= f->begins + f->size;
+        if (m != MATCH_NONE && (m > best || (m == best && further))) {
+            export_file_close(f);
+            *f = other;
+            best = m;
+        } else {
+            export_file_close(&other);
+        }
+    }
+    free_list(names, count);
+    if (best == MATCH_NONE || f->begins + f->size > core->to) {
+        export_file_close(f);
+        return ERR_NOTFOUND;
+    }
+    return ERR_OK;
+}
+
+/* -- writing ---------------------------------------------------------------------------------- */
+
+static enum err compare(const struct export_file *f, uint64_t at, struct bytes text)
+{
+    uint8_t chunk[LIMIT_AUDIT_LINE];
+    for (size_t done = 0; done < text.size;) {
+        const size_t size = text.size - done < sizeof chunk ? text.size - done : sizeof chunk;
+        if (pread(f->fd, chunk, size, (off_t)(at + done)) != (ssize_t)size) {
+            return ERR_IO;
+        }
+        if (memcmp(chunk, text.data + done, size) != 0) {
+            return ERR_CORRUPT;
+        }
+        done += size;
+    }
+    return ERR_OK;
+}
+
+enum err export_file_write(struct export_file *f, uint64_t offset, struct bytes text)
+{
+    const uint64_t present = f->begins + f->size - offset;
+    size_t done = present < text.size ? (size_t)present : text.size;
+    if (!export_file_is_intact(f)) {
+        return ERR_NOTFOUND;
+    }
+    TRY(compare(f, offset - f->begins, bytes_of(text.data, done)));
+    while (done < text.size) {
+        const ssize_t n = write(f->fd, text.data + done, text.size - done);
+        if (n < 0 && errno != EINTR) {
+            return ERR_IO;
+        }
+        done += n > 0 ? (size_t)n : 0;
+        f->size += n > 0 ? (uint64_t)n : 0;
+    }
+    if (fdatasync(f->fd) != 0) {
+        return ERR_IO;
+    }
+    return export_file_is_intact(f) ? ERR_OK : ERR_NOTFOUND;
+}

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Heads of the audit log for the other members (heads.h). */
+#include "appliance/periodic/heads.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "appliance/periodic/export.h"
+#include "appliance/task/task.h"
+#include "base/log.h"
+#include "keyring/store/query.h"
+#include "proto/audit/audit.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define RETRY_S 10u
+
+struct audit_heads {
+    struct appliance *a;
+    struct task task;
+    bool busy, closing;
+    uint64_t due_ms;
+    /* Refreshes are numbered; one is under way while started > finished. */
+    uint64_t wanted, started, finished;
+    enum err result;         /* of the last one */
+    uint64_t text_end;       /* the log's length at its end */
+    uint64_t flush_until_ms; /* how long readers wait for the files to reach that length */
+};
+
+static void begin_refresh(struct audit_heads *h);
+
+/* The last callback of a closing one frees it. */
+static void end(struct audit_heads *h)
+{
+    h->busy = false;
+    h->finished = h->started;
+    if (h->closing) {
+        free(h);
+    } else if (h->wanted > h->started) {
+        begin_refresh(h);
+    }
+}
+
+static bool ask_status(struct audit_heads *h, core_reply_cb cb)
+{
+    const struct core_request q = { .command = CORE_AUDIT_STATUS };
+    task_extend(&h->task, LIMIT_REQUEST_MS);
+    return !h->closing && task_ask(&h->task, &q, cb, h) == ERR_OK;
+}
+
+static void on_length(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_heads *h = arg;
+    struct audit_status status;
+    if (e == ERR_OK && audit_status_decode(reply->section[0], &status) == ERR_OK) {
+        h->text_end = status.to;
+        h->flush_until_ms = clock_mono_ms(h->a->clock) + LIMIT_AUDIT_FLUSH_MS;
+    }
+    end(h);
+}
+
+/* e: whether the cluster has the head now. */
+static void published(struct audit_heads *h, enum err e)
+{
+    if (h->started > h->finished) {
+        h->result = e;
+        if (!ask_status(h, on_length)) {
+            end(h);
+        }
+        return;
+    }
+    const uint64_t next_s = e == ERR_OK ? LIMIT_SIGNED_HEARTBEAT_S : RETRY_S;
+    h->due_ms = clock_mono_ms(h->a->clock) + 1000 * next_s;
+    end(h);
+}
+
+static void on_put(void *arg, enum err e, const struct outcome *outcome)
+{
+    e = e == ERR_OK && outcome != NULL ? outcome->error : e;
+    if (e != ERR_OK) {
+        log_debug("the head of the audit log: %s", err_text(e));
+    }
+    published(arg, e);
+}
+
+static void on_head(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_heads *h = arg;
+    Ringkeep__AuditHead m = RINGKEEP__AUDIT_HEAD__INIT;
+    uint8_t member[ID_SIZE];
+    if (e == ERR_OK && !h->closing) {
+        cluster_member_id(h->a->cluster, member);
+        m.member_id = wire_array(member, sizeof member);
+        m.seal = wire_data(reply->section[0]);
+        m.nodes = wire_data(reply->section[1]);
+        task_extend(&h->task, LIMIT_REQUEST_MS);
+        e = task_send(&h->task, NULL, RINGKEEP__COMMAND__OP_AUDIT_HEAD, &m, on_put, h);
+        if (e == ERR_OK) {
+            return;
+        }
+    }
+    published(h, e);
+}
+
+/* Reads the head that the cluster has of this core; all zero if it has none. */
+static enum err read_known(const struct audit_heads *h,
+                           const struct store_view *view,
+                           struct audit_seal *out)
+{
+    ROW_SCOPED Ringkeep__MemberRow *row = NULL;
+    uint8_t member[ID_SIZE];
+    cluster_member_id(h->a->cluster, member);
+    TRY(query_member(view, member, &row));
+    if (!row->has_audit_seal || audit_seal_read(wire_bytes(row->audit_seal), out) != ERR_OK) {
+        memset(out, 0, sizeof *out);
+    }
+    return ERR_OK;
+}
+
+static enum err ask_head(struct audit_heads *h, const struct audit_seal *known)
+{
+    struct core_request q = { .command = CORE_AUDIT_HEAD, .number = known->count };
+    if (!bytes_all_zero(bytes_of(known->log, ID_SIZE))) {
+        q.section[0] = bytes_of(known->log, ID_SIZE);
+    }
+    task_extend(&h->task, LIMIT_REQUEST_MS);
+    return task_ask(&h->task, &q, on_head, h);
+}
+
+void audit_heads_round(struct audit_heads *h, const struct store_view *view)
+{
+    struct audit_seal known;
+    if (h != NULL && !h->busy && clock_mono_ms(h->a->clock) >= h->due_ms &&
+        read_known(h, view, &known) == ERR_OK) {
+        h->busy = ask_head(h, &known) == ERR_OK;
+    }
+}
+
+/* -- on request ------------------------------------------------------------------------------- */
+
+static enum err read_known_now(const struct audit_heads *h, struct audit_seal *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(h->closing ? ERR_CANCELLED : store_view_open(h->a->store, &view));
+    return read_known(h, view, out);
+}
+
+/* A log that has not grown costs no write, however often it is asked for. */
+static void on_status(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct audit_heads *h = arg;
+    struct audit_status status;
+    struct audit_seal known;
+    e = e == ERR_OK ? audit_status_decode(reply->section[0], &status) : e;
+    e = e == ERR_OK ? read_known_now(h, &known) : e;
+    if (e == ERR_OK &&
+        (known.count != status.records || memcmp(known.log, status.log, ID_SIZE) != 0)) {
+        e = ask_head(h, &known);
+        if (e == ERR_OK) {
+            return;
+        }
+    }
+    published(h, e);
+}
+
+static void on_confirmed(void *arg, enum err e, uint64_t index)
+{
+    struct audit_heads *h = arg;
+    (void)index;
+    if (e != ERR_OK || !ask_status(h, on_status)) {
+        published(h, e == ERR_OK ? ERR_BUSY : e);
+    }
+}
+
+/* A majority confirms this member's state first. The core remembers only the last few heads that
+ * it gave out, and would take a forgotten one in the cluster for a rollback of its own disk. */
+static void begin_refresh(struct audit_heads *h)
+{
+    const enum err e = appliance_state_check(h->a, CORE_AUTHORIZED);
+    h->busy = true;
+    h->started++;
+    if (e != ERR_OK) {
+        published(h, e);
+        return;
+    }
+    task_extend(&h->task, LIMIT_REQUEST_MS);
+    task_see(&h->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_confirmed);
+}
+
+uint64_t audit_heads_refresh(struct audit_heads *h)
+{
+    const uint64_t ticket = h->started + 1;
+    h->wanted = ticket;
+    if (!h->busy) {
+        begin_refresh(h);
+    }
+    return ticket;
+}
+
+/* Can readers see the log up to text_end? */
+static bool is_flushed(const struct audit_heads *h)
+{
+    const struct audit_export_status *f = audit_export_status(h->a->audit);
+    struct stat st;
+    return f->position >= h->text_end && stat(f->file, &st) == 0 &&
+           (uint64_t)st.st_size == f->whole;
+}
+
+bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *result)
+{
+    *result = ticket > h->wanted ? ERR_CANCELLED : h->result; /* a ticket from before a restart */
+    if (ticket > h->finished) {
+        return ticket > h->wanted;
+    }
+    if (clock_mono_ms(h->a->clock) >= h->flush_until_ms || is_flushed(h)) {
+        return true;
+    }
+    audit_export_round(h->a->audit);
+    return audit_export_status(h->a->audit)->problem != ERR_OK;
+}
+
+/* -- life ------------------------------------------------------------------------------------- */
+
+enum err audit_heads_open(struct appliance *a, struct audit_heads **out)
+{
+    struct audit_heads *h = calloc(1, sizeof *h);
+    if (h == NULL) {
+        return ERR_NOMEM;
+    }
+    h->a = a;
+    task_begin(&h->task, a, LIMIT_REQUEST_MS, h);
+    *out = h;
+    return ERR_OK;
+}
+
+void audit_heads_close(struct audit_heads *h)
+{
+    if (h != NULL && h->busy) {
+        h->closing = true;
+    } else {
+        free(h);
+    }
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Publishes the head of this core's audit log to the other members, every ten minutes and on
+ * request. A core whose log does not go on from the head that they have begins another one, and
+ * says so. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_PERIODIC_HEADS_H
+#define RINGKEEP_APPLIANCE_PERIODIC_HEADS_H
+
+#include "appliance/task/appliance.h"
+
+struct audit_heads;
+enum err audit_heads_open(struct appliance *a, struct audit_heads **out) MUST_USE;
+/* Frees itself once what is under way has ended. NULL is fine. */
+void audit_heads_close(struct audit_heads *h);
+/* Of an authorized member, each second. */
+void audit_heads_round(struct audit_heads *h, const struct store_view *view);
+
+/* Publishes the head now if the log has grown, and lets the exported files catch up. Returns a
+ * ticket for audit_heads_refreshed. Requests that overlap share one run. */
+uint64_t audit_heads_refresh(struct audit_heads *h);
+/* False: not finished yet, ask again. True: *result says whether the cluster has the head. */
+bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *result);
+
+#endif

@@ -1,0 +1,647 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The member's own clockwork. Each duty is one question to the core and, where its
+ * answer is for all, one command; what fails is done again in the next round. Loop
+ * thread. */
+#include "appliance/periodic/periodic.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/periodic/export.h"
+#include "appliance/periodic/grace.h"
+#include "appliance/periodic/heads.h"
+#include "appliance/periodic/resealer.h"
+#include "appliance/state/catalogue.h"
+#include "appliance/ssh/user_list.h"
+#include "appliance/request/client_listener.h"
+#include "appliance/task/core_port.h"
+#include "appliance/state/logins.h"
+#include "appliance/state/sessions.h"
+#include "appliance/task/task.h"
+#include "base/log.h"
+#include "keyring/store/query.h"
+#include "proto/audit/classes.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define ROUND_MS 1000u
+#define CERTIFICATE_ROUNDS 60u /* how often the certificate's life is looked at */
+#define SWEEP_ROUNDS 10u
+#define EXPIRE_ROUNDS 3u
+#define EXPIRE_BATCH 16u
+#define RECORD_BATCH 16u
+#define NEWS_MS 20u     /* from a command to RECORD_SEEN; many commands are one look */
+#define NEWS_PER_MS 16u /* sessions; so that looking stays a small part of the time */
+#define LOGIN_KEY_S 86400u
+#define RETRY_S 10u
+
+/* What the core is asked for or told, each once at a time. */
+enum question_number {
+    ASK_SIGNED_HEARTBEAT,
+    ASK_LOGIN_KEY,
+    REPORT_MEMBERSHIP,
+    REPORT_CLUSTER,
+    REPORT_CLASSES,
+    QUESTIONS
+};
+struct question {
+    struct periodic *d;
+    bool asking;
+    uint64_t due_ms;   /* of what is asked for; 0: at once */
+    uint64_t reported; /* version that the core has seen */
+};
+
+struct periodic {
+    struct task task; /* see in_time */
+    struct appliance *a;
+    uv_timer_t timer, news;
+    unsigned held; /* by the timers until they are closed, and by each question */
+    uint64_t rounds;
+    bool was_authorized, closing, core_hung;
+    struct question question[QUESTIONS];
+    uint64_t lk_version;
+    uint32_t version_reported;     /* of the cluster, with the roster */
+    unsigned reporting;            /* RECORD_SEEN under way */
+    bool left_out;                 /* a keyring, because a batch was full */
+    bool report_again;             /* a record was not taken */
+    const struct store_view *view; /* of the round */
+    struct certificate certificate;
+    struct ssh_users_notes notes;
+    struct expiry expiry;
+    struct grace grace;
+    int64_t clock_offset_s; /* wall clock less boot clock, in the last round */
+    bool core_was_ahead;
+};
+
+static uint64_t now_ms(const struct periodic *d)
+{
+    return clock_mono_ms(d->a->clock);
+}
+
+/* Each question and each command has this long from now. */
+static const struct task *in_time(struct periodic *d)
+{
+    task_extend(&d->task, LIMIT_REQUEST_MS);
+    return &d->task;
+}
+
+/* After each answer: true, the duties are closing, perhaps gone. The last who holds them frees
+ * them. */
+static bool is_over(struct periodic *d)
+{
+    const bool closing = d->closing;
+    if (closing && d->held == 0 && !d->certificate.asking) {
+        free(d);
+    }
+    return closing;
+}
+
+static void on_ignored(void *arg, enum err e, const struct outcome *outcome)
+{
+    (void)arg;
+    const enum err result = e == ERR_OK && outcome != NULL ? outcome->error : e;
+    if (result != ERR_OK) {
+        log_debug("a duty's command: %s", err_text(result));
+    }
+}
+
+/* A command of the cluster itself. */
+static enum err propose(struct periodic *d, unsigned field, const void *message)
+{
+    return task_send(in_time(d), NULL, field, message, on_ignored, NULL);
+}
+
+/* -- beacon and login key ------------------------------------------------------------- */
+
+static enum err put_signed_heartbeat(struct periodic *d, struct bytes signed_by_core)
+{
+    Ringkeep__SignedHeartbeatPut m = RINGKEEP__SIGNED_HEARTBEAT_PUT__INIT;
+    uint8_t member[ID_SIZE];
+    cluster_member_id(d->a->cluster, member);
+    m.member_id = wire_array(member, sizeof member);
+    m.signed_heartbeat = wire_data(signed_by_core);
+    return propose(d, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
+}
+
+static enum err put_login_key(struct periodic *d, struct bytes signed_by_core)
+{
+    Ringkeep__LoginKeyPut m = RINGKEEP__LOGIN_KEY_PUT__INIT;
+    uint8_t member[ID_SIZE];
+    cluster_member_id(d->a->cluster, member);
+    m.member_id = wire_array(member, sizeof member);
+    m.login_key = wire_data(signed_by_core);
+    return propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
+}
+
+/* `put` takes what the core has signed to all members; what has none only tells. */
+struct question_row {
+    unsigned command;
+    uint64_t every_s;
+    enum err (*put)(struct periodic *d, struct bytes signed_by_core);
+    const char *what;
+};
+static const struct question_row questions[QUESTIONS] = {
+    [ASK_SIGNED_HEARTBEAT] = { CORE_SIGNED_HEARTBEAT, LIMIT_SIGNED_HEARTBEAT_S,
+                               put_signed_heartbeat, NULL },
+    [ASK_LOGIN_KEY] = { CORE_LOGIN_KEY, LOGIN_KEY_S, put_login_key, NULL },
+    [REPORT_MEMBERSHIP] = { CORE_MEMBERSHIP_SEEN, 0, NULL, "roster" },
+    [REPORT_CLUSTER] = { CORE_CLUSTER_RECORD_SEEN, 0, NULL, "cluster record" },
+    [REPORT_CLASSES] = { CORE_AUDIT_CLASSES_SEEN, 0, NULL, "audit classes" },
+};
+
+static void on_answer(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct question *q = arg;
+    struct periodic *d = q->d;
+    const struct question_row *row = &questions[q - d->question];
+    q->asking = false;
+    d->held--;
+    if (is_over(d)) {
+        return;
+    }
+    if (row->put != NULL) {
+        e = e == ERR_OK ? row->put(d, reply->section[0]) : e;
+        q->due_ms = now_ms(d) + (e == ERR_OK ? row->every_s : RETRY_S) * 1000;
+    } else if (e == ERR_OK) {
+        q->reported = reply->number;
+    } else {
+        q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
+        d->version_reported = row->command == CORE_MEMBERSHIP_SEEN ? 0 : d->version_reported;
+        log_warn("the core does not take the replicated %s: %s", row->what, err_text(e));
+    }
+}
+
+static void ask(struct periodic *d, enum question_number n, uint64_t number, struct bytes section)
+{
+    struct question *q = &d->question[n];
+    const struct core_request request = { .command = questions[n].command,
+                                          .number = number,
+                                          .section = { section } };
+    q->d = d;
+    if (!q->asking && task_ask(in_time(d), &request, on_answer, q) == ERR_OK) {
+        q->asking = true;
+        d->held++;
+    }
+}
+
+static void ask_what_is_due(struct periodic *d)
+{
+    const uint64_t lk_version = core_port_status(d->a->port)->lk_version;
+    if (lk_version != d->lk_version) {
+        d->lk_version = lk_version;
+        d->question[ASK_LOGIN_KEY].due_ms = 0;
+    }
+    for (enum question_number n = ASK_SIGNED_HEARTBEAT; n <= ASK_LOGIN_KEY; n++) {
+        if (now_ms(d) >= d->question[n].due_ms) {
+            ask(d, n, 0, bytes_of(NULL, 0));
+        }
+    }
+}
+
+/* -- what the core must know ----------------------------------------------------------- */
+
+/* The cluster's record: a password of PO or CO that was changed at another member; until this
+ * core hears of it, it takes the old one. */
+static void report_cluster(struct periodic *d)
+{
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    const uint32_t version = cluster_version(d->a->cluster);
+    if (query_cluster(d->view, &row) != ERR_OK) {
+        return;
+    }
+    if (!d->question[REPORT_MEMBERSHIP].asking &&
+        (row->membership_version > d->question[REPORT_MEMBERSHIP].reported ||
+         version > d->version_reported)) {
+        d->version_reported = version;
+        ask(d, REPORT_MEMBERSHIP, version, wire_bytes(row->membership));
+    }
+    if (row->cluster_record_version > d->question[REPORT_CLUSTER].reported) {
+        ask(d, REPORT_CLUSTER, 0, wire_bytes(row->cluster_record));
+    }
+    const struct question *classes = &d->question[REPORT_CLASSES];
+    if (audit_setting_generation(wire_bytes(row->audit_classes)) > classes->reported &&
+        now_ms(d) >= classes->due_ms) {
+        ask(d, REPORT_CLASSES, 0, wire_bytes(row->audit_classes));
+    }
+}
+
+static void on_record_reported(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct periodic *d = arg;
+    (void)reply;
+    d->reporting--;
+    d->held--;
+    if (is_over(d)) {
+        return;
+    }
+    if (e != ERR_OK) {
+        d->report_again = true;
+        log_debug("a record for the core: %s", err_text(e));
+    }
+}
+
+/* Keyrings with sessions here: a raised epoch ends their old handles. Others are
+ * shown to the core with each login and open. */
+static void report_record(void *arg, struct session_keyring *k)
+{
+    struct periodic *d = arg;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    d->left_out = d->left_out || d->reporting >= RECORD_BATCH;
+    if (d->reporting >= RECORD_BATCH || query_keyring(d->view, k->keyring_id, &row) != ERR_OK) {
+        return;
+    }
+    const struct core_request q = { .command = CORE_RECORD_SEEN,
+                                    .section = { wire_bytes(row->record) } };
+    if (row->version > k->seen && task_ask(in_time(d), &q, on_record_reported, d) == ERR_OK) {
+        k->seen = row->version;
+        d->reporting++;
+        d->held++;
+    }
+}
+
+static void forget_reported(void *arg, struct session_keyring *k)
+{
+    (void)arg;
+    k->seen = 0;
+}
+
+/* -- the leader's ------------------------------------------------------------------------- */
+
+struct expired {
+    struct periodic *d;
+    unsigned count;
+    struct {
+        uint8_t keyring_id[ID_SIZE];
+        unsigned role;
+    } row[EXPIRE_BATCH];
+};
+
+static enum err take_expired(void *arg, struct bytes key, const Ringkeep__LoginRow *row)
+{
+    struct expired *x = arg;
+    const uint64_t now = clock_wall_s(x->d->a->clock);
+    bool old = false;
+    for (size_t i = 0; i < row->n_pending; i++) {
+        old = old || row->pending[i]->stamp_s + LIMIT_RESERVATION_S < now;
+    }
+    if (!old) {
+        return ERR_OK;
+    }
+    if (x->count == EXPIRE_BATCH) {
+        return ERR_NOTFOUND;
+    }
+    assert(key.size == ID_SIZE + 1);
+    memcpy(x->row[x->count].keyring_id, key.data, ID_SIZE);
+    x->row[x->count].role = key.data[ID_SIZE];
+    x->count++;
+    return ERR_OK;
+}
+
+static bool leads(const struct periodic *d)
+{
+    struct replica_status raft = { 0 };
+    cluster_replica_status(d->a->cluster, &raft);
+    return raft.role == REPLICA_LEADER && raft.leader_ready;
+}
+
+static void expire(struct periodic *d)
+{
+    struct expired x = { .d = d };
+    if (!leads(d)) {
+        return;
+    }
+    if (query_each_login(d->view, bytes_of(NULL, 0), take_expired, &x) != ERR_OK) {
+        return;
+    }
+    for (unsigned i = 0; i < x.count; i++) {
+        Ringkeep__LoginExpire m = RINGKEEP__LOGIN_EXPIRE__INIT;
+        m.keyring_id = wire_array(x.row[i].keyring_id, ID_SIZE);
+        m.role = x.row[i].role;
+        if (propose(d, RINGKEEP__COMMAND__OP_LOGIN_EXPIRE, &m) != ERR_OK) {
+            return;
+        }
+    }
+}
+
+struct ended {
+    unsigned count;
+    uint8_t id[EXPIRE_BATCH][ID_SIZE];
+};
+
+static void take_ended(void *arg, const uint8_t keyring_id[ID_SIZE])
+{
+    struct ended *x = arg;
+    if (x->count < EXPIRE_BATCH) {
+        memcpy(x->id[x->count++], keyring_id, ID_SIZE);
+    }
+}
+
+/* Deleted keyrings that nobody took back in time. Every member measures that time, since any may
+ * become the leader; the command's stamp must agree. */
+static void end_deleted(struct periodic *d)
+{
+    struct ended x = { .count = 0 };
+    Ringkeep__KeyringEnd m = RINGKEEP__KEYRING_END__INIT;
+    m.has_keep_slots = m.keep_slots = cluster_version(d->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
+    grace_count(&d->grace, d->view, d->a->clock, take_ended, &x);
+    if (x.count == 0 || !leads(d)) {
+        return;
+    }
+    for (unsigned i = 0; i < x.count; i++) {
+        m.keyring_id = wire_array(x.id[i], ID_SIZE);
+        if (propose(d, RINGKEEP__COMMAND__OP_KEYRING_END, &m) != ERR_OK) {
+            return;
+        }
+    }
+}
+
+/* Each command, a refused one too, takes a few rows of a deleted keyring away: where nobody
+ * writes, its sealed keys would stay on every disk. */
+static void sweep(struct periodic *d)
+{
+    struct bytes id, value;
+    const struct bytes any = bytes_of(NULL, 0);
+    Ringkeep__KeyringDelete m = RINGKEEP__KEYRING_DELETE__INIT;
+    if (!leads(d) || store_seek(d->view, STORE_PURGING, any, any, &id, &value) != ERR_OK ||
+        value.size > 0) { /* of a keyring that is being restored */
+        return;
+    }
+    m.keyring_id = wire_data(id);
+    for (unsigned i = 0; i < LIMIT_SWEEP_COMMANDS; i++) {
+        if (propose(d, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &m) != ERR_OK) {
+            return;
+        }
+    }
+}
+
+/* -- reservations that nobody resolves any more ------------------------------------------- */
+
+struct orphans {
+    struct periodic *d;
+    uint8_t member_id[ID_SIZE];
+    bool leads;
+    unsigned count;
+    struct {
+        uint8_t keyring_id[ID_SIZE], attempt_id[ID_SIZE];
+        unsigned role;
+    } row[EXPIRE_BATCH];
+};
+
+/* An earlier process of this member had it, or a member that was removed. */
+static bool is_orphan(const struct orphans *x, const Ringkeep__Reservation *r)
+{
+    ROW_SCOPED Ringkeep__MemberRow *member = NULL;
+    if (r->member_id.len != ID_SIZE || r->attempt_id.len != ID_SIZE) {
+        return false;
+    }
+    if (memcmp(r->member_id.data, x->member_id, ID_SIZE) == 0) {
+        return memcmp(r->attempt_id.data, x->d->a->run, APPLIANCE_RUN) != 0;
+    }
+    return x->leads && query_member(x->d->view, r->member_id.data, &member) == ERR_NOTFOUND;
+}
+
+static enum err take_orphans(void *arg, struct bytes key, const Ringkeep__LoginRow *row)
+{
+    struct orphans *x = arg;
+    assert(key.size == ID_SIZE + 1);
+    for (size_t i = 0; i < row->n_pending && x->count < EXPIRE_BATCH; i++) {
+        if (is_orphan(x, row->pending[i])) {
+            memcpy(x->row[x->count].keyring_id, key.data, ID_SIZE);
+            memcpy(x->row[x->count].attempt_id, row->pending[i]->attempt_id.data, ID_SIZE);
+            x->row[x->count].role = key.data[ID_SIZE];
+            x->count++;
+        }
+    }
+    return x->count < EXPIRE_BATCH ? ERR_OK : ERR_FULL;
+}
+
+/* As failed: a comparison may have been made, and its answer have got out. Without this
+ * the role is busy until LIMIT_RESERVATION_S are over. */
+static void resolve_orphans(struct periodic *d)
+{
+    struct orphans x = { .d = d, .leads = leads(d) };
+    cluster_member_id(d->a->cluster, x.member_id);
+    const enum err e = query_each_login(d->view, bytes_of(NULL, 0), take_orphans, &x);
+    for (unsigned i = 0; (e == ERR_OK || e == ERR_FULL) && i < x.count; i++) {
+        Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
+        m.keyring_id = wire_array(x.row[i].keyring_id, ID_SIZE);
+        m.role = x.row[i].role;
+        m.attempt_id = wire_array(x.row[i].attempt_id, ID_SIZE);
+        if (propose(d, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m) != ERR_OK) {
+            return;
+        }
+    }
+}
+
+/* -- the round ------------------------------------------------------------------------------ */
+
+/* A core that was sealed meanwhile may have forgotten what it was told. */
+static bool note_authorized(struct periodic *d)
+{
+    const struct cluster_core *core = core_port_cluster(d->a->port);
+    const bool is = core->authorized(core->impl);
+    const bool news = is && !d->was_authorized;
+    d->was_authorized = is;
+    if (news) {
+        for (unsigned n = 0; n < QUESTIONS; n++) {
+            d->question[n].reported = d->question[n].due_ms = 0;
+        }
+        log_info("this member is authorized");
+    }
+    return news;
+}
+
+/* True: the wall clock or the core's time was stepped. What they stamped is then made again. */
+static bool note_clock_step(struct periodic *d)
+{
+    const int64_t offset_s =
+        (int64_t)clock_wall_s(d->a->clock) - (int64_t)(clock_boot_ms(d->a->clock) / 1000);
+    const bool core_ahead = core_port_status(d->a->port)->clock_ahead_s > 0;
+    const bool stepped = llabs(offset_s - d->clock_offset_s) > LIMIT_CLOCK_AHEAD_S ||
+                         (d->core_was_ahead && !core_ahead);
+    d->clock_offset_s = offset_s;
+    d->core_was_ahead = core_ahead;
+    if (stepped) {
+        d->question[ASK_SIGNED_HEARTBEAT].due_ms = d->question[ASK_LOGIN_KEY].due_ms = 0;
+    }
+    return stepped;
+}
+
+static void as_member(struct periodic *d)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    const bool news = note_authorized(d);
+    const bool stepped = note_clock_step(d);
+    if (store_view_open(d->a->store, &view) != ERR_OK) {
+        return;
+    }
+    d->view = view;
+    if (d->was_authorized) {
+        report_cluster(d);
+        if (d->report_again) {
+            d->report_again = false;
+            sessions_each_keyring(d->a->sessions, forget_reported, d);
+        }
+        sessions_each_keyring(d->a->sessions, report_record, d);
+        ask_what_is_due(d);
+        audit_heads_round(d->a->heads, view);
+        resealer_round(d->a->resealer);
+    }
+    if (d->rounds % EXPIRE_ROUNDS == 0) {
+        expire(d);
+        end_deleted(d);
+        resolve_orphans(d);
+    }
+    sweep(d);
+    d->view = NULL;
+    const bool no_listener = d->a->clients != NULL && !client_listener_listening(d->a->clients);
+    if (news || stepped || d->rounds % CERTIFICATE_ROUNDS == 0 || no_listener) {
+        certificate_renew(&d->certificate, NULL, NULL);
+    }
+}
+
+/* What waits at a core that hangs is tried elsewhere: its clients are let go, once. */
+static void watch_core(struct periodic *d)
+{
+    const bool hangs = core_port_hangs(d->a->port);
+    if (hangs && !d->core_hung && d->a->clients != NULL) {
+        log_warn("the core hangs: its clients are sent to other members");
+        client_listener_shake(d->a->clients);
+    }
+    d->core_hung = hangs;
+}
+
+void periodic_run(struct periodic *d)
+{
+    if (d->closing) {
+        return;
+    }
+    d->rounds++;
+    core_port_refresh(d->a->port, NULL, NULL);
+    logins_sweep(d->a->logins, now_ms(d));
+    if (d->rounds % SWEEP_ROUNDS == 0) {
+        catalogue_sweep(d->a->catalogue, now_ms(d));
+    }
+    watch_core(d);
+    if (d->a->clients != NULL) {
+        client_listener_report_unreported(d->a->clients);
+    }
+    audit_export_round(d->a->audit);
+    if (cluster_is_member(d->a->cluster)) {
+        as_member(d);
+    }
+    ssh_users_notes_check(&d->notes, d->a);
+    expiry_check(&d->expiry, d->a);
+}
+
+/* -- news ------------------------------------------------------------------------------------- */
+
+static void on_news(uv_timer_t *timer);
+
+static void check_soon(struct periodic *d)
+{
+    const unsigned delay_ms = NEWS_MS + sessions_count(d->a->sessions) / NEWS_PER_MS;
+    (void)uv_timer_start(&d->news, on_news, delay_ms < ROUND_MS ? delay_ms : ROUND_MS, 0);
+}
+
+/* Policies, locks and epochs bind when the core has seen the record: at once here,
+ * whoever changed it; a keyring that a full batch left out comes with the next look. */
+static void on_news(uv_timer_t *timer)
+{
+    struct periodic *d = timer->data;
+    STORE_VIEW_SCOPED *view = NULL;
+    if (d->a->clients != NULL) {
+        client_listener_check(d->a->clients);
+    }
+    if (!d->was_authorized || store_view_open(d->a->store, &view) != ERR_OK) {
+        return;
+    }
+    d->view = view;
+    d->left_out = false;
+    sessions_each_keyring(d->a->sessions, report_record, d);
+    d->view = NULL;
+    if (d->left_out) {
+        check_soon(d);
+    }
+}
+
+void periodic_applied(struct periodic *d)
+{
+    const bool served = d->a->clients != NULL && client_listener_connections(d->a->clients) > 0;
+    if (!d->closing && uv_is_active((const uv_handle_t *)&d->news) == 0 &&
+        (served || sessions_count(d->a->sessions) > 0)) {
+        check_soon(d);
+    }
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    periodic_run(timer->data);
+}
+
+enum err periodic_open(struct appliance *a, struct periodic **out)
+{
+    struct periodic *d = calloc(1, sizeof *d);
+    if (d == NULL || resealer_open(a) != ERR_OK || audit_export_open(a, &a->audit) != ERR_OK ||
+        audit_heads_open(a, &a->heads) != ERR_OK) {
+        resealer_close(a);
+        audit_export_close(a->audit);
+        free(d);
+        return ERR_NOMEM;
+    }
+    d->a = a;
+    d->certificate.a = a;
+    grace_open(&d->grace, a->settings->tls, a->clock);
+    ssh_users_beside(a->settings->socket, SSH_USERS_FILE, d->notes.path);
+    task_begin(&d->task, a, LIMIT_REQUEST_MS, d);
+    d->timer.data = d;
+    d->news.data = d;
+    d->held = 2;
+    (void)uv_timer_init(a->loop, &d->timer); /* neither fails for a new timer */
+    (void)uv_timer_init(a->loop, &d->news);
+    (void)uv_timer_start(&d->timer, on_timer, 0, ROUND_MS);
+    *out = d;
+    return ERR_OK;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct periodic *d = handle->data;
+    d->held--;
+    (void)is_over(d);
+}
+
+static void on_certificate_closed(void *owner)
+{
+    (void)is_over(owner);
+}
+
+void periodic_close(struct periodic *d)
+{
+    if (d != NULL && !d->closing) {
+        d->closing = true;
+        audit_heads_close(d->a->heads);
+        d->a->heads = NULL;
+        resealer_close(d->a);
+        grace_save(&d->grace);
+        audit_export_close(d->a->audit);
+        d->a->audit = NULL;
+        d->certificate.closed = on_certificate_closed;
+        d->certificate.owner = d;
+        uv_close((uv_handle_t *)&d->timer, on_closed);
+        uv_close((uv_handle_t *)&d->news, on_closed);
+    }
+}
+
+struct certificate *periodic_certificate(struct periodic *d)
+{
+    return &d->certificate;
+}
+
+const struct expiry_found *periodic_expiry(const struct periodic *d)
+{
+    return &d->expiry.last;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a member does by itself, once a second: asks its core how it is, tells it of
+ * new rosters and records, has beacons and login keys signed and replicated, renews
+ * its certificate, and as leader expires reservations. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_PERIODIC_PERIODIC_H
+#define RINGKEEP_APPLIANCE_PERIODIC_PERIODIC_H
+
+#include "appliance/task/appliance.h"
+#include "appliance/periodic/certificate.h"
+#include "appliance/periodic/client_expiry.h"
+
+struct periodic;
+enum err periodic_open(struct appliance *a, struct periodic **out) MUST_USE;
+/* The store shows more: the core is told of what concerns it, 20 ms later. */
+void periodic_applied(struct periodic *d);
+/* Stops the timers; frees itself when the loop has run and the core has answered. NULL is fine. */
+void periodic_close(struct periodic *d);
+/* One round, now (the timer's work; also after a change). */
+void periodic_run(struct periodic *d);
+struct certificate *periodic_certificate(struct periodic *d);
+const struct expiry_found *periodic_expiry(const struct periodic *d);
+
+#endif

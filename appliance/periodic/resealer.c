@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The resealer (resealer.h): one batch at a time. */
+#include "appliance/periodic/resealer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/state/sessions.h"
+#include "appliance/task/task.h"
+#include "base/log.h"
+#include "keyring/store/query.h"
+#include "keyring/store/tags.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+struct item {
+    struct resealer *resealer;
+    uint8_t object_id[ID_SIZE];
+    uint64_t handle, generation;
+    bool answered, has_tags;
+    uint8_t tags[SEARCH_TAGS];
+};
+
+struct resealer {
+    struct appliance *a;
+    struct task task;
+    bool busy, closing;
+    /* The batch under way: */
+    uint8_t keyring_id[ID_SIZE];
+    uint64_t handle; /* the core's, of a user's session */
+    struct item item[LIMIT_RESEAL_BATCH];
+    unsigned count, next, in_flight;
+    enum err error; /* the first; nothing more is asked after it */
+};
+
+static uint64_t now_ms(const struct resealer *s)
+{
+    return clock_mono_ms(s->a->clock);
+}
+
+static bool has_backlog(const struct store_view *view, const uint8_t keyring_id[ID_SIZE])
+{
+    unsigned backlog = 0;
+    return tags_backlog(view, keyring_id, 1, &backlog) == ERR_OK && backlog > 0;
+}
+
+/* -- the end of a batch ---------------------------------------------------------------------- */
+
+static void end_batch(struct resealer *s, enum err e)
+{
+    char hex[2 * ID_SIZE + 1];
+    s->busy = false;
+    if (s->closing) {
+        free(s);
+        return;
+    }
+    struct session_keyring *k = sessions_keyring(s->a->sessions, s->keyring_id);
+    if (k != NULL) {
+        k->reseal_ms = now_ms(s) + (e == ERR_OK ? 0 : LIMIT_RESEAL_RETRY_MS);
+    }
+    if (e != ERR_OK) {
+        log_debug("indexing keyring %s paused: %s", hex_from(bytes_of(s->keyring_id, ID_SIZE), hex),
+                  err_text(e));
+    }
+}
+
+static void log_if_complete(const struct resealer *s)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    char hex[2 * ID_SIZE + 1];
+    if (store_view_open(s->a->store, &view) == ERR_OK && !has_backlog(view, s->keyring_id)) {
+        log_info("the search index of keyring %s is complete",
+                 hex_from(bytes_of(s->keyring_id, ID_SIZE), hex));
+    }
+}
+
+static void on_visible(void *arg, enum err e, uint64_t index)
+{
+    struct resealer *s = arg;
+    const bool goes_on = e == ERR_OK && !s->closing;
+    (void)index;
+    end_batch(s, e == ERR_OK ? s->error : e);
+    if (goes_on) {
+        log_if_complete(s);
+        resealer_round(s);
+    }
+}
+
+/* The next batch starts from the cursor, so this one has to show in the store first. */
+static void on_committed(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct resealer *s = arg;
+    e = e != ERR_OK ? e : outcome == NULL ? ERR_UNKNOWN_OUTCOME : outcome->error;
+    if (e != ERR_OK || s->closing) {
+        end_batch(s, e);
+        return;
+    }
+    task_visible(&s->task, outcome->index, LIMIT_CALL_MS, on_visible);
+}
+
+/* Whatever the core has answered counts, even if the login ended halfway. A batch without objects
+ * moves the cursor over those that have tags already. */
+static enum err propose(struct resealer *s)
+{
+    Ringkeep__ObjectsReseal m = RINGKEEP__OBJECTS_RESEAL__INIT;
+    Ringkeep__ResealedObject rows[LIMIT_RESEAL_BATCH], *pointers[LIMIT_RESEAL_BATCH];
+    for (const struct item *i = s->item; i < s->item + s->count; i++) {
+        if (!i->answered) {
+            continue;
+        }
+        Ringkeep__ResealedObject *row = &rows[m.n_objects];
+        ringkeep__resealed_object__init(row);
+        row->object_id = wire_array(i->object_id, ID_SIZE);
+        row->handle = i->handle;
+        row->generation = i->generation;
+        row->has_tags = i->has_tags;
+        row->tags = wire_array(i->tags, SEARCH_TAGS);
+        pointers[m.n_objects++] = row;
+    }
+    if (m.n_objects == 0 && s->error != ERR_OK) {
+        return s->error;
+    }
+    m.keyring_id = wire_array(s->keyring_id, ID_SIZE);
+    m.objects = pointers;
+    task_extend(&s->task, LIMIT_CALL_MS);
+    return task_send(&s->task, NULL, RINGKEEP__COMMAND__OP_OBJECTS_RESEAL, &m, on_committed, s);
+}
+
+/* -- through the core ------------------------------------------------------------------------ */
+
+static void ask_more(struct resealer *s);
+
+static void on_tags(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct item *i = arg;
+    struct resealer *s = i->resealer;
+    s->in_flight--;
+    if (e == ERR_OK && reply->section[0].size != SEARCH_TAGS) {
+        e = ERR_PROTOCOL;
+    }
+    if (e == ERR_OK) {
+        memcpy(i->tags, reply->section[0].data, SEARCH_TAGS);
+    }
+    /* An object that does not open must not hold up the others. */
+    i->answered = e == ERR_OK || e == ERR_REFUSED;
+    i->has_tags = e == ERR_OK;
+    if (!i->answered && s->error == ERR_OK) {
+        s->error = e;
+    }
+    ask_more(s);
+}
+
+static enum err ask_item(struct resealer *s, const struct store_view *view, struct item *i)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    struct blob_header h;
+    const enum err e = query_object(view, s->keyring_id, i->object_id, &row);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e; /* destroyed meanwhile */
+    }
+    TRY(blob_parse(wire_bytes(row->blob), &h));
+    i->generation = h.generation;
+    const struct core_request q = { .command = CORE_OBJECT_TAGS,
+                                    .handle = s->handle,
+                                    .section = { wire_bytes(row->blob) } };
+    TRY(task_ask(&s->task, &q, on_tags, i));
+    s->in_flight++;
+    return ERR_OK;
+}
+
+static enum err ask_items(struct resealer *s)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    enum err e = store_view_open(s->a->store, &view);
+    while (e == ERR_OK && s->next < s->count && s->in_flight < LIMIT_RESEAL_IN_FLIGHT) {
+        e = ask_item(s, view, &s->item[s->next]);
+        s->next += e == ERR_OK ? 1 : 0;
+    }
+    return e == ERR_BUSY && s->in_flight > 0 ? ERR_OK : e; /* the ring is full for now */
+}
+
+static void ask_more(struct resealer *s)
+{
+    if (!s->closing && s->error == ERR_OK && s->next < s->count) {
+        s->error = ask_items(s);
+    }
+    if (s->in_flight > 0) {
+        return;
+    }
+    const enum err e = s->closing ? ERR_CANCELLED : propose(s);
+    if (e != ERR_OK) {
+        end_batch(s, e);
+    }
+}
+
+/* -- which objects, of which keyring --------------------------------------------------------- */
+
+static enum err add_item(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, bool tagged)
+{
+    struct resealer *s = arg;
+    if (!tagged) {
+        struct item *i = &s->item[s->count++];
+        *i = (struct item){ .resealer = s, .handle = handle };
+        memcpy(i->object_id, object_id, ID_SIZE);
+    }
+    return s->count < LIMIT_RESEAL_BATCH ? ERR_OK : ERR_NOTFOUND;
+}
+
+static void begin_batch(struct resealer *s,
+                        const struct store_view *view,
+                        const struct session_keyring *k)
+{
+    s->busy = true;
+    memcpy(s->keyring_id, k->keyring_id, ID_SIZE);
+    s->handle = sessions_user_handle(k);
+    s->count = s->next = 0;
+    s->error = tags_each_pending(view, s->keyring_id, LIMIT_RESEAL_SCAN, add_item, s);
+    task_begin(&s->task, s->a, LIMIT_CALL_MS, s);
+    ask_more(s);
+}
+
+static bool may_begin(const struct resealer *s)
+{
+    return !s->busy && cluster_version(s->a->cluster) >= COMMAND_WITH_TAGS;
+}
+
+struct choice {
+    const struct store_view *view;
+    uint64_t now_ms;
+    const struct session_keyring *best; /* the one that has waited longest */
+};
+
+static void consider(void *arg, struct session_keyring *k)
+{
+    struct choice *c = arg;
+    if (k->reseal_ms > c->now_ms || sessions_user_handle(k) == 0 ||
+        (c->best != NULL && c->best->reseal_ms <= k->reseal_ms)) {
+        return;
+    }
+    if (has_backlog(c->view, k->keyring_id)) {
+        c->best = k;
+    } else {
+        k->reseal_ms = c->now_ms + LIMIT_RESEAL_CHECK_MS;
+    }
+}
+
+void resealer_round(struct resealer *s)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (!may_begin(s) || store_view_open(s->a->store, &view) != ERR_OK) {
+        return;
+    }
+    struct choice c = { view, now_ms(s), NULL };
+    sessions_each_keyring(s->a->sessions, consider, &c);
+    if (c.best != NULL) {
+        begin_batch(s, view, c.best);
+    }
+}
+
+/* A client searches this keyring: starts at once if it has untagged objects, because the login may
+ * not last until the next round. */
+static void wake(struct resealer *s, const struct store_view *view, const uint8_t *keyring_id)
+{
+    if (!may_begin(s)) {
+        return;
+    }
+    const struct session_keyring *k = sessions_keyring(s->a->sessions, keyring_id);
+    if (k == NULL || sessions_user_handle(k) == 0) {
+        return;
+    }
+    const uint64_t now = now_ms(s);
+    const bool failed_lately = k->reseal_ms > now && k->reseal_ms <= now + LIMIT_RESEAL_RETRY_MS;
+    if (!failed_lately && has_backlog(view, keyring_id)) {
+        begin_batch(s, view, k);
+    }
+}
+
+enum err resealer_open(struct appliance *a)
+{
+    a->resealer = calloc(1, sizeof *a->resealer);
+    if (a->resealer == NULL) {
+        return ERR_NOMEM;
+    }
+    a->resealer->a = a;
+    a->wake_resealer = wake;
+    return ERR_OK;
+}
+
+void resealer_close(struct appliance *a)
+{
+    if (a->resealer != NULL && a->resealer->busy) {
+        a->resealer->closing = true;
+    } else {
+        free(a->resealer);
+    }
+    a->resealer = NULL;
+    a->wake_resealer = NULL;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Inside of appliance/rest/. Not for others. */
+#ifndef RINGKEEP_APPLIANCE_REST_INTERNAL_H
+#define RINGKEEP_APPLIANCE_REST_INTERNAL_H
+
+#include <jansson.h>
+
+#include "appliance/rest/rest.h"
+
+/* -- quota.c: what one account may have of the door -- */
+struct quota {
+    char account[LIMIT_ACCOUNT + 1]; /* "": nobody's */
+    uint64_t last_ms;                /* of its last request */
+    double left;                     /* requests that it may send at once */
+    unsigned calls;                  /* under way */
+};
+struct quotas {
+    struct quota quota[LIMIT_ACCOUNTS];
+    unsigned calls; /* of all */
+};
+/* One request more. ERR_BUSY: too many in too short a time. */
+enum err quota_take(struct quotas *s, const char *account, uint64_t now_ms) MUST_USE;
+/* One call more is under way, until quota_end. ERR_BUSY: it has enough of them. */
+enum err quota_begin(struct quotas *s, const char *account, struct quota **out) MUST_USE;
+void quota_end(struct quotas *s, struct quota *of);
+
+struct rest {
+    struct appliance *a;
+    struct quotas quotas;
+    uint64_t log_s; /* the second of which refusals were logged last, and how many */
+    unsigned log_lines;
+};
+
+/* -- page.c: what is there for everybody: the page, and the description of the paths -- */
+/* False: there is no such file. */
+bool page_answer(const char *path, struct rest_answer *out);
+
+/* -- reply.c -- */
+/* Takes object over. */
+void reply_json(unsigned status, json_t *object, struct rest_answer *out);
+unsigned reply_status(enum err e); /* of HTTP */
+
+#endif

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep-people: makes users of this machine of what the member's daemon wrote down
+ * (ssh_users.h). Run by root, once for each change (ringkeep-people.path). It writes two places,
+ * which root owns: /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME. Only the sshd
+ * snippet of release 4db5461 reads the second; the current one asks the member
+ * (client/cli/ssh_key.c).
+ *
+ * Exit: 0 done, 1 something could not be read or written, 2 usage. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "appliance/ssh/ssh_users.h"
+#include "base/file.h"
+
+#define USERS SSH_USERS_USERS
+#define KEYS "/run/ringkeep-people/keys"
+#define GROUP "ringkeep-people"
+
+static struct ssh_users ssh_users;
+
+static int fail(const char *what, const char *which)
+{
+    (void)fprintf(stderr, "ringkeep-people: %s %s: %s\n", what, which, strerror(errno));
+    return 1;
+}
+
+/* A plain file of the daemon's, or none: no link, no pipe that waits. */
+static int read_file(const char *path, struct buf *out)
+{
+    struct stat st;
+    const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? 0 : fail("cannot read", path);
+    }
+    errno = EINVAL;
+    const bool plain = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1;
+    const int code =
+        plain && buf_read(out, fd, LIMIT_SSH_USERS_FILE) == ERR_OK ? 0 : fail("cannot read", path);
+    (void)close(fd);
+    return code;
+}
+
+/* All or nothing. */
+static int write_file(int directory, const char *name, struct bytes content)
+{
+    char fresh[NAME_MAX];
+    (void)snprintf(fresh, sizeof fresh, ".%.200s.new", name);
+    (void)unlinkat(directory, fresh, 0);
+    const int fd =
+        openat(directory, fresh, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
+    if (fd < 0) {
+        return fail("cannot write", name);
+    }
+    const bool good = file_write(fd, content) == ERR_OK && fchmod(fd, 0644) == 0 && fsync(fd) == 0;
+    (void)close(fd);
+    return good && renameat(directory, fresh, directory, name) == 0 ? 0
+                                                                    : fail("cannot write", name);
+}
+
+/* -- names that the machine has ------------------------------------------------------------- */
+
+static bool is_other(const struct passwd *user)
+{
+    return user != NULL &&
+           (user->pw_uid < ACCOUNT_UID_FIRST ||
+            user->pw_uid >= ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS || user->pw_gecos == NULL ||
+            strcmp(user->pw_gecos, SSH_USERS_COMMENT) != 0);
+}
+
+/* By whatever means: files, LDAP. One of ours from before is none. */
+static bool taken(const void *arg, const char *name, unsigned uid)
+{
+    (void)arg;
+    if (is_other(getpwnam(name))) {
+        (void)fprintf(stderr,
+                      "ringkeep-people: %s is a user of this machine: the account of that name "
+                      "gets none (uid %u)\n",
+                      name, uid);
+        return true;
+    }
+    if (is_other(getpwuid(uid))) {
+        (void)fprintf(stderr,
+                      "ringkeep-people: uid %u belongs to another user of this machine, so the "
+                      "account %s has no SSH access here; create it again to get another uid\n",
+                      uid, name);
+        return true;
+    }
+    return false;
+}
+
+/* -- both places ------------------------------------------------------------------------------ */
+
+static int write_users(const struct ssh_users_how *how)
+{
+    BUF_SCOPED before = { 0 };
+    BUF_SCOPED after = { 0 };
+    const int directory = open(USERS, O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0) {
+        return fail("is libnss-extrausers installed? There is no", USERS);
+    }
+    int code = read_file(USERS "/passwd", &before);
+    if (code == 0 && ssh_users_passwd(buf_bytes(&before), &ssh_users, how, &after) != ERR_OK) {
+        errno = ENOMEM;
+        code = fail("cannot make", "passwd");
+    }
+    if (code == 0 && !bytes_equal(buf_bytes(&before), buf_bytes(&after))) {
+        code = write_file(directory, "passwd", buf_bytes(&after));
+    }
+    (void)close(directory);
+    return code;
+}
+
+static bool is_known(const char *name)
+{
+    for (size_t i = 0; i < ssh_users.count; i++) {
+        if (strcmp(ssh_users.row[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Those who are gone first. */
+static int write_keys(void)
+{
+    DIR *list = opendir(KEYS);
+    int code = 0;
+    if (list == NULL) {
+        return fail("cannot open", KEYS);
+    }
+    for (const struct dirent *d = readdir(list); d != NULL; d = readdir(list)) {
+        if (account_name_valid(d->d_name) && !is_known(d->d_name) &&
+            unlinkat(dirfd(list), d->d_name, 0) != 0) {
+            code = fail("cannot remove", d->d_name);
+        }
+    }
+    for (size_t i = 0; i < ssh_users.count && code == 0; i++) {
+        code = write_file(dirfd(list), ssh_users.row[i].name, buf_bytes(&ssh_users.row[i].keys));
+    }
+    (void)closedir(list);
+    return code;
+}
+
+static int publish(const char *path, struct bytes text, const struct ssh_users_how *how)
+{
+    unsigned line = 0;
+    if (text.size > 0 && ssh_users_read(text, &ssh_users, &line) != ERR_OK) {
+        (void)fprintf(stderr, "ringkeep-people: %s: line %u is none of ours: nothing is changed\n",
+                      path, line);
+        return 1;
+    }
+    const int code = write_keys();
+    const int users = write_users(how);
+    ssh_users_drop(&ssh_users);
+    return code != 0 ? code : users;
+}
+
+/* systemd does not start this program again for a change that happens while it runs, so it repeats
+ * until the file is the one that it published. */
+static int follow(const char *path, const struct ssh_users_how *how)
+{
+    BUF_SCOPED published = { 0 };
+    for (unsigned round = 0; round < LIMIT_SSH_USERS_ROUNDS; round++) {
+        BUF_SCOPED text = { 0 };
+        if (read_file(path, &text) != 0) {
+            return 1;
+        }
+        if (round > 0 && bytes_equal(buf_bytes(&text), buf_bytes(&published))) {
+            return 0;
+        }
+        if (publish(path, buf_bytes(&text), how) != 0) {
+            return 1;
+        }
+        buf_drop(&published);
+        published = text;
+        text = (struct buf){ 0 };
+    }
+    errno = EAGAIN;
+    return fail("cannot keep up with the changes of", path);
+}
+
+int main(int argc, char **argv)
+{
+    if (argc != 3 || argv[2][0] != '/' || strpbrk(argv[2], ":\n") != NULL) {
+        (void)fprintf(stderr,
+                      "usage: ringkeep-people FILE SHELL (run by ringkeep-people.service)\n");
+        return 2;
+    }
+    const struct group *group = getgrnam(GROUP);
+    if (group == NULL) {
+        (void)fprintf(stderr,
+                      "ringkeep-people: there is no group " GROUP ": systemd-sysusers makes it\n");
+        return 1;
+    }
+    const struct ssh_users_how how = { .gid = group->gr_gid, .shell = argv[2], .taken = taken };
+    return follow(argv[1], &how);
+}

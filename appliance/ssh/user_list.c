@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The accounts of the replicated state as a file; see user_list.h. */
+#include "appliance/ssh/user_list.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "appliance/ssh/ssh_users.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+static enum err put_line(struct buf *out, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static enum err put_line(struct buf *out, const char *format, ...)
+{
+    char line[LIMIT_ACCOUNT_KEY + 64];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    return buf_append(out, bytes_of_text(line), LIMIT_SSH_USERS_FILE);
+}
+
+static enum err put_account(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+{
+    struct buf *out = arg;
+    TRY(put_line(out, "account %.*s %u\n", (int)name.size, (const char *)name.data, row->number));
+    for (size_t i = 0; i < row->n_keys; i++) {
+        const bool ssh = row->keys[i]->kind == ACCOUNT_SSH && row->keys[i]->text != NULL;
+        TRY(ssh ? put_line(out, "key %s\n", row->keys[i]->text) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+static enum err make(const struct appliance *a, uint64_t *index, struct buf *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(a->store, &view));
+    if (store_view_index(view) == *index) {
+        return ERR_OK;
+    }
+    *index = store_view_index(view);
+    TRY(buf_append(out, bytes_of_text(SSH_USERS_HEAD), LIMIT_SSH_USERS_FILE));
+    return query_each_account(view, bytes_of(NULL, 0), put_account, out);
+}
+
+static bool put_file(const char *path, struct bytes text)
+{
+    char fresh[SETTINGS_PATH + 8];
+    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
+    const int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool whole = fd >= 0 && write(fd, text.data, text.size) == (ssize_t)text.size;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return whole && rename(fresh, path) == 0;
+}
+
+void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
+{
+    BUF_SCOPED text = { 0 };
+    uint8_t digest[DIGEST_SIZE];
+    if (n->path[0] == '\0' || make(a, &n->index, &text) != ERR_OK || text.size == 0) {
+        return;
+    }
+    const struct bytes whole = buf_bytes(&text);
+    digest_sha256(&whole, 1, digest);
+    /* Where nobody ever had an account, nobody needs the file. */
+    const bool nobody = text.size == strlen(SSH_USERS_HEAD) && access(n->path, F_OK) != 0;
+    if (nobody || memcmp(digest, n->digest, sizeof digest) == 0) {
+        return;
+    }
+    if (!put_file(n->path, whole)) {
+        log_warn("accounts: %s cannot be written: %s; ssh does not hear of changes", n->path,
+                 strerror(errno));
+        n->index = 0; /* once more */
+        return;
+    }
+    memcpy(n->digest, digest, sizeof digest);
+}
+
+bool ssh_users_is_user(const char *account, unsigned uid, unsigned gid)
+{
+    BUF_SCOPED passwd = { 0 };
+    struct stat st;
+    const int fd = open(SSH_USERS_USERS "/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const bool trusted = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == 0 &&
+                         (st.st_mode & (S_IWGRP | S_IWOTH)) == 0 &&
+                         buf_read(&passwd, fd, LIMIT_SSH_USERS_FILE) == ERR_OK;
+    (void)close(fd);
+    return trusted && ssh_users_passwd_has(buf_bytes(&passwd), account, uid, gid);
+}
+
+void ssh_users_beside(const char *socket, const char *name, char out[SETTINGS_PATH])
+{
+    const char *slash = strrchr(socket, '/');
+    const int n = snprintf(out, SETTINGS_PATH, "%.*s%s",
+                           slash == NULL ? 0 : (int)(slash + 1 - socket), socket, name);
+    out[socket[0] == '\0' || n < 0 || n >= (int)SETTINGS_PATH ? 0 : n] = '\0';
+}

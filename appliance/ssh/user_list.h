@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the daemon writes down for `ringkeep-people` (ssh_users.h). Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_SSH_USER_LIST_H
+#define RINGKEEP_APPLIANCE_SSH_USER_LIST_H
+
+#include "appliance/task/appliance.h"
+
+#define SSH_USERS_FILE "people" /* beside the admin socket */
+#define SSH_USERS_SOCKET "people.sock"
+
+struct ssh_users_notes {
+    char path[SETTINGS_PATH]; /* empty: nobody reads them */
+    uint64_t index;           /* of the state that was looked at last */
+    uint8_t digest[DIGEST_SIZE];
+};
+/* Writes the file where accounts have changed. Costs nothing while the state stands still. */
+void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a);
+
+/* Whether root, through ringkeep-people, gave this uid and gid to the account. The uid alone proves
+ * nothing, since directories such as LDAP use the same range; a process gets the gid only from a
+ * login as that user. */
+bool ssh_users_is_user(const char *account, unsigned uid, unsigned gid);
+
+/* `name` in the folder of this socket; empty where there is none, or where it is too long. */
+void ssh_users_beside(const char *socket, const char *name, char out[SETTINGS_PATH]);
+
+#endif

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The stricter of two counts: the core's and the cluster's. Loop thread. */
+#include "appliance/state/attempts.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+static unsigned least(unsigned a, unsigned b)
+{
+    return a < b ? a : b;
+}
+
+/* Adds what the cluster counted. */
+static enum err add_counter(const struct store_view *view,
+                            const Ringkeep__KeyringRow *keyring,
+                            uint64_t now_s,
+                            struct roles_fact *fact)
+{
+    uint8_t id[ID_SIZE];
+    ROW_SCOPED Ringkeep__LoginRow *row = NULL;
+    const bool pair = keyring->one_counter && fact->role == ROLE_KRSO;
+    TRY(wire_copy(keyring->keyring_id, id, ID_SIZE));
+    const enum err e = query_login(view, id, pair ? (unsigned)ROLE_KRCO : fact->role, &row);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    const size_t counted = row->failed + row->n_pending;
+    const uint64_t wait = row->wait_until_s > now_s ? row->wait_until_s - now_s : 0;
+    const size_t left = counted < keyring->max_fail ? keyring->max_fail - counted : 0;
+    fact->tried = row->failed > 0;
+    fact->tries_left = least(fact->tries_left, (unsigned)left);
+    fact->wait_s = wait > fact->wait_s ? wait : fact->wait_s;
+    fact->locked = fact->locked || (row->failed >= keyring->max_fail && !keyring->delay);
+    return ERR_OK;
+}
+
+enum err roles_info(const struct store_view *view,
+                    const void *keyring,
+                    struct bytes rows,
+                    uint64_t now_s,
+                    struct roles_fact out[ROLE_COUNT],
+                    size_t *count)
+{
+    const Ringkeep__KeyringRow *row = keyring;
+    *count = 0;
+    for (size_t at = 0; at + CORE_ROLE_SIZE <= rows.size && *count < ROLE_COUNT;
+         at += CORE_ROLE_SIZE) {
+        struct core_role r;
+        TRY(core_role_decode(bytes_of(rows.data + at, CORE_ROLE_SIZE), &r));
+        struct roles_fact *fact = &out[(*count)++];
+        *fact = (struct roles_fact){
+            .role = r.role,
+            .must_change = (r.flags & CORE_ROLE_MUST_CHANGE) != 0,
+            .locked = (r.flags & CORE_ROLE_LOCKED) != 0,
+            .resettable = (r.flags & CORE_ROLE_RESETTABLE) != 0,
+            .tries_left = r.failures < r.most ? (unsigned)(r.most - r.failures) : 0,
+            .wait_s = r.wait_s,
+        };
+        fact->tries_left = least(fact->tries_left, row->max_fail);
+        TRY(add_counter(view, row, now_s, fact));
+    }
+    return ERR_OK;
+}
+
+/* -- roles that take no try ----------------------------------------------------------- */
+
+/* Whoever can may set the role anew; in single identity nobody can. */
+static const char *way_out(const Ringkeep__KeyringRow *keyring, unsigned role)
+{
+    if (role >= ROLE_LCO) {
+        return "the KRCO sets it anew: ringkeep role set";
+    }
+    return role == ROLE_KRCO && !keyring->one_counter
+               ? "its KRSO may set it anew: ringkeep keyring roles"
+               : "nobody can set it anew";
+}
+
+static void put_hindrance(const Ringkeep__KeyringRow *keyring,
+                          const struct roles_fact *fact,
+                          char out[ROLES_HINDRANCE])
+{
+    const size_t used = strlen(out);
+    const char *comma = used == 0 ? "" : "; ";
+    const char *name = role_name(fact->role);
+    if (fact->locked) {
+        (void)snprintf(out + used, ROLES_HINDRANCE - used, "%s%s locked, %s", comma, name,
+                       way_out(keyring, fact->role));
+    } else if (fact->wait_s > 0) {
+        (void)snprintf(out + used, ROLES_HINDRANCE - used,
+                       "%s%s waits %llu s after wrong passwords", comma, name,
+                       (unsigned long long)fact->wait_s);
+    }
+}
+
+bool roles_hindrance(const struct store_view *view,
+                     const void *keyring,
+                     uint64_t now_s,
+                     char out[ROLES_HINDRANCE])
+{
+    const Ringkeep__KeyringRow *row = keyring;
+    out[0] = '\0';
+    for (unsigned role = ROLE_KRSO; role <= ROLE_CU; role++) {
+        struct roles_fact fact = { .role = role };
+        const bool twin = row->one_counter && role == ROLE_KRSO; /* KRCO's says it */
+        if (!twin && add_counter(view, row, now_s, &fact) == ERR_OK) {
+            put_hindrance(row, &fact, out);
+        }
+    }
+    return out[0] != '\0';
+}

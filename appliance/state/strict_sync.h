@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the core is known to know of a strict keyring, and since when. A use may go on once
+ * the core has seen the record of the view that it is judged in, and no worker can go by a
+ * copy from before that: workers ask for a keyring's policies anew after
+ * LIMIT_KEY_CHECK_MS. A plain value, on this member's clock; the simulator has it, too. */
+#ifndef RINGKEEP_APPLIANCE_STATE_STRICT_SYNC_H
+#define RINGKEEP_APPLIANCE_STATE_STRICT_SYNC_H
+
+#include <stdint.h>
+
+#include "base/limits.h"
+#include "base/mutant.h"
+
+struct strict_sync {
+    uint64_t version; /* of the record that the core has said it has seen */
+    uint64_t ms;      /* when it said so; 0: no worker can have an older one */
+};
+enum strict_sync_step { STRICT_SYNC_PASSES, STRICT_SYNC_REPORT, STRICT_SYNC_WAIT };
+
+static inline void strict_sync_note(struct strict_sync *s, uint64_t version, uint64_t now_ms)
+{
+    if (version > s->version) {
+        *s = (struct strict_sync){ version, now_ms };
+    }
+}
+/* version: of the view. *wait_ms is set with STRICT_SYNC_WAIT. */
+static inline enum strict_sync_step strict_sync_check(const struct strict_sync *s,
+                                                      uint64_t version,
+                                                      uint64_t now_ms,
+                                                      uint64_t *wait_ms)
+{
+    const uint64_t due_ms = s->ms == 0 || mutant(old_copy) ? 0 : s->ms + LIMIT_KEY_CHECK_MS;
+    if (s->version < version && !mutant(core_unreported)) {
+        return STRICT_SYNC_REPORT;
+    }
+    *wait_ms = now_ms < due_ms ? due_ms - now_ms : 0;
+    return now_ms < due_ms ? STRICT_SYNC_WAIT : STRICT_SYNC_PASSES;
+}
+
+#endif

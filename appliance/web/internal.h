@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Inside of appliance/web/: web.c is the thread, listener.c opens and closes, connection.c speaks
+ * HTTP, pages.c has the answers for who watches. All but opening and closing is on the door's
+ * thread. Not for others. */
+#ifndef RINGKEEP_APPLIANCE_WEB_INTERNAL_H
+#define RINGKEEP_APPLIANCE_WEB_INTERNAL_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "appliance/monitoring/monitoring.h"
+#include "appliance/web/web.h"
+
+/* Where the door listens: each site has an address, connections and rules of its own. */
+enum web_site { WEB_MONITORING, WEB_REST, WEB_SITES };
+
+/* A text that several connections are sent at once. */
+struct web_text {
+    unsigned holders;
+    struct buf data;
+};
+struct web_text *web_text_new(void); /* empty, with one holder; NULL: no memory */
+struct web_text *web_text_hold(struct web_text *t);
+void web_text_release(struct web_text *t); /* NULL is fine */
+
+struct web_request {
+    bool reads; /* GET or HEAD */
+    const char *path;
+    const char *authorization; /* "": none */
+    bool known;                /* who asks has proved that he may read */
+};
+struct web_answer {
+    unsigned status;
+    const char *type;
+    struct web_text *text; /* the caller's */
+};
+
+struct web {
+    struct appliance *a;
+    struct monitoring *monitoring;
+    struct rest *rest; /* NULL: [rest] is off */
+    bool plain;        /* without TLS, for tests */
+    pthread_t thread;
+    pthread_mutex_t lock; /* around the next four */
+    pthread_cond_t ends;
+    bool stopping, renews;
+    struct web_listener *listener; /* NULL: none is open */
+    /* The thread's. */
+    struct monitoring_snapshot snapshot;
+    int listen_fd[WEB_SITES]; /* -1: none yet; outlive the door, so that no connection is refused
+                                between two */
+    struct web_text *metrics; /* of the last answer */
+    uint64_t metrics_ms;
+    bool complained[WEB_SITES];
+    bool unloadable; /* the certificate could not be loaded, and that was logged */
+};
+
+/* Where it listens; "": nowhere. */
+const char *web_address(const struct settings *s, enum web_site site);
+/* Listens there, if it may by now. */
+bool web_ready(struct web *w, enum web_site site);
+
+/* Is it one of the pages? And one that asks for no proof? */
+bool web_has(const char *path);
+bool web_is_open(const char *path);
+/* ERR_NOMEM: there is no answer. */
+enum err web_answer(struct web *w, const struct web_request *q, struct web_answer *out) MUST_USE;
+/* The token as it stands in its file now. ERR_CONFIG: others can read it, or it is empty. */
+enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
+
+/* -- listener.c -- */
+/* Can it be opened? False: it speaks HTTPS, and this member has no certificate yet. */
+bool web_listener_may(const struct settings *s, enum web_site site);
+/* Can the CA of those who may read be loaded? The library would go on without it and refuse all. */
+bool web_listener_knows(const struct settings *s, enum web_site site);
+enum err web_listen(const char *address, int *out) MUST_USE;
+/* sites: a bit for each that it has. Where the web has no listener, connections come by
+ * web_listener_adopt alone. */
+enum err web_listener_open(struct web *w, unsigned sites, struct web_listener **out) MUST_USE;
+void web_listener_adopt(struct web_listener *d,
+                        enum web_site site,
+                        int fd); /* a connection; taken over */
+/* Waits for something to do and does it. False: open the door anew, the certificate is another, or
+ * one more site may open. */
+bool web_listener_turn(struct web_listener *d);
+void web_listener_wake(struct web_listener *d); /* any thread */
+void web_listener_close(struct web_listener *d);
+
+#endif

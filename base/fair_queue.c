@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fair queueing by cost: each client has the sum of what it was served, and the least sum is
+ * next. Who comes back after a pause begins near the others' sums, with a small credit, so
+ * that nobody saves up time. A heap for each kind of call, over the clients that have one
+ * waiting. */
+#include "base/fair_queue.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/limits.h"
+
+#define BUCKETS 1024u
+#define CREDIT_NS (UINT64_C(1000000) * LIMIT_FAIR_QUEUE_CREDIT_MS)
+
+struct fair_queue_client {
+    struct fair_queue_client *chain;
+    uint64_t share;
+    uint64_t served_ns; /* the sum */
+    uint64_t slow_turn; /* when it last had a key made that takes long */
+    struct fair_queue_call *first[FAIR_QUEUE_KINDS], **last[FAIR_QUEUE_KINDS];
+    size_t place[FAIR_QUEUE_KINDS]; /* in the heap, from 1; 0: nothing of that kind waits */
+    unsigned waiting, slow_waiting, working;
+    bool lately; /* it had a call since the last sweep */
+};
+
+struct heap {
+    struct fair_queue_client *
+        *at; /* [0] is the first; `capacity` of struct turns has room for all */
+    size_t count;
+};
+
+struct fair_queue {
+    struct fair_queue_bounds bounds;
+    struct fair_queue_client *bucket[BUCKETS];
+    struct heap heap[FAIR_QUEUE_KINDS];
+    size_t clients, capacity;
+    bool own;                 /* one of them is the member itself */
+    unsigned waiting;         /* calls */
+    unsigned busy, slow_busy; /* others' clients that wait, and for a key that takes long */
+    uint64_t now_ns;          /* the sum of who was served last */
+    uint64_t slow_turn;
+};
+
+/* -- heaps ---------------------------------------------------------------------------- */
+
+static bool goes_before(enum fair_queue_kind kind,
+                        const struct fair_queue_client *a,
+                        const struct fair_queue_client *b)
+{
+    if (a->share == FAIR_QUEUE_OWN || b->share == FAIR_QUEUE_OWN) {
+        return a->share == FAIR_QUEUE_OWN;
+    }
+    return kind == FAIR_QUEUE_SLOW ? a->slow_turn < b->slow_turn : a->served_ns < b->served_ns;
+}
+
+static void heap_set(struct fair_queue *t,
+                     enum fair_queue_kind kind,
+                     size_t place,
+                     struct fair_queue_client *c)
+{
+    t->heap[kind].at[place - 1] = c;
+    c->place[kind] = place;
+}
+
+static void heap_up(struct fair_queue *t, enum fair_queue_kind kind, struct fair_queue_client *c)
+{
+    size_t place = c->place[kind];
+    while (place > 1 && goes_before(kind, c, t->heap[kind].at[place / 2 - 1])) {
+        heap_set(t, kind, place, t->heap[kind].at[place / 2 - 1]);
+        place /= 2;
+    }
+    heap_set(t, kind, place, c);
+}
+
+static void heap_down(struct fair_queue *t, enum fair_queue_kind kind, struct fair_queue_client *c)
+{
+    const struct heap *h = &t->heap[kind];
+    size_t place = c->place[kind];
+    for (;;) {
+        size_t below = 2 * place;
+        if (below < h->count && goes_before(kind, h->at[below], h->at[below - 1])) {
+            below++;
+        }
+        if (below > h->count || !goes_before(kind, h->at[below - 1], c)) {
+            break;
+        }
+        heap_set(t, kind, place, h->at[below - 1]);
+        place = below;
+    }
+    heap_set(t, kind, place, c);
+}
+
+static void heap_add(struct fair_queue *t, enum fair_queue_kind kind, struct fair_queue_client *c)
+{
+    heap_set(t, kind, ++t->heap[kind].count, c);
+    heap_up(t, kind, c);
+}
+
+static void heap_remove(struct fair_queue *t,
+                        enum fair_queue_kind kind,
+                        struct fair_queue_client *c)
+{
+    struct heap *h = &t->heap[kind];
+    const size_t place = c->place[kind];
+    struct fair_queue_client *last = h->at[--h->count];
+    c->place[kind] = 0;
+    if (last != c) {
+        heap_set(t, kind, place, last);
+        heap_up(t, kind, last);
+        heap_down(t, kind, last);
+    }
+}
+
+/* What orders the client has changed. */
+static void replace(struct fair_queue *t, struct fair_queue_client *c)
+{
+    for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
+        if (c->place[kind] != 0) {
+            heap_up(t, kind, c);
+            heap_down(t, kind, c);
+        }
+    }
+}
+
+/* -- clients -------------------------------------------------------------------------- */
+
+static struct fair_queue_client **find(struct fair_queue *t, uint64_t share)
+{
+    struct fair_queue_client **at = &t->bucket[share % BUCKETS];
+    while (*at != NULL && (*at)->share != share) {
+        at = &(*at)->chain;
+    }
+    return at;
+}
+
+/* Afterwards a heap never wants memory. */
+static enum err make_space(struct fair_queue *t)
+{
+    if (t->clients < t->capacity) {
+        return ERR_OK;
+    }
+    const size_t capacity = t->capacity == 0 ? 64 : 2 * t->capacity;
+    for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
+        struct fair_queue_client **more = realloc(t->heap[kind].at, capacity * sizeof *more);
+        if (more == NULL) {
+            return ERR_NOMEM;
+        }
+        t->heap[kind].at = more;
+    }
+    t->capacity = capacity;
+    return ERR_OK;
+}
+
+static enum err take_client(struct fair_queue *t, uint64_t share, struct fair_queue_client **out)
+{
+    struct fair_queue_client **at = find(t, share);
+    if (*at == NULL) {
+        TRY(make_space(t));
+        struct fair_queue_client *c = calloc(1, sizeof *c);
+        if (c == NULL) {
+            return ERR_NOMEM;
+        }
+        c->share = share;
+        for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
+            c->last[kind] = &c->first[kind];
+        }
+        *at = c;
+        t->clients++;
+        t->own = t->own || share == FAIR_QUEUE_OWN;
+    }
+    *out = *at;
+    return ERR_OK;
+}
+
+static bool is_idle(const struct fair_queue_client *c)
+{
+    return c->waiting == 0 && c->working == 0;
+}
+
+void fair_queue_sweep(struct fair_queue *t, bool all)
+{
+    for (unsigned i = 0; i < BUCKETS; i++) {
+        struct fair_queue_client **at = &t->bucket[i];
+        while (*at != NULL) {
+            struct fair_queue_client *c = *at;
+            const bool lately = c->lately;
+            c->lately = false;
+            if (is_idle(c) && c->share != FAIR_QUEUE_OWN &&
+                (all || (!lately && c->served_ns + CREDIT_NS <= t->now_ns))) {
+                *at = c->chain;
+                free(c);
+                t->clients--;
+            } else {
+                at = &c->chain;
+            }
+        }
+    }
+}
+
+bool fair_queue_shared(const struct fair_queue *t)
+{
+    return t->clients > (t->own ? 2u : 1u);
+}
+
+/* -- calls ------------------------------------------------------------------------------ */
+
+enum err fair_queue_open(const struct fair_queue_bounds *bounds, struct fair_queue **out)
+{
+    struct fair_queue *t = calloc(1, sizeof *t);
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    t->bounds = *bounds;
+    *out = t;
+    return ERR_OK;
+}
+
+void fair_queue_close(struct fair_queue *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    assert(t->waiting == 0);
+    for (unsigned i = 0; i < BUCKETS; i++) {
+        while (t->bucket[i] != NULL) {
+            struct fair_queue_client *c = t->bucket[i];
+            t->bucket[i] = c->chain;
+            free(c);
+        }
+    }
+    for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
+        free(t->heap[kind].at);
+    }
+    free(t);
+}
+
+/* One client alone may have all that wait, each of n as much as an n-th. */
+static bool has_its_share(const struct fair_queue *t,
+                          const struct fair_queue_client *c,
+                          enum fair_queue_kind kind)
+{
+    const bool own = c->share == FAIR_QUEUE_OWN;
+    const unsigned sharing = own ? 1 : t->busy + (c->waiting == 0 ? 1 : 0);
+    const unsigned slow_sharing = own ? 1 : t->slow_busy + (c->slow_waiting == 0 ? 1 : 0);
+    return (c->waiting > 0 && c->waiting >= t->bounds.waiting / sharing) ||
+           (kind == FAIR_QUEUE_SLOW && c->slow_waiting > 0 &&
+            c->slow_waiting >= t->bounds.slow / slow_sharing);
+}
+
+static void note_wait(struct fair_queue *t, struct fair_queue_client *c, enum fair_queue_kind kind)
+{
+    t->waiting++;
+    t->busy += c->waiting++ == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+    if (kind == FAIR_QUEUE_SLOW) {
+        t->slow_busy += c->slow_waiting++ == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+    }
+}
+
+/* One of this kind, which was its client's first or ran out of time, waits no more. */
+static void end_wait(struct fair_queue *t, struct fair_queue_client *c, enum fair_queue_kind kind)
+{
+    if (c->first[kind] == NULL) {
+        c->last[kind] = &c->first[kind];
+        heap_remove(t, kind, c);
+    }
+    t->waiting--;
+    t->busy -= --c->waiting == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+    if (kind == FAIR_QUEUE_SLOW) {
+        t->slow_busy -= --c->slow_waiting == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+    }
+}
+
+enum err fair_queue_put(struct fair_queue *t, uint64_t share, struct fair_queue_call *call)
+{
+    struct fair_queue_client *c = NULL;
+    const enum fair_queue_kind kind = call->kind;
+    TRY(take_client(t, share, &c));
+    if (has_its_share(t, c, kind)) {
+        return ERR_BUSY;
+    }
+    if (c->waiting == 0 && c->served_ns + CREDIT_NS < t->now_ns) {
+        c->served_ns = t->now_ns - CREDIT_NS;
+    }
+    c->lately = true;
+    call->client = c;
+    call->next = NULL;
+    *c->last[kind] = call;
+    c->last[kind] = &call->next;
+    if (c->place[kind] == 0) {
+        heap_add(t, kind, c);
+    }
+    note_wait(t, c, kind);
+    return ERR_OK;
+}
+
+struct fair_queue_call *fair_queue_next(const struct fair_queue *t, unsigned kinds)
+{
+    const struct fair_queue_client *best = NULL;
+    struct fair_queue_call *call = NULL;
+    for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
+        const struct heap *h = &t->heap[kind];
+        if ((kinds >> kind & 1) != 0 && h->count > 0 &&
+            (best == NULL || goes_before(FAIR_QUEUE_SMALL, h->at[0], best))) {
+            best = h->at[0];
+            call = best->first[kind];
+        }
+    }
+    return call;
+}
+
+void fair_queue_take(struct fair_queue *t, struct fair_queue_call *call)
+{
+    struct fair_queue_client *c = call->client;
+    assert(c->first[call->kind] == call);
+    c->first[call->kind] = call->next;
+    call->next = NULL;
+    end_wait(t, c, call->kind);
+    c->working++;
+    c->slow_turn = call->kind == FAIR_QUEUE_SLOW ? ++t->slow_turn : c->slow_turn;
+    if (c->share != FAIR_QUEUE_OWN) {
+        t->now_ns = c->served_ns > t->now_ns ? c->served_ns : t->now_ns;
+        c->served_ns += call->cost_ns;
+    }
+    replace(t, c);
+}
+
+void fair_queue_end(struct fair_queue *t, struct fair_queue_call *call, uint32_t cost_ns)
+{
+    struct fair_queue_client *c = call->client;
+    assert(c->working > 0);
+    c->working--;
+    if (c->share != FAIR_QUEUE_OWN) {
+        c->served_ns += cost_ns;
+        c->served_ns -= call->cost_ns < c->served_ns ? call->cost_ns : c->served_ns;
+        replace(t, c);
+    }
+}
+
+static void expire(struct fair_queue *t,
+                   struct fair_queue_client *c,
+                   enum fair_queue_kind kind,
+                   uint64_t now_ms,
+                   struct fair_queue_call ***end)
+{
+    struct fair_queue_call **at = &c->first[kind];
+    while (*at != NULL) {
+        struct fair_queue_call *call = *at;
+        if (call->deadline_ms > now_ms) {
+            at = &call->next;
+            continue;
+        }
+        *at = call->next;
+        call->next = NULL;
+        **end = call;
+        *end = &call->next;
+        if (*at == NULL) {
+            c->last[kind] = at;
+        }
+        end_wait(t, c, kind);
+    }
+}
+
+struct fair_queue_call *fair_queue_expire(struct fair_queue *t, uint64_t now_ms)
+{
+    struct fair_queue_call *expired = NULL, **end = &expired;
+    for (unsigned i = 0; i < BUCKETS && t->waiting > 0; i++) {
+        for (struct fair_queue_client *c = t->bucket[i]; c != NULL; c = c->chain) {
+            for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
+                expire(t, c, kind, now_ms, &end);
+            }
+        }
+    }
+    return expired;
+}
+
+unsigned fair_queue_waiting(const struct fair_queue *t)
+{
+    return t->waiting;
+}

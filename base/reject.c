@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/reject.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+
+/* One place, there from the beginning: it must not need memory when there is none. */
+struct turn_away {
+    uv_stream_t *listener; /* NULL: closed */
+    bool closing, another; /* another: came while the place was taken */
+    union {
+        uv_handle_t handle;
+        uv_stream_t stream;
+        uv_tcp_t tcp;
+        uv_pipe_t pipe;
+    } io;
+};
+
+enum err turn_away_open(uv_stream_t *listener, struct turn_away **out)
+{
+    struct turn_away *t = calloc(1, sizeof *t);
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    t->listener = listener;
+    *out = t;
+    return ERR_OK;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct turn_away *t = handle->data;
+    const bool another = t->another;
+    t->closing = t->another = false;
+    if (t->listener == NULL) {
+        free(t);
+    } else if (another) {
+        turn_away(t);
+    }
+}
+
+void turn_away(struct turn_away *t)
+{
+    uv_loop_t *loop = t->listener->loop;
+    if (t->closing) {
+        t->another = true;
+        return;
+    }
+    const int bad = t->listener->type == UV_TCP ? uv_tcp_init(loop, &t->io.tcp)
+                                                : uv_pipe_init(loop, &t->io.pipe, 0);
+    if (bad == 0) { /* always: these two ask for nothing */
+        t->closing = true;
+        t->io.handle.data = t;
+        (void)uv_accept(t->listener, &t->io.stream);
+        uv_close(&t->io.handle, on_closed);
+    }
+}
+
+void turn_away_close(struct turn_away *t)
+{
+    if (t != NULL && t->closing) {
+        t->listener = NULL;
+    } else {
+        free(t);
+    }
+}

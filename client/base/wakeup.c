@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A condition variable does not tell whether anybody sleeps there, and would be signalled in vain.
+ */
+#include "client/base/wakeup.h"
+
+#include <linux/futex.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+struct client_wakeup *client_wakeup_take(struct client_wakeup_set *b)
+{
+    struct client_wakeup *wakeup = b->idle;
+    if (wakeup == NULL) {
+        return calloc(1, sizeof(*wakeup));
+    }
+    b->idle = wakeup->next;
+    return wakeup;
+}
+
+void client_wakeup_give(struct client_wakeup_set *b, struct client_wakeup *wakeup)
+{
+    wakeup->next = b->idle;
+    b->idle = wakeup;
+}
+
+void client_wakeup_set_drop(struct client_wakeup_set *b)
+{
+    while (b->idle != NULL) {
+        struct client_wakeup *wakeup = b->idle;
+        b->idle = wakeup->next;
+        free(wakeup);
+    }
+}
+
+void client_wakeup_hang(struct client_wakeup *b)
+{
+    atomic_store_explicit(&b->sleeps, 1, memory_order_relaxed);
+}
+
+void client_wakeup_sleep(struct client_wakeup *b, uint64_t until_ms)
+{
+    const struct timespec t = { (time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000 };
+    (void)syscall(SYS_futex, &b->sleeps, FUTEX_WAIT_BITSET_PRIVATE, 1, &t, NULL,
+                  FUTEX_BITSET_MATCH_ANY);
+}
+
+static void ring(struct client_wakeup *b)
+{
+    (void)syscall(SYS_futex, &b->sleeps, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
+}
+
+void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all)
+{
+    if (atomic_exchange_explicit(&b->sleeps, 0, memory_order_relaxed) == 0) {
+        return; /* it is awake, or marked */
+    }
+    if (all->count == CLIENT_WAKEUPS) {
+        ring(b);
+    } else {
+        all->wakeup[all->count++] = b;
+    }
+}
+
+bool client_wakeup_is_marked(const struct client_wakeup *b)
+{
+    return atomic_load_explicit(&b->sleeps, memory_order_relaxed) == 0;
+}
+
+void client_wakeups_ring(const struct client_wakeups *all)
+{
+    for (unsigned i = 0; i < all->count; i++) {
+        ring(all->wakeup[i]);
+    }
+}

@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One verb of the daemon: passwords first (people are slow, challenges live a
+ * minute), then a challenge and an envelope for each, then the request. */
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "base/crypt/crypt.h"
+#include "client/base/pb.h"
+#include "client/cli/internal.h"
+
+#define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 1)
+
+struct sealed {
+    struct command_login login[CLI_LOGINS];
+    size_t count;
+    struct cli_password password[CLI_LOGINS];
+    struct cli_password fresh;   /* of a change: a verb has one */
+    uint8_t ts[ENVELOPE_TS];     /* one for all: sets stand by right of the login */
+    bool delegation[CLI_LOGINS]; /* no password: a power that the officer lent */
+    uint8_t challenge[CLI_LOGINS][ID_SIZE];
+    uint8_t envelope[CLI_LOGINS][ENVELOPE_PIN];
+    Ringkeep__AdminEnvelope message[CLI_LOGINS];
+    Ringkeep__AdminEnvelope *pointer[CLI_LOGINS];
+};
+
+static void sealed_wipe(struct sealed *x)
+{
+    bytes_wipe(x, sizeof(*x));
+}
+#define SEALED_SCOPED __attribute__((cleanup(sealed_wipe))) struct sealed
+
+static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sealed *x, size_t i)
+{
+    const struct command_login *login = &x->login[i];
+    if (login->role == 0 && ask->domain != NULL) {
+        x->password[i] = *ask->domain;
+        return ERR_OK;
+    }
+    /* A joiner types the domain secret of the cluster: it is not new. */
+    const bool is_new = login->set && login->role != 0;
+    TRY(password_get(s, login->purpose, password_name(login), is_new, &x->password[i]));
+    return login->change ? password_get(s, "new", password_name(login), true, &x->fresh) : ERR_OK;
+}
+
+static enum err collect(struct cli *s, const struct cli_ask *ask, struct sealed *x)
+{
+    for (size_t i = 0; i < x->count; i++) {
+        TRY(collect_one(s, ask, x, i));
+        x->delegation[i] =
+            challenge_delegation(&x->login[i], &x->password[i], x->envelope[i], x->ts);
+    }
+    return ERR_OK;
+}
+
+static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed *x, size_t i)
+{
+    CHALLENGE_SCOPED c = { 0 };
+    static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;
+    x->message[i] = empty;
+    x->message[i].purpose = x->login[i].purpose;
+    x->pointer[i] = &x->message[i];
+    if (x->delegation[i]) {
+        x->message[i].envelope = client_pb_of(x->envelope[i], DELEGATION_SIZE);
+        return ERR_OK;
+    }
+    TRY(challenge_get(s, &c));
+    if (!ask->new_core) {
+        TRY(known_cores_check(s, &c.core));
+    }
+    TRY(challenge_seal(s, &c, &x->login[i], &x->password[i], &x->fresh, x->ts, ask->keyring_id,
+                       x->envelope[i]));
+    memcpy(x->challenge[i], c.challenge, ID_SIZE);
+    x->message[i].challenge = client_pb_of(x->challenge[i], ID_SIZE);
+    x->message[i].envelope = client_pb_of(x->envelope[i], ENVELOPE_PIN);
+    return ERR_OK;
+}
+
+static enum err seal_all(struct cli *s, const struct cli_ask *ask, struct sealed *x)
+{
+    if (command_logins(ask->command, x->login, &x->count) != ERR_OK) {
+        return cli_error(s, ERR_CORRUPT, "the row of '%s' is broken", ask->command->name);
+    }
+    if (x->count == 0) {
+        return ERR_OK;
+    }
+    if (crypt_init() != ERR_OK || crypt_random(x->ts, sizeof(x->ts)) != ERR_OK) {
+        return cli_error(s, ERR_CRYPTO, "OpenSSL does not work here");
+    }
+    if (ask->ts != NULL) {
+        memcpy(ask->ts, x->ts, sizeof(x->ts));
+    }
+    for (size_t i = 0; i < x->count && ask->set_role != 0; i++) {
+        x->login[i].role = x->login[i].set ? ask->set_role : x->login[i].role;
+    }
+    TRY(collect(s, ask, x));
+    for (size_t i = 0; i < x->count; i++) {
+        TRY(seal_one(s, ask, x, i));
+    }
+    return ERR_OK;
+}
+
+struct line {
+    struct command_argument name[CLI_ARGUMENTS];
+    Ringkeep__AdminArgument message[ARGUMENTS];
+    Ringkeep__AdminArgument *pointer[ARGUMENTS];
+    size_t count;
+};
+
+static char *borrow(const char *text)
+{
+    return (char *)(uintptr_t)text; /* packing does not write */
+}
+
+static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct line *l)
+{
+    static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
+    size_t known = 0;
+    if (command_arguments(ask->command, l->name, &known) != ERR_OK || ask->argument_count > known) {
+        return cli_error(s, ERR_USAGE, "%s: wrong arguments", ask->command->name);
+    }
+    for (size_t i = 0; i < ask->argument_count; i++) {
+        l->message[l->count] = empty;
+        l->message[l->count].name = l->name[i].name;
+        l->message[l->count].text = borrow(ask->argument[i]);
+        l->count++;
+    }
+    for (size_t i = 0; i < ask->extra_count; i++) {
+        l->message[l->count] = empty;
+        l->message[l->count].name = borrow(ask->extra[i].name);
+        l->message[l->count].text = borrow(ask->extra[i].text);
+        l->message[l->count].has_data = ask->extra[i].text == NULL;
+        l->message[l->count].data = client_pb_of(ask->extra[i].data.data, ask->extra[i].data.size);
+        l->count++;
+    }
+    for (size_t i = 0; i < l->count; i++) {
+        l->pointer[i] = &l->message[i];
+    }
+    return ERR_OK;
+}
+
+static void add_dry_run(struct line *l)
+{
+    l->message[l->count] = (Ringkeep__AdminArgument)RINGKEEP__ADMIN_ARGUMENT__INIT;
+    l->message[l->count].name = borrow("dry_run");
+    l->message[l->count].text = borrow("yes");
+    l->pointer[l->count] = &l->message[l->count];
+    l->count++;
+}
+
+enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
+{
+    SEALED_SCOPED x = { .count = 0 };
+    struct line l = { .count = 0 };
+    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    const bool dry_run = s->options.dry_run && ask->command->effect == ANSWER_DESTROYS;
+    char name[LIMIT_NAME];
+    TRY(fill_arguments(s, ask, &l));
+    if (dry_run) { /* it needs no password */
+        add_dry_run(&l);
+    } else {
+        TRY(seal_all(s, ask, &x));
+    }
+    (void)snprintf(name, sizeof(name), "%s%s", dry_run && !s->seals ? ANSWER_DRY_RUN : "",
+                   ask->command->name);
+    request.command = name;
+    request.n_arguments = l.count;
+    request.arguments = l.pointer;
+    request.n_envelopes = x.count;
+    request.envelopes = x.pointer;
+    return admin_socket_ask(s, &request, r);
+}
+
+enum err admin_command_run(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = { 0 };
+    ask.command = s->command;
+    ask.argument = s->argument;
+    ask.argument_count = s->argument_count;
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}

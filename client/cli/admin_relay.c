@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A member's admin door from afar. --via COMMAND starts COMMAND, whose standard
+ * input and output stand for the socket; at the other end `ringkeep relay` joins
+ * its own to the socket. What passes is what the socket sees: passwords are sealed
+ * to the core before they leave this process, so neither COMMAND nor the machine
+ * in between learns one. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "client/cli/internal.h"
+
+#define CHUNK 16384u
+#define END_MS 2000u /* what COMMAND may take to end once its input has */
+
+static enum err make_pair(struct cli *s, int out[2])
+{
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, out) != 0) {
+        return cli_error(s, ERR_IO, "--via: %s", strerror(errno));
+    }
+    return ERR_OK;
+}
+
+__attribute__((noreturn)) static void become(const char *command, int fd)
+{
+    if (dup2(fd, STDIN_FILENO) >= 0 && dup2(fd, STDOUT_FILENO) >= 0) {
+        (void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);
+    }
+    _exit(127);
+}
+
+enum err admin_relay_open(struct cli *s, struct admin_relay *out)
+{
+    int pair[2] = { -1, -1 };
+    TRY(make_pair(s, pair));
+    const pid_t pid = fork();
+    if (pid == 0) {
+        become(s->options.via, pair[1]);
+    }
+    (void)close(pair[1]);
+    if (pid < 0) {
+        (void)close(pair[0]);
+        return cli_error(s, ERR_IO, "--via: %s", strerror(errno));
+    }
+    *out = (struct admin_relay){ pair[0], pid };
+    return ERR_OK;
+}
+
+void admin_relay_close(struct admin_relay *r)
+{
+    const uint64_t until = clock_mono_ms(clock_system()) + END_MS;
+    (void)close(r->fd);
+    while (r->command > 0 && waitpid(r->command, NULL, WNOHANG) == 0) {
+        if (clock_mono_ms(clock_system()) >= until) {
+            (void)kill(r->command, SIGKILL);
+            (void)waitpid(r->command, NULL, 0);
+            break;
+        }
+        (void)usleep(2000);
+    }
+    *r = (struct admin_relay){ -1, 0 };
+}
+
+/* -- the other end ------------------------------------------------------------------ */
+
+/* One piece; false at the end of either side. */
+static bool pass(int from, int to)
+{
+    char chunk[CHUNK];
+    const ssize_t got = read(from, chunk, sizeof(chunk));
+    if (got < 0 && errno == EINTR) {
+        return true;
+    }
+    for (ssize_t done = 0; done < got;) {
+        const ssize_t n = write(to, chunk + done, (size_t)(got - done));
+        if (n < 0 && errno != EINTR) {
+            return false;
+        }
+        done += n > 0 ? n : 0;
+    }
+    return got > 0;
+}
+
+enum err cli_relay(struct cli *s)
+{
+    int listener = -1;
+    if (s->options.via != NULL) {
+        return cli_error(s, ERR_USAGE, "relay is the far end of --via: it takes none itself");
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    TRY(admin_socket_reach(s, &listener));
+    struct pollfd p[2] = { { STDIN_FILENO, POLLIN, 0 }, { listener, POLLIN, 0 } };
+    bool open = true;
+    while (open && (poll(p, 2, -1) > 0 || errno == EINTR)) {
+        open = (p[0].revents == 0 || pass(STDIN_FILENO, listener)) &&
+               (p[1].revents == 0 || pass(listener, STDOUT_FILENO));
+    }
+    (void)close(listener);
+    return ERR_OK;
+}

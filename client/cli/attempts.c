@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/cli/attempts.h"
+
+#define ROLE_ROWS 8u
+
+static void say_row(struct cli *s, const struct ringkeep_role *r)
+{
+    const char *reset = r->resettable ? "" : "; nobody could reset it";
+    if (r->locked) {
+        (void)fprintf(s->err, "ringkeep: this role is locked%s\n",
+                      r->resettable ? ": the role above it sets it anew (ringkeep role set)"
+                                    : reset);
+    } else if (r->wait_s > 0) {
+        (void)fprintf(s->err, "ringkeep: the next try is taken in %llu s, the right password too\n",
+                      (unsigned long long)r->wait_s);
+    } else {
+        (void)fprintf(s->err, "ringkeep: %u %s left for this role%s\n", r->tries_left,
+                      r->tries_left == 1 ? "try is" : "tries are", reset);
+    }
+}
+
+static void say_attempts(struct cli *s,
+                         struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         unsigned role)
+{
+    struct ringkeep_role row[ROLE_ROWS];
+    size_t count = 0;
+    if (ringkeep_roles(c, keyring_id, row, ROLE_ROWS, &count) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < count && i < ROLE_ROWS; i++) {
+        if (row[i].role == role) {
+            say_row(s, &row[i]);
+        }
+    }
+}
+
+enum err attempts_fail(struct cli *s,
+                       struct ringkeep_client *c,
+                       const uint8_t keyring_id[ID_SIZE],
+                       unsigned role,
+                       enum err e,
+                       const char *what)
+{
+    e = client_use_fail(s, e, what);
+    if (e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT || e == ERR_PIN_LOCKED) {
+        say_attempts(s, c, keyring_id, role);
+    }
+    return e;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the verbs about backups share: questions in a row to one member, shares, and a file on its
+ * way to it. Includers have admin.pb-c.h before. */
+#ifndef RINGKEEP_CLIENT_CLI_BACKUP_BACKUP_H
+#define RINGKEEP_CLIENT_CLI_BACKUP_BACKUP_H
+
+#include <limits.h>
+
+#include "client/cli/internal.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/share.h"
+
+/* -- a line to the member ------------------------------------------------------------------ */
+#define BACKUP_LINE 10u
+struct backup_line {
+    Ringkeep__AdminRequest m;
+    Ringkeep__AdminArgument argument[BACKUP_LINE], *arguments[BACKUP_LINE];
+    Ringkeep__AdminEnvelope envelope[BACKUP_LINE], *envelopes[BACKUP_LINE];
+    uint8_t challenge[BACKUP_LINE][ID_SIZE], sealed[BACKUP_LINE][ENVELOPE_PIN], ts[ENVELOPE_TS];
+    bool new_core;             /* is not pinned */
+    const uint8_t *keyring_id; /* for roles of a keyring */
+};
+enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *command) MUST_USE;
+void backup_line_text(struct backup_line *l,
+                      const char *name,
+                      const char *text); /* NULL: left out */
+void backup_line_data(struct backup_line *l, const char *name, struct bytes data);
+/* A password or the shares, sealed to the member's core. */
+enum err backup_line_seal(struct cli *s,
+                          struct backup_line *l,
+                          const char *purpose,
+                          unsigned role,
+                          bool set,
+                          const struct cli_password *p) MUST_USE;
+
+/* -- answers of our own ---------------------------------------------------------------------- */
+struct backup_says {
+    Ringkeep__AdminReply reply;
+    Ringkeep__AdminField field[16], *fields[16];
+};
+void backup_says_begin(struct backup_says *a);
+void backup_says_text(struct backup_says *a, const char *name, const char *text);
+void backup_says_number(struct backup_says *a, const char *name, uint64_t number);
+enum err backup_says_show(struct cli *s, struct backup_says *a) MUST_USE;
+
+/* -- files and shares -------------------------------------------------------------------------- */
+/* The backup that a command was given, as a file that can be read more than once. */
+struct backup_input {
+    const char *name; /* for messages */
+    int fd;
+};
+/* name: a path, "-" for standard input, or a name of `backup list` if no such file is here. */
+enum err backup_input_open(struct cli *s, const char *name, struct backup_input *in) MUST_USE;
+void backup_input_close(struct backup_input *in);
+#define BACKUP_INPUT_SCOPED __attribute__((cleanup(backup_input_close))) struct backup_input
+/* Copies a file of the member's backup directory to the descriptor `file`. */
+enum err backup_fetch(struct cli *s, int fd, const char *name, int file) MUST_USE;
+/* Reads all of it: whole, in order, signed by the core that it names. ERR_DATA_INVALID with words.
+ */
+struct backup_looked {
+    struct backup_head head;
+    struct backup_share_manifest share_manifest;
+    struct backup_end end;
+    uint8_t last[BACKUP_END]; /* the end as it stands there */
+};
+enum err backup_inspect(struct cli *s,
+                        const struct backup_input *in,
+                        struct backup_looked *out) MUST_USE;
+/* The same of a keyring that another cluster exported. */
+enum err backup_inspect_migration(struct cli *s,
+                                  const struct backup_input *in,
+                                  struct backup_looked *out) MUST_USE;
+/* To the member, where the next line says what it is for. */
+enum err backup_send(struct cli *s, const struct backup_input *in, int fd) MUST_USE;
+/* Out of the member's folder to --out; it stays there where this fails, or where the account may
+ * not delete it. path: empty for standard output. */
+#define BACKUP_OUT 4096u
+enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACKUP_OUT]) MUST_USE;
+/* As many as the backup wants, of --share or typed, without their PINs: x and y of each. */
+enum err backup_shares(struct cli *s,
+                       const struct backup_looked *b,
+                       struct cli_password *out) MUST_USE;
+/* What the restore of a keyring needs besides, and what the member warns of. */
+struct backup_keyring {
+    struct cli_password co, krco; /* krco: empty where the keyring's officer is not asked */
+    uint8_t id[ID_SIZE];          /* of the live keyring, for krco */
+    const char *keys;             /* --key, a line each; NULL: none */
+    char warning[256];
+};
+/* The id of the live keyring that --keyring names. */
+enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE]) MUST_USE;
+/* Sends the file, has the core open it, and waits for the end of what `kind` says. so: the HSM SO's
+ * password, or NULL to ask for it. said: what the member says at the end. */
+struct backup_opening {
+    const struct backup_input *input;
+    const char *kind;
+    const struct cli_password *so, *shares;
+    bool new_core;
+    bool drill;                     /* the member is removed afterwards */
+    struct backup_keyring *keyring; /* exactly for the kind "keyring" */
+};
+enum err backup_open(struct cli *s,
+                     const struct backup_opening *o,
+                     char *said,
+                     size_t said_size) MUST_USE;
+/* Waits for the job that the reply r started; r is then the job's final report. */
+enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
+/* A field's text, "" where there is none. */
+const char *backup_field(const struct cli_reply *r, const char *name);
+uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0: the same */
+
+/* -- the member of a drill: drill_member.c --------------------------------------------------------
+ */
+struct drill {
+    char dir[PATH_MAX], socket[PATH_MAX + 32];
+    int line; /* its end tells the keeper that this command has ended */
+    pid_t keymgr;
+};
+/* Makes the folder, and a process that removes it when this one ends, however that is. The process
+ * is a copy of this one: no secret may have been read before. */
+enum err drill_begin(struct cli *s, struct drill *d) MUST_USE;
+enum err drill_start(struct cli *s, struct drill *d) MUST_USE;
+void drill_end(struct drill *d); /* the folder is gone then */
+
+#endif

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* backup create, verify and restore. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "client/base/pb.h"
+
+#include <admin.pb-c.h>
+
+#include "client/cli/backup/backup.h"
+
+/* -- create ----------------------------------------------------------------------------------- */
+
+static enum err write_all(struct cli *s, int file, struct bytes data)
+{
+    const enum err e = file_write(file, data);
+    return e == ERR_OK ? e : cli_error(s, e, "the backup cannot be written: %s", strerror(errno));
+}
+
+enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
+{
+    uint64_t offset = 0;
+    for (;;) {
+        REPLY_SCOPED r = { 0 };
+        struct backup_line l;
+        char at[24];
+        (void)snprintf(at, sizeof(at), "%llu", (unsigned long long)offset);
+        TRY(backup_line_begin(s, &l, "backup read"));
+        backup_line_text(&l, "backup", name);
+        backup_line_text(&l, "offset", at);
+        TRY(admin_socket_ask_at(s, fd, &l.m, &r));
+        const Ringkeep__AdminField *f = admin_socket_field(&r, "data");
+        if (f == NULL || f->data.len == 0) {
+            return ERR_OK;
+        }
+        TRY(write_all(s, file, client_pb_bytes(f->data)));
+        offset += f->data.len;
+    }
+}
+
+/* A new file, whole or not at all. */
+static enum err fetch_whole(struct cli *s, int fd, const char *name, const char *path)
+{
+    char part[PATH_MAX + 16]; /* unique: two commands may write to the same path */
+    (void)snprintf(part, sizeof(part), "%s.XXXXXX.part", path);
+    const int file = mkostemps(part, (int)strlen(".part"), O_CLOEXEC);
+    if (file < 0) {
+        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    enum err e = backup_fetch(s, fd, name, file);
+    const bool kept = fsync(file) == 0;
+    if (close(file) != 0 || !kept || (e == ERR_OK && rename(part, path) != 0)) {
+        e = e != ERR_OK ? e
+                        : cli_error(s, ERR_IO, "the backup cannot be written: %s", strerror(errno));
+    }
+    if (e != ERR_OK) {
+        (void)unlink(part);
+    }
+    return e;
+}
+
+/* In a folder under the name that the member gave it. */
+static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path[PATH_MAX])
+{
+    struct stat st;
+    char target[PATH_MAX];
+    FD_SCOPED into = -1;
+    const bool directory = stat(s->options.out, &st) == 0 && S_ISDIR(st.st_mode);
+    const int n = snprintf(path, PATH_MAX, "%s%s%s", s->options.out, directory ? "/" : "",
+                           directory ? name : "");
+    if (n < 0 || n >= PATH_MAX) {
+        return cli_error(s, ERR_USAGE, "--out: the path is too long");
+    }
+    TRY(cli_file_target(s, path, target, &into));
+    return into >= 0 ? backup_fetch(s, fd, name, into) : fetch_whole(s, fd, name, target);
+}
+
+_Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
+
+/* Who makes backups need not be one who may delete them. */
+static enum err clear_away(struct cli *s, int fd, const char *name)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    struct cli aside = *s;
+    aside.quiet = true;
+    TRY(backup_line_begin(s, &l, "backup delete"));
+    backup_line_text(&l, "backup", name);
+    const enum err e = admin_socket_ask_at(&aside, fd, &l.m, &r);
+    if (e == ERR_ROLE) {
+        (void)fprintf(s->err,
+                      "ringkeep: %s stays in the member's folder, too: your account may not delete "
+                      "it there\n",
+                      name);
+        return ERR_OK;
+    }
+    return r.reply != NULL ? admin_socket_evaluate(s, &l.m, &r)
+                           : cli_error(s, e,
+                                       "the file is written, but the member did not answer, and %s "
+                                       "may still lie in its "
+                                       "folder: ringkeep backup delete %s",
+                                       name, name);
+}
+
+enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
+{
+    if (strcmp(s->options.out, "-") == 0) {
+        (void)fflush(s->out);
+        TRY(backup_fetch(s, fd, name, fileno(s->out)));
+    } else {
+        TRY(fetch_to_file(s, fd, name, path));
+    }
+    return clear_away(s, fd, name);
+}
+
+static enum err create(struct cli *s, int fd)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    struct backup_says a;
+    char path[PATH_MAX] = "";
+    TRY(backup_line_begin(s, &l, "backup create"));
+    TRY(admin_socket_ask_at(s, fd, &l.m, &r));
+    TRY(backup_follow(s, fd, &r));
+    const char *name = backup_field(&r, "backup");
+    const bool unconfirmed = strcmp(backup_field(&r, "text"), BACKUP_UNCONFIRMED) == 0;
+    if (s->options.out != NULL) {
+        TRY(backup_take_out(s, fd, name, path));
+        if (path[0] == '\0') {
+            return unconfirmed ? cli_error(s, ERR_OK, BACKUP_UNCONFIRMED) : ERR_OK;
+        }
+    }
+    backup_says_begin(&a);
+    backup_says_text(&a, "backup", path[0] != '\0' ? path : name);
+    if (unconfirmed) {
+        backup_says_text(&a, "warning", BACKUP_UNCONFIRMED);
+    }
+    return backup_says_show(s, &a);
+}
+
+enum err cli_backup_create(struct cli *s)
+{
+    struct admin_relay listener;
+    TRY(admin_socket_hold(s, &listener));
+    const enum err e = create(s, listener.fd);
+    admin_relay_close(&listener);
+    return e;
+}
+
+/* -- verify ---------------------------------------------------------------------------------------
+ */
+
+static void say_holders(const struct backup_share_manifest *share_manifest, char *out, size_t size)
+{
+    size_t used = (size_t)snprintf(out, size, "%u of ", share_manifest->needed);
+    for (unsigned i = 0; i < share_manifest->count && used < size; i++) {
+        used += (size_t)snprintf(out + used, size - used, "%s%s", i == 0 ? "" : ", ",
+                                 share_manifest->row[i].holder);
+    }
+}
+
+/* The signature fits the core that the file names. Whether that one is the cluster's, this
+ * administrator knows, or the shares. */
+static const char *signer(const struct cli *s, const struct backup_head *h)
+{
+    uint8_t id_pub[32];
+    if (!known_cores_has(s, h->core_id, id_pub)) {
+        return "a core that is not known here: the shares tell whether it is the cluster's";
+    }
+    return bytes_equal(bytes_of(id_pub, 32), bytes_of(h->id_pub, 32))
+               ? "a core that is known here"
+               : "NOT the core that is known here by this id";
+}
+
+enum err cli_backup_verify(struct cli *s)
+{
+    PASSWORD_SCOPED shares = { .size = 0 };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
+    struct backup_looked b;
+    struct backup_says a;
+    char holders[LIMIT_SHARES * (LIMIT_LABEL + 2) + 16], said[256] = "";
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_inspect(s, &in, &b));
+    if (s->options.share_count > 0) {
+        const struct backup_opening o = { .input = &in, .kind = "look", .shares = &shares };
+        TRY(backup_shares(s, &b, &shares));
+        TRY(backup_open(s, &o, said, sizeof(said)));
+    }
+    say_holders(&b.share_manifest, holders, sizeof(holders));
+    backup_says_begin(&a);
+    backup_says_text(&a, "cluster", b.head.label);
+    backup_says_number(&a, "time", b.head.time);
+    backup_says_number(&a, "index", b.head.index);
+    backup_says_number(&a, "rows", b.end.rows);
+    backup_says_number(&a, "objects", b.end.objects);
+    backup_says_text(&a, "signed_by", signer(s, &b.head));
+    backup_says_text(&a, "opened_by", holders);
+    backup_says_text(&a, "result", said[0] != '\0' ? said : "whole and unchanged");
+    if (backup_is_unconfirmed(&b.head)) {
+        backup_says_text(&a, "warning", BACKUP_UNCONFIRMED);
+    }
+    return backup_says_show(s, &a);
+}
+
+/* -- restore
+ * ------------------------------------------------------------------------------------------ */
+
+static void wipe_keyring(struct backup_keyring *k)
+{
+    bytes_wipe(k, sizeof(*k));
+}
+
+static enum err join_keys(const struct cli_options *options, struct buf *out)
+{
+    for (size_t i = 0; i < options->key_count; i++) {
+        TRY(buf_append(out, bytes_of_text(options->key[i]), LIMIT_BACKUP_READ));
+        const uint8_t end = i + 1 < options->key_count ? '\n' : '\0';
+        TRY(buf_append(out, bytes_of(&end, 1), LIMIT_BACKUP_READ));
+    }
+    return ERR_OK;
+}
+
+static enum err ask_krco(struct cli *s, struct backup_keyring *k)
+{
+    char what[LIMIT_LABEL + 32];
+    (void)snprintf(what, sizeof(what), "KRCO password of keyring %.32s", s->options.keyring);
+    return password_get(s, "", what, false, &k->krco);
+}
+
+/* Only the member sees whether a live keyring of this name is the backup's. So a terminal is asked
+ * for the KRCO's password once the member has refused without it, unless --key leaves no doubt. */
+static enum err restore_keyring(struct cli *s, struct backup_opening o, char *said, size_t size)
+{
+    PASSWORD_SCOPED so = { .size = 0 };
+    BUF_SCOPED keys = { 0 };
+    const struct cli_options *options = &s->options;
+    struct cli quiet = *s;
+    quiet.quiet = true;
+    TRY(join_keys(options, &keys));
+    TRY(password_get(s, "so", "HSM SO password", false, &so));
+    TRY(password_get(s, "co", "CO password", false, &o.keyring->co));
+    o.so = &so;
+    o.keyring->keys = (const char *)keys.data;
+    const bool live = (keys.size > 0 || options->label != NULL || options->with_destroyed) &&
+                      backup_find_keyring(&quiet, o.keyring->id) == ERR_OK;
+    const bool terminal = isatty(STDIN_FILENO) == 1;
+    if (live && (options_source(options, "") != NULL || (terminal && keys.size > 0))) {
+        TRY(ask_krco(s, o.keyring));
+    }
+    const enum err e = backup_open(s, &o, said, size);
+    if (e != ERR_EXISTS || !live || !terminal || o.keyring->krco.size > 0) {
+        return e;
+    }
+    TRY(ask_krco(s, o.keyring));
+    return backup_open(s, &o, said, size);
+}
+
+enum err cli_backup_restore(struct cli *s)
+{
+    PASSWORD_SCOPED shares = { .size = 0 };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
+    struct backup_looked b;
+    struct backup_says a;
+    __attribute__((cleanup(wipe_keyring))) struct backup_keyring keyring = { .keys = NULL };
+    char said[256] = "", warning[512];
+    const struct backup_opening o = { .input = &in,
+                                      .kind = s->options.keyring != NULL ? "keyring" : "cluster",
+                                      .keyring = s->options.keyring != NULL ? &keyring : NULL,
+                                      .shares = &shares };
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_inspect(s, &in, &b));
+    TRY(backup_shares(s, &b, &shares));
+    TRY(o.keyring != NULL ? restore_keyring(s, o, said, sizeof(said))
+                          : backup_open(s, &o, said, sizeof(said)));
+    const bool unconfirmed = backup_is_unconfirmed(&b.head);
+    (void)snprintf(warning, sizeof(warning), "%s%s%s", unconfirmed ? BACKUP_UNCONFIRMED : "",
+                   unconfirmed && keyring.warning[0] != '\0' ? "; " : "", keyring.warning);
+    backup_says_begin(&a);
+    backup_says_text(&a, "cluster", b.head.label);
+    backup_says_number(&a, "time", b.head.time);
+    backup_says_text(&a, "result", said);
+    if (warning[0] != '\0') {
+        backup_says_text(&a, "warning", warning);
+    }
+    return backup_says_show(s, &a);
+}

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* backup drill: the way back, tried. The backup is restored into a member that is made for it, as
+ * it would be after a loss; its core opens what it can without a password and, with one, the keys
+ * of a keyring. */
+#include <string.h>
+
+#include <admin.pb-c.h>
+
+#include "client/cli/backup/backup.h"
+#include "proto/role.h"
+
+/* What the command was given, and what came of it. */
+struct result {
+    const struct backup_input *input;
+    const uint8_t *cluster_id;
+    const struct cli_password *shares, *password;
+    uint64_t opened, objects;
+};
+
+/* Its officer's password is drawn, and nobody learns it. */
+static enum err initialise(struct cli *s, struct cli_password *so)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    char words[ENVELOPE_DOMAIN_TEXT];
+    TRY(backup_line_begin(s, &l, "init"));
+    TRY(envelope_domain_secret(words));
+    so->size = strlen(words);
+    memcpy(so->data, words, so->size);
+    bytes_wipe(words, sizeof(words));
+    l.new_core = true;
+    backup_line_text(&l, "label", "drill");
+    TRY(backup_line_seal(s, &l, "so", 1, true, so));
+    return admin_socket_ask(s, &l.m, &r);
+}
+
+/* -- what came back, opened
+ * ------------------------------------------------------------------------ */
+
+enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    TRY(backup_line_begin(s, &l, "keyring roles"));
+    backup_line_text(&l, "keyring", s->options.keyring);
+    TRY(admin_socket_ask(s, &l.m, &r));
+    return hex_to(backup_field(&r, "keyring"), id, ID_SIZE);
+}
+
+static enum err ask_to_open(struct cli *s, int fd, struct result *x)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    uint8_t id[ID_SIZE];
+    TRY(backup_line_begin(s, &l, "backup try"));
+    if (s->options.keyring != NULL) {
+        TRY(backup_find_keyring(s, id));
+        l.new_core = true;
+        l.keyring_id = id;
+        backup_line_text(&l, "keyring", s->options.keyring);
+        TRY(backup_line_seal(s, &l, "password", ROLE_KRCO, false, x->password));
+    }
+    TRY(admin_socket_ask_at(s, fd, &l.m, &r));
+    const enum err e = backup_follow(s, fd, &r);
+    x->opened = backup_number(&r, "done");
+    x->objects = backup_number(&r, "total");
+    return e;
+}
+
+static enum err open_all(struct cli *s, struct result *x)
+{
+    struct admin_relay listener;
+    TRY(admin_socket_hold(s, &listener));
+    const enum err e = ask_to_open(s, listener.fd, x);
+    admin_relay_close(&listener);
+    return e;
+}
+
+/* -- the drill
+ * ---------------------------------------------------------------------------------------- */
+
+static enum err run(struct cli *s, struct drill *d, struct result *x)
+{
+    PASSWORD_SCOPED so = { .size = 0 };
+    char said[256];
+    const struct backup_opening o = { .input = x->input,
+                                      .kind = "cluster",
+                                      .so = &so,
+                                      .shares = x->shares,
+                                      .new_core = true,
+                                      .drill = true };
+    TRY(drill_start(s, d));
+    s->options.socket = d->socket;
+    s->options.via = NULL;
+    TRY(initialise(s, &so));
+    TRY(backup_open(s, &o, said, sizeof(said)));
+    return open_all(s, x);
+}
+
+/* The member whose backups these are keeps the date. */
+static enum err note(struct cli *s, const struct result *x, bool ok)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    char opened[24], objects[24];
+    (void)snprintf(opened, sizeof(opened), "%llu", (unsigned long long)x->opened);
+    (void)snprintf(objects, sizeof(objects), "%llu", (unsigned long long)x->objects);
+    TRY(backup_line_begin(s, &l, "backup drilled"));
+    backup_line_text(&l, "well", ok ? "yes" : "no");
+    backup_line_text(&l, "opened", opened);
+    backup_line_text(&l, "objects", objects);
+    backup_line_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
+    struct cli silent = *s;
+    silent.quiet = true;
+    const enum err e = admin_socket_ask(&silent, &l.m, &r);
+    if (e != ERR_OK) {
+        char why[256];
+        (void)snprintf(why, sizeof(why), "%s",
+                       r.reply != NULL && r.reply->text != NULL ? r.reply->text : err_text(e));
+        output_clean(why);
+        (void)fprintf(s->err, "ringkeep: the member has not recorded this drill: %s\n", why);
+    }
+    return e == ERR_POLICY ? ERR_OK : e; /* the drill itself is still valid */
+}
+
+static enum err run_and_note(struct cli *s, struct drill *d, struct result *x)
+{
+    const char *socket = s->options.socket, *via = s->options.via;
+    const enum err e = run(s, d, x);
+    drill_end(d);
+    s->options.socket = socket;
+    s->options.via = via;
+    const enum err noted = note(s, x, e == ERR_OK);
+    return e != ERR_OK ? e : noted;
+}
+
+static enum err ask_secrets(struct cli *s,
+                            const struct backup_looked *b,
+                            struct cli_password *shares,
+                            struct cli_password *password)
+{
+    char what[LIMIT_LABEL + 32];
+    TRY(backup_shares(s, b, shares));
+    if (s->options.keyring == NULL) {
+        return ERR_OK;
+    }
+    (void)snprintf(what, sizeof(what), "password of keyring %.32s", s->options.keyring);
+    return password_get(s, "", what, false, password);
+}
+
+enum err cli_backup_drill(struct cli *s)
+{
+    PASSWORD_SCOPED shares = { .size = 0 };
+    PASSWORD_SCOPED password = { .size = 0 };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
+    struct backup_looked b;
+    struct result x = { .input = &in, .shares = &shares, .password = &password };
+    struct backup_says a;
+    struct drill d;
+    if (s->options.keyring == NULL && options_source(&s->options, "") != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "--pin-file is the password of a keyring: name it by --keyring");
+    }
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_inspect(s, &in, &b));
+    x.cluster_id = b.head.cluster_id;
+    TRY(drill_begin(s, &d));
+    const enum err e = ask_secrets(s, &b, &shares, &password);
+    if (e != ERR_OK) {
+        drill_end(&d);
+        return e;
+    }
+    TRY(run_and_note(s, &d, &x));
+    backup_says_begin(&a);
+    backup_says_text(&a, "cluster", b.head.label);
+    backup_says_number(&a, "time", b.head.time);
+    backup_says_number(&a, "objects", b.end.objects);
+    backup_says_number(&a, "opened", x.opened);
+    backup_says_text(
+        &a, "result",
+        "restored, compared and removed: this backup and these shares bring the cluster back");
+    if (x.opened < x.objects) {
+        backup_says_text(&a, "next",
+                         "the other objects open with the passwords of their keyrings: --keyring "
+                         "NAME tries those of one");
+    }
+    return backup_says_show(s, &a);
+}

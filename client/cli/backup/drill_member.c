@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The member of a drill (backup.h): a core and a store that nobody else has, in a new folder, at
+ * ports of this machine alone. A process of its own starts it, ends it and removes the folder once
+ * the command has ended: after an error, Ctrl-C or a lost terminal, too. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+
+#include <admin.pb-c.h>
+
+#include "client/cli/backup/backup.h"
+
+#define START_MS 20000u
+#define END_MS 20000u
+#define POLL_MS 50
+
+/* -- its folder -------------------------------------------------------------------------------- */
+
+/* Ports that are free, all held until the last is known. */
+static enum err find_ports(unsigned port[3])
+{
+    int fd[3];
+    enum err e = ERR_OK;
+    for (unsigned i = 0; i < 3; i++) {
+        struct sockaddr_in at = { .sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+        socklen_t size = sizeof(at);
+        fd[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        const bool good = fd[i] >= 0 && bind(fd[i], (const struct sockaddr *)&at, size) == 0 &&
+                          getsockname(fd[i], (struct sockaddr *)&at, &size) == 0;
+        port[i] = ntohs(at.sin_port);
+        e = good ? e : ERR_IO;
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        (void)close(fd[i]);
+    }
+    return e;
+}
+
+static enum err make_directory(struct cli *s, struct drill *d)
+{
+    const char *where = s->options.dir != NULL ? s->options.dir : "/tmp";
+    (void)snprintf(d->dir, sizeof(d->dir), "%s/ringkeep-drill.XXXXXX", where);
+    if (mkdtemp(d->dir) == NULL) {
+        const int why = errno;
+        d->dir[0] = '\0';
+        return cli_error(s, ERR_USAGE, "no folder for the drill can be made in %s: %s", where,
+                         strerror(why));
+    }
+    (void)snprintf(d->socket, sizeof(d->socket), "%s/ctl/admin.sock", d->dir);
+    return ERR_OK;
+}
+
+static enum err write_settings(struct cli *s, const struct drill *d)
+{
+    unsigned port[3];
+    char text[512], path[PATH_MAX + 32];
+    if (chmod(d->dir, 0711) != 0 || find_ports(port) != ERR_OK) {
+        return cli_error(s, ERR_IO, "no port of this machine is free for the drill");
+    }
+    (void)snprintf(path, sizeof(path), "%s/ringkeepd.conf", d->dir);
+    (void)snprintf(
+        text, sizeof(text),
+        "[member]\nname = drill\nclient = 127.0.0.1:%u\npeer = 127.0.0.1:%u\nadmin = 127.0.0.1:%u\n"
+        "[paths]\nsocket = ctl/admin.sock\n",
+        port[0], port[1], port[2]);
+    return cli_file_write(s, path, bytes_of_text(text), 0644, false);
+}
+
+static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where)
+{
+    (void)st, (void)kind, (void)where;
+    return remove(path);
+}
+
+static void remove_directory(const struct drill *d)
+{
+    (void)nftw(d->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+}
+
+/* -- the process that keeps it -------------------------------------------------------------------
+ */
+
+static const char *const places[] = { "ringkeep-run", "../libexec/ringkeep/ringkeep-run" };
+
+__attribute__((noreturn)) static void become(const struct drill *d)
+{
+    char path[PATH_MAX + 64], log[PATH_MAX + 32];
+    const ssize_t size = readlink("/proc/self/exe", path, PATH_MAX);
+    char *name = NULL;
+    if (size > 0) {
+        path[size] = '\0';
+        name = strrchr(path, '/');
+    }
+    (void)snprintf(log, sizeof(log), "%s/start.log", d->dir);
+    const int out = open(log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    const bool apart = setsid() >= 0 && out >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 &&
+                       dup2(out, 2) >= 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0;
+    for (size_t i = 0; apart && name != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
+        char directory[PATH_MAX + 64];
+        (void)snprintf(name + 1, sizeof(path) - (size_t)(name + 1 - path), "%s", places[i]);
+        (void)snprintf(directory, sizeof(directory), "%.*s", (int)(strrchr(path, '/') - path),
+                       path);
+        (void)execl(path, "ringkeep-run", "--dir", d->dir, "--bin", directory, "--workers", "1",
+                    (char *)NULL);
+    }
+    _exit(127);
+}
+
+static void end_launcher(pid_t launcher)
+{
+    const uint64_t until = clock_mono_ms(clock_system()) + END_MS;
+    (void)kill(launcher, SIGTERM);
+    while (waitpid(launcher, NULL, WNOHANG) == 0) {
+        if (clock_mono_ms(clock_system()) >= until) {
+            (void)kill(launcher, SIGKILL);
+        }
+        (void)poll(NULL, 0, POLL_MS);
+    }
+}
+
+/* The command says by a byte that the member is to start. Then nothing more comes but the end. */
+__attribute__((noreturn)) static void keep(const struct drill *d, int line)
+{
+    char word = 0;
+    struct pollfd end = { line, POLLIN, 0 };
+    const bool wanted = setsid() >= 0 && read(line, &word, 1) == 1;
+    const pid_t launcher = wanted ? fork() : -1;
+    if (launcher == 0) {
+        become(d);
+    }
+    while (launcher > 0 && waitpid(launcher, NULL, WNOHANG) == 0) {
+        if (poll(&end, 1, POLL_MS) != 0) {
+            end_launcher(launcher);
+            break;
+        }
+    }
+    remove_directory(d);
+    _exit(0);
+}
+
+enum err drill_begin(struct cli *s, struct drill *d)
+{
+    int line[2] = { -1, -1 };
+    *d = (struct drill){ .line = -1 };
+    TRY(make_directory(s, d));
+    (void)fflush(NULL);
+    d->keymgr = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, line) == 0 ? fork() : -1;
+    if (d->keymgr == 0) {
+        (void)close(line[0]);
+        keep(d, line[1]);
+    }
+    (void)close(line[1]);
+    d->line = line[0];
+    if (d->keymgr < 0) {
+        remove_directory(d);
+        drill_end(d);
+        return cli_error(s, ERR_NOMEM, "no process can be started for the drill");
+    }
+    const enum err e = write_settings(s, d);
+    if (e != ERR_OK) {
+        drill_end(d);
+    }
+    return e;
+}
+
+void drill_end(struct drill *d)
+{
+    (void)close(d->line);
+    if (d->keymgr > 0) {
+        (void)waitpid(d->keymgr, NULL, 0);
+    }
+    d->keymgr = 0;
+    d->line = -1;
+}
+
+/* -- its start
+ * ------------------------------------------------------------------------------------- */
+
+static bool answers(const struct drill *d)
+{
+    struct sockaddr_un at = { .sun_family = AF_UNIX };
+    const size_t size = strlen(d->socket);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (size < sizeof(at.sun_path)) {
+        memcpy(at.sun_path, d->socket, size);
+    }
+    const bool is = fd >= 0 && size < sizeof(at.sun_path) &&
+                    connect(fd, (const struct sockaddr *)&at, sizeof(at)) == 0;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return is;
+}
+
+enum err drill_start(struct cli *s, struct drill *d)
+{
+    const uint64_t until = clock_mono_ms(clock_system()) + START_MS;
+    bool lives = send(d->line, "s", 1, MSG_NOSIGNAL) == 1;
+    while (lives && clock_mono_ms(clock_system()) < until) {
+        if (answers(d)) {
+            return ERR_OK;
+        }
+        lives = waitpid(d->keymgr, NULL, WNOHANG) == 0;
+        d->keymgr = lives ? d->keymgr : 0;
+        (void)poll(NULL, 0, POLL_MS);
+    }
+    return cli_error(s, ERR_REFUSED,
+                     "the member of the drill does not start: run this as root where members run");
+}

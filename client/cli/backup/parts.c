@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See backup.h. */
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crypt/crypt.h"
+#include "client/base/pb.h"
+
+#include <admin.pb-c.h>
+
+#include "client/cli/backup/backup.h"
+
+#define POLL_MS 100
+
+/* -- a line to the member ---------------------------------------------------------------------- */
+
+static char *borrow(const char *text)
+{
+    return (char *)(uintptr_t)text; /* packing does not write */
+}
+
+enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *command)
+{
+    memset(l, 0, sizeof(*l));
+    ringkeep__admin_request__init(&l->m);
+    l->m.command = borrow(command);
+    l->m.arguments = l->arguments;
+    l->m.envelopes = l->envelopes;
+    const bool works = crypt_init() == ERR_OK && crypt_random(l->ts, sizeof(l->ts)) == ERR_OK;
+    return works ? ERR_OK : cli_error(s, ERR_CRYPTO, "OpenSSL does not work here");
+}
+
+static Ringkeep__AdminArgument *add(struct backup_line *l, const char *name)
+{
+    Ringkeep__AdminArgument *a = &l->argument[l->m.n_arguments];
+    ringkeep__admin_argument__init(a);
+    a->name = borrow(name);
+    l->arguments[l->m.n_arguments++] = a;
+    return a;
+}
+
+void backup_line_text(struct backup_line *l, const char *name, const char *text)
+{
+    if (text != NULL) {
+        add(l, name)->text = borrow(text);
+    }
+}
+
+void backup_line_data(struct backup_line *l, const char *name, struct bytes data)
+{
+    Ringkeep__AdminArgument *a = add(l, name);
+    a->has_data = 1;
+    a->data = client_pb_of(data.data, data.size);
+}
+
+enum err backup_line_seal(struct cli *s,
+                          struct backup_line *l,
+                          const char *purpose,
+                          unsigned role,
+                          bool set,
+                          const struct cli_password *p)
+{
+    CHALLENGE_SCOPED c = { 0 };
+    PASSWORD_SCOPED none = { .size = 0 };
+    const struct command_login login = { .role = role, .set = set };
+    const size_t i = l->m.n_envelopes;
+    Ringkeep__AdminEnvelope *e = &l->envelope[i];
+    if (challenge_delegation(&login, p, l->sealed[i], l->ts)) {
+        ringkeep__admin_envelope__init(e);
+        e->purpose = borrow(purpose);
+        e->envelope = client_pb_of(l->sealed[i], DELEGATION_SIZE);
+        l->envelopes[l->m.n_envelopes++] = e;
+        return ERR_OK;
+    }
+    TRY(challenge_get(s, &c));
+    if (!l->new_core) {
+        TRY(known_cores_check(s, &c.core));
+    }
+    TRY(challenge_seal(s, &c, &login, p, &none, l->ts, l->keyring_id, l->sealed[i]));
+    memcpy(l->challenge[i], c.challenge, ID_SIZE);
+    ringkeep__admin_envelope__init(e);
+    e->purpose = borrow(purpose);
+    e->challenge = client_pb_of(l->challenge[i], ID_SIZE);
+    e->envelope = client_pb_of(l->sealed[i], ENVELOPE_PIN);
+    l->envelopes[l->m.n_envelopes++] = e;
+    return ERR_OK;
+}
+
+/* -- answers of our own --------------------------------------------------------------------------
+ */
+
+void backup_says_begin(struct backup_says *a)
+{
+    memset(a, 0, sizeof(*a));
+    ringkeep__admin_reply__init(&a->reply);
+    a->reply.fields = a->fields;
+}
+
+static Ringkeep__AdminField *say(struct backup_says *a, const char *name)
+{
+    Ringkeep__AdminField *f = &a->field[a->reply.n_fields];
+    ringkeep__admin_field__init(f);
+    f->name = borrow(name);
+    a->fields[a->reply.n_fields++] = f;
+    return f;
+}
+
+void backup_says_text(struct backup_says *a, const char *name, const char *text)
+{
+    say(a, name)->text = borrow(text);
+}
+
+void backup_says_number(struct backup_says *a, const char *name, uint64_t number)
+{
+    Ringkeep__AdminField *f = say(a, name);
+    f->has_number = 1;
+    f->number = number;
+}
+
+enum err backup_says_show(struct cli *s, struct backup_says *a)
+{
+    const struct cli_reply r = { .reply = &a->reply };
+    return output_reply(s, &r);
+}
+
+const char *backup_field(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    return f == NULL || f->text == NULL ? "" : f->text;
+}
+
+/* -- a job of the member
+ * ---------------------------------------------------------------------------- */
+
+uint64_t backup_number(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    return f == NULL ? 0 : f->number;
+}
+
+static void report(struct cli *s, const struct cli_reply *r, bool over)
+{
+    if (isatty(fileno(s->err)) == 1 && backup_number(r, "total") > 0) {
+        (void)fprintf(s->err, "\r%llu of %llu rows%s", (unsigned long long)backup_number(r, "done"),
+                      (unsigned long long)backup_number(r, "total"), over ? "\n" : "");
+        (void)fflush(s->err);
+    }
+}
+
+enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
+{
+    struct backup_line l;
+    char id[64];
+    (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
+    TRY(backup_line_begin(s, &l, "backup progress"));
+    backup_line_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members give none */
+    for (;;) {
+        TRY(admin_socket_ask_at(s, fd, &l.m, r));
+        const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
+        report(s, r, over);
+        if (over) {
+            const enum err e = err_from_wire((unsigned)backup_number(r, "error"));
+            return e == ERR_OK ? e : cli_error(s, e, "%s", backup_field(r, "text"));
+        }
+        (void)poll(NULL, 0, POLL_MS);
+    }
+}
+
+/* -- a file
+ * --------------------------------------------------------------------------------------------- */
+
+static enum err check_at(int fd, struct backup_looked *out, const char **why)
+{
+    struct backup_reader *file = NULL;
+    struct bytes chunk;
+    bool last = false;
+    enum err e = backup_reader_open(fd, &file, why);
+    while (e == ERR_OK) {
+        e = backup_reader_next(file, &chunk, &last, why);
+    }
+    if (e == ERR_NOTFOUND) {
+        out->head = *backup_reader_head(file);
+        out->share_manifest = *backup_reader_share_manifest(file);
+        out->end = *backup_reader_end(file);
+        e = backup_read_end(fd, out->last);
+    }
+    backup_reader_close(file);
+    return e;
+}
+
+static enum err look(struct cli *s, const struct backup_input *in, struct backup_looked *out)
+{
+    const char *why = NULL;
+    enum err e = lseek(in->fd, 0, SEEK_SET) == 0 ? crypt_init() : ERR_IO;
+    e = e == ERR_OK ? check_at(in->fd, out, &why) : e;
+    why = e == ERR_IO ? strerror(errno) : why != NULL ? why : err_text(e);
+    return e == ERR_OK ? e : cli_error(s, e, "%s: %s", in->name, why);
+}
+
+enum err backup_inspect(struct cli *s, const struct backup_input *in, struct backup_looked *out)
+{
+    TRY(look(s, in, out));
+    return out->head.migration
+               ? cli_error(
+                     s, ERR_USAGE,
+                     "%s is no backup, but a keyring for another cluster: ringkeep keyring import",
+                     in->name)
+               : ERR_OK;
+}
+
+enum err backup_inspect_migration(struct cli *s,
+                                  const struct backup_input *in,
+                                  struct backup_looked *out)
+{
+    TRY(look(s, in, out));
+    return out->head.migration
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE,
+                           "%s is no exported keyring, but a backup: ringkeep backup restore",
+                           in->name);
+}
+
+enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
+{
+    static uint8_t chunk[LIMIT_BACKUP_READ];
+    uint64_t offset = 0;
+    ssize_t n = 0;
+    while ((n = pread(in->fd, chunk, sizeof(chunk), (off_t)offset)) > 0) {
+        REPLY_SCOPED r = { 0 };
+        struct backup_line l;
+        char at[24];
+        (void)snprintf(at, sizeof(at), "%llu", (unsigned long long)offset);
+        TRY(backup_line_begin(s, &l, "backup put"));
+        backup_line_text(&l, "offset", at);
+        backup_line_data(&l, "data", bytes_of(chunk, (size_t)n));
+        TRY(admin_socket_ask_at(s, fd, &l.m, &r));
+        offset += (uint64_t)n;
+    }
+    return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "the backup cannot be read: %s", strerror(errno));
+}
+
+/* -- opened by a core
+ * --------------------------------------------------------------------------------------- */
+
+static enum err seal_all(struct cli *s, const struct backup_opening *o, struct backup_line *l)
+{
+    PASSWORD_SCOPED so = { .size = 0 };
+    const struct backup_keyring *k = o->keyring;
+    if (o->so == NULL) {
+        TRY(password_get(s, "so", "HSM SO password", false, &so));
+    }
+    TRY(backup_line_seal(s, l, "so", 1, false, o->so != NULL ? o->so : &so));
+    TRY(backup_line_seal(s, l, "shares", 0, true, o->shares));
+    if (k == NULL) {
+        return ERR_OK;
+    }
+    backup_line_text(l, "keys", k->keys);
+    TRY(backup_line_seal(s, l, "co", 4, false, &k->co));
+    l->keyring_id = k->id;
+    return k->krco.size > 0 ? backup_line_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
+}
+
+/* A member has one upload at a time. By this id it notices that another command replaced ours. */
+static void name_upload(const struct backup_input *in, struct backup_head *h, struct backup_line *l)
+{
+    uint8_t head[BACKUP_HEAD];
+    if (pread(in->fd, head, sizeof(head), 0) == (ssize_t)sizeof(head) &&
+        backup_head_parse(bytes_of(head, sizeof(head)), h) == ERR_OK) {
+        backup_line_data(l, "backup_id", bytes_of(h->backup_id, ID_SIZE));
+    }
+}
+
+enum err backup_open(struct cli *s, const struct backup_opening *o, char *said, size_t said_size)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    struct admin_relay listener;
+    struct backup_head head;
+    TRY(admin_socket_hold(s, &listener));
+    enum err e = backup_send(s, o->input, listener.fd);
+    e = e == ERR_OK ? backup_line_begin(s, &l, "backup open") : e;
+    l.new_core = o->new_core;
+    e = e == ERR_OK ? seal_all(s, o, &l) : e;
+    if (e == ERR_OK) {
+        name_upload(o->input, &head, &l);
+        backup_line_text(&l, "kind", o->kind);
+        backup_line_text(&l, "keyring", s->options.keyring);
+        backup_line_text(&l, "label", s->options.label);
+        backup_line_text(&l, "with_destroyed", s->options.with_destroyed ? "yes" : NULL);
+        backup_line_text(&l, "drill", o->drill ? "yes" : NULL);
+        e = admin_socket_ask_at(s, listener.fd, &l.m, &r);
+    }
+    if (e == ERR_OK && o->keyring != NULL) {
+        (void)snprintf(o->keyring->warning, sizeof(o->keyring->warning), "%s",
+                       backup_field(&r, "warning"));
+    }
+    e = e == ERR_OK ? backup_follow(s, listener.fd, &r) : e;
+    (void)snprintf(said, said_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");
+    admin_relay_close(&listener);
+    return e;
+}

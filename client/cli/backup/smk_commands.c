@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* smk backup, restore, list and delete; and what destroys an SMK. */
+#include <jansson.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crypt/crypt.h"
+#include "client/base/pb.h"
+#include "client/cli/backup/smk.h"
+#include "client/cli/format.h"
+
+#include <admin.pb-c.h>
+
+/* -- backup --------------------------------------------------------------------------------------
+ */
+
+/* Where it shall go is looked at first: a new backup takes the place of the one before for clients.
+ */
+enum err cli_smk_backup(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct smk_location place;
+    struct cli_ask ask = { .command = command_admin("smk backup") };
+    TRY(smk_location_parse(s, s->argument[0], false, &place));
+    TRY(smk_location_free(s, &place));
+    if (s->options.label != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "label", .text = s->options.label };
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
+    TRY(smk_location_put(s, &place, f == NULL ? bytes_of(NULL, 0) : client_pb_bytes(f->data)));
+    (void)fprintf(s->err, "ringkeep: the domain secret and the CO's present password open it: keep "
+                          "both, and not beside it\n");
+    if (s->options.json) {
+        output_json(s, json_pack("{s:b,s:s}", "ok", 1, "backup", s->argument[0]));
+    } else {
+        (void)fprintf(s->out, "backup  %s\n", s->argument[0]);
+    }
+    return ERR_OK;
+}
+
+/* -- restore
+ * ---------------------------------------------------------------------------------------- */
+
+enum err cli_smk_restore(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED file = { 0 };
+    struct smk_location place;
+    struct cli_ask ask = { .command = command_admin("smk restore"), .extra_count = 1 };
+    TRY(smk_location_parse(s, s->argument[0], false, &place));
+    TRY(smk_location_get(s, &place, &file));
+    ask.extra[0] = (struct cli_extra){ .name = "file", .data = buf_bytes(&file) };
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- list and delete
+ * ----------------------------------------------------------------------------------- */
+
+#define COLUMNS 5u
+struct shown {
+    struct smk_backup said;
+    bool whole;
+    char cluster_id[2 * ID_SIZE + 1], time[FORMAT_TIME_SIZE], name[LIMIT_SMK_NAME + 1];
+};
+
+static void read_slot(const uint8_t *at, struct shown *out)
+{
+    memset(out, 0, sizeof(*out));
+    memcpy(out->name, at, LIMIT_SMK_NAME);
+    output_clean(out->name);
+    out->whole = smk_backup_read(bytes_of(at + LIMIT_SMK_NAME, SMK_BACKUP), &out->said) == ERR_OK;
+    if (out->whole) {
+        format_time(out->said.time, out->time);
+        (void)hex_from(bytes_of(out->said.cluster_id, ID_SIZE), out->cluster_id);
+    }
+}
+
+static void add_json(json_t *rows, const struct shown *x)
+{
+    (void)json_array_append_new(
+        rows, json_pack("{s:s,s:b,s:s,s:s,s:I,s:s}", "slot", x->name, "whole", x->whole, "label",
+                        x->said.label, "cluster", x->said.cluster, "time", (json_int_t)x->said.time,
+                        "cluster_id", x->cluster_id));
+}
+
+static void show(struct cli *s, const struct buf *all)
+{
+    static struct shown shown[LIMIT_SMK_SLOTS];
+    static const char *cells[(LIMIT_SMK_SLOTS + 1) * COLUMNS] = { "slot", "label", "cluster",
+                                                                  "time", "state" };
+    json_t *rows = json_array();
+    size_t n = 0;
+    for (; n < all->size / SMK_SLOT && n < LIMIT_SMK_SLOTS; n++) {
+        struct shown *x = &shown[n];
+        const char **row = &cells[(n + 1) * COLUMNS];
+        read_slot(all->data + n * SMK_SLOT, x);
+        add_json(rows, x);
+        row[0] = x->name;
+        row[1] = x->said.label;
+        row[2] = x->said.cluster;
+        row[3] = x->time;
+        row[4] = x->whole ? "whole" : "CHANGED since it was made, or of another release";
+    }
+    if (s->options.json) {
+        output_json(s, json_pack("{s:b,s:O}", "ok", 1, "rows", rows));
+    } else if (n > 0) {
+        output_table(s, cells, COLUMNS, n + 1);
+    }
+    json_decref(rows);
+}
+
+enum err cli_smk_list(struct cli *s)
+{
+    BUF_SCOPED all = { 0 };
+    struct smk_location place;
+    TRY(smk_location_parse(s, s->argument[0], true, &place));
+    TRY(crypt_init() == ERR_OK ? ERR_OK : cli_error(s, ERR_CRYPTO, "OpenSSL does not work here"));
+    TRY(smk_location_list(s, &place, &all));
+    show(s, &all);
+    return ERR_OK;
+}
+
+enum err cli_smk_delete(struct cli *s)
+{
+    struct smk_location place;
+    TRY(smk_location_parse(s, s->argument[0], false, &place));
+    if (place.host[0] != '\0') {
+        return cli_error(s, ERR_REFUSED,
+                         "a Backup HSM at another place deletes nothing from afar: do it there");
+    }
+    return smk_slots_delete(s, place.directory, place.name);
+}
+
+/* -- hsm zeroize and factory-reset
+ * ---------------------------------------------------------------------- */
+
+/* What it means here and now, as the member says to whoever gives no word. A person reads it before
+ * the password is asked for. */
+enum err cli_zeroize(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_command read_only = *command_admin(s->command->name);
+    const struct cli_ask ask = { .command = &read_only };
+    read_only.logins = "";
+    if (s->options.dry_run) {
+        return admin_command_run(s);
+    }
+    if (s->argument_count == 0 || (!s->seals && isatty(fileno(s->err)) == 1)) {
+        const enum err e = admin_command_ask(s, &ask, &r);
+        if (s->argument_count == 0 || e != ERR_CONFIRM) {
+            return e;
+        }
+    }
+    return admin_command_run(s);
+}

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A Backup HSM at another place is a user there whose SSH key may run `ringkeep smk serve FOLDER`
+ * alone: sshd proves both sides and encrypts, so there is no network code here. A request is the
+ * command that ssh was given; the answer begins with "ok". It never deletes: who gets at a key for
+ * it can store and read, no more. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "client/cli/backup/smk.h"
+
+#define OK "ok\n"
+#define OK_SIZE 3u
+#define ANSWER ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT + OK_SIZE)
+
+/* -- what was typed
+ * ------------------------------------------------------------------------------------ */
+
+static enum err take_name(struct cli *s, const char *text, bool list, struct smk_location *out)
+{
+    if (list ? text[0] != '\0' : !smk_slots_is_name(text)) {
+        return cli_error(s, ERR_USAGE,
+                         list ? "to list a Backup HSM, give its folder or USER@HOST:"
+                              : "name a slot: FOLDER/SLOT or USER@HOST:SLOT, of letters, digits, "
+                                "'.', '_' and '-'");
+    }
+    (void)snprintf(out->name, sizeof(out->name), "%s", text);
+    return ERR_OK;
+}
+
+enum err smk_location_parse(struct cli *s, const char *text, bool list, struct smk_location *out)
+{
+    const char *colon = strchr(text, ':'), *slash = strrchr(text, '/');
+    memset(out, 0, sizeof(*out));
+    if (s->confined) {
+        return cli_error(
+            s, ERR_USAGE,
+            "this is for files of your own machine: there, 'ringkeep --member HOST' takes them");
+    }
+    if (strlen(text) >= sizeof(out->directory)) {
+        return cli_error(s, ERR_USAGE, "the path is too long");
+    }
+    if (colon != NULL && (slash == NULL || colon < strchr(text, '/'))) {
+        const size_t size = (size_t)(colon - text);
+        (void)snprintf(out->host, sizeof(out->host), "%.*s", (int)(size < 255 ? size : 255), text);
+        if (size > 255 || !options_is_host(out->host)) {
+            return cli_error(s, ERR_USAGE, "'%.64s' is no host: give USER@HOST:SLOT", out->host);
+        }
+        return take_name(s, colon + 1, list, out);
+    }
+    if (list) {
+        (void)snprintf(out->directory, sizeof(out->directory), "%s", text);
+        return ERR_OK;
+    }
+    const int directory = slash == NULL ? 1 : slash == text ? 1 : (int)(slash - text);
+    (void)snprintf(out->directory, sizeof(out->directory), "%.*s", directory,
+                   slash == NULL ? "." : text);
+    return take_name(s, slash == NULL ? text : slash + 1, false, out);
+}
+
+/* -- asking the other place
+ * ------------------------------------------------------------------------------- */
+
+static enum err exchange(int fd, struct bytes file, struct buf *out)
+{
+    while (file.size > 0) {
+        const ssize_t n = send(fd, file.data, file.size, MSG_NOSIGNAL);
+        if (n < 0 && errno != EINTR) {
+            return ERR_IO;
+        }
+        file = n > 0 ? bytes_of(file.data + n, file.size - (size_t)n) : file;
+    }
+    (void)shutdown(fd, SHUT_WR);
+    return buf_read(out, fd, ANSWER);
+}
+
+static enum err ask(struct cli *s,
+                    const struct smk_location *p,
+                    const char *action,
+                    struct bytes file,
+                    struct buf *out)
+{
+    struct cli there = *s;
+    struct admin_relay ssh;
+    BUF_SCOPED answer = { 0 };
+    char command[CLI_REACH + LIMIT_SMK_NAME];
+    (void)snprintf(command, sizeof(command), "exec ssh -T %s %s %s", p->host, action, p->name);
+    there.options.via = command;
+    TRY(admin_relay_open(&there, &ssh));
+    const enum err e = exchange(ssh.fd, file, &answer);
+    admin_relay_close(&ssh);
+    if (e != ERR_OK || answer.size < OK_SIZE || memcmp(answer.data, OK, OK_SIZE) != 0) {
+        return cli_error(s, ERR_UNREACHABLE,
+                         "the Backup HSM at %s did not do it: what it said stands above", p->host);
+    }
+    return buf_append(out, bytes_of(answer.data + OK_SIZE, answer.size - OK_SIZE), ANSWER);
+}
+
+static const struct bytes nothing = { NULL, 0 };
+
+enum err smk_location_free(struct cli *s, const struct smk_location *p)
+{
+    BUF_SCOPED none = { 0 };
+    return p->host[0] == '\0' ? smk_slots_free(s, p->directory, p->name)
+                              : ask(s, p, "free", nothing, &none);
+}
+
+enum err smk_location_put(struct cli *s, const struct smk_location *p, struct bytes file)
+{
+    BUF_SCOPED none = { 0 };
+    return p->host[0] == '\0' ? smk_slots_put(s, p->directory, p->name, file)
+                              : ask(s, p, "put", file, &none);
+}
+
+enum err smk_location_get(struct cli *s, const struct smk_location *p, struct buf *out)
+{
+    return p->host[0] == '\0' ? smk_slots_get(s, p->directory, p->name, out)
+                              : ask(s, p, "get", nothing, out);
+}
+
+enum err smk_location_list(struct cli *s, const struct smk_location *p, struct buf *out)
+{
+    return p->host[0] == '\0' ? smk_slots_list(s, p->directory, out)
+                              : ask(s, p, "list", nothing, out);
+}
+
+/* -- the other place
+ * ----------------------------------------------------------------------------------------- */
+
+static enum err serve(struct cli *s, const char *action, const char *name, struct buf *out)
+{
+    const char *directory = s->argument[0];
+    BUF_SCOPED file = { 0 };
+    if (strcmp(action, "list") == 0) {
+        return smk_slots_list(s, directory, out);
+    }
+    if (strcmp(action, "free") == 0) {
+        return smk_slots_free(s, directory, name);
+    }
+    if (strcmp(action, "get") == 0) {
+        return smk_slots_get(s, directory, name, out);
+    }
+    if (strcmp(action, "put") == 0) {
+        TRY(cli_file_read(s, "-", SMK_BACKUP + 1, &file));
+        return smk_slots_put(s, directory, name, buf_bytes(&file));
+    }
+    return cli_error(s, ERR_USAGE,
+                     "this key is for a Backup HSM: ringkeep smk backup USER@HOST:SLOT");
+}
+
+enum err cli_smk_serve(struct cli *s)
+{
+    BUF_SCOPED out = { 0 };
+    char action[8] = "", name[LIMIT_SMK_NAME + 2] = "";
+    const char *asked = getenv("SSH_ORIGINAL_COMMAND");
+    _Static_assert(LIMIT_SMK_NAME == 64, "the width below");
+    if (asked != NULL) {
+        (void)sscanf(asked, "%7s %65s", action, name);
+    }
+    TRY(serve(s, action, name, &out));
+    (void)fwrite(OK, 1, OK_SIZE, s->out);
+    if (out.size > 0) {
+        (void)fwrite(out.data, 1, out.size, s->out);
+    }
+    return fflush(s->out) == 0 ? ERR_OK : ERR_IO;
+}

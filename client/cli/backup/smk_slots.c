@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See smk.h. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crypt/crypt.h"
+#include "client/cli/backup/smk.h"
+
+#define LIST_MAX ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT)
+
+bool smk_slots_is_name(const char *name)
+{
+    static const char good[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    const size_t size = strlen(name);
+    return size > 0 && size <= LIMIT_SMK_NAME && strspn(name, good) == size && name[0] != '.' &&
+           name[0] != '-';
+}
+
+static enum err path_of(struct cli *s, const char *directory, const char *name, char out[PATH_MAX])
+{
+    if (!smk_slots_is_name(name)) {
+        return cli_error(
+            s, ERR_USAGE,
+            "'%.64s' names no slot: letters, digits, '.', '_' and '-', %u of them at most", name,
+            LIMIT_SMK_NAME);
+    }
+    const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
+    return n > 0 && n < PATH_MAX ? ERR_OK : cli_error(s, ERR_USAGE, "the path is too long");
+}
+
+/* -- one slot
+ * -------------------------------------------------------------------------------------- */
+
+enum err smk_slots_free(struct cli *s, const char *directory, const char *name)
+{
+    BUF_SCOPED all = { 0 };
+    char path[PATH_MAX];
+    TRY(path_of(s, directory, name, path));
+    TRY(smk_slots_list(s, directory, &all));
+    if (access(path, F_OK) == 0) {
+        return cli_error(
+            s, ERR_EXISTS,
+            "%s is there: choose another name, or delete it first (ringkeep smk delete)", path);
+    }
+    if (all.size >= LIST_MAX) {
+        return cli_error(s, ERR_FULL, "%s has %u backups: delete one first (ringkeep smk delete)",
+                         directory, LIMIT_SMK_SLOTS);
+    }
+    return access(directory, W_OK) == 0
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno));
+}
+
+static enum err check(struct cli *s, const char *what, struct bytes file)
+{
+    struct smk_backup h;
+    const enum err e = crypt_init() == ERR_OK ? smk_backup_read(file, &h) : ERR_CRYPTO;
+    return e == ERR_OK
+               ? e
+               : cli_error(s, ERR_DATA_INVALID, "%s %s", what,
+                           e == ERR_BAD_TAG       ? "was changed since it was made"
+                           : e == ERR_UNSUPPORTED ? "is of another release's format"
+                                                  : "is no backup of an SMK, or it is cut off");
+}
+
+enum err smk_slots_put(struct cli *s, const char *directory, const char *name, struct bytes file)
+{
+    char path[PATH_MAX];
+    TRY(check(s, "what was sent", file));
+    TRY(smk_slots_free(s, directory, name));
+    TRY(path_of(s, directory, name, path));
+    return cli_file_write(s, path, file, 0600, false);
+}
+
+enum err smk_slots_get(struct cli *s, const char *directory, const char *name, struct buf *out)
+{
+    char path[PATH_MAX];
+    TRY(path_of(s, directory, name, path));
+    TRY(cli_file_read(s, path, SMK_BACKUP + 1, out));
+    return check(s, path, buf_bytes(out));
+}
+
+/* Nothing else that lies in the folder. */
+enum err smk_slots_delete(struct cli *s, const char *directory, const char *name)
+{
+    BUF_SCOPED all = { 0 };
+    char path[PATH_MAX];
+    TRY(path_of(s, directory, name, path));
+    TRY(smk_slots_list(s, directory, &all));
+    for (size_t at = 0; at < all.size; at += SMK_SLOT) {
+        if (strncmp((const char *)all.data + at, name, LIMIT_SMK_NAME) == 0) {
+            if (s->options.dry_run) {
+                return output_preview(s, "delete the SMK backup %s", path);
+            }
+            return unlink(path) == 0 ? ERR_OK
+                                     : cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno));
+        }
+    }
+    return cli_error(s, ERR_NOTFOUND, "%s is no backup of an SMK: ringkeep smk list %s", path,
+                     directory);
+}
+
+/* -- all of them
+ * -------------------------------------------------------------------------------------- */
+
+static enum err add(const char *directory, const char *name, struct buf *out)
+{
+    static const uint8_t zeros[LIMIT_SMK_NAME] = { 0 };
+    uint8_t file[SMK_BACKUP + 1];
+    char path[PATH_MAX];
+    const int n = snprintf(path, sizeof(path), "%s/%s", directory, name);
+    const int fd =
+        n > 0 && n < PATH_MAX ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK) : -1;
+    const ssize_t size = fd < 0 ? -1 : read(fd, file, sizeof(file));
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (size != (ssize_t)SMK_BACKUP || memcmp(file, "RK", 2) != 0 || out->size >= LIST_MAX) {
+        return ERR_OK;
+    }
+    TRY(buf_append(out, bytes_of_text(name), LIST_MAX));
+    TRY(buf_append(out, bytes_of(zeros, LIMIT_SMK_NAME - strlen(name)), LIST_MAX));
+    return buf_append(out, bytes_of(file, SMK_BACKUP), LIST_MAX);
+}
+
+static int is_slot(const struct dirent *entry)
+{
+    return smk_slots_is_name(entry->d_name) ? 1 : 0;
+}
+
+enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out)
+{
+    struct dirent **found = NULL;
+    const int n = scandir(directory, &found, is_slot, alphasort);
+    enum err e = n < 0 ? cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno)) : ERR_OK;
+    for (int i = 0; i < n; i++) {
+        e = e == ERR_OK ? add(directory, found[i]->d_name, out) : e;
+        free(found[i]);
+    }
+    free(found);
+    return e;
+}

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The `ringkeep` command: what its parts share. One process, one verb, one
+ * thread; everything ends with the process, secrets are wiped before. */
+#ifndef RINGKEEP_CLIENT_CLI_CLI_H
+#define RINGKEEP_CLIENT_CLI_CLI_H
+
+#include <stdio.h>
+
+#include "base/bytes.h"
+#include "base/limits.h"
+#include "proto/answer.h"
+
+#define CLI_ARGUMENTS 16u
+#define CLI_SOURCES 16u
+#define CLI_PURPOSE 16u
+#define CLI_LOGINS 4u
+#define CLI_LIST 64u /* times that an option may be given */
+
+/* -- verbs (command.c) ------------------------------------------------------------- */
+struct cli;
+typedef enum err (*cli_command_cb)(struct cli *s);
+
+struct cli_command {
+    const char *name;      /* one or two words */
+    const char *logins;    /* "purpose:role:act" .. of admin.def, or "" */
+    const char *help;      /* empty: not for people */
+    const char *arguments; /* "<keyring> [label]" */
+    const char *example;
+    const char *options; /* its own, as local.def lists them */
+    enum answer_effect effect;
+    cli_command_cb run; /* NULL: asked of the daemon as it stands */
+};
+/* Row n of both tables, NULL past the end; local verbs first. */
+const struct cli_command *command_at(size_t n);
+/* The longest verb that the words begin with; *used of them. NULL: none. */
+const struct cli_command *command_find(const char *const *words, size_t count, size_t *used);
+/* A row of admin.def by name, even where a local verb stands before it. */
+const struct cli_command *command_admin(const char *name);
+
+struct command_login {
+    char purpose[CLI_PURPOSE];
+    unsigned role;
+    bool set, change; /* else login */
+};
+/* Logins of a row; ERR_MALFORMED would be a mistake in admin.def. */
+enum err command_logins(const struct cli_command *v,
+                        struct command_login out[CLI_LOGINS],
+                        size_t *count) MUST_USE;
+/* Its positional arguments, in order. */
+struct command_argument {
+    char name[LIMIT_NAME];
+    bool optional, repeats; /* "[client ..]" */
+};
+enum err command_arguments(const struct cli_command *v,
+                           struct command_argument out[CLI_ARGUMENTS],
+                           size_t *count) MUST_USE;
+
+/* -- options (options.c) ---------------------------------------------------------- */
+/* Where a password comes from: "so" for --so-pin-file; "" for --pin-file. */
+struct cli_source {
+    char purpose[CLI_PURPOSE];
+    const char *file; /* or */
+    int fd;           /* -1 */
+};
+struct cli_options {
+#define OPTION(name, field, scope, help) const char *field;
+#define FLAG(name, field, scope, help) bool field;
+#define LIST(name, field, scope, help)                                                             \
+    const char *field[CLI_LIST];                                                                   \
+    size_t field##_count;
+#include "client/cli/options.def"
+    struct cli_source source[CLI_SOURCES];
+    size_t source_count;
+};
+#define CLI_REACH 320u
+struct cli_reply;
+struct cli {
+    struct cli_options options;
+    const struct cli_command *command;
+    const char *argument[CLI_ARGUMENTS];
+    size_t argument_count;
+    FILE *out, *err;
+    bool rows_open;      /* output_json_rows has begun a JSON object, which output_json ends */
+    bool problem;        /* done, and what was found is bad: CLI_PROBLEM */
+    bool seals, sealed;  /* a request is to be printed instead of being sent; it was */
+    unsigned challenges; /* used of --challenges */
+    bool quiet;          /* what fails is not said: nobody asked for it */
+    const struct cli_reply *rights; /* of whoami, where `shell` has it already */
+    bool confined;                  /* an account's login shell (client/cli/shell.c) */
+    const char *line;               /* that it shall run; NULL: sshd's, or lines */
+    int code;                       /* of the last line of `shell` */
+    char reach[CLI_REACH];          /* what --member makes of its host, for --via */
+};
+#define CLI_PROBLEM 8
+/* ERR_USAGE, with a sentence on s->err. */
+enum err options_parse(struct cli *s, int argc, char **argv) MUST_USE;
+/* Says which verbs these words may have meant. ERR_USAGE. */
+enum err options_unknown(struct cli *s, const char *const *words, size_t count) MUST_USE;
+/* A name, user@name or ssh://user@name:port in which nothing means something to a shell or to ssh.
+ */
+bool options_is_host(const char *text);
+/* Has the verb the arguments that it needs, and no more? ERR_USAGE. */
+enum err options_count(struct cli *s) MUST_USE;
+/* -- which options a command takes (option_scope.c) ---------------------------------- */
+struct option_row {
+    const char *name, *help;
+    bool valued; /* it takes a value */
+    bool common; /* every command accepts it */
+    bool remote; /* allowed in an account's SSH shell */
+};
+/* Row n of options.def, NULL past the end. */
+const struct option_row *option_at(size_t n);
+/* Whether the command declares this option as its own. */
+bool option_is_own(const struct cli_command *v, const char *name);
+/* Refuses each option that s->verb would ignore (ERR_USAGE), or only warns if it just reads. */
+enum err options_check(struct cli *s) MUST_USE;
+
+const struct cli_source *options_source(const struct cli_options *o, const char *purpose);
+
+/* -- running (run.c) ------------------------------------------------------------------ */
+/* The whole command; returns its exit code. */
+int cli_main(int argc, char **argv, FILE *out, FILE *err);
+/* The same with what s says already. */
+int cli_run(struct cli *s, int argc, char **argv);
+/* As the login shell `ringkeep-shell` of an account. */
+int cli_login_shell(int argc, char **argv, FILE *out, FILE *err);
+/* One sentence on stderr, and remembered for --json. Returns e. */
+enum err cli_error(struct cli *s, enum err e, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* "" or what cli_error said last. */
+const char *cli_last_error(void);
+/* docs/reference/configuration.md; every enum err has one. */
+int cli_exit_code(enum err e);
+
+/* -- verbs that are not only the daemon's ---------------------------------------------- */
+enum err cli_help(struct cli *s);
+enum err cli_manual(struct cli *s);
+enum err cli_setup(struct cli *s);
+enum err cli_init(struct cli *s);
+enum err cli_cluster_create(struct cli *s);
+enum err cli_cluster_recover(struct cli *s);
+enum err cli_member_join(struct cli *s);
+enum err cli_member_remove(struct cli *s);
+enum err cli_client_init(struct cli *s);
+enum err cli_client_doctor(struct cli *s);
+enum err cli_client_register(struct cli *s);
+enum err cli_keyring_create(struct cli *s);
+enum err cli_keyring_many(struct cli *s); /* of create, with --count */
+enum err cli_keyring_passwd(struct cli *s);
+enum err cli_policy_list(struct cli *s);
+enum err cli_policy_set(struct cli *s);
+enum err cli_policy_export(struct cli *s);
+enum err cli_role_set(struct cli *s);
+enum err cli_role_remove(struct cli *s);
+enum err cli_role_list(struct cli *s);
+enum err cli_paged_list(struct cli *s);
+enum err cli_status(struct cli *s);
+enum err cli_cluster_clock(struct cli *s);
+enum err cli_relay(struct cli *s);
+enum err cli_seal(struct cli *s);
+enum err cli_shell(struct cli *s);
+enum err cli_delegate(struct cli *s);
+enum err cli_assign(struct cli *s);
+enum err cli_client_renew(struct cli *s);
+enum err cli_check(struct cli *s);
+enum err cli_keyring_request(struct cli *s);
+enum err cli_keyring_export(struct cli *s);
+enum err cli_keyring_import(struct cli *s);
+enum err cli_backup_key(struct cli *s);
+enum err cli_backup_create(struct cli *s);
+enum err cli_backup_verify(struct cli *s);
+enum err cli_backup_restore(struct cli *s);
+enum err cli_backup_drill(struct cli *s);
+enum err cli_smk_backup(struct cli *s);
+enum err cli_smk_restore(struct cli *s);
+enum err cli_smk_list(struct cli *s);
+enum err cli_smk_delete(struct cli *s);
+enum err cli_smk_serve(struct cli *s);
+enum err cli_zeroize(struct cli *s);
+enum err cli_slots(struct cli *s);
+enum err cli_key_generate(struct cli *s);
+enum err cli_key_list(struct cli *s);
+enum err cli_key_destroy(struct cli *s);
+enum err cli_key_assign(struct cli *s);
+enum err cli_key_authorize(struct cli *s);
+enum err cli_key_trust(struct cli *s);
+enum err cli_key_distrust(struct cli *s);
+enum err cli_key_import(struct cli *s);
+enum err cli_key_public(struct cli *s);
+enum err cli_cert_import(struct cli *s);
+enum err cli_cert_sign(struct cli *s);
+enum err cli_key_encapsulate(struct cli *s);
+enum err cli_key_decapsulate(struct cli *s);
+enum err cli_sign(struct cli *s);
+enum err cli_audit_export(struct cli *s);
+enum err cli_audit_verify(struct cli *s);
+enum err cli_audit_search(struct cli *s);
+enum err cli_audit_prove(struct cli *s);
+enum err cli_verify(struct cli *s);
+
+#endif

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of verbs: the local ones, then every row of proto/table/admin.def. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/cli.h"
+#include "proto/answer.h"
+
+/* Not const: the first look completes the WRAP rows. */
+static struct cli_command local_commands[] = {
+#define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
+    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
+#define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
+#include "client/cli/local.def"
+#undef LOCAL
+#undef WRAP
+};
+
+static const struct cli_command admin_commands[] = {
+#define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
+    { (command), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
+#include "proto/table/admin.def"
+};
+
+#define LOCAL_COUNT (sizeof(local_commands) / sizeof(local_commands[0]))
+#define ADMIN_COUNT (sizeof(admin_commands) / sizeof(admin_commands[0]))
+
+static const struct cli_command *complete(struct cli_command *v)
+{
+    const struct cli_command *row = v->help == NULL ? command_admin(v->name) : NULL;
+    if (row != NULL) {
+        const struct cli_command wrap = *v;
+        *v = *row;
+        v->options = wrap.options;
+        v->run = wrap.run;
+    }
+    return v;
+}
+
+const struct cli_command *command_at(size_t n)
+{
+    if (n < LOCAL_COUNT) {
+        return complete(&local_commands[n]);
+    }
+    return n - LOCAL_COUNT < ADMIN_COUNT ? &admin_commands[n - LOCAL_COUNT] : NULL;
+}
+
+const struct cli_command *command_admin(const char *name)
+{
+    for (size_t i = 0; i < ADMIN_COUNT; i++) {
+        if (strcmp(admin_commands[i].name, name) == 0) {
+            return &admin_commands[i];
+        }
+    }
+    return NULL;
+}
+
+/* How many words of the line the name takes, 0: another verb. */
+static size_t matches(const char *name, const char *const *words, size_t count)
+{
+    const char *blank = strchr(name, ' ');
+    if (blank == NULL) {
+        return count >= 1 && strcmp(name, words[0]) == 0 ? 1 : 0;
+    }
+    const size_t first = (size_t)(blank - name);
+    const bool both = count >= 2 && strlen(words[0]) == first &&
+                      memcmp(name, words[0], first) == 0 && strcmp(blank + 1, words[1]) == 0;
+    return both ? 2 : 0;
+}
+
+const struct cli_command *command_find(const char *const *words, size_t count, size_t *used)
+{
+    const struct cli_command *best = NULL;
+    *used = 0;
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        const size_t taken = matches(command_at(n)->name, words, count);
+        if (taken > *used) {
+            best = command_at(n);
+            *used = taken;
+        }
+    }
+    return best;
+}
+
+/* "purpose:role:act" of size bytes. */
+static enum err parse_login(const char *text, size_t size, struct command_login *out)
+{
+    char copy[64];
+    char *role = NULL, *act = NULL;
+    if (size >= sizeof(copy)) {
+        return ERR_MALFORMED;
+    }
+    memcpy(copy, text, size);
+    copy[size] = '\0';
+    role = strchr(copy, ':');
+    act = role == NULL ? NULL : strchr(role + 1, ':');
+    if (act == NULL || role == copy || (size_t)(role - copy) >= CLI_PURPOSE) {
+        return ERR_MALFORMED;
+    }
+    *role++ = '\0';
+    *act++ = '\0';
+    if (strlen(role) != 1 || role[0] < '0' || role[0] > '8') {
+        return ERR_MALFORMED;
+    }
+    memset(out, 0, sizeof(*out));
+    memcpy(out->purpose, copy, strlen(copy) + 1);
+    out->role = (unsigned)(role[0] - '0');
+    out->set = strcmp(act, "set") == 0;
+    out->change = strcmp(act, "change") == 0;
+    return out->set || out->change || strcmp(act, "login") == 0 ? ERR_OK : ERR_MALFORMED;
+}
+
+enum err command_logins(const struct cli_command *v,
+                        struct command_login out[CLI_LOGINS],
+                        size_t *count)
+{
+    const char *at = v->logins;
+    *count = 0;
+    while (*at != '\0') {
+        const size_t size = strcspn(at, " ");
+        if (*count == CLI_LOGINS) {
+            return ERR_MALFORMED;
+        }
+        TRY(parse_login(at, size, &out[*count]));
+        (*count)++;
+        at += size;
+        at += strspn(at, " ");
+    }
+    return ERR_OK;
+}
+
+enum err command_arguments(const struct cli_command *v,
+                           struct command_argument out[CLI_ARGUMENTS],
+                           size_t *count)
+{
+    const char *list = v->arguments;
+    struct answer_name name;
+    enum err e = ERR_OK;
+    *count = 0;
+    while ((e = answer_argument(&list, &name)) == ERR_OK) {
+        if (*count == CLI_ARGUMENTS) {
+            return ERR_MALFORMED;
+        }
+        memcpy(out[*count].name, name.name, sizeof(name.name));
+        out[*count].repeats = name.repeats;
+        out[(*count)++].optional = !name.needed;
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* keyring assign: one client as its row says, or many names in one request, of the line and of a
+ * file. */
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "base/text.h"
+#include "client/cli/internal.h"
+
+#define NAMES 65536u /* bytes of one request */
+
+static enum err add(struct cli *s, struct buf *names, struct bytes more)
+{
+    if (buf_append(names, more, NAMES) != ERR_OK ||
+        buf_append(names, bytes_of_text("\n"), NAMES) != ERR_OK) {
+        return cli_error(s, ERR_TOO_LARGE, "that is too many clients at once: 1000 are the most");
+    }
+    return ERR_OK;
+}
+
+static enum err add_file(struct cli *s, struct buf *names)
+{
+    BUF_SCOPED file = { 0 };
+    TRY(cli_file_text(s, s->options.clients, NAMES, &file));
+    char *rest = (char *)file.data;
+    while (rest != NULL) {
+        TRY(add(s, names, bytes_of_text(text_trim(strsep(&rest, "\n")))));
+    }
+    return ERR_OK;
+}
+
+static enum err gather(struct cli *s, struct buf *names)
+{
+    for (size_t i = 1; i < s->argument_count; i++) {
+        TRY(add(s, names, bytes_of_text(s->argument[i])));
+    }
+    TRY(s->options.clients != NULL ? add_file(s, names) : ERR_OK);
+    return buf_append(names, bytes_of("", 1), NAMES + 1);
+}
+
+static uint64_t number(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    return f == NULL ? 0 : f->number;
+}
+
+enum err cli_assign(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED names = { 0 };
+    struct cli_ask ask = { .command = command_admin("keyring assign"),
+                           .argument = s->argument,
+                           .argument_count = s->argument_count };
+    if (s->argument_count < 2 && s->options.clients == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "name the clients, or give --clients FILE with a name each line");
+    }
+    if (s->argument_count > 2 || s->options.clients != NULL) {
+        TRY(gather(s, &names));
+        ask.argument_count = 1;
+        ask.extra[0] = (struct cli_extra){ "clients", { NULL, 0 }, (const char *)names.data };
+        ask.extra_count = 1;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    TRY(output_reply(s, &r));
+    const uint64_t lacking = number(&r, "not_assigned");
+    return lacking == 0 ? ERR_OK
+                        : cli_error(s, ERR_NOTFOUND,
+                                    "%llu clients did not get the keyring: they are listed, and "
+                                    "the others have it",
+                                    (unsigned long long)lacking);
+}

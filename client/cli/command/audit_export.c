@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `audit export`: copies the log of one member or of all, in the clear or encrypted. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/syserr.h"
+#include "client/cli/internal.h"
+#include "client/cli/command/audit_source.h"
+
+struct exporting {
+    struct audit_source *from;
+    FILE *out;
+    struct cms_writer *cms; /* NULL: in the clear */
+    size_t size;
+    bool in_line; /* the last byte was no line end */
+};
+
+static enum err write_chunk(void *arg, struct bytes chunk)
+{
+    struct exporting *x = arg;
+    if (chunk.size == 0) {
+        return ERR_OK;
+    }
+    x->size += chunk.size;
+    x->in_line = chunk.data[chunk.size - 1] != '\n';
+    if (x->cms == NULL) {
+        return fwrite(chunk.data, 1, chunk.size, x->out) == chunk.size ? ERR_OK : ERR_IO;
+    }
+    if (x->size > LIMIT_AUDIT_ENCRYPTED) { /* readers of CMS hold the whole message in memory */
+        return cli_error(x->from->s, ERR_TOO_LARGE,
+                         "an encrypted export holds at most 1 GiB: "
+                         "export one member at a time, or single files with --in");
+    }
+    return cms_writer_put(x->cms, chunk);
+}
+
+/* If a member breaks off within a line, the next member's first line stays intact. */
+static enum err copy_member(void *arg)
+{
+    struct exporting *x = arg;
+    TRY(x->in_line ? write_chunk(x, bytes_of_text("\n")) : ERR_OK);
+    return audit_source_copy(x->from, write_chunk, x);
+}
+
+/* *usable: the output is worth keeping, although some members may be missing from it. */
+static enum err write_all(struct exporting *x, const struct keyfile_objects *to, bool *usable)
+{
+    const struct cli_options *o = &x->from->s->options;
+    TRY(o->encrypt_to != NULL ? cms_writer_open(to, x->out, &x->cms) : ERR_OK);
+    enum err e = o->all_members ? audit_source_members(x->from, copy_member, x) : copy_member(x);
+    *usable = e == ERR_OK || (o->all_members && x->from->unread && x->size > 0);
+    if (*usable && x->cms != NULL && cms_writer_finish(x->cms) != ERR_OK) {
+        *usable = false;
+        e = ERR_IO;
+    }
+    cms_writer_close(x->cms);
+    return e;
+}
+
+static enum err export_to(struct audit_source *from, const struct keyfile_objects *to)
+{
+    struct cli *s = from->s;
+    const char *path = s->options.out;
+    struct exporting x = { .from = from, .out = path == NULL ? s->out : fopen(path, "wxe") };
+    bool usable = false;
+    if (x.out == NULL) {
+        return cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    enum err e = write_all(&x, to, &usable);
+    const int why = errno;
+    const bool failed = ferror(x.out) != 0;
+    if ((path != NULL && fclose(x.out) != 0) || failed) {
+        usable = false;
+        e = syserr_code(failed ? why : errno, "write %s", path == NULL ? "standard output" : path);
+        e = cli_error(s, e, "%s", syserr_text(e));
+    }
+    if (path != NULL && !usable) {
+        (void)unlink(path);
+    }
+    return e;
+}
+
+enum err cli_audit_export(struct cli *s)
+{
+    const struct cli_options *o = &s->options;
+    AUDIT_SOURCE_SCOPED from = { .s = s, .in = o->in };
+    struct keyfile_objects to = { NULL, NULL };
+    from.member = s->argument_count > 0 ? s->argument[0] : NULL;
+    if ((o->in != NULL) + o->all_members + (from.member != NULL) > 1) {
+        return cli_error(s, ERR_USAGE,
+                         "audit export reads one source: give only one of a member's "
+                         "name, --all-members and --in");
+    }
+    TRY(o->encrypt_to != NULL ? audit_source_key(s, o->encrypt_to, false, &to) : ERR_OK);
+    const enum err e = export_to(&from, &to);
+    cms_key_drop(&to);
+    return e;
+}

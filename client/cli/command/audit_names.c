@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Resolves the names in an audit search (audit_names.h). */
+#include "client/cli/command/audit_names.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "client/cli/internal.h"
+
+static bool is_keyring(const struct audit_name *n)
+{
+    return strcmp(n->field, "keyring") == 0;
+}
+
+/* The field or argument that holds the name when the object is created or listed. */
+static const char *name_field(const struct audit_name *n)
+{
+    return is_keyring(n) ? "label" : "name";
+}
+
+static bool has_id(const struct audit_name *n, const char *id)
+{
+    for (size_t i = 0; i < n->ids; i++) {
+        if (strcmp(n->id[i], id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err add_id(struct audit_name *n, const char *id)
+{
+    if (id[0] == '\0' || has_id(n, id)) {
+        return ERR_OK;
+    }
+    if (n->ids == LIMIT_AUDIT_IDS) {
+        return ERR_TOO_LARGE;
+    }
+    (void)snprintf(n->id[n->ids++], AUDIT_ID_TEXT, "%s", id);
+    return ERR_OK;
+}
+
+/* -- at the member ---------------------------------------------------------------------------- */
+
+static const char *cell(const Ringkeep__AdminRow *row, const char *name)
+{
+    for (size_t i = 0; i < row->n_fields; i++) {
+        if (strcmp(row->fields[i]->name, name) == 0 && row->fields[i]->text != NULL) {
+            return row->fields[i]->text;
+        }
+    }
+    return "";
+}
+
+static enum err read_page(const Ringkeep__AdminReply *page, struct audit_name *n, const char **last)
+{
+    for (size_t i = 0; i < page->n_rows; i++) {
+        *last = cell(page->rows[i], n->field);
+        TRY(strcmp(cell(page->rows[i], name_field(n)), n->name) == 0 ? add_id(n, *last) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+static enum err read_list(struct cli *s, struct audit_name *n)
+{
+    char after[AUDIT_ID_TEXT] = "";
+    for (bool more = true; more;) {
+        REPLY_SCOPED r = { 0 };
+        const char *last = after;
+        const struct cli_ask ask = { .command = command_admin(is_keyring(n) ? "keyring list"
+                                                                            : "client list"),
+                                     .extra = { { "after", { NULL, 0 }, after } },
+                                     .extra_count = after[0] == '\0' ? 0 : 1 };
+        TRY(admin_command_ask(s, &ask, &r));
+        TRY(read_page(r.reply, n, &last));
+        more = admin_socket_field(&r, "more") != NULL && strcmp(last, after) > 0;
+        if (more) {
+            (void)snprintf(after, sizeof after, "%s", last);
+        }
+    }
+    return ERR_OK;
+}
+
+enum err audit_name_ask(struct cli *s, struct audit_name *n)
+{
+    const bool quiet = s->quiet;
+    s->quiet = true;
+    const enum err e = read_list(s, n);
+    s->quiet = quiet;
+    return e;
+}
+
+/* -- in the log ------------------------------------------------------------------------------- */
+
+static const char *text_of(const json_t *record, const char *field)
+{
+    const char *text = json_string_value(json_object_get(record, field));
+    return text == NULL ? "" : text;
+}
+
+/* Does the note of a command's record have ARGUMENT=NAME? A name with spaces is quoted there.
+ * Notes of the class `external` are anybody's text and name nothing. */
+static bool notes(const json_t *record, const char *argument, const char *name)
+{
+    char word[2 * LIMIT_AUDIT_TEXT];
+    const char *note = text_of(record, "note"), *quote = strpbrk(name, " \t\n") != NULL ? "'" : "";
+    (void)snprintf(word, sizeof word, "%s=%s%s%s", argument, quote, name, quote);
+    const size_t size = strlen(word);
+    for (const char *at = strstr(note, word); at != NULL; at = strstr(at + 1, word)) {
+        if ((at == note || at[-1] == ' ') && (at[size] == ' ' || at[size] == '\0')) {
+            return strcmp(text_of(record, "class"), "external") != 0;
+        }
+    }
+    return false;
+}
+
+/* Logs without command records have only the note of the officer's login, "keyring create NAME".
+ * The record of the creation has the id and the same `op`. */
+static bool follows_login(struct audit_name *n, const json_t *record)
+{
+    static const char create[] = "keyring create ";
+    const char *note = text_of(record, "note"), *op = text_of(record, "op");
+    const size_t size = strlen(n->name);
+    if (is_keyring(n) && strcmp(text_of(record, "class"), "access") == 0 &&
+        strncmp(note, create, strlen(create)) == 0) {
+        const char *name = note + strlen(create);
+        if (strncmp(name, n->name, size) == 0 &&
+            (name[size] == '\0' || strcmp(name + size, " single") == 0 ||
+             strcmp(name + size, " dual") == 0)) {
+            (void)snprintf(n->creating, sizeof n->creating, "%s", op);
+        }
+    }
+    return op[0] != '\0' && strcmp(op, n->creating) == 0;
+}
+
+enum err audit_name_learn(struct audit_name *n, const json_t *record)
+{
+    const char *what = text_of(record, "what");
+    const bool creates = strcmp(what, is_keyring(n) ? "keyring create" : "client register") == 0;
+    const bool names = follows_login(n, record) || notes(record, n->field, n->name) ||
+                       (creates && notes(record, name_field(n), n->name));
+    return names ? add_id(n, text_of(record, n->field)) : ERR_OK;
+}
+
+bool audit_name_fits(const struct audit_name *n, const json_t *record)
+{
+    return has_id(n, text_of(record, n->field)) || notes(record, n->field, n->name);
+}

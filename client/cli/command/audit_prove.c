@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `audit prove`: writes the proof that a record is in a log, or that a log extends saved heads.
+ * The proof ends at the newest head that the input reaches, and carries a consistency proof from
+ * each older head, so that a holder of any of them can check it. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/internal.h"
+#include "client/cli/command/audit_heads.h"
+#include "client/cli/command/audit_source.h"
+#include "proto/audit/order.h"
+
+#define PROOF_SIZE ((size_t)(LIMIT_AUDIT_LINKS + 4) * LIMIT_AUDIT_LINE)
+
+/* A subtree whose path grows with the log. */
+struct trail {
+    bool begun;
+    uint8_t log[ID_SIZE];
+    struct audit_path path;
+    struct audit_consistency proof;
+};
+
+struct proving {
+    struct audit_order *order;
+    uint64_t wanted;                    /* 0: consistency alone */
+    struct audit_known_heads *heads[2]; /* either may be NULL */
+    const uint8_t *core;                /* only this one's logs count; NULL: any */
+    bool ambiguous;                     /* another core has a record of this number, too */
+    uint8_t found_core[ID_SIZE];
+    struct trail record, link[LIMIT_AUDIT_LINKS];
+    unsigned links;
+    struct buf line, out;
+};
+
+static enum err add_line(struct buf *out, struct bytes line)
+{
+    TRY(buf_append(out, line, PROOF_SIZE));
+    return buf_append(out, bytes_of_text("\n"), PROOF_SIZE);
+}
+
+static bool reaches(const struct trail *t, const uint8_t log[ID_SIZE], uint64_t count)
+{
+    return t->begun && t->path.tree.count == count && memcmp(t->log, log, ID_SIZE) == 0;
+}
+
+/* Is there a head of this log with a count from `least` to `most`? */
+static bool has_head(const struct proving *p,
+                     const uint8_t log[ID_SIZE],
+                     uint64_t least,
+                     uint64_t most)
+{
+    for (size_t k = 0; k < 2; k++) {
+        for (size_t i = 0; p->heads[k] != NULL && i < p->heads[k]->count; i++) {
+            const struct audit_known_head *h = &p->heads[k]->row[i];
+            if (h->has_log && h->count >= least && h->count <= most &&
+                memcmp(h->log, log, ID_SIZE) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Of several logs of one core, the first that has the record counts. */
+static void note_core(struct proving *p, const uint8_t core[ID_SIZE])
+{
+    p->ambiguous = p->ambiguous || (!bytes_all_zero(bytes_of(p->found_core, ID_SIZE)) &&
+                                    memcmp(p->found_core, core, ID_SIZE) != 0);
+    memcpy(p->found_core, core, ID_SIZE);
+}
+
+static enum err take_record(struct proving *p,
+                            const struct audit_check *run,
+                            uint64_t n,
+                            struct bytes line)
+{
+    uint8_t leaf[AUDIT_HASH];
+    audit_leaf(line, leaf);
+    if (n == p->wanted) {
+        note_core(p, run->last.core);
+    }
+    if (n == p->wanted && !p->record.begun) {
+        p->record = (struct trail){ .begun = true, .path.tree = run->tree };
+        memcpy(p->record.log, run->last.log, ID_SIZE);
+        TRY(add_line(&p->line, line));
+    }
+    if (reaches(&p->record, run->last.log, n - 1)) {
+        TRY(audit_path_add(&p->record.path, leaf, n == p->wanted));
+    }
+    for (unsigned i = 0; i < p->links; i++) {
+        struct trail *t = &p->link[i];
+        TRY(reaches(t, run->last.log, n - 1) ? audit_path_add(&t->path, leaf, false) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+static enum err add_links(struct proving *p, const struct audit_seal *seal)
+{
+    char text[LIMIT_AUDIT_LINE];
+    for (unsigned i = 0; i < p->links; i++) {
+        struct audit_consistency proof = p->link[i].proof;
+        if (!reaches(&p->link[i], seal->log, seal->count) || proof.from >= seal->count) {
+            continue;
+        }
+        audit_consistency_end(&p->link[i].path, &proof);
+        TRY(add_line(&p->out, bytes_of(text, audit_consistency_text(&proof, text))));
+    }
+    return ERR_OK;
+}
+
+/* Replaces the proof by one that ends at this seal. */
+static enum err end_at(struct proving *p, const struct audit_seal *seal, struct bytes line)
+{
+    char path[2 * LIMIT_AUDIT_LINE];
+    buf_clear(&p->out);
+    if (p->wanted == 0) {
+        TRY(add_links(p, seal));
+        return add_line(&p->out, line);
+    }
+    TRY(buf_append(&p->out, buf_bytes(&p->line), PROOF_SIZE));
+    TRY(add_line(&p->out, bytes_of(path, audit_path_text(&p->record.path, path, sizeof path))));
+    TRY(add_line(&p->out, line));
+    return add_links(p, seal);
+}
+
+static enum err take_seal(struct proving *p, const struct audit_check *run, struct bytes line)
+{
+    const struct audit_seal *seal = &run->last;
+    const bool is_head = seal->count > 0 && has_head(p, seal->log, seal->count, seal->count);
+    bool linked = false, extends = false;
+    for (unsigned i = 0; i < p->links; i++) {
+        const bool here = reaches(&p->link[i], seal->log, seal->count);
+        linked = linked || (here && p->link[i].proof.from == seal->count);
+        extends = extends || (here && p->link[i].proof.from < seal->count);
+    }
+    if (is_head && !linked) {
+        /* If earlier logs have used up the links, the last one is taken over. */
+        p->links += p->links < LIMIT_AUDIT_LINKS ? 1 : 0;
+        struct trail *t = &p->link[p->links - 1];
+        t->begun = true;
+        memcpy(t->log, seal->log, ID_SIZE);
+        audit_consistency_begin(&run->tree, &t->proof, &t->path);
+    }
+    if (p->wanted == 0 && extends) {
+        note_core(p, seal->core);
+        return end_at(p, seal, line);
+    }
+    if (!reaches(&p->record, seal->log, seal->count)) {
+        return ERR_OK;
+    }
+    return is_head || p->out.size == 0 ? end_at(p, seal, line) : ERR_OK;
+}
+
+static enum err on_ordered(void *arg, const struct audit_check *run, struct bytes line)
+{
+    struct proving *p = arg;
+    const uint64_t n = audit_record_number(line);
+    if (p->core != NULL && memcmp(p->core, run->last.core, ID_SIZE) != 0) {
+        return ERR_OK;
+    }
+    return n != 0 ? take_record(p, run, n, line) : take_seal(p, run, line);
+}
+
+static enum err on_line(void *arg, struct bytes line, bool relayed)
+{
+    struct proving *p = arg;
+    if (line.size == 0) {
+        audit_order_next_file(p->order);
+        return ERR_OK;
+    }
+    return audit_order_line(p->order, line, relayed);
+}
+
+/* The heads of --heads, or those that the cluster has published so far and the newest ones. A
+ * proof from files needs none, so a member that does not answer is no failure. */
+static enum err read_heads(struct cli *s, struct proving *p)
+{
+    if (s->options.heads != NULL) {
+        return audit_heads_read(s, false, &p->heads[0]);
+    }
+    const bool quiet = s->quiet;
+    s->quiet = true;
+    if (audit_heads_ask(s, false, &p->heads[0]) == ERR_OK &&
+        audit_heads_ask(s, true, &p->heads[1]) != ERR_OK) {
+        audit_heads_drop(&p->heads[1]);
+    }
+    s->quiet = quiet;
+    return ERR_OK;
+}
+
+static enum err prove(struct cli *s, struct proving *p)
+{
+    AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
+    TRY(read_heads(s, p));
+    if (s->argument_count > 1) {
+        const struct audit_known_head *h = audit_heads_named(p->heads[0], s->argument[1]);
+        if (h == NULL) {
+            return cli_error(s, ERR_NOTFOUND,
+                             "the heads name no member '%s': see ringkeep audit "
+                             "heads, or give --heads",
+                             s->argument[1]);
+        }
+        p->core = h->core;
+        from.member = h->member;
+    }
+    TRY(audit_order_open(NULL, on_ordered, p, &p->order));
+    enum err e = audit_source_each(&from, on_line, p);
+    e = e == ERR_OK ? audit_order_end(p->order) : e;
+    /* Damage elsewhere in the input does not spoil a proof that is complete. */
+    TRY(e == ERR_CORRUPT && !from.unread ? ERR_OK : e);
+    const char *damage = audit_order_result(p->order)->said;
+    if (p->ambiguous) {
+        return cli_error(s, ERR_USAGE,
+                         "the input has the logs of several members: name one, as in "
+                         "'audit prove %s m1'",
+                         s->argument[0]);
+    }
+    if (p->out.size > 0) {
+        return ERR_OK;
+    }
+    return p->wanted == 0 ? cli_error(s, ERR_NOTFOUND,
+                                      "the input has no log that passes one of these heads "
+                                      "and goes on after it%s%s",
+                                      damage[0] == '\0' ? "" : "; ", damage)
+                          : cli_error(s, ERR_NOTFOUND,
+                                      "record %s does not stand in this log, or has no seal "
+                                      "yet%s%s",
+                                      s->argument[0], damage[0] == '\0' ? "" : "; ", damage);
+}
+
+enum err cli_audit_prove(struct cli *s)
+{
+    const bool consistency = strcmp(s->argument[0], "consistency") == 0;
+    char *rest = NULL;
+    const uint64_t wanted = strtoull(s->argument[0], &rest, 10);
+    if (!consistency && (*rest != '\0' || wanted == 0)) {
+        return cli_error(s, ERR_USAGE,
+                         "'%s' is no number of a record: 'ringkeep audit search' "
+                         "shows it as n",
+                         s->argument[0]);
+    }
+    struct proving *p = calloc(1, sizeof *p);
+    if (p == NULL) {
+        return ERR_NOMEM;
+    }
+    p->wanted = wanted;
+    enum err e = prove(s, p);
+    if (e == ERR_OK && s->options.out != NULL) {
+        e = cli_file_write(s, s->options.out, buf_bytes(&p->out), 0644, false);
+    } else if (e == ERR_OK) {
+        (void)fwrite(p->out.data, 1, p->out.size, s->out);
+    }
+    audit_order_close(p->order);
+    audit_heads_drop(&p->heads[0]);
+    audit_heads_drop(&p->heads[1]);
+    buf_drop(&p->line);
+    buf_drop(&p->out);
+    free(p);
+    return e;
+}

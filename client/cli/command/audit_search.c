@@ -1,0 +1,366 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `audit search`: prints the records that fit all terms, as they stand in the log. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "client/cli/internal.h"
+#include "client/cli/command/audit_heads.h"
+#include "client/cli/command/audit_names.h"
+#include "client/cli/command/audit_source.h"
+
+#define HEX_DIGITS "0123456789abcdefABCDEF"
+#define ID_DIGITS 32u /* so many hex digits are an id; fewer may also be a name, such as "ca" */
+
+enum term_kind {
+    TERM_WORD,
+    TERM_TEXT,
+    TERM_NUMBER,
+    TERM_NAME,
+    TERM_MEMBER,
+    TERM_AFTER,
+    TERM_BEFORE
+};
+static const struct {
+    const char *name;
+    enum term_kind kind;
+} fields[] = {
+    { "after", TERM_AFTER },  { "before", TERM_BEFORE },  { "member", TERM_MEMBER },
+    { "keyring", TERM_NAME }, { "client", TERM_NAME },    { "account", TERM_TEXT },
+    { "role", TERM_TEXT },    { "class", TERM_TEXT },     { "what", TERM_TEXT },
+    { "result", TERM_TEXT },  { "from", TERM_TEXT },      { "object", TERM_TEXT },
+    { "op", TERM_TEXT },      { "mechanism", TERM_TEXT }, { "note", TERM_TEXT },
+    { "time", TERM_TEXT },    { "n", TERM_NUMBER },       { "times", TERM_NUMBER },
+};
+#define FIELDS (sizeof fields / sizeof fields[0])
+
+struct term {
+    enum term_kind kind;
+    const char *field, *value;
+    char time[24];
+    struct audit_name name;
+};
+
+/* A record does not name its member; the seal after it does. */
+struct unsealed {
+    uint64_t n;
+    uint8_t leaf[AUDIT_HASH];
+    struct buf line;
+};
+
+struct searching {
+    struct cli *s;
+    struct audit_source *from;
+    struct term term[CLI_ARGUMENTS];
+    size_t terms;
+    struct audit_known_heads *heads;
+    const struct audit_known_head *member; /* of the term member= */
+    bool by_seal;                          /* files are read, and results need their member */
+    struct unsealed waiting[LIMIT_AUDIT_UNSEALED];
+    size_t waiting_count;
+};
+
+/* -- terms ------------------------------------------------------------------------------------ */
+
+static bool consists_of(const char *text, const char *letters)
+{
+    return text[strspn(text, letters)] == '\0';
+}
+
+static enum err refuse_field(struct cli *s, const char *text)
+{
+    char known[256];
+    size_t used = 0;
+    for (size_t i = 0; i < FIELDS; i++) {
+        used += (size_t)snprintf(known + used, sizeof known - used, " %s", fields[i].name);
+    }
+    return cli_error(s, ERR_USAGE, "audit search: records have no field '%.*s'; the fields are%s",
+                     (int)strcspn(text, "="), text, known);
+}
+
+/* FIELD=VALUE, or a word that may stand anywhere in the line. */
+static enum err read_term(struct cli *s, const char *text, struct term *t)
+{
+    const size_t size = strcspn(text, "=");
+    *t = (struct term){ .kind = TERM_WORD, .value = text };
+    if (text[size] == '\0') {
+        return ERR_OK;
+    }
+    for (size_t i = 0; i < FIELDS; i++) {
+        if (strlen(fields[i].name) == size && strncasecmp(fields[i].name, text, size) == 0) {
+            t->kind = fields[i].kind;
+            t->field = t->name.field = fields[i].name;
+            t->value = t->name.name = text + size + 1;
+        }
+    }
+    if (t->field == NULL) {
+        return refuse_field(s, text);
+    }
+    if ((t->kind == TERM_AFTER || t->kind == TERM_BEFORE) &&
+        audit_time_read(t->value, t->time) != ERR_OK) {
+        return cli_error(s, ERR_USAGE,
+                         "audit search: cannot read the date in '%s': write it as "
+                         "2026-12-01, 2026-12-01T10:15 (UTC) or 2026-12-01T10:15:00+01:00",
+                         text);
+    }
+    if (t->kind == TERM_NUMBER && !consists_of(t->value, "0123456789")) {
+        return cli_error(s, ERR_USAGE, "audit search: '%s' needs a whole number", text);
+    }
+    return ERR_OK;
+}
+
+/* An empty value fits every record that has the field. */
+static bool fits(const struct term *t, const json_t *record, struct bytes line)
+{
+    if (t->kind == TERM_WORD) {
+        return memmem(line.data, line.size, t->value, strlen(t->value)) != NULL;
+    }
+    const bool is_time = t->kind == TERM_AFTER || t->kind == TERM_BEFORE;
+    const json_t *value = json_object_get(record, is_time ? "time" : t->field);
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    if (is_time) {
+        return (strcmp(text, t->time) >= 0) == (t->kind == TERM_AFTER);
+    }
+    if (t->kind == TERM_NUMBER) {
+        return json_is_integer(value) &&
+               (t->value[0] == '\0' || json_integer_value(value) == strtoll(t->value, NULL, 10));
+    }
+    if (t->kind == TERM_NAME) {
+        return audit_name_fits(&t->name, record);
+    }
+    return t->kind == TERM_MEMBER || (text[0] != '\0' && strcasestr(text, t->value) != NULL);
+}
+
+/* -- names ------------------------------------------------------------------------------------ */
+
+static json_t *parse_record(struct bytes line)
+{
+    return audit_record_number(line) == 0
+               ? NULL
+               : json_loadb((const char *)line.data, line.size, JSON_ALLOW_NUL, NULL);
+}
+
+static enum err learn(struct searching *x, const json_t *record)
+{
+    for (size_t i = 0; record != NULL && i < x->terms; i++) {
+        struct term *t = &x->term[i];
+        if (t->kind == TERM_NAME && audit_name_learn(&t->name, record) != ERR_OK) {
+            return cli_error(x->s, ERR_TOO_LARGE,
+                             "audit search: the name '%s' was given too "
+                             "often: search by id",
+                             t->value);
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err learn_line(void *arg, struct bytes line, bool relayed)
+{
+    json_t *record = parse_record(line);
+    const enum err e = learn(arg, record);
+    (void)relayed;
+    json_decref(record);
+    return e;
+}
+
+static enum err learn_input(void *arg)
+{
+    struct searching *x = arg;
+    return audit_source_each(x->from, learn_line, x);
+}
+
+/* Reads the input once more, beforehand, for names that the member does not know. */
+static enum err learn_from_log(struct searching *x)
+{
+    struct stat st;
+    struct cli *s = x->s;
+    const char *in = x->from->in;
+    if (in != NULL && (strcmp(in, "-") == 0 ||
+                       (stat(in, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)))) {
+        return ERR_OK; /* a pipe can be read only once */
+    }
+    if (in != NULL || (!s->options.all_members && x->member == NULL)) {
+        return learn_input(x);
+    }
+    const bool quiet = s->quiet;
+    s->quiet = true; /* the search itself names members that do not answer */
+    const enum err e = audit_source_members(x->from, learn_input, x);
+    s->quiet = quiet;
+    return x->from->unread ? ERR_OK : e;
+}
+
+static enum err resolve_names(struct searching *x)
+{
+    bool unknown = false;
+    for (size_t i = 0; i < x->terms; i++) {
+        struct term *t = &x->term[i];
+        if (t->kind == TERM_NAME && consists_of(t->value, HEX_DIGITS) &&
+            (t->value[0] == '\0' || strlen(t->value) >= ID_DIGITS)) {
+            t->kind = TERM_TEXT;
+        } else if (t->kind == TERM_NAME) {
+            unknown = audit_name_ask(x->s, &t->name) != ERR_OK || t->name.ids == 0 || unknown;
+        }
+    }
+    TRY(unknown ? learn_from_log(x) : ERR_OK);
+    for (size_t i = 0; i < x->terms; i++) {
+        struct term *t = &x->term[i];
+        if (t->kind != TERM_NAME || t->name.ids > 0) {
+            continue;
+        }
+        if (!consists_of(t->value, HEX_DIGITS)) {
+            return cli_error(x->s, ERR_NOTFOUND,
+                             "audit search: neither a member nor this log "
+                             "knows a %s named '%s': check ringkeep %s list, or give its id",
+                             t->field, t->value, t->field);
+        }
+        t->kind = TERM_TEXT; /* a part of an id */
+    }
+    return ERR_OK;
+}
+
+static enum err resolve_member(struct searching *x)
+{
+    bool needs_heads = x->s->options.all_members && x->from->in != NULL;
+    for (size_t i = 0; i < x->terms; i++) {
+        needs_heads = needs_heads || x->term[i].kind == TERM_MEMBER;
+    }
+    x->by_seal = needs_heads && x->from->in != NULL;
+    TRY(needs_heads ? audit_heads_read(x->s, false, &x->heads) : ERR_OK);
+    for (size_t i = 0; i < x->terms; i++) {
+        if (x->term[i].kind != TERM_MEMBER) {
+            continue;
+        }
+        if (x->member != NULL) {
+            return cli_error(x->s, ERR_USAGE,
+                             "audit search: a record has one member: give member= "
+                             "once, or use --all-members");
+        }
+        x->member = audit_heads_named(x->heads, x->term[i].value);
+        if (x->member == NULL || (x->member->removed && x->from->in == NULL)) {
+            return cli_error(x->s, ERR_NOTFOUND,
+                             "audit search: '%s' is not a member: see ringkeep "
+                             "audit heads; search a removed member's files with --in",
+                             x->term[i].value);
+        }
+    }
+    return ERR_OK;
+}
+
+/* -- results ---------------------------------------------------------------------------------- */
+
+/* With --all-members a record gains a last field, "member"; null if no seal tells. */
+static void print(const struct searching *x, struct bytes line, const char *member)
+{
+    FILE *out = x->s->out;
+    if (!x->s->options.all_members) {
+        (void)fprintf(out, "%.*s\n", (int)line.size, (const char *)line.data);
+        return;
+    }
+    json_t *name = member == NULL ? json_null() : json_string(member);
+    (void)fprintf(out, "%.*s,\"member\":", (int)line.size - 1, (const char *)line.data);
+    (void)json_dumpf(name != NULL ? name : json_null(), out, JSON_ENCODE_ANY);
+    (void)fputs("}\n", out);
+    json_decref(name);
+}
+
+/* Settles the waiting results that this seal covers; without a seal, all of them. */
+static void release(struct searching *x, const struct audit_seal *seal)
+{
+    const struct audit_known_head *h =
+        seal == NULL ? NULL : audit_heads_of_core(x->heads, seal->core);
+    const uint64_t first = seal == NULL ? 0 : seal->count - seal->shorts + 1;
+    bool taken[LIMIT_AUDIT_BATCH] = { false }; /* two logs can hold the same line */
+    size_t kept = 0;
+    for (size_t i = 0; i < x->waiting_count; i++) {
+        struct unsealed *u = &x->waiting[i];
+        const uint64_t at = u->n - first;
+        if (seal != NULL && (at >= seal->shorts || taken[at] ||
+                             memcmp(seal->short_hash[at], u->leaf, AUDIT_SHORT) != 0)) {
+            x->waiting[kept++] = *u;
+            continue;
+        }
+        taken[seal == NULL ? 0 : at] = true;
+        /* A record without a seal may be the wanted member's, so it is not hidden. */
+        if (x->member == NULL || seal == NULL ||
+            memcmp(seal->core, x->member->core, ID_SIZE) == 0) {
+            print(x, buf_bytes(&u->line), h == NULL ? NULL : h->member);
+        }
+        buf_drop(&u->line);
+    }
+    x->waiting_count = kept;
+}
+
+static enum err found(struct searching *x, struct bytes line)
+{
+    if (!x->by_seal) {
+        print(x, line, x->from->member);
+        return ERR_OK;
+    }
+    if (x->waiting_count == LIMIT_AUDIT_UNSEALED) {
+        release(x, NULL);
+    }
+    struct unsealed *u = &x->waiting[x->waiting_count];
+    *u = (struct unsealed){ .n = audit_record_number(line) };
+    audit_leaf(line, u->leaf);
+    TRY(buf_append(&u->line, line, line.size));
+    x->waiting_count++;
+    return ERR_OK;
+}
+
+static enum err search_line(void *arg, struct bytes line, bool relayed)
+{
+    struct searching *x = arg;
+    struct audit_seal seal;
+    (void)relayed;
+    if (x->waiting_count > 0 && audit_seal_read(line, &seal) == ERR_OK && !seal.mark) {
+        release(x, &seal);
+    }
+    json_t *record = parse_record(line);
+    const enum err e = learn(x, record);
+    bool all = record != NULL && e == ERR_OK;
+    for (size_t i = 0; i < x->terms; i++) {
+        all = all && fits(&x->term[i], record, line);
+    }
+    json_decref(record);
+    return all ? found(x, line) : e;
+}
+
+static enum err search_input(void *arg)
+{
+    struct searching *x = arg;
+    const enum err e = audit_source_each(x->from, search_line, x);
+    release(x, NULL);
+    return e;
+}
+
+static enum err search(struct searching *x)
+{
+    struct cli *s = x->s;
+    for (; x->terms < s->argument_count; x->terms++) {
+        TRY(read_term(s, s->argument[x->terms], &x->term[x->terms]));
+    }
+    TRY(resolve_member(x));
+    TRY(resolve_names(x));
+    if (x->from->in == NULL && x->member == NULL && s->options.all_members) {
+        return audit_source_members(x->from, search_input, x);
+    }
+    x->from->member = x->member == NULL ? NULL : x->member->member;
+    return search_input(x);
+}
+
+enum err cli_audit_search(struct cli *s)
+{
+    AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
+    struct searching *x = calloc(1, sizeof *x);
+    if (x == NULL) {
+        return ERR_NOMEM;
+    }
+    x->s = s;
+    x->from = &from;
+    const enum err e = search(x);
+    audit_heads_drop(&x->heads);
+    free(x);
+    return e;
+}

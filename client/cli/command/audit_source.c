@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Where an audit log comes from (audit_source.h). */
+#include "client/cli/command/audit_source.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/file.h"
+#include "client/base/pb.h"
+#include "client/cli/internal.h"
+#include "client/cli/command/audit_heads.h"
+
+#define CHUNK 65536u
+#define END_OF_FILE bytes_of("", 0)
+
+/* -- encrypted files -------------------------------------------------------------------------- */
+
+enum err audit_source_key(struct cli *s,
+                          const char *path,
+                          bool is_private,
+                          struct keyfile_objects *out)
+{
+    SECRET_SCOPED file = { 0 };
+    TRY(key_file_read(s, path, &file));
+    const enum err e = cms_key_load(secret_bytes(&file), is_private, key_file_password, s, out);
+    if (e == ERR_PIN_INCORRECT) {
+        return cli_error(s, e, "%s: the password does not open this key", path);
+    }
+    if (e == ERR_DATA_INVALID || e == ERR_ALGORITHM) {
+        return cli_error(s, ERR_DATA_INVALID,
+                         "%s has no usable %s: audit exports need RSA (2048 "
+                         "bits or more) or EC on a NIST curve",
+                         path, is_private ? "private key" : "certificate or public key");
+    }
+    return e;
+}
+
+void audit_source_drop(struct audit_source *from)
+{
+    cms_key_drop(&from->key);
+}
+
+struct relay {
+    audit_chunk_cb cb;
+    void *arg;
+};
+
+static enum err pass_on(void *arg, struct bytes plain)
+{
+    const struct relay *to = arg;
+    for (size_t at = 0; at < plain.size; at += CHUNK) {
+        const size_t left = plain.size - at;
+        TRY(to->cb(to->arg, bytes_of(plain.data + at, left < CHUNK ? left : CHUNK)));
+    }
+    return ERR_OK;
+}
+
+static enum err decrypt(
+    struct audit_source *from, const char *path, int fd, struct bytes start, struct relay *to)
+{
+    struct cli *s = from->s;
+    const size_t most = LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* with its framing */
+    BUF_SCOPED message = { 0 };
+    if (s->options.decrypt_key == NULL) {
+        return cli_error(s, ERR_USAGE, "%s is encrypted: give the private key with --decrypt-key",
+                         path);
+    }
+    if (from->key.key == NULL) {
+        TRY(audit_source_key(s, s->options.decrypt_key, true, &from->key));
+    }
+    TRY(buf_append(&message, start, most));
+    TRY(buf_read(&message, fd, most));
+    const enum err e = cms_decrypt(&from->key, &message, pass_on, to);
+    return e != ERR_BAD_TAG ? e
+                            : cli_error(s, ERR_DATA_INVALID,
+                                        "cannot decrypt %s: it is for another "
+                                        "key, or it was changed or cut",
+                                        path);
+}
+
+/* -- files ------------------------------------------------------------------------------------ */
+
+static enum err copy_open_file(struct audit_source *from,
+                               const char *path,
+                               int fd,
+                               struct relay *to)
+{
+    static uint8_t chunk[CHUNK];
+    size_t size = CHUNK;
+    for (bool first = true; size == CHUNK; first = false) {
+        if (file_read(fd, chunk, CHUNK, &size) != ERR_OK) {
+            return cli_error(from->s, ERR_USAGE, "%s: %s", path, strerror(errno));
+        }
+        if (first && cms_is_encrypted(bytes_of(chunk, size))) {
+            return decrypt(from, path, fd, bytes_of(chunk, size), to);
+        }
+        TRY(pass_on(to, bytes_of(chunk, size)));
+    }
+    return ERR_OK;
+}
+
+static enum err copy_file(struct audit_source *from, const char *path, struct relay *to)
+{
+    const bool standard = strcmp(path, "-") == 0;
+    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return cli_error(from->s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    const enum err e = copy_open_file(from, path, fd, to);
+    if (!standard) {
+        (void)close(fd);
+    }
+    return e == ERR_OK ? to->cb(to->arg, END_OF_FILE) : e;
+}
+
+/* -- directories ------------------------------------------------------------------------------ */
+
+static int is_log(const struct dirent *entry)
+{
+    const char *dot = strrchr(entry->d_name, '.');
+    return dot != NULL && entry->d_name[0] != '.' &&
+           (strcmp(dot, ".log") == 0 || strcmp(dot, ".cms") == 0);
+}
+
+/* File names hold the time of a clock that may have been wrong, so files are read by log and by
+ * the number of their first seal. Logs keep the order of their first file's name. */
+struct place {
+    size_t by_name, log_rank;
+    uint64_t seal;
+    uint8_t log[ID_SIZE];
+};
+
+static void read_place(const char *path, struct place *out)
+{
+    static uint8_t start[CHUNK];
+    struct audit_seal seal;
+    size_t size = 0;
+    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    size = file_read(fd, start, sizeof start, &size) == ERR_OK ? size : 0;
+    (void)close(fd);
+    const uint8_t *begin = memmem(start, size, "{\"seal\":", 8);
+    const uint8_t *end = begin == NULL ? NULL : memchr(begin, '}', size - (size_t)(begin - start));
+    if (end != NULL &&
+        audit_seal_read(bytes_of(begin, (size_t)(end + 1 - begin)), &seal) == ERR_OK) {
+        out->seal = seal.number;
+        memcpy(out->log, seal.log, ID_SIZE);
+    }
+}
+
+static int by_place(const void *a, const void *b)
+{
+    const struct place *x = a, *y = b;
+    if (x->log_rank != y->log_rank) {
+        return x->log_rank < y->log_rank ? -1 : 1;
+    }
+    if (x->seal != y->seal) {
+        return x->seal < y->seal ? -1 : 1;
+    }
+    return (x->by_name > y->by_name) - (x->by_name < y->by_name);
+}
+
+static enum err copy_entries(struct audit_source *from,
+                             struct dirent *const *entry,
+                             size_t count,
+                             struct relay *to)
+{
+    char path[CLI_PATH + 256];
+    struct place *place = calloc(count, sizeof *place);
+    enum err e = ERR_OK;
+    if (place == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < count; i++) {
+        place[i] = place[i == 0 ? 0 : i - 1]; /* a file without a seal follows the one before */
+        (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[i]->d_name);
+        read_place(path, &place[i]);
+        size_t same = i;
+        while (same > 0 && memcmp(place[same - 1].log, place[i].log, ID_SIZE) != 0) {
+            same--;
+        }
+        place[i].by_name = i;
+        place[i].log_rank = same > 0 ? place[same - 1].log_rank : i;
+    }
+    qsort(place, count, sizeof *place, by_place);
+    for (size_t i = 0; i < count && e == ERR_OK; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", from->in, entry[place[i].by_name]->d_name);
+        e = copy_file(from, path, to);
+    }
+    free(place);
+    return e;
+}
+
+static enum err copy_directory(struct audit_source *from, struct relay *to)
+{
+    struct dirent **entry = NULL;
+    const int count = scandir(from->in, &entry, is_log, alphasort);
+    const enum err e = count > 0
+                           ? copy_entries(from, entry, (size_t)count, to)
+                           : cli_error(from->s, ERR_NOTFOUND,
+                                       "%s: no file of an audit log (*.log) is there", from->in);
+    for (int i = 0; i < count; i++) {
+        free(entry[i]);
+    }
+    free(entry);
+    return e;
+}
+
+/* -- members ---------------------------------------------------------------------------------- */
+
+static enum err ask_chunk(struct audit_source *from,
+                          const char *file,
+                          const char *offset,
+                          struct cli_reply *r)
+{
+    struct cli_ask ask = { .command = command_admin("audit read") };
+    if (from->member != NULL) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ "member", { NULL, 0 }, from->member };
+    }
+    if (file[0] != '\0') {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ "file", { NULL, 0 }, file };
+        ask.extra[ask.extra_count++] = (struct cli_extra){ "offset", { NULL, 0 }, offset };
+    }
+    const enum err e = admin_command_ask(from->s, &ask, r);
+    from->unread = e != ERR_OK && e != ERR_ROLE;
+    TRY(e);
+    const Ringkeep__AdminField *name = admin_socket_field(r, "member");
+    if (name != NULL && name->text != NULL) {
+        (void)snprintf(from->answered, sizeof from->answered, "%s", name->text);
+    } else if (from->member != NULL) { /* an older release ignores the argument */
+        return admin_socket_lacks(from->s, "member");
+    }
+    return ERR_OK;
+}
+
+static enum err copy_member(struct audit_source *from, const struct relay *to)
+{
+    char file[256] = "", offset[24] = "0";
+    do {
+        REPLY_SCOPED r = { 0 };
+        TRY(ask_chunk(from, file, offset, &r));
+        const Ringkeep__AdminField *next = admin_socket_field(&r, "file");
+        const Ringkeep__AdminField *at = admin_socket_field(&r, "offset");
+        const Ringkeep__AdminField *text = admin_socket_field(&r, "text");
+        if (next == NULL || next->text == NULL || at == NULL || text == NULL || !text->has_data) {
+            return cli_error(from->s, ERR_PROTOCOL,
+                             "the member's answer lacks a piece of the audit log");
+        }
+        TRY(to->cb(to->arg, text->data.len > 0 ? client_pb_bytes(text->data) : END_OF_FILE));
+        (void)snprintf(file, sizeof file, "%s", next->text);
+        (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->number);
+    } while (file[0] != '\0');
+    return ERR_OK;
+}
+
+enum err audit_source_copy(struct audit_source *from, audit_chunk_cb cb, void *arg)
+{
+    struct relay to = { cb, arg };
+    struct stat st;
+    from->unread = false;
+    if (from->in == NULL) {
+        return copy_member(from, &to);
+    }
+    return stat(from->in, &st) == 0 && S_ISDIR(st.st_mode) ? copy_directory(from, &to)
+                                                           : copy_file(from, from->in, &to);
+}
+
+enum err audit_source_members(struct audit_source *from, enum err (*cb)(void *arg), void *arg)
+{
+    AUDIT_HEADS_SCOPED *heads = NULL;
+    char silent[LIMIT_MEMBERS * (LIMIT_NAME + 2) + 1] = "";
+    size_t used = 0;
+    TRY(audit_heads_ask(from->s, false, &heads));
+    for (size_t i = 0; i < heads->count; i++) {
+        if (!audit_head_is_current(&heads->row[i])) {
+            continue;
+        }
+        from->member = heads->row[i].member;
+        from->unread = false;
+        const enum err e = cb(arg);
+        from->member = NULL;
+        TRY(from->unread ? ERR_OK : e);
+        if (from->unread && used < sizeof silent) {
+            used += (size_t)snprintf(silent + used, sizeof silent - used, "%s%s",
+                                     used == 0 ? "" : ", ", heads->row[i].member);
+        }
+    }
+    from->unread = used > 0;
+    return used == 0 ? ERR_OK
+                     : cli_error(from->s, ERR_UNREACHABLE,
+                                 "the result is incomplete; these "
+                                 "members did not answer with their audit log: %s",
+                                 silent);
+}
+
+/* -- lines ------------------------------------------------------------------------------------ */
+
+struct splitter {
+    struct cli *s;
+    audit_line_cb cb;
+    void *arg;
+    struct buf rest; /* of a line whose end has not come */
+};
+
+/* What editors and syslog put around a line is not part of it. */
+static enum err give_line(struct splitter *p, struct bytes line)
+{
+    const uint8_t *begin = memmem(line.data, line.size, "{\"", 2);
+    while (line.size > 0 && (line.data[line.size - 1] == '\r' || line.data[line.size - 1] == ' ')) {
+        line.size--;
+    }
+    if (line.size >= 2 && line.data[0] >= 0xfe && (line.data[0] ^ line.data[1]) == 1) {
+        return cli_error(p->s, ERR_DATA_INVALID,
+                         "the audit log was saved as UTF-16: save it as "
+                         "UTF-8, or take the file as it was");
+    }
+    if (begin == NULL) {
+        return line.size == 0 ? ERR_OK : p->cb(p->arg, line, false);
+    }
+    const size_t header = (size_t)(begin - line.data);
+    return p->cb(p->arg, bytes_of(begin, line.size - header), header > 0);
+}
+
+static enum err give_rest(struct splitter *p)
+{
+    TRY(p->rest.size > 0 ? give_line(p, buf_bytes(&p->rest)) : ERR_OK);
+    buf_clear(&p->rest);
+    return ERR_OK;
+}
+
+static enum err keep(struct splitter *p, struct bytes part)
+{
+    const enum err e = buf_append(&p->rest, part, CHUNK);
+    return e != ERR_TOO_LARGE ? e
+                              : cli_error(p->s, ERR_DATA_INVALID,
+                                          "this is no audit log: "
+                                          "it has a line of more than 64 KiB");
+}
+
+static enum err take_chunk(void *arg, struct bytes chunk)
+{
+    struct splitter *p = arg;
+    const uint8_t *end;
+    if (chunk.size == 0) {
+        /* A last line may lack its end; a line that is incomplete continues in the next file. */
+        const bool complete = p->rest.size > 0 && p->rest.data[p->rest.size - 1] == '}';
+        TRY(complete ? give_rest(p) : ERR_OK);
+        return p->cb(p->arg, END_OF_FILE, false);
+    }
+    while (chunk.size > 0 && (end = memchr(chunk.data, '\n', chunk.size)) != NULL) {
+        const struct bytes line = bytes_of(chunk.data, (size_t)(end - chunk.data));
+        TRY(p->rest.size > 0 ? keep(p, line) : give_line(p, line));
+        TRY(give_rest(p));
+        chunk = bytes_of(end + 1, chunk.size - line.size - 1);
+    }
+    return keep(p, chunk);
+}
+
+enum err audit_source_each(struct audit_source *from, audit_line_cb cb, void *arg)
+{
+    struct splitter p = { from->s, cb, arg, { 0 } };
+    enum err e = audit_source_copy(from, take_chunk, &p);
+    e = e == ERR_OK ? give_rest(&p) : e;
+    buf_drop(&p.rest);
+    return e == ERR_CANCELLED && !from->unread ? ERR_OK : e;
+}

@@ -1,0 +1,475 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `audit verify`: checks logs or a proof, compares each with its head, and says how far the heads
+ * vouch for it. It needs no core: the cores' public keys and the heads are enough. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/internal.h"
+#include "client/cli/command/audit_heads.h"
+#include "client/cli/command/audit_source.h"
+#include "proto/audit/order.h"
+
+#define HEADS (sizeof((struct audit_known_heads *)NULL)->row / sizeof(struct audit_known_head))
+#define N(number) ((unsigned long long)(number))
+
+/* A log, or a proof of one record, that was found as its core wrote it. */
+struct verified {
+    struct audit_span span;
+    bool is_proof;
+    const struct audit_known_head *head; /* the highest one that it agrees with; NULL: none */
+};
+
+struct verifying {
+    struct cli *s;
+    struct audit_source *from;
+    const struct audit_known_heads *heads;
+    struct audit_order *order;
+    bool seen[HEADS];                /* the input has the seal of this head */
+    const struct audit_seal *wanted; /* a proof's seal, which the input should have; or NULL */
+    bool wanted_seen;
+    struct buf verified; /* struct verified */
+    uint64_t repeated;
+    char failure[512]; /* the first one */
+};
+
+static enum err fail(struct verifying *v, uint64_t at, const char *what, const uint8_t *core)
+{
+    const struct audit_known_head *h = audit_heads_of_core(v->heads, core);
+    const char *member = h != NULL ? h->member : v->from->member;
+    (void)cli_error(v->s, ERR_SIGNATURE_INVALID, "at record %llu: %s%s%s%s", N(at), what,
+                    member == NULL ? "" : " (", member == NULL ? "" : member,
+                    member == NULL ? "" : ")");
+    if (v->failure[0] == '\0') {
+        (void)snprintf(v->failure, sizeof v->failure, "%s", cli_last_error());
+    }
+    return ERR_SIGNATURE_INVALID;
+}
+
+static enum err add(struct verifying *v, const struct verified *found)
+{
+    return buf_append(&v->verified, bytes_of(found, sizeof *found),
+                      (size_t)LIMIT_MEMBERS * LIMIT_AUDIT_RUNS * sizeof *found);
+}
+
+static bool is_of_log(const struct audit_known_head *h, const uint8_t log[ID_SIZE])
+{
+    return h->has_log && memcmp(h->log, log, ID_SIZE) == 0;
+}
+
+/* -- reading ---------------------------------------------------------------------------------- */
+
+static bool identity_of(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
+{
+    const struct verifying *v = arg;
+    const struct audit_known_head *h = audit_heads_of_core(v->heads, core);
+    if (h != NULL) {
+        memcpy(out, h->identity, sizeof h->identity);
+    }
+    return h != NULL;
+}
+
+/* Compares the heads with the root that a log had at this count. */
+static enum err compare(struct verifying *v,
+                        const uint8_t log[ID_SIZE],
+                        uint64_t count,
+                        const uint8_t root[AUDIT_HASH])
+{
+    for (size_t i = 0; i < v->heads->count; i++) {
+        const struct audit_known_head *h = &v->heads->row[i];
+        if (h->count != count || !is_of_log(h, log)) {
+            continue;
+        }
+        if (memcmp(h->root, root, AUDIT_HASH) != 0) {
+            return fail(v, count, "the other members know another log up to this record", h->core);
+        }
+        v->seen[i] = true;
+    }
+    return ERR_OK;
+}
+
+static enum err on_ordered(void *arg, const struct audit_check *run, struct bytes line)
+{
+    struct verifying *v = arg;
+    const struct audit_seal *seal = &run->last, *wanted = v->wanted;
+    if (audit_record_number(line) != 0) {
+        return ERR_OK;
+    }
+    if (wanted != NULL && wanted->count == seal->count &&
+        memcmp(wanted->log, seal->log, ID_SIZE) == 0) {
+        v->wanted_seen = true;
+        if (memcmp(wanted->root, seal->root, AUDIT_HASH) != 0) {
+            return ERR_REFUSED;
+        }
+    }
+    return compare(v, seal->log, seal->count, seal->root);
+}
+
+static enum err on_line(void *arg, struct bytes line, bool relayed)
+{
+    struct verifying *v = arg;
+    if (line.size == 0) {
+        audit_order_next_file(v->order);
+        return ERR_OK;
+    }
+    return audit_order_line(v->order, line, relayed);
+}
+
+/* The caller closes v->order. */
+static enum err read_input(struct verifying *v)
+{
+    memset(v->seen, 0, sizeof v->seen);
+    TRY(audit_order_open(identity_of, on_ordered, v, &v->order));
+    const struct audit_order_result *result = audit_order_result(v->order);
+    enum err e = audit_source_each(v->from, on_line, v);
+    e = e == ERR_OK ? audit_order_end(v->order) : e;
+    if (e == ERR_TOO_LARGE && !v->from->unread) {
+        return cli_error(v->s, e,
+                         "too much of the input is out of order or missing, or it is too "
+                         "large for one run: verify fewer files at a time");
+    }
+    return e == ERR_CORRUPT && !v->from->unread ? fail(v, result->at, result->said, result->core)
+                                                : e;
+}
+
+/* -- logs against heads ----------------------------------------------------------------------- */
+
+static const struct audit_known_head *best_head(const struct verifying *v,
+                                                const uint8_t log[ID_SIZE])
+{
+    const struct audit_known_head *best = NULL;
+    for (size_t i = 0; i < v->heads->count; i++) {
+        const struct audit_known_head *h = &v->heads->row[i];
+        if (v->seen[i] && is_of_log(h, log) && (best == NULL || h->count > best->count)) {
+            best = h;
+        }
+    }
+    return best;
+}
+
+static enum err evaluate_log(struct verifying *v, const struct audit_span *span)
+{
+    char what[160];
+    for (size_t i = 0; i < v->heads->count; i++) {
+        const struct audit_known_head *h = &v->heads->row[i];
+        if (is_of_log(h, span->log) && h->count > span->count) {
+            (void)snprintf(what, sizeof what,
+                           "the end was cut off: the other members know more "
+                           "records, %llu as of %s",
+                           N(h->count), h->sealed);
+            return fail(v, span->count + 1, what, h->core);
+        }
+        if (is_of_log(h, span->log) && !v->seen[i] && h->count > span->before) {
+            return fail(v, h->count,
+                        "the head that the other members know does not stand in this "
+                        "log",
+                        h->core);
+        }
+    }
+    const struct verified found = { *span, false, best_head(v, span->log) };
+    return add(v, &found);
+}
+
+/* A member must deliver the log that it is writing; with --all-members, so must files. */
+static enum err require_current(struct verifying *v)
+{
+    for (size_t i = 0; i < v->heads->count; i++) {
+        const struct audit_known_head *h = &v->heads->row[i];
+        const bool expected = v->from->in != NULL
+                                  ? v->s->options.all_members
+                                  : h->refreshed && strcmp(h->member, v->from->answered) == 0;
+        const struct audit_order_result *result = audit_order_result(v->order);
+        bool present = !expected || !h->has_log || !audit_head_is_current(h);
+        for (size_t k = 0; k < result->spans; k++) {
+            present = present || is_of_log(h, result->span[k].log);
+        }
+        if (!present) {
+            return fail(v, 1, "the member's current log is missing altogether", h->core);
+        }
+    }
+    return ERR_OK;
+}
+
+/* -- a proof against heads -------------------------------------------------------------------- */
+
+/* Looks in the member's own log for both the proof's seal and the head. ERR_REFUSED: that log has
+ * another root at the seal's count. A log that cannot be read or verified just proves nothing. */
+static enum err tie_by_member(struct verifying *v, const struct audit_seal *seal)
+{
+    const struct audit_known_head *h = audit_heads_of_core(v->heads, seal->core);
+    AUDIT_SOURCE_SCOPED from = { .s = v->s, .member = h == NULL ? NULL : h->member };
+    struct verifying inner = { .s = v->s, .from = &from, .heads = v->heads, .wanted = seal };
+    if (h == NULL || h->removed) {
+        return ERR_OK;
+    }
+    const bool quiet = v->s->quiet;
+    v->s->quiet = true;
+    const enum err e = read_input(&inner);
+    v->s->quiet = quiet;
+    audit_order_close(inner.order);
+    for (size_t i = 0; e == ERR_OK && inner.wanted_seen && i < v->heads->count; i++) {
+        v->seen[i] = v->seen[i] || inner.seen[i];
+    }
+    return e == ERR_REFUSED && inner.wanted_seen ? e : ERR_OK;
+}
+
+static bool knows_only_other_logs(const struct verifying *v, const struct audit_seal *seal)
+{
+    bool others = false;
+    for (size_t i = 0; i < v->heads->count; i++) {
+        const struct audit_known_head *h = &v->heads->row[i];
+        if (is_of_log(h, seal->log)) {
+            return false;
+        }
+        others = others || (h->has_log && memcmp(h->core, seal->core, ID_SIZE) == 0);
+    }
+    return others;
+}
+
+static enum err evaluate_proof(struct verifying *v, const struct audit_proof *proof)
+{
+    const struct audit_seal *seal = &proof->check.last;
+    struct verified found = { .is_proof = true };
+    if (knows_only_other_logs(v, seal)) {
+        return fail(v, proof->record,
+                    "the heads name other logs of this core, but not this "
+                    "proof's",
+                    seal->core);
+    }
+    TRY(compare(v, seal->log, seal->count, seal->root));
+    for (unsigned i = 0; i < proof->links; i++) {
+        TRY(compare(v, seal->log, proof->link[i].from, proof->link[i].from_root));
+    }
+    found.head = best_head(v, seal->log);
+    if ((found.head == NULL || found.head->count < proof->record) && v->s->options.heads == NULL &&
+        tie_by_member(v, seal) != ERR_OK) {
+        return fail(v, proof->record, "the member's log differs from this proof's", seal->core);
+    }
+    found.head = best_head(v, seal->log);
+    if (proof->record == 0 && found.head == NULL) {
+        return fail(v, seal->count, "this consistency proof is for other heads", seal->core);
+    }
+    memcpy(found.span.core, seal->core, ID_SIZE);
+    memcpy(found.span.log, seal->log, ID_SIZE);
+    memcpy(found.span.time, seal->time, sizeof seal->time);
+    found.span.count = seal->count;
+    found.span.before = proof->record == 0 ? seal->count : proof->record - 1;
+    return add(v, &found);
+}
+
+static enum err evaluate(struct verifying *v)
+{
+    const struct audit_order_result *result = audit_order_result(v->order);
+    if (result->proof != NULL) {
+        return evaluate_proof(v, result->proof);
+    }
+    v->repeated += result->repeated;
+    for (size_t i = 0; i < result->spans; i++) {
+        TRY(evaluate_log(v, &result->span[i]));
+    }
+    return require_current(v);
+}
+
+static enum err verify_input(struct verifying *v)
+{
+    enum err e = read_input(v);
+    if (e == ERR_OK) {
+        e = audit_order_result(v->order)->proof != NULL && v->from->in == NULL
+                ? fail(v, 1, "the member sent a proof in place of its log", (uint8_t[ID_SIZE]){ 0 })
+                : evaluate(v);
+    }
+    audit_order_close(v->order);
+    v->order = NULL;
+    return e;
+}
+
+/* One member's damaged log does not keep the others from being verified. */
+static enum err verify_member(void *arg)
+{
+    const enum err e = verify_input(arg);
+    return e == ERR_SIGNATURE_INVALID ? ERR_OK : e;
+}
+
+/* -- the report ------------------------------------------------------------------------------- */
+
+static uint64_t last_of(const struct verified *f)
+{
+    return f->is_proof && f->span.before < f->span.count ? f->span.before + 1 : f->span.count;
+}
+
+static uint64_t vouched_to(const struct verified *f)
+{
+    return f->head == NULL ? 0 : f->head->count;
+}
+
+/* A log is vouched for completely only by a head after which it cannot have grown unnoticed. */
+static bool is_vouched(const struct verified *f)
+{
+    if (f->is_proof) {
+        return f->head != NULL && (f->span.before == f->span.count || vouched_to(f) >= last_of(f));
+    }
+    return f->head != NULL && vouched_to(f) == last_of(f) && (f->head->refreshed || f->head->ended);
+}
+
+static const char *member_of(const struct verifying *v, const struct verified *f)
+{
+    const struct audit_known_head *h = audit_heads_of_core(v->heads, f->span.core);
+    return h == NULL ? "" : h->member;
+}
+
+static void print_reach(FILE *out, const struct verified *f)
+{
+    const struct audit_known_head *h = f->head;
+    if (f->is_proof && f->span.before == f->span.count) {
+        (void)fprintf(out, "the log of %llu records extends the head of %llu records (%s)\n",
+                      N(f->span.count), N(h->count), h->sealed);
+        return;
+    }
+    if (f->span.before < f->span.count) {
+        (void)fprintf(out, "records %llu to %llu; ", N(f->span.before + 1), N(last_of(f)));
+    }
+    if (h == NULL || (f->is_proof && !is_vouched(f))) {
+        (void)fprintf(out,
+                      "NOT vouched for by these heads: only the core's own signature stands%s\n",
+                      f->is_proof ? "; use the heads that the proof was made for"
+                                  : ", and a cut end would not show");
+        return;
+    }
+    (void)fprintf(out, "vouched for by the heads up to record %llu (sealed %s)", N(h->count),
+                  h->sealed);
+    if (!f->is_proof && h->count < f->span.count) {
+        (void)fputs("; later records have only the core's signature, and a cut there would not "
+                    "show",
+                    out);
+    } else if (!is_vouched(f)) {
+        (void)fputs("; the member did not confirm that this is its newest head, so later records "
+                    "may be missing",
+                    out);
+    }
+    (void)fputc('\n', out);
+}
+
+static json_t *log_json(const struct verifying *v, const struct verified *f)
+{
+    char core[2 * ID_SIZE + 1], log[2 * ID_SIZE + 1];
+    return json_pack("{ss ss ss sI sI ss sI ss? sb}", "member", member_of(v, f), "core",
+                     hex_from(bytes_of(f->span.core, ID_SIZE), core), "log",
+                     hex_from(bytes_of(f->span.log, ID_SIZE), log), "first",
+                     (json_int_t)f->span.before + 1, "last", (json_int_t)last_of(f), "sealed",
+                     f->span.time, "vouched_to", (json_int_t)vouched_to(f), "vouched_at",
+                     f->head == NULL ? NULL : f->head->sealed, "vouched", is_vouched(f));
+}
+
+/* Lists the logs that have a head but are not in the input: earlier logs of the cores that were
+ * verified and, with --all-members, those of all cores. */
+static void list_absent(const struct verifying *v,
+                        const struct verified *all,
+                        size_t count,
+                        json_t *absent)
+{
+    char log[2 * ID_SIZE + 1];
+    for (size_t i = 0; i < v->heads->count && !all[0].is_proof; i++) {
+        const struct audit_known_head *h = &v->heads->row[i];
+        bool expected = v->s->options.all_members, present = !h->has_log;
+        for (size_t k = 0; k < count; k++) {
+            expected = expected || memcmp(all[k].span.core, h->core, ID_SIZE) == 0;
+            present = present || is_of_log(h, all[k].span.log);
+        }
+        if (!expected || present) {
+            continue;
+        }
+        (void)hex_from(bytes_of(h->log, ID_SIZE), log);
+        (void)json_array_append_new(absent, json_pack("{ss ss sI}", "member", h->member, "log", log,
+                                                      "records", (json_int_t)h->count));
+        if (!v->s->options.json) {
+            (void)fprintf(v->s->out,
+                          "%s, log %.8s: NOT verified, it is not in the input (%llu "
+                          "records%s)\n",
+                          h->member, log, N(h->count),
+                          h->removed ? ", the member was removed" : "");
+        }
+    }
+}
+
+static void print_total(FILE *out, uint64_t records, const struct verified *last, bool one_core)
+{
+    char core[2 * ID_SIZE + 1];
+    if (!one_core) {
+        (void)fprintf(out, "%llu records are as their cores wrote them\n", N(records));
+    } else if (records > 0 || !last->is_proof) {
+        (void)fprintf(out,
+                      "%llu %s as the core %s wrote %s; sealed %s, the log had %llu records "
+                      "then\n",
+                      N(records), records == 1 ? "record is" : "records are",
+                      hex_from(bytes_of(last->span.core, ID_SIZE), core),
+                      records == 1 ? "it" : "them", last->span.time, N(last->span.count));
+    }
+}
+
+static void report(const struct verifying *v, const struct verified *all, size_t count)
+{
+    struct cli *s = v->s;
+    const struct verified *last = all;
+    json_t *logs = json_array(), *absent = json_array();
+    char id[2 * ID_SIZE + 1];
+    uint64_t records = 0;
+    bool vouched = true, one_core = true;
+    for (size_t i = 0; i < count; i++) {
+        records += last_of(&all[i]) - all[i].span.before;
+        vouched = vouched && is_vouched(&all[i]);
+        one_core = one_core && memcmp(all[i].span.core, all->span.core, ID_SIZE) == 0;
+        last = strcmp(all[i].span.time, last->span.time) >= 0 ? &all[i] : last;
+        (void)json_array_append_new(logs, log_json(v, &all[i]));
+    }
+    if (!s->options.json) {
+        print_total(s->out, records, last, one_core);
+    }
+    for (size_t i = 0; i < count && !s->options.json; i++) {
+        (void)fprintf(s->out, "%s, log %.8s: ", member_of(v, &all[i]),
+                      hex_from(bytes_of(all[i].span.log, ID_SIZE), id));
+        print_reach(s->out, &all[i]);
+    }
+    list_absent(v, all, count, absent);
+    s->problem = s->options.check && !vouched;
+    if (s->options.json) {
+        output_json(s, json_pack("{sb sI sI ss ss sb sI sO sO}", "ok", 1, "records",
+                                 (json_int_t)records, "last", (json_int_t)last->span.count, "core",
+                                 hex_from(bytes_of(last->span.core, ID_SIZE), id), "sealed",
+                                 last->span.time, "vouched", vouched, "repeated",
+                                 (json_int_t)v->repeated, "logs", logs, "absent", absent));
+    } else if (v->repeated > 0) {
+        (void)fprintf(s->out, "%llu repeated lines were counted once\n", N(v->repeated));
+    }
+    json_decref(logs);
+    json_decref(absent);
+}
+
+static int by_core_and_time(const void *a, const void *b)
+{
+    const struct verified *x = a, *y = b;
+    const int by_core = memcmp(x->span.core, y->span.core, ID_SIZE);
+    return by_core != 0 ? by_core : strcmp(x->span.time, y->span.time);
+}
+
+enum err cli_audit_verify(struct cli *s)
+{
+    AUDIT_HEADS_SCOPED *heads = NULL;
+    AUDIT_SOURCE_SCOPED from = { .s = s, .in = s->options.in };
+    const bool each = s->options.all_members && from.in == NULL;
+    TRY(audit_heads_read(s, true, &heads));
+    struct verifying v = { .s = s, .from = &from, .heads = heads };
+    enum err e = each ? audit_source_members(&from, verify_member, &v) : verify_input(&v);
+    if (each && v.failure[0] != '\0') {
+        e = cli_error(s, ERR_SIGNATURE_INVALID,
+                      "not every member's log verifies; the first "
+                      "failure was %s",
+                      v.failure);
+    }
+    const size_t count = v.verified.size / sizeof(struct verified);
+    if (count > 0 && (e == ERR_OK || (each && !s->options.json))) {
+        qsort(v.verified.data, count, sizeof(struct verified), by_core_and_time);
+        report(&v, (const struct verified *)(const void *)v.verified.data, count);
+    }
+    buf_drop(&v.verified);
+    return e;
+}

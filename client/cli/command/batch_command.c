@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* keyring create --count N: LABEL-1 .. LABEL-N behind one password of the CO, with one first
+ * password for all or a file with a line for each. Asked in parts, each of which the daemon
+ * does behind one login; what exists is left as it is, so the same line goes on where an
+ * earlier one ended. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <jansson.h>
+
+#include "admin.pb-c.h"
+#include "base/crypt/crypt.h"
+#include "base/file.h"
+#include "base/random.h"
+#include "client/base/pb.h"
+#include "client/cli/internal.h"
+#include "client/cli/command/policy_text.h"
+#include "proto/role.h"
+
+#define PART 32u /* keyrings of one request */
+#define ENVELOPES (PART + 1u)
+#define FILE_LIMIT ((size_t)1 << 20)
+#define EXTRAS 2u /* identity, policies */
+
+struct sealed {
+    uint8_t challenge[ID_SIZE], envelope[ENVELOPE_PIN];
+};
+
+/* One request under way, and what all have in common. */
+struct batch {
+    struct cli *s;
+    unsigned count, first; /* of this part, from 1 */
+    unsigned made, there;
+    bool dual;
+    struct command_login co, set;
+    struct cli_password co_password, password;
+    struct secret lines; /* of --passwords; each ends with a zero */
+    const char *line;    /* of the next keyring */
+    uint8_t policies[LIMIT_POLICY_CHANGES];
+    struct bytes template;
+    uint8_t ts[ENVELOPE_TS];
+    struct sealed sealed[ENVELOPES];
+    uint8_t id[PART][ID_SIZE];
+    char label[PART][LIMIT_LABEL + 16];
+    size_t envelopes;
+    Ringkeep__AdminEnvelope envelope[ENVELOPES], *envelope_at[ENVELOPES];
+    Ringkeep__AdminArgument argument[PART + EXTRAS], *argument_at[PART + EXTRAS];
+};
+
+static void batch_drop(struct batch *b)
+{
+    secret_drop(&b->lines);
+    bytes_wipe(b, sizeof(*b));
+    free(b);
+}
+
+static enum err take_count(struct batch *b)
+{
+    struct cli *s = b->s;
+    char *end = NULL;
+    const unsigned long n = strtoul(s->options.count, &end, 10);
+    if (s->options.count[0] < '1' || s->options.count[0] > '9' || *end != '\0' ||
+        n > LIMIT_KEYRINGS) {
+        return cli_error(s, ERR_USAGE, "--count: '%s' is no number from 1 to %u", s->options.count,
+                         LIMIT_KEYRINGS);
+    }
+    b->count = (unsigned)n;
+    if ((unsigned)snprintf(b->label[0], sizeof(b->label[0]), "%s-%u", s->argument[0], b->count) >
+        LIMIT_LABEL) {
+        return cli_error(s, ERR_USAGE, "'%s-%u' is too long: a label has at most %u bytes",
+                         s->argument[0], b->count, LIMIT_LABEL);
+    }
+    return ERR_OK;
+}
+
+/* -- first passwords -------------------------------------------------------------------- */
+
+/* Ends each line with a zero; ERR_USAGE where there are not as many as keyrings. */
+static enum err take_lines(struct batch *b, struct bytes text)
+{
+    struct cli *s = b->s;
+    unsigned lines = 0;
+    TRY(secret_alloc(&b->lines, text.size + 1));
+    memcpy(b->lines.data, text.data, text.size);
+    for (size_t i = 0; i < text.size; i++) {
+        const bool ends = text.data[i] == '\n';
+        b->lines.data[i] = ends ? 0 : text.data[i];
+        lines += ends || i + 1 == text.size ? 1 : 0;
+    }
+    b->line = (const char *)b->lines.data;
+    return lines == b->count
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "%s has %u lines, not one for each of %u keyrings",
+                           s->options.passwords, lines, b->count);
+}
+
+static enum err read_lines(struct batch *b)
+{
+    BUF_SCOPED text = { 0 };
+    struct stat info;
+    const char *path = b->s->options.passwords;
+    if (stat(path, &info) == 0 && !file_is_private(&info)) {
+        return cli_error(b->s, ERR_USAGE, "%s: others may read it; chmod 0600 it", path);
+    }
+    enum err e = cli_file_text(b->s, path, FILE_LIMIT, &text);
+    if (e == ERR_OK) {
+        e = take_lines(b, buf_bytes(&text));
+    }
+    bytes_wipe(text.data, text.size);
+    return e;
+}
+
+/* The next keyring's; each line is used once, also for a keyring that is there. */
+static enum err next_password(struct batch *b)
+{
+    if (b->line == NULL) {
+        return ERR_OK; /* one for all */
+    }
+    size_t size = strlen(b->line);
+    const char *line = b->line;
+    b->line += size + 1;
+    size -= size > 0 && line[size - 1] == '\r' ? 1 : 0;
+    if (size < LIMIT_PASSWORD_MIN || size > LIMIT_PASSWORD) {
+        return cli_error(b->s, ERR_PIN_LENGTH, "%s: a new password has %u to %u bytes",
+                         b->s->options.passwords, LIMIT_PASSWORD_MIN, LIMIT_PASSWORD);
+    }
+    memcpy(b->password.data, line, size);
+    b->password.size = size;
+    return ERR_OK;
+}
+
+/* -- one part --------------------------------------------------------------------------- */
+
+static enum err seal(struct batch *b,
+                     const struct command_login *login,
+                     const struct cli_password *p,
+                     const uint8_t *keyring_id)
+{
+    static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;
+    static const struct cli_password none;
+    CHALLENGE_SCOPED c = { 0 };
+    const size_t i = b->envelopes;
+    TRY(challenge_get(b->s, &c));
+    TRY(known_cores_check(b->s, &c.core));
+    TRY(challenge_seal(b->s, &c, login, p, &none, b->ts, keyring_id, b->sealed[i].envelope));
+    memcpy(b->sealed[i].challenge, c.challenge, ID_SIZE);
+    b->envelope[i] = empty;
+    b->envelope[i].purpose = (char *)(uintptr_t)login->purpose;
+    b->envelope[i].challenge = client_pb_of(b->sealed[i].challenge, ID_SIZE);
+    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, ENVELOPE_PIN);
+    b->envelope_at[i] = &b->envelope[i];
+    b->envelopes++;
+    return ERR_OK;
+}
+
+/* The CO's password, or the power that he lent. */
+static enum err seal_co(struct batch *b, const uint8_t power[DELEGATION_SIZE], bool delegation)
+{
+    static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;
+    const size_t i = b->envelopes;
+    if (!delegation) {
+        return seal(b, &b->co, &b->co_password, NULL);
+    }
+    memcpy(b->sealed[i].envelope, power, DELEGATION_SIZE);
+    b->envelope[i] = empty;
+    b->envelope[i].purpose = b->co.purpose;
+    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, DELEGATION_SIZE);
+    b->envelope_at[i] = &b->envelope[i];
+    b->envelopes++;
+    return ERR_OK;
+}
+
+static void argue(
+    struct batch *b, size_t *count, const char *name, const char *text, struct bytes data)
+{
+    static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
+    Ringkeep__AdminArgument *a = &b->argument[*count];
+    *a = empty;
+    a->name = (char *)(uintptr_t)name; /* packing does not write */
+    a->text = (char *)(uintptr_t)text;
+    a->has_data = data.size > 0;
+    a->data = client_pb_of(data.data, data.size);
+    b->argument_at[(*count)++] = a;
+}
+
+static uint64_t number_of(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    return f == NULL ? 0 : f->number;
+}
+
+static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned count)
+{
+    const Ringkeep__AdminField *problem = admin_socket_field(r, "trouble");
+    const unsigned made = (unsigned)number_of(r, "made");
+    b->made += made;
+    if (problem != NULL) {
+        return cli_error(
+            b->s, err_from_wire((unsigned)number_of(r, "error")),
+            "%u keyrings are made, whole; then: %s: %s. The same command goes on from there",
+            b->made, err_text(err_from_wire((unsigned)number_of(r, "error"))),
+            problem->text == NULL ? "" : problem->text);
+    }
+    b->there += count - made;
+    (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->there, b->count);
+    return ERR_OK;
+}
+
+static enum err ask_part(struct batch *b, unsigned count)
+{
+    REPLY_SCOPED r = { 0 };
+    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    static char command[] = "keyring batch";
+    size_t arguments = 0;
+    b->envelopes = 0;
+    uint8_t power[DELEGATION_SIZE];
+    TRY(crypt_random(b->ts, sizeof(b->ts)));
+    const bool delegation = challenge_delegation(&b->co, &b->co_password, power, b->ts);
+    for (unsigned i = 0; i < count; i++) {
+        random_fill(random_system(), b->id[i], ID_SIZE);
+        (void)snprintf(b->label[i], sizeof(b->label[i]), "%s-%u", b->s->argument[0], b->first + i);
+        argue(b, &arguments, "keyring", b->label[i], bytes_of(b->id[i], ID_SIZE));
+        TRY(next_password(b));
+        TRY(seal(b, &b->set, &b->password, b->id[i]));
+    }
+    TRY(seal_co(b, power, delegation));
+    if (b->s->options.identity != NULL) {
+        argue(b, &arguments, "identity", b->s->options.identity, bytes_of(NULL, 0));
+    }
+    if (b->template.size > 0) {
+        argue(b, &arguments, "policies", NULL, b->template);
+    }
+    request.command = command;
+    request.n_arguments = arguments;
+    request.arguments = b->argument_at;
+    request.n_envelopes = b->envelopes;
+    request.envelopes = b->envelope_at;
+    const enum err e = admin_socket_ask(b->s, &request, &r);
+    if (e == ERR_UNSUPPORTED) {
+        return cli_error(
+            b->s, e,
+            "this member's release makes one keyring at a time: update it, or leave --count away");
+    }
+    TRY(e);
+    return take_part(b, &r, count);
+}
+
+/* -- all -------------------------------------------------------------------------------- */
+
+static enum err prepare(struct batch *b)
+{
+    struct cli *s = b->s;
+    struct command_login login[CLI_LOGINS];
+    struct policy_changes changes;
+    size_t count = 0;
+    TRY(take_count(b));
+    TRY(command_logins(command_admin("keyring batch"), login, &count));
+    b->co = login[0];
+    b->set = login[1];
+    if (s->options.identity != NULL && strcmp(s->options.identity, "dual") == 0) {
+        b->set.role = ROLE_KRSO; /* who makes the KRCO */
+    }
+    TRY(policy_text_given(s, POLICY_OF_KEYRING, &changes));
+    if (changes.count > 0) {
+        TRY(policy_commands_fit(s, &changes));
+        b->template = bytes_of(b->policies, policy_change_encode(&changes, b->policies));
+    }
+    TRY(crypt_init());
+    TRY(password_get(s, b->co.purpose, password_name(&b->co), false, &b->co_password));
+    return s->options.passwords != NULL
+               ? read_lines(b)
+               : password_get(s, b->set.purpose, password_name(&b->set), true, &b->password);
+}
+
+static void show(const struct batch *b)
+{
+    struct cli *s = b->s;
+    if (s->options.json) {
+        output_json(s, json_pack("{s:b,s:i,s:i}", "ok", 1, "made", (int)b->made, "there_already",
+                                 (int)b->there));
+        return;
+    }
+    (void)fprintf(s->out, "made           %u\nthere already  %u\nlabels         %s-1 .. %s-%u\n",
+                  b->made, b->there, s->argument[0], s->argument[0], b->count);
+}
+
+static enum err make_all(struct batch *b)
+{
+    TRY(prepare(b));
+    for (b->first = 1; b->first <= b->count; b->first += PART) {
+        const unsigned left = b->count - b->first + 1;
+        TRY(ask_part(b, left < PART ? left : PART));
+    }
+    show(b);
+    return ERR_OK;
+}
+
+enum err cli_keyring_many(struct cli *s)
+{
+    struct batch *b = calloc(1, sizeof(*b));
+    if (b == NULL) {
+        return ERR_NOMEM;
+    }
+    b->s = s;
+    const enum err e = make_all(b);
+    batch_drop(b);
+    return e;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* client renew: other certificates in the place of this client's own, at each cluster that its
+ * configuration names. */
+#include "base/clock.h"
+#include "base/crypt/x509.h"
+#include "base/syserr.h"
+#include "client/link/state.h"
+#include "client/cli/internal.h"
+#include "client/cli/format.h"
+
+#define CERTIFICATE 4096u
+
+/* At one cluster. With --json standard output is for the verdict. */
+static enum err renew_one(struct cli *s, struct ringkeep_client *c)
+{
+    const char *path = c->config.certificate;
+    char what[CLIENT_PATH + 32], end[FORMAT_TIME_SIZE];
+    uint8_t der[CERTIFICATE];
+    size_t size = sizeof(der);
+    int64_t left_s = 0;
+    enum err e = (enum err)ringkeep_renew(c, der, &size);
+    if (e != ERR_OK) {
+        (void)snprintf(what, sizeof(what), "renewing the certificate %s", path);
+        return client_use_fail(s, e, what);
+    }
+    e = x509_cert_write(path, bytes_of(der, size));
+    if (e != ERR_OK) {
+        return cli_error(s, e,
+                         "%s cannot be written: run this as its owner, where it is writable (%s)",
+                         path, syserr_text(e));
+    }
+    const uint64_t now_s = clock_wall_s(clock_system());
+    TRY(x509_cert_remaining_s(bytes_of(der, size), now_s, &left_s));
+    format_time((uint64_t)((int64_t)now_s + left_s), end);
+    (void)fprintf(s->options.json ? s->err : s->out, "written  %s\nends     %s\n", path, end);
+    return ERR_OK;
+}
+
+enum err cli_client_renew(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    enum err worst = ERR_OK;
+    TRY(client_use_open(s, &c));
+    for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
+        const enum err e = renew_one(s, at);
+        worst = e == ERR_OK ? worst : e; /* the others' certificates end, too */
+    }
+    if (worst == ERR_OK && s->options.json) {
+        client_use_ok(s);
+    }
+    return worst;
+}

@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A client's folder: its key is made here and stays here; the cluster gets the
+ * public part and answers with certificate, CA, login key and identities. */
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <jansson.h>
+
+#include "admin.pb-c.h"
+#include "base/crypt/crypt.h"
+#include "base/crypt/x509.h"
+#include "base/syserr.h"
+#include "client/base/pb.h"
+#include "client/config.h"
+#include "client/link/memory.h"
+#include "client/link/pins.h"
+#include "client/cli/command/client_setup.h"
+
+#define SPKI_LIMIT 1024u
+
+static enum err in_directory(struct cli *s,
+                             const char *directory,
+                             const char *name,
+                             char out[PATH_MAX])
+{
+    const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
+    return n > 0 && n < PATH_MAX
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "the folder's path is too long: %.200s", directory);
+}
+
+/* -- the key --------------------------------------------------------------------------- */
+
+/* It becomes the certificate's subject, where one is 1 to 64 characters. */
+static enum err check_name(struct cli *s, const char *name)
+{
+    const size_t size = strlen(name);
+    for (size_t i = 0; i < size; i++) {
+        if ((unsigned char)name[i] < ' ' || name[i] == 0x7f) {
+            return cli_error(s, ERR_USAGE,
+                             "the client's name holds a control character: type it anew");
+        }
+    }
+    return size > 0 && size <= LIMIT_NAME
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "a client's name has 1 to %u bytes, not %zu", LIMIT_NAME,
+                           size);
+}
+
+/* Why a file of the folder cannot be read or written, in words that help. */
+static enum err say_file(struct cli *s, const char *path, enum err e)
+{
+    struct stat info;
+    if (e != ERR_IO) {
+        return cli_error(s, e, "%s: the client's key cannot be made or read: %s", path,
+                         e == ERR_MALFORMED ? "it is no key in PEM" : err_text(e));
+    }
+    if (stat(path, &info) == 0 && access(path, R_OK) != 0) {
+        return cli_error(s, ERR_USAGE,
+                         "%s belongs to user %u and you may not read it: run this as that user, or "
+                         "name another folder",
+                         path, (unsigned)info.st_uid);
+    }
+    e = syserr_classify(e);
+    return cli_error(s, e, "%s", syserr_text(ERR_IO));
+}
+
+/* P-256 key and its SubjectPublicKeyInfo; keeps a key that is there. */
+static enum err make_key(struct cli *s, const char *directory, const char *name, struct buf *spki)
+{
+    char key[PATH_MAX], certificate[PATH_MAX], hash_file[PATH_MAX];
+    uint8_t hash[X509_SPKI_HASH];
+    TRY(check_name(s, name));
+    TRY(cli_file_directory(s, directory));
+    TRY(in_directory(s, directory, "client.key", key));
+    TRY(in_directory(s, directory, "client.crt", certificate));
+    TRY(in_directory(s, directory, "client.spki", hash_file));
+    enum err e = crypt_init();
+    if (e == ERR_OK) {
+        e = x509_make_identity(key, certificate, name);
+    }
+    if (e == ERR_OK) {
+        e = x509_key_spki(key, spki, hash);
+    }
+    if (e != ERR_OK) {
+        return say_file(s, key, e);
+    }
+    return cli_file_write(s, hash_file, buf_bytes(spki), 0644, true);
+}
+
+enum err cli_client_init(struct cli *s)
+{
+    BUF_SCOPED spki = { 0 };
+    char hex[2 * X509_SPKI_HASH + 1];
+    uint8_t hash[X509_SPKI_HASH];
+    TRY(make_key(s, s->argument[0], "client", &spki));
+    x509_spki_hash(buf_bytes(&spki), hash);
+    (void)hex_from(bytes_of(hash, sizeof(hash)), hex);
+    if (s->options.json) {
+        json_t *object = json_object();
+        (void)json_object_set_new(object, "ok", json_true());
+        (void)json_object_set_new(object, "spki_sha256", json_string(hex));
+        output_json(s, object);
+        return ERR_OK;
+    }
+    (void)fprintf(s->out,
+                  "key hash  %s\nnext      where a member runs: ringkeep client register NAME "
+                  "'%s/client.spki' --out '%s'\n"
+                  "next      from afar the same with --via 'ssh HOST ringkeep relay'\n",
+                  hex, s->argument[0], s->argument[0]);
+    return ERR_OK;
+}
+
+/* -- registration ------------------------------------------------------------------------ */
+
+static enum err write_certificate(struct cli *s,
+                                  const struct cli_reply *r,
+                                  const char *field,
+                                  const char *path)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, field);
+    if (f == NULL || !f->has_data || f->data.len == 0) {
+        return admin_socket_lacks(s, field);
+    }
+    const enum err e = x509_cert_write(path, client_pb_bytes(f->data));
+    return e == ERR_OK ? e : cli_error(s, e, "%s: %s", path, syserr_text(e));
+}
+
+static enum err write_pins(struct cli *s, const struct cli_challenge *c, const char *path)
+{
+    struct envelope_pinned pins;
+    uint8_t content[CLIENT_PINS_MAX], lk_pub[32];
+    TRY(challenge_login_key(s, c, lk_pub));
+    const enum err e =
+        client_pins_first(buf_bytes(&c->login_key), buf_bytes(&c->identities), &pins);
+    if (e != ERR_OK) {
+        return challenge_too_early(s);
+    }
+    const size_t size = client_pins_encode(&pins, content);
+    return cli_file_write(s, path, bytes_of(content, size), 0600, true);
+}
+
+static const char *row_address(const Ringkeep__AdminRow *row)
+{
+    for (size_t i = 0; i < row->n_fields; i++) {
+        const Ringkeep__AdminField *f = row->fields[i];
+        if (strcmp(f->name, "address") == 0 && f->text != NULL && strlen(f->text) < LIMIT_ADDRESS &&
+            strchr(f->text, ':') != NULL && strpbrk(f->text, "\r\n# ") == NULL) {
+            return f->text;
+        }
+    }
+    return NULL;
+}
+
+/* The reply has one row a member. */
+static enum err add_members(struct cli *s,
+                            const struct cli_reply *r,
+                            struct buf *out,
+                            struct client_setup_members *members)
+{
+    for (size_t i = 0; i < r->reply->n_rows && members->count < LIMIT_MEMBERS; i++) {
+        const char *address = row_address(r->reply->rows[i]);
+        char line[LIMIT_ADDRESS + 16] = "";
+        if (address != NULL) {
+            (void)snprintf(line, sizeof(line), "member = %s\n", address);
+            (void)snprintf(members->address[members->count++], LIMIT_ADDRESS, "%s", address);
+        }
+        TRY(buf_append(out, bytes_of_text(line), 16384));
+    }
+    return members->count > 0
+               ? ERR_OK
+               : cli_error(s, ERR_PROTOCOL,
+                           "the member names no address for clients: see [member] client in "
+                           "its ringkeepd.conf");
+}
+
+/* Is `named` the file of this name beside the configuration, whatever path leads there? */
+static bool is_beside(const char *config, const char *name, const char *named)
+{
+    char own[PATH_MAX];
+    struct stat a, b;
+    const char *slash = strrchr(config, '/');
+    (void)snprintf(own, sizeof(own), "%.*s%s", slash == NULL ? 0 : (int)(slash - config) + 1,
+                   config, name);
+    return strcmp(own, named) == 0 || (stat(own, &a) == 0 && stat(named, &b) == 0 &&
+                                       a.st_dev == b.st_dev && a.st_ino == b.st_ino);
+}
+
+/* Does a client find this cluster by the file, and log in with what is registered? If not, why. */
+static bool is_of_cluster(const char *path,
+                          const uint8_t cluster_id[ID_SIZE],
+                          struct client_config *old,
+                          char why[512])
+{
+    char where[CLIENT_PATH];
+    enum err e = client_config_find(path, where, why, 512);
+    e = e == ERR_OK ? client_config_read(where, 0, old, why, 512) : e;
+    output_clean(why);
+    if (e != ERR_OK) {
+        return false;
+    }
+    const bool same = memcmp(old->cluster_id, cluster_id, ID_SIZE) == 0;
+    (void)snprintf(why, 512,
+                   same ? "it names a certificate, key, ca or state of another folder"
+                        : "it is of another cluster");
+    return same && is_beside(path, "client.crt", old->certificate) &&
+           is_beside(path, "client.key", old->key) && is_beside(path, "ca.crt", old->ca) &&
+           is_beside(path, "login.state", old->state);
+}
+
+/* Under the first name that is free: people may have written in it. */
+static enum err put_aside(struct cli *s, const char *path, const char *why)
+{
+    char kept[PATH_MAX + 16];
+    struct stat info;
+    unsigned number = 0;
+    do {
+        (void)snprintf(kept, sizeof(kept), "%s.%u", path, ++number);
+    } while (lstat(kept, &info) == 0);
+    if (rename(path, kept) != 0) {
+        return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    (void)fprintf(s->err, "ringkeep: the old configuration is kept as %s: %s\n", kept, why);
+    return ERR_OK;
+}
+
+enum err client_setup_config(struct cli *s,
+                             const char *path,
+                             const uint8_t cluster_id[ID_SIZE],
+                             struct bytes content,
+                             struct client_setup_members *members)
+{
+    char why[512] = "";
+    struct client_config old;
+    struct stat info;
+    if (lstat(path, &info) == 0) {
+        if (is_of_cluster(path, cluster_id, &old, why)) {
+            /* Those that the file names may all be gone. */
+            client_memory_save(old.members_file, members->address, members->count);
+            (void)fprintf(s->err, "ringkeep: %s names this cluster already and stays as it is\n",
+                          path);
+            return ERR_OK;
+        }
+        TRY(put_aside(s, path, why));
+    }
+    return cli_file_write(s, path, content, 0644, true);
+}
+
+static enum err write_config(struct cli *s,
+                             const struct cli_challenge *c,
+                             const struct cli_reply *r,
+                             const char *path)
+{
+    BUF_SCOPED text = { 0 };
+    struct client_setup_members members = { .count = 0 };
+    char head[512], hex[2 * ID_SIZE + 1];
+    (void)snprintf(head, sizeof(head),
+                   "# written by ringkeep client register\n[client]\ncertificate = client.crt\n"
+                   "key = client.key\nca = ca.crt\nstate = login.state\n\n[cluster]\nid = %s\n",
+                   hex_from(bytes_of(c->cluster_id, ID_SIZE), hex));
+    TRY(buf_append(&text, bytes_of_text(head), 16384));
+    TRY(add_members(s, r, &text, &members));
+    return client_setup_config(s, path, c->cluster_id, buf_bytes(&text), &members);
+}
+
+static enum err write_directory(struct cli *s, const char *directory, const struct cli_reply *r)
+{
+    CHALLENGE_SCOPED c = { 0 };
+    char path[PATH_MAX];
+    TRY(cli_file_directory(s, directory));
+    TRY(challenge_get(s, &c));
+    TRY(known_cores_check(s, &c.core)); /* what is pinned for the client comes from here */
+    TRY(in_directory(s, directory, "client.crt", path));
+    TRY(write_certificate(s, r, "certificate", path));
+    TRY(in_directory(s, directory, "ca.crt", path));
+    TRY(write_certificate(s, r, "ca", path));
+    TRY(in_directory(s, directory, "login.state", path));
+    TRY(write_pins(s, &c, path));
+    TRY(in_directory(s, directory, "ringkeep.conf", path));
+    return write_config(s, &c, r, path);
+}
+
+/* A file with the SPKI in DER, or its hex digits. */
+static enum err read_spki(struct cli *s, const char *named, struct buf *out)
+{
+    uint8_t *at = NULL;
+    const size_t size = strlen(named) / 2;
+    if (size >= 59 && size <= SPKI_LIMIT && strlen(named) == 2 * size &&
+        strchr(named, '/') == NULL) {
+        TRY(buf_reserve(out, size, SPKI_LIMIT, &at));
+        if (hex_to(named, at, size) == ERR_OK) {
+            out->size = size;
+            return ERR_OK;
+        }
+    }
+    return cli_file_read(s, named, SPKI_LIMIT, out);
+}
+
+enum err cli_client_register(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED spki = { 0 };
+    struct cli_ask ask = { 0 };
+    const char *directory = s->options.out;
+    if (s->argument_count < 2 && directory == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "give --out DIR to make the client's key here, or its spki file");
+    }
+    TRY(check_name(s, s->argument[0]));
+    if (s->argument_count >= 2) {
+        TRY(read_spki(s, s->argument[1], &spki));
+    } else {
+        TRY(make_key(s, directory, s->argument[0], &spki));
+    }
+    ask.command = command_admin("client register");
+    ask.argument = s->argument;
+    ask.argument_count = 1;
+    ask.extra[0] = (struct cli_extra){ "spki", buf_bytes(&spki), NULL };
+    ask.extra_count = 1;
+    if (s->options.affinity != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "affinity", .text = s->options.affinity };
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    if (directory != NULL) {
+        TRY(write_directory(s, directory, &r));
+        (void)fprintf(s->err,
+                      "ringkeep: %s/ringkeep.conf is ready (--config, or RINGKEEP_CONF); give the "
+                      "client a keyring: "
+                      "ringkeep keyring assign KEYRING '%s'\n",
+                      directory, s->argument[0]);
+    }
+    return output_reply(s, &r);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* po lend, co lend: the lent power goes to a file, which then stands where the officer's password
+ * would, or is shown. */
+#include "admin.pb-c.h"
+#include "client/cli/internal.h"
+
+enum err cli_delegate(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = { .command = command_admin(s->command->name),
+                           .argument = s->argument,
+                           .argument_count = s->argument_count };
+    if (s->options.lasting != NULL && s->argument_count > 1) {
+        return cli_error(s, ERR_USAGE, "the duration is given twice: as an argument and by --for");
+    }
+    if (s->options.lasting != NULL) {
+        ask.extra[0] = (struct cli_extra){ "for", { NULL, 0 }, s->options.lasting };
+        ask.extra_count = 1;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    const Ringkeep__AdminField *power = admin_socket_field(&r, "power"),
+                               *ends = admin_socket_field(&r, "ends");
+    if (s->options.out == NULL) {
+        return output_reply(s, &r);
+    }
+    if (power == NULL || power->text == NULL) {
+        return cli_error(s, ERR_PROTOCOL, "the member's answer lacks the power");
+    }
+    TRY(cli_file_write(s, s->options.out, bytes_of_text(power->text), 0600, true));
+    (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out,
+                  ends == NULL || ends->text == NULL ? "" : ends->text);
+    return ERR_OK;
+}

@@ -1,0 +1,407 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep client doctor: what is wrong with a client, and what to do. One finding a
+ * line; the exit code is that of the first failure, so that a script can tell. Asks for
+ * no password and changes nothing. */
+#include "client/cli/command/doctor.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <jansson.h>
+
+#include "base/clock.h"
+#include "base/crypt/x509.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "client/link/pins.h"
+#include "client/link/internal.h"
+#include "client/login.h"
+#include "proto/role.h"
+
+#define DAY_S INT64_C(86400)
+#define SOON_S (30 * DAY_S)
+
+#define REGISTER_ADVICE                                                                            \
+    "correct the file, or register this client: ringkeep client register NAME --out DIR"
+#define REGISTER_AGAIN_ADVICE                                                                      \
+    "register this client again, at a member: ringkeep client revoke NAME; ringkeep client "       \
+    "register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the files in DIR"
+
+static const char *const grades[] = {
+    [DOCTOR_OK] = "ok", [DOCTOR_WARN] = "warn", [DOCTOR_FAIL] = "FAIL"
+};
+
+void doctor_find(struct doctor *d,
+                 enum doctor_grade grade,
+                 enum err e,
+                 const char *subject,
+                 const char *advice,
+                 const char *format,
+                 ...)
+{
+    va_list arguments;
+    if (d->count == DOCTOR_FINDINGS) {
+        return;
+    }
+    struct doctor_finding *f = &d->finding[d->count++];
+    f->grade = grade;
+    f->cluster = d->cluster;
+    f->error = e;
+    (void)snprintf(f->subject, sizeof(f->subject), "%s", subject);
+    (void)snprintf(f->advice, sizeof(f->advice), "%s", advice);
+    va_start(arguments, format);
+    (void)vsnprintf(f->text, sizeof(f->text), format, arguments);
+    va_end(arguments);
+    output_clean(f->subject);
+    output_clean(f->text);
+}
+
+/* -- files ---------------------------------------------------------------------------- */
+
+/* ERR_NOTFOUND: the file has no cluster of this number. */
+static enum err check_configuration(struct doctor *d, const char *path)
+{
+    char text[1536];
+    const enum err e = client_config_read(path, d->cluster, &d->config, text, sizeof(text));
+    if (e == ERR_OK) {
+        doctor_find(d, DOCTOR_OK, ERR_OK, "configuration", "", "%s [%s]", path, d->config.section);
+    } else if (e != ERR_NOTFOUND) {
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s", text);
+    }
+    return e;
+}
+
+static bool check_readable(struct doctor *d, const char *what, const char *path)
+{
+    FILE *f = fopen(path, "re");
+    if (f == NULL) {
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what,
+                    "correct the path in the configuration, or register this client again",
+                    "%s cannot be read: %s", path, strerror(errno));
+        return false;
+    }
+    (void)fclose(f);
+    return true;
+}
+
+static void check_key_mode(struct doctor *d)
+{
+    struct stat info;
+    if (stat(d->config.key, &info) == 0 && !file_is_private(&info)) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, "key", "chmod 600 it; who can read it is this client",
+                    "%s can be used by others (mode %03o)", d->config.key,
+                    (unsigned)info.st_mode & 0777u);
+    }
+}
+
+/* What helps against the end of a certificate. */
+struct remedy {
+    const char *what, *soon, *over, *early;
+};
+static const struct remedy own = {
+    "certificate", "run: ringkeep client renew",
+    "register this client again; if it was not so long ago, look at this machine's clock",
+    "check this machine's clock; if it is right, run: ringkeep client renew"
+};
+static const struct remedy authority = {
+    "CA",
+    "a cluster's CA cannot be renewed: make a new cluster before that day, and move the keyrings "
+    "there (ringkeep keyring export)",
+    "a cluster's CA cannot be renewed: make a new cluster, and move the keyrings there (ringkeep "
+    "keyring export); if it was not so long ago, look at this machine's clock",
+    "check this machine's clock; if it is right, replace the file by tls/ca.crt of a member"
+};
+
+static void check_dates(struct doctor *d,
+                        const struct remedy *r,
+                        const char *path,
+                        struct bytes der)
+{
+    const char *what = r->what;
+    int64_t since = 0, left = 0;
+    long long minutes = 0;
+    const uint64_t now = clock_wall_s(clock_system());
+    if (x509_cert_since_s(der, now, &since) != ERR_OK ||
+        x509_cert_remaining_s(der, now, &left) != ERR_OK) {
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "register this client again",
+                    "the dates in %s cannot be read", path);
+    } else if (since < 0 && now >= LIMIT_CLOCK_EARLIEST_S) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->early,
+                    "%s is dated %lld minutes ahead; Ringkeep accepts that, other programs do not",
+                    path, (long long)(1 - since / 60));
+    } else if (since < 0) {
+        minutes = 1 - since / 60;
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what,
+                    "set this machine's clock; if it is right, register this client again",
+                    "%s is not valid for another %lld minutes", path, minutes);
+    } else if (left <= 0) {
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, r->over, "%s ended %lld days ago", path,
+                    (long long)(-left / DAY_S));
+    } else if (left < SOON_S) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->soon, "%s ends in %lld days", path,
+                    (long long)(left / DAY_S));
+    } else {
+        doctor_find(d, DOCTOR_OK, ERR_OK, what, "", "%s is valid for another %lld days", path,
+                    (long long)(left / DAY_S));
+    }
+}
+
+static bool check_certificate(struct doctor *d, const struct remedy *r, const char *path)
+{
+    BUF_SCOPED der = { 0 };
+    if (x509_cert_read(path, &der) != ERR_OK) {
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, r->what, "register this client again",
+                    "%s is no certificate", path);
+        return false;
+    }
+    check_dates(d, r, path, buf_bytes(&der));
+    return true;
+}
+
+static bool check_pair(struct doctor *d)
+{
+    const struct tls_options options = { .trust = TLS_TRUST_CA,
+                                         .cert_path = d->config.certificate,
+                                         .key_path = d->config.key,
+                                         .ca_path = d->config.ca };
+    if (tls_context_open(&options, &d->tls) == ERR_OK) {
+        return true;
+    }
+    doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "key",
+                "put back the key that belongs to the certificate, or register this client again",
+                "%s and %s do not belong together", d->config.key, d->config.certificate);
+    return false;
+}
+
+static void check_pins(struct doctor *d)
+{
+    struct envelope_pinned pins;
+    const enum err e = client_pins_load(d->config.state, &pins);
+    if (e == ERR_NOTFOUND) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, "login key", "copy login.state from the registration",
+                    "%s is not there", d->config.state);
+    } else if (e != ERR_OK) {
+        doctor_find(
+            d, DOCTOR_FAIL, e, "login key",
+            "copy login.state from the registration; it must be writable by its owner alone",
+            "%s: %s", d->config.state, syserr_text(e));
+    }
+}
+
+static bool check_files(struct doctor *d)
+{
+    const struct client_config *c = &d->config;
+    bool good = check_readable(d, "certificate", c->certificate);
+    good = check_readable(d, "key", c->key) && good;
+    good = check_readable(d, "CA", c->ca) && good;
+    if (!good) {
+        return false;
+    }
+    check_key_mode(d);
+    good = check_certificate(d, &own, c->certificate);
+    good = check_certificate(d, &authority, c->ca) && good;
+    check_pins(d);
+    doctor_storage(d);
+    return good && check_pair(d);
+}
+
+/* -- keyrings --------------------------------------------------------------------------- */
+
+static void check_role(struct doctor *d,
+                       const struct ringkeep_slot *slot,
+                       const struct ringkeep_role *r)
+{
+    const char *name = role_name(r->role);
+    if (r->locked) {
+        doctor_find(
+            d, DOCTOR_FAIL, ERR_PIN_LOCKED, slot->label,
+            r->resettable
+                ? "set it anew: ringkeep role set"
+                : "it cannot be set anew: the keyring's policy did not allow it when it was made",
+            "the password of %s is locked", name);
+    } else if (r->wait_s > 0) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label,
+                    "wait, then log in with the right password", "%s takes no try for %llu s", name,
+                    (unsigned long long)r->wait_s);
+    } else if (r->must_change) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label, "change it: ringkeep keyring passwd",
+                    "the password of %s must be changed before its first use", name);
+    } else if (r->tried) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label,
+                    "log in with the right one: that clears the count",
+                    "%s: a wrong password was tried, %u tries are left", name, r->tries_left);
+    }
+}
+
+static void check_slot(struct doctor *d,
+                       struct ringkeep_client *c,
+                       const struct ringkeep_slot *slot)
+{
+    struct ringkeep_role roles[8];
+    size_t count = 0;
+    const unsigned before = d->count;
+    const enum err e = (enum err)ringkeep_roles(c, slot->keyring_id, roles, 8, &count);
+    if (e != ERR_OK) {
+        doctor_find(d, DOCTOR_WARN, e, slot->label, "see the members above",
+                    "its roles cannot be seen: %s", err_text(e));
+        return;
+    }
+    for (size_t i = 0; i < count && i < 8; i++) {
+        check_role(d, slot, &roles[i]);
+    }
+    if (d->count == before) {
+        doctor_find(d, DOCTOR_OK, ERR_OK, slot->label, "",
+                    "keyring in slot %llu, no role is locked", (unsigned long long)slot->slot);
+    }
+}
+
+/* Members may answer and list keyrings while no login works, for example after a restore. */
+static void check_login(struct doctor *d,
+                        struct ringkeep_client *c,
+                        const struct ringkeep_slot *slot)
+{
+    const enum err e = client_login_probe(c, slot->keyring_id);
+    const char *why = ringkeep_last_text();
+    if (e == ERR_OK) {
+        doctor_find(d, DOCTOR_OK, ERR_OK, "login", "", "the cluster's login key is trusted");
+        return;
+    }
+    const char *advice =
+        e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE : "see the members above";
+    doctor_find(d, DOCTOR_FAIL, e, "login", advice, "programs cannot log in: %s",
+                why[0] != '\0' ? why : err_text(e));
+}
+
+/* cut: there are more than are in the list. */
+static void check_slots_of_one(struct doctor *d,
+                               struct ringkeep_client *c,
+                               const struct ringkeep_slot *slots,
+                               size_t count,
+                               bool cut)
+{
+    bool any = false;
+    for (size_t i = 0; i < count; i++) {
+        if (slots[i].slot / LIMIT_CLUSTER_SLOTS == d->cluster) {
+            if (!any) {
+                check_login(d, c, &slots[i]); /* one login key serves all keyrings of a cluster */
+            }
+            check_slot(d, c, &slots[i]);
+            any = true;
+        }
+    }
+    if (!any && !cut && d->served[d->cluster]) {
+        doctor_find(d, DOCTOR_FAIL, ERR_NOTFOUND, "keyrings",
+                    "have one assigned, at a member: ringkeep keyring assign KEYRING CLIENT",
+                    "none is assigned to this client");
+    }
+}
+
+static void check_slots(struct doctor *d, struct ringkeep_client *c)
+{
+    struct ringkeep_slot slots[DOCTOR_KEYRINGS];
+    size_t count = 0;
+    const enum err e = (enum err)ringkeep_slots(c, slots, DOCTOR_KEYRINGS, &count);
+    if (e != ERR_OK) {
+        doctor_find(d, DOCTOR_FAIL, e, "keyrings", "see the members above",
+                    "cannot be listed: %s %s", err_text(e), ringkeep_last_text());
+        return;
+    }
+    const size_t shown = count < DOCTOR_KEYRINGS ? count : DOCTOR_KEYRINGS;
+    for (d->cluster = 0; d->cluster < LIMIT_CLUSTERS; d->cluster++) {
+        check_slots_of_one(d, c, slots, shown, count > shown);
+    }
+}
+
+static void check_keyrings(struct doctor *d)
+{
+    CLIENT_SCOPED *c = NULL;
+    const char *text = "";
+    const enum err e = (enum err)ringkeep_open(d->s->options.config, &c, &text);
+    if (e != ERR_OK) {
+        doctor_find(d, DOCTOR_FAIL, e, "library", "see above", "%s", text);
+        return;
+    }
+    ringkeep_set_call_ms(c, LIMIT_REQUEST_MS);
+    check_slots(d, c);
+}
+
+/* -- what was found ---------------------------------------------------------------------- */
+
+static void show_json(struct doctor *d, enum err verdict)
+{
+    json_t *rows = json_array();
+    for (unsigned i = 0; i < d->count; i++) {
+        const struct doctor_finding *f = &d->finding[i];
+        (void)json_array_append_new(
+            rows, json_pack("{s:i,s:s,s:s,s:s,s:s,s:s}", "cluster", (int)f->cluster, "grade",
+                            grades[f->grade], "subject", f->subject, "text", f->text, "advice",
+                            f->advice, "error", err_name(f->error)));
+    }
+    output_json(d->s, json_pack("{s:b,s:o}", "ok", verdict == ERR_OK, "rows", rows));
+}
+
+static void show_text(struct doctor *d)
+{
+    for (unsigned i = 0; i < d->count; i++) {
+        const struct doctor_finding *f = &d->finding[i];
+        (void)fprintf(d->s->out, "%-4s  %-14s  %s\n", grades[f->grade], f->subject, f->text);
+        if (f->advice[0] != '\0') {
+            (void)fprintf(d->s->out, "      %-14s  -> %s\n", "", f->advice);
+        }
+    }
+}
+
+static enum err evaluate(const struct doctor *d)
+{
+    for (unsigned i = 0; i < d->count; i++) {
+        if (d->finding[i].grade == DOCTOR_FAIL) {
+            return d->finding[i].error;
+        }
+    }
+    return ERR_OK;
+}
+
+/* One cluster of the file. False: the file itself is at fault, the others need no look. */
+static bool check_at_cluster(struct doctor *d, const char *path)
+{
+    const enum err e = check_configuration(d, path);
+    if (e == ERR_OK && check_files(d)) {
+        d->served[d->cluster] = doctor_members(d);
+    }
+    tls_context_close(d->tls);
+    d->tls = NULL;
+    return e == ERR_OK || e == ERR_NOTFOUND; /* else the whole file is at fault */
+}
+
+static void check_at_all(struct doctor *d)
+{
+    char text[1536], path[CLIENT_PATH];
+    if (client_config_find(d->s->options.config, path, text, sizeof(text)) != ERR_OK) {
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s", text);
+        return;
+    }
+    bool any = false;
+    for (d->cluster = 0; d->cluster < LIMIT_CLUSTERS && check_at_cluster(d, path); d->cluster++) {
+        any = any || d->served[d->cluster];
+    }
+    d->cluster = 0;
+    if (any) {
+        check_keyrings(d);
+    }
+}
+
+enum err cli_client_doctor(struct cli *s)
+{
+    struct doctor d = { .s = s };
+    check_at_all(&d);
+    const enum err verdict = evaluate(&d);
+    if (s->options.json) {
+        show_json(&d, verdict);
+    } else {
+        show_text(&d);
+    }
+    return verdict;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the doctor's files share: the list of findings. */
+#ifndef RINGKEEP_CLIENT_CLI_COMMAND_DOCTOR_H
+#define RINGKEEP_CLIENT_CLI_COMMAND_DOCTOR_H
+
+#include "base/crypt/tls.h"
+#include "client/config.h"
+#include "client/cli/internal.h"
+
+#define DOCTOR_FINDINGS 160u
+#define DOCTOR_KEYRINGS 64u /* whose roles are looked at */
+
+enum doctor_grade { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };
+
+struct doctor_finding {
+    enum doctor_grade grade;
+    unsigned cluster; /* its number in the configuration */
+    enum err error;   /* of a failure: the exit code follows from it */
+    char subject[LIMIT_ADDRESS], text[512], advice[256];
+};
+
+struct doctor {
+    struct cli *s;
+    unsigned cluster; /* looked at now: */
+    struct client_config config;
+    struct tls_context *tls;
+    bool served[LIMIT_CLUSTERS]; /* by a member of it */
+    struct doctor_finding finding[DOCTOR_FINDINGS];
+    unsigned count;
+};
+
+/* Further ones than the table takes are dropped. */
+void doctor_find(struct doctor *d,
+                 enum doctor_grade grade,
+                 enum err e,
+                 const char *subject,
+                 const char *advice,
+                 const char *format,
+                 ...) __attribute__((format(printf, 6, 7)));
+/* Asks each member, those of the file and those of the map. True: one answered. */
+bool doctor_members(struct doctor *d);
+/* Warns of the files that the client cannot save (doctor_storage.c). */
+void doctor_storage(struct doctor *d);
+
+#endif

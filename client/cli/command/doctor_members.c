@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The doctor's look at each member: can it be reached, is it who it should be, does it
+ * know this client, do its clock and version fit. */
+#include "client/cli/command/doctor.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
+#include "client/link/conn.h"
+
+#define SKEW_WARN_S 5u /* as at a join */
+#define SKEW_FAIL_S 30u
+
+struct visit {
+    struct doctor *d;
+    char addresses[2 * LIMIT_MEMBERS][LIMIT_ADDRESS];
+    size_t count;
+    unsigned reached, served;
+};
+
+static void add_address(struct visit *v, const char *address)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        if (strcmp(v->addresses[i], address) == 0) {
+            return;
+        }
+    }
+    if (v->count < 2 * (size_t)LIMIT_MEMBERS && strlen(address) < LIMIT_ADDRESS) {
+        (void)snprintf(v->addresses[v->count++], LIMIT_ADDRESS, "%s", address);
+    }
+}
+
+/* What a TLS failure says, in the words of what is to be done. */
+static const char *advise_tls(const char *reason)
+{
+    static const struct {
+        const char *word, *advice;
+    } table[] = {
+        { "not yet valid", "set this machine's clock, and the member's" },
+        { "expired", "look at this machine's clock; if it is right, the certificate ended: "
+                     "register this client again" },
+        { "unknown ca", "the member does not know this client's CA: it is of another cluster; "
+                        "register this client there" },
+        { "self-signed", "ca.crt is not that of this cluster: register this client again" },
+        { "self signed", "ca.crt is not that of this cluster: register this client again" },
+        { "issuer", "ca.crt is not that of this cluster: register this client again" },
+        { "signature", "ca.crt is not that of this cluster: register this client again" },
+        { "wrong version", "no Ringkeep client door is at this port: by default it is 1792" },
+    };
+    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+        if (strstr(reason, table[i].word) != NULL) {
+            return table[i].advice;
+        }
+    }
+    return "is it this cluster's client door (port 1792)? Then register this client again";
+}
+
+static void report_unreached(struct doctor *d, enum err e, const char *address)
+{
+    const char *text = client_text_get();
+    if (e == ERR_TLS) {
+        doctor_find(d, DOCTOR_FAIL, e, address, advise_tls(text), "%s", text);
+    } else {
+        doctor_find(d, DOCTOR_WARN, ERR_UNREACHABLE, address,
+                    "start the member, or open the way to it; others serve meanwhile",
+                    "does not answer: %s", text[0] == '\0' ? err_text(e) : text);
+    }
+}
+
+static void check_clock(struct doctor *d, const char *address, const Ringkeep__Reply *reply)
+{
+    if (!reply->has_wall_s) {
+        return;
+    }
+    const uint64_t here = clock_wall_s(clock_system());
+    const bool ahead = here > reply->wall_s;
+    const uint64_t skew = ahead ? here - reply->wall_s : reply->wall_s - here;
+    if (skew > SKEW_WARN_S) {
+        const bool fatal = skew > SKEW_FAIL_S;
+        doctor_find(d, fatal ? DOCTOR_FAIL : DOCTOR_WARN, fatal ? ERR_REFUSED : ERR_OK, address,
+                    "set the clock of this machine, or of the member, by NTP",
+                    "this machine's clock is %llu s %s the member's%s", (unsigned long long)skew,
+                    ahead ? "ahead of" : "behind",
+                    fatal ? ": certificates and new login keys may seem out of date" : "");
+    }
+}
+
+static void check_version(struct doctor *d, const char *address, const Ringkeep__Reply *reply)
+{
+    if (reply->software != NULL && strcmp(reply->software, RINGKEEP_VERSION) != 0) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, address,
+                    "bring both to the same version when that can be done",
+                    "runs Ringkeep %.32s, this is %s", reply->software, RINGKEEP_VERSION);
+    }
+}
+
+/* This member's row of its own map. */
+static const Ringkeep__MapMember *own_row(const Ringkeep__Reply *reply)
+{
+    for (size_t i = 0; reply->map != NULL && i < reply->map->n_members; i++) {
+        const Ringkeep__MapMember *m = reply->map->members[i];
+        if (reply->has_member_id &&
+            bytes_equal(client_pb_bytes(m->member_id), client_pb_bytes(reply->member_id))) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+static void take_map(struct visit *v, const Ringkeep__Reply *reply)
+{
+    for (size_t i = 0; reply->map != NULL && i < reply->map->n_members && i < LIMIT_MEMBERS; i++) {
+        add_address(v, reply->map->members[i]->address);
+    }
+}
+
+static void take_hello(struct visit *v,
+                       const char *address,
+                       const char *group,
+                       const Ringkeep__Reply *reply)
+{
+    struct doctor *d = v->d;
+    const Ringkeep__MapMember *own = own_row(reply);
+    const bool sealed = own != NULL && !own->authorized;
+    if (reply->has_cluster_id &&
+        !bytes_equal(client_pb_bytes(reply->cluster_id), bytes_of(d->config.cluster_id, ID_SIZE))) {
+        doctor_find(d, DOCTOR_FAIL, ERR_IDENTITY, address,
+                    "correct [cluster] id and member in the configuration",
+                    "is a member of another cluster");
+        return;
+    }
+    take_map(v, reply);
+    check_clock(d, address, reply);
+    check_version(d, address, reply);
+    if (sealed) {
+        doctor_find(d, DOCTOR_WARN, ERR_SEALED, address,
+                    "at that member: ringkeep cluster authorize",
+                    "%.64s answers, but is not authorized to use keys", own->name);
+        return;
+    }
+    v->served++;
+    doctor_find(d, DOCTOR_OK, ERR_OK, address, "", "%.64s answers, key exchange %s%s%.64s",
+                own == NULL ? "a member" : own->name, group,
+                reply->map != NULL && reply->map->affinity != NULL
+                    ? (own != NULL && own->preferred ? ", of the affinity group "
+                                                     : ", outside the affinity group ")
+                    : "",
+                reply->map != NULL && reply->map->affinity != NULL ? reply->map->affinity : "");
+}
+
+static void send_hello(struct visit *v, struct client_conn *conn, const char *address)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *reply = NULL;
+    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
+    static char software[] = "ringkeep client doctor " RINGKEEP_VERSION;
+    hello.major = PROTOCOL_MAJOR;
+    hello.minor = PROTOCOL_MINOR;
+    hello.software = software;
+    enum err e = client_conn_exchange(conn, FRAME_HELLO, &hello, client_now_ms() + LIMIT_REQUEST_MS,
+                                      &arena, &reply);
+    if (e != ERR_OK) {
+        report_unreached(v->d, e, address);
+        return;
+    }
+    v->reached++;
+    e = err_from_wire(reply->error);
+    if (e == ERR_IDENTITY) {
+        doctor_find(v->d, DOCTOR_FAIL, e, address,
+                    "register this client, at a member: ringkeep client register NAME --out DIR",
+                    "does not know this client's certificate, or it was revoked");
+    } else if (e == ERR_UNSUPPORTED) {
+        doctor_find(v->d, DOCTOR_FAIL, e, address, "install the library of the cluster's version",
+                    "speaks another version of the protocol than %u.%u", PROTOCOL_MAJOR,
+                    PROTOCOL_MINOR);
+    } else if (e != ERR_OK) {
+        doctor_find(v->d, DOCTOR_WARN, e, address, reply->text == NULL ? "" : reply->text, "%s",
+                    err_text(e));
+    } else {
+        take_hello(v, address, tls_group_name(tls_group(conn->tls)), reply);
+    }
+}
+
+static void visit_one(struct visit *v, const char *address)
+{
+    struct client_conn *conn = NULL;
+    client_text_clear();
+    const enum err e =
+        client_conn_open(v->d->tls, address, client_now_ms() + LIMIT_CONNECT_MS, &conn);
+    if (e != ERR_OK) {
+        report_unreached(v->d, e, address);
+        return;
+    }
+    send_hello(v, conn, address);
+    client_conn_close(conn, true);
+}
+
+bool doctor_members(struct doctor *d)
+{
+    struct visit *v = calloc(1, sizeof(*v));
+    if (v == NULL) {
+        return false;
+    }
+    v->d = d;
+    for (size_t i = 0; i < d->config.member_count; i++) {
+        add_address(v, d->config.members[i]);
+    }
+    for (size_t i = 0; i < v->count; i++) { /* grows by the maps */
+        visit_one(v, v->addresses[i]);
+    }
+    const bool served = v->served > 0;
+    if (v->reached == 0) {
+        doctor_find(d, DOCTOR_FAIL, ERR_UNREACHABLE, "members",
+                    "start one, or correct the addresses in the configuration",
+                    "none of %zu can be used", v->count);
+    } else if (!served) {
+        doctor_find(d, DOCTOR_FAIL, ERR_SEALED, "members", "see above", "none serves this client");
+    }
+    free(v);
+    return served;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* client doctor: the files that a client cannot save, as in a directory that is mounted as a
+ * read-only secret. The client works without saving them, so these are warnings. */
+#include <errno.h>
+#include <libgen.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/command/doctor.h"
+
+/* Files are replaced by a rename, which needs their directory. 0 or an error number. */
+static int replace_error(const char *path)
+{
+    char copy[CLIENT_PATH];
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    return access(dirname(copy), W_OK | X_OK) == 0 ? 0 : errno;
+}
+
+void doctor_storage(struct doctor *d)
+{
+    const struct client_config *c = &d->config;
+    int code = replace_error(c->state);
+    if (code != 0) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, "login key",
+                    "new login keys and members are forgotten at exit: copy the file to a "
+                    "writable directory and set 'state' in the configuration",
+                    "%s and the member list cannot be saved: %s", c->state, strerror(code));
+    }
+    code = replace_error(c->certificate);
+    if (code != 0) {
+        doctor_find(d, DOCTOR_WARN, ERR_OK, "certificate",
+                    "before it expires, run ringkeep client renew on a writable copy and deploy it",
+                    "%s cannot be replaced by a renewed certificate: %s", c->certificate,
+                    strerror(code));
+    }
+}

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* keyring request, export and import: a keyring moves to another cluster. Whose core is at the
+ * other end the officers say to each other in words; what they confirm here goes to the core as a
+ * proof. */
+#include <bsd/readpassphrase.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/base/pb.h"
+#include "proto/backup/migration.h"
+
+#include <admin.pb-c.h>
+
+#include "client/cli/backup/backup.h"
+#include "client/cli/format.h"
+
+/* -- the core at the other end -------------------------------------------------------------------
+ */
+
+/* The words alone, or all that is shown. */
+static bool is_reported(const char *reported, const char *shown)
+{
+    const size_t words = strcspn(shown, " ");
+    return strcasecmp(reported, shown) == 0 ||
+           (strlen(reported) == words && strncasecmp(reported, shown, words) == 0);
+}
+
+/* what: "goes to", "comes from". A core that this administrator knows is not asked about. */
+static enum err confirm(struct cli *s,
+                        const char *what,
+                        const char *cluster,
+                        const uint8_t core_id[ID_SIZE],
+                        const uint8_t id_pub[32])
+{
+    char shown[FINGERPRINT_TEXT], prompt[FINGERPRINT_TEXT + 256], answer[16] = "";
+    uint8_t known[32];
+    format_fingerprint(id_pub, shown);
+    if (known_cores_has(s, core_id, known)) {
+        return memcmp(known, id_pub, 32) == 0
+                   ? ERR_OK
+                   : cli_error(s, ERR_IDENTITY,
+                               "the core at the other end is NOT the one that is known here by "
+                               "this id: nothing was done");
+    }
+    if (s->options.core != NULL) {
+        return is_reported(s->options.core, shown)
+                   ? ERR_OK
+                   : cli_error(s, ERR_IDENTITY,
+                               "the core at the other end is %s, and not that of --core: nothing "
+                               "was done",
+                               shown);
+    }
+    (void)snprintf(prompt, sizeof(prompt),
+                   "The keyring %s cluster %s, core\n  %s\nAsk somebody there for these words, by "
+                   "a way that you trust. Are they the same? [yes/no]: ",
+                   what, cluster, shown);
+    if (readpassphrase(prompt, answer, sizeof(answer), RPP_ECHO_ON | RPP_REQUIRE_TTY) == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "no terminal to ask at: give --core WORDS, as somebody at the other "
+                         "cluster has told them to you");
+    }
+    return strcasecmp(answer, "yes") == 0 ? ERR_OK : cli_error(s, ERR_REFUSED, "nothing was done");
+}
+
+/* The CO's password, and the proof that he means what was confirmed. */
+static enum err authorize(struct cli *s,
+                          struct backup_line *l,
+                          struct bytes said,
+                          uint8_t proof[MIGRATION_PROOF])
+{
+    PASSWORD_SCOPED co = { .size = 0 };
+    TRY(password_get(s, "co", "CO password", false, &co));
+    TRY(backup_line_seal(s, l, "co", 4, false, &co));
+    if (migration_proof(l->ts, said, proof) != ERR_OK) {
+        return cli_error(s, ERR_CRYPTO, "OpenSSL does not work here");
+    }
+    backup_line_data(l, "proof", bytes_of(proof, MIGRATION_PROOF));
+    return ERR_OK;
+}
+
+/* -- request
+ * ---------------------------------------------------------------------------------------- */
+
+enum err cli_keyring_request(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_line l;
+    struct backup_says a;
+    struct migration_request q;
+    char core[FINGERPRINT_TEXT];
+    if (s->options.out == NULL) {
+        return cli_error(s, ERR_USAGE, "say where the request goes: --out FILE");
+    }
+    TRY(backup_line_begin(s, &l, "keyring request"));
+    TRY(admin_socket_ask(s, &l.m, &r));
+    const Ringkeep__AdminField *f = admin_socket_field(&r, "request");
+    if (f == NULL || migration_request_read(client_pb_bytes(f->data), &q) != ERR_OK) {
+        return cli_error(s, ERR_PROTOCOL, "the member's request breaks the protocol");
+    }
+    TRY(cli_file_write(s, s->options.out, client_pb_bytes(f->data), 0644, false));
+    format_fingerprint(q.id_pub, core);
+    backup_says_begin(&a);
+    backup_says_text(&a, "request", s->options.out);
+    backup_says_text(&a, "core", core);
+    backup_says_number(&a, "until", q.until);
+    backup_says_text(
+        &a, "next",
+        "send the file to the other cluster, and tell its CO these words by a way that both trust; "
+        "there: ringkeep keyring export KEYRING --to FILE --out FILE");
+    return backup_says_show(s, &a);
+}
+
+/* -- export
+ * ------------------------------------------------------------------------------------------- */
+
+static enum err read_request(struct cli *s, struct buf *file, struct migration_request *q)
+{
+    if (s->options.to == NULL || s->options.out == NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "give the other cluster's request and where the keyring goes: --to FILE --out FILE");
+    }
+    TRY(cli_file_read(s, s->options.to, (size_t)LIMIT_TEMPLATE, file));
+    const enum err e =
+        crypt_init() == ERR_OK ? migration_request_read(buf_bytes(file), q) : ERR_CRYPTO;
+    return e == ERR_OK ? e
+                       : cli_error(s, ERR_DATA_INVALID, "%s: %s", s->options.to,
+                                   e == ERR_BAD_TAG ? "it was changed since it was made"
+                                   : e == ERR_UNSUPPORTED
+                                       ? "it is of a newer release: take that one's ringkeep"
+                                       : "it is no request of 'ringkeep keyring request'");
+}
+
+static enum err export_keyring(struct cli *s,
+                               struct backup_line *l,
+                               const struct migration_request *q,
+                               int fd)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_says a;
+    CHALLENGE_SCOPED own = { 0 };
+    char path[BACKUP_OUT] = "", core[FINGERPRINT_TEXT], fingerprint[FINGERPRINT_TEXT];
+    TRY(challenge_get(s, &own));
+    format_fingerprint(own.core.id_pub, fingerprint);
+    TRY(admin_socket_ask_at(s, fd, &l->m, &r));
+    TRY(backup_follow(s, fd, &r));
+    TRY(backup_take_out(s, fd, backup_field(&r, "backup"), path));
+    if (path[0] == '\0') {
+        (void)fprintf(s->err, "fingerprint  %s\n", fingerprint);
+        return ERR_OK;
+    }
+    format_fingerprint(q->id_pub, core);
+    backup_says_begin(&a);
+    backup_says_text(&a, "keyring", s->argument[0]);
+    backup_says_text(&a, "file", path);
+    backup_says_text(&a, "cluster", q->label);
+    backup_says_text(&a, "core", core);
+    backup_says_text(&a, "fingerprint", fingerprint);
+    backup_says_text(&a, "next",
+                     "tell the other cluster's CO this fingerprint; there, at the member that made "
+                     "the request: ringkeep keyring import FILE");
+    return backup_says_show(s, &a);
+}
+
+enum err cli_keyring_export(struct cli *s)
+{
+    BUF_SCOPED file = { 0 };
+    struct migration_request q;
+    struct backup_line l;
+    struct admin_relay listener;
+    uint8_t proof[MIGRATION_PROOF];
+    TRY(read_request(s, &file, &q));
+    TRY(confirm(s, "goes to", q.label, q.core_id, q.id_pub));
+    TRY(backup_line_begin(s, &l, "keyring export"));
+    TRY(authorize(s, &l, buf_bytes(&file), proof));
+    backup_line_text(&l, "keyring", s->argument[0]);
+    backup_line_data(&l, "to", buf_bytes(&file));
+    TRY(admin_socket_hold(s, &listener));
+    const enum err e = export_keyring(s, &l, &q, listener.fd);
+    admin_relay_close(&listener);
+    return e;
+}
+
+/* -- import
+ * --------------------------------------------------------------------------------------------- */
+
+/* The file first: a challenge lives for a minute. */
+static enum err import_keyring(struct cli *s,
+                               const struct backup_input *in,
+                               const struct backup_looked *b,
+                               int fd)
+{
+    REPLY_SCOPED r = { 0 };
+    struct backup_says a;
+    struct backup_line l;
+    uint8_t proof[MIGRATION_PROOF];
+    TRY(backup_send(s, in, fd));
+    TRY(backup_line_begin(s, &l, "keyring import"));
+    TRY(authorize(s, &l, bytes_of(b->last, BACKUP_END), proof));
+    backup_line_text(&l, "label", s->options.label);
+    TRY(admin_socket_ask_at(s, fd, &l.m, &r));
+    TRY(backup_follow(s, fd, &r));
+    backup_says_begin(&a);
+    backup_says_text(&a, "cluster", b->head.label);
+    backup_says_number(&a, "objects", b->end.objects);
+    backup_says_text(&a, "result", backup_field(&r, "text"));
+    return backup_says_show(s, &a);
+}
+
+enum err cli_keyring_import(struct cli *s)
+{
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
+    struct backup_looked b;
+    struct admin_relay listener;
+    if (s->confined) {
+        return cli_error(s, ERR_USAGE,
+                         "the file is of your own machine: there, 'ringkeep --member HOST keyring "
+                         "import' takes it");
+    }
+    TRY(backup_input_open(s, s->argument[0], &in));
+    TRY(backup_inspect_migration(s, &in, &b));
+    TRY(confirm(s, "comes from", b.head.label, b.head.core_id, b.head.id_pub));
+    TRY(admin_socket_hold(s, &listener));
+    const enum err e = import_keyring(s, &in, &b, listener.fd);
+    admin_relay_close(&listener);
+    return e;
+}

@@ -1,0 +1,433 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* policy list, set, export: of this core through the admin door, with --keyring of a
+ * keyring through the client library as its KRSO. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "client/base/pb.h"
+#include "client/ringkeep.h"
+#include "client/cli/command/policy_text.h"
+#include "client/cli/attempts.h"
+
+#define COLUMNS 9u
+#define CELL 96u
+
+/* -- what there is ------------------------------------------------------------------------- */
+
+struct values {
+    struct policy_set core, keyring, effective;
+    bool has_keyring;
+};
+
+static enum err take_set(struct cli *s,
+                         const struct cli_reply *r,
+                         const char *name,
+                         struct policy_set *out)
+{
+    uint8_t bytes[POLICY_VALUES];
+    TRY(admin_socket_bytes(s, r, name, bytes, sizeof(bytes)));
+    return policy_change_decode_set(bytes_of(bytes, sizeof(bytes)), out);
+}
+
+static enum err ask_admin(struct cli *s, const char *keyring, struct values *out)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = { 0 };
+    ask.command = command_admin("policy list");
+    ask.argument = &keyring;
+    ask.argument_count = keyring == NULL ? 0 : 1;
+    TRY(admin_command_ask(s, &ask, &r));
+    TRY(take_set(s, &r, "core", &out->core));
+    out->has_keyring = keyring != NULL;
+    if (out->has_keyring) {
+        TRY(take_set(s, &r, "keyring", &out->keyring));
+        TRY(take_set(s, &r, "effective", &out->effective));
+    }
+    return ERR_OK;
+}
+
+static enum err ask_client(struct cli *s, struct values *out)
+{
+    CLIENT_SCOPED *c = NULL;
+    struct ringkeep_policies p;
+    uint8_t id[ID_SIZE];
+    TRY(client_use_open(s, &c));
+    TRY(client_use_keyring(s, c, s->options.keyring, id));
+    const enum err e = (enum err)ringkeep_policies(c, id, &p);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "policies");
+    }
+    memcpy(out->core.value, p.core, sizeof(p.core));
+    memcpy(out->keyring.value, p.keyring, sizeof(p.keyring));
+    memcpy(out->effective.value, p.effective, sizeof(p.effective));
+    out->has_keyring = true;
+    return ERR_OK;
+}
+
+static enum err ask_values(struct cli *s, const char *keyring, struct values *out)
+{
+    memset(out, 0, sizeof(*out));
+    return s->options.keyring != NULL ? ask_client(s, out) : ask_admin(s, keyring, out);
+}
+
+/* -- list ------------------------------------------------------------------------------------ */
+
+static const char *way_text(unsigned way)
+{
+    static const char *const texts[] = { "never", "off to on", "on to off", "both ways" };
+    return texts[way & 3u];
+}
+
+static const char *support_text(const struct policy_row *row)
+{
+    return !row->acts ? "not supported" : row->least == row->most ? "fixed" : "yes";
+}
+
+static void list_json(struct cli *s, const struct values *v)
+{
+    json_t *rows = json_array();
+    size_t count = 0;
+    char name[LIMIT_NAME];
+    const struct policy_row *all = policy_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        const struct policy_row *row = &all[i];
+        const bool hsm = row->scope == POLICY_OF_HSM;
+        if (hsm == v->has_keyring) {
+            continue;
+        }
+        policy_text_name(row, name);
+        (void)json_array_append_new(
+            rows,
+            json_pack("{ss,si,ss,sI,sI,sI,sI,sI,ss,ss,ss}", "scope", hsm ? "hsm" : "keyring",
+                      "number", (int)row->number, "name", name, "value",
+                      (json_int_t)(hsm ? &v->core : &v->keyring)->value[row->number], "effective",
+                      (json_int_t)(hsm ? &v->core : &v->effective)->value[row->number], "initial",
+                      (json_int_t)policy_first(row), "least", (json_int_t)row->least, "most",
+                      (json_int_t)row->most, "destructive", way_text(row->destructive), "supported",
+                      support_text(row), "text", row->text));
+    }
+    output_json(s, json_pack("{sb,so}", "ok", 1, "rows", rows));
+}
+
+struct table {
+    char text[POLICY_NUMBERS + 1][COLUMNS][CELL];
+    const char *cell[(POLICY_NUMBERS + 1) * COLUMNS];
+};
+
+static void put_row(const struct policy_row *row, const struct values *v, char out[COLUMNS][CELL])
+{
+    const bool hsm = row->scope == POLICY_OF_HSM;
+    char name[LIMIT_NAME];
+    policy_text_name(row, name);
+    (void)snprintf(out[0], CELL, "%u", row->number);
+    (void)snprintf(out[1], CELL, "%s", name);
+    (void)snprintf(out[2], CELL, "%u", (hsm ? &v->core : &v->keyring)->value[row->number]);
+    (void)snprintf(out[3], CELL, "%u", (hsm ? &v->core : &v->effective)->value[row->number]);
+    (void)snprintf(out[4], CELL, "%s", support_text(row));
+    (void)snprintf(out[5], CELL, "%u..%u", row->least, row->most);
+    (void)snprintf(out[6], CELL, "%u", policy_first(row));
+    (void)snprintf(out[7], CELL, "%s", way_text(row->destructive));
+    (void)snprintf(out[8], CELL, "%s", row->text);
+}
+
+static enum err list_table(struct cli *s, const struct values *v)
+{
+    static const char *const head[COLUMNS] = { "number",    "name",        "value",
+                                               "effective", "settable",    "possible",
+                                               "initial",   "destructive", "meaning" };
+    static const bool brief[COLUMNS] = { true, true, true, true, true, false, false, false, true };
+    struct table *t = calloc(1, sizeof(*t));
+    size_t count = 0, rows = 1, cells = 0;
+    const struct policy_row *all = policy_rows(&count);
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    for (unsigned c = 0; c < COLUMNS; c++) {
+        (void)snprintf(t->text[0][c], CELL, "%s", head[c]);
+    }
+    for (size_t i = 0; i < count && rows <= POLICY_NUMBERS; i++) {
+        if ((all[i].scope == POLICY_OF_HSM) != v->has_keyring) {
+            put_row(&all[i], v, t->text[rows++]);
+        }
+    }
+    for (size_t r = 0; r < rows; r++) {
+        for (unsigned c = 0; c < COLUMNS; c++) {
+            if (brief[c] || s->options.verbose) {
+                t->cell[cells++] = t->text[r][c];
+            }
+        }
+    }
+    output_table(s, t->cell, cells / rows, rows);
+    free(t);
+    return ERR_OK;
+}
+
+enum err cli_policy_list(struct cli *s)
+{
+    struct values v;
+    TRY(ask_values(s, s->argument_count > 0 ? s->argument[0] : NULL, &v));
+    if (s->options.json) {
+        list_json(s, &v);
+        return ERR_OK;
+    }
+    return list_table(s, &v);
+}
+
+enum err cli_policy_export(struct cli *s)
+{
+    struct values v;
+    BUF_SCOPED text = { 0 };
+    TRY(ask_values(s, NULL, &v));
+    TRY(policy_text_export(&v.core, v.has_keyring ? &v.keyring : NULL, &text));
+    TRY(cli_file_write(s, s->argument[0], buf_bytes(&text), 0644, false));
+    if (s->options.json) {
+        output_json(s, json_pack("{sb,ss}", "ok", 1, "file", s->argument[0]));
+    }
+    return ERR_OK;
+}
+
+/* -- set --------------------------------------------------------------------------------------- */
+
+/* What a core said of the changes. */
+struct evaluation {
+    struct policy_verdicts verdicts;
+    char word[POLICY_CONFIRM_CODE + 1];
+    bool done;     /* it was not only judged */
+    uint64_t loss; /* objects of the keyring; other members with the SMK */
+};
+
+struct setting {
+    enum policy_scope scope;
+    struct policy_changes changes;
+    /* of a keyring */
+    struct ringkeep_client *client;
+    uint8_t keyring_id[ID_SIZE];
+};
+
+static enum err ask_keyring(struct cli *s, struct setting *x, bool dry_run, struct evaluation *out)
+{
+    struct ringkeep_policy changes[POLICY_NUMBERS];
+    struct ringkeep_policy_judgement j;
+    for (unsigned i = 0; i < x->changes.count; i++) {
+        changes[i] = (struct ringkeep_policy){ x->changes.row[i].number, x->changes.row[i].value };
+    }
+    const enum err e =
+        (enum err)ringkeep_set_policies(x->client, x->keyring_id, changes, x->changes.count,
+                                        dry_run ? NULL : s->options.confirm, dry_run, &j);
+    if (e == ERR_TOO_LARGE) {
+        return cli_error(s, e, "one command takes away at most %u objects: destroy others first",
+                         LIMIT_RESET_OBJECTS);
+    }
+    if (e == ERR_REFUSED) {
+        return cli_error(
+            s, e,
+            "the keyring's record was changed by somebody else meanwhile: look, and try again");
+    }
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "policies");
+    }
+    out->verdicts.count = j.count;
+    for (unsigned i = 0; i < j.count; i++) {
+        out->verdicts.row[i] =
+            (struct policy_verdict){ (uint8_t)j.row[i].number, j.row[i].destructive,
+                                     (enum err)j.row[i].error, j.row[i].from, j.row[i].to };
+    }
+    memcpy(out->word, j.word, sizeof(out->word));
+    out->loss = j.object_count;
+    return ERR_OK;
+}
+
+static bool is_possible(const struct evaluation *j)
+{
+    bool possible = true;
+    for (unsigned i = 0; i < j->verdicts.count; i++) {
+        possible = possible && j->verdicts.row[i].error == ERR_OK;
+    }
+    return possible;
+}
+
+/* As the daemon does for the core: judged first, so that there is something to say. */
+static enum err evaluate_keyring(struct cli *s, struct setting *x, struct evaluation *out)
+{
+    struct evaluation after = { .done = true };
+    TRY(ask_keyring(s, x, true, out));
+    if (s->options.dry_run || !is_possible(out) ||
+        (out->word[0] != '\0' && s->options.confirm == NULL)) {
+        return ERR_OK;
+    }
+    TRY(ask_keyring(s, x, false, &after));
+    out->done = true;
+    return ERR_OK;
+}
+
+static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct evaluation *out)
+{
+    const struct Ringkeep__AdminField *verdicts = admin_socket_field(r, "verdicts");
+    const struct Ringkeep__AdminField *word = admin_socket_field(r, "word");
+    const struct Ringkeep__AdminField *others = admin_socket_field(r, "others_with_smk");
+    const struct Ringkeep__AdminField *done = admin_socket_field(r, "done");
+    if (verdicts == NULL || word == NULL || word->data.len > POLICY_CONFIRM_CODE ||
+        policy_change_decode_verdicts(client_pb_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
+        return cli_error(s, ERR_PROTOCOL, "the member's verdict on policies cannot be read");
+    }
+    if (word->data.len > 0) {
+        memcpy(out->word, word->data.data, word->data.len);
+    }
+    out->loss = others == NULL ? 0 : others->number;
+    out->done = done != NULL && done->number == 1;
+    return ERR_OK;
+}
+
+static enum err evaluate_core(struct cli *s, const struct setting *x, struct evaluation *out)
+{
+    REPLY_SCOPED r = { 0 };
+    uint8_t changes[LIMIT_POLICY_CHANGES];
+    struct cli_ask ask = { 0 };
+    ask.command = command_admin("policy set");
+    const size_t size = policy_change_encode(&x->changes, changes);
+    ask.extra[ask.extra_count++] = (struct cli_extra){ "changes", bytes_of(changes, size), NULL };
+    if (s->options.confirm != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ "word", { NULL, 0 }, s->options.confirm };
+    }
+    if (s->options.dry_run) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ "dry_run", { NULL, 0 }, "yes" };
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return take_evaluation(s, &r, out);
+}
+
+/* One sentence a line that cannot be. */
+static enum err say_faults(struct cli *s, const struct setting *x, const struct evaluation *j)
+{
+    enum err first = ERR_OK;
+    for (unsigned i = 0; i < j->verdicts.count; i++) {
+        const struct policy_verdict *v = &j->verdicts.row[i];
+        char why[LIMIT_NAME + 64];
+        if (v->error != ERR_OK) {
+            policy_text_reason(x->scope, v, why);
+            first = cli_error(s, ERR_POLICY, "%s policy %u = %u: %s",
+                              x->scope == POLICY_OF_HSM ? "HSM" : "keyring", v->number, v->to, why);
+        }
+    }
+    return first;
+}
+
+enum err policy_commands_fit(struct cli *s, const struct policy_changes *c)
+{
+    const struct setting x = { .scope = POLICY_OF_KEYRING };
+    struct evaluation j = { .done = false };
+    struct policy_set initial, after;
+    struct values v = { .has_keyring = false };
+    policy_set_initial(POLICY_OF_KEYRING, &initial);
+    struct cli aside = *s;
+    aside.quiet = true;
+    if (ask_admin(&aside, NULL, &v) != ERR_OK) {
+        return ERR_OK; /* such as a role without `policy list`; the core checks them anyway */
+    }
+    const enum err e =
+        policy_change_evaluate(POLICY_OF_KEYRING, c, &initial, &v.core, &j.verdicts, &after);
+    return e == ERR_OK ? e : say_faults(s, &x, &j);
+}
+
+static void show_loss(struct cli *s, const struct setting *x, const struct evaluation *j)
+{
+    if (x->scope == POLICY_OF_KEYRING) {
+        (void)fprintf(
+            s->out,
+            "This destroys all keys and objects of the keyring, %llu now; LCO and CU go, and the\n"
+            "officers' passwords have to be changed or set anew before new keys are made.\n",
+            (unsigned long long)j->loss);
+        if (j->loss > LIMIT_RESET_OBJECTS) {
+            (void)fprintf(s->out, "One command takes away at most %u: destroy others first.\n",
+                          LIMIT_RESET_OBJECTS);
+        }
+        return;
+    }
+    (void)fprintf(s->out, "This zeroizes the core: it forgets the SMK, its roles and its identity, "
+                          "and keeps its policies.\n"
+                          "The member must be initialised and join again as a new one.\n");
+    (void)fprintf(
+        s->out,
+        j->loss > 0
+            ? "%llu other members answer and hold the SMK: the keys stay with them.\n"
+            : "%llu other members answer and hold the SMK: THE KEYS OF THE CLUSTER WOULD BE LOST,\n"
+              "unless there is a backup: see smk_backup and recovery_key in 'ringkeep status'.\n",
+        (unsigned long long)j->loss);
+}
+
+static void show_json(struct cli *s, const struct setting *x, const struct evaluation *j)
+{
+    json_t *rows = json_array();
+    for (unsigned i = 0; i < j->verdicts.count; i++) {
+        const struct policy_verdict *v = &j->verdicts.row[i];
+        (void)json_array_append_new(
+            rows, json_pack("{si,sI,sI,sb}", "number", (int)v->number, "from", (json_int_t)v->from,
+                            "to", (json_int_t)v->to, "destructive", v->destructive ? 1 : 0));
+    }
+    output_json(s, json_pack("{sb,sb,sb,ss,sI,so}", "ok", 1, "changed", j->done ? 1 : 0, "destroys",
+                             j->word[0] != '\0', "word", j->word,
+                             x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects",
+                             (json_int_t)j->loss, "rows", rows));
+}
+
+static void show(struct cli *s, const struct setting *x, const struct evaluation *j)
+{
+    if (s->options.json) {
+        show_json(s, x, j);
+        return;
+    }
+    for (unsigned i = 0; i < j->verdicts.count; i++) {
+        const struct policy_verdict *v = &j->verdicts.row[i];
+        (void)fprintf(s->out, "policy %u: %u -> %u%s\n", v->number, v->from, v->to,
+                      v->destructive ? ", destructive" : "");
+    }
+    if (j->word[0] != '\0' && s->options.dry_run) {
+        show_loss(s, x, j);
+        (void)fprintf(s->out, "To do it: --confirm %s\n", j->word);
+    }
+    (void)fprintf(s->out, s->options.dry_run ? "nothing was changed (dry run)\n" : "ok\n");
+}
+
+static enum err set_all(struct cli *s, struct setting *x)
+{
+    struct evaluation j = { .done = false };
+    TRY(x->scope == POLICY_OF_HSM ? evaluate_core(s, x, &j) : evaluate_keyring(s, x, &j));
+    TRY(say_faults(s, x, &j));
+    if (!j.done && !s->options.dry_run) {
+        return cli_error(
+            s, ERR_CONFIRM,
+            "this destroys keys: see what with --dry-run, then give its word with --confirm");
+    }
+    show(s, x, &j);
+    return ERR_OK;
+}
+
+static enum err set_keyring(struct cli *s, struct setting *x)
+{
+    CLIENT_SCOPED *c = NULL;
+    PASSWORD_SCOPED p = { .size = 0 };
+    TRY(client_use_open(s, &c));
+    TRY(client_use_keyring(s, c, s->options.keyring, x->keyring_id));
+    TRY(password_get(s, "", "keyring Security Officer's password", false, &p));
+    const enum err e =
+        (enum err)ringkeep_login(c, x->keyring_id, RINGKEEP_ROLE_KRSO, p.data, p.size);
+    if (e != ERR_OK) {
+        return attempts_fail(s, c, x->keyring_id, RINGKEEP_ROLE_KRSO, e, "login");
+    }
+    x->client = c;
+    return set_all(s, x);
+}
+
+enum err cli_policy_set(struct cli *s)
+{
+    struct setting x = { .scope = s->options.keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING };
+    if (s->options.policy_template != NULL) {
+        TRY(policy_text_given(s, x.scope, &x.changes));
+    } else {
+        TRY(policy_text_options(s, x.scope, &x.changes));
+    }
+    return x.scope == POLICY_OF_HSM ? set_all(s, &x) : set_keyring(s, &x);
+}

@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Policies from and to text (policy_text.h). */
+#include "client/cli/command/policy_text.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/text.h"
+
+#define TEMPLATE_MAX 65536u
+#define WORD_MAX 64u
+#define TEMPLATE_LINE 256u
+
+void policy_text_name(const struct policy_row *row, char out[LIMIT_NAME])
+{
+    const char *name = strncmp(row->name, "HSM_", 4) == 0 ? row->name + 4 : row->name;
+    size_t i = 0;
+    for (; name[i] != '\0' && i + 1 < LIMIT_NAME; i++) {
+        out[i] = (char)tolower((unsigned char)name[i]);
+    }
+    out[i] = '\0';
+}
+
+void policy_text_reason(enum policy_scope scope,
+                        const struct policy_verdict *v,
+                        char out[LIMIT_NAME + 64])
+{
+    const struct policy_row *row = policy_find(scope, v->number);
+    if (row == NULL) {
+        (void)snprintf(out, LIMIT_NAME + 64, "no such policy");
+    } else if (!row->acts) {
+        (void)snprintf(out, LIMIT_NAME + 64, "not supported here, always %u", row->initial);
+    } else if (v->to < row->least || v->to > row->most) {
+        (void)snprintf(out, LIMIT_NAME + 64, "%u..%u is possible", row->least, row->most);
+    } else if (v->number == POLICY_PIN_MIN || v->number == POLICY_PIN_MAX) {
+        (void)snprintf(out, LIMIT_NAME + 64, "the least length would be above the greatest");
+    } else {
+        (void)snprintf(out, LIMIT_NAME + 64, "looser than the core's own policy");
+    }
+}
+
+static bool parse_number(const char *text, uint32_t *out)
+{
+    char *end = NULL;
+    const unsigned long value = strtoul(text, &end, 10);
+    if (!isdigit((unsigned char)text[0]) || *end != '\0' || value > UINT32_MAX) {
+        return false;
+    }
+    *out = (uint32_t)value;
+    return true;
+}
+
+/* A number, or a name of that scope. */
+static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *number)
+{
+    size_t count = 0;
+    char name[LIMIT_NAME];
+    const struct policy_row *rows = policy_rows(&count);
+    if (parse_number(text, number)) {
+        return *number < POLICY_NUMBERS;
+    }
+    for (size_t i = 0; i < count; i++) {
+        policy_text_name(&rows[i], name);
+        if (rows[i].scope == scope && strcasecmp(name, text) == 0) {
+            *number = rows[i].number;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The next piece up to a comma; false at the end or where it is too long. */
+static bool next_chunk(const char **at, char out[WORD_MAX])
+{
+    const size_t size = strcspn(*at, ",");
+    if (**at == '\0' || size >= WORD_MAX) {
+        return false;
+    }
+    memcpy(out, *at, size);
+    out[size] = '\0';
+    *at += size + ((*at)[size] == ',' ? 1 : 0);
+    return true;
+}
+
+/* -- options ---------------------------------------------------------------------------- */
+
+static enum err add_chunk(struct cli *s,
+                          enum policy_scope scope,
+                          char *chunk,
+                          const char **values,
+                          struct policy_changes *out)
+{
+    char value[WORD_MAX];
+    char *equals = strchr(chunk, '=');
+    const char *given = value;
+    uint32_t number = 0, to = 0;
+    if (equals != NULL) {
+        *equals = '\0';
+        given = equals + 1;
+    } else if (!next_chunk(values, value)) {
+        return cli_error(s, ERR_USAGE, "policy %s: no value; write --policy %s=1", chunk, chunk);
+    }
+    if (!parse_policy(scope, chunk, &number)) {
+        return cli_error(s, ERR_USAGE, "'%s' is no policy: see 'ringkeep policy list'", chunk);
+    }
+    if (!parse_number(given, &to)) {
+        return cli_error(s, ERR_USAGE, "policy %s: '%s' is no value: give a number", chunk, given);
+    }
+    const enum err e = policy_change_add(out, number, to);
+    return e == ERR_OK ? e
+                       : cli_error(s, ERR_USAGE, "policy %s is given twice: leave one away", chunk);
+}
+
+/* One --policy. */
+static enum err add_list(struct cli *s,
+                         enum policy_scope scope,
+                         const char *at,
+                         const char **values,
+                         struct policy_changes *out)
+{
+    char chunk[WORD_MAX];
+    while (next_chunk(&at, chunk)) {
+        TRY(add_chunk(s, scope, chunk, values, out));
+    }
+    return *at == '\0'
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "--policy: '%.80s' is too long: write number=value", at);
+}
+
+enum err policy_text_options(struct cli *s, enum policy_scope scope, struct policy_changes *out)
+{
+    const char *values = s->options.value == NULL ? "" : s->options.value;
+    out->count = 0;
+    for (size_t i = 0; i < s->options.policy_count; i++) {
+        TRY(add_list(s, scope, s->options.policy[i], &values, out));
+    }
+    if (out->count == 0) {
+        return cli_error(s, ERR_USAGE,
+                         "say which policies: --policy 33=10, or --policy 33,37 --value 10,0");
+    }
+    return *values == '\0'
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "--value has more values than --policy has numbers");
+}
+
+/* -- templates --------------------------------------------------------------------------- */
+
+struct template_reader {
+    struct cli *s;
+    const char *path;
+    enum policy_scope scope, section;
+    bool in_section;
+    unsigned line, faults;
+    unsigned settings, own_settings; /* in all sections; in that of `scope` */
+    struct policy_changes *out;
+};
+
+static void fault(struct template_reader *t, const char *text, const char *why)
+{
+    t->faults++;
+    (void)cli_error(t->s, ERR_POLICY, "%s:%u: %s: %s", t->path, t->line, text, why);
+}
+
+static void take_header(struct template_reader *t, const char *text)
+{
+    const bool hsm = strcasecmp(text, "[hsm]") == 0;
+    t->in_section = hsm || strcasecmp(text, "[keyring]") == 0;
+    t->section = hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING;
+    if (!t->in_section) {
+        fault(t, text, "a template has [hsm] and [keyring]");
+    }
+}
+
+/* NULL, or why the line cannot be. *v: what it sets. */
+static const char *parse_setting(const struct template_reader *t,
+                                 const char *line,
+                                 struct policy_verdict *v)
+{
+    char copy[TEMPLATE_LINE];
+    uint32_t number = 0;
+    (void)snprintf(copy, sizeof(copy), "%s", line);
+    char *equals = strchr(copy, '=');
+    if (equals == NULL) {
+        return "write number = value";
+    }
+    *equals = '\0';
+    const char *given = text_unquote(text_trim(equals + 1));
+    if (!parse_policy(t->section, text_trim(copy), &number)) {
+        return "no such policy in this section";
+    }
+    v->number = (uint8_t)number;
+    return parse_number(given, &v->to) ? NULL : "the value is no number";
+}
+
+static void take_setting(struct template_reader *t, const char *text)
+{
+    char reason[LIMIT_NAME + 64];
+    struct policy_verdict v = { 0 };
+    const char *why = parse_setting(t, text, &v);
+    if (why != NULL) {
+        fault(t, text, why);
+        return;
+    }
+    const struct policy_row *row = policy_find(t->section, v.number);
+    /* Also what cannot be set may stand there as it is: an export says all. */
+    if (row != NULL && !row->acts && v.to == row->initial) {
+        return;
+    }
+    if (policy_check(t->section, v.number, v.to, NULL) != ERR_OK) {
+        policy_text_reason(t->section, &v, reason);
+        fault(t, text, reason);
+    } else if (t->section == t->scope && policy_change_add(t->out, v.number, v.to) != ERR_OK) {
+        fault(t, text, "stands there twice: leave one away");
+    }
+}
+
+static void take_line(struct template_reader *t, char *text)
+{
+    t->line++;
+    text[strcspn(text, "#")] = '\0';
+    text = text_cut_semicolon(text);
+    if (text[0] == '[') {
+        take_header(t, text);
+    } else if (text[0] != '\0' && !t->in_section) {
+        fault(t, text, "stands before [hsm] or [keyring]");
+    } else if (text[0] != '\0') {
+        t->settings++;
+        t->own_settings += t->section == t->scope ? 1 : 0;
+        take_setting(t, text);
+    }
+}
+
+enum err policy_text_template(struct cli *s,
+                              const char *path,
+                              enum policy_scope scope,
+                              struct policy_changes *out)
+{
+    BUF_SCOPED file = { 0 };
+    struct template_reader t = { .s = s, .path = path, .scope = scope, .out = out };
+    out->count = 0;
+    TRY(cli_file_text(s, path, TEMPLATE_MAX, &file));
+    char *rest = (char *)file.data;
+    while (rest != NULL) {
+        take_line(&t, strsep(&rest, "\n"));
+    }
+    const char *section = scope == POLICY_OF_HSM ? "[hsm]" : "[keyring]";
+    if (t.faults == 0 && t.settings == 0) {
+        return cli_error(s, ERR_POLICY,
+                         "%s: the template sets no policy: add settings under %s, or omit the "
+                         "option to get the defaults",
+                         path, section);
+    }
+    if (t.faults == 0 && t.own_settings == 0) {
+        (void)fprintf(s->err, "ringkeep: note: %s has no settings under %s: the defaults apply\n",
+                      path, section);
+    }
+    return t.faults == 0
+               ? ERR_OK
+               : cli_error(s, ERR_POLICY, "%s: %u lines cannot be; nothing was done: correct them",
+                           path, t.faults);
+}
+
+static enum err export_row(const struct policy_row *row,
+                           const struct policy_set *set,
+                           struct buf *out)
+{
+    char line[2 * LIMIT_NAME], name[LIMIT_NAME];
+    policy_text_name(row, name);
+    (void)snprintf(line, sizeof(line), "%u = %u  # %s%s\n", row->number, set->value[row->number],
+                   name, row->acts ? "" : ", not supported here");
+    return buf_append(out, bytes_of_text(line), TEMPLATE_MAX);
+}
+
+static enum err export_section(enum policy_scope scope,
+                               const char *head,
+                               const struct policy_set *set,
+                               struct buf *out)
+{
+    size_t count = 0;
+    const struct policy_row *rows = policy_rows(&count);
+    TRY(buf_append(out, bytes_of_text(head), TEMPLATE_MAX));
+    for (size_t i = 0; i < count; i++) {
+        TRY(rows[i].scope == scope ? export_row(&rows[i], set, out) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+enum err policy_text_export(const struct policy_set *hsm,
+                            const struct policy_set *keyring,
+                            struct buf *out)
+{
+    TRY(buf_append(
+        out,
+        bytes_of_text("# Ringkeep policy template: init or keyring create --policy-template\n"),
+        TEMPLATE_MAX));
+    TRY(export_section(POLICY_OF_HSM, "[hsm]\n", hsm, out));
+    return keyring == NULL ? ERR_OK
+                           : export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
+}
+
+enum err policy_text_given(struct cli *s, enum policy_scope scope, struct policy_changes *out)
+{
+    struct policy_changes template = { .count = 0 };
+    out->count = 0;
+    if (s->options.policy_count > 0) {
+        TRY(policy_text_options(s, scope, out));
+    }
+    if (s->options.policy_template != NULL) {
+        TRY(policy_text_template(s, s->options.policy_template, scope, &template));
+    }
+    for (unsigned i = 0; i < template.count; i++) {
+        const enum err e = policy_change_add(out, template.row[i].number, template.row[i].value);
+        TRY(e == ERR_EXISTS ? ERR_OK : e);
+    }
+    return ERR_OK;
+}

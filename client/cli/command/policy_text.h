@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Policies as people write them: "33=10", "raw_rsa=1", the templates' lines. */
+#ifndef RINGKEEP_CLIENT_CLI_COMMAND_POLICY_TEXT_H
+#define RINGKEEP_CLIENT_CLI_COMMAND_POLICY_TEXT_H
+
+#include "client/cli/internal.h"
+#include "proto/policy.h"
+
+/* From --policy and --value. ERR_USAGE with words. */
+enum err policy_text_options(struct cli *s,
+                             enum policy_scope scope,
+                             struct policy_changes *out) MUST_USE;
+/* One section of a template file: every policy that can be set. Every line
+ * that cannot be is said. ERR_POLICY. */
+enum err policy_text_template(struct cli *s,
+                              const char *path,
+                              enum policy_scope scope,
+                              struct policy_changes *out) MUST_USE;
+/* The policies of --policy-template, with those of --policy on top. With neither option,
+ * out->count is 0. */
+enum err policy_text_given(struct cli *s,
+                           enum policy_scope scope,
+                           struct policy_changes *out) MUST_USE;
+/* "[hsm]" and its lines, number = value  # name; keyring NULL: not that section. */
+enum err policy_text_export(const struct policy_set *hsm,
+                            const struct policy_set *keyring,
+                            struct buf *out) MUST_USE;
+/* "raw_rsa" of RAW_RSA; without HSM_. */
+void policy_text_name(const struct policy_row *row, char out[LIMIT_NAME]);
+/* Why a change cannot be: "out of 1..10", "not supported here", .. */
+void policy_text_reason(enum policy_scope scope,
+                        const struct policy_verdict *v,
+                        char out[LIMIT_NAME + 64]);
+
+/* policy_commands.c: what this member's core would not let a keyring have, each line
+ * said. ERR_POLICY. */
+enum err policy_commands_fit(struct cli *s, const struct policy_changes *c) MUST_USE;
+
+#endif

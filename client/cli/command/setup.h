@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Parts of `ringkeep setup`: what is asked (setup_ask.c), where a member's files lie and how it
+ * is started (setup_install.c), and the passwords, which several verbs want (setup_passwords.c). */
+#ifndef RINGKEEP_CLIENT_CLI_COMMAND_SETUP_H
+#define RINGKEEP_CLIENT_CLI_COMMAND_SETUP_H
+
+#include <limits.h>
+
+#include "client/cli/internal.h"
+
+struct setup {
+    struct cli *s;
+    char name[LIMIT_LABEL + 1], host[LIMIT_ADDRESS], cluster[LIMIT_LABEL + 1];
+    char mtk[PATH_MAX]; /* "": beside the state */
+    unsigned port, invites;
+    const char *token; /* NULL: a new cluster */
+};
+
+/* From options or the terminal. */
+enum err setup_ask(struct setup *x) MUST_USE;
+/* For a join: sets the policy options from the token, or asks if it carries none. */
+enum err setup_join_policies(struct setup *x) MUST_USE;
+
+/* Writes what is not there and starts the service, or says how to start the member; then waits
+ * until it answers. */
+enum err setup_install(struct setup *x) MUST_USE;
+/* ERR_EXISTS: the configuration that is there names another member, or another address. What setup
+ * itself would not take, a malformed address or a long name of the member, is not compared. */
+enum err setup_fits(struct setup *x) MUST_USE;
+
+/* One typing serves all verbs: as a descriptor in place of the option's file or the terminal. */
+enum err setup_password(struct cli *s, const char *purpose, const char *what, bool is_new) MUST_USE;
+void setup_passwords_rewind(const struct cli *s);
+void setup_passwords_wipe(struct cli *s);
+
+#endif

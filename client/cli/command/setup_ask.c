@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What `ringkeep setup` wants to know: an option's value, or an answer at the terminal, where
+ * Return takes what stands in brackets. Without a terminal that is taken by itself, but never
+ * an address: only a person knows which one others reach. */
+#include <arpa/inet.h>
+#include <bsd/readpassphrase.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/address.h"
+#include "client/cli/command/policy_text.h"
+#include "client/cli/command/setup.h"
+#include "proto/invite_policies.h"
+
+#define PORT 1792u
+#define PORTS 4u
+
+struct question {
+    const char *option; /* names it where there is no terminal; NULL: its proposal will do */
+    const char *value;  /* of the option */
+    const char *prompt, *proposal;
+};
+
+static enum err ask(struct cli *s, const struct question *q, char *out, size_t size)
+{
+    char prompt[512], line[ENVELOPE_TOKEN_TEXT] = "";
+    out[0] = '\0';
+    if (q->value == NULL) {
+        (void)snprintf(prompt, sizeof(prompt), "%s [%s]: ", q->prompt, q->proposal);
+        if (readpassphrase(prompt, line, sizeof(line), RPP_ECHO_ON | RPP_REQUIRE_TTY) == NULL &&
+            q->option != NULL) {
+            return cli_error(s, ERR_USAGE, "no terminal to ask at: give %s", q->option);
+        }
+    }
+    const char *answer = q->value != NULL ? q->value : line[0] != '\0' ? line : q->proposal;
+    if (strlen(answer) >= size) {
+        return cli_error(s, ERR_USAGE, "too long, %zu characters are the most: %.80s", size - 1,
+                         answer);
+    }
+    memcpy(out, answer, strlen(answer) + 1);
+    return ERR_OK;
+}
+
+/* It goes into a line of a configuration file. */
+static enum err check_text(struct cli *s, const char *what, const char *text)
+{
+    bool good = text[0] != '\0';
+    for (const char *at = text; *at != '\0' && good; at++) {
+        good = (unsigned char)*at >= ' ' && *at != 0x7f && *at != '"';
+    }
+    return good ? ERR_OK
+                : cli_error(s, ERR_USAGE, "the %s is empty or has a quote or control character",
+                            what);
+}
+
+/* -- the address ---------------------------------------------------------------------------- */
+
+/* The first one that is not loopback. */
+static void own_address(char out[LIMIT_ADDRESS])
+{
+    struct ifaddrs *all = NULL;
+    out[0] = '\0';
+    (void)getifaddrs(&all);
+    for (const struct ifaddrs *a = all; a != NULL && out[0] == '\0'; a = a->ifa_next) {
+        if (a->ifa_addr != NULL && a->ifa_addr->sa_family == AF_INET &&
+            (a->ifa_flags & IFF_LOOPBACK) == 0) {
+            struct sockaddr_in in;
+            memcpy(&in, a->ifa_addr, sizeof(in));
+            (void)inet_ntop(AF_INET, &in.sin_addr, out, LIMIT_ADDRESS);
+        }
+    }
+    freeifaddrs(all);
+}
+
+/* An IPv4 address, a DNS name or [IPv6], each with an optional :PORT; or a bare IPv6 address. */
+static enum err take_address(struct setup *x, const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    const bool plain6 = colon != NULL && text[0] != '[' && strchr(text, ':') != colon;
+    const bool has_port = colon != NULL && !plain6 && (text[0] != '[' || colon[-1] == ']');
+    const int size = has_port ? (int)(colon - text) : (int)strlen(text);
+    char *end = NULL;
+    const unsigned long port = has_port ? strtoul(colon + 1, &end, 10) : PORT;
+    char last[2 * LIMIT_ADDRESS]; /* with the highest port that the member uses */
+    (void)snprintf(x->host, sizeof(x->host), plain6 ? "[%.*s]" : "%.*s", size, text);
+    (void)snprintf(last, sizeof(last), "%s:%lu", x->host, port + PORTS - 1);
+    if (size == 0 || strpbrk(text, " \t#/\"") != NULL || port == 0 || port > 65536 - PORTS ||
+        (has_port && (colon[1] < '0' || colon[1] > '9' || *end != '\0')) ||
+        !address_is_valid(last)) {
+        return cli_error(x->s, ERR_USAGE,
+                         "'%.80s' is no address: give IP or IP:PORT, or a DNS name in place of "
+                         "the IP, as others reach this machine; at most 63 characters in all",
+                         text);
+    }
+    x->port = (unsigned)port;
+    return ERR_OK;
+}
+
+static enum err ask_address(struct setup *x)
+{
+    char own[LIMIT_ADDRESS], text[LIMIT_ADDRESS];
+    own_address(own);
+    const struct question q = { "--address IP", x->s->options.address,
+                                "IP address or DNS name at which others reach this machine", own };
+    TRY(ask(x->s, &q, text, sizeof(text)));
+    return take_address(x, text);
+}
+
+/* -- the cluster ------------------------------------------------------------------------------ */
+
+static enum err ask_token(struct setup *x)
+{
+    static char token[ENVELOPE_TOKEN_TEXT];
+    const struct question q = { NULL, x->s->argument_count > 1 ? x->s->argument[1] : NULL,
+                                "Token of an invite, to join its cluster", "none: a new cluster" };
+    if (x->s->options.cluster != NULL && x->s->argument_count < 2) {
+        return ERR_OK;
+    }
+    TRY(ask(x->s, &q, token, sizeof(token)));
+    x->token = strcmp(token, q.proposal) == 0 ? NULL : token;
+    return x->token != NULL && x->s->options.cluster != NULL
+               ? cli_error(
+                     x->s, ERR_USAGE,
+                     "--cluster names a new cluster, and the token is of another: give one of them")
+               : ERR_OK;
+}
+
+/* Forgotten passwords: to be decided before there is anything. */
+static enum err ask_policy(struct setup *x)
+{
+    struct cli_options *o = &x->s->options;
+    char answer[64];
+    const struct question q = {
+        NULL, NULL,
+        x->token == NULL
+            ? "May officers replace forgotten passwords (HSM policy 15)? It cannot be changed later"
+            : "Does this cluster let officers replace forgotten passwords (HSM policy 15)?",
+        "no"
+    };
+    if (o->policy_count > 0 || o->policy_template != NULL) {
+        return ERR_OK;
+    }
+    TRY(ask(x->s, &q, answer, sizeof(answer)));
+    if (strcmp(answer, "yes") != 0 && strcmp(answer, "no") != 0) {
+        return cli_error(x->s, ERR_USAGE, "answer yes or no, not '%s'", answer);
+    }
+    if (answer[0] == 'y') {
+        o->policy[o->policy_count++] = "15=1";
+    }
+    return ERR_OK;
+}
+
+/* Lays --policy or --policy-template over `set`. */
+static enum err apply_given_policies(struct cli *s, struct policy_set *set)
+{
+    struct policy_changes given = { .count = 0 };
+    if (s->options.policy_template != NULL) {
+        TRY(policy_text_template(s, s->options.policy_template, POLICY_OF_HSM, &given));
+    } else if (s->options.policy_count > 0) {
+        TRY(policy_text_options(s, POLICY_OF_HSM, &given));
+    }
+    for (unsigned i = 0; i < given.count; i++) {
+        const struct policy_change *c = &given.row[i];
+        if (policy_check(POLICY_OF_HSM, c->number, c->value, NULL) != ERR_OK) {
+            return cli_error(s, ERR_POLICY,
+                             "HSM policy %u cannot be set to %u: see 'ringkeep policy list'",
+                             c->number, c->value);
+        }
+        set->value[c->number] = c->value;
+    }
+    return ERR_OK;
+}
+
+/* The new core starts with the cluster's policies, as if they had been given by --policy. */
+static enum err adopt_policies(struct cli *s, const struct policy_set *cluster)
+{
+    static char text[INVITE_POLICIES_TEXT];
+    struct policy_set own = *cluster, initial;
+    TRY(apply_given_policies(s, &own));
+    if (invite_policies_compare(&own, cluster, text)) {
+        return cli_error(s, ERR_POLICY,
+                         "the given policies contradict the cluster's (%s): leave them out, and "
+                         "setup takes them from the token",
+                         text);
+    }
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    (void)invite_policies_compare(&initial, &own, text);
+    s->options.policy_template = NULL;
+    s->options.value = NULL;
+    s->options.policy[0] = text;
+    s->options.policy_count = text[0] != '\0' ? 1 : 0;
+    return ERR_OK;
+}
+
+enum err setup_join_policies(struct setup *x)
+{
+    __attribute__((cleanup(envelope_token_wipe))) struct envelope_token token = { .count = 0 };
+    struct policy_set cluster;
+    if (envelope_token_decode(x->token, &token) != ERR_OK) {
+        return cli_error(x->s, ERR_TOKEN,
+                         "the token is incomplete or mistyped: copy all of it, from rk1- on");
+    }
+    return invite_policies_get(&token, &cluster) ? adopt_policies(x->s, &cluster) : ask_policy(x);
+}
+
+static enum err ask_invites(struct setup *x)
+{
+    char text[16];
+    const struct question q = { NULL, x->s->options.invites,
+                                "How many members will join soon? Each gets an invite", "0" };
+    char *end = NULL;
+    TRY(ask(x->s, &q, text, sizeof(text)));
+    x->invites = (unsigned)strtoul(text, &end, 10);
+    return text[0] >= '0' && text[0] <= '9' && *end == '\0' && x->invites < LIMIT_MEMBERS
+               ? ERR_OK
+               : cli_error(x->s, ERR_USAGE, "'%s' is no number from 0 to %u", text,
+                           LIMIT_MEMBERS - 1);
+}
+
+/* It stands in a unit's command line, and the service sees no home and no /tmp of others. */
+static enum err check_mtk(struct setup *x)
+{
+    static const char *const hidden[] = { "/home/",    "/root/",     "/tmp/",
+                                          "/var/tmp/", "/run/user/", "/dev/" };
+    const char *path = x->mtk;
+    if (strcmp(path, "beside the data") == 0) {
+        x->mtk[0] = '\0';
+        return ERR_OK;
+    }
+    if (path[0] != '/' || strpbrk(path, " \t\"'\\$%#") != NULL) {
+        return cli_error(x->s, ERR_USAGE,
+                         "--mtk: give a whole path without blanks, quotes, \\, $, %% and #");
+    }
+    for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++) {
+        if (x->s->options.dir == NULL && strncmp(path, hidden[i], strlen(hidden[i])) == 0) {
+            return cli_error(x->s, ERR_USAGE,
+                             "--mtk: the service does not see %s: choose another place", hidden[i]);
+        }
+    }
+    return ERR_OK;
+}
+
+enum err setup_ask(struct setup *x)
+{
+    struct cli *s = x->s;
+    char host[LIMIT_NAME] = "m1";
+    (void)gethostname(host, sizeof(host) - 1);
+    const struct question name = { NULL, s->argument_count > 0 ? s->argument[0] : NULL,
+                                   "Name of this member", host };
+    const struct question cluster = { NULL, s->options.cluster, "Name of the new cluster",
+                                      "ringkeep" };
+    const struct question mtk = { NULL, s->options.mtk,
+                                  "File for the key that seals the core's state; on another "
+                                  "medium, a stolen disk opens nothing",
+                                  "beside the data" };
+    TRY(ask(s, &name, x->name, sizeof(x->name)));
+    TRY(check_text(s, "name", x->name));
+    TRY(ask_address(x));
+    TRY(s->options.restore == NULL ? ask_token(x) : ERR_OK);
+    if (x->token == NULL && s->options.restore == NULL) {
+        TRY(ask(s, &cluster, x->cluster, sizeof(x->cluster)));
+        TRY(check_text(s, "cluster's name", x->cluster));
+    }
+    TRY(ask(s, &mtk, x->mtk, sizeof(x->mtk)));
+    TRY(check_mtk(x));
+    TRY(x->token == NULL ? ask_policy(x) : ERR_OK);
+    return x->token == NULL ? ask_invites(x) : ERR_OK;
+}

@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Daemon verbs that need something around them: init pins the new core, cluster
+ * create makes the domain secret, member join and
+ * remove take a flag along, keyring create draws the keyring's id (its
+ * first password is sealed for that id). */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/crypt/crypt.h"
+#include "base/random.h"
+#include "client/cli/internal.h"
+#include "client/cli/command/policy_text.h"
+#include "proto/role.h"
+
+static struct cli_ask ask_of(const struct cli *s)
+{
+    struct cli_ask ask = { 0 };
+    ask.command = command_admin(s->command->name);
+    ask.argument = s->argument;
+    ask.argument_count = s->argument_count;
+    return ask;
+}
+
+/* The policies that a core or a keyring begins with. */
+static enum err add_template(struct cli *s,
+                             enum policy_scope scope,
+                             uint8_t out[LIMIT_POLICY_CHANGES],
+                             struct cli_ask *ask)
+{
+    struct policy_changes changes;
+    TRY(policy_text_given(s, scope, &changes));
+    if (changes.count == 0) {
+        return ERR_OK;
+    }
+    TRY(scope == POLICY_OF_KEYRING ? policy_commands_fit(s, &changes) : ERR_OK);
+    const struct bytes encoded = bytes_of(out, policy_change_encode(&changes, out));
+    ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", encoded, NULL };
+    return ERR_OK;
+}
+
+/* -- init ------------------------------------------------------------------------------- */
+
+/* ringkeep-authorize.service has a file of its own, and sends no password to a core that is not in
+ * it. Root sets the core up, so root may say there which one it is. */
+static void report_service(const struct cli *s, const struct known_core *core)
+{
+    static char file[] = "/var/lib/ringkeep-authorize/cores";
+    struct cli service = *s;
+    const bool from_remote = s->options.via != NULL || s->options.challenges != NULL || s->confined;
+    service.options.socket = NULL;
+    service.options.pins = file;
+    if (geteuid() != 0 || from_remote || access(file, F_OK) != 0 ||
+        strcmp(admin_socket_path(s), admin_socket_path(&service)) != 0) {
+        return;
+    }
+    if (known_cores_replace(&service, core) != ERR_OK) {
+        (void)fprintf(s->err, "ringkeep: ringkeep-authorize knows the core of before: remove %s\n",
+                      file);
+    }
+}
+
+enum err cli_init(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    CHALLENGE_SCOPED before = { 0 };
+    CHALLENGE_SCOPED after = { 0 };
+    struct cli_ask ask = ask_of(s);
+    uint8_t policies[LIMIT_POLICY_CHANGES];
+    ask.new_core = true;
+    TRY(add_template(s, POLICY_OF_HSM, policies, &ask));
+    TRY(challenge_get(s, &before));
+    TRY(admin_command_ask(s, &ask, &r));
+    TRY(challenge_get(s, &after));
+    if (memcmp(before.core.ak_pub, after.core.ak_pub, 32) != 0) {
+        return cli_error(s, ERR_IDENTITY,
+                         "the core's key changed while it was initialised: trust nothing here");
+    }
+    TRY(known_cores_replace(s, &after.core));
+    report_service(s, &after.core);
+    return output_reply(s, &r);
+}
+
+/* -- cluster create ------------------------------------------------------------------------ */
+
+/* Shown once: whoever has it and an invite can make a member. */
+static void show_domain(struct cli *s, const struct cli_password *domain)
+{
+    (void)fprintf(s->err,
+                  "Domain secret, shown this once; every further member needs it:\n\n    %.*s\n\n",
+                  (int)domain->size, (const char *)domain->data);
+}
+
+static enum err write_domain(struct cli *s, const struct cli_password *domain)
+{
+    BUF_SCOPED line = { 0 };
+    TRY(buf_append(&line, bytes_of(domain->data, domain->size), LIMIT_PASSWORD + 1));
+    TRY(buf_append(&line, bytes_of_text("\n"), LIMIT_PASSWORD + 1));
+    return cli_file_write(s, s->options.domain_out, buf_bytes(&line), 0600, false);
+}
+
+/* The secret has no other copy. Without it no member can join a cluster that was made although its
+ * answer was lost, or that REST will make from a sealed request. */
+static void keep_domain(struct cli *s, const struct cli_password *domain, bool unsure)
+{
+    const char *file = s->options.domain_out;
+    const bool needed = unsure || s->sealed;
+    if (needed && file == NULL) {
+        show_domain(s, domain);
+    } else if (!needed && file != NULL) {
+        (void)remove(file);
+    }
+    if (unsure) {
+        (void)fprintf(s->err,
+                      "ringkeep: the cluster may exist all the same: 'ringkeep status' tells; if "
+                      "it does, keep its domain "
+                      "secret%s%s; if not, throw that away and create it again\n",
+                      file != NULL ? " in " : "", file != NULL ? file : "");
+    }
+}
+
+static enum err make_domain(struct cli *s, struct cli_password *out)
+{
+    char words[ENVELOPE_DOMAIN_TEXT];
+    enum err e = crypt_init();
+    if (e == ERR_OK) {
+        e = envelope_domain_secret(words);
+    }
+    if (e != ERR_OK) {
+        return cli_error(s, e, "no domain secret can be made: %s", err_text(e));
+    }
+    out->size = strlen(words);
+    memcpy(out->data, words, out->size);
+    bytes_wipe(words, sizeof(words));
+    return ERR_OK;
+}
+
+static enum err get_domain(struct cli *s, struct cli_password *out, bool *made)
+{
+    *made = options_source(&s->options, "domain") == NULL;
+    if (*made) {
+        return make_domain(s, out);
+    }
+    if (s->options.domain_out != NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "--domain-out is for a secret that is made here: leave it or --domain-pin-file away");
+    }
+    TRY(password_get(s, "domain", "domain secret", false, out));
+    if (envelope_domain_secret_check(bytes_of(out->data, out->size)) != ERR_OK) {
+        return cli_error(s, ERR_PIN_LENGTH, "a domain secret has at least %u bytes",
+                         ENVELOPE_DOMAIN_SECRET_MIN);
+    }
+    return ERR_OK;
+}
+
+enum err cli_cluster_create(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    PASSWORD_SCOPED domain = { .size = 0 };
+    struct cli_ask ask = ask_of(s);
+    bool made = false;
+    TRY(get_domain(s, &domain, &made));
+    if (made && s->options.domain_out != NULL) {
+        TRY(write_domain(s, &domain)); /* before the cluster: a full disk must not lose it */
+    }
+    ask.domain = &domain;
+    const enum err e = admin_command_ask(s, &ask, &r);
+    if (e != ERR_OK) {
+        if (made) {
+            keep_domain(s, &domain, cli_reply_unsure(&r, e));
+        }
+        return e;
+    }
+    if (made && s->options.domain_out == NULL) {
+        show_domain(s, &domain);
+    }
+    return output_reply(s, &r);
+}
+
+/* -- member join, member remove
+ * ------------------------------------------------------------------------------ */
+
+/* A flag goes along as an argument that is there. */
+static enum err ask_with(struct cli *s, bool flag, const char *name, struct cli_reply *r)
+{
+    struct cli_ask ask = ask_of(s);
+    if (flag) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = name, .text = "yes" };
+    }
+    return admin_command_ask(s, &ask, r);
+}
+
+enum err cli_member_join(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(ask_with(s, s->options.non_voting, "reader", &r));
+    /* Shown now: setup prints no reply, and arrival_follow may replace this one. */
+    const Ringkeep__AdminField *warning = admin_socket_field(&r, "warning");
+    if (warning != NULL && warning->text != NULL) {
+        output_clean(warning->text);
+        (void)fprintf(s->err, "ringkeep: %s\n", warning->text);
+    }
+    TRY(arrival_follow(s, &r));
+    return output_reply(s, &r);
+}
+
+enum err cli_member_remove(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(ask_with(s, s->options.for_cause, "for_cause", &r));
+    return output_reply(s, &r);
+}
+
+/* -- keyring create -------------------------------------------------------------------------- */
+
+enum err cli_keyring_create(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    uint8_t id[ID_SIZE], policies[LIMIT_POLICY_CHANGES];
+    struct cli_ask ask = ask_of(s);
+    if (s->options.count != NULL) {
+        return cli_keyring_many(s);
+    }
+    random_fill(random_system(), id, sizeof(id));
+    ask.keyring_id = id;
+    ask.extra[0] = (struct cli_extra){ "keyring_id", bytes_of(id, sizeof(id)), NULL };
+    ask.extra_count = 1;
+    TRY(add_template(s, POLICY_OF_KEYRING, policies, &ask));
+    if (s->options.identity != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "identity", .text = s->options.identity };
+        /* In dual identity the first password is the KRSO's, who makes the KRCO. */
+        ask.set_role = strcmp(s->options.identity, "dual") == 0 ? ROLE_KRSO : 0;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- cluster clock --------------------------------------------------------------------------- */
+
+/* The PO's password, or the CO's where that is given. */
+enum err cli_cluster_clock(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    struct cli_command by_co = *ask.command;
+    by_co.logins = "co:4:login";
+    if (options_source(&s->options, "co") != NULL && options_source(&s->options, "po") == NULL) {
+        ask.command = &by_co;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}

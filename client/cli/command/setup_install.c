@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A member's place on this machine: its configuration, its key on another medium, its service. */
+#include <errno.h>
+#include <libgen.h>
+#include <poll.h>
+#include <pwd.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/address.h"
+#include "base/clock.h"
+#include "base/config.h"
+#include "client/cli/command/setup.h"
+
+#define SERVICE_DIRECTORY "/var/lib/ringkeep"
+#define SERVICE_CONFIG "/etc/ringkeep/ringkeepd.conf"
+#define DROP_IN "/etc/systemd/system/ringkeep.service.d"
+#define START_MS 120000u
+#define POLL_MS 200
+
+static const char *directory(const struct setup *x)
+{
+    return x->s->options.dir != NULL ? x->s->options.dir : SERVICE_DIRECTORY;
+}
+
+/* Of this mode whatever root's umask is: the daemon reads what lies there. */
+static enum err make_directory(struct cli *s, const char *path, mode_t mode)
+{
+    const bool made = mkdir(path, mode) == 0;
+    return (made && chmod(path, mode) == 0) || (!made && errno == EEXIST)
+               ? ERR_OK
+               : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+/* -- the configuration ------------------------------------------------------------------------- */
+
+static enum err write_config(struct setup *x, const char *path)
+{
+    char text[2048];
+    const int size =
+        snprintf(text, sizeof(text),
+                 "# Written by 'ringkeep setup'; docs/reference/configuration.md has all "
+                 "settings.\n[member]\n"
+                 "name = \"%s\"\nclient = %s:%u\npeer = %s:%u\nadmin = %s:%u\n",
+                 x->name, x->host, x->port, x->host, x->port + 1, x->host, x->port + 3);
+    return cli_file_write(x->s, path, bytes_of(text, (size_t)size), 0644, false);
+}
+
+/* A configuration that is there stays: it may be of an earlier run that was cut off. */
+static enum err place_config(struct setup *x)
+{
+    char path[PATH_MAX];
+    const bool service = x->s->options.dir == NULL;
+    if (snprintf(path, sizeof(path), "%s/ringkeepd.conf", directory(x)) >= (int)sizeof(path)) {
+        return cli_error(x->s, ERR_USAGE, "--dir: the path is too long");
+    }
+    TRY(make_directory(x->s, directory(x), 0711));
+    if (access(path, F_OK) == 0) {
+        (void)fprintf(x->s->err, "ringkeep: %s is there and stays as it is\n", path);
+        return ERR_OK;
+    }
+    if (!service) {
+        return write_config(x, path);
+    }
+    TRY(make_directory(x->s, "/etc/ringkeep", 0755));
+    if (access(SERVICE_CONFIG, F_OK) != 0) {
+        TRY(write_config(x, SERVICE_CONFIG));
+    }
+    (void)unlink(path); /* a link to nothing */
+    return symlink(SERVICE_CONFIG, path) == 0
+               ? ERR_OK
+               : cli_error(x->s, ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+/* A DNS name in the file may stand for the IP address that setup was given. */
+static bool is_comparable(const struct setup *x, const char *client)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    return address_split(client, host, sizeof(host), &port) == ERR_OK &&
+           (address_is_ip(host) || (address_is_name(host) && address_is_name(x->host)));
+}
+
+/* Of a file that begins with [member], as setup writes it; another one is its author's to know. */
+enum err setup_fits(struct setup *x)
+{
+    char path[PATH_MAX], name[LIMIT_NAME + 1] = "", client[LIMIT_ADDRESS] = "";
+    char wanted[LIMIT_ADDRESS + 8], other[LIMIT_ADDRESS], error[512];
+    const struct config_key keys[] = {
+        { "member", "name", CONFIG_TEXT, name, sizeof(name), 0, 0, NULL },
+        { "member", "client", CONFIG_TEXT, client, sizeof(client), 0, 0, NULL },
+        { "member", "peer", CONFIG_TEXT, other, sizeof(other), 0, 0, NULL },
+        { "member", "admin", CONFIG_TEXT, other, sizeof(other), 0, 0, NULL },
+    };
+    (void)snprintf(path, sizeof(path), "%s/ringkeepd.conf", directory(x));
+    (void)snprintf(wanted, sizeof(wanted), "%s:%u", x->host, x->port);
+    /* It ends at the first section that is not known here. */
+    const enum err e =
+        config_read(path, keys, sizeof(keys) / sizeof(keys[0]), error, sizeof(error));
+    (void)e;
+    if ((name[0] == '\0' || strlen(name) > LIMIT_LABEL || strcmp(name, x->name) == 0) &&
+        (!is_comparable(x, client) || strcmp(client, wanted) == 0)) {
+        return ERR_OK;
+    }
+    return cli_error(
+        x->s, ERR_EXISTS,
+        "%s says that this member is '%s' at %s, not '%s' at %s: give this command what "
+        "stands there; or correct the lines of [member], restart the member (systemctl "
+        "restart ringkeep), and give this command again",
+        path, name, client, x->name, wanted);
+}
+
+/* -- the key on another medium ------------------------------------------------------------------
+ */
+
+/* The core draws the key into it when it first starts. */
+static enum err prepare_key(struct setup *x)
+{
+    const struct passwd *core = getpwnam("ringkeep-core");
+    TRY(cli_file_write(x->s, x->mtk, bytes_of(NULL, 0), 0600, false));
+    if (geteuid() == 0 && core != NULL && chown(x->mtk, core->pw_uid, core->pw_gid) != 0) {
+        return cli_error(x->s, ERR_IO, "%s: %s", x->mtk, strerror(errno));
+    }
+    return ERR_OK;
+}
+
+static enum err write_drop_in(struct setup *x)
+{
+    char text[3 * PATH_MAX + 128];
+    const int size =
+        snprintf(text, sizeof(text),
+                 "[Unit]\nRequiresMountsFor=%s\n[Service]\nEnvironment=\"MTK=--mtk %s\"\n"
+                 "# The core draws the key itself, once.\nReadWritePaths=-%s\n",
+                 x->mtk, x->mtk, x->mtk);
+    TRY(make_directory(x->s, DROP_IN, 0755));
+    return cli_file_write(x->s, DROP_IN "/mtk.conf", bytes_of(text, (size_t)size), 0644, true);
+}
+
+static bool core_has(const struct setup *x, const char *name)
+{
+    char path[PATH_MAX + 16];
+    struct stat st;
+    (void)snprintf(path, sizeof(path), "%s/core/%s", directory(x), name);
+    return stat(path, &st) == 0 && st.st_size > 0;
+}
+
+static enum err place_key(struct setup *x)
+{
+    const bool is_there = access(x->mtk, F_OK) == 0;
+    if (x->mtk[0] == '\0') {
+        return ERR_OK;
+    }
+    if (core_has(x, "mtk")) {
+        return cli_error(x->s, ERR_EXISTS,
+                         "the core has its key already: stop the member and move %s/core/mtk to "
+                         "%s, then give this again",
+                         directory(x), x->mtk);
+    }
+    if (!is_there && (core_has(x, "state.0") || core_has(x, "state.1"))) {
+        return cli_error(x->s, ERR_EXISTS,
+                         "the core has data, and %s, which is to have their key, is not there: "
+                         "bring it back, then give this again",
+                         x->mtk);
+    }
+    TRY(x->s->options.dir == NULL ? write_drop_in(x) : ERR_OK);
+    return is_there ? ERR_OK : prepare_key(x);
+}
+
+/* -- the service ----------------------------------------------------------------------------------
+ */
+
+static bool run(const char *first, const char *second, const char *third)
+{
+    char *const argv[] = { (char *)(uintptr_t) "systemctl", (char *)(uintptr_t)first,
+                           (char *)(uintptr_t)second, (char *)(uintptr_t)third, NULL };
+    pid_t pid = 0;
+    int status = 0;
+    return posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ) == 0 &&
+           waitpid(pid, &status, 0) == pid && status == 0;
+}
+
+static bool answers(const struct cli *s)
+{
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    const char *path = admin_socket_path(s);
+    if (strlen(path) >= sizeof(address.sun_path)) {
+        return false;
+    }
+    memcpy(address.sun_path, path, strlen(path) + 1);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const bool good =
+        fd >= 0 && connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
+    (void)close(fd);
+    return good;
+}
+
+/* Where root started the member, its socket has a folder of its own. */
+static void choose_socket(struct setup *x)
+{
+    static char path[PATH_MAX];
+    const char *dir = x->s->options.dir, *given = x->s->options.socket;
+    if (dir == NULL || (given != NULL && given != path)) {
+        return;
+    }
+    (void)snprintf(path, sizeof(path), "%s/ctl/admin.sock", dir);
+    if (access(path, F_OK) != 0) {
+        (void)snprintf(path, sizeof(path), "%s/admin.sock", dir);
+    }
+    x->s->options.socket = path;
+}
+
+/* One word of a shell command, quoted if it has to be. */
+static void put_word(FILE *out, const char *before, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:@,";
+    const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
+    (void)fprintf(out, "%s%s", before, quote);
+    for (; *word != '\0'; word++) {
+        (void)(*word == '\'' ? fputs("'\\''", out) : fputc(*word, out));
+    }
+    (void)fputs(quote, out);
+}
+
+/* With absolute paths, so that it works in any directory and with any PATH. */
+static enum err print_start_command(struct setup *x)
+{
+    char launcher[PATH_MAX], dir[PATH_MAX];
+    FILE *out = x->s->err;
+    TRY(cli_find_program(x->s, "ringkeep-run", launcher));
+    (void)fprintf(out, "ringkeep: no service manager starts this member. Run this in another "
+                       "terminal, or from your init system; waiting ..\n");
+    put_word(out, "  ", launcher);
+    put_word(out, " --dir ", realpath(directory(x), dir) != NULL ? dir : directory(x));
+    put_word(out, " --bin ", dirname(launcher));
+    if (x->mtk[0] != '\0') {
+        put_word(out, " --mtk ", x->mtk);
+    }
+    (void)fputc('\n', out);
+    (void)fflush(out);
+    return ERR_OK;
+}
+
+static enum err start_by_hand(struct setup *x)
+{
+    TRY(print_start_command(x));
+    const uint64_t end = clock_mono_ms(clock_system()) + START_MS;
+    for (choose_socket(x); !answers(x->s); choose_socket(x)) {
+        if (clock_mono_ms(clock_system()) >= end) {
+            return cli_error(x->s, ERR_UNREACHABLE,
+                             "no member answers at %s: start it, and give this command again",
+                             admin_socket_path(x->s));
+        }
+        (void)poll(NULL, 0, POLL_MS);
+    }
+    return ERR_OK;
+}
+
+enum err setup_install(struct setup *x)
+{
+    struct cli *s = x->s;
+    const bool service = s->options.dir == NULL;
+    if (service && geteuid() != 0) {
+        return cli_error(s, ERR_REFUSED,
+                         "the service is root's to set up: run this as root, or give --dir for a "
+                         "member of your own");
+    }
+    TRY(place_config(x));
+    TRY(place_key(x));
+    choose_socket(x);
+    if (answers(s)) {
+        return ERR_OK;
+    }
+    TRY(setup_fits(x));
+    if (!service || access("/run/systemd/system", F_OK) != 0) {
+        return start_by_hand(x);
+    }
+    (void)run("daemon-reload", NULL, NULL);
+    return run("enable", "--now", "ringkeep.service")
+               ? ERR_OK
+               : cli_error(s, ERR_UNREACHABLE,
+                           "the service does not start: 'journalctl -u ringkeep' says why. Then "
+                           "give this command again");
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* check and cluster recover: the member does not run, and nothing of the client knows a
+ * store, so the daemon's program does it (appliance/check.h, appliance/recover.h). It lies
+ * beside this one, or where `make install` puts it from here, whatever PREFIX was. */
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/text.h"
+#include "client/config.h"
+#include "client/cli/backup/backup.h"
+#include "client/cli/internal.h"
+
+#define CONFIG_SIZE 1048576u
+
+static bool is_in(const char *directory, size_t size, const char *name, char out[PATH_MAX])
+{
+    char real[PATH_MAX], given[PATH_MAX];
+    (void)snprintf(given, sizeof(given), "%.*s", (int)size, directory);
+    return realpath(given, real) != NULL &&
+           snprintf(out, PATH_MAX, "%s/%s", real, name) < PATH_MAX && access(out, F_OK) == 0;
+}
+
+enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
+{
+    char self[PATH_MAX] = "", libexec[PATH_MAX + 32];
+    const ssize_t size = readlink("/proc/self/exe", self, sizeof(self) - 1);
+    const char *own = size > 0 ? dirname(self) : "this program's folder";
+    (void)snprintf(libexec, sizeof(libexec), "%s/../libexec/ringkeep", own);
+    if (is_in(own, strlen(own), name, out) || is_in(libexec, strlen(libexec), name, out)) {
+        return ERR_OK;
+    }
+    for (const char *at = getenv("PATH"); at != NULL && *at != '\0'; at += strspn(at, ":")) {
+        const size_t entry = strcspn(at, ":");
+        if (is_in(at, entry, name, out)) {
+            return ERR_OK;
+        }
+        at += entry;
+    }
+    return cli_error(s, ERR_NOTFOUND,
+                     "the program %s is neither in %s, nor in ../libexec/ringkeep from there, nor "
+                     "on the path: install it, or run the ringkeep command that lies beside it",
+                     name, own);
+}
+
+/* Does not return where one is there and starts. */
+static enum err become(struct cli *s, char *const argv[])
+{
+    char path[PATH_MAX];
+    TRY(cli_find_program(s, argv[0], path));
+    (void)fflush(NULL);
+    (void)execv(path, argv);
+    return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+static char *word(const char *text)
+{
+    return (char *)(uintptr_t)text; /* execv does not write */
+}
+
+/* A client's configuration has sections that a member's has not. */
+static bool is_client_config(const struct cli *s, const char *path)
+{
+    BUF_SCOPED text = { 0 };
+    struct cli quiet = *s;
+    struct stat st;
+    quiet.quiet = true;
+    if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || strlen(path) >= CLIENT_PATH ||
+        cli_file_text(&quiet, path, CONFIG_SIZE, &text) != ERR_OK) {
+        return false;
+    }
+    for (char *rest = (char *)text.data; rest != NULL;) {
+        const char *line = text_trim(strsep(&rest, "\n"));
+        if (strncasecmp(line, "[cluster", 8) == 0 || strncasecmp(line, "[client]", 8) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err check_client_config(struct cli *s, const char *path)
+{
+    struct client_config config;
+    struct backup_says a;
+    char text[1536];
+    for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
+        const enum err e = client_config_read(path, i, &config, text, sizeof(text));
+        if (e != ERR_OK && e != ERR_NOTFOUND) {
+            return cli_error(s, e, "%s", text);
+        }
+    }
+    backup_says_begin(&a);
+    backup_says_text(&a, "configuration", "valid");
+    backup_says_text(&a, "result", "sound");
+    return backup_says_show(s, &a);
+}
+
+enum err cli_check(struct cli *s)
+{
+    if (is_client_config(s, s->argument[0])) {
+        return check_client_config(s, s->argument[0]);
+    }
+    char *const argv[] = { word("ringkeepd"), word("--check"), word(s->argument[0]),
+                           s->options.json ? word("--json") : NULL, NULL };
+    return become(s, argv);
+}
+
+enum err cli_cluster_recover(struct cli *s)
+{
+    /* Without the confirmation code it only reports, which is the dry run. */
+    const bool confirms = s->argument_count > 1 && !s->options.dry_run;
+    char *const argv[] = { word("ringkeepd"),
+                           word("--config"),
+                           word(s->argument[0]),
+                           word("--recover"),
+                           confirms ? word(s->argument[1]) : NULL,
+                           NULL };
+    return become(s, argv);
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Small files, whole. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/text.h"
+#include "client/cli/internal.h"
+
+enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out)
+{
+    const bool standard = strcmp(path, "-") == 0;
+    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    const enum err e = buf_read(out, fd, limit);
+    const int why = errno;
+    if (!standard) {
+        (void)close(fd);
+    }
+    if (e == ERR_TOO_LARGE) {
+        return cli_error(s, e, "%s: larger than %zu bytes", path, limit);
+    }
+    return e == ERR_OK ? e
+                       : cli_error(s, e == ERR_IO ? ERR_USAGE : e, "%s: %s", path,
+                                   e == ERR_IO ? strerror(why) : err_text(e));
+}
+
+enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf *out)
+{
+    const char *why = "";
+    TRY(cli_file_read(s, path, limit, out));
+    enum err e = text_clean(out, limit, &why);
+    if (e == ERR_OK && memchr(out->data, 0, out->size) != NULL) { /* the rest would be ignored */
+        why = "contains a zero byte: save it as plain text in UTF-8";
+        e = ERR_DATA_INVALID;
+    }
+    return e == ERR_OK ? e
+                       : cli_error(s, e, "%s: %s", path, e == ERR_DATA_INVALID ? why : err_text(e));
+}
+
+_Static_assert(CLI_PATH == PATH_MAX, "parts.h");
+
+static enum err write_new(
+    struct cli *s, const char *path, int fd, struct bytes content, unsigned mode)
+{
+    const bool good = fchmod(fd, (mode_t)mode) == 0 && file_write(fd, content) == ERR_OK &&
+                      (fsync(fd) == 0 || errno == EINVAL);
+    const int why = errno;
+    if (close(fd) != 0 || !good) {
+        (void)unlink(path);
+        return cli_error(s, ERR_IO, "%s: %s", path, strerror(why));
+    }
+    return ERR_OK;
+}
+
+/* -- where a file is replaced --------------------------------------------------------------- */
+
+#define LINKS_MOST 40u /* as the kernel follows */
+
+/* A device has one name for all: it can be opened by that. */
+static bool is_output(const struct cli *s, const struct stat *at)
+{
+    struct stat out;
+    return !S_ISCHR(at->st_mode) && fstat(fileno(s->out), &out) == 0 && out.st_dev == at->st_dev &&
+           out.st_ino == at->st_ino;
+}
+
+/* /dev/stderr, /dev/fd/N and what leads there: this process's descriptor N, or -1. */
+static int descriptor_of(const char *path)
+{
+    char own[CLI_PATH], directory[CLI_PATH], at[CLI_PATH], next[CLI_PATH];
+    (void)snprintf(at, sizeof(at), "%s", path);
+    for (unsigned links = 0; links < LINKS_MOST && realpath("/proc/self/fd", own) != NULL;
+         links++) {
+        char *name = strrchr(at, '/');
+        name = name == NULL ? at : name + 1;
+        const int size = (int)(name - at);
+        (void)snprintf(next, sizeof(next), "%.*s", size, at);
+        if (realpath(size == 0 ? "." : next, directory) == NULL) {
+            return -1;
+        }
+        if (strcmp(directory, own) == 0) {
+            return name[0] != '\0' && name[strspn(name, "0123456789")] == '\0'
+                       ? (int)strtol(name, NULL, 10)
+                       : -1;
+        }
+        const ssize_t n = readlink(at, next, sizeof(next) - 1);
+        if (n <= 0 || (next[0] != '/' && (size_t)size + (size_t)n >= sizeof(at))) {
+            return -1;
+        }
+        next[n] = '\0';
+        memcpy(next[0] == '/' ? at : name, next, (size_t)n + 1);
+    }
+    return -1;
+}
+
+/* A descriptor by itself: a file that it adds to keeps what it has. */
+static int open_into(struct cli *s, const char *path, const struct stat *at)
+{
+    const int named = descriptor_of(path);
+    if (!is_output(s, at)) {
+        return named >= 0 ? fcntl(named, F_DUPFD_CLOEXEC, 0)
+                          : open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+    }
+    (void)fflush(s->out);
+    const int fd = fcntl(fileno(s->out), F_DUPFD_CLOEXEC, 0);
+    s->out = s->err; /* "ok" is no part of a signature */
+    return fd;
+}
+
+/* A plain file in the place of a device would be there for every program of the machine. */
+enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH], int *into)
+{
+    struct stat at;
+    bool good = false;
+    *into = -1;
+    if (strlen(path) >= CLI_PATH) {
+        return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
+    }
+    memcpy(target, path, strlen(path) + 1);
+    if (lstat(path, &at) != 0 || S_ISREG(at.st_mode)) {
+        return ERR_OK;
+    }
+    if (stat(path, &at) != 0 &&
+        errno == ENOENT) { /* what the link leads to is made, as by the shell's > */
+        FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    }
+    if (stat(path, &at) == 0 && S_ISREG(at.st_mode) && !is_output(s, &at) &&
+        descriptor_of(path) < 0) {
+        good = realpath(path, target) != NULL;
+    } else if (stat(path, &at) == 0) {
+        *into = open_into(s, path, &at);
+        good = *into >= 0;
+    }
+    return good ? ERR_OK : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+/* -- writing -------------------------------------------------------------------------------- */
+
+static enum err replace_file(struct cli *s, const char *path, struct bytes content, unsigned mode)
+{
+    char target[CLI_PATH], temporary[CLI_PATH + 8];
+    FD_SCOPED into = -1;
+    TRY(cli_file_target(s, path, target, &into));
+    if (into >= 0) {
+        return file_write(into, content) == ERR_OK
+                   ? ERR_OK
+                   : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    (void)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", target);
+    const int fd = mkostemp(temporary, O_CLOEXEC);
+    if (fd < 0) {
+        return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    TRY(write_new(s, temporary, fd, content, mode));
+    if (rename(temporary, target) != 0) {
+        const int why = errno;
+        (void)unlink(temporary);
+        return cli_error(s, ERR_IO, "%s: %s", path, strerror(why));
+    }
+    return ERR_OK;
+}
+
+enum err cli_file_write(
+    struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace)
+{
+    if (replace) {
+        return replace_file(s, path, content, mode);
+    }
+    if (strlen(path) >= PATH_MAX) {
+        return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
+    }
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, (mode_t)mode);
+    return fd >= 0 ? write_new(s, path, fd, content, mode)
+                   : cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path,
+                               strerror(errno));
+}
+
+enum err cli_file_directory(struct cli *s, const char *path)
+{
+    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+        return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    return ERR_OK;
+}

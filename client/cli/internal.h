@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts below the verbs: passwords, the admin door, known cores, envelopes,
+ * and what is shown. */
+#ifndef RINGKEEP_CLIENT_CLI_INTERNAL_H
+#define RINGKEEP_CLIENT_CLI_INTERNAL_H
+
+#include <sys/types.h>
+
+#include "client/cli/cli.h"
+#include "proto/envelope.h"
+#include "proto/delegation.h"
+
+struct Ringkeep__AdminRequest;
+struct Ringkeep__AdminReply;
+struct Ringkeep__AdminField;
+struct message_arena;
+
+/* -- passwords (password.c) ------------------------------------------------------- */
+struct cli_password {
+    uint8_t data[LIMIT_PASSWORD + 2];
+    size_t size;
+};
+void password_wipe(struct cli_password *p);
+#define PASSWORD_SCOPED __attribute__((cleanup(password_wipe))) struct cli_password
+/* From --PURPOSE-pin-file, --PURPOSE-pin-fd or the terminal; twice there if it is
+ * new. `what` is for people: "HSM SO password". */
+enum err password_get(struct cli *s,
+                      const char *purpose,
+                      const char *what,
+                      bool is_new,
+                      struct cli_password *out) MUST_USE;
+/* The rules for a file: regular, nobody but its owner may read it, and the owner
+ * is the caller or root. One trailing newline is dropped. */
+enum err password_read_file(struct cli *s, const char *path, struct cli_password *out) MUST_USE;
+/* At the end of a command: after a wrong password, names a likely mistake in its file. */
+void password_hint(struct cli *s, enum err e);
+/* For a secret that is used byte for byte: warns of anything in its file that nobody would type. */
+void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p);
+/* "HSM SO password", .. of a login of admin.def. */
+const char *password_name(const struct command_login *login);
+
+/* -- the admin door (admin_socket.c) --------------------------------------------------- */
+struct cli_reply {
+    struct message_arena *arena;
+    struct Ringkeep__AdminReply *reply;
+    bool sent; /* the member has the whole request */
+};
+void cli_reply_drop(struct cli_reply *r);
+#define REPLY_SCOPED __attribute__((cleanup(cli_reply_drop))) struct cli_reply
+/* e: how the verb failed. May it have been done all the same? Then the answer was lost, or tells of
+ * trouble and not of a refusal. */
+static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
+{
+    return r->sent && (r->reply == NULL || !err_is_refusal(e) || e == ERR_PROTOCOL);
+}
+const char *admin_socket_path(const struct cli *s);
+/* The socket itself, whatever --via says. */
+enum err admin_socket_reach(struct cli *s, int *out) MUST_USE;
+/* Connects, asks, closes. The result is the reply's error; what the member says
+ * about it goes to stderr. r must be {0} or is dropped. */
+enum err admin_socket_ask(struct cli *s,
+                          const struct Ringkeep__AdminRequest *request,
+                          struct cli_reply *r) MUST_USE;
+/* The reply's error; what the member refused is said in a sentence. */
+enum err admin_socket_evaluate(struct cli *s,
+                               const struct Ringkeep__AdminRequest *request,
+                               const struct cli_reply *r) MUST_USE;
+/* Is this process's user an account of the member on this machine? */
+bool admin_socket_is_account(void);
+/* What --via started is kept for the next question; this ends it. */
+void admin_socket_end(void);
+/* The same over one connection, for who asks often: admin_relay_close at the end. */
+struct admin_relay;
+enum err admin_socket_hold(struct cli *s, struct admin_relay *out) MUST_USE;
+enum err admin_socket_ask_at(struct cli *s,
+                             int fd,
+                             const struct Ringkeep__AdminRequest *request,
+                             struct cli_reply *r) MUST_USE;
+/* NULL: no such field. */
+const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name);
+/* ERR_PROTOCOL with words: the answer has no such field. */
+enum err admin_socket_lacks(struct cli *s, const char *name) MUST_USE;
+/* A bytes field of exactly size bytes; ERR_PROTOCOL with words. */
+enum err admin_socket_bytes(
+    struct cli *s, const struct cli_reply *r, const char *name, uint8_t *out, size_t size) MUST_USE;
+
+/* -- what an account may (rights.c) ------------------------------------------------------- */
+/* Asks whoami. */
+enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
+/* Does its answer name the verb? */
+bool rights_have(const struct cli_reply *rights, const char *command);
+/* Before a verb that asks a person for a password: ERR_ROLE with the member's words where the
+ * account may not use it. Root at the local socket may do all, and a verb without a password the
+ * member refuses by itself: for these nobody is asked. */
+enum err rights_check(struct cli *s) MUST_USE;
+
+/* -- from afar (admin_relay.c) ---------------------------------------------------------- */
+struct admin_relay {
+    int fd;
+    pid_t command; /* 0: fd is the socket itself */
+};
+/* Starts the command of --via. */
+enum err admin_relay_open(struct cli *s, struct admin_relay *out) MUST_USE;
+/* Closes, and waits for the command: 2 s, then it is killed. */
+void admin_relay_close(struct admin_relay *r);
+
+/* -- cores (known_cores.c) ----------------------------------------------------------- */
+/* One line a member: its socket or the command of --via, core id, ID and AK in hex. */
+struct known_core {
+    uint8_t core_id[ID_SIZE], id_pub[32], ak_pub[32];
+};
+/* Is this the core that the socket had before? Unknown: kept, with a note.
+ * ERR_IDENTITY with words. */
+enum err known_cores_check(struct cli *s, const struct known_core *core) MUST_USE;
+/* After init: what was known of this socket is replaced. */
+enum err known_cores_replace(struct cli *s, const struct known_core *core) MUST_USE;
+/* Finds by core id anywhere in the file. */
+bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32]);
+
+/* -- envelopes (challenge.c) ----------------------------------------------------------- */
+struct cli_challenge {
+    struct known_core core;
+    uint8_t challenge[ID_SIZE];
+    uint8_t cluster_id[ID_SIZE]; /* zero: no cluster yet */
+    struct buf login_key, identities;
+};
+void cli_challenge_drop(struct cli_challenge *c);
+#define CHALLENGE_SCOPED __attribute__((cleanup(cli_challenge_drop))) struct cli_challenge
+enum err challenge_get(struct cli *s, struct cli_challenge *out) MUST_USE;
+/* ERR_SEALED with words: the member has no login key yet. */
+enum err challenge_too_early(struct cli *s) MUST_USE;
+/* LK, as the pinned core or another one known here has signed it. */
+enum err challenge_login_key(struct cli *s,
+                             const struct cli_challenge *c,
+                             uint8_t out[32]) MUST_USE;
+/* A power that an officer lent is given in the place of his password: its bytes, and what new
+ * passwords beside it are sealed with. False: it is a password. */
+bool challenge_delegation(const struct command_login *login,
+                          const struct cli_password *p,
+                          uint8_t out[DELEGATION_SIZE],
+                          uint8_t ts[ENVELOPE_TS]);
+/* Seals one password of a verb, with `fresh` where it is changed. keyring_id: where role
+ * is of a keyring. */
+enum err challenge_seal(struct cli *s,
+                        const struct cli_challenge *c,
+                        const struct command_login *login,
+                        const struct cli_password *p,
+                        const struct cli_password *fresh,
+                        const uint8_t ts[ENVELOPE_TS],
+                        const uint8_t *keyring_id,
+                        uint8_t out[ENVELOPE_PIN]) MUST_USE;
+
+/* -- a verb of the daemon (admin_command.c) ------------------------------------------------ */
+#define CLI_EXTRAS 8u
+struct cli_extra {
+    const char *name; /* of an argument beside those of the line */
+    struct bytes data;
+    const char *text; /* instead of data */
+};
+struct cli_ask {
+    const struct cli_command *command;
+    const char *const *argument; /* texts in the order of the help */
+    size_t argument_count;
+    struct cli_extra extra[CLI_EXTRAS];
+    size_t extra_count;
+    const uint8_t *keyring_id;         /* for logins of a keyring role */
+    unsigned set_role;                 /* instead of that of the verb's set; 0: as it stands */
+    const struct cli_password *domain; /* where it is made, not asked for */
+    bool new_core;                     /* init: the core is not pinned before */
+    uint8_t *ts; /* NULL, or where the secret goes that opens what the core reveals */
+};
+/* Collects the passwords, seals each to the core, asks. */
+enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
+/* The verb as it stands, and its reply shown. */
+enum err admin_command_run(struct cli *s) MUST_USE;
+
+/* -- for REST (seal.c) ------------------------------------------------------------------- */
+/* Prints a request as JSON. ERR_CANCELLED: that was all. */
+enum err seal_print(struct cli *s, const struct Ringkeep__AdminRequest *request) MUST_USE;
+/* Of `manual` (manual_rest.c). */
+enum err manual_rest(struct cli *s) MUST_USE;
+enum err manual_openapi(struct cli *s) MUST_USE;
+/* The next one of --challenges. */
+enum err seal_challenge(struct cli *s, struct cli_challenge *out) MUST_USE;
+
+/* -- after a join (join_progress.c) ---------------------------------------------------------------
+ */
+/* r: what the join answered; becomes what is true once the state is there. ERR_LAGGING: it
+ * has stood still for two minutes, which is said. */
+enum err arrival_follow(struct cli *s, struct cli_reply *r) MUST_USE;
+
+/* -- output (output.c) -------------------------------------------------------------------- */
+enum err output_reply(struct cli *s, const struct cli_reply *r) MUST_USE;
+/* The answer of a dry run that the command line does itself: what the command would do. */
+enum err output_preview(struct cli *s, const char *format, ...) MUST_USE
+    __attribute__((format(printf, 2, 3)));
+/* With --json where nothing else was printed: {"ok":false,...}. */
+void output_failure(struct cli *s, enum err e);
+struct json_t;
+/* Prints and drops it. */
+void output_json(struct cli *s, struct json_t *object);
+/* Prints the array's rows ahead of the answer, as its member "rows", and empties the array. The
+ * next output_json, of a success or a failure, completes the object. */
+void output_json_rows(struct cli *s, struct json_t *rows);
+/* A table: cells row by row, NULL for none; the first row is the head. */
+void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows);
+/* Control characters replaced; in place. */
+void output_clean(char *text);
+
+/* -- the client library for the shell (client_use.c) ------------------------------------------ */
+struct ringkeep_client;
+struct ringkeep_slot;
+enum err client_use_open(struct cli *s, struct ringkeep_client **out) MUST_USE;
+void client_use_close(struct ringkeep_client **c);
+#define CLIENT_SCOPED __attribute__((cleanup(client_use_close))) struct ringkeep_client
+/* By label or id in hex. */
+enum err client_use_keyring(struct cli *s,
+                            struct ringkeep_client *c,
+                            const char *name,
+                            uint8_t id[ID_SIZE]) MUST_USE;
+/* The role of --role or, without it, `otherwise`. ERR_USAGE with words. */
+enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role) MUST_USE;
+void client_use_ok(struct cli *s);
+enum err client_use_login(struct cli *s,
+                          struct ringkeep_client *c,
+                          const uint8_t id[ID_SIZE]) MUST_USE;
+/* cli_error with the library's text. */
+enum err client_use_fail(struct cli *s, enum err e, const char *what);
+
+/* -- key files (key/import.c) ----------------------------------------------------------------- */
+enum err key_file_read(struct cli *s, const char *path, struct secret *out) MUST_USE;
+/* A keyfile_password_cb; arg is the shell. */
+enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size) MUST_USE;
+
+/* -- files (file.c) ---------------------------------------------------------------------- */
+enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
+/* One that people wrote: through base/text.h, with a zero after it. */
+enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
+/* A new file or, with replace, all or nothing, where cli_file_target says. */
+enum err cli_file_write(
+    struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace) MUST_USE;
+#define CLI_PATH 4096u /* PATH_MAX */
+/* Where a file of this name is replaced: for a link that is what it leads to. *into: -1, or, for a
+ * device, a pipe, standard output or /dev/fd/N, a descriptor to write into; the caller closes it.
+ */
+enum err cli_file_target(struct cli *s,
+                         const char *path,
+                         char target[CLI_PATH],
+                         int *into) MUST_USE;
+/* The absolute path of another Ringkeep program: beside this one, in libexec, or on PATH. */
+enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH]) MUST_USE;
+enum err cli_file_directory(struct cli *s, const char *path) MUST_USE; /* makes it, 0700 */
+
+#endif

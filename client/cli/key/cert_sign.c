@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep cert sign: a certificate that OpenSSL drafted gets the signature of a key in a keyring.
+ * So a keyring can be a CA with keys that no module gives to OpenSSL. */
+#include <string.h>
+
+#include "base/crypt/signature.h"
+#include "base/crypt/x509_sign.h"
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "proto/key/curve.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/pqc.h"
+#include "proto/key/template.h"
+
+#define ALGORITHM_MAX 16u
+
+/* How keys sign certificates: an AlgorithmIdentifier in DER. `up_to`: bytes of the curve's private
+ * number; 0: any. */
+struct way {
+    uint64_t key_type;
+    size_t up_to;
+    uint64_t mechanism;
+    uint8_t size, der[ALGORITHM_MAX];
+};
+static const struct way ways[] = {
+    { CKK_RSA,
+      0,
+      CKM_SHA256_RSA_PKCS,
+      15,
+      { 0x30, 13, 6, 9, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 1, 11, 5, 0 } },
+    { CKK_EC, 32, CKM_ECDSA_SHA256, 12, { 0x30, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2 } },
+    { CKK_EC, 48, CKM_ECDSA_SHA384, 12, { 0x30, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 3 } },
+    { CKK_EC, 66, CKM_ECDSA_SHA512, 12, { 0x30, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 4 } },
+    { CKK_EC_EDWARDS, 32, CKM_EDDSA, 7, { 0x30, 5, 6, 3, 0x2b, 0x65, 0x70 } },
+    { CKK_EC_EDWARDS, 57, CKM_EDDSA, 7, { 0x30, 5, 6, 3, 0x2b, 0x65, 0x71 } },
+};
+
+static bool find_young(uint64_t type, struct bytes list, struct way *out)
+{
+    uint64_t set = 0;
+    const struct pqc_row *row =
+        template_get_u64(list, CKA_PARAMETER_SET, &set) == ERR_OK ? pqc_find(type, set) : NULL;
+    if (row == NULL || type == CKK_ML_KEM) {
+        return false;
+    }
+    *out = (struct way){ type,
+                         0,
+                         type == CKK_ML_DSA ? CKM_ML_DSA : CKM_SLH_DSA,
+                         PQC_OID + 4,
+                         { 0x30, PQC_OID + 2, 6, PQC_OID } };
+    memcpy(out->der + 4, row->oid, PQC_OID);
+    return true;
+}
+
+static bool find_way(struct bytes list, struct way *out)
+{
+    struct bytes params = { NULL, 0 };
+    uint64_t type = UINT64_MAX;
+    (void)!template_get_u64(list, CKA_KEY_TYPE, &type);
+    const struct curve_row *curve =
+        template_get(list, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
+    for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
+        if (ways[i].key_type == type && (curve == NULL || curve->private_size <= ways[i].up_to)) {
+            *out = ways[i];
+            return true;
+        }
+    }
+    return find_young(type, list, out);
+}
+
+static enum err sign_body(struct ringkeep_client *c,
+                          const uint8_t *keyring_id,
+                          const struct way *way,
+                          const struct ringkeep_key *key,
+                          struct bytes body,
+                          struct buf *out)
+{
+    uint8_t *at = NULL, der[ECDSA_DER_MAX];
+    size_t size = LIMIT_SIGNATURE;
+    const struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
+                                      .key = *key,
+                                      .mechanism = way->mechanism,
+                                      .data = body.data,
+                                      .data_size = body.size };
+    TRY(buf_reserve(out, size, size, &at));
+    TRY((enum err)ringkeep_operate_with(c, keyring_id, &use, at, &size));
+    out->size = size;
+    if (way->key_type != CKK_EC) {
+        return ERR_OK;
+    }
+    size = ecdsa_to_der(buf_bytes(out), der);
+    buf_clear(out);
+    return size == 0 ? ERR_PROTOCOL : buf_append(out, bytes_of(der, size), LIMIT_SIGNATURE);
+}
+
+static enum err give(struct cli *s, struct bytes pem)
+{
+    if (s->options.out != NULL) {
+        TRY(cli_file_write(s, s->options.out, pem, 0644, true));
+        client_use_ok(s);
+    } else if (s->options.json) {
+        output_json(
+            s, json_pack("{sbss#}", "ok", 1, "certificate", (const char *)pem.data, (int)pem.size));
+    } else {
+        (void)fwrite(pem.data, 1, pem.size, s->out);
+    }
+    return ERR_OK;
+}
+
+enum err cli_cert_sign(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY } };
+    BUF_SCOPED file = { 0 };
+    BUF_SCOPED draft = { 0 };
+    BUF_SCOPED body = { 0 };
+    BUF_SCOPED signature = { 0 };
+    BUF_SCOPED pem = { 0 };
+    uint8_t keyring_id[ID_SIZE];
+    struct way way;
+    if (s->options.in == NULL) {
+        return cli_error(s, ERR_USAGE, "--in FILE is the certificate that OpenSSL drafted");
+    }
+    TRY(cli_file_read(s, s->options.in, X509_SIGN_FILE, &file));
+    TRY(key_use_keyring(s, &c, keyring_id));
+    TRY(key_match_one(s, c, keyring_id, &m));
+    if (!find_way(buf_bytes(&m.attributes), &way)) {
+        return cli_error(s, ERR_KEY_TYPE, "'%s' is no key that signs certificates", s->argument[1]);
+    }
+    if (x509_sign_begin(buf_bytes(&file), bytes_of(way.der, way.size), &draft, &body) != ERR_OK) {
+        return cli_error(s, ERR_DATA_INVALID,
+                         "%s: is no certificate: 'openssl x509 -new' drafts one", s->options.in);
+    }
+    struct key_owned k = { .key = { .object_id = m.found[0] } };
+    TRY(key_owner_authorize(s, c, keyring_id, &k));
+    const enum err e = sign_body(c, keyring_id, &way, &k.key, buf_bytes(&body), &signature);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "cert sign");
+    }
+    key_owner_release(c, keyring_id, &k);
+    TRY(x509_sign_end(buf_bytes(&draft), buf_bytes(&signature), &pem));
+    return give(s, buf_bytes(&pem));
+}

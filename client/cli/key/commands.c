@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keyrings and their keys through libringkeep. */
+#include <stdlib.h>
+#include <string.h>
+
+#include <jansson.h>
+#include <p11-kit/pkcs11.h>
+
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "client/cli/key/template.h"
+
+/* -- slots and passwords ------------------------------------------------------------------ */
+
+static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t count)
+{
+    json_t *rows = json_array(), *object = json_object();
+    char hex[2 * ID_SIZE + 1], line[64];
+    for (size_t i = 0; i < count; i++) {
+        const struct ringkeep_slot *slot = &slots[i];
+        (void)hex_from(bytes_of(slot->keyring_id, ID_SIZE), hex);
+        (void)snprintf(line, sizeof(line), "%s", slot->label);
+        output_clean(line);
+        if (!s->options.json) {
+            (void)fprintf(s->out, "%4llu  %s  %-32s %s\n", (unsigned long long)slot->slot, hex,
+                          line, slot->active ? "active" : "first password not changed yet");
+            continue;
+        }
+        json_t *row = json_object();
+        (void)json_object_set_new(row, "slot", json_integer((json_int_t)slot->slot));
+        (void)json_object_set_new(row, "keyring", json_string(hex));
+        (void)json_object_set_new(row, "label", json_string(line));
+        (void)json_object_set_new(row, "active", json_boolean(slot->active));
+        (void)json_object_set_new(row, "strict", json_boolean(slot->strict));
+        (void)json_array_append_new(rows, row);
+    }
+    (void)json_object_set_new(object, "ok", json_true());
+    (void)json_object_set_new(object, "rows", rows);
+    if (s->options.json) {
+        output_json(s, object);
+    } else {
+        json_decref(object);
+    }
+}
+
+enum err cli_slots(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    size_t count = 0;
+    TRY(client_use_open(s, &c));
+    struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
+    if (slots == NULL) {
+        return ERR_NOMEM;
+    }
+    const enum err e = (enum err)ringkeep_slots(c, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count);
+    if (e == ERR_OK) {
+        show_slots(s, slots,
+                   count < LIMIT_ASSIGNMENTS_PER_CLIENT ? count : LIMIT_ASSIGNMENTS_PER_CLIENT);
+    }
+    free(slots);
+    return e == ERR_OK ? e : client_use_fail(s, e, "slots");
+}
+
+/* -- objects ---------------------------------------------------------------------------------- */
+
+enum err cli_key_list(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_USES_SCOPED uses = { 0 };
+    uint8_t id[ID_SIZE];
+    struct key_listing l = { .s = s, .uses = &uses, .streams = true };
+    TRY(key_use_keyring(s, &c, id));
+    TRY(s->options.verbose ? key_uses_ask(s, c, id, &uses) : ERR_OK);
+    l.rows = s->options.json ? json_array() : NULL;
+    const enum err e =
+        (enum err)ringkeep_list(c, id, s->options.linearizable, key_listing_object, &l);
+    key_listing_end(&l, e == ERR_OK);
+    return e == ERR_OK ? e : client_use_fail(s, e, "key list");
+}
+
+enum err cli_key_generate(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    BUF_SCOPED private = { 0 };
+    BUF_SCOPED public = { 0 };
+    uint8_t id[ID_SIZE];
+    uint64_t mechanism = 0;
+    struct key_listing l = { .s = s };
+    TRY(key_template_make(s, &mechanism, &private, &public));
+    TRY(key_use_keyring(s, &c, id));
+    l.rows = s->options.json ? json_array() : NULL;
+    const enum err e =
+        (enum err)ringkeep_generate(c, id, mechanism, private.data, private.size, public.data,
+                                    public.size, true, key_listing_object, &l);
+    key_listing_end(&l, e == ERR_OK);
+    return e == ERR_OK ? e : client_use_fail(s, e, "key generate");
+}
+
+/* -- one object by name --------------------------------------------------------------------------
+ */
+
+static size_t count_class(const json_t *rows, const char *class)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        count += strcmp(json_string_value(json_object_get(json_array_get(rows, i), "class")),
+                        class) == 0;
+    }
+    return count;
+}
+
+static bool share_their_id(const json_t *rows)
+{
+    const json_t *first = json_object_get(json_array_get(rows, 0), "id");
+    for (size_t i = 1; i < json_array_size(rows); i++) {
+        if (!json_equal(first, json_object_get(json_array_get(rows, i), "id"))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the
+ * others may be objects that nobody means. Without a CKA_ID, only a pair belongs together. */
+static bool is_one_key(const json_t *rows)
+{
+    const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");
+    const size_t private = count_class(rows, "private key");
+    const size_t public = count_class(rows, "public key");
+    const bool has_id = json_string_length(json_object_get(json_array_get(rows, 0), "id")) > 0;
+    return secret + private <= 1 && secret + public <= 1 && count < KEY_MATCHES &&
+           share_their_id(rows) && (has_id || count == 1 || count == private + public);
+}
+
+static enum err say_several(struct cli *s, const json_t *rows)
+{
+    char list[KEY_NAMES];
+    return cli_error(
+        s, ERR_USAGE,
+        "'%s' stands for several keys, and nothing was destroyed: give the object id of one: %s",
+        s->argument[1], key_match_names(rows, list));
+}
+
+static enum err destroy_one(struct cli *s,
+                            struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            const uint8_t object_id[ID_SIZE],
+                            const json_t *row)
+{
+    char name[256];
+    struct key_owned k = { .key = { .object_id = object_id } };
+    TRY(key_owner_authorize(s, c, id, &k));
+    const enum err e = (enum err)ringkeep_destroy_key(c, id, &k.key);
+    if (e == ERR_NOTFOUND) { /* an id that no list has is the member's to know */
+        return key_match_none(s, json_string_value(json_object_get(row, "object")));
+    }
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "key destroy");
+    }
+    (void)key_match_name(row, name, sizeof(name));
+    (void)fprintf(s->err, "ringkeep: destroyed %s\n",
+                  name); /* scripts expect "ok" alone in the output */
+    return ERR_OK;
+}
+
+static enum err destroy_all(struct cli *s,
+                            struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            struct key_match *m)
+{
+    struct key_listing l = { .s = s, .rows = m->rows };
+    TRY(key_match_find(s, c, id, m));
+    if (!is_one_key(m->rows)) {
+        return say_several(s, m->rows);
+    }
+    if (s->options.dry_run) {
+        char list[KEY_NAMES];
+        return output_preview(s, "destroy %s", key_match_names(m->rows, list));
+    }
+    for (size_t i = 0; i < m->count; i++) {
+        TRY(destroy_one(s, c, id, m->found[i], json_array_get(m->rows, i)));
+    }
+    if (s->options.json) {
+        (void)json_incref(m->rows);
+        key_listing_end(&l, true);
+    } else {
+        client_use_ok(s);
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_destroy(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    uint8_t id[ID_SIZE];
+    KEY_MATCH_SCOPED m = { .class = { UINT64_MAX, UINT64_MAX }, .unlisted = true };
+    TRY(key_use_keyring(s, &c, id));
+    m.rows = json_array();
+    const enum err e = m.rows == NULL ? ERR_NOMEM : destroy_all(s, c, id, &m);
+    json_decref(m.rows);
+    return e;
+}

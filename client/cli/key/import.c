@@ -1,0 +1,517 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keys and certificates from files into a keyring, and public keys out of it. All of a file is
+ * read and looked for in the keyring before the first object is made. */
+#include <assert.h>
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <jansson.h>
+
+#include "base/crypt/x509_keyfile.h"
+#include "base/file.h"
+#include "client/cli/key/match.h"
+#include "client/cli/key/template.h"
+#include "proto/key/curve.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/pqc.h"
+#include "proto/key/template.h"
+
+#define KEY_FILE_MAX 131072u
+#define OBJECTS ((size_t)2 * KEYFILE_ITEMS)
+
+/* One object that is to be made. */
+struct planned {
+    uint64_t class;
+    struct buf list;
+    struct bytes material; /* of the file's; not empty: it travels sealed */
+    bool there;            /* the keyring has it */
+};
+struct import {
+    struct cli *s;
+    struct secret file;
+    struct keyfile content;
+    struct planned object[OBJECTS];
+    size_t count;
+};
+
+static void end_import(struct import *im)
+{
+    for (size_t i = 0; i < im->count; i++) {
+        buf_drop(&im->object[i].list);
+    }
+    x509_keyfile_drop(&im->content);
+    secret_drop(&im->file);
+}
+#define IMPORT_SCOPED __attribute__((cleanup(end_import))) struct import
+
+/* -- the file ----------------------------------------------------------------------------- */
+
+enum err key_file_read(struct cli *s, const char *path, struct secret *out)
+{
+    const bool standard = strcmp(path, "-") == 0;
+    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    TRY(secret_alloc(out, KEY_FILE_MAX + 1));
+    const enum err e = file_read(fd, out->data, KEY_FILE_MAX + 1, &out->size);
+    const int why = errno;
+    if (!standard) {
+        (void)close(fd);
+    }
+    if (e != ERR_OK) {
+        return cli_error(s, e, "%s: %s", path, strerror(why));
+    }
+    return out->size <= KEY_FILE_MAX
+               ? ERR_OK
+               : cli_error(s, ERR_TOO_LARGE, "%s: larger than %u bytes: no file of keys", path,
+                           KEY_FILE_MAX);
+}
+
+enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
+{
+    struct cli *s = arg;
+    PASSWORD_SCOPED p = { .size = 0 };
+    TRY(password_get(s, "file", "password of the file", false, &p));
+    assert(p.size <= capacity);
+    memcpy(out, p.data, p.size);
+    *size = p.size;
+    return ERR_OK;
+}
+
+static enum err read_content(struct import *im)
+{
+    struct cli *s = im->s;
+    const char *path = s->argument[1];
+    TRY(key_file_read(s, path, &im->file));
+    const enum err e =
+        x509_keyfile_read(secret_bytes(&im->file), key_file_password, s, &im->content);
+    if (e == ERR_OK || cli_last_error()[0] != '\0') {
+        return e;
+    }
+    return cli_error(s, e, "%s: %s", path,
+                     im->content.why[0] != '\0' ? im->content.why : err_text(e));
+}
+
+/* -- names ---------------------------------------------------------------------------------- */
+
+/* The file's, without folder and ending. */
+static struct bytes file_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash == NULL ? path : slash + 1;
+    const char *dot = strrchr(name, '.');
+    return bytes_of(name, dot == NULL || dot == name ? strlen(name) : (size_t)(dot - name));
+}
+
+/* What the options do not say. `lead`: it belongs to the key that they speak of; others have
+ * names of their own. */
+static enum err put_names(const struct import *im,
+                          const struct keyfile_item *item,
+                          bool lead,
+                          struct buf *list)
+{
+    const struct cli_options *o = &im->s->options;
+    const char *path = im->s->argument[1];
+    const bool named = item->name[0] != '\0' && (!lead || strcmp(path, "-") == 0);
+    if (!lead || o->label == NULL) {
+        TRY(template_put(list, CKA_LABEL, named ? bytes_of_text(item->name) : file_name(path)));
+    }
+    return lead && o->id != NULL ? ERR_OK
+                                 : template_put(list, CKA_ID, bytes_of(item->id, KEYFILE_ID));
+}
+
+static struct planned *plan(struct import *im, uint64_t class)
+{
+    assert(im->count < OBJECTS);
+    struct planned *p = &im->object[im->count++];
+    p->class = class;
+    return p;
+}
+
+/* -- keys ---------------------------------------------------------------------------------------
+ */
+
+/* By the OID that stands for curves, too. */
+static const struct pqc_row *set_of(const struct keyfile_public *pub)
+{
+    size_t count = 0;
+    const struct pqc_row *rows = pqc_rows(&count);
+    const struct buf *der = &pub->params;
+    for (size_t i = 0; i < count; i++) {
+        if (der->size == PQC_OID + 2 && memcmp(der->data + 2, rows[i].oid, PQC_OID) == 0) {
+            return &rows[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err put_curve(struct import *im, const struct keyfile_public *pub, uint64_t *type)
+{
+    const struct pqc_row *set = set_of(pub);
+    if (set != NULL) {
+        *type = set->key_type;
+        return ERR_OK;
+    }
+    const struct curve_row *curve = curve_of_params(buf_bytes(&pub->params));
+    *type = pub->modulus.size > 0 ? CKK_RSA : (curve == NULL ? 0 : curve->key_type);
+    return pub->modulus.size > 0 || curve != NULL
+               ? ERR_OK
+               : cli_error(im->s, ERR_CURVE, "%s: %s", im->s->argument[1], err_text(ERR_CURVE));
+}
+
+static enum err plan_public(struct import *im, const struct keyfile_item *item, bool lead)
+{
+    struct planned *p = plan(im, CKO_PUBLIC_KEY);
+    uint64_t type = 0;
+    TRY(put_curve(im, &item->pub, &type));
+    TRY(key_template_begin(im->s, &p->list, CKO_PUBLIC_KEY, type));
+    TRY(put_names(im, item, lead, &p->list));
+    if (type == CKK_RSA) {
+        TRY(template_put(&p->list, CKA_MODULUS, buf_bytes(&item->pub.modulus)));
+        return template_put(&p->list, CKA_PUBLIC_EXPONENT, buf_bytes(&item->pub.exponent));
+    }
+    const struct pqc_row *set = set_of(&item->pub);
+    if (set != NULL) {
+        TRY(template_put_u64(&p->list, CKA_PARAMETER_SET, set->number));
+        return template_put(&p->list, CKA_VALUE, buf_bytes(&item->pub.point));
+    }
+    TRY(template_put(&p->list, CKA_EC_PARAMS, buf_bytes(&item->pub.params)));
+    return template_put(&p->list, CKA_EC_POINT, buf_bytes(&item->pub.point));
+}
+
+static enum err plan_private(struct import *im, const struct keyfile_item *item, bool lead)
+{
+    struct planned *p = plan(im, CKO_PRIVATE_KEY);
+    uint64_t type = 0;
+    TRY(put_curve(im, &item->pub, &type));
+    TRY(key_template_begin(im->s, &p->list, CKO_PRIVATE_KEY, type));
+    TRY(put_names(im, item, lead, &p->list));
+    const struct pqc_row *set = set_of(&item->pub);
+    if (set != NULL) {
+        TRY(template_put_u64(&p->list, CKA_PARAMETER_SET, set->number));
+    } else if (type != CKK_RSA) {
+        TRY(template_put(&p->list, CKA_EC_PARAMS, buf_bytes(&item->pub.params)));
+    }
+    p->material = secret_bytes(&item->material);
+    return plan_public(im, item, lead);
+}
+
+static enum err plan_certificate(struct import *im, const struct keyfile_item *item, bool lead)
+{
+    struct planned *p = plan(im, CKO_CERTIFICATE);
+    TRY(template_put_u64(&p->list, CKA_CLASS, CKO_CERTIFICATE));
+    TRY(template_put_u64(&p->list, CKA_CERTIFICATE_TYPE, CKC_X_509));
+    TRY(template_put_bool(&p->list, CKA_TOKEN, true));
+    TRY(template_put_bool(&p->list, CKA_PRIVATE, false));
+    TRY(lead ? key_template_names(im->s, &p->list) : ERR_OK);
+    TRY(put_names(im, item, lead, &p->list));
+    TRY(template_put(&p->list, CKA_SUBJECT, buf_bytes(&item->subject)));
+    TRY(template_put(&p->list, CKA_ISSUER, buf_bytes(&item->issuer)));
+    TRY(template_put(&p->list, CKA_SERIAL_NUMBER, buf_bytes(&item->serial)));
+    return template_put(&p->list, CKA_VALUE, buf_bytes(&item->der));
+}
+
+static const struct keyfile_item *find_lead(const struct keyfile *f, bool keys)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if ((f->item[i].kind == KEYFILE_CERTIFICATE) != keys) {
+            return &f->item[i];
+        }
+    }
+    return NULL;
+}
+
+/* keys: all that the file has; else its certificates. */
+static enum err plan_item(struct import *im, const struct keyfile_item *item, bool keys, bool lead)
+{
+    switch (item->kind) {
+        case KEYFILE_CERTIFICATE: return plan_certificate(im, item, lead);
+        case KEYFILE_PRIVATE: return keys ? plan_private(im, item, lead) : ERR_OK;
+        case KEYFILE_PUBLIC: return keys ? plan_public(im, item, lead) : ERR_OK;
+        default: abort();
+    }
+}
+
+static enum err plan_content(struct import *im, bool keys)
+{
+    const struct keyfile *f = &im->content;
+    const struct keyfile_item *first = find_lead(f, keys);
+    if (first == NULL) {
+        return cli_error(im->s, ERR_DATA_INVALID, "%s: %s", im->s->argument[1],
+                         keys ? "has certificates, but no key: 'ringkeep cert import' takes them"
+                              : "has no certificate: 'ringkeep key import' takes keys");
+    }
+    for (size_t i = 0; i < f->count; i++) {
+        TRY(plan_item(im, &f->item[i], keys, memcmp(f->item[i].id, first->id, KEYFILE_ID) == 0));
+    }
+    return ERR_OK;
+}
+
+/* -- secret keys
+ * ------------------------------------------------------------------------------------ */
+
+/* Digits with blanks between them, as many as `size` bytes have; in place. */
+static bool from_hex(struct secret *text, size_t size)
+{
+    size_t digits = 0;
+    for (size_t i = 0; i < text->size; i++) {
+        if (!isspace(text->data[i])) {
+            text->data[digits++] = text->data[i];
+        }
+    }
+    SECRET_SCOPED copy = { 0 };
+    if (digits != 2 * size || secret_alloc(&copy, digits + 1) != ERR_OK) {
+        return false;
+    }
+    assert(text->data != NULL);
+    memcpy(copy.data, text->data, digits);
+    text->size = size;
+    return hex_to((const char *)copy.data, text->data, size) == ERR_OK;
+}
+
+/* Of a size that --type says: raw, or in hex. */
+static enum err read_sized(struct import *im, size_t size)
+{
+    struct cli *s = im->s;
+    TRY(key_file_read(s, s->argument[1], &im->file));
+    if (im->file.size != size && !from_hex(&im->file, size)) {
+        return cli_error(s, ERR_DATA_INVALID,
+                         "%s: has neither %zu bytes nor as many in hex, as --type says",
+                         s->argument[1], size);
+    }
+    return ERR_OK;
+}
+
+static enum err plan_seed(struct import *im, const struct pqc_row *set)
+{
+    TRY(read_sized(im, set->private_size));
+    const enum err e = x509_keyfile_seed(set->name, secret_bytes(&im->file), &im->content);
+    return e == ERR_OK ? plan_content(im, true)
+                       : cli_error(im->s, e, "%s: %s", im->s->argument[1], im->content.why);
+}
+
+static enum err plan_secret(struct import *im)
+{
+    struct cli *s = im->s;
+    uint64_t type = 0;
+    size_t size = 0;
+    TRY(key_template_secret(s, &type, &size));
+    TRY(read_sized(im, size));
+    struct planned *p = plan(im, CKO_SECRET_KEY);
+    TRY(key_template_begin(s, &p->list, CKO_SECRET_KEY, type));
+    if (s->options.label == NULL) {
+        TRY(template_put(&p->list, CKA_LABEL, file_name(s->argument[1])));
+    }
+    p->material = secret_bytes(&im->file);
+    return ERR_OK;
+}
+
+/* -- the keyring
+ * --------------------------------------------------------------------------------------- */
+
+static bool same(struct bytes a, struct bytes b, uint32_t type)
+{
+    struct bytes x = { NULL, 0 }, y = { NULL, 0 };
+    return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
+           bytes_equal(x, y);
+}
+
+/* A key is there where one of its class has its id, a certificate where the same one is. */
+static bool on_present(void *arg, const struct ringkeep_object *o)
+{
+    struct import *im = arg;
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    for (size_t i = 0; i < im->count; i++) {
+        struct planned *p = &im->object[i];
+        const bool fits =
+            same(list, buf_bytes(&p->list), CKA_CLASS) && same(list, buf_bytes(&p->list), CKA_ID);
+        p->there =
+            p->there ||
+            (fits && (p->class != CKO_CERTIFICATE || same(list, buf_bytes(&p->list), CKA_VALUE)));
+    }
+    return true;
+}
+
+/* Marks the planned objects that the keyring has already. */
+static enum err find_present(struct import *im, struct ringkeep_client *c, const uint8_t *keyring)
+{
+    for (size_t i = 0; i < im->count; i++) {
+        BUF_SCOPED wanted = { 0 };
+        struct bytes id = { NULL, 0 };
+        if (template_get(buf_bytes(&im->object[i].list), CKA_ID, &id) != ERR_OK) {
+            continue;
+        }
+        TRY(template_put_u64(&wanted, CKA_CLASS, im->object[i].class));
+        TRY(template_put(&wanted, CKA_ID, id));
+        TRY((enum err)ringkeep_find_matching(c, keyring, wanted.data, wanted.size, on_present, im));
+    }
+    return ERR_OK;
+}
+
+static enum err check_present(struct import *im,
+                              struct ringkeep_client *c,
+                              const uint8_t keyring_id[ID_SIZE])
+{
+    char hex[129] = "";
+    struct bytes id = { NULL, 0 };
+    size_t fresh = 0;
+    const enum err e = find_present(im, c, keyring_id);
+    if (e != ERR_OK) {
+        return client_use_fail(im->s, e, "find");
+    }
+    for (size_t i = 0; i < im->count; i++) {
+        const struct planned *p = &im->object[i];
+        fresh += p->there ? 0 : 1;
+        if ((p->there && p->class != CKO_PUBLIC_KEY && p->class != CKO_CERTIFICATE) ||
+            (i + 1 == im->count && fresh == 0)) {
+            (void)!template_get(buf_bytes(&p->list), CKA_ID, &id);
+            return cli_error(im->s, ERR_EXISTS, "the keyring has it already, with the id %s",
+                             id.size <= 64 ? hex_from(id, hex) : "");
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err make_all(struct import *im,
+                         struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         struct key_listing *l)
+{
+    for (size_t i = 0; i < im->count; i++) {
+        const struct planned *p = &im->object[i];
+        if (p->there) {
+            continue;
+        }
+        const enum err e = (enum err)(
+            p->material.size > 0
+                ? ringkeep_import(c, keyring_id, p->list.data, p->list.size, p->material.data,
+                                  p->material.size, true, key_listing_object, l)
+                : ringkeep_create_public(c, keyring_id, p->list.data, p->list.size,
+                                         key_listing_object, l));
+        if (e != ERR_OK) {
+            return client_use_fail(im->s, e,
+                                   p->class == CKO_CERTIFICATE ? "import of a certificate"
+                                                               : "import of a key");
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err import(struct import *im)
+{
+    CLIENT_SCOPED *c = NULL;
+    uint8_t keyring_id[ID_SIZE];
+    struct key_listing l = { .s = im->s };
+    TRY(key_use_keyring(im->s, &c, keyring_id));
+    TRY(check_present(im, c, keyring_id));
+    l.rows = im->s->options.json ? json_array() : NULL;
+    const enum err e = make_all(im, c, keyring_id, &l);
+    key_listing_end(&l, e == ERR_OK);
+    return e;
+}
+
+enum err cli_key_import(struct cli *s)
+{
+    IMPORT_SCOPED im = { .s = s };
+    x509_keyfile_guard();
+    const struct pqc_row *set = s->options.type == NULL ? NULL : key_template_set(s->options.type);
+    if (set != NULL) {
+        TRY(plan_seed(&im, set));
+    } else if (s->options.type != NULL) {
+        TRY(plan_secret(&im));
+    } else {
+        TRY(read_content(&im));
+        TRY(plan_content(&im, true));
+    }
+    return import(&im);
+}
+
+enum err cli_cert_import(struct cli *s)
+{
+    IMPORT_SCOPED im = { .s = s };
+    x509_keyfile_guard();
+    TRY(read_content(&im));
+    TRY(plan_content(&im, false));
+    return import(&im);
+}
+
+/* -- public keys out of it
+ * ------------------------------------------------------------------------------ */
+
+static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out)
+{
+    struct bytes value = { NULL, 0 };
+    return template_get(list, type, &value) == ERR_OK ? buf_append(out, value, LIMIT_TEMPLATE)
+                                                      : ERR_OK;
+}
+
+/* The OID in DER, as a file has it. */
+static enum err name_set(struct bytes list, struct keyfile_public *key)
+{
+    uint64_t type = 0, set = 0;
+    if (template_get_u64(list, CKA_KEY_TYPE, &type) != ERR_OK ||
+        template_get_u64(list, CKA_PARAMETER_SET, &set) != ERR_OK) {
+        return ERR_OK; /* of another type */
+    }
+    const struct pqc_row *row = pqc_find(type, set);
+    const uint8_t head[] = { 6, PQC_OID };
+    TRY(row == NULL ? ERR_KEY_TYPE
+                    : buf_append(&key->params, bytes_of(head, sizeof(head)), LIMIT_TEMPLATE));
+    TRY(buf_append(&key->params, bytes_of(row->oid, PQC_OID), LIMIT_TEMPLATE));
+    return copy_attribute(list, CKA_VALUE, &key->point);
+}
+
+/* Without the OCTET STRING around it, if there is one. */
+static void unwrap_point(struct keyfile_public *key)
+{
+    const struct curve_row *curve = curve_of_params(buf_bytes(&key->params));
+    if (curve != NULL && key->point.size > curve->public_size) {
+        buf_consume(&key->point, key->point.size - curve->public_size);
+    }
+}
+
+static enum err public_pem(struct bytes list, struct buf *out)
+{
+    struct keyfile_public key = { 0 };
+    enum err e = copy_attribute(list, CKA_MODULUS, &key.modulus);
+    e = e == ERR_OK ? copy_attribute(list, CKA_PUBLIC_EXPONENT, &key.exponent) : e;
+    e = e == ERR_OK ? copy_attribute(list, CKA_EC_PARAMS, &key.params) : e;
+    e = e == ERR_OK ? copy_attribute(list, CKA_EC_POINT, &key.point) : e;
+    e = e == ERR_OK ? name_set(list, &key) : e;
+    if (e == ERR_OK) {
+        unwrap_point(&key);
+        e = x509_keyfile_public_pem(&key, out);
+    }
+    x509_keyfile_drop_public(&key);
+    return e;
+}
+
+enum err cli_key_public(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    BUF_SCOPED pem = { 0 };
+    KEY_MATCH_SCOPED m = { .class = { CKO_PUBLIC_KEY, CKO_PUBLIC_KEY } };
+    uint8_t keyring_id[ID_SIZE];
+    TRY(key_use_keyring(s, &c, keyring_id));
+    TRY(key_match_one(s, c, keyring_id, &m));
+    const enum err e = public_pem(buf_bytes(&m.attributes), &pem);
+    if (e != ERR_OK) {
+        return cli_error(s, e, "'%s' is no public key: 'ringkeep key list' shows which are",
+                         s->argument[1]);
+    }
+    if (s->options.out != NULL) {
+        TRY(cli_file_write(s, s->options.out, buf_bytes(&pem), 0644, true));
+        client_use_ok(s);
+    } else if (s->options.json) {
+        output_json(
+            s, json_pack("{sbss#}", "ok", 1, "public_key", (const char *)pem.data, (int)pem.size));
+    } else {
+        (void)fwrite(pem.data, 1, pem.size, s->out);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Objects of a keyring by name, and as lines (match.h). */
+#include "client/cli/key/match.h"
+
+#include <string.h>
+#include <time.h>
+
+#include <jansson.h>
+#include <p11-kit/pkcs11.h>
+
+#include "proto/key/template.h"
+
+static const char *class_name(uint64_t class)
+{
+    switch (class) {
+        case CKO_DATA: return "data";
+        case CKO_CERTIFICATE: return "certificate";
+        case CKO_PUBLIC_KEY: return "public key";
+        case CKO_PRIVATE_KEY: return "private key";
+        case CKO_SECRET_KEY: return "secret key";
+        default: return "object";
+    }
+}
+
+static void text_attribute(struct bytes list, uint32_t type, char out[128])
+{
+    struct bytes value = { NULL, 0 };
+    out[0] = '\0';
+    if (template_get(list, type, &value) == ERR_OK) {
+        (void)snprintf(out, 128, "%.*s", (int)(value.size < 127 ? value.size : 127),
+                       (const char *)value.data);
+        output_clean(out);
+    }
+}
+
+static void hex_attribute(struct bytes list, uint32_t type, char out[129])
+{
+    struct bytes value = { NULL, 0 };
+    out[0] = '\0';
+    if (template_get(list, type, &value) == ERR_OK && value.size <= 64) {
+        (void)hex_from(value, out);
+    }
+}
+
+/* "never" where no member has used it. */
+static void last_use(const struct ringkeep_use_count *use, char out[32])
+{
+    const time_t t = (time_t)use->last_s;
+    struct tm tm;
+    if (use->count == 0 || gmtime_r(&t, &tm) == NULL ||
+        strftime(out, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0) {
+        (void)snprintf(out, 32, "never");
+    }
+}
+
+static void show_uses(const struct key_listing *l, const struct ringkeep_object *o, json_t *row)
+{
+    char last[32];
+    if (l->uses == NULL || !l->uses->counted) {
+        return;
+    }
+    const struct ringkeep_use_count use = key_uses_of(l->uses, o->object_id);
+    last_use(&use, last);
+    if (row == NULL) {
+        (void)fprintf(l->s->out, "  uses=%llu last=%s", (unsigned long long)use.count, last);
+        return;
+    }
+    (void)json_object_set_new(row, "uses", json_integer((json_int_t)use.count));
+    (void)json_object_set_new(row, "last_use", use.count == 0 ? json_null() : json_string(last));
+}
+
+bool key_listing_object(void *arg, const struct ringkeep_object *o)
+{
+    struct key_listing *l = arg;
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    char object_id[2 * ID_SIZE + 1], label[128], id[129];
+    uint64_t class = UINT64_MAX;
+    (void)!template_get_u64(list, CKA_CLASS, &class);
+    (void)hex_from(bytes_of(o->object_id, ID_SIZE), object_id);
+    text_attribute(list, CKA_LABEL, label);
+    hex_attribute(list, CKA_ID, id);
+    if (l->rows == NULL) {
+        (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, class_name(class), label, id);
+        show_uses(l, o, NULL);
+        (void)fputc('\n', l->s->out);
+        return !l->streams || ferror(l->s->out) == 0;
+    }
+    json_t *row = json_object();
+    (void)json_object_set_new(row, "object", json_string(object_id));
+    (void)json_object_set_new(row, "handle", json_integer((json_int_t)o->handle));
+    (void)json_object_set_new(row, "class", json_string(class_name(class)));
+    if (json_object_set_new(row, "label", json_string(label)) != 0) {
+        (void)json_object_set_new(row, "label", json_null());
+    }
+    (void)json_object_set_new(row, "id", json_string(id));
+    show_uses(l, o, row);
+    (void)json_array_append_new(l->rows, row);
+    if (l->streams && json_array_size(l->rows) > (l->s->rows_open ? 0 : LIMIT_LIST_BUFFERED)) {
+        output_json_rows(l->s, l->rows);
+    }
+    return !l->streams || ferror(l->s->out) == 0;
+}
+
+void key_listing_end(struct key_listing *l, bool good)
+{
+    if (l->rows == NULL) {
+        return;
+    }
+    json_t *object = json_object();
+    (void)json_object_set_new(object, "ok", json_true());
+    if (l->s->rows_open) {
+        json_decref(l->rows);
+    } else {
+        (void)json_object_set_new(object, "rows", l->rows);
+    }
+    if (good) {
+        output_json(l->s, object);
+    } else {
+        json_decref(object);
+    }
+}
+
+/* Opens, finds the keyring, logs in. */
+enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[ID_SIZE])
+{
+    TRY(client_use_open(s, c));
+    TRY(client_use_keyring(s, *c, s->argument[0], id));
+    return client_use_login(s, *c, id);
+}
+
+/* -- by name ----------------------------------------------------------------------------------- */
+
+static bool take_object(void *arg, const struct ringkeep_object *o)
+{
+    struct key_match *m = arg;
+    struct key_listing l = { .rows = m->rows };
+    for (size_t i = 0; i < m->count; i++) {
+        if (memcmp(m->found[i], o->object_id, ID_SIZE) == 0) {
+            return true; /* by its id and by its label */
+        }
+    }
+    if (m->count == KEY_MATCHES || m->error != ERR_OK) {
+        return false;
+    }
+    (void)(m->rows != NULL && key_listing_object(&l, o));
+    memcpy(m->found[m->count++], o->object_id, ID_SIZE);
+    buf_clear(&m->attributes);
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    m->error = buf_append(&m->attributes, list, LIMIT_TEMPLATE);
+    return true;
+}
+
+static bool take_if_wanted(void *arg, const struct ringkeep_object *o)
+{
+    const struct key_match *m = arg;
+    uint64_t class = 0;
+    (void)!template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class);
+    const bool wanted = m->class[0] == UINT64_MAX || class == m->class[0] || class == m->class[1];
+    return !wanted || take_object(arg, o);
+}
+
+static bool take_if_shown_so(void *arg, const struct ringkeep_object *o)
+{
+    const struct key_match *m = arg;
+    char label[128];
+    text_attribute(bytes_of(o->attributes, o->attributes_size), CKA_LABEL, label);
+    return strcmp(m->name, label) != 0 || take_if_wanted(arg, o);
+}
+
+struct lookup {
+    struct ringkeep_client *c;
+    const uint8_t *keyring_id;
+    struct key_match *m;
+};
+
+static enum err by_attribute(const struct lookup *l, uint32_t type, struct bytes value)
+{
+    BUF_SCOPED list = { 0 };
+    TRY(template_put(&list, type, value));
+    return (enum err)ringkeep_find_matching(l->c, l->keyring_id, list.data, list.size,
+                                            take_if_wanted, l->m);
+}
+
+/* The name as hex digits, if it is that. */
+static enum err by_hex(const struct lookup *l, bool *is_object_id)
+{
+    uint8_t id[LIMIT_SEARCH_VALUE];
+    const size_t size = strlen(l->m->name) / 2, before = l->m->count;
+    if (size > sizeof id || hex_to(l->m->name, id, size) != ERR_OK) {
+        return ERR_OK;
+    }
+    if (size == ID_SIZE) {
+        TRY((enum err)ringkeep_find_object(l->c, l->keyring_id, id, take_object, l->m));
+    }
+    *is_object_id = l->m->count > before;
+    return *is_object_id ? ERR_OK : by_attribute(l, CKA_ID, bytes_of(id, size));
+}
+
+/* C programs often store the label with its terminating zero. */
+static enum err by_label(const struct lookup *l)
+{
+    const size_t size = strlen(l->m->name);
+    TRY(by_attribute(l, CKA_LABEL, bytes_of(l->m->name, size)));
+    return by_attribute(l, CKA_LABEL, bytes_of(l->m->name, size + 1));
+}
+
+static enum err check_up(const struct lookup *l)
+{
+    const char *name = l->m->name;
+    const size_t size = strlen(name);
+    const bool capitals = strpbrk(name, "ABCDEF") != NULL; /* "CAFE" is a label before it is hex */
+    bool is_object_id = false;
+    if (size == 0 || size > (size_t)2 * LIMIT_SEARCH_VALUE) {
+        return ERR_OK;
+    }
+    TRY(capitals ? ERR_OK : by_hex(l, &is_object_id));
+    TRY(is_object_id || size > LIMIT_SEARCH_VALUE ? ERR_OK : by_label(l));
+    TRY(capitals && l->m->count == 0 ? by_hex(l, &is_object_id) : ERR_OK);
+    /* `key list` shortens long labels and masks control characters; no index knows that form. */
+    if (l->m->count == 0 && (size == 127 || strchr(name, '?') != NULL)) {
+        return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_shown_so, l->m);
+    }
+    return ERR_OK;
+}
+
+void key_match_drop(struct key_match *m)
+{
+    buf_drop(&m->attributes);
+}
+
+static bool take_unlisted(struct key_match *m)
+{
+    if (!m->unlisted || m->count > 0 || strlen(m->name) != 2 * (size_t)ID_SIZE ||
+        hex_to(m->name, m->found[0], ID_SIZE) != ERR_OK) {
+        return false;
+    }
+    json_t *row = json_object();
+    (void)json_object_set_new(row, "object", json_string(m->name));
+    (void)json_object_set_new(row, "class", json_string("object"));
+    (void)json_array_append_new(m->rows, row);
+    m->count = 1;
+    return true;
+}
+
+enum err key_match_none(struct cli *s, const char *name)
+{
+    return cli_error(s, ERR_NOTFOUND,
+                     "no object '%s' in this keyring: 'ringkeep key list' shows them", name);
+}
+
+enum err key_match_find(struct cli *s,
+                        struct ringkeep_client *c,
+                        const uint8_t id[ID_SIZE],
+                        struct key_match *m)
+{
+    const struct lookup l = { c, id, m };
+    m->name = s->argument[1];
+    enum err e = check_up(&l);
+    e = e == ERR_OK ? m->error : e;
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "find");
+    }
+    return m->count > 0 || take_unlisted(m) ? ERR_OK : key_match_none(s, m->name);
+}
+
+int key_match_name(const json_t *row, char *out, size_t size)
+{
+    const char *label = json_string_value(json_object_get(row, "label"));
+    const bool named = label != NULL && label[0] != '\0';
+    return snprintf(out, size, named ? "%s %s '%s'" : "%s %s",
+                    json_string_value(json_object_get(row, "class")),
+                    json_string_value(json_object_get(row, "object")), label);
+}
+
+const char *key_match_names(const json_t *rows, char out[KEY_NAMES])
+{
+    size_t used = 0;
+    out[0] = '\0';
+    for (size_t i = 0; i < json_array_size(rows) && used < KEY_NAMES - 2; i++) {
+        used += (size_t)snprintf(out + used, KEY_NAMES - used, "%s", i == 0 ? "" : ", ");
+        used += (size_t)key_match_name(json_array_get(rows, i), out + used, KEY_NAMES - used);
+    }
+    return out;
+}
+
+enum err key_match_one(struct cli *s,
+                       struct ringkeep_client *c,
+                       const uint8_t id[ID_SIZE],
+                       struct key_match *m)
+{
+    char names[KEY_NAMES];
+    m->rows = json_array();
+    enum err e = m->rows == NULL ? ERR_NOMEM : key_match_find(s, c, id, m);
+    if (e == ERR_OK && m->count > 1) {
+        e = cli_error(s, ERR_USAGE, "'%s' names several keys: give an object id: %s", m->name,
+                      key_match_names(m->rows, names));
+    }
+    json_decref(m->rows);
+    m->rows = NULL;
+    return e;
+}

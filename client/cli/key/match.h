@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the verbs of keys share: a keyring opened with its login, objects found by what
+ * people call them, and shown. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_MATCH_H
+#define RINGKEEP_CLIENT_CLI_KEY_MATCH_H
+
+#include <jansson.h>
+
+#include "client/ringkeep.h"
+#include "client/cli/internal.h"
+#include "client/cli/key/uses.h"
+
+/* Opens, finds the keyring of the first argument, logs in. */
+enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[ID_SIZE]) MUST_USE;
+
+/* -- one object by name ----------------------------------------------------------------- */
+#define KEY_MATCHES 16u
+
+struct key_match {
+    const char *name;  /* object id or CKA_ID in hex, or label */
+    uint64_t class[2]; /* wanted; UINT64_MAX: any */
+    bool unlisted;     /* an object id will do even if no search shows the object to this login */
+    uint8_t found[KEY_MATCHES][ID_SIZE];
+    size_t count;
+    struct buf attributes; /* of the last one */
+    enum err error;        /* they could not be kept */
+    json_t *rows;          /* NULL, or an array for all of them, as `key list --json` shows them */
+};
+void key_match_drop(struct key_match *m);
+#define KEY_MATCH_SCOPED __attribute__((cleanup(key_match_drop))) struct key_match
+/* ERR_NOTFOUND with words. */
+enum err key_match_none(struct cli *s, const char *name) MUST_USE;
+/* The look-up of every command that names a key, by its second argument. An object id names that
+ * object alone; any other name, the objects with that CKA_ID or label. ERR_NOTFOUND with words. */
+enum err key_match_find(struct cli *s,
+                        struct ringkeep_client *c,
+                        const uint8_t id[ID_SIZE],
+                        struct key_match *m) MUST_USE;
+/* The same for a command that takes one object, m->found[0]. ERR_USAGE lists the candidates. */
+enum err key_match_one(struct cli *s,
+                       struct ringkeep_client *c,
+                       const uint8_t id[ID_SIZE],
+                       struct key_match *m) MUST_USE;
+/* A row as "private key 4d1f.. 'web'", and all rows with commas between them. */
+#define KEY_NAMES 1024u
+int key_match_name(const json_t *row, char *out, size_t size);
+const char *key_match_names(const json_t *rows, char out[KEY_NAMES]);
+
+/* -- objects shown ------------------------------------------------------------------------ */
+struct key_listing {
+    struct cli *s;
+    json_t *rows;                /* --json */
+    const struct key_uses *uses; /* NULL: not shown */
+    bool streams;                /* --json: rows are printed as they come once there are many */
+};
+/* ringkeep_object_cb */
+bool key_listing_object(void *arg, const struct ringkeep_object *o);
+void key_listing_end(struct key_listing *l, bool good);
+
+#endif

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Secrets for two by ML-KEM: one side encapsulates with the other's public key and sends a file,
+ * the other decapsulates it. Each has the same secret key in its keyring then. */
+#include <string.h>
+
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "client/cli/key/template.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* aes:256 where --type says nothing. */
+static enum err secret_template(struct cli *s, struct buf *list)
+{
+    uint64_t type = CKK_AES;
+    size_t size = 32;
+    if (s->options.type != NULL) {
+        TRY(key_template_secret(s, &type, &size));
+    }
+    return size == 32
+               ? key_template_begin(s, list, CKO_SECRET_KEY, type)
+               : cli_error(
+                     s, ERR_USAGE,
+                     "--type takes aes:256 or hmac:256 here: ML-KEM makes secrets of 256 bits");
+}
+
+static enum err find_one(struct cli *s,
+                         struct ringkeep_client **c,
+                         uint8_t keyring_id[ID_SIZE],
+                         struct key_match *m)
+{
+    TRY(key_use_keyring(s, c, keyring_id));
+    return key_match_one(s, *c, keyring_id, m);
+}
+
+static enum err end_with(struct cli *s, struct key_listing *l, enum err e, const char *what)
+{
+    key_listing_end(l, e == ERR_OK);
+    return e == ERR_OK ? e : client_use_fail(s, e, what);
+}
+
+/* The secret as the session has it, before it is stored. */
+struct made {
+    struct buf blob;
+    enum err error;
+};
+
+static bool on_made(void *arg, const struct ringkeep_object *o)
+{
+    struct made *m = arg;
+    m->error = buf_append(&m->blob, bytes_of(o->blob, o->blob_size), LIMIT_BLOB);
+    return true;
+}
+
+static enum err store(struct ringkeep_client *c,
+                      const uint8_t keyring_id[ID_SIZE],
+                      struct bytes blob,
+                      struct key_listing *l)
+{
+    BUF_SCOPED changes = { 0 };
+    const struct ringkeep_key key = { .blob = blob.data, .blob_size = blob.size };
+    TRY(template_put_bool(&changes, CKA_TOKEN, true));
+    return (enum err)ringkeep_copy(c, keyring_id, &key, changes.data, changes.size, true,
+                                   key_listing_object, l);
+}
+
+/* The file is written before the secret is stored: without it nobody gets the other half, and not
+ * every role that makes a key may destroy it again. */
+static enum err send_and_store(struct cli *s,
+                               struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE],
+                               const struct ringkeep_derivation *with)
+{
+    uint8_t sent[LIMIT_ENCAPSULATED];
+    size_t size = sizeof(sent);
+    struct made m = { .error = ERR_OK };
+    struct key_listing l = { .s = s };
+    enum err e = (enum err)ringkeep_encapsulate(c, keyring_id, with, sent, &size, on_made, &m);
+    e = e == ERR_OK ? m.error : e;
+    if (e != ERR_OK) {
+        buf_drop(&m.blob);
+        return client_use_fail(s, e, "key encapsulate");
+    }
+    e = cli_file_write(s, s->options.out, bytes_of(sent, size), 0644, true);
+    if (e == ERR_OK) {
+        l.rows = s->options.json ? json_array() : NULL;
+        e = end_with(s, &l, store(c, keyring_id, buf_bytes(&m.blob), &l),
+                     "storing the secret, without which the file that was written is of no use");
+    }
+    buf_drop(&m.blob);
+    return e;
+}
+
+enum err cli_key_encapsulate(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PUBLIC_KEY, CKO_PUBLIC_KEY } };
+    BUF_SCOPED list = { 0 };
+    uint8_t keyring_id[ID_SIZE];
+    if (s->options.out == NULL) {
+        return cli_error(s, ERR_USAGE, "--out FILE takes what the other side needs");
+    }
+    TRY(secret_template(s, &list));
+    TRY(find_one(s, &c, keyring_id, &m));
+    const struct ringkeep_derivation with = { .base = { .object_id = m.found[0] },
+                                              .mechanism = CKM_ML_KEM,
+                                              .template_tlv = list.data,
+                                              .template_size = list.size };
+    return send_and_store(s, c, keyring_id, &with);
+}
+
+enum err cli_key_decapsulate(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY } };
+    BUF_SCOPED list = { 0 };
+    BUF_SCOPED sent = { 0 };
+    uint8_t keyring_id[ID_SIZE];
+    struct key_listing l = { .s = s };
+    if (s->options.in == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "--in FILE is what 'ringkeep key encapsulate' made at the other side");
+    }
+    TRY(secret_template(s, &list));
+    TRY(cli_file_read(s, s->options.in, LIMIT_ENCAPSULATED, &sent));
+    TRY(find_one(s, &c, keyring_id, &m));
+    struct key_owned k = { .key = { .object_id = m.found[0] } };
+    TRY(key_owner_authorize(s, c, keyring_id, &k));
+    l.rows = s->options.json ? json_array() : NULL;
+    const struct ringkeep_unwrapping with = { .by = k.key,
+                                              .mechanism = CKM_ML_KEM,
+                                              .wrapped = sent.data,
+                                              .wrapped_size = sent.size,
+                                              .template_tlv = list.data,
+                                              .template_size = list.size,
+                                              .token = true };
+    const enum err e = (enum err)ringkeep_decapsulate(c, keyring_id, &with, key_listing_object, &l);
+    key_owner_release(c, keyring_id, &k);
+    return end_with(s, &l, e, "key decapsulate");
+}

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Files signed and verified. What fits one request is sent whole; of a larger file the
+ * digest, where the mechanism makes one, or for a MAC all of it in parts. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <jansson.h>
+
+#include "base/crypt/signature.h"
+#include "base/file.h"
+#include "client/link/internal.h"
+#include "client/cli/key/hash.h"
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "proto/key/curve.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+struct use {
+    uint8_t keyring_id[ID_SIZE];
+    struct key_match match;
+    uint64_t mechanism;
+    struct buf data, parameter;
+    bool ecdsa;
+    int file;  /* -1: none */
+    bool more; /* of it, behind data */
+};
+
+static void end_use(struct use *u)
+{
+    if (u->file > STDIN_FILENO) {
+        (void)close(u->file);
+    }
+    key_match_drop(&u->match);
+    buf_drop(&u->data);
+    buf_drop(&u->parameter);
+}
+#define USE_SCOPED __attribute__((cleanup(end_use))) struct use
+
+/* What a key signs with where nobody says more. */
+static const struct {
+    uint64_t key_type, mechanism;
+} usual[] = {
+    { CKK_RSA, CKM_SHA256_RSA_PKCS },
+    { CKK_EC_EDWARDS, CKM_EDDSA },
+    { CKK_ML_DSA, CKM_ML_DSA },
+    { CKK_SLH_DSA, CKM_SLH_DSA },
+    { CKK_GENERIC_SECRET, CKM_SHA256_HMAC },
+};
+
+static uint64_t usual_of(const struct key_match *m)
+{
+    uint64_t type = 0;
+    (void)!template_get_u64(buf_bytes(&m->attributes), CKA_KEY_TYPE, &type);
+    for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
+        if (usual[i].key_type == type) {
+            return usual[i].mechanism;
+        }
+    }
+    return CKM_ECDSA_SHA256;
+}
+
+static enum err find_mechanism(struct cli *s, uint64_t *out)
+{
+    const char *name = s->options.mechanism;
+    size_t count = 0;
+    const struct mechanism_row *rows = mechanism_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        const char *full = rows[i].name;
+        if (strcmp(full, name) == 0 ||
+            (strncmp(full, "CKM_", 4) == 0 && strcmp(full + 4, name) == 0)) {
+            *out = rows[i].number;
+            return ERR_OK;
+        }
+    }
+    return cli_error(s, ERR_MECHANISM,
+                     "unknown mechanism '%s': docs/reference/mechanisms.md names them", name);
+}
+
+/* -- the file ---------------------------------------------------------------------------- */
+
+/* Goes on after what u->data has, and puts what stands for the whole there. */
+static enum err hash_rest(const struct key_hash *h, struct use *u)
+{
+    uint8_t chunk[16384], digest[DIGEST_KIND_SIZE];
+    size_t size = sizeof(chunk);
+    struct digest_run *run = digest_run_begin(h->hash->kind);
+    enum err e = ERR_OK;
+    digest_run_add(run, buf_bytes(&u->data));
+    while (e == ERR_OK && size == sizeof(chunk)) {
+        e = file_read(u->file, chunk, sizeof(chunk), &size);
+        digest_run_add(run, bytes_of(chunk, e == ERR_OK ? size : 0));
+    }
+    digest_run_end(run, digest);
+    buf_clear(&u->data);
+    u->mechanism = h->raw;
+    e = e == ERR_OK ? key_hash_parameter(h, true, &u->parameter) : e;
+    return e == ERR_OK ? key_hash_input(h, digest, &u->data) : e;
+}
+
+static enum err read_data(struct cli *s, struct use *u)
+{
+    struct key_hash h = { 0 };
+    uint8_t *at = NULL;
+    size_t size = 0;
+    const bool hashes = key_hash_find(u->mechanism, &h);
+    u->ecdsa = u->mechanism == CKM_ECDSA || (hashes && h.raw == CKM_ECDSA);
+    TRY(hashes ? key_hash_parameter(&h, false, &u->parameter) : ERR_OK);
+    TRY(buf_reserve(&u->data, LIMIT_DATA + 1, LIMIT_DATA + 1, &at));
+    TRY(file_read(u->file, at, LIMIT_DATA + 1, &size));
+    u->data.size = size;
+    if (size <= LIMIT_DATA) {
+        return ERR_OK;
+    }
+    if (!hashes && ringkeep_continues(u->mechanism)) {
+        u->more = true;
+        return ERR_OK;
+    }
+    if (!hashes) {
+        return cli_error(
+            s, ERR_TOO_LARGE,
+            "%s: larger than %u bytes, and this mechanism takes its data in one piece: "
+            "use one that hashes (ECDSA_SHA256, SHA256_RSA_PKCS, HASH_ML_DSA_SHA512), or sign a "
+            "digest of the file",
+            s->options.in, LIMIT_DATA);
+    }
+    return hash_rest(&h, u);
+}
+
+static enum err open_input(struct cli *s, struct use *u)
+{
+    if (s->options.in == NULL) {
+        return cli_error(s, ERR_USAGE, "--in FILE says what (- is standard input)");
+    }
+    u->file =
+        strcmp(s->options.in, "-") == 0 ? STDIN_FILENO : open(s->options.in, O_RDONLY | O_CLOEXEC);
+    return u->file >= 0 ? ERR_OK
+                        : cli_error(s, ERR_USAGE, "%s: %s", s->options.in, strerror(errno));
+}
+
+static enum err read_input(struct cli *s, struct use *u)
+{
+    const enum err e = read_data(s, u);
+    return e == ERR_IO ? cli_error(s, e, "%s: %s", s->options.in, strerror(errno)) : e;
+}
+
+static enum err find_key(struct cli *s, struct ringkeep_client **c, struct use *u)
+{
+    TRY(key_use_keyring(s, c, u->keyring_id));
+    return key_match_one(s, *c, u->keyring_id, &u->match);
+}
+
+/* Without --mechanism the key must be known before the file is read. */
+static enum err begin_use(struct cli *s, struct ringkeep_client **c, struct use *u)
+{
+    TRY(s->options.mechanism == NULL || s->options.in == NULL ? ERR_OK
+                                                              : find_mechanism(s, &u->mechanism));
+    TRY(open_input(s, u));
+    if (s->options.mechanism != NULL) {
+        TRY(read_input(s, u));
+        return find_key(s, c, u);
+    }
+    TRY(find_key(s, c, u));
+    u->mechanism = usual_of(&u->match);
+    return read_input(s, u);
+}
+
+/* The parts of a large file; the last of them stays in u->data for the end. */
+static enum err send_parts(struct ringkeep_client *c,
+                           struct use *u,
+                           enum ringkeep_operation operation,
+                           const struct ringkeep_key *key,
+                           struct ringkeep_parts *state)
+{
+    size_t size = u->data.size;
+    while (size > 0) {
+        TRY((enum err)ringkeep_part(c, u->keyring_id, operation, key, u->mechanism, u->data.data,
+                                    size, state));
+        TRY(file_read(u->file, u->data.data, LIMIT_DATA, &size));
+        u->data.size = size;
+    }
+    return ERR_OK;
+}
+
+static enum err operate(struct ringkeep_client *c,
+                        struct use *u,
+                        enum ringkeep_operation operation,
+                        const struct ringkeep_key *key,
+                        struct bytes signature,
+                        uint8_t *out,
+                        size_t *size)
+{
+    struct ringkeep_parts state = { .size = 0 };
+    TRY(!u->more ? ERR_OK : send_parts(c, u, operation, key, &state));
+    const struct ringkeep_use use = { .operation = operation,
+                                      .key = *key,
+                                      .mechanism = u->mechanism,
+                                      .parameter = u->parameter.data,
+                                      .parameter_size = u->parameter.size,
+                                      .data = u->data.data,
+                                      .data_size = u->data.size,
+                                      .signature = signature.data,
+                                      .signature_size = signature.size };
+    return (enum err)ringkeep_finish(c, u->keyring_id, &use, &state, out, size);
+}
+
+/* -- sign ---------------------------------------------------------------------------------- */
+
+static enum err give_signature(struct cli *s, struct bytes signature)
+{
+    char hex[2 * LIMIT_SIGNATURE + 1];
+    if (s->options.out != NULL) {
+        TRY(cli_file_write(s, s->options.out, signature, 0644, true));
+        client_use_ok(s);
+        return ERR_OK;
+    }
+    (void)hex_from(signature, hex);
+    if (s->options.json) {
+        output_json(s, json_pack("{sbss}", "ok", 1, "signature", hex));
+    } else {
+        (void)fprintf(s->out, "%s\n", hex);
+    }
+    return ERR_OK;
+}
+
+enum err cli_sign(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    USE_SCOPED u = { .file = -1, .match = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } } };
+    uint8_t raw[LIMIT_SIGNATURE], der[ECDSA_DER_MAX];
+    size_t size = sizeof(raw);
+    TRY(begin_use(s, &c, &u));
+    struct key_owned k = { .key = { .object_id = u.match.found[0] } };
+    TRY(key_owner_authorize(s, c, u.keyring_id, &k));
+    const enum err e = operate(c, &u, RINGKEEP_SIGN, &k.key, bytes_of(NULL, 0), raw, &size);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "sign");
+    }
+    key_owner_release(c, u.keyring_id, &k);
+    if (!u.ecdsa || s->options.raw) {
+        return give_signature(s, bytes_of(raw, size));
+    }
+    size = ecdsa_to_der(bytes_of(raw, size), der);
+    return size == 0 ? ERR_PROTOCOL : give_signature(s, bytes_of(der, size));
+}
+
+/* -- verify ---------------------------------------------------------------------------------- */
+
+/* Bytes of r and s of this key; 0: it is of no curve. */
+static size_t half_of(const struct key_match *m)
+{
+    struct bytes params = { NULL, 0 };
+    const struct curve_row *curve =
+        template_get(buf_bytes(&m->attributes), CKA_EC_PARAMS, &params) == ERR_OK
+            ? curve_of_params(params)
+            : NULL;
+    return curve == NULL ? 0 : curve->private_size;
+}
+
+/* An ECDSA signature may have either form: that of `openssl dgst`, or r and s. */
+static enum err verify(struct ringkeep_client *c, struct use *u, struct bytes signature)
+{
+    uint8_t raw[LIMIT_SIGNATURE];
+    size_t none = 0;
+    const size_t half = half_of(&u->match);
+    const struct ringkeep_key key = { .object_id = u->match.found[0] };
+    enum err e = ERR_SIGNATURE_INVALID;
+    if (u->ecdsa && half > 0 && ecdsa_from_der(signature, half, raw)) {
+        e = operate(c, u, RINGKEEP_VERIFY, &key, bytes_of(raw, 2 * half), NULL, &none);
+        if (e != ERR_SIGNATURE_INVALID || signature.size != 2 * half) {
+            return e;
+        }
+    }
+    return operate(c, u, RINGKEEP_VERIFY, &key, signature, NULL, &none);
+}
+
+enum err cli_verify(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    BUF_SCOPED signature = { 0 };
+    USE_SCOPED u = { .file = -1, .match = { .class = { CKO_PUBLIC_KEY, CKO_SECRET_KEY } } };
+    if (s->options.signature == NULL) {
+        return cli_error(s, ERR_USAGE, "--signature FILE is needed: what 'ringkeep sign' made");
+    }
+    TRY(cli_file_read(s, s->options.signature, LIMIT_SIGNATURE, &signature));
+    TRY(begin_use(s, &c, &u));
+    const enum err e = verify(c, &u, buf_bytes(&signature));
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "verify");
+    }
+    client_use_ok(s);
+    return ERR_OK;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Templates for `key generate` from --type, --label and --id. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_TEMPLATE_H
+#define RINGKEEP_CLIENT_CLI_KEY_TEMPLATE_H
+
+#include "client/cli/cli.h"
+
+/* public stays {0} for a secret key. ERR_USAGE with words. */
+enum err key_template_make(struct cli *s,
+                           uint64_t *mechanism,
+                           struct buf *own,
+                           struct buf *public_part) MUST_USE;
+/* What any key of this class and type begins with: kept, sensitive where it is secret, for what
+ * such keys are for, named by --label and --id. */
+enum err key_template_begin(struct cli *s,
+                            struct buf *list,
+                            uint64_t class,
+                            uint64_t type) MUST_USE;
+/* --label and --id, where given. */
+enum err key_template_names(struct cli *s, struct buf *list) MUST_USE;
+/* --type of ML-KEM, ML-DSA or SLH-DSA, such as ml-dsa:65; NULL: none of them. */
+struct pqc_row;
+const struct pqc_row *key_template_set(const char *type);
+/* --type of a secret key that comes from a file. */
+enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size) MUST_USE;
+
+#endif

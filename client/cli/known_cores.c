@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The administrator's memory of cores: passwords are sealed to AK, so a member
+ * whose core suddenly has another one is refused. One line a member:
+ * core-id ID AK socket-path, or the command of --via. */
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crypt/digest.h"
+#include "client/cli/internal.h"
+#include "client/cli/format.h"
+
+#define FILE_LIMIT ((size_t)1048576)
+#define LINE_LIMIT (PATH_MAX + 256u)
+#define HEX_CORE 32u
+#define HEX_KEY 64u
+#define PATH_AT (HEX_CORE + 1 + HEX_KEY + 1 + HEX_KEY + 1)
+
+/* Root's word for accounts, whose shell keeps nothing. */
+#define CORES_OF_ROOT "/etc/ringkeep/cores"
+
+struct entry {
+    struct known_core core;
+    char socket[PATH_MAX];
+};
+
+static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory)
+{
+    const char *home = secure_getenv("HOME");
+    if (s->confined) {
+        (void)snprintf(out, PATH_MAX, "%s", CORES_OF_ROOT);
+        return ERR_OK;
+    }
+    if (s->options.pins != NULL) {
+        const int n = snprintf(out, PATH_MAX, "%s", s->options.pins);
+        return n > 0 && n < PATH_MAX
+                   ? ERR_OK
+                   : cli_error(s, ERR_USAGE, "--pins: the path is empty or too long: name a file");
+    }
+    if (home == NULL || strlen(home) > PATH_MAX - 64) {
+        return cli_error(s, ERR_USAGE, "no home folder: give --pins FILE");
+    }
+    (void)snprintf(out, PATH_MAX, "%.*s/.config", PATH_MAX - 64, home);
+    if (make_directory) {
+        TRY(cli_file_directory(s, out));
+    }
+    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep", PATH_MAX - 64, home);
+    if (make_directory) {
+        TRY(cli_file_directory(s, out));
+    }
+    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep/cores", PATH_MAX - 64, home);
+    return ERR_OK;
+}
+
+/* The socket's own name whatever the caller calls it; of --via the command. Of --challenges the
+ * core's, since the file may be of any member. */
+static void socket_name(const struct cli *s, const struct known_core *core, char out[PATH_MAX])
+{
+    if (s->options.challenges != NULL) {
+        char hex[HEX_CORE + 1];
+        (void)snprintf(out, PATH_MAX, "REST of core %s",
+                       hex_from(bytes_of(core->core_id, ID_SIZE), hex));
+        return;
+    }
+    if (s->options.via != NULL) {
+        (void)snprintf(out, PATH_MAX, "%s", s->options.via);
+        output_clean(out); /* the file has lines */
+        return;
+    }
+    const char *path = admin_socket_path(s);
+    if (realpath(path, out) == NULL) {
+        (void)snprintf(out, PATH_MAX, "%s", path);
+    }
+}
+
+static bool parse_line(const char *line, struct entry *out)
+{
+    char copy[LINE_LIMIT];
+    if (strlen(line) <= PATH_AT || strlen(line) >= sizeof(copy)) {
+        return false;
+    }
+    memcpy(copy, line, strlen(line) + 1);
+    char *id = copy + HEX_CORE + 1, *ak = id + HEX_KEY + 1, *socket = copy + PATH_AT;
+    if (id[-1] != ' ' || ak[-1] != ' ' || socket[-1] != ' ' || strlen(socket) >= PATH_MAX) {
+        return false;
+    }
+    id[-1] = ak[-1] = socket[-1] = '\0';
+    memcpy(out->socket, socket, strlen(socket) + 1);
+    return hex_to(copy, out->core.core_id, ID_SIZE) == ERR_OK &&
+           hex_to(id, out->core.id_pub, 32) == ERR_OK && hex_to(ak, out->core.ak_pub, 32) == ERR_OK;
+}
+
+/* Calls with each line; a broken one is an error: it may be the one that counts. */
+typedef bool (*entry_cb)(void *arg, const struct entry *e, const char *line);
+
+static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *arg)
+{
+    BUF_SCOPED content = { 0 };
+    struct entry e;
+    if (access(path, F_OK) != 0) {
+        return ERR_OK;
+    }
+    TRY(cli_file_text(s, path, FILE_LIMIT, &content)); /* people edit it, with whatever editor */
+    char *rest = (char *)content.data;
+    unsigned number = 0;
+    while (rest != NULL) {
+        const char *line = strsep(&rest, "\n");
+        number++;
+        if (line[0] == '\0' || line[0] == '#') {
+            continue;
+        }
+        if (!parse_line(line, &e)) {
+            return cli_error(s, ERR_CONFIG, "%s: line %u is not a core; repair or remove it", path,
+                             number);
+        }
+        if (!cb(arg, &e, line)) {
+            return ERR_OK;
+        }
+    }
+    return ERR_OK;
+}
+
+struct search {
+    const char *socket; /* or */
+    const uint8_t *core_id;
+    bool found;
+    struct entry entry;
+};
+
+static bool match_entry(void *arg, const struct entry *e, const char *line)
+{
+    struct search *x = arg;
+    (void)line;
+    const bool same = x->socket != NULL ? strcmp(x->socket, e->socket) == 0
+                                        : memcmp(x->core_id, e->core.core_id, ID_SIZE) == 0;
+    if (same) {
+        x->found = true;
+        x->entry = *e;
+    }
+    return !same;
+}
+
+struct rewrite {
+    const char *without; /* socket */
+    struct buf *out;
+    enum err error;
+};
+
+static bool copy_entry(void *arg, const struct entry *e, const char *line)
+{
+    struct rewrite *w = arg;
+    if (w->error == ERR_OK && strcmp(e->socket, w->without) != 0) {
+        w->error = buf_append(w->out, bytes_of_text(line), FILE_LIMIT);
+        if (w->error == ERR_OK) {
+            w->error = buf_append(w->out, bytes_of_text("\n"), FILE_LIMIT);
+        }
+    }
+    return w->error == ERR_OK;
+}
+
+enum err known_cores_replace(struct cli *s, const struct known_core *core)
+{
+    BUF_SCOPED content = { 0 };
+    char path[PATH_MAX], socket[PATH_MAX];
+    char hex_core[HEX_CORE + 1], hex_id[HEX_KEY + 1], hex_ak[HEX_KEY + 1], line[LINE_LIMIT];
+    TRY(file_path(s, path, true));
+    socket_name(s, core, socket);
+    struct rewrite w = { socket, &content, ERR_OK };
+    TRY(each_entry(s, path, copy_entry, &w));
+    TRY(w.error);
+    (void)snprintf(line, sizeof(line), "%s %s %s %s\n",
+                   hex_from(bytes_of(core->core_id, ID_SIZE), hex_core),
+                   hex_from(bytes_of(core->id_pub, 32), hex_id),
+                   hex_from(bytes_of(core->ak_pub, 32), hex_ak), socket);
+    TRY(buf_append(&content, bytes_of_text(line), FILE_LIMIT));
+    return cli_file_write(s, path, buf_bytes(&content), 0600, true);
+}
+
+void format_fingerprint(const uint8_t id_pub[32], char out[FINGERPRINT_TEXT])
+{
+    uint8_t hash[DIGEST_SIZE];
+    char words[ENVELOPE_WORDS_TEXT(FINGERPRINT_HASH)], hex[2 * FINGERPRINT_KEY + 1];
+    const struct bytes id = bytes_of(id_pub, 32);
+    digest_sha256(&id, 1, hash);
+    envelope_words(hash, FINGERPRINT_HASH, words);
+    (void)snprintf(out, FINGERPRINT_TEXT, "%s (%s)", words,
+                   hex_from(bytes_of(id_pub, FINGERPRINT_KEY), hex));
+}
+
+enum err known_cores_check(struct cli *s, const struct known_core *core)
+{
+    char path[PATH_MAX], socket[PATH_MAX], fingerprint[FINGERPRINT_TEXT];
+    struct search x = { 0 };
+    TRY(file_path(s, path, false));
+    socket_name(s, core, socket);
+    x.core_id = core->core_id;
+    x.socket = s->confined ? NULL : socket; /* an account's is not root's */
+    TRY(each_entry(s, path, match_entry, &x));
+    if (!x.found && s->confined && access(path, F_OK) == 0) {
+        return cli_error(
+            s, ERR_IDENTITY,
+            "this member's core is none of those that root names in %s: no password is sent to it",
+            path);
+    }
+    if (!x.found && s->confined) {
+        format_fingerprint(core->id_pub, fingerprint);
+        (void)fprintf(
+            s->err,
+            "ringkeep: note: root has not said in %s which core this member has; it shows %s\n",
+            path, fingerprint);
+        return ERR_OK;
+    }
+    if (!x.found) {
+        format_fingerprint(core->id_pub, fingerprint);
+        (void)fprintf(s->err,
+                      "ringkeep: note: the core behind %s is new here; fingerprint %s kept in %s\n",
+                      socket, fingerprint, path);
+        return known_cores_replace(s, core);
+    }
+    const struct known_core *k = &x.entry.core;
+    if (memcmp(k->core_id, core->core_id, ID_SIZE) == 0 &&
+        memcmp(k->id_pub, core->id_pub, 32) == 0 && memcmp(k->ak_pub, core->ak_pub, 32) == 0) {
+        return ERR_OK;
+    }
+    return cli_error(
+        s, ERR_IDENTITY,
+        "the core behind %s is not the one it was: no password is sent to it. If it was set up "
+        "anew, remove its line from %s; if not, somebody stands in its place",
+        socket, path);
+}
+
+bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32])
+{
+    struct cli quiet = *s;
+    char path[PATH_MAX];
+    struct search x = { 0 };
+    x.core_id = core_id;
+    if (file_path(&quiet, path, false) != ERR_OK ||
+        each_entry(&quiet, path, match_entry, &x) != ERR_OK || !x.found) {
+        return false;
+    }
+    memcpy(id_pub, x.entry.core.id_pub, 32);
+    return true;
+}

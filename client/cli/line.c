@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Words and short names of a typed line; see line.h. */
+#include "client/cli/line.h"
+
+#include <string.h>
+
+/* -- words ---------------------------------------------------------------------------- */
+
+/* One word from `at` on, written to *to with its zero. NULL: a quote has no end. */
+static const char *take_word(const char *at, char **to)
+{
+    char quote = '\0';
+    for (; *at != '\0' && (quote != '\0' || (*at != ' ' && *at != '\t')); at++) {
+        if (quote != '\0' && *at == quote) {
+            quote = '\0';
+        } else if (quote == '\0' && (*at == '\'' || *at == '"')) {
+            quote = *at;
+        } else if (*at == '\\' && quote != '\'' && at[1] != '\0') {
+            *(*to)++ = *++at;
+        } else {
+            *(*to)++ = *at;
+        }
+    }
+    *(*to)++ = '\0';
+    return quote == '\0' ? at : NULL;
+}
+
+enum err line_split(const char *line, struct line_words *out, const char **why)
+{
+    char *to = out->text;
+    out->count = 0;
+    out->word[0] = NULL;
+    if (strnlen(line, LIMIT_SHELL_LINE) == LIMIT_SHELL_LINE) {
+        *why = "the line is too long";
+        return ERR_USAGE;
+    }
+    for (const char *c = line; *c != '\0'; c++) {
+        if ((unsigned char)*c < ' ' && *c != '\t') {
+            *why = "the line has a control character: type it anew";
+            return ERR_USAGE;
+        }
+    }
+    line += strspn(line, " \t");
+    while (*line != '\0') {
+        if (out->count == LINE_WORDS) {
+            *why = "the line has too many words";
+            return ERR_USAGE;
+        }
+        out->word[out->count++] = to;
+        out->word[out->count] = NULL;
+        line = take_word(line, &to);
+        if (line == NULL) {
+            *why = "a quote has no end";
+            return ERR_USAGE;
+        }
+        line += strspn(line, " \t");
+    }
+    return ERR_OK;
+}
+
+/* -- names ------------------------------------------------------------------------------ */
+
+/* Verb n, unless it is not for people, not for this one, or a row behind a local verb. */
+static const char *name_at(size_t n, line_may_cb may, const void *arg)
+{
+    const struct cli_command *v = command_at(n);
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(command_at(i)->name, v->name) == 0) {
+            return NULL;
+        }
+    }
+    return v->help[0] != '\0' && may(arg, v->name) ? v->name : NULL;
+}
+
+/* Word `place` (0 or 1) of a verb whose first word, for place 1, is `first`. False: it has none. */
+static bool word_of(const char *command, unsigned place, const char *first, char out[LIMIT_NAME])
+{
+    const size_t size = strcspn(command, " ");
+    if (place == 1) {
+        if (command[size] == '\0' || strlen(first) != size || memcmp(command, first, size) != 0) {
+            return false;
+        }
+        (void)snprintf(out, LIMIT_NAME, "%s", command + size + 1);
+        return true;
+    }
+    (void)snprintf(out, LIMIT_NAME, "%.*s", (int)size, command);
+    return true;
+}
+
+/* The words at this place that begin so. */
+static size_t gather(unsigned place,
+                     const char *first,
+                     const char *begin,
+                     line_may_cb may,
+                     const void *arg,
+                     char (*out)[LIMIT_NAME],
+                     size_t most)
+{
+    size_t count = 0;
+    for (size_t n = 0; command_at(n) != NULL && count < most; n++) {
+        const char *command = name_at(n, may, arg);
+        bool again = command == NULL || !word_of(command, place, first, out[count]) ||
+                     strncasecmp(out[count], begin, strlen(begin)) != 0;
+        for (size_t i = 0; i < count && !again; i++) {
+            again = strcmp(out[i], out[count]) == 0;
+        }
+        count += again ? 0 : 1;
+    }
+    return count;
+}
+
+#define CANDIDATES 64u
+
+/* A word that is whole counts before those that it begins. */
+static const char *choose(const char *word, char (*found)[LIMIT_NAME], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcasecmp(found[i], word) == 0) {
+            return found[i];
+        }
+    }
+    return count == 1 ? found[0] : NULL;
+}
+
+static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t text_size)
+{
+    for (size_t i = 0; i < count; i++) {
+        const size_t used = strlen(text);
+        (void)snprintf(text + used, text_size - used, "%s%s", i == 0 ? "" : ", ", found[i]);
+    }
+}
+
+enum err line_expand(
+    struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size)
+{
+    char(*whole)[LIMIT_NAME] = w->command, found[CANDIDATES][LIMIT_NAME];
+    for (unsigned place = 0; place < 2 && place < w->count; place++) {
+        const size_t all = gather(place, whole[0], "", may, arg, found, CANDIDATES);
+        if (all == 0 && place == 1) {
+            return ERR_OK; /* a verb of one word */
+        }
+        const size_t count = gather(place, whole[0], w->word[place], may, arg, found, CANDIDATES);
+        const char *name = choose(w->word[place], found, count);
+        if (name == NULL) {
+            (void)snprintf(text, text_size, "'%.64s' %s", w->word[place],
+                           count == 0 ? "is nothing that you may do here: try 'help'" : "can be: ");
+            list(found, count, text, text_size);
+            return ERR_USAGE;
+        }
+        memmove(whole[place], name, strlen(name) + 1);
+        w->word[place] = whole[place];
+    }
+    return ERR_OK;
+}
+
+size_t line_complete(const struct line_words *w,
+                     bool new_word,
+                     line_may_cb may,
+                     const void *arg,
+                     char (*out)[LIMIT_NAME],
+                     size_t most)
+{
+    char found[CANDIDATES][LIMIT_NAME];
+    const size_t place = w->count - (new_word || w->count == 0 ? 0 : 1);
+    const char *begin = place < w->count ? w->word[place] : "", *first = "";
+    if (place > 1) {
+        return 0;
+    }
+    if (place == 1) {
+        first = choose(w->word[0], found, gather(0, "", w->word[0], may, arg, found, CANDIDATES));
+        if (first == NULL) {
+            return 0;
+        }
+    }
+    return gather((unsigned)place, first, begin, may, arg, out, most);
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the given options against those that the command declares in local.def, so that no
+ * command ignores one silently. */
+#include <string.h>
+
+#include "client/cli/cli.h"
+
+enum { OWN = 0, COMMON = 1, REMOTE = 2 };
+#define ROW(name, scope, help, valued)                                                             \
+    { name, help, valued, ((scope)&COMMON) != 0, ((scope)&REMOTE) != 0 },
+
+static const struct option_row rows[] = {
+#define OPTION(name, field, scope, help) ROW(name, scope, help, true)
+#define FLAG(name, field, scope, help) ROW(name, scope, help, false)
+#define LIST(name, field, scope, help) ROW(name, scope, help, true)
+#include "client/cli/options.def"
+};
+#define ROWS (sizeof(rows) / sizeof(rows[0]))
+
+const struct option_row *option_at(size_t n)
+{
+    return n < ROWS ? &rows[n] : NULL;
+}
+
+static bool is_word(const char *name, const char *word, size_t size)
+{
+    return strncmp(name, word, size) == 0 && name[size] == '\0';
+}
+
+static bool is_given(const struct cli_options *o, const char *word, size_t size)
+{
+    const bool given[ROWS] = {
+#define OPTION(name, field, scope, help) o->field != NULL,
+#define FLAG(name, field, scope, help) o->field,
+#define LIST(name, field, scope, help) o->field##_count > 0,
+#include "client/cli/options.def"
+    };
+    for (size_t n = 0; n < ROWS; n++) {
+        if (is_word(rows[n].name, word, size)) {
+            return given[n];
+        }
+    }
+    return false;
+}
+
+/* What follows the option's name in the command's list, or NULL if it is not listed. */
+static const char *find_declared(const struct cli_command *v, const char *name)
+{
+    for (const char *at = v->options; *at != '\0'; at += strspn(at, " ")) {
+        const size_t size = strcspn(at, " >");
+        if (is_word(name, at, size)) {
+            return at + size;
+        }
+        at += strcspn(at, " ");
+    }
+    return NULL;
+}
+
+bool option_is_own(const struct cli_command *v, const char *name)
+{
+    const bool dry_run = v->effect == ANSWER_DESTROYS && strcmp(name, "dry-run") == 0;
+    return dry_run || find_declared(v, name) != NULL;
+}
+
+static enum err check_one(struct cli *s, const char *name)
+{
+    const struct cli_command *v = s->command;
+    const char *rest = find_declared(v, name);
+    if (rest != NULL && rest[0] == '>') {
+        const size_t size = strcspn(rest + 1, " ");
+        return is_given(&s->options, rest + 1, size)
+                   ? ERR_OK
+                   : cli_error(s, ERR_USAGE, "%s: --%s requires --%.*s; nothing was changed",
+                               v->name, name, (int)size, rest + 1);
+    }
+    if (option_is_own(v, name) || (s->seals && strcmp(name, "challenges") == 0)) {
+        return ERR_OK;
+    }
+    if (v->effect == ANSWER_READS) {
+        (void)fprintf(s->err, "ringkeep: warning: %s ignores the option --%s\n", v->name, name);
+        return ERR_OK;
+    }
+    return cli_error(s, ERR_USAGE,
+                     "%s has no option --%s; nothing was changed: see 'ringkeep help %s'", v->name,
+                     name, v->name);
+}
+
+enum err options_check(struct cli *s)
+{
+    for (size_t n = 0; n < ROWS; n++) {
+        if (!rows[n].common && is_given(&s->options, rows[n].name, strlen(rows[n].name))) {
+            TRY(check_one(s, rows[n].name));
+        }
+    }
+    return ERR_OK;
+}

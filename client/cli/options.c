@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line. Options may stand anywhere. There is no option that takes a
+ * password: only --PURPOSE-pin-file and --PURPOSE-pin-fd, made from admin.def. */
+#include <getopt.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/cli.h"
+
+enum {
+    OPTION_FIRST = 1000,
+#define OPTION(name, field, scope, help) OPTION_##field,
+#define FLAG(name, field, scope, help) OPTION_##field,
+#define LIST(name, field, scope, help) OPTION_##field,
+#include "client/cli/options.def"
+    OPTION_END,
+    OPTION_SOURCE = 2000 /* + 2 * purpose, + 1 for -fd */
+};
+
+#define NAME_SIZE 40u
+#define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
+#define TABLE_SIZE (PLAIN_COUNT + 2 * CLI_SOURCES + 1)
+
+struct table {
+    struct option option[TABLE_SIZE];
+    size_t count;
+    char purpose[CLI_SOURCES][CLI_PURPOSE];
+    size_t purpose_count;
+    char name[2 * CLI_SOURCES][NAME_SIZE];
+};
+
+static void add(struct table *t, const char *name, bool takes, int value)
+{
+    if (t->count + 1 < TABLE_SIZE) {
+        t->option[t->count++] =
+            (struct option){ name, takes ? required_argument : no_argument, NULL, value };
+    }
+}
+
+static void add_purpose(struct table *t, const char *purpose)
+{
+    for (size_t i = 0; i < t->purpose_count; i++) {
+        if (strcmp(t->purpose[i], purpose) == 0) {
+            return;
+        }
+    }
+    if (t->purpose_count == CLI_SOURCES) {
+        return;
+    }
+    const size_t i = t->purpose_count++;
+    const char *dash = purpose[0] == '\0' ? "" : "-";
+    (void)snprintf(t->purpose[i], CLI_PURPOSE, "%s", purpose);
+    (void)snprintf(t->name[2 * i], NAME_SIZE, "%s%spin-file", purpose, dash);
+    (void)snprintf(t->name[2 * i + 1], NAME_SIZE, "%s%spin-fd", purpose, dash);
+    add(t, t->name[2 * i], true, OPTION_SOURCE + (int)(2 * i));
+    add(t, t->name[2 * i + 1], true, OPTION_SOURCE + (int)(2 * i + 1));
+}
+
+static void add_purposes(struct table *t)
+{
+    struct command_login login[CLI_LOGINS];
+    add_purpose(t, "");
+    add_purpose(t, "new");
+    add_purpose(t, "file");
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        size_t count = 0;
+        if (command_logins(command_at(n), login, &count) != ERR_OK) {
+            continue;
+        }
+        for (size_t i = 0; i < count; i++) {
+            add_purpose(t, login[i].purpose);
+        }
+    }
+}
+
+static void make_table(struct table *t)
+{
+    memset(t, 0, sizeof(*t));
+#define OPTION(name, field, scope, help) add(t, name, true, OPTION_##field);
+#define FLAG(name, field, scope, help) add(t, name, false, OPTION_##field);
+#define LIST(name, field, scope, help) add(t, name, true, OPTION_##field);
+#include "client/cli/options.def"
+    add_purposes(t);
+}
+
+static enum err add_source(struct cli *s, const struct table *t, unsigned which, const char *value)
+{
+    const char *purpose = t->purpose[which / 2];
+    struct cli_options *o = &s->options;
+    if (options_source(o, purpose) != NULL || o->source_count == CLI_SOURCES) {
+        return cli_error(s, ERR_USAGE, "--%s: this password is given twice: leave one away",
+                         t->name[which]);
+    }
+    struct cli_source *source = &o->source[o->source_count];
+    (void)snprintf(source->purpose, sizeof(source->purpose), "%s", purpose);
+    source->fd = -1;
+    if (which % 2 == 0) {
+        source->file = value;
+    } else {
+        char *end = NULL;
+        const long fd = strtol(value, &end, 10);
+        if (*value == '\0' || *end != '\0' || fd < 0 || fd > 65535) {
+            return cli_error(s, ERR_USAGE, "--%s: '%s' is no file descriptor", t->name[which],
+                             value);
+        }
+        source->fd = (int)fd;
+    }
+    o->source_count++;
+    return ERR_OK;
+}
+
+const struct cli_source *options_source(const struct cli_options *o, const char *purpose)
+{
+    for (size_t i = 0; i < o->source_count; i++) {
+        if (strcmp(o->source[i].purpose, purpose) == 0) {
+            return &o->source[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err add_to(struct cli *s, const char *name, const char *list[CLI_LIST], size_t *count)
+{
+    if (*count == CLI_LIST) {
+        return cli_error(s, ERR_USAGE, "--%s is given too often: %u times are the most", name,
+                         CLI_LIST);
+    }
+    list[(*count)++] = optarg;
+    return ERR_OK;
+}
+
+/* The last value wins, as released scripts may expect. */
+static enum err set_value(struct cli *s, const char *name, const char **field)
+{
+    if (*field != NULL && strcmp(*field, optarg) != 0) {
+        (void)fprintf(s->err, "ringkeep: warning: --%s is given twice; the last one counts\n",
+                      name);
+    }
+    *field = optarg;
+    return ERR_OK;
+}
+
+static enum err take_option(struct cli *s, const struct table *t, int option)
+{
+    struct cli_options *o = &s->options;
+    if (option >= OPTION_SOURCE) {
+        return add_source(s, t, (unsigned)(option - OPTION_SOURCE), optarg);
+    }
+    switch (option) {
+#define OPTION(name, field, scope, help)                                                           \
+    case OPTION_##field:                                                                           \
+        return set_value(s, name, &o->field);
+#define FLAG(name, field, scope, help)                                                             \
+    case OPTION_##field:                                                                           \
+        o->field = true;                                                                           \
+        return ERR_OK;
+#define LIST(name, field, scope, help)                                                             \
+    case OPTION_##field:                                                                           \
+        return add_to(s, name, o->field, &o->field##_count);
+#include "client/cli/options.def"
+        default: return ERR_USAGE;
+    }
+}
+
+/* What an account may say in its shell on a member's machine: nothing that reads or writes files
+ * there, starts a program or asks somebody else. */
+static bool is_confined(int option)
+{
+    if (option < OPTION_SOURCE) {
+        return !option_at((size_t)(option - OPTION_FIRST - 1))->remote;
+    }
+    return (option - OPTION_SOURCE) % 2 == 0; /* passwords by descriptor */
+}
+
+static enum err take_options(struct cli *s, const struct table *t, int argc, char **argv)
+{
+    optind = 0; /* glibc: begin anew */
+    opterr = 0;
+    for (;;) {
+        const int option = getopt_long(argc, argv, ":h", t->option, NULL);
+        if (option == -1) {
+            return ERR_OK;
+        }
+        if (option == ':') {
+            return cli_error(s, ERR_USAGE, "%s needs a value: see 'ringkeep help'",
+                             argv[optind - 1]);
+        }
+        if (option == '?') {
+            return cli_error(s, ERR_USAGE, "unknown or ambiguous option '%s': see 'ringkeep help'",
+                             optind > 0 && optind <= argc ? argv[optind - 1] : "");
+        }
+        if (s->confined && option != 'h' && is_confined(option)) {
+            return cli_error(s, ERR_USAGE,
+                             "this option is for files and programs of your own machine: there, "
+                             "'ringkeep --member HOST' takes it");
+        }
+        const enum err e = take_option(s, t, option == 'h' ? OPTION_help : option);
+        if (e != ERR_OK) {
+            return e;
+        }
+    }
+}
+
+enum err options_count(struct cli *s)
+{
+    struct command_argument argument[CLI_ARGUMENTS];
+    size_t count = 0, least = 0;
+    if (command_arguments(s->command, argument, &count) != ERR_OK) {
+        return cli_error(s, ERR_CORRUPT, "the row of '%s' is broken", s->command->name);
+    }
+    for (size_t i = 0; i < count; i++) {
+        least += argument[i].optional ? 0 : 1;
+    }
+    if (s->argument_count < least) {
+        return cli_error(s, ERR_USAGE, "%s needs <%s>: see 'ringkeep help %s'", s->command->name,
+                         argument[s->argument_count].name, s->command->name);
+    }
+    if (s->argument_count > count && (count == 0 || !argument[count - 1].repeats)) {
+        return cli_error(s, ERR_USAGE, "%s does not take '%s': see 'ringkeep help %s'",
+                         s->command->name, s->argument[count], s->command->name);
+    }
+    return ERR_OK;
+}
+
+/* "member" alone, or with a second word that it does not have. */
+enum err options_unknown(struct cli *s, const char *const *words, size_t count)
+{
+    char all[512] = "";
+    const size_t first = strlen(words[0]);
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        const char *name = command_at(n)->name;
+        const bool of_group = strncmp(name, words[0], first) == 0 && name[first] == ' ';
+        const size_t used = strlen(all);
+        if (of_group && command_at(n)->help[0] != '\0' && strstr(all, name + first + 1) == NULL) {
+            (void)snprintf(all + used, sizeof(all) - used, "%s%s", used == 0 ? "" : ", ",
+                           name + first + 1);
+        }
+    }
+    if (all[0] == '\0') {
+        return cli_error(s, ERR_USAGE, "unknown verb '%s': try 'ringkeep help'", words[0]);
+    }
+    return count < 2
+               ? cli_error(s, ERR_USAGE, "'%s' needs a second word: %s", words[0], all)
+               : cli_error(s, ERR_USAGE, "'%s' has no '%s', but: %s", words[0], words[1], all);
+}
+
+bool options_is_host(const char *text)
+{
+    static const char good[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:@/_-%";
+    return text[0] != '\0' && text[0] != '-' && text[strspn(text, good)] == '\0' &&
+           strlen(text) <= 255;
+}
+
+/* The shell of --via sees HOST. */
+static enum err reach_member(struct cli *s)
+{
+    const char *host = s->options.member;
+    if (host == NULL) {
+        return ERR_OK;
+    }
+    if (!options_is_host(host)) {
+        return cli_error(
+            s, ERR_USAGE,
+            "--member: '%.64s' is no host: give a name, user@name or ssh://user@name:port", host);
+    }
+    if (s->options.via != NULL || s->options.socket != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "--member, --via and --socket name one member each: give one of them");
+    }
+    (void)snprintf(s->reach, sizeof(s->reach), "exec ssh -T %s ringkeep relay", host);
+    s->options.via = s->reach;
+    return ERR_OK;
+}
+
+enum err options_parse(struct cli *s, int argc, char **argv)
+{
+    struct table t;
+    size_t used = 0;
+    make_table(&t);
+    TRY(take_options(s, &t, argc, argv));
+    TRY(reach_member(s));
+    const size_t words = (size_t)(argc - optind);
+    const char *const *rest = (const char *const *)&argv[optind];
+    if (s->options.version) {
+        return ERR_OK;
+    }
+    if (words == 0) {
+        s->command = command_find((const char *const[]){ "help" }, 1, &used);
+        return s->options.help ? ERR_OK : cli_error(s, ERR_USAGE, "no verb: try 'ringkeep help'");
+    }
+    s->command = command_find(rest, words, &used);
+    if (s->command == NULL) {
+        return options_unknown(s, rest, words);
+    }
+    if (words - used > CLI_ARGUMENTS) {
+        return cli_error(s, ERR_USAGE, "too many words: see 'ringkeep help %s'", s->command->name);
+    }
+    for (size_t i = used; i < words; i++) {
+        s->argument[s->argument_count++] = rest[i];
+    }
+    if (s->options.help) {
+        return ERR_OK;
+    }
+    TRY(options_count(s));
+    return s->command->run == cli_seal ? ERR_OK : options_check(s); /* seal checks its command's */
+}

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the command shows: aligned text for people, or one JSON object. Text from
+ * a member is shown with its control characters replaced. */
+#include <assert.h>
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "admin.pb-c.h"
+#include "client/base/pb.h"
+#include "client/cli/internal.h"
+#include "client/cli/format.h"
+#include "proto/answer_json.h"
+
+#define CELL 160u
+#define COLUMNS 20u
+#define HEX_SHOWN 64u /* longer bytes are shown as their size */
+#define STEP "ringkeep "
+
+/* Seconds since 1970, shown to people as a date. */
+static const char *const times[] = { "expires", "since", "time" };
+
+void output_clean(char *text)
+{
+    for (char *at = text; *at != '\0'; at++) {
+        if ((unsigned char)*at < ' ' || *at == 0x7f) {
+            *at = '?';
+        }
+    }
+}
+
+/* -- JSON ---------------------------------------------------------------------------- */
+
+void output_json(struct cli *s, json_t *object)
+{
+    const size_t flags = JSON_ENSURE_ASCII | (s->rows_open ? JSON_EMBED : 0);
+    if (object != NULL) {
+        (void)fputs(s->rows_open ? "], " : "", s->out);
+        if (json_dumpf(object, s->out, flags) == 0) {
+            (void)fputs(s->rows_open ? "}\n" : "\n", s->out);
+        }
+    }
+    s->rows_open = false;
+    json_decref(object);
+}
+
+void output_json_rows(struct cli *s, json_t *rows)
+{
+    (void)fputs(s->rows_open ? ", " : "{\"rows\": [", s->out);
+    (void)json_dumpf(rows, s->out, JSON_ENSURE_ASCII | JSON_EMBED);
+    (void)json_array_clear(rows);
+    s->rows_open = true;
+}
+
+void output_failure(struct cli *s, enum err e)
+{
+    output_json(s, answer_json_failure(e, cli_last_error()));
+}
+
+enum err output_preview(struct cli *s, const char *format, ...)
+{
+    char text[LIMIT_PREVIEW];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    output_clean(text);
+    if (s->options.json) {
+        json_t *object = json_pack("{sb}", "ok", 1);
+        (void)json_object_set_new(object, "would", json_string(text));
+        output_json(s, object);
+    } else {
+        (void)fprintf(s->out, "would %s\nnothing was changed (dry run)\n", text);
+    }
+    return ERR_OK;
+}
+
+/* -- tables ---------------------------------------------------------------------------- */
+
+void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows)
+{
+    size_t width[COLUMNS] = { 0 };
+    assert(columns <= COLUMNS);
+    for (size_t i = 0; i < rows * columns; i++) {
+        const size_t size = cells[i] == NULL ? 0 : strlen(cells[i]);
+        width[i % columns] = size > width[i % columns] ? size : width[i % columns];
+    }
+    for (size_t r = 0; r < rows; r++) {
+        for (size_t c = 0; c < columns; c++) {
+            const char *cell = cells[r * columns + c];
+            const bool last = c + 1 == columns;
+            (void)fprintf(s->out, "%-*s%s", last ? 0 : (int)width[c], cell == NULL ? "" : cell,
+                          last ? "\n" : "  ");
+        }
+    }
+}
+
+static bool is_time(const Ringkeep__AdminField *f)
+{
+    bool is = false;
+    for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
+        is = is || (f->has_number && strcmp(f->name, times[i]) == 0);
+    }
+    return is;
+}
+
+void format_time(uint64_t seconds, char out[FORMAT_TIME_SIZE])
+{
+    const time_t at = (time_t)seconds;
+    struct tm utc;
+    if (gmtime_r(&at, &utc) == NULL ||
+        strftime(out, FORMAT_TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &utc) == 0) {
+        (void)snprintf(out, FORMAT_TIME_SIZE, "%llu", (unsigned long long)seconds);
+    }
+}
+
+static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
+{
+    char hex[2 * HEX_SHOWN + 1];
+    if (is_time(f)) {
+        format_time(f->number, out);
+    } else if (f->has_number) {
+        (void)snprintf(out, CELL, "%llu", (unsigned long long)f->number);
+    } else if (f->has_data && f->data.len <= HEX_SHOWN) {
+        (void)snprintf(out, CELL, "%s", hex_from(client_pb_bytes(f->data), hex));
+    } else if (f->has_data) {
+        (void)snprintf(out, CELL, "(%zu bytes)", f->data.len);
+    } else {
+        (void)snprintf(out, CELL, "%s", f->text == NULL ? "" : f->text);
+    }
+    output_clean(out);
+}
+
+/* "run: ringkeep VERB" is for the member that was asked: how it was reached goes in. */
+static void show_text(struct cli *s, const char *text)
+{
+    static const char run[] = "run: " STEP;
+    const char *at = strstr(text, run);
+    const struct cli_options *o = &s->options;
+    if (at == NULL || (o->socket == NULL && o->via == NULL)) {
+        (void)fprintf(s->out, "%s\n", text);
+        return;
+    }
+    char *whole = o->via != NULL ? NULL : realpath(o->socket, NULL);
+    const char *how = o->via != NULL ? o->via : whole != NULL ? whole : o->socket;
+    at += sizeof(run) - 1;
+    (void)fprintf(s->out, "%.*s%s '%s' %s\n", (int)(at - text), text,
+                  o->via != NULL ? "--via" : "--socket", how, at);
+    free(whole);
+}
+
+static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    size_t width = 0;
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        const size_t size = strlen(reply->fields[i]->name);
+        width = size > width ? size : width;
+    }
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        const Ringkeep__AdminField *f = reply->fields[i];
+        char cell[CELL], name[CELL];
+        (void)snprintf(name, sizeof(name), "%s", f->name);
+        output_clean(name);
+        if (f->text != NULL && !f->has_number && !f->has_data) {
+            output_clean(f->text); /* may be long: a token */
+            (void)fprintf(s->out, "%-*s  ", (int)width, name);
+            show_text(s, f->text);
+        } else {
+            cell_of(f, cell);
+            (void)fprintf(s->out, "%-*s  %s\n", (int)width, name, cell);
+        }
+    }
+}
+
+static const Ringkeep__AdminField *field_of(const Ringkeep__AdminRow *row, const char *name)
+{
+    for (size_t i = 0; i < row->n_fields; i++) {
+        if (strcmp(row->fields[i]->name, name) == 0) {
+            return row->fields[i];
+        }
+    }
+    return NULL;
+}
+
+/* The names of the longest row: one that knows less lacks cells, and shifts none. */
+static const Ringkeep__AdminRow *head_of(const Ringkeep__AdminReply *reply)
+{
+    const Ringkeep__AdminRow *head = reply->rows[0];
+    for (size_t i = 1; i < reply->n_rows; i++) {
+        head = reply->rows[i]->n_fields > head->n_fields ? reply->rows[i] : head;
+    }
+    return head;
+}
+
+static void fill_cell(const Ringkeep__AdminReply *reply,
+                      const char *name,
+                      size_t row,
+                      char out[CELL])
+{
+    const Ringkeep__AdminField *f = row == 0 ? NULL : field_of(reply->rows[row - 1], name);
+    if (f != NULL) {
+        cell_of(f, out);
+    } else {
+        (void)snprintf(out, CELL, "%s", row == 0 ? name : "-");
+        output_clean(out);
+    }
+}
+
+static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    const Ringkeep__AdminRow *head = head_of(reply);
+    const size_t columns = head->n_fields < COLUMNS ? head->n_fields : COLUMNS;
+    const size_t rows = reply->n_rows + 1;
+    char(*text)[CELL] = calloc(rows * columns + 1, sizeof(*text));
+    const char **cells = calloc(rows * columns + 1, sizeof(*cells));
+    enum err e = text == NULL || cells == NULL ? ERR_NOMEM : ERR_OK;
+    for (size_t i = 0; e == ERR_OK && i < rows * columns; i++) {
+        fill_cell(reply, head->fields[i % columns]->name, i / columns, text[i]);
+        cells[i] = text[i];
+    }
+    if (e == ERR_OK) {
+        output_table(s, cells, columns, rows);
+    }
+    free(text);
+    free(cells);
+    return e;
+}
+
+enum err output_reply(struct cli *s, const struct cli_reply *r)
+{
+    const Ringkeep__AdminReply *reply = r->reply;
+    if (s->options.json) {
+        output_json(s, answer_json(s->command->name, reply));
+        return ERR_OK;
+    }
+    const Ringkeep__AdminField *would = admin_socket_field(r, "would");
+    if (would != NULL && would->text != NULL) {
+        return output_preview(s, "%s", would->text);
+    }
+    show_fields(s, reply);
+    if (reply->n_rows > 0) {
+        TRY(show_rows(s, reply));
+    }
+    if (reply->text != NULL && reply->text[0] != '\0') {
+        output_clean(reply->text);
+        (void)fprintf(s->out, "%s\n", reply->text);
+    }
+    if (reply->n_fields == 0 && reply->n_rows == 0 && reply->text == NULL) {
+        (void)fprintf(s->out, "ok\n");
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passwords: from a file, a descriptor or the terminal, never from an argument or
+ * the environment. Kept in one struct that is wiped on every way out. */
+#include <bsd/readpassphrase.h>
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/text.h"
+#include "client/cli/internal.h"
+#include "proto/envelope.h"
+#include "proto/password.h"
+
+void password_wipe(struct cli_password *p)
+{
+    bytes_wipe(p, sizeof(*p));
+}
+
+const char *password_name(const struct command_login *login)
+{
+    switch (login->role) {
+        case 0: return "domain secret";
+        case 1: return "HSM SO password";
+        case 2: return "auditor password";
+        case 3: return "PO (cluster SO) password";
+        case 4: return "CO password";
+        case 5: return "KRSO password";
+        default: return "keyring password";
+    }
+}
+
+/* -- likely mistakes in a file ---------------------------------------------------------- */
+
+/* Blanks and quotes are valid in a password, so they are reported and never removed. */
+static const char *find_oddity(struct bytes given)
+{
+    uint8_t text[LIMIT_PASSWORD] = { 0 };
+    const size_t size = password_text(given, text);
+    const size_t last = size == 0 ? 0 : size - 1;
+    const char *found = NULL;
+    if (memchr(text, '\n', size) != NULL) {
+        found = "has more than one line";
+    } else if (text_is_blank((char)text[last]) ||
+               (size > 1 && memcmp(text + size - 2, "\xc2\xa0", 2) == 0)) {
+        found = "ends with a blank";
+    } else if (text_is_blank((char)text[0])) {
+        found = "begins with a blank";
+    } else if (size > 1 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'')) {
+        found = "is enclosed in quotes";
+    }
+    bytes_wipe(text, sizeof(text));
+    return found;
+}
+
+static void report_oddity(struct cli *s, const char *name, const char *oddity)
+{
+    if (oddity != NULL && !s->quiet) {
+        (void)fprintf(s->err, "ringkeep: note: %s %s, which counts as part of the password\n", name,
+                      oddity);
+    }
+}
+
+/* Of this command's password files, the last one with an oddity. */
+static struct {
+    char name[256];
+    const char *oddity;
+} suspect;
+
+void password_hint(struct cli *s, enum err e)
+{
+    report_oddity(s, suspect.name, e == ERR_PIN_INCORRECT ? suspect.oddity : NULL);
+    suspect.oddity = NULL;
+}
+
+void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p)
+{
+    PASSWORD_SCOPED text = { .size = 0 };
+    const struct bytes given = bytes_of(p->data, p->size);
+    const bool plain = password_text(given, text.data) == p->size;
+    report_oddity(s, path,
+                  plain ? find_oddity(given) : "has a byte-order mark, a CR or an empty line");
+}
+
+/* -- files and descriptors ---------------------------------------------------------- */
+
+/* Longer than any password: a file in UTF-16 has two bytes a character. */
+struct raw {
+    uint8_t data[4 * LIMIT_PASSWORD];
+    size_t size;
+};
+static void raw_wipe(struct raw *r)
+{
+    bytes_wipe(r, sizeof(*r));
+}
+
+static enum err read_all(struct cli *s, int fd, const char *name, struct raw *out)
+{
+    while (out->size < sizeof(out->data)) {
+        const ssize_t n = read(fd, out->data + out->size, sizeof(out->data) - out->size);
+        if (n == 0) {
+            break;
+        }
+        if (n > 0) {
+            out->size += (size_t)n;
+        } else if (errno != EINTR) {
+            return cli_error(s, ERR_USAGE, "%s: %s", name, strerror(errno));
+        }
+    }
+    return ERR_OK;
+}
+
+/* As given but for one line end: a core takes the text of it, or where an old password holds
+ * such bytes those (proto/password.h). What it has no room for comes as its text. */
+static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_password *out)
+{
+    __attribute__((cleanup(raw_wipe))) struct raw raw = { .size = 0 };
+    TRY(read_all(s, fd, name, &raw));
+    const struct bytes given = bytes_of(raw.data, raw.size);
+    const bool wide = raw.size >= 2 && (raw.data[0] ^ raw.data[1]) == 1 && raw.data[0] >= 0xfe;
+    out->size = raw.size - (raw.size > 0 && raw.data[raw.size - 1] == '\n' ? 1 : 0);
+    if (wide || out->size > LIMIT_PASSWORD) {
+        out->size = password_text(given, out->data);
+    } else {
+        memcpy(out->data, raw.data, out->size);
+    }
+    if (out->size == 0) {
+        return cli_error(s, ERR_PIN_LENGTH, "%s: a password has 1 to %u bytes", name,
+                         LIMIT_PASSWORD);
+    }
+    const char *oddity = find_oddity(bytes_of(out->data, out->size));
+    if (oddity != NULL) {
+        (void)snprintf(suspect.name, sizeof(suspect.name), "%s", name);
+        suspect.oddity = oddity;
+    }
+    return ERR_OK;
+}
+
+static enum err check_file(struct cli *s, int fd, const char *path)
+{
+    struct stat info;
+    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
+        return cli_error(s, ERR_USAGE,
+                         "%s: not a regular file: a pipe or terminal is given by --..pin-fd N",
+                         path);
+    }
+    if (!file_is_private(&info)) {
+        return cli_error(s, ERR_USAGE,
+                         "%s: others may read it; chmod 0600 it (a file of root may be 0640)",
+                         path);
+    }
+    if (info.st_uid != geteuid() && info.st_uid != 0) {
+        return cli_error(s, ERR_USAGE,
+                         "%s: belongs neither to you nor to root: copy it, or chown it", path);
+    }
+    return ERR_OK;
+}
+
+enum err password_read_file(struct cli *s, const char *path, struct cli_password *out)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    if (fd < 0) {
+        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    enum err e = check_file(s, fd, path);
+    if (e == ERR_OK) {
+        e = read_fd(s, fd, path, out);
+    }
+    (void)close(fd);
+    return e;
+}
+
+/* -- the terminal ---------------------------------------------------------------------- */
+
+static enum err ask(struct cli *s,
+                    const char *purpose,
+                    const char *prompt,
+                    struct cli_password *out)
+{
+    char line[LIMIT_PASSWORD + 2] = "";
+    const char *dash = purpose[0] == '\0' ? "" : "-";
+    const bool read =
+        readpassphrase(prompt, line, sizeof(line), RPP_ECHO_OFF | RPP_REQUIRE_TTY) != NULL;
+    const size_t size = strlen(line);
+    const bool good = read && size > 0 && size <= LIMIT_PASSWORD;
+    if (good) {
+        memcpy(out->data, line, size);
+        out->size = size;
+    }
+    bytes_wipe(line, sizeof(line));
+    if (!read) {
+        return cli_error(s, ERR_USAGE, "no terminal to ask at: give --%s%spin-file FILE", purpose,
+                         dash);
+    }
+    return good ? ERR_OK
+                : cli_error(s, ERR_PIN_LENGTH, "a password has 1 to %u bytes", LIMIT_PASSWORD);
+}
+
+static enum err ask_new(struct cli *s,
+                        const char *purpose,
+                        const char *what,
+                        struct cli_password *out)
+{
+    PASSWORD_SCOPED again = { .size = 0 };
+    char prompt[96];
+    (void)snprintf(prompt, sizeof(prompt), "New %s: ", what);
+    TRY(ask(s, purpose, prompt, out));
+    (void)snprintf(prompt, sizeof(prompt), "New %s again: ", what);
+    TRY(ask(s, purpose, prompt, &again));
+    const struct bytes a = bytes_of(out->data, out->size), b = bytes_of(again.data, again.size);
+    return secret_equal(a, b)
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "the two passwords do not match: type them again");
+}
+
+/* What is stored, or must be the same at every member, is the text alone. */
+static enum err take_text(struct cli *s, const char *what, struct cli_password *p)
+{
+    PASSWORD_SCOPED given = *p;
+    p->size = password_text(bytes_of(given.data, given.size), p->data);
+    return password_check(bytes_of(p->data, p->size)) == ERR_OK
+               ? ERR_OK
+               : cli_error(
+                     s, ERR_REFUSED,
+                     "the %s has a control character or another one that nobody sees: type it anew",
+                     what);
+}
+
+/* A generated domain secret is words that people copy by hand. If the text is such words, in any
+ * letter case and with any blanks, hyphens or line breaks between them, it becomes the generated
+ * form. Any other text is a secret of the user's own choice and stays as it is. Double quotes
+ * keep the words exactly as written, for a cluster that was created with them in that form. */
+static void normalize_domain(struct cli_password *p)
+{
+    PASSWORD_SCOPED text = { .size = 0 };
+    char words[ENVELOPE_DOMAIN_TEXT + 1] = "";
+    uint8_t value[ENVELOPE_DOMAIN_SECRET];
+    size_t used = 0;
+    text.size = password_text(bytes_of(p->data, p->size), text.data);
+    const size_t quote = text.size > 2 && text.data[0] == '"' && text.data[text.size - 1] == '"';
+    for (size_t i = quote; i < text.size - quote && used < sizeof(words) - 1; i++) {
+        const uint8_t c = text.data[i];
+        if (c == '-' || c == 0xc2 || c == 0xa0 || isspace(c)) { /* c2 a0: a no-break space */
+            continue;
+        }
+        if (used % 6 == 5) {
+            words[used++] = '-';
+        }
+        if (used < sizeof(words) - 1) {
+            words[used++] = (char)tolower(c);
+        }
+    }
+    if (used == sizeof(words) - 2 && envelope_words_parse(words, value, sizeof(value)) == ERR_OK) {
+        p->size = quote ? text.size - 2 : used;
+        memcpy(p->data, quote ? (const void *)(text.data + 1) : words, p->size);
+    }
+    bytes_wipe(words, sizeof(words));
+    bytes_wipe(value, sizeof(value));
+}
+
+enum err password_get(
+    struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
+{
+    const struct cli_source *source = options_source(&s->options, purpose);
+    char prompt[96];
+    enum err e = ERR_OK;
+    if (source != NULL && source->file != NULL) {
+        e = password_read_file(s, source->file, out);
+    } else if (source != NULL) {
+        char name[32];
+        (void)snprintf(name, sizeof(name), "descriptor %d", source->fd);
+        e = read_fd(s, source->fd, name, out);
+    } else if (is_new) {
+        e = ask_new(s, purpose, what, out);
+    } else {
+        (void)snprintf(prompt, sizeof(prompt), "%s: ", what);
+        e = ask(s, purpose, prompt, out);
+    }
+    TRY(e);
+    if (memchr(out->data, 0, out->size) != NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "the %s holds zero bytes: is its file UTF-16 without a mark? Save it as UTF-8", what);
+    }
+    const bool domain = strcmp(purpose, "domain") == 0;
+    if (domain) {
+        normalize_domain(out);
+    }
+    TRY(is_new || domain ? take_text(s, what, out) : ERR_OK);
+    if ((is_new || domain) && source != NULL && source->file != NULL) {
+        report_oddity(s, source->file, find_oddity(bytes_of(out->data, out->size)));
+    }
+    if (is_new && out->size < LIMIT_PASSWORD_MIN) {
+        return cli_error(s, ERR_PIN_LENGTH, "a new %s has at least %u bytes", what,
+                         LIMIT_PASSWORD_MIN);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What an account may do, as the member says it. Whoever may not use a verb hears it before she
+ * types a password for it. It is the member's own check that counts: what is found here only saves
+ * typing. */
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "client/cli/internal.h"
+#include "proto/answer.h"
+
+enum err rights_fetch(struct cli *s, struct cli_reply *out)
+{
+    static char command[] = "whoami";
+    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    request.command = command;
+    return admin_socket_ask(s, &request, out);
+}
+
+bool rights_have(const struct cli_reply *rights, const char *command)
+{
+    const Ringkeep__AdminReply *reply = rights->reply;
+    for (size_t i = 0; reply != NULL && i < reply->n_rows; i++) {
+        const char *name = reply->rows[i]->n_fields == 0 ? NULL : reply->rows[i]->fields[0]->text;
+        if (name != NULL && strcmp(name, command) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Is there a password that no option brings? */
+static bool asks_for_password(const struct cli *s, const struct cli_command *row)
+{
+    struct command_login login[CLI_LOGINS];
+    size_t count = 0;
+    bool asks = false;
+    if (command_logins(row, login, &count) != ERR_OK) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        asks = asks || options_source(&s->options, login[i].purpose) == NULL ||
+               (login[i].change && options_source(&s->options, "new") == NULL);
+    }
+    return asks;
+}
+
+/* Sends the command without passwords: the member says who may use it, and records who tried it on
+ * what. The undeclared argument `probe` stops it there if the right was granted in the meantime.
+ * Any other answer than ERR_ROLE is no refusal. */
+static enum err try_alone(struct cli *s, struct cli *aside, const struct cli_command *row)
+{
+    static char probe[] = "probe";
+    REPLY_SCOPED r = { 0 };
+    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    Ringkeep__AdminArgument argument[CLI_ARGUMENTS + 1], *pointer[CLI_ARGUMENTS + 1];
+    struct answer_name name[CLI_ARGUMENTS];
+    const char *declared = row->arguments;
+    size_t count = 0;
+    while (count < s->argument_count && answer_argument(&declared, &name[count]) == ERR_OK) {
+        count++;
+    }
+    for (size_t i = 0; i <= count; i++) {
+        ringkeep__admin_argument__init(&argument[i]);
+        argument[i].name = i < count ? name[i].name : probe;
+        argument[i].text = i < count ? (char *)(uintptr_t)s->argument[i] : probe;
+        pointer[i] = &argument[i];
+    }
+    request.command = (char *)(uintptr_t)row->name;
+    request.n_arguments = count + 1;
+    request.arguments = pointer;
+    return admin_socket_ask(aside, &request, &r) == ERR_ROLE
+               ? admin_socket_evaluate(s, &request, &r)
+               : ERR_OK;
+}
+
+enum err rights_check(struct cli *s)
+{
+    REPLY_SCOPED asked = { 0 };
+    struct cli aside = *s;
+    const struct cli_reply *rights = s->rights != NULL ? s->rights : &asked;
+    const struct cli_command *row = command_admin(s->command->name);
+    const bool is_root = s->options.via == NULL && !admin_socket_is_account();
+    /* whoami names no verb without help; --keyring means a client, which has no account. */
+    if (is_root || row == NULL || row->help[0] == '\0' || s->options.keyring != NULL ||
+        !asks_for_password(s, row)) {
+        return ERR_OK;
+    }
+    aside.quiet = true;
+    if (s->rights == NULL && rights_fetch(&aside, &asked) != ERR_OK) {
+        return ERR_OK; /* an older release, or trouble that the verb itself will tell */
+    }
+    return rights_have(rights, row->name) ? ERR_OK : try_alone(s, &aside, row);
+}

@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shell: a person at a member, line by line, or one line that ssh brought. It is confined where it
+ * is an account's login shell: then it asks the member on this machine and does nothing else here,
+ * neither programs nor files. What the account may do the member says, before each line. */
+#include <histedit.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "client/cli/line.h"
+#include "client/cli/internal.h"
+#include "client/cli/ssh_key.h"
+
+#define HISTORY 500
+#define PROMPT 160u
+
+struct person {
+    struct cli *s;
+    struct cli_reply rights; /* of whoami */
+    char prompt[PROMPT];
+    int code; /* of the last line */
+    bool ends;
+};
+
+/* -- what she may ------------------------------------------------------------------------- */
+
+static bool may(const void *arg, const char *command)
+{
+    const struct person *p = arg;
+    if (strcmp(command, "help") == 0 || !p->s->confined) {
+        return strcmp(command, "shell") != 0;
+    }
+    return rights_have(&p->rights, command);
+}
+
+static const char *field(const struct person *p, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(&p->rights, name);
+    return f == NULL || f->text == NULL ? "" : f->text;
+}
+
+static enum err look(struct person *p)
+{
+    const enum err e = rights_fetch(p->s, &p->rights);
+    if (e == ERR_OK) {
+        (void)snprintf(p->prompt, sizeof(p->prompt), "%.32s@%.64s> ", field(p, "account"),
+                       field(p, "member"));
+        output_clean(p->prompt);
+    }
+    return e;
+}
+
+/* -- one line --------------------------------------------------------------------------------- */
+
+static void show_help(const struct person *p)
+{
+    struct cli *s = p->s;
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        const struct cli_command *v = command_at(n);
+        bool shown = v->help[0] != '\0' && may(p, v->name);
+        for (size_t i = 0; i < n && shown; i++) {
+            shown = strcmp(command_at(i)->name, v->name) != 0;
+        }
+        if (shown) {
+            (void)fprintf(s->out, "  %-20s %s\n", v->name, v->help);
+        }
+    }
+    (void)fprintf(
+        s->out,
+        "  %-20s end\n\nShort names do: 'mem li'. 'help VERB' says what passwords it takes.\n",
+        "exit");
+}
+
+/* A verb that others may use: the member says who, and its log that somebody tried. No password is
+ * asked for. */
+static enum err try_command(struct person *p, const struct line_words *w)
+{
+    size_t used = 0;
+    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    REPLY_SCOPED r = { 0 };
+    const struct cli_command *v = command_find((const char *const *)w->word, w->count, &used);
+    v = v == NULL || may(p, v->name) ? NULL : command_admin(v->name);
+    if (v == NULL) {
+        return ERR_OK;
+    }
+    request.command = (char *)(uintptr_t)v->name;
+    const enum err e = admin_socket_ask(p->s, &request, &r);
+    return e == ERR_OK ? ERR_ROLE : e;
+}
+
+/* What ends a line before its verb runs is told as the verb would, also to programs. */
+static int end_line(const struct person *p, const struct line_words *w, enum err e)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (strcmp(w->word[i], "--json") == 0) {
+            output_failure(p->s, e);
+            break;
+        }
+    }
+    return cli_exit_code(e);
+}
+
+static int run_words(struct person *p, struct line_words *w)
+{
+    struct cli *s = p->s;
+    struct cli inner = {
+        .out = s->out, .err = s->err, .confined = s->confined, .rights = &p->rights
+    };
+    char text[1024] = "", *argv[LINE_WORDS + 2] = { NULL };
+    static char name[] = "ringkeep";
+    if (strcmp(w->word[0], "exit") == 0 || strcmp(w->word[0], "quit") == 0) {
+        p->ends = true;
+        return p->code;
+    }
+    const bool helps = strcasecmp(w->word[0], "help") == 0;
+    if (helps && w->count == 1) {
+        show_help(p);
+        return 0;
+    }
+    const enum err tried = try_command(p, w);
+    if (tried != ERR_OK) {
+        return end_line(p, w, tried);
+    }
+    struct line_words behind = *w;
+    memmove(behind.word, w->word + (helps ? 1 : 0), (LINE_WORDS - 1) * sizeof(behind.word[0]));
+    behind.count = w->count - (helps ? 1 : 0);
+    if (line_expand(&behind, may, p, text, sizeof(text)) != ERR_OK) {
+        return end_line(p, w, cli_error(s, ERR_USAGE, "%s", text));
+    }
+    argv[0] = name;
+    argv[1] = w->word[0];
+    memcpy(argv + (helps ? 2 : 1), behind.word, behind.count * sizeof(argv[0]));
+    inner.options.socket = s->options.socket;
+    inner.options.via = s->options.via;
+    inner.options.pins = s->options.pins;
+    return cli_run(&inner, (int)w->count + 1, argv);
+}
+
+static int run_line(struct person *p, const char *line)
+{
+    struct line_words w;
+    const char *why = NULL;
+    if (line_split(line, &w, &why) != ERR_OK) {
+        return cli_exit_code(cli_error(p->s, ERR_USAGE, "%s", why));
+    }
+    if (w.count > 0 && strcmp(w.word[0], "ringkeep") == 0) { /* as at any other machine */
+        memmove(w.word, w.word + 1, w.count * sizeof(w.word[0]));
+        w.count--;
+    }
+    if (w.count == 0) {
+        return p->code;
+    }
+    if (p->s->confined && w.count == 1 && strcmp(w.word[0], "relay") == 0) {
+        return cli_exit_code(cli_relay(p->s)); /* for ringkeep --member at her desk */
+    }
+    const enum err e = look(p);
+    return e == ERR_OK ? run_words(p, &w) : end_line(p, &w, e);
+}
+
+/* -- at a terminal ------------------------------------------------------------------------------
+ */
+
+static char *prompt_of(EditLine *el)
+{
+    struct person *p = NULL;
+    (void)el_get(el, EL_CLIENTDATA, &p);
+    return p->prompt;
+}
+
+static size_t common(char (*found)[LIMIT_NAME], size_t count)
+{
+    size_t size = strlen(found[0]);
+    for (size_t i = 1; i < count; i++) {
+        size_t same = 0;
+        while (same < size && found[i][same] == found[0][same]) {
+            same++;
+        }
+        size = same;
+    }
+    return size;
+}
+
+static unsigned char complete(EditLine *el, int key)
+{
+    struct person *p = NULL;
+    const LineInfo *line = el_line(el);
+    struct line_words w;
+    char found[LINE_WORDS][LIMIT_NAME], begin[LIMIT_SHELL_LINE];
+    const char *why = NULL;
+    (void)key;
+    (void)el_get(el, EL_CLIENTDATA, &p);
+    const int size = (int)(line->cursor - line->buffer);
+    if (size >= (int)sizeof(begin)) {
+        return CC_ERROR;
+    }
+    (void)snprintf(begin, sizeof(begin), "%.*s", size, line->buffer);
+    if (line_split(begin, &w, &why) != ERR_OK) {
+        return CC_ERROR;
+    }
+    const bool new_word = size == 0 || begin[size - 1] == ' ';
+    const size_t count = line_complete(&w, new_word, may, p, found, LINE_WORDS);
+    const size_t typed = new_word || w.count == 0 ? 0 : strlen(w.word[w.count - 1]);
+    if (count == 0) {
+        return CC_ERROR;
+    }
+    const size_t whole = common(found, count);
+    if (whole > typed || count == 1) {
+        found[0][whole] = '\0';
+        if (el_insertstr(el, found[0] + typed) != 0 || (count == 1 && el_insertstr(el, " ") != 0)) {
+            return CC_ERROR;
+        }
+        return CC_REFRESH;
+    }
+    (void)fputc('\n', p->s->out);
+    for (size_t i = 0; i < count; i++) {
+        (void)fprintf(p->s->out, "%s%s", found[i], i + 1 == count ? "\n" : "  ");
+    }
+    (void)fflush(p->s->out);
+    return CC_REDISPLAY;
+}
+
+/* Lines stay in memory: an invite's token may be in one. */
+static void edit_lines(struct person *p)
+{
+    HistEvent event;
+    EditLine *el = el_init("ringkeep", stdin, stdout, stderr);
+    History *past = history_init();
+    int size = 0;
+    if (el == NULL || past == NULL) {
+        p->code = cli_exit_code(cli_error(p->s, ERR_NOMEM, "no memory for the line"));
+    } else {
+        (void)history(past, &event, H_SETSIZE, HISTORY);
+        (void)history(past, &event, H_SETUNIQUE, 1);
+        (void)el_set(el, EL_CLIENTDATA, p);
+        (void)el_set(el, EL_PROMPT, prompt_of);
+        (void)el_set(el, EL_EDITOR, "emacs");
+        (void)el_set(el, EL_SIGNAL, 1);
+        (void)el_set(el, EL_HIST, history, past);
+        (void)el_set(el, EL_ADDFN, "complete", "complete a verb", complete);
+        (void)el_set(el, EL_BIND, "^I", "complete", NULL);
+        while (!p->ends) {
+            const char *line = el_gets(el, &size);
+            if (line == NULL || size <= 0) {
+                break;
+            }
+            char copy[LIMIT_SHELL_LINE + 1];
+            (void)snprintf(copy, sizeof(copy), "%.*s", (int)strcspn(line, "\n"), line);
+            if (copy[0] != '\0') {
+                (void)history(past, &event, H_ENTER, copy);
+                p->code = run_line(p, copy);
+                (void)fflush(p->s->out);
+            }
+        }
+    }
+    if (past != NULL) {
+        history_end(past);
+    }
+    if (el != NULL) {
+        el_end(el);
+    }
+}
+
+/* From a pipe: to its end, or to the first line that fails. */
+static void read_lines(struct person *p)
+{
+    char *line = NULL;
+    size_t room = 0;
+    while (!p->ends && p->code == 0 && getline(&line, &room, stdin) > 0) {
+        line[strcspn(line, "\r\n")] = '\0';
+        p->code = run_line(p, line);
+        (void)fflush(p->s->out);
+    }
+    free(line);
+}
+
+enum err cli_shell(struct cli *s)
+{
+    struct person p = { .s = s };
+    const char *line = s->confined ? secure_getenv("SSH_ORIGINAL_COMMAND") : NULL;
+    line = s->line != NULL ? s->line : line;
+    if (line != NULL) {
+        p.code = run_line(&p, line);
+    } else {
+        TRY(look(&p));
+        if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) {
+            (void)fprintf(s->out, "You have the role %s here. 'help' shows what you may do.\n",
+                          field(&p, "role"));
+            (void)fflush(s->out);
+            edit_lines(&p);
+        } else {
+            read_lines(&p);
+        }
+    }
+    cli_reply_drop(&p.rights);
+    s->code = p.code;
+    return ERR_OK;
+}
+
+/* sshd and login(1) start it as `NAME -c LINE`, or as `-NAME` alone. What ForceCommand names is not
+ * a line of hers. As AuthorizedKeysCommand it is `NAME --authorized-key TYPE BASE64`. */
+int cli_login_shell(int argc, char **argv, FILE *out, FILE *err)
+{
+    struct cli s = { .out = out, .err = err, .confined = true };
+    if (argc == 4 && strcmp(argv[1], "--authorized-key") == 0) {
+        return cli_exit_code(ssh_key_authorize(&s, argv[2], argv[3]));
+    }
+    if (argc == 3 && strcmp(argv[1], "-c") == 0 && strcmp(argv[2], "ringkeep-shell") != 0 &&
+        secure_getenv("SSH_ORIGINAL_COMMAND") == NULL) {
+        s.line = argv[2];
+    }
+    const enum err e = cli_shell(&s);
+    admin_socket_end();
+    (void)fflush(out);
+    return e == ERR_OK ? s.code : cli_exit_code(e);
+}

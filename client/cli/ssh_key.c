@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* SSH keys of account logins; see ssh_key.h. */
+#include "client/cli/ssh_key.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "proto/account.h"
+
+enum err ssh_key_authorize(struct cli *s, const char *type, const char *base64)
+{
+    static char command[] = "whoami", name[] = "key";
+    REPLY_SCOPED r = { 0 };
+    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
+    Ringkeep__AdminArgument argument = RINGKEEP__ADMIN_ARGUMENT__INIT, *arguments[] = { &argument };
+    struct account_ssh_key key;
+    char line[LIMIT_ACCOUNT_KEY + 1], id[ACCOUNT_KEY_TEXT];
+    const char *why = NULL;
+    const int size = snprintf(line, sizeof(line), "%s %s", type, base64);
+    if (size < 0 || size >= (int)sizeof(line) ||
+        account_ssh_key_parse(line, &key, &why) != ERR_OK) {
+        return ERR_OK; /* no account can have it */
+    }
+    argument.name = name;
+    argument.text = key.text;
+    request.command = command;
+    request.n_arguments = 1;
+    request.arguments = arguments;
+    TRY(admin_socket_ask(s, &request, &r));
+    /* An older member ignores the argument, so success alone confirms nothing. */
+    const Ringkeep__AdminField *confirmed = admin_socket_field(&r, "id");
+    if (confirmed != NULL && confirmed->text != NULL &&
+        strcmp(confirmed->text, account_key_text(ACCOUNT_SSH, key.id, id)) == 0) {
+        (void)fprintf(s->out, "restrict,pty %s\n", key.text);
+    }
+    return ERR_OK;
+}
+
+static void read_key(const char *path, char out[LIMIT_ACCOUNT_KEY + 1])
+{
+    static const char method[] = "publickey ";
+    char line[sizeof(method) + LIMIT_ACCOUNT_KEY + 1];
+    FILE *file = fopen(path, "re");
+    while (file != NULL && out[0] == '\0' && fgets(line, sizeof(line), file) != NULL) {
+        if (strncmp(line, method, sizeof(method) - 1) == 0) {
+            const char *key = line + sizeof(method) - 1;
+            (void)snprintf(out, LIMIT_ACCOUNT_KEY + 1, "%.*s", (int)strcspn(key, "\n"), key);
+        }
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+}
+
+bool ssh_key_of_session(char out[LIMIT_ACCOUNT_KEY + 1])
+{
+    static char key[LIMIT_ACCOUNT_KEY + 1]; /* kept: the file is in /tmp, which may be cleaned */
+    const char *path = secure_getenv("SSH_USER_AUTH");
+    if (path != NULL && key[0] == '\0') {
+        read_key(path, key);
+    }
+    memcpy(out, key, sizeof(key));
+    return path != NULL;
+}

@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tries of a request (client/link/hedge.h). */
+#include "client/link/hedge.h"
+
+#include <stdio.h>
+
+#include "base/log.h"
+#include "client.pb-c.h"
+#include "client/base/text.h"
+#include "client/link/hello.h"
+#include "client/link/pool.h"
+#include "client/link/session.h"
+#include "proto/frame.h"
+
+#define MAP_AGAIN_MS 250u
+
+/* -- one member --------------------------------------------------------------------------- */
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+enum err client_try_await(struct client_call *call, struct client_try *t)
+{
+    struct ringkeep_client *c = call->client;
+    if (t->by_ms == 0) {
+        const uint64_t most_ms =
+            earlier(client_pool_silence_ms(c, t->member, call->failed), call->request->request_ms);
+        t->by_ms = earlier(c->now_ms + most_ms, call->deadline_ms);
+    }
+    if (c->now_ms >= t->by_ms) {
+        client_text_set("%s: no %s in time", c->members[t->member].address,
+                        t->slot.conn == NULL ? "connection" : "answer");
+        return ERR_TIMEOUT;
+    }
+    call->wake_ms = earlier(call->wake_ms, t->by_ms);
+    return CLIENT_WAITS;
+}
+
+/* One call asks, and the next where no answer came. */
+static void check_at_map(struct ringkeep_client *c, struct client_conn *conn)
+{
+    const struct client_member *m = &c->members[conn->member];
+    if (m->map_reported > m->map_taken && c->now_ms >= c->map_ask_at_ms) {
+        c->map_ask_at_ms = c->now_ms + MAP_AGAIN_MS;
+        (void)!client_hello_ask(c, conn); /* the try shows what is wrong, if it is */
+    }
+}
+
+static enum err broken(const struct client_conn *conn)
+{
+    client_text_set("%s", conn->why);
+    return conn->error;
+}
+
+/* One that is not there in time goes on being made, and the next call finds it. */
+enum err client_try_connect(struct client_call *call, struct client_try *t)
+{
+    struct ringkeep_client *c = call->client;
+    if (t->conn == NULL) {
+        const enum err e = client_mux_take(c, t->member, call->packed, &t->conn);
+        if (e != ERR_OK && e != CLIENT_WAITS) {
+            return e;
+        }
+    }
+    if (t->conn != NULL && t->conn->broken) {
+        return broken(t->conn);
+    }
+    if (t->conn == NULL || !t->conn->ready) {
+        client_waiter_short_of(&call->waiter);
+        return client_try_await(call, t);
+    }
+    if (!t->connected) {
+        t->connected = true;
+        t->by_ms = 0;
+        check_at_map(c, t->conn);
+    }
+    return ERR_OK;
+}
+
+/* By its number the member's log, and its core's, name the request, too. */
+static enum err report(const struct client_call *call, const struct client_try *t, enum err e)
+{
+    const struct ringkeep_client *c = call->client;
+    char first[40] = "";
+    if (!c->debugs || e == CLIENT_WAITS) {
+        return e;
+    }
+    if (t->slot.number != call->op) {
+        (void)snprintf(first, sizeof(first), " first=" LOG_OPERATION, call->op);
+    }
+    client_debug("op=" LOG_OPERATION "%s %s at %s: %s", t->slot.number, first,
+                 frame_name(t->slot.type), c->members[t->member].address,
+                 e == ERR_OK ? "done" : err_text(e));
+    return e;
+}
+
+enum err client_try_ask(struct client_call *call,
+                        struct client_try *t,
+                        unsigned type,
+                        const void *message)
+{
+    struct client_slot *slot = &t->slot;
+    if (slot->conn == NULL) {
+        slot->waiter = &call->waiter;
+        slot->session = t->session.number;
+        TRY(client_mux_send(call->client, t->conn, type, message, slot));
+        call->op = call->op == 0 ? slot->number : call->op;
+    }
+    if (!slot->done) {
+        return report(call, t, client_try_await(call, t));
+    }
+    if (slot->error != ERR_OK) {
+        client_text_set("%s", t->conn->why);
+        return report(call, t, slot->error);
+    }
+    client_call_note(call->client, t->member, slot->reply);
+    if (slot->reply->error != ERR_OK && slot->reply->text != NULL) {
+        client_text_set_foreign(slot->reply->text);
+    }
+    return report(call, t, err_from_wire(slot->reply->error));
+}
+
+void client_try_end(struct client_call *call, struct client_try *t)
+{
+    client_session_leave(call->client, t);
+    if (t->conn != NULL) {
+        client_mux_give(call->client, t->conn);
+    }
+    client_pool_release(call->client, t->member);
+    *t = (struct client_try){ 0 };
+}
+
+/* -- the request ---------------------------------------------------------------------------- */
+
+/* What may be made twice: a use whose answer depends on nothing but what is asked, and
+ * a write, which its request id makes one. 0: nothing else. */
+static uint64_t least_silence(const struct client_request *r)
+{
+    if (r->prepare != NULL || r->whole_ms > 0) {
+        return 0; /* it is made for one core, or takes long wherever it is asked */
+    }
+    return r->write != NULL ? LIMIT_HEDGE_WRITE_MS : (r->repeatable ? LIMIT_HEDGE_MS : 0);
+}
+
+/* The base of a write stays as it was first chosen, but for a cut history: there
+ * nothing of this write exists, unless an earlier attempt is in doubt. */
+static void settle_base(const struct client_call *call, struct client_request *r)
+{
+    const bool cut = call->history_cut && !call->in_divergence && !r->rebased;
+    if (r->write != NULL && (r->write->base_index == 0 || cut)) {
+        r->write->base_index = call->client->index;
+        r->rebased = r->rebased || cut;
+    }
+}
+
+static enum err prepare(struct client_call *call, struct client_request *r)
+{
+    if (r->prepare == NULL) {
+        return ERR_OK;
+    }
+    client_unlock(call->client);
+    const enum err e = r->prepare(call, r->arg);
+    client_lock(call->client);
+    return e;
+}
+
+/* What a try fills in, and how long it has: the first one as long as the request, the second
+ * one less. */
+static void fill(struct client_call *call, struct client_try *t, struct client_request *r)
+{
+    const struct ringkeep_client *c = call->client;
+    const bool first = t == &call->first;
+    settle_base(call, r);
+    if (r->keyring_id != NULL) {
+        *r->session = t->session.number;
+    }
+    if (r->min_index != NULL) {
+        *r->min_index = c->index;
+        *r->has_min_index = c->index != 0;
+    }
+    r->sent++;
+    t->asked_us = c->now_us;
+    t->by_ms = earlier(c->now_ms + (first ? r->request_ms : call->second_ms), call->deadline_ms);
+    if (first) {
+        const uint64_t least_ms = least_silence(r);
+        const uint64_t patience_ms = least_ms == 0 ? 0 : client_pool_patience_ms(c, t->member);
+        call->second_ms = patience_ms < least_ms ? least_ms : patience_ms;
+        call->second_at_ms = least_ms == 0 ? UINT64_MAX : c->now_ms + call->second_ms;
+        call->beside = 1ull << t->member | call->avoid;
+        call->rounds = 0;
+    }
+}
+
+static enum err advance(struct client_call *call, struct client_try *t)
+{
+    struct client_request *r = call->request;
+    if (!t->asked) {
+        TRY(client_try_connect(call, t));
+        TRY(r->keyring_id == NULL ? ERR_OK : client_session_enter(call, t));
+        TRY(prepare(call, r));
+        if (r->type == 0) {
+            return ERR_OK;
+        }
+        fill(call, t, r);
+    }
+    const enum err e = client_try_ask(call, t, r->type, r->message);
+    t->asked = t->slot.conn != NULL;
+    return e;
+}
+
+static void go_on(struct client_call *call, struct client_try *t)
+{
+    if (t->begun && !t->over) {
+        t->error = advance(call, t);
+        t->over = t->error != CLIENT_WAITS;
+    }
+}
+
+static bool is_answered(const struct client_try *t)
+{
+    return t->asked && t->slot.done && t->slot.error == ERR_OK;
+}
+
+static bool is_final(const struct client_try *t)
+{
+    return is_answered(t) && t->over && !client_call_may_pass(t->error);
+}
+
+/* -- the second try --------------------------------------------------------------------------- */
+
+static bool may_hedge(struct ringkeep_client *c)
+{
+    const bool may = client_budget_hedge(&c->budget);
+    c->counters.hedges += may ? 1 : 0;
+    return may;
+}
+
+/* At the next best member; those that are down are asked, too, once the others were. */
+static bool begin_second(struct client_call *call)
+{
+    struct ringkeep_client *c = call->client;
+    unsigned member = CLIENT_NO_MEMBER;
+    if (call->rounds > 0 || client_pool_has_other(c, call->beside)) {
+        member = client_pool_choose(c, &call->beside);
+    }
+    if (member != CLIENT_NO_MEMBER && !may_hedge(c)) {
+        client_pool_release(c, member);
+        member = CLIENT_NO_MEMBER;
+    }
+    if (member == CLIENT_NO_MEMBER) {
+        call->rounds++;
+        call->beside = 1ull << call->first.member;
+        call->second_at_ms = c->now_ms + LIMIT_HEDGE_LAST_MS;
+        return false;
+    }
+    client_debug("a second try at member %u", member);
+    call->second = (struct client_try){ .begun = true, .member = member };
+    return true;
+}
+
+/* One that is as silent as the first, or cannot serve, makes room for the next. */
+static void drop_second(struct client_call *call)
+{
+    struct client_try *two = &call->second;
+    if (two->asked && !two->slot.done) {
+        call->owing = true;
+        call->second_ms *= 2; /* what is slow everywhere is not asked for again and again */
+    }
+    client_call_evaluate_member(call->client, two->member, two->error);
+    client_try_end(call, two);
+}
+
+static void check_beside(struct client_call *call)
+{
+    const struct client_try *one = &call->first, *two = &call->second;
+    for (;;) {
+        if (!two->begun &&
+            (one->over || call->client->now_ms < call->second_at_ms || !begin_second(call))) {
+            call->wake_ms = earlier(call->wake_ms, call->second_at_ms);
+            return;
+        }
+        go_on(call, &call->second);
+        if (!two->over || one->over || is_final(two)) {
+            return;
+        }
+        drop_second(call);
+    }
+}
+
+/* The second try's answer counts where the first has none, or both ask for another try. */
+static bool second_wins(const struct client_call *call)
+{
+    const struct client_try *one = &call->first, *two = &call->second;
+    return !is_final(one) && (is_final(two) || (one->over && is_answered(two)));
+}
+
+/* The call goes on there, and the first is ended. */
+static void change_places(struct client_call *call)
+{
+    struct ringkeep_client *c = call->client;
+    struct client_try *one = &call->first;
+    client_pool_took(c, one->member, c->now_us - one->asked_us);
+    if (!one->over) {
+        call->owing = true;
+        client_pool_failed(c, one->member); /* until it answers: client/link/mux.c hears it */
+    }
+    client_try_end(call, one);
+    *one = call->second;
+    call->second = (struct client_try){ 0 };
+}
+
+static void drop_reply(struct client_request *r)
+{
+    message_drop(&r->arena);
+    r->reply = NULL;
+}
+
+/* What was not answered by now is nobody's any more. */
+static enum err settle(struct client_call *call)
+{
+    struct client_request *r = call->request;
+    struct client_try *one = &call->first, *two = &call->second;
+    if (two->begun && second_wins(call)) {
+        change_places(call);
+    } else if (two->begun) {
+        call->owing = call->owing || (two->asked && !two->slot.done);
+        client_try_end(call, two);
+    }
+    const bool answered = is_answered(one);
+    if (answered && call->second_at_ms != UINT64_MAX) {
+        client_pool_took(call->client, one->member, call->client->now_us - one->asked_us);
+    }
+    call->lost = call->owing || !answered;
+    drop_reply(r); /* of an earlier try */
+    r->serial = one->session.serial;
+    r->arena = one->slot.arena;
+    r->reply = one->slot.reply;
+    one->slot.arena = NULL;
+    return one->error;
+}
+
+enum err client_hedge_step(struct client_call *call)
+{
+    struct client_try *one = &call->first;
+    const struct client_try *two = &call->second;
+    go_on(call, one);
+    if (!one->asked) {
+        drop_reply(call->request);
+        call->lost = false; /* nothing of the request itself was sent */
+        return one->error;
+    }
+    const bool final = is_final(one);
+    if (!final) {
+        check_beside(call);
+    }
+    const bool late = one->over && !one->slot.done; /* the request's time is over */
+    const bool over = one->over && (!two->begun || two->over);
+    return final || late || over || is_final(two) ? settle(call) : CLIENT_WAITS;
+}
+
+void client_hedge_clear(struct client_call *call)
+{
+    struct client_try *t = &call->first;
+    client_session_leave(call->client, t);
+    t->asked = t->over = call->owing = false;
+    t->by_ms = 0;
+}

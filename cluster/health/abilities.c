@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What this member's core can do (proto/key/pqc.h) stands in its row, so that the others know it
+ * while it is away, and no key is made that it cannot use (docs/internals/replication.md 26). It
+ * says so itself, once the cluster's version allows it and whenever the core is another one. The
+ * cluster's loop. */
+#include "base/log.h"
+#include "cluster/health/internal.h"
+#include "command.pb-c.h"
+
+#define POLL_MS 1000u
+#define SINCE_VERSION 3u
+
+static void on_reported(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct cluster *c = arg;
+    c->health->able.busy = false;
+    e = e == ERR_OK ? outcome->error : e;
+    if (e != ERR_OK && !c->stopped) {
+        log_debug("the members cannot be told yet what this one's core can do: %s", err_text(e));
+    }
+    cluster_release(c);
+}
+
+void abilities_tick(struct cluster *c, uint64_t now_ms)
+{
+    struct able *a = &c->health->able;
+    const struct cluster_core *core = c->o.core;
+    Ringkeep__MemberAbilities m = RINGKEEP__MEMBER_ABILITIES__INIT;
+    if (a->busy || now_ms < a->next_ms || core->abilities == NULL) {
+        return;
+    }
+    a->next_ms = now_ms + POLL_MS;
+    const struct directory_row *row = directory_by_raft_id(&c->directory, c->self.raft_id);
+    m.abilities = core->abilities(core->impl);
+    if (!c->directory.complete || row == NULL || c->directory.version < SINCE_VERSION ||
+        m.abilities == UINT32_MAX || m.abilities == row->abilities) {
+        return;
+    }
+    m.member_id.data = c->self.member_id;
+    m.member_id.len = ID_SIZE;
+    a->busy = true;
+    cluster_hold(c);
+    if (forward_command(c, RINGKEEP__COMMAND__OP_MEMBER_ABILITIES, &m, LIMIT_REQUEST_MS,
+                        on_reported, c) != ERR_OK) {
+        a->busy = false;
+        cluster_release(c);
+    }
+}

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Who is fit to lead, and leadership given away (docs/internals/replication.md 20). Loop thread. */
+#include <sys/statvfs.h>
+
+#include "base/log.h"
+#include "base/syserr.h"
+#include "cluster/health/internal.h"
+
+#define WATCH_MS 500u
+
+bool leadership_core_is_healthy(const struct cluster *c)
+{
+    const struct cluster_core *core = c->o.core;
+    if (store_is_damaged(c->o.store)) {
+        return false; /* clients are served from the state */
+    }
+    return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
+}
+
+/* A target is alive and has room; one with the use of the SMK comes before one without. */
+static bool is_fit(struct cluster *c, uint64_t raft_id, bool authorized)
+{
+    const struct peer *p = peer_find(c, raft_id);
+    return peer_is_alive(p) && p->authorized == authorized && !p->damaged && !p->differs &&
+           p->space == CLUSTER_SPACE_ENOUGH;
+}
+
+/* In the order in which they are taken: those with the longest logs first. */
+static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, unsigned count)
+{
+    struct replica_server server[LIMIT_MEMBERS];
+    const unsigned n = replica_servers(c->replica, server, LIMIT_MEMBERS);
+    const unsigned first = count;
+    uint64_t match[LIMIT_MEMBERS];
+    for (unsigned i = 0; i < n && count < LIMIT_MEMBERS; i++) {
+        const struct replica_server *s = &server[i];
+        const struct directory_row *row = directory_by_raft_id(&c->directory, s->raft_id);
+        const bool votes = s->vote == REPLICA_VOTER && (row == NULL || !row->non_voting);
+        if (!votes || !is_fit(c, s->raft_id, authorized)) {
+            continue;
+        }
+        unsigned at = count++;
+        for (; at > first && match[at - 1] < s->match_index; at--) {
+            match[at] = match[at - 1];
+            ids[at] = ids[at - 1];
+        }
+        match[at] = s->match_index;
+        ids[at] = s->raft_id;
+    }
+    return count;
+}
+
+static void on_handed(void *arg, enum err e, uint64_t index)
+{
+    struct cluster *c = arg;
+    (void)index;
+    c->health->leadership.busy = false;
+    if (e == ERR_OK) {
+        log_info("leadership was handed over");
+    } else if (!c->stopped) {
+        log_info("leadership was not handed over: %s", err_text(e));
+    }
+    cluster_release(c);
+}
+
+static enum err hand_over(struct cluster *c, bool any, const char *why)
+{
+    uint64_t ids[LIMIT_MEMBERS];
+    if (c->health->leadership.busy) {
+        return ERR_BUSY;
+    }
+    unsigned count = find_targets(c, true, ids, 0);
+    count = any ? find_targets(c, false, ids, count) : count;
+    cluster_hold(c);
+    const enum err e = replica_hand_over(c->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed, c);
+    if (e != ERR_OK) {
+        cluster_release(c);
+        return e;
+    }
+    c->health->leadership.busy = true;
+    log_info("leadership is handed over: %s", why);
+    return ERR_OK;
+}
+
+enum err leadership_hand_over(struct cluster *c, const char *why)
+{
+    return hand_over(c, true, why);
+}
+
+/* -- the watchdogs: full disks, a core that is away --------------------------------------- */
+
+/* The log's disk or the store's, which has less. */
+static enum err find_room(const struct cluster *c, uint64_t *left, const char **dir)
+{
+    const char *const dirs[] = { c->raft_dir, store_dir(c->o.store) };
+    *left = UINT64_MAX;
+    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
+        struct statvfs st;
+        if (statvfs(dirs[i], &st) != 0) {
+            return syserr("read the free space of %s", dirs[i]);
+        }
+        const uint64_t has = (uint64_t)st.f_bavail * st.f_frsize;
+        *dir = has < *left ? dirs[i] : *dir;
+        *left = has < *left ? has : *left;
+    }
+    return ERR_OK;
+}
+
+/* Going out of a state takes an eighth more than going in. */
+static enum cluster_space evaluate_space(const struct cluster *c, uint64_t left)
+{
+    const uint64_t floor = c->o.disk_floor != 0 ? c->o.disk_floor : LIMIT_DISK_FLOOR;
+    const uint64_t low =
+        2 * floor + (c->health->leadership.space >= CLUSTER_SPACE_LOW ? floor / 8 : 0);
+    const uint64_t least =
+        floor + (c->health->leadership.space == CLUSTER_SPACE_SHORT ? floor / 8 : 0);
+    if (left < least) {
+        return CLUSTER_SPACE_SHORT;
+    }
+    return left < low ? CLUSTER_SPACE_LOW : CLUSTER_SPACE_ENOUGH;
+}
+
+static void leadership_space(struct cluster *c)
+{
+    static const char *const texts[] = { "has room again: entries are taken",
+                                         "is nearly full: this member is no choice as leader",
+                                         "is full: no entries are taken until there is room" };
+    const char *dir = NULL;
+    uint64_t left = 0;
+    if (find_room(c, &left, &dir) != ERR_OK) {
+        return;
+    }
+    const enum cluster_space space = evaluate_space(c, left);
+    if (space == c->health->leadership.space) {
+        return;
+    }
+    log_warn("the disk of %s %s", dir, texts[space]);
+    c->health->leadership.space = space;
+    c->health->status.next_ms = 0; /* tell it at once */
+    replica_take_entries(c->replica, space != CLUSTER_SPACE_SHORT);
+}
+
+/* Ahead of a majority's clocks, as they said and as time went on since
+ * (docs/internals/replication.md 15): a stamp would bind all members until their clocks have come
+ * there. */
+bool leadership_clock_fits(void *cluster, uint64_t wall_s)
+{
+    struct cluster *c = cluster;
+    struct replica_server server[LIMIT_MEMBERS];
+    const uint64_t now_ms = cluster_now_ms(c);
+    const unsigned n = c->replica == NULL ? 0 : replica_servers(c->replica, server, LIMIT_MEMBERS);
+    unsigned voters = 0, behind = 0;
+    for (unsigned i = 0; i < n; i++) {
+        const struct peer *p = peer_find(c, server[i].raft_id);
+        const bool votes = server[i].vote == REPLICA_VOTER;
+        voters += votes ? 1 : 0;
+        behind += votes && p != NULL && p->heard &&
+                          wall_s > p->wall_s + (now_ms - p->heard_ms) / 1000 + LIMIT_CLOCK_AHEAD_S
+                      ? 1
+                      : 0;
+    }
+    return behind * 2 <= voters;
+}
+
+/* Why this leader should not lead; NULL: it should. A removed one has no say about
+ * the members any more. */
+static const char *unhealthy_to_lead(const struct cluster *c,
+                                     const struct replica_status *s,
+                                     uint64_t now_ms)
+{
+    if (c->directory.count > 0 && !c->directory.complete && s->visible_index > 1) {
+        return "this member was removed";
+    }
+    const struct directory_row *own = directory_by_raft_id(&c->directory, c->self.raft_id);
+    if (own != NULL && own->non_voting) {
+        return "this member is a reader";
+    }
+    if (s->stuck_index != 0) {
+        return "this member's state is damaged";
+    }
+    if (c->health->leadership.space == CLUSTER_SPACE_SHORT) {
+        return "this member's disk is full";
+    }
+    if (!leadership_clock_fits((void *)(uintptr_t)c, clock_wall_s(c->o.clock))) {
+        return "this member's clock is ahead of the others'";
+    }
+    return now_ms - c->health->leadership.fit_ms > LIMIT_CORE_AWAY_MS
+               ? "this member has no core to serve with"
+               : NULL;
+}
+
+void leadership_tick(struct cluster *c, uint64_t now_ms)
+{
+    struct leadership *w = &c->health->leadership;
+    struct replica_status s;
+    cluster_raft_status(c, &s);
+    if (leadership_core_is_healthy(c) || s.role != REPLICA_LEADER) {
+        w->fit_ms = now_ms;
+    }
+    if (now_ms < w->next_ms) {
+        return;
+    }
+    w->next_ms = now_ms + WATCH_MS;
+    leadership_space(c);
+    const char *why = s.role == REPLICA_LEADER ? unhealthy_to_lead(c, &s, now_ms) : NULL;
+    if (why != NULL) {
+        (void)hand_over(c, false, why);
+    }
+}
+
+void leadership_leave(void *cluster)
+{
+    struct cluster *c = cluster;
+    if (c->replica != NULL && !c->stopped) {
+        c->health->leadership.stopping = true;
+        c->health->leadership.leaving =
+            leadership_hand_over(c, "this member stops") == ERR_OK || c->health->leadership.busy;
+    }
+}
+
+/* A member that has just restarted is about to ask for the SMK, and no other can give it. */
+static bool is_last_donor(const struct cluster *c)
+{
+    bool sealed = false;
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        const struct peer *p = c->peers[i];
+        if (p->up && peer_is_alive(p) && p->authorized) {
+            return false;
+        }
+        sealed = sealed || p->up;
+    }
+    return sealed && leadership_core_is_healthy(c);
+}
+
+/* The next leader may need this member's vote: not before it leads. */
+bool leadership_has_left(const struct cluster *c)
+{
+    struct replica_status s;
+    if (c->health->leadership.stopping && is_last_donor(c)) {
+        return false; /* the daemon waits LIMIT_HAND_OVER_MS at most */
+    }
+    cluster_raft_status(c, &s);
+    return !c->health->leadership.leaving || (s.role != REPLICA_LEADER && s.leader_id != 0);
+}

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A member whose core lost the SMK asks the active members for it, in turn, every few seconds; one
+ * whose core has older ticket and login keys than another asks that one. What keeps that possible
+ * (beacons, rosters shown to the core) is appliance/periodic/periodic.c. Loop thread. */
+#include <string.h>
+
+#include "base/log.h"
+#include "proto/core.h"
+#include "cluster/join/internal.h"
+#include "command.pb-c.h"
+#include "keyring/store/query.h"
+#include "peer.pb-c.h"
+
+#define PAUSE_MS 2000u
+#define NOBODY_MS 500u
+#define FIRST_MS 500u
+#define AGAIN_MS 5000u
+#define REPLY_MS 10000u
+/* Its place in a statement of a login key (docs/internals/formats.md 3). */
+#define LOGIN_KEY_VERSION 32u
+
+static bool is_authorized(const struct cluster *c)
+{
+    return c->o.core->authorized(c->o.core->impl);
+}
+
+static uint64_t jittered(const struct cluster *c, unsigned ms)
+{
+    return cluster_now_ms(c) + ms + random_u64(c->o.random) % ms;
+}
+
+/* -- asking for the SMK ----------------------------------------------------------------- */
+
+static void end(struct cluster *c, unsigned pause_ms)
+{
+    struct peer_unseal *in = &c->join->peer_unseal;
+    joiner_close(in->joiner);
+    in->joiner = NULL;
+    in->busy = false;
+    in->next_ms = jittered(c, pause_ms);
+}
+
+static void on_failed(void *arg, enum err e, const char *text, bool spent)
+{
+    struct cluster *c = arg;
+    struct peer_unseal *in = &c->join->peer_unseal;
+    char hex[CLUSTER_HEX];
+    (void)spent;
+    if (!in->refused) {
+        log_security("inherit", cluster_hex(c->self.member_id, hex), text, err_name(e));
+    }
+    if (!in->refused && !is_authorized(c)) {
+        log_info("this member stays sealed for now; it asks again, or authorize it: ringkeep "
+                 "cluster authorize");
+    }
+    in->refused = true; /* said once */
+    end(c, PAUSE_MS);
+}
+
+static void on_given(void *arg)
+{
+    struct cluster *c = arg;
+    char hex[CLUSTER_HEX];
+    log_security("inherit", cluster_hex(c->self.member_id, hex),
+                 "this member's core inherited the SMK", err_name(ERR_OK));
+    c->join->peer_unseal.refused = false;
+    end(c, AGAIN_MS);
+    if (c->o.on_authorized != NULL) {
+        c->o.on_authorized(c->o.arg);
+    }
+}
+
+/* M4 has no taker any more when its answer comes. */
+static void on_reply(void *arg, enum err e, const void *reply)
+{
+    struct cluster *c = arg;
+    if (c->join->peer_unseal.joiner != NULL && !c->stopped) {
+        joiner_reply(c->join->peer_unseal.joiner, e, reply);
+    }
+}
+
+static enum err send_clone(void *arg, unsigned type, const void *message)
+{
+    struct cluster *c = arg;
+    return peer_call(c, c->join->peer_unseal.donor_raft_id, type, message, REPLY_MS, on_reply, c);
+}
+
+static enum err begin(struct cluster *c, struct bytes request)
+{
+    Ringkeep__CloneBegin b = RINGKEEP__CLONE_BEGIN__INIT;
+    const struct joiner_options o = {
+        .c = c, .send = send_clone, .given = on_given, .failed = on_failed, .arg = c
+    };
+    b.purpose = CLONE_PEER_UNSEAL;
+    b.request.data = (uint8_t *)(uintptr_t)request.data;
+    b.request.len = request.size;
+    TRY(joiner_open(&o, &c->join->peer_unseal.joiner));
+    return joiner_begin(c->join->peer_unseal.joiner, &b);
+}
+
+static void on_request(void *arg, enum err e, uint64_t number, const struct bytes *sections)
+{
+    struct cluster *c = arg;
+    (void)number;
+    if (c->stopped) {
+        c->join->peer_unseal.busy = false;
+    } else if (e != ERR_OK || begin(c, sections[0]) != ERR_OK) {
+        end(c, PAUSE_MS); /* a core without a cluster of its own, or the donor just went */
+    }
+    cluster_release(c);
+}
+
+/* The statements of login keys, which all members replicate, say whose keys are the newest. */
+struct newest {
+    struct cluster *c;
+    uint64_t own, version, raft_id;
+};
+
+static enum err check_at_key(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
+{
+    struct newest *n = arg;
+    (void)key;
+    if (!m->has_login_key || m->login_key.len < LOGIN_KEY_VERSION + 8) {
+        return ERR_OK;
+    }
+    const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION);
+    if (m->raft_id == n->c->self.raft_id) {
+        n->own = version;
+    } else if (version > n->version) {
+        n->version = version;
+        n->raft_id = m->raft_id;
+    }
+    return ERR_OK;
+}
+
+/* A removal for cause drew new keys in one core. */
+static bool find_newer(struct cluster *c)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct newest n = { .c = c };
+    const bool found = store_view_open(c->o.store, &view) == ERR_OK &&
+                       query_each_member(view, bytes_of(NULL, 0), check_at_key, &n) == ERR_OK;
+    const struct peer *p = found ? peer_find(c, n.raft_id) : NULL;
+    if (n.own == 0 || n.version <= n.own || p == NULL || !p->heard || !p->authorized ||
+        !peer_is_up(c, n.raft_id)) {
+        return false;
+    }
+    c->join->peer_unseal.donor_raft_id = n.raft_id;
+    return true;
+}
+
+static bool choose_donor(struct cluster *c)
+{
+    struct peer_unseal *in = &c->join->peer_unseal;
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        const struct peer *p = c->peers[(in->turn + i) % c->peer_count];
+        if (p->heard && p->authorized && peer_is_up(c, p->row.raft_id)) {
+            in->donor_raft_id = p->row.raft_id;
+            in->turn = (in->turn + i + 1) % c->peer_count;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
+{
+    struct peer_unseal *in = &c->join->peer_unseal;
+    if (in->busy || now_ms < in->next_ms) {
+        return;
+    }
+    if (is_authorized(c) ? !find_newer(c) : !choose_donor(c)) {
+        in->next_ms = now_ms + NOBODY_MS;
+        return;
+    }
+    in->busy = true;
+    cluster_hold(c);
+    const enum err e =
+        c->o.core->ask(c->o.core->impl, CORE_PEER_UNSEAL_BEGIN, 0, 0, NULL, 0, on_request, c);
+    if (e != ERR_OK) {
+        end(c, PAUSE_MS);
+        cluster_release(c);
+    }
+}
+
+/* What the core's state is must be known first. */
+void peer_unseal_later(struct cluster *c)
+{
+    c->join->peer_unseal.next_ms = jittered(c, FIRST_MS);
+}
+
+void peer_unseal_now(void *cluster)
+{
+    ((struct cluster *)cluster)->join->peer_unseal.next_ms = 0;
+}
+
+void peer_unseal_tick(struct cluster *c, uint64_t now_ms)
+{
+    if (c->phase != CLUSTER_MEMBER) {
+        return;
+    }
+    try_peer_unseal(c, now_ms);
+}
+
+void peer_unseal_stop(struct cluster *c)
+{
+    joiner_close(c->join->peer_unseal.joiner);
+    c->join->peer_unseal.joiner = NULL;
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Members tell each other what they have and what they know of the others, in each hello and
+ * once a second, so that one whose disk went back in time is found out by any of them
+ * (docs/internals/replication.md 12). What follows from it is the replica's. Loop thread. */
+#include <string.h>
+
+#include "base/log.h"
+#include "cluster/link/internal.h"
+#include "peer.pb-c.h"
+
+/* -- ours ----------------------------------------------------------------------------- */
+
+static void put(uint64_t raft_id, const struct rollback_claim *from, Ringkeep__PeerRollback *to)
+{
+    *to = (Ringkeep__PeerRollback)RINGKEEP__PEER_ROLLBACK__INIT;
+    to->raft_id = raft_id;
+    to->run = from->run;
+    to->term = from->term;
+    to->vote = from->vote;
+    to->last_term = from->stored.term;
+    to->last_index = from->stored.index;
+    to->cut_term = from->cut.term;
+    to->cut_index = from->cut.index;
+}
+
+static Ringkeep__PeerRollback *put_self(struct cluster *c)
+{
+    static _Thread_local Ringkeep__PeerRollback self;
+    struct rollback_claim claim;
+    if (c->replica == NULL) {
+        return NULL;
+    }
+    replica_claim(c->replica, &claim);
+    if (claim.run == 0) {
+        return NULL; /* raft does not run yet */
+    }
+    put(c->self.raft_id, &claim, &self);
+    return &self;
+}
+
+static bool put_known(struct cluster *c, uint64_t raft_id, Ringkeep__PeerRollback *to)
+{
+    struct rollback_claim known;
+    if (c->replica == NULL || !replica_known(c->replica, raft_id, &known)) {
+        return false;
+    }
+    put(raft_id, &known, to);
+    return true;
+}
+
+void rollback_sync_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hello)
+{
+    static _Thread_local Ringkeep__PeerRollback known;
+    Ringkeep__PeerHello *h = hello;
+    h->rollback = put_self(c);
+    h->known = put_known(c, to_raft_id, &known) ? &known : NULL;
+}
+
+void rollback_sync_fill_status(struct cluster *c, void *status)
+{
+    static _Thread_local Ringkeep__PeerRollback known[LIMIT_MEMBERS], *list[LIMIT_MEMBERS];
+    Ringkeep__PeerStatus *s = status;
+    s->rollback = put_self(c);
+    s->known = list;
+    s->n_known = 0;
+    for (unsigned i = 0; i < c->directory.count; i++) {
+        const uint64_t raft_id = c->directory.row[i].raft_id;
+        if (raft_id != c->self.raft_id && put_known(c, raft_id, &known[s->n_known])) {
+            list[s->n_known] = &known[s->n_known];
+            s->n_known++;
+        }
+    }
+    s->has_quarantine = 1;
+    s->quarantine = (uint32_t)rollback_sync_rollback(c, c->self.raft_id, &s->until_index);
+    s->has_until_index = 1;
+}
+
+/* -- theirs ----------------------------------------------------------------------------- */
+
+static void get(const Ringkeep__PeerRollback *from, struct rollback_claim *to)
+{
+    *to = (struct rollback_claim){ .run = from->run,
+                                   .term = from->term,
+                                   .vote = from->vote,
+                                   .stored = { from->last_term, from->last_index },
+                                   .cut = { from->cut_term, from->cut_index } };
+}
+
+/* It may come from an older release, without a past. */
+static void hear(struct cluster *c,
+                 const struct directory_row *row,
+                 const Ringkeep__PeerRollback *rollback)
+{
+    struct rollback_claim claim;
+    char hex[CLUSTER_HEX];
+    uint64_t until = 0;
+    if (c->replica == NULL || rollback == NULL || rollback->raft_id != row->raft_id) {
+        return;
+    }
+    get(rollback, &claim);
+    const enum rollback_news news = replica_heard(c->replica, row->raft_id, &claim);
+    if (news == ROLLBACK_WENT_BACK) {
+        (void)rollback_sync_rollback(c, row->raft_id, &until);
+        log_security("peer", cluster_hex(row->member_id, hex),
+                     "went back in time: its disk is an older one or lost the end of its log; its "
+                     "votes do not count until it has caught up",
+                     err_name(ERR_CORRUPT));
+        log_warn("member %s went back in time: it has stored %llu and must have %llu before it "
+                 "votes again, in a later term; look at its disk",
+                 row->name, (unsigned long long)claim.stored.index, (unsigned long long)until);
+    } else if (news == ROLLBACK_OVER) {
+        log_info("member %s has caught up with its own past: its votes count again", row->name);
+    }
+}
+
+static void report(struct cluster *c,
+                   const struct directory_row *from,
+                   const Ringkeep__PeerRollback *known)
+{
+    struct rollback_claim most;
+    uint64_t until = 0;
+    if (c->replica == NULL || known == NULL || known->raft_id == 0) {
+        return;
+    }
+    get(known, &most);
+    if (replica_reported(c->replica, from->raft_id, known->raft_id, &most) == ROLLBACK_WENT_BACK) {
+        (void)rollback_sync_rollback(c, c->self.raft_id, &until);
+        log_error("this member went back in time: %s knows it with entry %llu in term %llu; it "
+                  "takes entries, and votes again in a later term once it has that; was its disk "
+                  "put back, or is it faulty?",
+                  from->name, (unsigned long long)until, (unsigned long long)most.term);
+    }
+}
+
+void rollback_sync_hello(struct cluster *c, const struct directory_row *from, const void *hello)
+{
+    const Ringkeep__PeerHello *h = hello;
+    hear(c, from, h->rollback);
+    if (h->known != NULL && h->known->raft_id == c->self.raft_id) {
+        report(c, from, h->known);
+    }
+}
+
+void rollback_sync_status(struct cluster *c, struct peer *from, const void *status)
+{
+    const Ringkeep__PeerStatus *s = status;
+    hear(c, &from->row, s->rollback);
+    for (size_t i = 0; i < s->n_known && i < LIMIT_MEMBERS; i++) {
+        if (directory_by_raft_id(&c->directory, s->known[i]->raft_id) != NULL) {
+            report(c, &from->row, s->known[i]);
+        }
+    }
+    from->rollback = s->quarantine > REPLICA_ROLLBACK_LEVEL ? REPLICA_ROLLBACK_COMPLETE
+                                                            : (enum replica_rollback)s->quarantine;
+    from->rollback_until = s->until_index;
+}
+
+enum replica_rollback rollback_sync_rollback(struct cluster *c, uint64_t raft_id, uint64_t *until)
+{
+    struct rollback_point point = { 0, 0 };
+    const enum replica_rollback rollback = c->replica == NULL
+                                               ? REPLICA_ROLLBACK_COMPLETE
+                                               : replica_rollback(c->replica, raft_id, &point);
+    *until = point.index;
+    return rollback;
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What members are known to have had, in a file of its own beside the log: two slots, so
+ * that a torn write leaves the one before. Written on the applier's thread, or at once on
+ * the loop where something must not happen before (a vote that is not given, a cut of the
+ * log). Of another incarnation, or another member: as if it were not there.
+ *
+ * Slot: "RKPAST01", sequence u64, cluster id 16, incarnation 16, raft id u64, size u64,
+ * the rows, zero; the last 32 bytes are the SHA-256 of the others. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crypt/digest.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "cluster/link/internal.h"
+
+enum { HEAD = 8 + 8 + ID_SIZE + ID_SIZE + 8 + 8, BODY = ROLLBACK_SYNC_SLOT - DIGEST_SIZE };
+_Static_assert(HEAD + ROLLBACK_ENCODED <= BODY, "the rows fit a slot");
+
+static const char magic[8] = { 'R', 'K', 'P', 'A', 'S', 'T', '0', '1' };
+
+struct job {
+    struct cluster *c;
+    uint64_t sequence;
+    enum err e;
+    int code; /* errno, if e is ERR_IO */
+    uint8_t slot[ROLLBACK_SYNC_SLOT];
+};
+
+/* -- slots ------------------------------------------------------------------------------- */
+
+static void seal(const uint8_t slot[ROLLBACK_SYNC_SLOT], uint8_t out[DIGEST_SIZE])
+{
+    const struct bytes body = bytes_of(slot, BODY);
+    digest_sha256(&body, 1, out);
+}
+
+static void fill_head(const struct cluster *c, uint64_t sequence, uint8_t slot[HEAD])
+{
+    memcpy(slot, magic, sizeof magic);
+    put_u64(slot + 8, sequence);
+    memcpy(slot + 16, c->self.cluster_id, ID_SIZE);
+    memcpy(slot + 32, c->self.recovery_epoch, ID_SIZE);
+    put_u64(slot + 48, c->self.raft_id);
+}
+
+static void fill(const struct cluster *c,
+                 uint64_t sequence,
+                 struct bytes rollback,
+                 uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    memset(slot, 0, ROLLBACK_SYNC_SLOT);
+    fill_head(c, sequence, slot);
+    put_u64(slot + 56, rollback.size);
+    memcpy(slot + HEAD, rollback.data, rollback.size);
+    seal(slot, slot + BODY);
+}
+
+static bool is_ours(const struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    uint8_t sum[DIGEST_SIZE], head[HEAD] = { 0 };
+    seal(slot, sum);
+    fill_head(c, get_u64(slot + 8), head);
+    return memcmp(sum, slot + BODY, sizeof sum) == 0 && memcmp(head, slot, 56) == 0 &&
+           get_u64(slot + 56) <= ROLLBACK_ENCODED;
+}
+
+/* -- read --------------------------------------------------------------------------------- */
+
+static void take_newer(struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    struct rollback_sync *k = &c->rollback_sync;
+    if (is_ours(c, slot) && get_u64(slot + 8) > k->sequence) {
+        k->sequence = get_u64(slot + 8);
+        k->kept_size = (size_t)get_u64(slot + 56);
+        memcpy(k->kept, slot + HEAD, k->kept_size);
+    }
+}
+
+struct bytes rollback_sync_load(struct cluster *c)
+{
+    static _Thread_local uint8_t slots[2 * ROLLBACK_SYNC_SLOT];
+    struct rollback_sync *k = &c->rollback_sync;
+    (void)snprintf(k->path, sizeof k->path, "%s/past", c->raft_dir);
+    k->has_mutex = k->has_mutex || uv_mutex_init(&k->mutex) == 0;
+    k->kept_size = 0;
+    const int fd = open(k->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return bytes_of(NULL, 0);
+    }
+    const ssize_t got = pread(fd, slots, sizeof slots, 0);
+    (void)close(fd);
+    if (got == (ssize_t)sizeof slots) {
+        take_newer(c, slots);
+        take_newer(c, slots + ROLLBACK_SYNC_SLOT);
+    }
+    return bytes_of(k->kept, k->kept_size);
+}
+
+/* -- written -------------------------------------------------------------------------------- */
+
+/* Both slots are there from the beginning: a full disk does not matter later. */
+static enum err write_slot(const char *path,
+                           uint64_t sequence,
+                           const uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    const off_t at = (off_t)(sequence & 1) * (off_t)ROLLBACK_SYNC_SLOT;
+    const bool fresh = access(path, F_OK) != 0;
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return syserr("open %s", path);
+    }
+    errno = fresh ? posix_fallocate(fd, 0, 2 * (off_t)ROLLBACK_SYNC_SLOT) : 0;
+    bool good = errno == 0;
+    good = good && pwrite(fd, slot, ROLLBACK_SYNC_SLOT, at) == (ssize_t)ROLLBACK_SYNC_SLOT &&
+           fdatasync(fd) == 0;
+    (void)close(fd);
+    return !good ? syserr("write %s", path) : fresh ? file_sync_name(path) : ERR_OK;
+}
+
+/* The applier may come to its job after the loop has written newer ones: the slot is theirs. */
+static enum err write_locked(struct cluster *c,
+                             uint64_t sequence,
+                             const uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    struct rollback_sync *k = &c->rollback_sync;
+    enum err e = ERR_OK;
+    uv_mutex_lock(&k->mutex);
+    if (sequence > k->written) {
+        e = write_slot(k->path, sequence, slot);
+        k->written = e == ERR_OK ? sequence : k->written;
+    }
+    uv_mutex_unlock(&k->mutex);
+    return e;
+}
+
+static void on_work(void *arg)
+{
+    struct job *j = arg;
+    j->e = write_locked(j->c, j->sequence, j->slot);
+    j->code = errno;
+}
+
+static void on_done(void *arg)
+{
+    struct job *j = arg;
+    struct cluster *c = j->c;
+    c->rollback_sync.writing = false;
+    if (j->e != ERR_OK && !c->stopped) {
+        log_warn("%s: cannot be written (%s): after a restart this member may take an old disk of "
+                 "another for a good one",
+                 c->rollback_sync.path, strerror(j->code));
+    }
+    free(j);
+    cluster_release(c);
+}
+
+void rollback_sync_tick(struct cluster *c)
+{
+    struct rollback_sync *k = &c->rollback_sync;
+    if (k->waiting == 0 || k->writing || c->stopped) {
+        return;
+    }
+    struct job *j = calloc(1, sizeof *j);
+    if (j == NULL) {
+        return;
+    }
+    *j = (struct job){ .c = c, .sequence = k->sequence + 1 };
+    fill(c, j->sequence, bytes_of(k->next, k->waiting), j->slot);
+    if (executor_post(c->o.applier, on_work, on_done, j) != ERR_OK) {
+        free(j);
+        return; /* the next tick */
+    }
+    cluster_hold(c);
+    k->sequence++;
+    k->waiting = 0;
+    k->writing = true;
+}
+
+void rollback_sync_keep(void *cluster, struct bytes rollback, bool now)
+{
+    struct cluster *c = cluster;
+    struct rollback_sync *k = &c->rollback_sync;
+    uint8_t slot[ROLLBACK_SYNC_SLOT];
+    if (!now) {
+        memcpy(k->next, rollback.data, rollback.size);
+        k->waiting = rollback.size;
+        return;
+    }
+    k->sequence++;
+    k->waiting = 0;
+    fill(c, k->sequence, rollback, slot);
+    if (write_locked(c, k->sequence, slot) != ERR_OK) {
+        log_error("%s", syserr_text(ERR_IO));
+        c->o.fatal(c->o.arg, "what this member is known to have had cannot be written");
+    }
+}

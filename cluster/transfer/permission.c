@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Leave for a target to have this member's state: it is a member, this one is a fit source, the
+ * log is kept (lease.c), and the store shows what the target needs. Loop thread; the connection's
+ * thread waits meanwhile. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "cluster/transfer/serve.h"
+#include "peer.pb-c.h"
+
+static void answer(struct serve *s, enum err e)
+{
+    s->asked = false;
+    if (s->busy) {
+        s->error = e;
+        atomic_store(&s->answered, true);
+    }
+}
+
+static void on_visible(void *arg, enum err e, uint64_t index)
+{
+    struct serve *s = arg;
+    struct cluster *c = s->c;
+    (void)index;
+    answer(s, e == ERR_OK ? ERR_OK : serve_says(s, ERR_LAGGING, "the source lags behind the log"));
+    cluster_release(c);
+}
+
+static void on_granted(void *arg, enum err e, uint64_t index)
+{
+    struct serve *s = arg;
+    if (e != ERR_OK) {
+        s->lease = NULL;
+        answer(s, serve_says(s, e,
+                             e == ERR_FULL
+                                 ? "too many transfers are under way, or the last one was too "
+                                   "slow for the writes; it is tried again"
+                                 : err_text(e)));
+        return;
+    }
+    const uint64_t wanted = s->state_index > index ? s->state_index : index;
+    cluster_hold(s->c);
+    const enum err waits = visible_wait(s->c, wanted, LIMIT_REQUEST_MS, on_visible, s);
+    if (waits != ERR_OK) {
+        on_visible(s, waits, 0);
+    }
+}
+
+/* The log has grown as far as it may for this transfer: it is given up, and writes go on. */
+static void on_spent(void *arg)
+{
+    struct serve *s = arg;
+    s->lease = NULL;
+    if (!s->busy || atomic_load(&s->spent)) {
+        return;
+    }
+    const uint64_t sent = atomic_load(&s->sent), size = atomic_load(&s->size);
+    const uint64_t ms = cluster_now_ms(s->c) - s->began_ms + 1;
+    (void)snprintf(
+        s->text, sizeof s->text,
+        "given up: %llu of %llu bytes moved in %llu s while the log grew to its bound; at "
+        "this rate of writes it needs more than %llu bytes a second, it had %llu",
+        (unsigned long long)sent, (unsigned long long)size, (unsigned long long)(ms / 1000),
+        (unsigned long long)(size * 1000 / ms), (unsigned long long)(sent * 1000 / ms));
+    log_warn("transfer to %s: %s", s->target.name, s->text);
+    atomic_store(&s->spent, true);
+    atomic_store(&s->stop, true);
+}
+
+/* A target that comes back before its old connection is known to be dead. */
+static bool end_older(struct serve *s)
+{
+    bool found = false;
+    for (unsigned i = 0; i < LIMIT_TRANSFERS; i++) {
+        struct serve *o = s->c->transfer->serve[i];
+        if (o != s && o->busy && o->target.raft_id == s->target.raft_id) {
+            atomic_store(&o->stop, true);
+            found = true;
+        }
+    }
+    return found;
+}
+
+/* A copy that waits for this target in another serve. */
+static void take_kept_copy(struct serve *s)
+{
+    for (unsigned i = 0; i < LIMIT_TRANSFERS; i++) {
+        struct serve *o = s->c->transfer->serve[i];
+        if (o == s || o->busy || !o->has_copy || o->copy_for != s->target.raft_id) {
+            continue;
+        }
+        serve_drop_copy(s);
+        s->copy = o->copy;
+        memcpy(s->sha256, o->sha256, sizeof s->sha256);
+        s->has_copy = true;
+        s->copy_for = o->copy_for;
+        o->has_copy = false;
+    }
+    if (s->copy_for != s->target.raft_id) {
+        serve_drop_copy(s);
+    }
+}
+
+/* Below twice the floor a member is no source, where another is as far and has room: it would
+ * copy its whole store to that disk. */
+static bool another_has_room(const struct serve *s)
+{
+    const struct cluster *c = s->c;
+    bool found = false;
+    for (unsigned i = 0; i < c->peer_count && !found; i++) {
+        const struct peer *p = c->peers[i];
+        found = peer_is_alive(p) && p->row.raft_id != s->target.raft_id && !p->damaged &&
+                !p->differs && p->space == CLUSTER_SPACE_ENOUGH &&
+                p->applied_index >= s->state_index;
+    }
+    return found;
+}
+
+static enum err check_open(struct serve *s, char *why)
+{
+    struct cluster *c = s->c;
+    cluster_refresh(c);
+    const struct directory_row *row = directory_by_hash(&c->directory, s->hash);
+    if (row == NULL || row->raft_id == c->self.raft_id) {
+        return serve_says(s, ERR_IDENTITY, "a key that is no member's");
+    }
+    s->target = *row;
+    if (store_is_damaged(c->o.store)) {
+        return serve_says(s, ERR_DAMAGED, "the source's own state is damaged");
+    }
+    const Ringkeep__TransferOpen *open = s->open;
+    const enum err e = greet_check(c, open->hello, row, why);
+    if (e != ERR_OK) {
+        return serve_says(s, e, why);
+    }
+    return c->health->leadership.space == CLUSTER_SPACE_ENOUGH || !another_has_room(s)
+               ? ERR_OK
+               : serve_says(s, ERR_FULL,
+                            "the source's disk is nearly full, another member's is not");
+}
+
+void transfer_permission_decide(void *serve)
+{
+    struct serve *s = serve;
+    struct cluster *c = s->c;
+    const Ringkeep__TransferOpen *open = s->open;
+    char why[LINK_WHY] = "";
+    const struct lease_callbacks on = { on_granted, on_spent, s };
+    s->asked = true;
+    if (c->stopped || c->replica == NULL) {
+        answer(s, ERR_CANCELLED);
+        return;
+    }
+    s->state_index = open->state_index;
+    enum err e = check_open(s, why);
+    if (e == ERR_OK && end_older(s)) {
+        e = serve_says(s, ERR_BUSY, "the connection before has not ended yet");
+    }
+    if (e == ERR_OK) {
+        take_kept_copy(s);
+        e = lease_take(c, &s->target, &on, &s->lease);
+        e = e == ERR_OK ? ERR_OK : serve_says(s, e, "the log cannot be kept for this transfer now");
+    }
+    if (e != ERR_OK) {
+        answer(s, e);
+    }
+}

@@ -1,0 +1,314 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""What others read of appliance/monitoring/metric.def: alert rules and their test, a dashboard,
+a MIB, the list in docs/operations/monitoring.md.
+
+make.py          writes them anew
+make.py --check  exits 1 where one is not as it would be written
+"""
+import json
+import re
+import sys
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+TABLE = HERE.parents[1] / "appliance/monitoring/metric.def"
+PAGE = HERE.parents[1] / "docs/operations/monitoring.md"
+MADE = "of appliance/monitoring/metric.def, by deploy/monitoring/make.py"
+RISES_MINUTES = 10
+SIGNS = {"ABOVE": ">", "BELOW": "<", "RISES": ">"}
+
+
+def arguments(text):
+    """The arguments of a row: commas in quotes or parentheses part nothing."""
+    parts, depth, quoted, part = [], 0, False, ""
+    for i, c in enumerate(text):
+        quoted ^= c == '"' and text[i - 1] != "\\"
+        depth += 0 if quoted else (c == "(") - (c == ")")
+        if c == "," and not quoted and depth == 0:
+            parts, part = [*parts, part], ""
+        else:
+            part += c
+    return [p.strip().strip('"') for p in [*parts, part]]
+
+
+def read():
+    """Groups of metrics with their headings, and the alerts."""
+    groups, alerts = [], []
+    for line in TABLE.read_text().splitlines():
+        if heading := re.fullmatch(r"/\* (.*) \*/", line):
+            groups.append((heading[1], []))
+        elif row := re.fullmatch(r"(VALUE|SERIES|ALERT)\((.*)\)", line):
+            fields = arguments(row[2])
+            if row[1] == "VALUE":
+                name, kind, number, _, text = fields
+                groups[-1][1].append({"name": name, "kind": kind, "object": int(number), "labels": [], "help": text})
+            elif row[1] == "SERIES":
+                name, kind, labels, _, text = fields
+                groups[-1][1].append({"name": name, "kind": kind, "object": 0, "labels": labels.split(","), "help": text})
+            else:
+                alerts.append(dict(zip(("name", "severity", "metric", "test", "bound", "seconds", "text"), fields)))
+    return [(heading, metrics) for heading, metrics in groups if metrics], alerts
+
+
+# -- alert rules ---------------------------------------------------------------------------
+
+
+def expression(alert):
+    metric = 'up{job="ringkeep"}' if alert["metric"] == "up" else alert["metric"]
+    if alert["test"] == "RISES":
+        metric = f"increase({metric}[{RISES_MINUTES}m])"
+    return f"{metric} {SIGNS[alert['test']]} {alert['bound']}"
+
+
+def runbook(alert):
+    return f"monitoring.md#{alert['name'].lower()}"
+
+
+def rules(alerts):
+    yield f"# SPDX-License-Identifier: Apache-2.0\n# Made {MADE}.\n# The members are scraped as the job \"ringkeep\".\n"
+    yield "groups:\n  - name: ringkeep\n    rules:\n"
+    for a in alerts:
+        yield f"      - alert: {a['name']}\n        expr: {expression(a)}\n        for: {a['seconds']}s\n"
+        yield f"        labels: {{ severity: {a['severity'].lower()} }}\n        annotations:\n"
+        yield f"          summary: \"{{{{ $labels.instance }}}}: {a['text']}\"\n          runbook: {runbook(a)}\n"
+
+
+GOOD_MINUTES = 20
+
+
+def course(alert):
+    """Values a minute: right at the bound, then past it."""
+    bound, hours = int(alert["bound"]), 200
+    if alert["test"] == "RISES":
+        return f"0x{GOOD_MINUTES} {bound + 1}+{bound + 1}x{hours}"
+    return f"{bound}x{GOOD_MINUTES} {bound + (1 if alert['test'] == 'ABOVE' else -1)}x{hours}"
+
+
+def rules_test(alerts):
+    yield f"# SPDX-License-Identifier: Apache-2.0\n# Made {MADE}: promtool test rules alerts_test.yml\n"
+    yield "rule_files: [alerts.yml]\nevaluation_interval: 1m\ntests:\n"
+    for a in alerts:
+        begins, lasts = GOOD_MINUTES + 1, -(-int(a["seconds"]) // 60)
+        labels = 'job="ringkeep",instance="m1:9410"'
+        yield f"  - interval: 1m\n    input_series:\n      - series: '{a['metric']}{{{labels}}}'\n        values: {course(a)}\n"
+        yield f"    alert_rule_test:\n      - {{ eval_time: {GOOD_MINUTES}m, alertname: {a['name']}, exp_alerts: [] }}\n"
+        if lasts > 0:
+            yield f"      - {{ eval_time: {begins + lasts - 1}m, alertname: {a['name']}, exp_alerts: [] }}\n"
+        yield f"      - eval_time: {begins + lasts + 1}m\n        alertname: {a['name']}\n        exp_alerts:\n"
+        yield f"          - exp_labels: {{ severity: {a['severity'].lower()}, job: ringkeep, instance: \"m1:9410\" }}\n"
+        yield f"            exp_annotations: {{ summary: \"m1:9410: {a['text']}\", runbook: \"{runbook(a)}\" }}\n"
+
+
+# -- dashboard -------------------------------------------------------------------------------
+
+SOURCE = {"type": "prometheus", "uid": "${source}"}
+CHOSEN = 'instance=~"$member"'
+WIDTH, HEIGHT = 8, 7
+FIRST = [  # what somebody wants to see at once: title, unit, expression, legend
+    ("Members that serve", "short", f"sum(ringkeep_ready{{{CHOSEN}}})", "members"),
+    ("Voters that may still fail", "short", f"min(ringkeep_voters_spare{{{CHOSEN}}})", "voters"),
+    ("Alerts", "short", 'sum by (alertname) (ALERTS{alertname=~"Ringkeep.*",alertstate="firing"})', "{{alertname}}"),
+    ("Requests a second", "reqps", f"sum by (kind) (rate(ringkeep_requests_total{{{CHOSEN}}}[$__rate_interval]))", "{{kind}}"),
+    ("Requests that failed, a second", "reqps",
+     f'sum by (kind, result) (rate(ringkeep_requests_total{{{CHOSEN},result!="ok"}}[$__rate_interval]))', "{{kind}} {{result}}"),
+    ("99 of 100 are answered within", "s",
+     f"histogram_quantile(0.99, sum by (kind, le) (rate(ringkeep_request_duration_seconds_bucket{{{CHOSEN}}}[$__rate_interval])))", "{{kind}}"),
+]
+
+
+def unit(name):
+    return next((u for end, u in (("_seconds", "s"), ("_bytes", "bytes"), ("_seconds_total", "s")) if name.endswith(end)), "short")
+
+
+def panel(number, place, title, unit_name, query, legend, text=""):
+    return {"id": number, "type": "timeseries", "title": title, "description": text, "datasource": SOURCE,
+            "gridPos": {"h": HEIGHT, "w": WIDTH, "x": place % 3 * WIDTH, "y": place // 3 * HEIGHT},
+            "fieldConfig": {"defaults": {"unit": unit_name}, "overrides": []},
+            "targets": [{"refId": "A", "datasource": SOURCE, "expr": query, "legendFormat": legend}]}
+
+
+def metric_panel(number, place, m):
+    legend = " ".join(["{{instance}}", *(f"{{{{{label}}}}}" for label in m["labels"])])
+    query = f"{m['name']}{{{CHOSEN}}}"
+    if m["kind"] == "COUNTER":
+        query = f"rate({query}[$__rate_interval])"
+    return panel(number, place, m["name"], unit(m["name"]), query, legend, m["help"])
+
+
+def dashboard(groups):
+    panels = [panel(i + 1, i, *row) for i, row in enumerate(FIRST)]
+    number, y = len(FIRST) + 1, 2 * HEIGHT
+    for heading, metrics in groups:
+        inner = [m for m in metrics if m["kind"] != "HISTOGRAM"]
+        row = {"id": number, "type": "row", "title": heading, "collapsed": True, "gridPos": {"h": 1, "w": 24, "x": 0, "y": y},
+               "panels": [metric_panel(number + 1 + i, i, m) for i, m in enumerate(inner)]}
+        for one in row["panels"]:
+            one["gridPos"]["y"] += y + 1
+        panels.append(row)
+        number, y = number + 1 + len(inner), y + 1
+    choices = [
+        {"name": "source", "type": "datasource", "query": "prometheus", "label": "Source"},
+        {"name": "member", "type": "query", "datasource": SOURCE, "query": "label_values(ringkeep_ready, instance)", "label": "Member",
+         "refresh": 2, "includeAll": True, "multi": True, "allValue": ".*", "current": {"text": "All", "value": "$__all"}},
+    ]
+    made = {"title": "Ringkeep", "uid": "ringkeep", "tags": ["ringkeep"], "schemaVersion": 36, "editable": True, "refresh": "30s",
+            "time": {"from": "now-6h", "to": "now"}, "templating": {"list": choices}, "panels": panels}
+    yield json.dumps(made, indent=1) + "\n"
+
+
+def queries(groups):
+    """The dashboard's queries as rules, which promtool can check."""
+    def all_panels(panels):
+        for p in panels:
+            yield from all_panels(p["panels"]) if "panels" in p else [p]
+    yield "groups:\n  - name: dashboard\n    rules:\n"
+    for p in all_panels(json.loads("".join(dashboard(groups)))["panels"]):
+        query = p["targets"][0]["expr"].replace("$__rate_interval", "5m").replace("$member", ".*")
+        yield f"      - record: panel:{p['id']}\n        expr: {json.dumps(query)}\n"
+
+
+# -- MIB -------------------------------------------------------------------------------------
+
+TYPES = {"GAUGE": "RingkeepGauge64", "COUNTER": "Counter64", "BALANCE": "Integer32"}
+MIB_HEAD = """RINGKEEP-MIB DEFINITIONS ::= BEGIN
+
+-- SPDX-License-Identifier: Apache-2.0
+-- Made {made}.
+-- Debian ships net-snmp without the IETF modules. So this module imports only what every MIB
+-- parser has built in, spells out its own root, and defines its own textual conventions.
+
+IMPORTS
+    MODULE-IDENTITY, OBJECT-TYPE, NOTIFICATION-TYPE, Counter64, Integer32 FROM SNMPv2-SMI
+    TEXTUAL-CONVENTION FROM SNMPv2-TC
+    MODULE-COMPLIANCE, OBJECT-GROUP, NOTIFICATION-GROUP FROM SNMPv2-CONF;
+
+ringkeepMIB MODULE-IDENTITY
+    LAST-UPDATED "202612280000Z"
+    ORGANIZATION "Ringkeep"
+    CONTACT-INFO "see README.md of Ringkeep"
+    DESCRIPTION "What can be watched of a member of a Ringkeep cluster. It lies below the playpen of net-snmp,
+        since the project has no number of its own."
+    REVISION "202612280000Z"
+    DESCRIPTION "Rename the subtree of objects to ringkeepMIBObjects, define the textual conventions here,
+        and add objects about backups. No object identifier changes."
+    REVISION "202612210000Z"
+    DESCRIPTION "The first one."
+    ::= {{ iso org(3) dod(6) internet(1) private(4) enterprises(1) netSnmp(8072)
+          netSnmpExperimental(9999) netSnmpPlaypen(9999) 1792 }}
+
+RingkeepText ::= TEXTUAL-CONVENTION
+    DISPLAY-HINT "255a"
+    STATUS current
+    DESCRIPTION "Printable text, encoded like DisplayString."
+    SYNTAX OCTET STRING (SIZE (0..255))
+
+RingkeepBoolean ::= TEXTUAL-CONVENTION
+    STATUS current
+    DESCRIPTION "A boolean, encoded like TruthValue."
+    SYNTAX INTEGER {{ true(1), false(2) }}
+
+RingkeepGauge64 ::= TEXTUAL-CONVENTION
+    DISPLAY-HINT "d"
+    STATUS current
+    DESCRIPTION "A 64-bit value that may rise and fall, encoded like CounterBasedGauge64."
+    SYNTAX Counter64
+
+ringkeepNotifications OBJECT IDENTIFIER ::= {{ ringkeepMIB 0 }}
+ringkeepMIBObjects    OBJECT IDENTIFIER ::= {{ ringkeepMIB 1 }}
+ringkeepConformance   OBJECT IDENTIFIER ::= {{ ringkeepMIB 2 }}
+ringkeepValues        OBJECT IDENTIFIER ::= {{ ringkeepMIBObjects 1 }}
+"""
+TABLES = [  # name, its number, index, columns: name, type, description
+    ("Member", 2, "The members of the cluster, as this one sees them.", [
+        ("Name", "RingkeepText (SIZE (1..64))", "Name of the member."),
+        ("Alive", "RingkeepBoolean", "Whether this member hears that one."),
+        ("AppliedIndex", "RingkeepGauge64", "Newest entry that it had when it was last heard.")]),
+    ("Alert", 3, "What may be wrong. docs/operations/monitoring.md says what to do about each.", [
+        ("Name", "RingkeepText (SIZE (1..64))", "Name of the alert."),
+        ("Severity", "RingkeepText", "critical: somebody has to act at once; warning: soon."),
+        ("Text", "RingkeepText", "What is wrong while it is raised."),
+        ("Raised", "RingkeepBoolean", "Whether it is so now.")]),
+]
+
+
+def camel(name):
+    first, *rest = name.removeprefix("ringkeep_").split("_")
+    return "ringkeep" + "".join(word.capitalize() for word in (first, *rest))
+
+
+def object_type(name, syntax, access, text, place, more=""):
+    return (f"\n{name} OBJECT-TYPE\n    SYNTAX {syntax}\n    MAX-ACCESS {access}\n    STATUS current\n"
+            f"    DESCRIPTION \"{text}\"\n{more}    ::= {{ {place} }}\n")
+
+
+def mib_table(word, number, text, columns):
+    name = f"ringkeep{word}"
+    yield object_type(f"{name}Table", f"SEQUENCE OF Ringkeep{word}Entry", "not-accessible", text, f"ringkeepMIBObjects {number}")
+    entry = f"Ringkeep{word}Entry"
+    yield object_type(f"{name}Entry", entry, "not-accessible", "One row.", f"{name}Table 1", f"    INDEX {{ {name}Name }}\n")
+    fields = ",\n".join(f"    {name}{column} {syntax.split(' (')[0]}" for column, syntax, _ in columns)
+    yield f"\n{entry} ::= SEQUENCE {{\n{fields}\n}}\n"
+    for i, (column, syntax, about) in enumerate(columns):
+        yield object_type(f"{name}{column}", syntax, "read-only" if i else "not-accessible", about, f"{name}Entry {i + 1}")
+
+
+def mib(groups):
+    values = [m for _, metrics in groups for m in metrics if m["object"]]
+    shown = [camel(m["name"]) for m in values] + [f"ringkeep{t[0]}{c[0]}" for t in TABLES for c in t[3][1:]]
+    yield MIB_HEAD.format(made=MADE)
+    for m in values:
+        yield object_type(camel(m["name"]), TYPES[m["kind"]], "read-only", m["help"], f"ringkeepValues {m['object']}")
+    for table in TABLES:
+        yield from mib_table(*table)
+    traps = ("ringkeepAlertOn", "An alert was raised."), ("ringkeepAlertOff", "An alert has passed.")
+    for i, (name, text) in enumerate(traps):
+        yield (f"\n{name} NOTIFICATION-TYPE\n    OBJECTS {{ ringkeepAlertSeverity, ringkeepAlertText }}\n    STATUS current\n"
+               f"    DESCRIPTION \"{text}\"\n    ::= {{ ringkeepNotifications {i + 1} }}\n")
+    yield ("\nringkeepGroup OBJECT-GROUP\n    OBJECTS {\n        " + ",\n        ".join(shown) + "\n    }\n    STATUS current\n"
+           "    DESCRIPTION \"All objects.\"\n    ::= { ringkeepConformance 1 }\n")
+    yield ("\nringkeepTraps NOTIFICATION-GROUP\n    NOTIFICATIONS { ringkeepAlertOn, ringkeepAlertOff }\n    STATUS current\n"
+           "    DESCRIPTION \"All traps.\"\n    ::= { ringkeepConformance 2 }\n")
+    yield ("\nringkeepCompliance MODULE-COMPLIANCE\n    STATUS current\n    DESCRIPTION \"All of it.\"\n    MODULE\n"
+           "        MANDATORY-GROUPS { ringkeepGroup, ringkeepTraps }\n    ::= { ringkeepConformance 3 }\n\nEND\n")
+
+
+# -- docs ------------------------------------------------------------------------------------
+
+
+def page(groups, alerts):
+    text = PAGE.read_text()
+    begin, end = text.index("## Metrics\n"), text.index("\n## ", text.index("## Metrics\n"))
+    lines = ["## Metrics", "What never happened has no line. The list is made " + MADE + ".", ""]
+    for heading, metrics in groups:
+        lines += [f"| {heading} | |", "|---|---|"]
+        for m in metrics:
+            labels = "{" + ", ".join(m["labels"]) + "}" if m["labels"] else ""
+            lines.append(f"| `{m['name']}{labels}` | {m['help']} |")
+        lines.append("")
+    for a in alerts:
+        if f"\n### {a['name']}\n" not in text:
+            sys.exit(f"{PAGE.name} does not say what to do about {a['name']}")
+    yield text[:begin] + "\n".join(lines) + text[end:].lstrip("\n")
+
+
+def main():
+    groups, alerts = read()
+    if sys.argv[1:] == ["--queries"]:
+        print("".join(queries(groups)), end="")
+        return 0
+    made = {HERE / "alerts.yml": rules(alerts), HERE / "alerts_test.yml": rules_test(alerts),
+            HERE / "dashboard.json": dashboard(groups), HERE / "RINGKEEP-MIB.txt": mib(groups), PAGE: page(groups, alerts)}
+    differs = 0
+    for path, parts in made.items():
+        text = "".join(parts)
+        if sys.argv[1:] != ["--check"]:
+            path.write_text(text)
+        elif not path.exists() or path.read_text() != text:
+            print(f"{path.relative_to(HERE.parents[1])} is not made {MADE}")
+            differs = 1
+    return differs
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The keeper as a process: its files, its loop over the workers' sockets. Only
+ * hsm-sim/hsm_main.c uses it. */
+#ifndef RINGKEEP_HSM_SIM_KEYMGR_PROCESS_H
+#define RINGKEEP_HSM_SIM_KEYMGR_PROCESS_H
+
+#include <stdbool.h>
+
+/* Sockets to the workers are descriptors 3 .. 3 + workers - 1; the working
+ * directory is the member's. `isolated`: under an uid of its own. Returns enum hsm_exit. */
+int hsm_keymgr_run(unsigned workers, bool isolated);
+
+#endif

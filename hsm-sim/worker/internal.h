@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files of the worker share; nobody else includes it. One thread. */
+#ifndef RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
+#define RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
+
+#include "hsm-sim/audit/uses.h"
+#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/object/object.h"
+#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/worker/generator.h"
+
+/* One handle's keys as AES schedules. Wiped when it leaves the cache. */
+struct session_keys {
+    uint64_t handle; /* 0: free */
+    uint64_t checked_ms, used;
+    struct keymgr_keys session_info; /* bk, pub and ck are zero here */
+    struct seal_ring ring;
+    struct xaes *ck; /* owned */
+};
+
+/* Of one login: what did not unwrap or had no right padding. */
+#define WORKER_GUESSERS 64u
+struct guesses {
+    uint8_t family[ID_SIZE];
+    uint64_t owner; /* of the keyring's id */
+    unsigned count;
+    uint64_t last_ms, wait_until_ms;
+};
+
+/* What the keeper has not been told yet (uses.c). */
+struct worker_audit {
+    struct audit_uses *uses; /* owned */
+    uint64_t *first;         /* owned: uses that were seen */
+    uint64_t run;            /* drawn at the start */
+    uint64_t reported_ns;
+    bool holds; /* the keeper knows that there may be some */
+};
+
+struct worker {
+    const struct clock *clock;
+    struct worker_audit audit;
+    struct keymgr_link link;
+    struct mech mech;
+    struct worker_generator *generator; /* borrowed; NULL: keys are made in the verb */
+    struct multibuf *multibuf;          /* borrowed */
+    struct job *job;                    /* of the request under work; NULL: it is computed alone */
+    bool unhealthy;                     /* the self-test failed: every verb is refused */
+    struct session_keys *cache;         /* LIMIT_KEY_CACHE */
+    unsigned latest;                    /* the one that was asked for last */
+    uint64_t uses;
+    struct core_origin origin; /* of the request under work */
+    uint64_t log_s;            /* second of the refusals counted in log_lines */
+    unsigned log_lines;
+    struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
+    struct secret material; /* a key being made or imported */
+    struct secret scratch;  /* LIMIT_KEYMGR_FRAME: answers of the keeper; a key being unwrapped */
+    struct guesses guesses[WORKER_GUESSERS];
+    /* Keys with a result that failed its own check: not used again by this worker. */
+    uint8_t faulty[LIMIT_FAULTY_KEYS][ID_SIZE];
+    unsigned faulty_count; /* ever; the oldest goes first */
+};
+
+/* Where a reply is put together. Sections are added in order. */
+struct answer {
+    struct core_reply *reply;
+    uint8_t *at;
+    size_t left;
+    unsigned sections;
+};
+/* The next section is the `size` bytes just written at a->at. */
+void answer_add(struct answer *a, size_t size);
+enum err answer_copy(struct answer *a, struct bytes b) MUST_USE;
+
+/* hsm-sim/worker/keys.c */
+enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out) MUST_USE;
+void worker_keys_drop(struct worker *w);
+/* The core's time for what this login does: the wall clock, never behind the keeper's. */
+uint64_t worker_now_s(const struct worker *w, const struct session_keys *k);
+/* Asks the keeper; sections lie in w->scratch until worker_scratch_wipe. */
+enum err worker_ask(struct worker *w,
+                    const struct core_request *request,
+                    struct core_reply *reply) MUST_USE;
+void worker_scratch_wipe(struct worker *w);
+/* A line of the security log about the request under work. */
+void worker_note(
+    const struct worker *w, const char *class_name, const char *who, const char *what, enum err e);
+/* The row's roles against the handle's: ERR_LOGIN_REQUIRED, ERR_ROLE. */
+enum err worker_keys_may(struct worker *w,
+                         const struct core_command_row *row,
+                         uint64_t handle) MUST_USE;
+/* It holds the keyring's key, so that it can seal. ERR_LOGIN_REQUIRED. */
+enum err worker_may_make(const struct session_keys *keys) MUST_USE;
+
+/* The keys of a handle as they were asked for last; NULL: not known. */
+struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
+
+/* hsm-sim/worker/uses.c: once for each answer, before it is given. An error is the answer then. */
+enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
+enum err worker_uses_open(struct worker *w) MUST_USE;
+void worker_uses_close(struct worker *w);
+
+/* hsm-sim/worker/multibuf.c: true where the lane's result is all of the answer. */
+bool worker_multibuf_answer(const struct worker *w, const struct core_request *r, struct answer *a);
+
+/* hsm-sim/worker/use.c: a blob opened for one use, wiped at the end of its scope. */
+struct key_use {
+    struct worker *worker;
+    struct session_keys *keys;
+    struct seal_opened opened;
+    size_t size; /* bytes of w->plain in use */
+    const struct key_info *info;
+    struct key_info public_info;
+    uint8_t public_material[FASTKEY_RSA_BYTES + 8u];
+};
+#define KEY_USE_SCOPED __attribute__((cleanup(key_use_end))) struct key_use
+enum err key_use_open(struct key_use *u,
+                      struct worker *w,
+                      uint64_t handle,
+                      struct bytes blob,
+                      unsigned sections) MUST_USE;
+void key_use_end(struct key_use *u);
+/* mech_run on an opened key: one whose result fails its check (ERR_FAULT) is set aside. */
+enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c) MUST_USE;
+/* One error for whatever is wrong with a blob or an envelope. */
+enum err worker_blob_error(enum err e);
+
+/* The handlers of all rows that workers answer. */
+typedef enum err (*worker_handler)(struct worker *w,
+                                   const struct core_request *r,
+                                   struct answer *a);
+#define DECLARE_KEYMGR(handler)
+#define DECLARE_INTERNAL(handler)
+#define DECLARE_WORKER(handler)                                                                    \
+    enum err handler(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
+#define COMMAND(number, name, runs, handler, state, roles, leaves, sections) DECLARE_##runs(handler)
+#include "proto/table/core.def"
+#undef COMMAND
+#undef DECLARE_KEYMGR
+#undef DECLARE_INTERNAL
+#undef DECLARE_WORKER
+
+/* hsm-sim/worker/tags.c: adds the search tags to the answer of a verb that sealed stored objects.
+ */
+enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
+
+/* hsm-sim/worker/gcm_stream.c: ENCRYPT or DECRYPT of more data than one request carries. */
+enum err worker_gcm_stream(struct worker *w,
+                           const struct core_request *r,
+                           enum mech_op op,
+                           struct answer *a) MUST_USE;
+
+/* hsm-sim/worker/make.c: seals an object with this material (none: kind 4) and adds the
+ * blob to the answer. bind: the family, used for kind 2 alone. */
+enum err worker_seal(const struct seal_ring *ring,
+                     const struct object *o,
+                     const uint8_t *bind,
+                     const struct key_info *info,
+                     struct answer *a) MUST_USE;
+
+/* What one key is asked to do with another, or with data. */
+struct key_act {
+    enum mech_op op;
+    uint64_t mechanism;
+    const struct mech_row *row;
+    struct bytes parameter;
+    struct bytes authorization;   /* 16 bytes of the keeper's, or none */
+    const struct key_info *other; /* wrapped, unwrapped, derived; may be NULL */
+};
+/* hsm-sim/worker/use.c: class, usage, mechanisms, policies, and the key's own authorization,
+ * which is spent where it is good for one use. */
+enum err key_use_check(struct key_use *u, const struct key_act *act) MUST_USE;
+/* The same but for the authorization: what begins a multi-part operation. */
+enum err key_use_rules(struct key_use *u, const struct key_act *act) MUST_USE;
+bool key_use_takes(const struct key_info *k, uint64_t mechanism); /* CKA_ALLOWED_MECHANISMS */
+/* For mech_run. */
+void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
+
+/* hsm-sim/worker/part.c: what PART hashed before these last data, into the mechanisms' digest; an
+ * empty continuation: nothing. ERR_CONTINUATION. */
+enum err worker_part_resume(const struct key_use *u,
+                            const struct key_act *act,
+                            struct bytes continuation,
+                            struct mech_call *call) MUST_USE;
+
+/* hsm-sim/worker/auth.c. For uses: ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
+enum err worker_auth_use(struct key_use *u, struct bytes authorization) MUST_USE;
+/* For changes and destruction of an assigned key. */
+enum err worker_auth_owner(struct key_use *u, struct bytes authorization) MUST_USE;
+
+/* hsm-sim/worker/guess.c: a login that tries bytes to learn from the answers must wait:
+ * ERR_THROTTLED. */
+enum err worker_guess_may(const struct key_use *u) MUST_USE;
+enum err worker_guess_failed(const struct key_use *u, enum err e) MUST_USE; /* gives e */
+
+/* hsm-sim/worker/make.c: parts of making an object, for the verbs that make one from another.
+ * Material lies in w->material and is wiped at the end of the scope. */
+void worker_material_wipe(struct worker **w);
+#define MATERIAL_SCOPED __attribute__((cleanup(worker_material_wipe), unused)) struct worker
+enum err worker_kind_of(const struct core_request *r, unsigned *kind) MUST_USE;
+/* Sizes in bytes of a secret key of this type. ERR_KEY_SIZE, ERR_TEMPLATE: no such type. */
+enum err worker_secret_size(uint64_t type, uint64_t size) MUST_USE;
+/* Sets class and type by the template; ERR_TEMPLATE for what cannot be made from bytes. */
+enum err worker_make_kind(struct object *o) MUST_USE;
+/* Where policy 43 is off: a key of a kind that FIPS does not approve. */
+bool worker_not_approved(const struct session_keys *keys, const struct object *o);
+/* From `size` bytes of w->material, laid out as for IMPORT, after object_begin: checks the
+ * key, seals, answers [blob][attributes]. */
+enum err worker_make_from(struct worker *w,
+                          struct session_keys *keys,
+                          struct object *o,
+                          size_t size,
+                          struct answer *a) MUST_USE;
+enum err worker_finish(struct session_keys *keys,
+                       const struct object *o,
+                       unsigned bits,
+                       struct bytes material,
+                       struct answer *a) MUST_USE;
+/* The import envelope for this template: *size bytes of w->material. */
+enum err worker_envelope_open(struct worker *w,
+                              uint64_t handle,
+                              struct bytes template,
+                              struct bytes challenge,
+                              struct bytes envelope,
+                              size_t *size) MUST_USE;
+
+#endif

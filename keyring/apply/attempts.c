@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tries at a key's own authorization data, counted in the key's row: reserved before a core
+ * compares, resolved before its answer leaves, so that no wrong try goes uncounted. One at a
+ * time per key, so that the count which the core is shown is exact; a reservation that expired
+ * was a failure. The limit lies sealed in the key: the core applies it. Runs inside apply. */
+#include "keyring/apply/internal.h"
+
+#include "command.pb-c.h"
+
+struct attempts {
+    struct rows_key key;
+    Ringkeep__ObjectRow *row;       /* owned */
+    Ringkeep__Reservation *pending; /* borrowed; NULL: none that still stands */
+    uint32_t failed;
+};
+#define ATTEMPTS_SCOPED __attribute__((cleanup(drop_attempts))) struct attempts
+
+static void drop_attempts(struct attempts *t)
+{
+    rows_drop(t->row);
+}
+
+static void fail_once(struct attempts *t)
+{
+    if (t->failed < UINT32_MAX) {
+        t->failed++;
+    }
+}
+
+/* A try of the future is one of before the stamp was set back (keyring/apply/clock.c). */
+static bool is_over(const struct apply *a, const Ringkeep__Reservation *r)
+{
+    const uint64_t apart = a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
+    return apart > LIMIT_RESERVATION_S;
+}
+
+static enum err load(struct apply *a,
+                     ProtobufCBinaryData keyring_id,
+                     ProtobufCBinaryData object_id,
+                     struct attempts *t)
+{
+    if (!apply_sized(keyring_id, ID_SIZE) || !apply_sized(object_id, ID_SIZE)) {
+        return ERR_MALFORMED;
+    }
+    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(keyring_id)));
+    t->key = rows_key_pair(apply_bytes(keyring_id), apply_bytes(object_id));
+    TRY(rows_get_object(a->v, rows_key_bytes(&t->key), &t->row));
+    t->failed = t->row->has_failed ? t->row->failed : 0;
+    t->pending = t->row->pending;
+    if (t->pending != NULL && is_over(a, t->pending)) {
+        t->pending = NULL;
+        fail_once(t);
+    }
+    return ERR_OK;
+}
+
+static enum err save(struct apply *a, const struct attempts *t)
+{
+    Ringkeep__ObjectRow row = *t->row;
+    row.has_failed = t->failed != 0;
+    row.failed = t->failed;
+    row.pending = t->pending;
+    a->out->number = t->failed;
+    return rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&t->key), &row);
+}
+
+static bool is_pending(const struct attempts *t, ProtobufCBinaryData attempt_id)
+{
+    return t->pending != NULL && apply_same(t->pending->attempt_id, attempt_id);
+}
+
+enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__KeyReserve *reserve = c->key_reserve;
+    Ringkeep__Reservation r = RINGKEEP__RESERVATION__INIT;
+    ATTEMPTS_SCOPED t = { 0 };
+    if (!apply_sized(reserve->attempt_id, ID_SIZE) || !apply_sized(reserve->member_id, ID_SIZE)) {
+        return ERR_MALFORMED;
+    }
+    const enum err member = rows_exist(a->v, STORE_MEMBERS, apply_bytes(reserve->member_id));
+    if (member != ERR_OK) {
+        return member == ERR_NOTFOUND ? ERR_REFUSED : member;
+    }
+    TRY(load(a, reserve->keyring_id, reserve->object_id, &t));
+    a->out->number = t.failed;
+    if (t.pending != NULL) {
+        return is_pending(&t, reserve->attempt_id) ? ERR_EXISTS : ERR_BUSY;
+    }
+    r.attempt_id = reserve->attempt_id;
+    r.member_id = reserve->member_id;
+    r.stamp_s = a->stamp;
+    t.pending = &r;
+    return save(a, &t);
+}
+
+enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__KeyResolve *resolve = c->key_resolve;
+    const bool not_compared = resolve->has_not_compared && resolve->not_compared;
+    ATTEMPTS_SCOPED t = { 0 };
+    if (!apply_sized(resolve->attempt_id, ID_SIZE) || (not_compared && resolve->ok)) {
+        return ERR_MALFORMED;
+    }
+    TRY(load(a, resolve->keyring_id, resolve->object_id, &t));
+    a->out->number = t.failed;
+    if (is_pending(&t, resolve->attempt_id)) {
+        t.pending = NULL;
+    } else if (resolve->ok) {
+        return ERR_TIMEOUT; /* expired, counted as wrong: clears nothing */
+    }
+    if (resolve->ok) {
+        t.failed = 0;
+    } else if (!not_compared) {
+        fail_once(&t);
+    }
+    return save(a, &t);
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See revocation.h. */
+#include "keyring/apply/revocation.h"
+
+#include <string.h>
+
+#include "command.pb-c.h"
+#include "keyring/store/query.h"
+#include "proto/policy.h"
+
+/* Of one: the verb's first field is the keyring's id. */
+static enum takes takes_of(unsigned field)
+{
+    static const struct {
+        unsigned field;
+        enum takes takes;
+    } rows[] = {
+        { RINGKEEP__COMMAND__OP_OBJECT_DESTROY, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_OBJECT_UPDATE, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_KEYRING_PUT, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_KEYRING_RESET, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_KEYRING_DELETE, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_UNASSIGN, TAKES_FROM_ONE },
+        { RINGKEEP__COMMAND__OP_CLIENT_REVOKE, TAKES_FROM_ANY },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (rows[i].field == field) {
+            return rows[i].takes;
+        }
+    }
+    return TAKES_NOTHING;
+}
+
+bool revocation_is_any(unsigned field)
+{
+    return takes_of(field) != TAKES_NOTHING;
+}
+
+static enum err see_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
+{
+    bool *leased = arg;
+    (void)key;
+    *leased = *leased || row->strict == POLICY_STRICT_LEASE;
+    return *leased ? ERR_NOTFOUND : ERR_OK;
+}
+
+struct taking revocation_note(unsigned field, const void *op_message)
+{
+    struct taking t = { .takes = takes_of(field) };
+    const ProtobufCMessage *m = op_message;
+    ProtobufCBinaryData id;
+    if (t.takes == TAKES_FROM_ONE) {
+        memcpy(&id, (const uint8_t *)m + m->descriptor->fields[0].offset, sizeof id);
+        if (id.len == ID_SIZE) {
+            memcpy(t.keyring_id, id.data, ID_SIZE);
+        } else {
+            t.takes = TAKES_NOTHING; /* apply refuses it */
+        }
+    }
+    return t;
+}
+
+bool revocation_concerns_leases(const struct store_view *v, const struct taking *t, bool absent)
+{
+    struct query_uses uses;
+    bool leased = false;
+    if (t->takes == TAKES_FROM_ANY) {
+        const enum err e = query_each_keyring(v, bytes_of(NULL, 0), see_keyring, &leased);
+        return leased || e != ERR_OK;
+    }
+    if (t->takes == TAKES_NOTHING) {
+        return false;
+    }
+    const enum err e = query_uses(v, t->keyring_id, &uses);
+    return e == ERR_NOTFOUND ? absent : e != ERR_OK || uses.strict == POLICY_STRICT_LEASE;
+}
+
+bool revocation_is_leased(const struct store_view *v, unsigned field, const void *op_message)
+{
+    const struct taking t = revocation_note(field, op_message);
+    return revocation_concerns_leases(v, &t, false);
+}

@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The folders of a store; see keyring/store/directory.h. No state; the store's owner calls. */
+#include "keyring/store/directory.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/syserr.h"
+
+#define FIRST_NUMBER 1u
+#define COPY_PREFIX "copy."
+
+static enum err path_of(char *out, const char *dir, const char *name)
+{
+    const int n = snprintf(out, STORE_PATH, "%s/%s", dir, name);
+    return n > 0 && n < (int)STORE_PATH ? ERR_OK : syserr_code(ENAMETOOLONG, "use %s", dir);
+}
+
+enum err store_directory_path(const char *dir, unsigned number, const char *name, char *out)
+{
+    char text[64];
+    (void)snprintf(text, sizeof(text), "%u%s%s", number, name != NULL ? "/" : "",
+                   name != NULL ? name : "");
+    return path_of(out, dir, text);
+}
+
+/* -- CURRENT ------------------------------------------------------------------------ */
+
+static bool parse_number(const char *text, const char *tail, unsigned *out)
+{
+    char *end = NULL;
+    errno = 0;
+    const unsigned long number = strtoul(text, &end, 10);
+    if (errno != 0 || text[0] < '1' || text[0] > '9' || number > INT_MAX ||
+        strcmp(end, tail) != 0) {
+        return false;
+    }
+    *out = (unsigned)number;
+    return true;
+}
+
+/* ERR_NOTFOUND: no store has a name yet. */
+enum err store_directory_current(const char *dir, unsigned *out)
+{
+    char path[STORE_PATH];
+    char text[16] = { 0 };
+    TRY(path_of(path, dir, "CURRENT"));
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+    }
+    const ssize_t n = read(fd, text, sizeof(text) - 1);
+    (void)close(fd);
+    if (n < 0) {
+        return syserr("read %s", path);
+    }
+    return parse_number(text, "\n", out) ? ERR_OK : ERR_CORRUPT;
+}
+
+static enum err write_durably(const char *path, const char *text)
+{
+    FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool good = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
+    return good ? ERR_OK : syserr("write %s", path);
+}
+
+/* A crash leaves the old CURRENT or the new one, whole. */
+enum err store_directory_name(const char *dir, unsigned number)
+{
+    char path[STORE_PATH], directory[STORE_PATH];
+    char text[16];
+    TRY(store_directory_path(dir, number, NULL, directory));
+    TRY(file_sync_directory(directory));
+    TRY(path_of(path, dir, "CURRENT"));
+    (void)snprintf(text, sizeof(text), "%u\n", number);
+    return file_replace(path, bytes_of_text(text), 0600);
+}
+
+/* -- damage --------------------------------------------------------------------------- */
+
+#define MARK_NAME "DAMAGED"       /* in the folder, goes with it */
+#define MARKED_NAME "LAST_DAMAGE" /* beside it, stays */
+
+enum err store_directory_mark(const char *dir, unsigned number, uint64_t now_s, const char *why)
+{
+    char path[STORE_PATH], directory[STORE_PATH], text[256];
+    TRY(path_of(path, dir, MARKED_NAME));
+    (void)snprintf(text, sizeof(text), "%llu\n", (unsigned long long)now_s);
+    TRY(write_durably(path, text));
+    TRY(store_directory_path(dir, number, MARK_NAME, path));
+    (void)snprintf(text, sizeof(text), "%llu %s\n", (unsigned long long)now_s, why);
+    TRY(write_durably(path, text));
+    TRY(store_directory_path(dir, number, NULL, directory));
+    TRY(file_sync_directory(directory));
+    return file_sync_directory(dir);
+}
+
+bool store_directory_is_marked(const char *dir, unsigned number)
+{
+    char path[STORE_PATH];
+    struct stat st;
+    return store_directory_path(dir, number, MARK_NAME, path) == ERR_OK && stat(path, &st) == 0;
+}
+
+uint64_t store_directory_marked_s(const char *dir)
+{
+    char path[STORE_PATH], text[32] = { 0 };
+    if (path_of(path, dir, MARKED_NAME) != ERR_OK) {
+        return 0;
+    }
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return 0;
+    }
+    const ssize_t n = read(fd, text, sizeof(text) - 1);
+    (void)close(fd);
+    return n > 0 ? strtoull(text, NULL, 10) : 0;
+}
+
+/* -- beginning ------------------------------------------------------------------------ */
+
+/* The first layout had its file in the folder itself. Linked, named and only then
+ * unlinked: after a crash it is found again. True: it was there. */
+static enum err move_first_layout(const char *dir, bool *out)
+{
+    char old[STORE_PATH], moved[STORE_PATH], lock[STORE_PATH];
+    struct stat st;
+    TRY(path_of(old, dir, "data.mdb"));
+    TRY(path_of(lock, dir, "lock.mdb"));
+    TRY(store_directory_path(dir, FIRST_NUMBER, "data.mdb", moved));
+    *out = stat(old, &st) == 0;
+    if (!*out) {
+        return errno == ENOENT ? ERR_OK : syserr("access %s", old);
+    }
+    TRY(store_directory_make(dir, FIRST_NUMBER));
+    if (link(old, moved) != 0) {
+        return syserr("link %s to %s", old, moved);
+    }
+    TRY(store_directory_name(dir, FIRST_NUMBER));
+    (void)unlink(lock);
+    return unlink(old) == 0 ? ERR_OK : syserr("remove %s", old);
+}
+
+enum err store_directory_begin(const char *dir, unsigned *number, bool *named)
+{
+    char path[STORE_PATH];
+    const enum err found = store_directory_current(dir, number);
+    *named = found == ERR_OK;
+    if (found != ERR_NOTFOUND) {
+        return found;
+    }
+    *number = FIRST_NUMBER;
+    TRY(move_first_layout(dir, named));
+    if (*named) {
+        return ERR_OK;
+    }
+    TRY(store_directory_path(dir, FIRST_NUMBER, NULL, path));
+    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : syserr("create %s", path);
+}
+
+enum err store_directory_make(const char *dir, unsigned number)
+{
+    char path[STORE_PATH];
+    TRY(store_directory_path(dir, number, NULL, path));
+    store_directory_remove(dir, number);
+    return mkdir(path, 0700) == 0 ? ERR_OK : syserr("create %s", path);
+}
+
+/* -- the end of one --------------------------------------------------------------------- */
+
+void store_directory_remove(const char *dir, unsigned number)
+{
+    static const char *const names[] = { "data.mdb", "lock.mdb", MARK_NAME, NULL };
+    char path[STORE_PATH];
+    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (store_directory_path(dir, number, names[i], path) == ERR_OK) {
+            (void)(names[i] != NULL ? unlink(path) : rmdir(path));
+        }
+    }
+}
+
+static bool is_copy(const char *name)
+{
+    const size_t prefix = strlen(COPY_PREFIX);
+    return strncmp(name, COPY_PREFIX, prefix) == 0 && name[prefix] != '\0' &&
+           name[prefix + strspn(name + prefix, "0123456789")] == '\0';
+}
+
+static void sweep_one(const char *dir, const char *name, unsigned keep)
+{
+    char path[STORE_PATH];
+    unsigned number = 0;
+    if (is_copy(name)) {
+        if (path_of(path, dir, name) == ERR_OK) {
+            (void)unlink(path);
+        }
+    } else if (parse_number(name, "", &number) && number != keep) {
+        store_directory_remove(dir, number);
+    }
+}
+
+enum err store_directory_sweep(const char *dir, unsigned keep)
+{
+    DIR *d = opendir(dir);
+    const struct dirent *entry = NULL;
+    if (d == NULL) {
+        return syserr("read the directory %s", dir);
+    }
+    while ((entry = readdir(d)) != NULL) {
+        sweep_one(dir, entry->d_name, keep);
+    }
+    (void)closedir(d);
+    return ERR_OK;
+}
+
+enum err store_directory_clear(const char *dir)
+{
+    char path[STORE_PATH];
+    TRY(store_directory_sweep(dir, 0)); /* no folder has this number */
+    TRY(path_of(path, dir, "CURRENT"));
+    return unlink(path) == 0 || errno == ENOENT ? file_sync_directory(dir)
+                                                : syserr("remove %s", path);
+}
+
+enum err store_directory_free_space(const char *dir, uint64_t size)
+{
+    struct statvfs st;
+    if (statvfs(dir, &st) != 0) {
+        return syserr("read the free space of %s", dir);
+    }
+    const uint64_t have = (uint64_t)st.f_bavail * st.f_frsize;
+    return have >= LIMIT_DISK_FLOOR && have - LIMIT_DISK_FLOOR >= size ? ERR_OK : ERR_FULL;
+}

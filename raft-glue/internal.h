@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A replica from inside: its parts, wired in replica.c, fed by fsm.c. Never freed
+ * once started, since libraft, its loop handles and the executor point into it. */
+#ifndef RINGKEEP_RAFT_GLUE_INTERNAL_H
+#define RINGKEEP_RAFT_GLUE_INTERNAL_H
+
+#include <raft.h>
+#include <uv.h>
+
+#include "raft-glue/applier.h"
+#include "raft-glue/change.h"
+#include "raft-glue/workarounds/workarounds.h"
+#include "raft-glue/handover.h"
+#include "raft-glue/proposals.h"
+#include "raft-glue/reads.h"
+#include "raft-glue/replica.h"
+#include "raft-glue/snapshots.h"
+#include "raft-glue/transport.h"
+#include "raft-glue/waiters.h"
+
+/* Where a replica's log, votes and messages live, and its chance: raft_uv and the
+ * kernel's, or a simulator's. `open` fills the table; it is not closed. */
+struct replica_io {
+    enum err (*open)(void *impl, struct raft_io *io);
+    void *impl;
+    const struct random_source *random;
+};
+
+struct replica {
+    struct replica_options options;
+    char address[LIMIT_ADDRESS], raft_dir[STORE_DIR];
+    struct transport transport;
+    struct workarounds workarounds; /* holds the raft_io */
+    struct raft_fsm fsm;
+    struct raft raft;
+    struct applier *applier; /* from replica_start on */
+    struct proposals proposals;
+    struct barriers barriers;
+    struct reads reads;
+    struct waiters readers; /* of replica_wait_visible */
+    struct change change;
+    struct handover handover;
+    struct snapshots snapshots;
+    uv_timer_t turn;          /* zero: what gathered in this turn of the loop */
+    uv_timer_t alarm;         /* the readers' next deadline */
+    uint32_t version;         /* the cluster's, at least: it never goes down */
+    uint64_t reported_commit; /* the last commit index for which heartbeats were sent */
+    uint64_t rollback_ms;     /* the past is kept again then at the earliest */
+    uint64_t role_term;
+    enum replica_role role;
+    bool ready;
+    bool full;            /* takes no entries: replica_take_entries */
+    enum err refusal;     /* of proposals: replica_refuse */
+    uint64_t stuck_index; /* replica_status */
+    bool started, stopped;
+};
+
+_Noreturn void replica_die(struct replica *r, const char *reason);
+/* replica_rollback.c: from replica_open, from the fences, and after each event. */
+void replica_load_rollback(struct replica *r);
+void replica_keep_rollback(void *replica);
+void replica_step_rollback(struct replica *r);
+/* The raft_fsm of a replica; the applier must be open before the first apply. */
+void fsm_init(struct replica *r);
+
+#endif

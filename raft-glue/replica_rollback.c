@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The replica's face to what members are known to have had (rollback.h,
+ * raft-glue/workarounds/quarantine.c), and how that is kept. Loop thread. */
+#include "base/log.h"
+#include "raft-glue/internal.h"
+
+/* A past that cannot be read protects nobody, but it is no reason not to serve. */
+void replica_load_rollback(struct replica *r)
+{
+    struct rollback *p = &r->workarounds.rollback;
+    if (r->options.rollback.size > 0 && rollback_decode(r->options.rollback, p) != ERR_OK) {
+        log_error("what other members are known to have had cannot be read: forgotten");
+    }
+    r->workarounds.run = r->options.run != 0 ? r->options.run : clock_mono_ms(r->options.clock) + 1;
+}
+
+static void keep(struct replica *r, bool now)
+{
+    uint8_t out[ROLLBACK_ENCODED];
+    struct rollback *p = &r->workarounds.rollback;
+    if (r->options.keep_rollback != NULL) {
+        r->options.keep_rollback(r->options.event_arg, bytes_of(out, rollback_encode(p, out)), now);
+    }
+    p->dirty = false;
+}
+
+void replica_keep_rollback(void *replica)
+{
+    keep(replica, true);
+}
+
+/* Rows of removed members make room. */
+static void prune(struct replica *r)
+{
+    struct rollback *p = &r->workarounds.rollback;
+    const struct raft_configuration *c = &r->raft.configuration;
+    for (unsigned i = p->count; p->count == LIMIT_MEMBERS && i > 0; i--) {
+        bool member = p->row[i - 1].raft_id == r->options.raft_id;
+        for (unsigned k = 0; k < c->n; k++) {
+            member = member || c->servers[k].id == p->row[i - 1].raft_id;
+        }
+        if (!member) {
+            p->row[i - 1] = p->row[--p->count];
+        }
+    }
+}
+
+void replica_step_rollback(struct replica *r)
+{
+    const uint64_t now = clock_mono_ms(r->options.clock);
+    struct rollback_claim self;
+    struct rollback_row *row = NULL;
+    if (now < r->rollback_ms) {
+        return;
+    }
+    r->rollback_ms = now + LIMIT_ROLLBACK_MS;
+    prune(r);
+    workarounds_claim(&r->workarounds, &self);
+    row = rollback_row(&r->workarounds.rollback, r->options.raft_id);
+    if (row != NULL) {
+        rollback_see_self(&r->workarounds.rollback, row, &self);
+        if (rollback_let_go(&r->workarounds.rollback, row)) {
+            log_info("this member has what it had forgotten, and votes again");
+        }
+    }
+    if (r->workarounds.rollback.dirty) {
+        keep(r, false);
+    }
+}
+
+static bool runs(const struct replica *r)
+{
+    return r->started && !r->stopped;
+}
+
+void replica_claim(struct replica *r, struct rollback_claim *out)
+{
+    *out = (struct rollback_claim){ 0 };
+    if (runs(r)) {
+        workarounds_claim(&r->workarounds, out);
+    }
+}
+
+bool replica_known(const struct replica *r, uint64_t raft_id, struct rollback_claim *out)
+{
+    struct rollback *p = (struct rollback *)(uintptr_t)&r->workarounds.rollback;
+    const struct rollback_row *row = rollback_find(p, raft_id);
+    if (row != NULL) {
+        *out = row->most;
+    }
+    return row != NULL;
+}
+
+enum rollback_news replica_heard(struct replica *r,
+                                 uint64_t raft_id,
+                                 const struct rollback_claim *claim)
+{
+    struct rollback *p = &r->workarounds.rollback;
+    struct rollback_row *row = runs(r) ? rollback_row(p, raft_id) : NULL;
+    if (row == NULL || !workarounds_takes_term(&r->workarounds, claim->term)) {
+        return ROLLBACK_NOTHING;
+    }
+    const enum rollback_news news = rollback_hear(p, row, claim, r->raft.current_term);
+    if (news == ROLLBACK_WENT_BACK) {
+        keep(r, true);
+    }
+    return news;
+}
+
+enum rollback_news replica_reported(struct replica *r,
+                                    uint64_t from,
+                                    uint64_t raft_id,
+                                    const struct rollback_claim *most)
+{
+    struct rollback *p = &r->workarounds.rollback;
+    if (!runs(r) || !workarounds_takes_term(&r->workarounds, most->term)) {
+        return ROLLBACK_NOTHING;
+    }
+    if (raft_id == r->options.raft_id) {
+        return workarounds_reported(&r->workarounds, most, from);
+    }
+    struct rollback_row *row = rollback_row(p, raft_id);
+    if (row != NULL) {
+        rollback_note(p, row, most);
+    }
+    return ROLLBACK_NOTHING;
+}
+
+enum replica_rollback replica_rollback(const struct replica *r,
+                                       uint64_t raft_id,
+                                       struct rollback_point *until)
+{
+    struct rollback *p = (struct rollback *)(uintptr_t)&r->workarounds.rollback;
+    const struct rollback_row *row = rollback_find(p, raft_id);
+    *until = (struct rollback_point){ 0, 0 };
+    if (row == NULL || !row->back) {
+        return REPLICA_ROLLBACK_COMPLETE;
+    }
+    *until = row->until;
+    return rollback_is_level(row) ? REPLICA_ROLLBACK_LEVEL : REPLICA_ROLLBACK_BEHIND;
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* B19: libraft writes the first configuration to disk by itself, with up to seven bytes of
+ * unwritten heap behind its end. So it gets zeroed memory for that long; all that it takes
+ * meanwhile it gives back meanwhile. */
+#include "raft-glue/workarounds/bootstrap.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void *take(void *data, size_t size)
+{
+    (void)data;
+    return calloc(1, size);
+}
+
+static void *take_many(void *data, size_t count, size_t size)
+{
+    (void)data;
+    return calloc(count, size);
+}
+
+static void *take_more(void *data, void *p, size_t size)
+{
+    (void)data;
+    return realloc(p, size);
+}
+
+static void *take_aligned(void *data, size_t alignment, size_t size)
+{
+    (void)data;
+    void *p = aligned_alloc(alignment, size);
+    return p != NULL ? memset(p, 0, size) : NULL;
+}
+
+static void give(void *data, void *p)
+{
+    (void)data;
+    free(p);
+}
+
+static void give_aligned(void *data, size_t alignment, void *p)
+{
+    (void)data;
+    (void)alignment;
+    free(p);
+}
+
+static int bootstrap(struct raft *raft, raft_id id, const char *address)
+{
+    struct raft_configuration c;
+    raft_configuration_init(&c);
+    int rc = raft_configuration_add(&c, id, address, RAFT_VOTER);
+    if (rc == 0) {
+        rc = raft_bootstrap(raft, &c);
+    }
+    raft_configuration_close(&c);
+    return rc;
+}
+
+int bootstrap_alone(struct raft *raft, raft_id id, const char *address, bool clean)
+{
+    static struct raft_heap zeroed = { NULL,      take,         give,        take_many,
+                                       take_more, take_aligned, give_aligned };
+    if (!clean) {
+        return bootstrap(raft, id, address);
+    }
+    raft_heap_set(&zeroed);
+    const int rc = bootstrap(raft, id, address);
+    raft_heap_set_default();
+    return rc;
+}

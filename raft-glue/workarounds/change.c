@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences around configurations (B12). Loop thread.
+ *
+ * libraft undoes an uncommitted configuration by decoding the entry of the one
+ * before. It does not know after a start which is uncommitted, and the entry may
+ * have been cut from the log: it would read a null pointer. So the newest committed
+ * one is kept here. */
+#include <stdlib.h>
+
+#include "base/mutant.h"
+#include "raft-glue/workarounds/internal.h"
+
+bool workarounds_copy_configuration(const struct raft_configuration *from,
+                                    struct raft_configuration *to)
+{
+    struct raft_configuration copy;
+    raft_configuration_init(&copy);
+    for (unsigned i = 0; i < from->n; i++) {
+        const struct raft_server *s = &from->servers[i];
+        if (raft_configuration_add(&copy, s->id, s->address, s->role) != 0) {
+            raft_configuration_close(&copy);
+            return false;
+        }
+    }
+    raft_configuration_close(to);
+    *to = copy;
+    return true;
+}
+
+/* B12: after a restart libraft takes the newest configuration of its log for a
+ * committed one and does not undo it when its entry is truncated. It is held to be
+ * uncommitted until applied; the one before it is committed, since no change
+ * begins while another is under way. Entry 1 is the same everywhere; what a
+ * snapshot covers is committed. */
+void workarounds_divergence_change(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    const raft_index last = raft_last_index(r);
+    const raft_index snapshot = r->log.snapshot.last_index;
+    f->change_last = f->committed_index;
+    for (raft_index i = r->log.offset + 1; i <= last; i++) {
+        const struct raft_entry *e = workarounds_entry(r, i);
+        if (e != NULL && e->type == RAFT_CHANGE && i > f->committed_index) {
+            f->change_before = i > snapshot ? f->change_last : f->change_before;
+            f->change_last = i;
+        }
+    }
+    /* An only voter leads and has applied it all by now. */
+    if (f->change_before != 0 && f->change_last > r->last_applied &&
+        workarounds_act(f, WORKAROUND_DIVERGENCE_CHANGE)) {
+        r->configuration_index = f->change_before;
+        r->configuration_uncommitted_index = f->change_last;
+    }
+}
+
+/* Entries are applied anew after a restart: an older configuration among them must
+ * not become what a rollback goes back to. */
+static void keep_change_before(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    if (f->change_before != 0 && r->configuration_uncommitted_index == f->change_last &&
+        r->configuration_index < f->change_before) {
+        r->configuration_index = f->change_before;
+    }
+}
+
+/* B12: libraft takes a change for committed when it applies the entry. One that a snapshot
+ * covers is never applied: it would be in doubt for good, and with it every other change and
+ * every snapshot of this server. */
+static void settle_covered_change(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    if (r->configuration_uncommitted_index != 0 &&
+        r->configuration_uncommitted_index <= r->last_applied &&
+        workarounds_act(f, WORKAROUND_COVERED)) {
+        r->configuration_uncommitted_index = 0;
+    }
+}
+
+void workarounds_keep_change(struct workarounds *f)
+{
+    const struct raft *r = f->raft;
+    settle_covered_change(f);
+    keep_change_before(f);
+    if (r->configuration_uncommitted_index != 0 || r->configuration_index == f->committed_index) {
+        return;
+    }
+    if (!workarounds_copy_configuration(&r->configuration, &f->committed)) {
+        workarounds_die(f, "raft: no memory for a configuration");
+    }
+    f->committed_index = r->configuration_index;
+}
+
+static raft_term term_at(const struct raft *r, raft_index index)
+{
+    const struct raft_entry *e = workarounds_entry(r, index);
+    if (e != NULL) {
+        return e->term;
+    }
+    return index == r->log.snapshot.last_index ? r->log.snapshot.last_term : 0;
+}
+
+raft_index workarounds_truncates_from(const struct raft *r, const struct raft_append_entries *a)
+{
+    if (a->term < r->current_term || r->state == RAFT_LEADER ||
+        (a->prev_log_index != 0 && term_at(r, a->prev_log_index) != a->prev_log_term)) {
+        return 0;
+    }
+    for (unsigned i = 0; i < a->n_entries; i++) {
+        const raft_index index = a->prev_log_index + 1 + i;
+        const struct raft_entry *e = workarounds_entry(r, index);
+        if (e != NULL && e->term != a->entries[i].term) {
+            return index > r->commit_index ? index : 0;
+        }
+    }
+    return 0;
+}
+
+/* B12: libraft would go back to a configuration whose entry was cut. */
+void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a)
+{
+    struct raft *r = f->raft;
+    if (r->configuration_uncommitted_index == 0 ||
+        workarounds_entry(r, r->configuration_index) != NULL ||
+        f->committed_index != r->configuration_index) {
+        return;
+    }
+    const raft_index from = workarounds_truncates_from(r, a);
+    if (from == 0 || from > r->configuration_uncommitted_index ||
+        !workarounds_act(f, WORKAROUND_ROLL_BACK)) {
+        return;
+    }
+    if (!workarounds_copy_configuration(&f->committed, &r->configuration)) {
+        workarounds_die(f, "raft: no memory for a configuration");
+    }
+    r->configuration_uncommitted_index = 0;
+}

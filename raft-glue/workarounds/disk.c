@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences between libraft and its disk: what is loaded, terms and votes, appends,
+ * truncations (B4 to B7, B19). Loop thread. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mutant.h"
+#include "raft-glue/workarounds/internal.h"
+
+struct workarounds_append {
+    struct raft_io_append req; /* ours; the original is libraft's */
+    struct workarounds_append *next;
+    struct workarounds *workarounds;
+    struct raft_io_append *original;
+    raft_io_append_cb cb;
+    raft_term term;  /* when it was submitted */
+    raft_index last; /* its last entry */
+    uint64_t since_ms;
+    raft_index cut;       /* the first behind a truncation from there; else 0 */
+    uint64_t truncations; /* of the log before it */
+};
+
+static struct workarounds *of(struct raft_io *io)
+{
+    return (struct workarounds *)(void *)io;
+}
+
+void workarounds_die_of_disk(struct workarounds *f, const char *what, int status)
+{
+    char reason[RAFT_ERRMSG_BUF_SIZE + 128];
+    const char *detail = ((const struct raft_io *)(const void *)f)->errmsg;
+    (void)snprintf(reason, sizeof(reason), "%s: %s", what,
+                   detail[0] != '\0' ? detail : raft_strerror(status));
+    workarounds_die(f, reason);
+}
+
+/* -- load ------------------------------------------------------------------------- */
+
+static void free_entries(struct raft_entry *entries, size_t count)
+{
+    void *batch = NULL;
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].batch == NULL) {
+            raft_free(entries[i].buf.base);
+        } else if (entries[i].batch != batch) {
+            batch = entries[i].batch;
+            raft_free(batch);
+        }
+    }
+    raft_free(entries);
+}
+
+/* B6: a crash in the middle of an install leaves the old tail, numbered anew behind the
+ * snapshot. */
+static bool indexes_are_right(struct workarounds *f,
+                              raft_index start,
+                              const struct raft_entry *entries,
+                              size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!workarounds_index_is_right(&entries[i], start + i) &&
+            workarounds_act(f, WORKAROUND_INDEX_LOAD)) {
+            (void)snprintf(f->text, sizeof(f->text), "raft log: entry %llu carries another index",
+                           start + i);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* B5: raft_uv cuts an open segment at the first damaged byte, with acknowledged entries
+ * behind it, and says nothing. Seen where the store has applied more than the log holds. */
+static bool has_its_end(struct workarounds *f, raft_index last)
+{
+    if (last >= f->store_index || !workarounds_act(f, WORKAROUND_LOG_END)) {
+        return true;
+    }
+    (void)snprintf(f->text, sizeof(f->text),
+                   "raft log ends at %llu but the store has applied %llu: the log lost entries; "
+                   "remove this member and let it join again under a new id",
+                   last, (unsigned long long)f->store_index);
+    return false;
+}
+
+/* B23: libraft would go on from whatever term the disk says. */
+static bool term_is_possible(struct workarounds *f,
+                             raft_term term,
+                             const struct raft_entry *entries,
+                             size_t count)
+{
+    const raft_term newest = count > 0 ? entries[count - 1].term : term;
+    if (term < newest || term - newest < LIMIT_TERM_JUMP ||
+        !workarounds_act(f, WORKAROUND_TERM_JUMP)) {
+        return true;
+    }
+    (void)snprintf(f->text, sizeof(f->text),
+                   "raft: no cluster comes to term %llu: this disk was changed", term);
+    return false;
+}
+
+int workarounds_load(struct raft_io *io,
+                     raft_term *term,
+                     raft_id *voted_for,
+                     struct raft_snapshot **snapshot,
+                     raft_index *start,
+                     struct raft_entry **entries,
+                     size_t *count)
+{
+    struct workarounds *f = of(io);
+    const int rc = f->inner.load(io, term, voted_for, snapshot, start, entries, count);
+    if (rc != 0) {
+        return rc;
+    }
+    if ((*snapshot != NULL && !workarounds_check_snapshot(f, *snapshot)) ||
+        !indexes_are_right(f, *start, *entries, *count) || !has_its_end(f, *start + *count - 1) ||
+        !term_is_possible(f, *term, *entries, *count)) {
+        free_entries(*entries, *count);
+        workarounds_free_snapshot(*snapshot);
+        (void)snprintf(io->errmsg, sizeof(io->errmsg), "%s", f->text);
+        return RAFT_CORRUPT;
+    }
+    f->next_index = *start + *count;
+    f->vote_term = *term;
+    f->voted_for = *voted_for;
+    return 0;
+}
+
+/* -- term and vote ------------------------------------------------------------------ */
+
+/* B7: a failed write of the metadata is not survived. */
+int workarounds_set_term(struct raft_io *io, raft_term term)
+{
+    struct workarounds *f = of(io);
+    if (term < f->vote_term) {
+        workarounds_die(f, "raft: the term would go back");
+    }
+    if (!mutant(term_forgotten) && f->inner.set_term(io, term) != 0) {
+        workarounds_die_of_disk(f, "raft: the term could not be written", RAFT_IOERR);
+    }
+    if (term > f->vote_term) {
+        f->vote_term = term;
+        f->voted_for = 0;
+    }
+    return 0;
+}
+
+/* B4: the last line behind vote_is_double. */
+int workarounds_set_vote(struct raft_io *io, raft_id id)
+{
+    struct workarounds *f = of(io);
+    if (f->voted_for != 0 && id != 0 && f->voted_for != id &&
+        workarounds_act(f, WORKAROUND_VOTE_ONCE)) {
+        workarounds_die(f, "raft: a second vote in one term");
+    }
+    if (!mutant(vote_forgotten) && f->inner.set_vote(io, id) != 0) {
+        workarounds_die_of_disk(f, "raft: the vote could not be written", RAFT_IOERR);
+    }
+    f->voted_for = id;
+    return 0;
+}
+
+/* -- append -------------------------------------------------------------------------- */
+
+/* Bytes of an encoded configuration before its padding; 0: not understood. */
+static size_t configuration_used(const uint8_t *data, size_t size)
+{
+    enum { HEAD = 1 + 8 };
+    if (size < HEAD) {
+        return 0;
+    }
+    const uint64_t servers = get_u64(data + 1);
+    size_t at = HEAD;
+    for (uint64_t i = 0; i < servers; i++) {
+        const uint8_t *zero = at + 8 < size ? memchr(data + at + 8, 0, size - at - 8) : NULL;
+        if (zero == NULL) {
+            return 0;
+        }
+        at = (size_t)(zero - data) + 2; /* the text's zero, the role */
+        if (at > size) {
+            return 0;
+        }
+    }
+    return at;
+}
+
+/* B19: a barrier is eight bytes of heap and a configuration's padding too: both
+ * would leak memory to disk and network, and a barrier without its index would let
+ * a re-numbered tail pass the load check. The entries are this leader's own. */
+static void stamp_own_entries(struct workarounds *f,
+                              const struct raft_entry *entries,
+                              unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        const struct raft_buffer *b = &entries[i].buf;
+        if (entries[i].type == RAFT_COMMAND || !workarounds_act(f, WORKAROUND_STAMP)) {
+            continue;
+        }
+        if (entries[i].type == RAFT_BARRIER && b->len == 8) {
+            put_u64(b->base, f->next_index + i);
+        }
+        const size_t used =
+            entries[i].type == RAFT_CHANGE ? configuration_used(b->base, b->len) : 0;
+        if (used != 0) {
+            memset((uint8_t *)b->base + used, 0, b->len - used);
+        }
+    }
+}
+
+static void unlink_append(struct workarounds *f, struct workarounds_append *a)
+{
+    struct workarounds_append **at = &f->appends;
+    while (*at != a) {
+        at = &(*at)->next;
+    }
+    *at = a->next;
+    if (a->next == NULL) {
+        f->appends_end = at;
+    }
+}
+
+/* B7: libraft goes on leading with a hole after a failed write. */
+static void check_written(struct workarounds *f, int status)
+{
+    if (status != 0 && workarounds_act(f, WORKAROUND_APPEND_ERROR)) {
+        workarounds_die_of_disk(f, "raft: a write to the log failed", status);
+    }
+}
+
+/* B7: raft_uv truncates on a thread and tells nobody that it failed. What is acknowledged
+ * from now on would stand behind a stale tail, and be gone with the next start. */
+static void check_cut(struct workarounds *f, const struct workarounds_append *a)
+{
+    if (a->cut != 0 && f->is_cut != NULL && !f->is_cut(f->arg, a->cut) &&
+        workarounds_act(f, WORKAROUND_CUT_ERROR)) {
+        workarounds_die(f, "raft: the log could not be truncated");
+    }
+}
+
+static void on_appended(struct raft_io_append *req, int status)
+{
+    struct workarounds_append *a = req->data;
+    struct workarounds *f = a->workarounds;
+    check_written(f, status);
+    check_cut(f, a);
+    unlink_append(f, a);
+    f->truncating = f->truncating && a->truncations != f->truncations;
+    f->in_append = true;
+    f->bound_term = a->term;
+    f->bound = a->last;
+    a->cb(a->original, status);
+    f->in_append = false;
+    free(a);
+    workarounds_finish(f);
+}
+
+int workarounds_append(struct raft_io *io,
+                       struct raft_io_append *req,
+                       const struct raft_entry entries[],
+                       unsigned count,
+                       raft_io_append_cb cb)
+{
+    struct workarounds *f = of(io);
+    struct workarounds_append *a = calloc(1, sizeof(*a));
+    if (a == NULL) {
+        workarounds_die(f, "raft: no memory for an append");
+    }
+    if (f->raft->state == RAFT_LEADER) {
+        stamp_own_entries(f, entries, count);
+    }
+    a->req.data = a;
+    a->workarounds = f;
+    a->original = req;
+    a->cb = cb;
+    a->term = f->raft->current_term;
+    a->last = f->next_index + count - 1;
+    a->since_ms = workarounds_awake_ms(f);
+    a->truncations = f->truncations;
+    a->cut = f->cut;
+    f->cut = 0;
+    if (a->last != raft_last_index(f->raft)) {
+        workarounds_die(f, "raft: the log on disk and in memory have different ends");
+    }
+    f->next_index += count;
+    *f->appends_end = a;
+    f->appends_end = &a->next;
+    /* A failed submission may leave the request queued all the same (B7). */
+    if (f->inner.append(io, &a->req, entries, count, on_appended) != 0) {
+        workarounds_die_of_disk(f, "raft: a write to the log could not be submitted", RAFT_IOERR);
+    }
+    return 0;
+}
+
+/* Whether it came to be is looked at behind the next write (check_cut). */
+int workarounds_truncate(struct raft_io *io, raft_index index)
+{
+    struct workarounds *f = of(io);
+    workarounds_note_cut(f, index);
+    if (f->inner.truncate(io, index) != 0) {
+        workarounds_die(f, "raft: a truncation could not be submitted");
+    }
+    f->next_index = f->cut = index;
+    f->truncations++;
+    f->truncating = true; /* until what libraft appends next is written */
+    return 0;
+}
+
+/* -- a disk that does not answer --------------------------------------------------------- */
+
+#define TICK_MOST_MS 1000u
+
+/* A process that was frozen (a signal, a container that pauses) hears of time before it hears of
+ * the writes that ended meanwhile. So between two ticks a write gets older by a second at most, or
+ * by two heartbeats, where those are longer. */
+uint64_t workarounds_awake_ms(const struct workarounds *f)
+{
+    const uint64_t two_ms = 2 * (uint64_t)f->raft->heartbeat_timeout;
+    const uint64_t most_ms = two_ms > TICK_MOST_MS ? two_ms : TICK_MOST_MS;
+    const uint64_t passed = workarounds_now_ms(f) - f->tick_ms;
+    return f->awake_ms + (passed < most_ms ? passed : most_ms);
+}
+
+static uint64_t oldest_write_ms(const struct workarounds *f)
+{
+    return f->appends != NULL ? workarounds_awake_ms(f) - f->appends->since_ms : 0;
+}
+
+bool workarounds_disk_is_late(const struct workarounds *f)
+{
+    return oldest_write_ms(f) > LIMIT_DISK_LATE_MS;
+}
+
+/* B7: the last line. A snapshot that is never written keeps the log growing, and its
+ * leader's proposals waiting. */
+void workarounds_watch_disk(struct workarounds *f)
+{
+    f->awake_ms = workarounds_awake_ms(f);
+    f->tick_ms = workarounds_now_ms(f);
+    const bool put = f->put_original != NULL && f->awake_ms - f->put_since_ms > LIMIT_DISK_STALL_MS;
+    if ((put || oldest_write_ms(f) > LIMIT_DISK_STALL_MS) &&
+        workarounds_act(f, WORKAROUND_DISK_STALL)) {
+        workarounds_die(f, "raft: the disk does not answer");
+    }
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files of the fences have of each other; their owner includes workarounds.h alone. */
+#ifndef RINGKEEP_RAFT_GLUE_WORKAROUNDS_INTERNAL_H
+#define RINGKEEP_RAFT_GLUE_WORKAROUNDS_INTERNAL_H
+
+#include "raft-glue/workarounds/workarounds.h"
+
+/* workarounds.c */
+_Noreturn void workarounds_die(struct workarounds *f, const char *reason);
+/* The same, with what libraft says about the failed write. */
+_Noreturn void workarounds_die_of_disk(struct workarounds *f, const char *what, int status);
+/* What follows each event. */
+void workarounds_finish(struct workarounds *f);
+uint64_t workarounds_now_ms(const struct workarounds *f);
+/* B6, B19: commands and barriers carry their index. */
+bool workarounds_index_is_right(const struct raft_entry *e, raft_index index);
+
+/* raft-glue/workarounds/disk.c, for the table. */
+int workarounds_load(struct raft_io *io,
+                     raft_term *term,
+                     raft_id *voted_for,
+                     struct raft_snapshot **snapshot,
+                     raft_index *start,
+                     struct raft_entry **entries,
+                     size_t *count);
+int workarounds_set_term(struct raft_io *io, raft_term term);
+int workarounds_set_vote(struct raft_io *io, raft_id id);
+int workarounds_append(struct raft_io *io,
+                       struct raft_io_append *req,
+                       const struct raft_entry entries[],
+                       unsigned count,
+                       raft_io_append_cb cb);
+int workarounds_truncate(struct raft_io *io, raft_index index);
+void workarounds_watch_disk(struct workarounds *f);
+/* The oldest write is so late that others should lead. */
+bool workarounds_disk_is_late(const struct workarounds *f);
+uint64_t workarounds_awake_ms(const struct workarounds *f); /* by which writes are timed */
+
+/* raft-glue/workarounds/alone.c: at the start of a leadership, before anything is appended. */
+void workarounds_elect_alone(struct workarounds *f);
+
+/* raft-glue/workarounds/leader.c: who has no vote has no election timer either, and would refuse
+ * for ever. */
+void workarounds_forget_silent(struct workarounds *f);
+
+/* raft-glue/workarounds/send.c: io->send for AppendEntries. */
+int workarounds_send_entries(struct workarounds *f,
+                             struct raft_io_send *req,
+                             const struct raft_message *m,
+                             raft_io_send_cb cb);
+
+/* raft-glue/workarounds/recv.c */
+void workarounds_receive(struct raft_io *io, struct raft_message *m);
+/* True: no vote and no campaign now, a snapshot is being installed. */
+bool workarounds_hold_installing(struct workarounds *f);
+void workarounds_strip(struct raft_append_entries *a); /* a heartbeat is left */
+
+/* raft-glue/workarounds/snapshot.c */
+int workarounds_put_snapshot(struct raft_io *io,
+                             unsigned trailing,
+                             struct raft_io_snapshot_put *req,
+                             const struct raft_snapshot *snapshot,
+                             raft_io_snapshot_put_cb cb);
+int workarounds_get_snapshot(struct raft_io *io,
+                             struct raft_io_snapshot_get *req,
+                             raft_io_snapshot_get_cb cb);
+bool workarounds_admit_snapshot(struct workarounds *f,
+                                struct raft_install_snapshot *s,
+                                raft_id from);
+void workarounds_drop_snapshot(struct raft_install_snapshot *s);
+/* What a loaded snapshot must hold; false: f->text says why not. */
+bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapshot *s);
+void workarounds_free_snapshot(struct raft_snapshot *s);
+/* A follower that owes a snapshot: before and after libraft gets a message. */
+void workarounds_gather(struct workarounds *f, struct raft_append_entries *a);
+void workarounds_prime(struct workarounds *f, struct raft_append_entries *a);
+void workarounds_unprime(struct workarounds *f);
+
+/* raft-glue/workarounds/change.c */
+void workarounds_divergence_change(struct workarounds *f);
+void workarounds_keep_change(struct workarounds *f);
+/* The entry from which libraft will truncate its log for this message; 0: none. */
+raft_index workarounds_truncates_from(const struct raft *r, const struct raft_append_entries *a);
+void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a);
+bool workarounds_copy_configuration(const struct raft_configuration *from,
+                                    struct raft_configuration *to);
+
+/* raft-glue/workarounds/quarantine.c */
+/* After load: compares with what was kept. */
+void workarounds_remember(struct workarounds *f);
+/* May this server vote in this term, or be voted for? */
+bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term);
+/* B23: libraft goes to whatever term it is told of, and from the last one nowhere: one member
+ * that lies, or one edited disk, would end all elections for good. */
+void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m);
+void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v);
+bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m);
+bool workarounds_asks_for_vote(struct workarounds *f, const struct raft_message *m);
+/* True: this member, who went back in time, must not campaign now. */
+bool workarounds_hold_campaign(struct workarounds *f);
+void workarounds_note_sender(struct workarounds *f, const struct raft_message *m);
+void workarounds_note_cut(struct workarounds *f, raft_index from);
+void workarounds_forget_match(struct workarounds *f, const struct raft_message *m);
+void workarounds_rise(struct workarounds *f);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A follower whose leader is gone. Loop thread.
+ *
+ * libraft refuses every candidate while it has a leader, and gives its leader up only when
+ * its own election timer runs out. So an election waits for the slowest timer of a majority,
+ * and a server without a vote, which has no timer, refuses for ever. */
+#include "raft-glue/workarounds/internal.h"
+
+static void forget(struct raft *r)
+{
+    raft_free(r->follower_state.current_leader.address);
+    r->follower_state.current_leader.address = NULL;
+    r->follower_state.current_leader.id = 0;
+}
+
+void workarounds_forget_silent(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    const bool silent = r->io->time(r->io) - r->election_timer_start >= r->election_timeout;
+    if (r->state == RAFT_FOLLOWER && silent) {
+        forget(r);
+    }
+}
+
+/* Until this voter's turn to campaign: one heartbeat for the first of those that are left, two
+ * more for each that is before it, so that rarely two ask at once. */
+static raft_time turn_ms(const struct raft *r, raft_id lost)
+{
+    raft_time before = 0;
+    for (unsigned i = 0; i < r->configuration.n; i++) {
+        const struct raft_server *s = &r->configuration.servers[i];
+        before += s->role == RAFT_VOTER && s->id != lost && s->id < r->id ? 1u : 0u;
+    }
+    return (1 + 2 * before) * r->heartbeat_timeout;
+}
+
+void workarounds_lost(struct workarounds *f, raft_id id)
+{
+    struct raft *r = f->raft;
+    if (r->state != RAFT_FOLLOWER || r->follower_state.current_leader.id != id) {
+        return;
+    }
+    forget(r);
+    /* The start is moved, not the timeout: libraft draws no new one when a leader is heard. */
+    const raft_time due = r->io->time(r->io) + turn_ms(r, id);
+    const raft_time start = due - r->follower_state.randomized_election_timeout;
+    if (start < r->election_timer_start) {
+        r->election_timer_start = start;
+    }
+}

@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences around members that went back in time (docs/internals/replication.md 12): rollback.c
+ * decides, here it is made to hold. Loop thread. */
+#include "raft-glue/workarounds/internal.h"
+
+/* -- this member ---------------------------------------------------------------------- */
+
+static raft_term term_of(const struct raft *r, raft_index index)
+{
+    const struct raft_entry *e = workarounds_entry(r, index);
+    if (e != NULL) {
+        return e->term;
+    }
+    return index == r->log.snapshot.last_index ? r->log.snapshot.last_term : 0;
+}
+
+/* In the middle of an install libraft has no last stored entry. */
+static struct rollback_point last_stored(struct workarounds *f)
+{
+    const struct rollback_point now = { term_of(f->raft, f->raft->last_stored),
+                                        f->raft->last_stored };
+    f->stored = now.index != 0 && now.term != 0 ? now : f->stored;
+    return f->stored;
+}
+
+static struct rollback_row *self_of(struct workarounds *f)
+{
+    return rollback_find(&f->rollback, f->raft->id);
+}
+
+void workarounds_claim(struct workarounds *f, struct rollback_claim *out)
+{
+    const struct rollback_row *self = self_of(f);
+    *out = (struct rollback_claim){ .run = f->run,
+                                    .term = f->raft->current_term,
+                                    .vote = f->raft->voted_for,
+                                    .stored = last_stored(f) };
+    if (self != NULL) {
+        out->cut = self->most.cut;
+    }
+}
+
+static void keep(struct workarounds *f)
+{
+    if (f->keep_rollback != NULL) {
+        f->keep_rollback(f->arg);
+    }
+}
+
+/* Own row, as of now; NULL: 32 others have one. */
+static struct rollback_row *see_self(struct workarounds *f)
+{
+    struct rollback_row *self = rollback_row(&f->rollback, f->raft->id);
+    struct rollback_claim now;
+    if (self != NULL) {
+        workarounds_claim(f, &now);
+        rollback_see_self(&f->rollback, self, &now);
+    }
+    return self;
+}
+
+void workarounds_remember(struct workarounds *f)
+{
+    struct rollback_row *self = rollback_row(&f->rollback, f->raft->id);
+    struct rollback_claim now;
+    if (self == NULL) {
+        return;
+    }
+    const struct rollback_claim most = self->most;
+    workarounds_claim(f, &now);
+    rollback_see_self(&f->rollback, self, &now);
+    if (rollback_reported(&f->rollback, self, &most) == ROLLBACK_WENT_BACK) {
+        keep(f);
+    }
+}
+
+enum rollback_news workarounds_reported(struct workarounds *f,
+                                        const struct rollback_claim *most,
+                                        raft_id from)
+{
+    struct rollback_row *self = see_self(f);
+    if (self == NULL) {
+        return ROLLBACK_NOTHING;
+    }
+    const enum rollback_news news = rollback_reported(&f->rollback, self, most);
+    if (news == ROLLBACK_WENT_BACK) {
+        keep(f);
+    }
+    if (most->term > f->raft->current_term) {
+        f->rise_to = most->term;
+        f->rise_from = from;
+        workarounds_rise(f);
+        workarounds_finish(f);
+    }
+    return news;
+}
+
+/* What raft promised in a term that was forgotten it must not take back: entries of older
+ * leaders. Whoever told of the term is made to ask for a vote in it that is not given;
+ * libraft then goes there by itself, from any state. */
+void workarounds_rise(struct workarounds *f)
+{
+    const struct raft *r = f->raft;
+    const struct raft_server *from = NULL;
+    for (unsigned i = 0; i < r->configuration.n; i++) {
+        from = r->configuration.servers[i].id == f->rise_from ? &r->configuration.servers[i] : from;
+    }
+    if (f->rise_to <= r->current_term || from == NULL) {
+        f->rise_to = 0;
+        return;
+    }
+    if (r->snapshot.put.data != NULL || !workarounds_act(f, WORKAROUND_BACK_TERM)) {
+        return; /* an install ends soon (B10) */
+    }
+    struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE, .server_id = from->id };
+    m.server_address = from->address;
+    m.request_vote = (struct raft_request_vote){ .term = f->rise_to,
+                                                 .candidate_id = from->id,
+                                                 .disrupt_leader = true };
+    f->rise_to = 0;
+    f->recv(&f->io, &m);
+}
+
+void workarounds_note_cut(struct workarounds *f, raft_index from)
+{
+    struct rollback_row *self = see_self(f);
+    const struct rollback_claim cut = { .cut = { f->raft->current_term, from } };
+    if (self != NULL) {
+        rollback_note(&f->rollback, self, &cut);
+        keep(f);
+    }
+}
+
+/* -- votes -------------------------------------------------------------------------------- */
+
+bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
+{
+    struct rollback_row *row = rollback_find(&f->rollback, id);
+    if (row != NULL && row->back && id == f->raft->id) {
+        (void)see_self(f);
+    }
+    return rollback_may_vote(row, term);
+}
+
+/* A candidate without a log is voted for by nobody who has one, and is told our term. */
+void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v)
+{
+    const bool gives =
+        workarounds_may_vote(f, f->raft->id, v->term) || !workarounds_act(f, WORKAROUND_BACK_VOTE);
+    const bool takes = workarounds_may_vote(f, v->candidate_id, v->term) ||
+                       !workarounds_act(f, WORKAROUND_BACK_COUNT);
+    if (!gives || !takes) {
+        v->last_log_index = 0;
+        v->last_log_term = 0;
+    }
+}
+
+/* The term that this candidate asks for. */
+static raft_term asked_term(const struct raft *r)
+{
+    const bool pre = r->state == RAFT_CANDIDATE && r->candidate_state.in_pre_vote;
+    return r->current_term + (pre ? 1 : 0);
+}
+
+bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m)
+{
+    const raft_term term = asked_term(f->raft);
+    if (!m->request_vote_result.vote_granted) {
+        return true;
+    }
+    return (workarounds_may_vote(f, m->server_id, term) ||
+            !workarounds_act(f, WORKAROUND_BACK_COUNT)) &&
+           (workarounds_may_vote(f, f->raft->id, term) ||
+            !workarounds_act(f, WORKAROUND_BACK_VOTE));
+}
+
+bool workarounds_asks_for_vote(struct workarounds *f, const struct raft_message *m)
+{
+    return workarounds_may_vote(f, m->server_id, m->request_vote.term) ||
+           !workarounds_act(f, WORKAROUND_BACK_COUNT);
+}
+
+bool workarounds_hold_campaign(struct workarounds *f)
+{
+    const struct raft *r = f->raft;
+    return r->state != RAFT_LEADER && !workarounds_may_vote(f, r->id, r->current_term + 1) &&
+           workarounds_act(f, WORKAROUND_BACK_VOTE);
+}
+
+bool workarounds_takes_term(struct workarounds *f, raft_term term)
+{
+    const raft_term now = f->raft->current_term;
+    return term <= now || term - now < LIMIT_TERM_JUMP || !workarounds_act(f, WORKAROUND_TERM_JUMP);
+}
+
+static raft_term *term_in(struct raft_message *m)
+{
+    switch (m->type) {
+        case RAFT_IO_APPEND_ENTRIES: return &m->append_entries.term;
+        case RAFT_IO_APPEND_ENTRIES_RESULT: return &m->append_entries_result.term;
+        case RAFT_IO_REQUEST_VOTE: return &m->request_vote.term;
+        case RAFT_IO_REQUEST_VOTE_RESULT: return &m->request_vote_result.term;
+        case RAFT_IO_INSTALL_SNAPSHOT: return &m->install_snapshot.term;
+        case RAFT_IO_TIMEOUT_NOW: return &m->timeout_now.term;
+        default: return NULL;
+    }
+}
+
+/* A message of term 0 is refused, and freed, by libraft itself. */
+void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m)
+{
+    raft_term *term = term_in(m);
+    if (term != NULL && !workarounds_takes_term(f, *term)) {
+        *term = 0;
+    }
+}
+
+/* -- the others ------------------------------------------------------------------------------ */
+
+static void read_ack(const struct raft *r,
+                     const struct raft_append_entries_result *ack,
+                     struct rollback_claim *known)
+{
+    known->term = ack->term;
+    if (ack->rejected == 0 && r->state == RAFT_LEADER && ack->term == r->current_term) {
+        known->stored.term = term_of(r, ack->last_log_index);
+        known->stored.index = known->stored.term != 0 ? ack->last_log_index : 0;
+    }
+}
+
+static void read_vote(const struct raft *r,
+                      const struct raft_request_vote_result *v,
+                      struct rollback_claim *known)
+{
+    if (v->vote_granted && v->pre_vote == raft_tribool_false && v->term == r->current_term) {
+        known->term = v->term;
+        known->vote = r->id;
+    }
+}
+
+/* What a message says of its sender's disk. A pre-vote says nothing: nobody has written
+ * its term. Who asks for votes has voted for itself (an only voter leads without). */
+void workarounds_note_sender(struct workarounds *f, const struct raft_message *m)
+{
+    struct rollback_claim known = { .term = 0 };
+    switch (m->type) {
+        case RAFT_IO_APPEND_ENTRIES: known.term = m->append_entries.term; break;
+        case RAFT_IO_APPEND_ENTRIES_RESULT:
+            read_ack(f->raft, &m->append_entries_result, &known);
+            break;
+        case RAFT_IO_REQUEST_VOTE:
+            known.term = m->request_vote.pre_vote ? 0 : m->request_vote.term;
+            known.vote = m->server_id;
+            break;
+        case RAFT_IO_REQUEST_VOTE_RESULT:
+            read_vote(f->raft, &m->request_vote_result, &known);
+            break;
+        default: break;
+    }
+    struct rollback_row *row = known.term != 0 ? rollback_row(&f->rollback, m->server_id) : NULL;
+    if (row != NULL) {
+        rollback_note(&f->rollback, row, &known);
+        row->last.stored =
+            rollback_before(row->last.stored, known.stored) ? known.stored : row->last.stored;
+    }
+}
+
+/* In one term a log that was level stays so, but for a disk that went back. libraft takes
+ * the refusal for an old one and counts on what is gone. */
+void workarounds_forget_match(struct workarounds *f, const struct raft_message *m)
+{
+    const struct raft *r = f->raft;
+    const struct raft_append_entries_result *a = &m->append_entries_result;
+    if (r->state != RAFT_LEADER || a->term != r->current_term || a->rejected == 0) {
+        return;
+    }
+    const raft_index least =
+        a->rejected - 1 < a->last_log_index ? a->rejected - 1 : a->last_log_index;
+    for (unsigned i = 0; i < r->configuration.n; i++) {
+        struct raft_progress *p = &r->leader_state.progress[i];
+        if (r->configuration.servers[i].id == m->server_id && p->match_index > least &&
+            workarounds_act(f, WORKAROUND_BACK_MATCH)) {
+            p->match_index = least;
+        }
+    }
+}

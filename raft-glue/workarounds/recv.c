@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences in front of libraft's receive function: each message is let through,
+ * changed or dropped. Loop thread. */
+#include <string.h>
+
+#include "base/log.h"
+#include "raft-glue/workarounds/internal.h"
+
+/* -- entries ------------------------------------------------------------------------------ */
+
+/* Makes a heartbeat of a message: contact and commit index stay, nothing is
+ * appended. Losing entries is legal, the leader sends them again. */
+void workarounds_strip(struct raft_append_entries *a)
+{
+    if (a->n_entries > 0) {
+        raft_free(a->entries[0].batch); /* one per message */
+    }
+    raft_free(a->entries);
+    a->entries = NULL;
+    a->n_entries = 0;
+}
+
+static bool indexes_are_right(const struct raft_append_entries *a)
+{
+    for (unsigned i = 0; i < a->n_entries; i++) {
+        if (!workarounds_index_is_right(&a->entries[i], a->prev_log_index + 1 + i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* B17: libraft appends entries below the start of its cut log as new ones. */
+static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *a)
+{
+    const struct raft *r = f->raft;
+    const raft_index start = r->log.snapshot.last_index;
+    const raft_index end = a->prev_log_index + a->n_entries;
+    if (a->n_entries == 0 || a->prev_log_index >= r->log.offset ||
+        !workarounds_act(f, WORKAROUND_LOG_START)) {
+        return;
+    }
+    const unsigned skip = end > start ? (unsigned)(start - a->prev_log_index) : a->n_entries;
+    if (skip == a->n_entries) {
+        workarounds_strip(a);
+    } else {
+        a->n_entries -= skip;
+        memmove(a->entries, a->entries + skip, a->n_entries * sizeof(*a->entries));
+    }
+    a->prev_log_index = start;
+    a->prev_log_term = r->log.snapshot.last_term;
+}
+
+static bool has_reference(const struct raft_log *l, raft_index index, raft_term term)
+{
+    if (l->refs == NULL) {
+        return false;
+    }
+    const struct raft_entry_ref *slot = &l->refs[(index - 1) % l->refs_size];
+    for (; slot != NULL && slot->count > 0; slot = slot->next) {
+        if (slot->index == index && slot->term == term) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* B18: an entry that was truncated while a write or a send still holds it, then
+ * appended again under the same term, is freed twice. */
+static bool is_still_referenced(const struct raft *r, const struct raft_append_entries *a)
+{
+    for (unsigned i = 0; i < a->n_entries; i++) {
+        const raft_index index = a->prev_log_index + 1 + i;
+        const struct raft_entry *e = workarounds_entry(r, index);
+        const bool held = e != NULL && e->term == a->entries[i].term;
+        if (!held && has_reference(&r->log, index, a->entries[i].term)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* B6: what carries another index is another entry: a sender whose log was numbered anew. */
+static void drop_other_indexes(struct workarounds *f, struct raft_append_entries *a)
+{
+    if (!indexes_are_right(a) && workarounds_act(f, WORKAROUND_INDEX_RECV)) {
+        log_error("raft: dropped entries after %llu that carry other indexes", a->prev_log_index);
+        workarounds_strip(a);
+    }
+}
+
+/* C21: what is committed is handed to the applier at once, and its queue is memory. */
+static void spare_applier(struct workarounds *f, struct raft_append_entries *a)
+{
+    if (a->n_entries > 0 && f->overloaded(f->arg) &&
+        workarounds_act(f, WORKAROUND_APPLIER_BEHIND)) {
+        workarounds_strip(a);
+    }
+}
+
+/* B18: see is_still_referenced. */
+static void drop_referenced(struct workarounds *f, struct raft_append_entries *a)
+{
+    if (is_still_referenced(f->raft, a) && workarounds_act(f, WORKAROUND_REFERENCE)) {
+        workarounds_strip(a);
+    }
+}
+
+/* B14: a snapshot that is being written removes segments at its end, as a truncation
+ * does; raft_uv does not keep the two apart. */
+static void truncate_later(struct workarounds *f, struct raft_append_entries *a)
+{
+    if (f->put_original != NULL && workarounds_truncates_from(f->raft, a) != 0 &&
+        workarounds_act(f, WORKAROUND_TRUNCATE)) {
+        workarounds_strip(a);
+    }
+}
+
+/* C25: libraft commits up to its own end whatever the leader has committed, though its
+ * tail behind this message may be stale. Also what an answer may speak for (B2). */
+static void bound_commit(struct workarounds *f, struct raft_append_entries *a)
+{
+    f->bound = a->prev_log_index + a->n_entries;
+    if (a->leader_commit > f->bound && workarounds_act(f, WORKAROUND_COMMIT_BOUND)) {
+        a->leader_commit = f->bound;
+    }
+}
+
+/* A message that must not append becomes a heartbeat. */
+static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
+{
+    drop_other_indexes(f, a);
+    cut_to_log_start(f, a);
+    spare_applier(f, a);
+    drop_referenced(f, a);
+    workarounds_gather(f, a);
+    truncate_later(f, a);
+    workarounds_roll_back(f, a);
+    bound_commit(f, a);
+}
+
+/* B1 (figure 8): nobody is counted before the barrier of this term is stored here;
+ * from then on a majority for any index is a majority for the barrier's term.
+ * Rewritten, not dropped: a dropped result would hide the contact (C25 i). */
+static void hold_early_ack(struct workarounds *f, struct raft_append_entries_result *result)
+{
+    const struct raft *r = f->raft;
+    if (r->state != RAFT_LEADER || result->term != r->current_term || result->rejected != 0) {
+        return;
+    }
+    const bool early = f->barrier_term != r->current_term || r->last_stored < f->barrier_index;
+    if (early && workarounds_act(f, WORKAROUND_EARLY_ACK)) {
+        result->last_log_index = 0;
+    }
+}
+
+/* -- votes ---------------------------------------------------------------------------------- */
+
+/* B4: the sender is known from its connection, the candidate is only claimed. */
+static bool is_another(struct workarounds *f, const struct raft_message *m)
+{
+    return m->request_vote.candidate_id != m->server_id && workarounds_act(f, WORKAROUND_CANDIDATE);
+}
+
+/* B4, C20: during a transfer libraft would vote twice in a term. */
+static bool vote_is_double(struct workarounds *f, const struct raft_request_vote *v)
+{
+    const struct raft *r = f->raft;
+    return !v->pre_vote && v->term == r->current_term && r->voted_for != 0 &&
+           r->voted_for != v->candidate_id && workarounds_act(f, WORKAROUND_DOUBLE_VOTE);
+}
+
+static bool is_installing(const struct raft *r)
+{
+    /* pending: it takes one of its own, which hurts nobody. */
+    return r->state == RAFT_FOLLOWER && r->snapshot.put.data != NULL &&
+           r->snapshot.pending.term == 0;
+}
+
+/* B10: libraft campaigns and votes in the middle of an install, without a log. */
+bool workarounds_hold_installing(struct workarounds *f)
+{
+    return is_installing(f->raft) && workarounds_act(f, WORKAROUND_INSTALLING);
+}
+
+static bool admit_vote(struct workarounds *f, struct raft_message *m)
+{
+    struct raft_request_vote *v = &m->request_vote;
+    if (is_another(f, m)) {
+        return false;
+    }
+    workarounds_evaluate_request(f, v);
+    return !workarounds_hold_installing(f) && !vote_is_double(f, v);
+}
+
+/* B8: libraft obeys an order to campaign with a tail that is not on disk. */
+static bool has_unwritten(struct workarounds *f)
+{
+    return f->appends != NULL && workarounds_act(f, WORKAROUND_TIMEOUT_NOW);
+}
+
+static bool admit_order(struct workarounds *f)
+{
+    return !f->abstains && !workarounds_hold_installing(f) && !workarounds_hold_campaign(f) &&
+           !has_unwritten(f);
+}
+
+/* -- a disk that does not answer --------------------------------------------------------- */
+
+static bool writes_term_or_vote(const struct raft *r, const struct raft_message *m)
+{
+    const raft_term now = r->current_term;
+    switch (m->type) {
+        case RAFT_IO_APPEND_ENTRIES: return m->append_entries.term > now;
+        case RAFT_IO_APPEND_ENTRIES_RESULT: return m->append_entries_result.term > now;
+        case RAFT_IO_REQUEST_VOTE: return !m->request_vote.pre_vote && m->request_vote.term >= now;
+        case RAFT_IO_REQUEST_VOTE_RESULT: return m->request_vote_result.term > now;
+        case RAFT_IO_INSTALL_SNAPSHOT: return m->install_snapshot.term > now;
+        default: return false;
+    }
+}
+
+/* B7: terms and votes are written by the loop's own thread. While the disk does not answer
+ * that would stop every timer, the watchdog's (DISK_STALL), too. */
+static bool is_deaf(struct workarounds *f, const struct raft_message *m)
+{
+    return workarounds_disk_is_late(f) && writes_term_or_vote(f->raft, m) &&
+           workarounds_act(f, WORKAROUND_LATE_DEAF);
+}
+
+static void drop(struct raft_message *m)
+{
+    if (m->type == RAFT_IO_APPEND_ENTRIES) {
+        workarounds_strip(&m->append_entries);
+    } else if (m->type == RAFT_IO_INSTALL_SNAPSHOT) {
+        workarounds_drop_snapshot(&m->install_snapshot);
+    }
+}
+
+/* -- all ------------------------------------------------------------------------------------ */
+
+/* False: the message is gone. */
+static bool admit(struct workarounds *f, struct raft_message *m)
+{
+    if (is_deaf(f, m)) {
+        drop(m);
+        return false;
+    }
+    switch (m->type) {
+        case RAFT_IO_APPEND_ENTRIES: admit_entries(f, &m->append_entries); return true;
+        case RAFT_IO_APPEND_ENTRIES_RESULT:
+            workarounds_forget_match(f, m);
+            hold_early_ack(f, &m->append_entries_result);
+            return true;
+        case RAFT_IO_REQUEST_VOTE: return admit_vote(f, m);
+        case RAFT_IO_REQUEST_VOTE_RESULT: return workarounds_counts_vote(f, m);
+        case RAFT_IO_INSTALL_SNAPSHOT:
+            return workarounds_admit_snapshot(f, &m->install_snapshot, m->server_id);
+        case RAFT_IO_TIMEOUT_NOW: return admit_order(f);
+        default: return false;
+    }
+}
+
+/* B20: libraft lets nobody vote whose own log does not make it a voter. A promotion
+ * that is committed without the promoted server then loses the cluster with the next
+ * voter, though a majority is whole. Who counts is the candidate's to judge, by its
+ * log, which is no older (found by the simulator). */
+static struct raft_server *delegate_vote(struct workarounds *f, const struct raft_message *m)
+{
+    const struct raft_configuration *c = &f->raft->configuration;
+    for (unsigned i = 0; m->type == RAFT_IO_REQUEST_VOTE && i < c->n; i++) {
+        const bool stands_by = c->servers[i].id == f->raft->id && c->servers[i].role != RAFT_VOTER;
+        if (stands_by && workarounds_act(f, WORKAROUND_STANDBY_VOTES)) {
+            workarounds_forget_silent(f);
+            return &c->servers[i];
+        }
+    }
+    return NULL;
+}
+
+static void receive(struct workarounds *f, struct raft_message *m)
+{
+    struct raft_server *delegation = delegate_vote(f, m);
+    const int role = delegation != NULL ? delegation->role : 0;
+    if (delegation != NULL) {
+        delegation->role = RAFT_VOTER;
+    }
+    f->in_recv = m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT;
+    if (m->type == RAFT_IO_APPEND_ENTRIES) {
+        workarounds_prime(f, &m->append_entries);
+    }
+    f->recv(&f->io, m);
+    workarounds_unprime(f);
+    f->in_recv = false;
+    if (delegation != NULL) {
+        delegation->role = role;
+    }
+}
+
+void workarounds_receive(struct raft_io *io, struct raft_message *m)
+{
+    struct workarounds *f = (struct workarounds *)(void *)io;
+    workarounds_evaluate_term(f, m);
+    const bool entries = m->type == RAFT_IO_APPEND_ENTRIES;
+    const raft_term term = entries ? m->append_entries.term : 0;
+    workarounds_note_sender(f, m);
+    if (admit(f, m)) {
+        receive(f, m);
+    }
+    if (entries && term == f->raft->current_term) {
+        f->contact_ms = workarounds_now_ms(f);
+    }
+    workarounds_finish(f);
+}

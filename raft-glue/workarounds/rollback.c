@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Who went back in time; see rollback.h. */
+#include "raft-glue/workarounds/rollback.h"
+
+bool rollback_before(struct rollback_point a, struct rollback_point b)
+{
+    return a.term < b.term || (a.term == b.term && a.index < b.index);
+}
+
+struct rollback_row *rollback_find(struct rollback *p, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < p->count; i++) {
+        if (p->row[i].raft_id == raft_id) {
+            return &p->row[i];
+        }
+    }
+    return NULL;
+}
+
+struct rollback_row *rollback_row(struct rollback *p, uint64_t raft_id)
+{
+    struct rollback_row *row = rollback_find(p, raft_id);
+    if (row != NULL || p->count == LIMIT_MEMBERS) {
+        return row;
+    }
+    row = &p->row[p->count++];
+    *row = (struct rollback_row){ .raft_id = raft_id };
+    return row;
+}
+
+/* -- decisions ------------------------------------------------------------------------ */
+
+/* A newer leader cut off what the older one had written: not even a crash before the
+ * new entries are on disk makes that a loss. */
+static bool was_cut(const struct rollback_claim *most, const struct rollback_claim *claim)
+{
+    return claim->cut.index != 0 && claim->cut.term > most->stored.term &&
+           claim->stored.index + 1 >= claim->cut.index;
+}
+
+bool rollback_went_back(const struct rollback_claim *most, const struct rollback_claim *claim)
+{
+    if (claim->term < most->term ||
+        (claim->term == most->term && most->vote != 0 && claim->vote != most->vote)) {
+        return true;
+    }
+    return rollback_before(claim->stored, most->stored) && !was_cut(most, claim);
+}
+
+bool rollback_is_level(const struct rollback_row *row)
+{
+    return !rollback_before(row->last.stored, row->until);
+}
+
+bool rollback_may_vote(const struct rollback_row *row, uint64_t term)
+{
+    return row == NULL || !row->back || (rollback_is_level(row) && term > row->back_term);
+}
+
+/* -- what is known ---------------------------------------------------------------------- */
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static bool raise_point(struct rollback_point *to, struct rollback_point from)
+{
+    const bool news = rollback_before(*to, from);
+    *to = news ? from : *to;
+    return news;
+}
+
+static bool raise_vote(struct rollback_claim *to, const struct rollback_claim *from)
+{
+    if (from->term < to->term || (from->term == to->term && (to->vote != 0 || from->vote == 0))) {
+        return false;
+    }
+    to->term = from->term;
+    to->vote = from->vote;
+    return true;
+}
+
+static bool raise_all(struct rollback_claim *to, const struct rollback_claim *from)
+{
+    const bool voted = raise_vote(to, from);
+    const bool stored = raise_point(&to->stored, from->stored);
+    const bool cut = raise_point(&to->cut, from->cut);
+    return voted || stored || cut;
+}
+
+static void send_back(struct rollback_row *row, const struct rollback_claim *most, uint64_t term)
+{
+    row->back = true;
+    (void)raise_point(&row->until, most->stored);
+    row->back_term = higher(row->back_term, higher(most->term, term));
+}
+
+bool rollback_let_go(struct rollback *p, struct rollback_row *row)
+{
+    if (!row->back || !rollback_is_level(row) || row->last.term <= row->back_term) {
+        return false;
+    }
+    row->back = false;
+    row->until = (struct rollback_point){ 0, 0 };
+    row->back_term = 0;
+    p->dirty = true;
+    return true;
+}
+
+/* Claims of one process may overtake each other on several connections: they say
+ * nothing against it, and the newest counts. */
+enum rollback_news rollback_hear(struct rollback *p,
+                                 struct rollback_row *row,
+                                 const struct rollback_claim *claim,
+                                 uint64_t now_term)
+{
+    const bool went = claim->run != row->most.run && rollback_went_back(&row->most, claim);
+    if (went) {
+        send_back(row, &row->most, higher(claim->term, now_term));
+    }
+    if (claim->run != row->last.run) {
+        row->last = *claim;
+    }
+    (void)raise_all(&row->last, claim);
+    p->dirty = raise_all(&row->most, claim) || claim->run != row->most.run || went || p->dirty;
+    row->most.run = claim->run;
+    if (went) {
+        return ROLLBACK_WENT_BACK;
+    }
+    return rollback_let_go(p, row) ? ROLLBACK_OVER : ROLLBACK_NOTHING;
+}
+
+void rollback_note(struct rollback *p, struct rollback_row *row, const struct rollback_claim *known)
+{
+    if (raise_all(&row->most, known)) {
+        row->most.run = known->run != 0 ? known->run : row->most.run;
+        p->dirty = true;
+    }
+}
+
+/* -- this member ---------------------------------------------------------------------------- */
+
+void rollback_see_self(struct rollback *p,
+                       struct rollback_row *self,
+                       const struct rollback_claim *now)
+{
+    self->last = *now;
+    p->dirty = raise_all(&self->most, now) || p->dirty;
+    self->most.run = now->run;
+}
+
+/* The term that it came back in is the one in which it is found out; what it does in
+ * later ones it remembers. */
+enum rollback_news rollback_reported(struct rollback *p,
+                                     struct rollback_row *self,
+                                     const struct rollback_claim *most)
+{
+    const struct rollback_row before = *self;
+    if (!rollback_went_back(most, &self->last)) {
+        return ROLLBACK_NOTHING;
+    }
+    send_back(self, most, before.back ? 0 : self->last.term);
+    (void)raise_all(&self->most, most);
+    const bool news = !before.back || rollback_before(before.until, self->until) ||
+                      before.back_term < self->back_term;
+    p->dirty = p->dirty || news;
+    return news ? ROLLBACK_WENT_BACK : ROLLBACK_NOTHING;
+}
+
+/* -- bytes ------------------------------------------------------------------------------------ */
+
+enum { NUMBERS = 12 };
+_Static_assert(ROLLBACK_ENCODED == 8 + LIMIT_MEMBERS * NUMBERS * 8, "a row's numbers");
+
+size_t rollback_encode(const struct rollback *p, uint8_t out[ROLLBACK_ENCODED])
+{
+    size_t at = 8;
+    put_u64(out, p->count);
+    for (unsigned i = 0; i < p->count; i++) {
+        const struct rollback_row *r = &p->row[i];
+        const struct rollback_claim *m = &r->most;
+        const uint64_t number[NUMBERS] = { r->raft_id,    m->run,         m->term,
+                                           m->vote,       m->stored.term, m->stored.index,
+                                           m->cut.term,   m->cut.index,   r->back ? 1 : 0,
+                                           r->until.term, r->until.index, r->back_term };
+        for (unsigned k = 0; k < NUMBERS; k++, at += 8) {
+            put_u64(out + at, number[k]);
+        }
+    }
+    return at;
+}
+
+enum err rollback_decode(struct bytes b, struct rollback *out)
+{
+    *out = (struct rollback){ 0 };
+    if (b.size < 8 || get_u64(b.data) > LIMIT_MEMBERS ||
+        b.size != 8 + get_u64(b.data) * NUMBERS * 8) {
+        return ERR_CORRUPT;
+    }
+    out->count = (unsigned)get_u64(b.data);
+    for (unsigned i = 0; i < out->count; i++) {
+        uint64_t n[NUMBERS];
+        for (unsigned k = 0; k < NUMBERS; k++) {
+            n[k] = get_u64(b.data + 8 + ((size_t)i * NUMBERS + k) * 8);
+        }
+        out->row[i] = (struct rollback_row){
+            .raft_id = n[0],
+            .most = { n[1], n[2], n[3], { n[4], n[5] }, { n[6], n[7] } },
+            .back = n[8] != 0,
+            .until = { n[9], n[10] },
+            .back_term = n[11],
+        };
+    }
+    return ERR_OK;
+}

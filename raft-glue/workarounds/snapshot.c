@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences around snapshots (B9, B10, docs/internals/replication.md 5). Loop thread. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "raft-glue/workarounds/internal.h"
+
+/* -- written and read ---------------------------------------------------------------- */
+
+/* B9: libraft answers a snapshot that could not be written as if it had been. */
+static void check_put(struct workarounds *f, int status)
+{
+    if (status != 0 && workarounds_act(f, WORKAROUND_INSTALL_ERROR)) {
+        workarounds_die_of_disk(f, "raft: a snapshot could not be written", status);
+    }
+}
+
+static void on_put(struct raft_io_snapshot_put *req, int status)
+{
+    struct workarounds *f = req->data;
+    struct raft_io_snapshot_put *original = f->put_original;
+    check_put(f, status);
+    f->put_original = NULL;
+    f->put_cb(original, status);
+    workarounds_finish(f);
+}
+
+/* Without trailing entries it replaces the log: the next append follows it. */
+int workarounds_put_snapshot(struct raft_io *io,
+                             unsigned trailing,
+                             struct raft_io_snapshot_put *req,
+                             const struct raft_snapshot *snapshot,
+                             raft_io_snapshot_put_cb cb)
+{
+    struct workarounds *f = (struct workarounds *)(void *)io;
+    if (f->put_original != NULL) {
+        workarounds_die(f, "raft: a second snapshot is written at a time");
+    }
+    if (trailing == 0) {
+        f->next_index = snapshot->index + 1;
+    }
+    f->put.data = f;
+    f->put_original = req;
+    f->put_cb = cb;
+    f->put_since_ms = workarounds_awake_ms(f);
+    if (f->inner.snapshot_put(io, trailing, &f->put, snapshot, on_put) != 0) {
+        workarounds_die(f, "raft: a snapshot could not be submitted");
+    }
+    return 0;
+}
+
+struct get {
+    struct raft_io_snapshot_get req; /* ours; the original is libraft's */
+    struct workarounds *workarounds;
+    struct raft_io_snapshot_get *original;
+    raft_io_snapshot_get_cb cb;
+};
+
+/* B9: a leader that cannot read its own snapshot tries again for ever, and the server
+ * that needs it never comes back. */
+static void check_read(struct workarounds *f, int status)
+{
+    if (status != 0 && workarounds_act(f, WORKAROUND_READ_ERROR)) {
+        workarounds_die(f, "raft: a snapshot could not be read");
+    }
+}
+
+static void on_get(struct raft_io_snapshot_get *req, struct raft_snapshot *snapshot, int status)
+{
+    struct get *g = req->data;
+    struct workarounds *f = g->workarounds;
+    check_read(f, status);
+    g->cb(g->original, snapshot, status);
+    free(g);
+    workarounds_finish(f);
+}
+
+int workarounds_get_snapshot(struct raft_io *io,
+                             struct raft_io_snapshot_get *req,
+                             raft_io_snapshot_get_cb cb)
+{
+    struct workarounds *f = (struct workarounds *)(void *)io;
+    struct get *g = malloc(sizeof(*g));
+    if (g == NULL) {
+        return RAFT_NOMEM;
+    }
+    *g = (struct get){ .workarounds = f, .original = req, .cb = cb };
+    g->req.data = g;
+    const int rc = f->inner.snapshot_get(io, &g->req, on_get);
+    if (rc != 0) {
+        free(g);
+    }
+    return rc;
+}
+
+bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapshot *s)
+{
+    if (s->n_bufs != 1 || !f->fits(f->arg, &s->bufs[0], f->text, sizeof(f->text))) {
+        return false;
+    }
+    if (!workarounds_copy_configuration(&s->configuration, &f->committed)) {
+        workarounds_die(f, "raft: no memory for a configuration");
+    }
+    f->committed_index = s->configuration_index;
+    return true;
+}
+
+void workarounds_free_snapshot(struct raft_snapshot *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < s->n_bufs; i++) {
+        raft_free(s->bufs[i].base);
+    }
+    raft_free(s->bufs);
+    raft_configuration_close(&s->configuration);
+    raft_free(s);
+}
+
+/* -- received ---------------------------------------------------------------------------- */
+
+void workarounds_drop_snapshot(struct raft_install_snapshot *s)
+{
+    raft_free(s->data.base);
+    raft_configuration_close(&s->conf);
+}
+
+/* B14: beside a truncation, or another snapshot, raft_uv removes segments that are in use. */
+static bool log_is_changing(struct workarounds *f)
+{
+    return (f->truncating || f->put_original != NULL) && workarounds_act(f, WORKAROUND_TRUNCATE);
+}
+
+/* B9, and the same as B2: an answer may speak for this snapshot only. */
+bool workarounds_admit_snapshot(struct workarounds *f,
+                                struct raft_install_snapshot *s,
+                                raft_id from)
+{
+    const bool present = s->term >= f->raft->current_term;
+    if (present && (log_is_changing(f) || !f->admits(f->arg, s, from))) {
+        workarounds_drop_snapshot(s);
+        return false;
+    }
+    f->bound = s->last_index;
+    return true;
+}
+
+/* -- a follower that owes one -------------------------------------------------------------- */
+
+/* C5: nothing new is handed to the applier until it is done with the rest. Losing
+ * entries is legal, the contact stays. */
+void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
+{
+    const struct raft *r = f->raft;
+    if (r->state != RAFT_FOLLOWER || f->due(f->arg) == WORKAROUNDS_NOT_DUE ||
+        !workarounds_act(f, WORKAROUND_GATHER)) {
+        return;
+    }
+    if (a->n_entries > 0) {
+        workarounds_strip(a);
+    }
+    if (a->leader_commit > r->last_applied) {
+        a->leader_commit = r->last_applied;
+    }
+}
+
+/* C5: libraft asks for a snapshot only after it has applied something. Its last
+ * entry is applied once more (the state machine skips it), by a heartbeat that says
+ * that it is committed: it was, whatever this leader knows by now. A new leader that
+ * knows less waits for this follower, which takes no entries before (found by the
+ * simulator). */
+void workarounds_prime(struct workarounds *f, struct raft_append_entries *a)
+{
+    struct raft *r = f->raft;
+    const raft_index last = r->last_applied;
+    if (r->state != RAFT_FOLLOWER || a->n_entries > 0 || a->term != r->current_term ||
+        r->commit_index != last || workarounds_entry(r, last) == NULL ||
+        f->due(f->arg) != WORKAROUNDS_READY) {
+        return;
+    }
+    f->primed = last;
+    a->leader_commit = last;
+    r->commit_index = r->last_applied = last - 1;
+}
+
+void workarounds_unprime(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    if (f->primed == 0) {
+        return;
+    }
+    r->last_applied = r->last_applied < f->primed ? f->primed : r->last_applied;
+    r->commit_index = r->commit_index < f->primed ? f->primed : r->commit_index;
+    f->primed = 0;
+}

@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The wrapped raft_io: its table, acknowledgements, ticks, the barrier of a new leader.
+ * Loop thread; owned by the replica.
+ *
+ * Each fence is one small function whose comment names the fault it closes: B1 to B23 and C5 to
+ * C25 are listed in docs/internals/libraft-workarounds.md. The order in which messages, appends and
+ * sends pass through is libraft's; the fences add no queue of their own but the list of sends that
+ * were accepted and dropped, which is emptied at the end of the same event.
+ *
+ * raft-glue/workarounds/disk.c: log and votes; raft-glue/workarounds/recv.c: what comes;
+ * raft-glue/workarounds/send.c: what a leader sends; raft-glue/workarounds/snapshot.c;
+ * raft-glue/workarounds/change.c: configurations; raft-glue/workarounds/leader.c: a leader that is
+ * gone; raft-glue/workarounds/quarantine.c: members that went back in time. */
+#include "raft-glue/workarounds/internal.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/mutant.h"
+#include "raft-glue/workarounds/payload.h"
+
+_Static_assert(sizeof(struct raft) == 656, "libraft 0.15 of Debian 12: its struct is read here");
+
+struct workarounds_settled {
+    struct workarounds_settled *next;
+    struct raft_io_send *req;
+    raft_io_send_cb cb;
+};
+
+static struct workarounds *of(struct raft_io *io)
+{
+    return (struct workarounds *)(void *)io;
+}
+
+_Noreturn void workarounds_die(struct workarounds *f, const char *reason)
+{
+    f->fatal(f->arg, reason);
+    abort();
+}
+
+bool workarounds_act(struct workarounds *f, enum workaround which)
+{
+    if (mutant_workaround(which)) {
+        return false;
+    }
+    f->fired[which]++;
+    return true;
+}
+
+uint64_t workarounds_now_ms(const struct workarounds *f)
+{
+    return clock_mono_ms(f->clock);
+}
+
+/* -- the log in memory ----------------------------------------------------------- */
+
+static size_t log_count(const struct raft_log *l)
+{
+    if (l->size == 0) {
+        return 0;
+    }
+    return l->front <= l->back ? l->back - l->front : l->size - l->front + l->back;
+}
+
+const struct raft_entry *workarounds_entry(const struct raft *r, raft_index index)
+{
+    const struct raft_log *l = &r->log;
+    if (index <= l->offset || index > l->offset + log_count(l)) {
+        return NULL;
+    }
+    return &l->entries[(l->front + (size_t)(index - l->offset - 1)) % l->size];
+}
+
+/* B6, B19: commands and barriers carry their index. Configurations do not: they
+ * are the one kind of entry that a re-numbered tail could hide. */
+bool workarounds_index_is_right(const struct raft_entry *e, raft_index index)
+{
+    struct bytes command;
+    if (e->type == RAFT_COMMAND) {
+        return payload_read(bytes_of(e->buf.base, e->buf.len), index, &command) == ERR_OK;
+    }
+    if (e->type == RAFT_BARRIER) {
+        return mutant_workaround(WORKAROUND_STAMP) ||
+               (e->buf.len == 8 && get_u64(e->buf.base) == index);
+    }
+    return e->type == RAFT_CHANGE;
+}
+
+/* -- send: acknowledgements ------------------------------------------------------------- */
+
+/* Takes a send as done without sending it. Returning an error instead would be a
+ * double free in libraft when the result answers a message with entries. */
+static int swallow(struct workarounds *f, struct raft_io_send *req, raft_io_send_cb cb)
+{
+    struct workarounds_settled *s = malloc(sizeof(*s));
+    if (s == NULL) {
+        workarounds_die(f, "raft: no memory");
+    }
+    *s = (struct workarounds_settled){ f->settled, req, cb };
+    f->settled = s;
+    return 0;
+}
+
+static void settle(struct workarounds *f)
+{
+    while (f->settled != NULL) {
+        struct workarounds_settled *s = f->settled;
+        f->settled = s->next;
+        if (s->cb != NULL) {
+            s->cb(s->req, 0);
+        }
+        free(s);
+    }
+}
+
+/* B3: what was written under an older term is no answer to the new leader. */
+static bool ack_is_stale(struct workarounds *f)
+{
+    return f->in_append && f->bound_term != f->raft->current_term &&
+           workarounds_act(f, WORKAROUND_STALE_ACK);
+}
+
+/* B2: a follower answers with the end of its log, even where that end is a stale
+ * tail; it may only speak for what this message, or this write, made certain. */
+static void clamp_ack(struct workarounds *f, struct raft_append_entries_result *result)
+{
+    const bool bound = f->in_append || f->in_recv;
+    if (bound && result->last_log_index > f->bound && workarounds_act(f, WORKAROUND_CLAMP_ACK)) {
+        result->last_log_index = f->bound;
+    }
+}
+
+static int send_result(struct workarounds *f,
+                       struct raft_io_send *req,
+                       const struct raft_message *m,
+                       raft_io_send_cb cb)
+{
+    struct raft_message copy = *m;
+    if (m->server_id == 0) { /* its leader was given up while the entries were written */
+        return swallow(f, req, cb);
+    }
+    if (m->append_entries_result.rejected == 0) {
+        if (ack_is_stale(f)) {
+            return swallow(f, req, cb);
+        }
+        clamp_ack(f, &copy.append_entries_result);
+    }
+    return f->inner.send(&f->io, req, &copy, cb);
+}
+
+/* B21: libraft answers a pre-vote with the term that it asked for, so a candidate
+ * of an older term never learns of a newer one. Where it holds the longer log, the
+ * two refuse each other for ever (found by the simulator). */
+static int send_vote(struct workarounds *f,
+                     struct raft_io_send *req,
+                     const struct raft_message *m,
+                     raft_io_send_cb cb)
+{
+    struct raft_message copy = *m;
+    struct raft_request_vote_result *v = &copy.request_vote_result;
+    if (!v->vote_granted && v->term < f->raft->current_term &&
+        workarounds_act(f, WORKAROUND_REPORT_TERM)) {
+        v->term = f->raft->current_term;
+    }
+    return f->inner.send(&f->io, req, &copy, cb);
+}
+
+/* B7: a leader would go on with its heartbeats while its disk answers nothing, and nobody
+ * could write. Silent, it steps down for want of answers, and the others elect. */
+static bool is_mute(struct workarounds *f)
+{
+    return f->raft->state == RAFT_LEADER && workarounds_disk_is_late(f) &&
+           workarounds_act(f, WORKAROUND_LATE_MUTE);
+}
+
+static int send_switchable(struct raft_io *io,
+                           struct raft_io_send *req,
+                           const struct raft_message *m,
+                           raft_io_send_cb cb)
+{
+    struct workarounds *f = of(io);
+    if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT) {
+        return send_result(f, req, m, cb);
+    }
+    if (m->type == RAFT_IO_APPEND_ENTRIES) {
+        return is_mute(f) ? RAFT_NOCONNECTION : workarounds_send_entries(f, req, m, cb);
+    }
+    if (m->type == RAFT_IO_REQUEST_VOTE_RESULT) {
+        return send_vote(f, req, m, cb);
+    }
+    if (m->type == RAFT_IO_REQUEST_VOTE && !workarounds_asks_for_vote(f, m)) {
+        return swallow(f, req, cb);
+    }
+    return f->inner.send(io, req, m, cb);
+}
+
+/* -- time -------------------------------------------------------------------------------- */
+
+/* B11: libraft campaigns with a tail that is not on disk, and takes the end of a follower's
+ * write for a leader's. Whoever led before has one, too. */
+static bool has_tail_in_flight(struct workarounds *f)
+{
+    return f->raft->state != RAFT_LEADER && f->appends != NULL &&
+           workarounds_act(f, WORKAROUND_TAIL_IN_FLIGHT);
+}
+
+/* B7: libraft stops for ever after an error of its own, and has no callback for that. */
+static void check_engine(struct workarounds *f)
+{
+    if (f->raft->state == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
+        workarounds_die(f, "raft: the engine gave up");
+    }
+}
+
+static void on_tick(struct raft_io *io)
+{
+    struct workarounds *f = of(io);
+    workarounds_watch_disk(f);
+    if (f->rise_to != 0) {
+        workarounds_rise(f);
+    }
+    const bool abstains =
+        f->raft->state != RAFT_LEADER && f->abstains; /* its tick only campaigns */
+    if (!abstains && !has_tail_in_flight(f) && !workarounds_hold_installing(f) &&
+        !workarounds_hold_campaign(f)) {
+        f->tick(io);
+    }
+    workarounds_finish(f);
+}
+
+void workarounds_beat(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    const unsigned heartbeat_ms = r->heartbeat_timeout;
+    const raft_time since_ms = r->election_timer_start;
+    r->heartbeat_timeout = 0; /* each is due */
+    r->election_timer_start =
+        workarounds_now_ms(f); /* whether it still has a majority is the ticks' */
+    f->tick(&f->io);
+    r->heartbeat_timeout = heartbeat_ms;
+    r->election_timer_start = since_ms;
+}
+
+static int start_switchable(struct raft_io *io,
+                            unsigned ms,
+                            raft_io_tick_cb tick,
+                            raft_io_recv_cb recv)
+{
+    struct workarounds *f = of(io);
+    f->tick = tick;
+    f->recv = recv;
+    return f->inner.start(io, ms, on_tick, workarounds_receive);
+}
+
+/* -- own barrier ------------------------------------------------------------------------------- */
+
+struct own_barrier {
+    struct raft_barrier req;
+    struct workarounds *workarounds;
+    raft_term term;
+};
+
+static void on_own_barrier(struct raft_barrier *req, int status)
+{
+    struct own_barrier *b = req->data;
+    struct workarounds *f = b->workarounds;
+    if (status == 0 && f->raft->state == RAFT_LEADER && b->term == f->raft->current_term) {
+        f->leader_ready = true;
+    }
+    free(b);
+}
+
+/* B1: libraft 0.15 appends nothing of its own at the start of a leadership, and
+ * commits entries of older terms by counting. A barrier that cannot be made (a
+ * transfer under way, C20) is tried again at the next event; the gate stays shut. */
+static void keep_own_barrier(struct workarounds *f)
+{
+    struct raft *r = f->raft;
+    if (r->state != RAFT_LEADER) {
+        f->barrier_term = 0;
+        f->leader_ready = false;
+        return;
+    }
+    if (f->barrier_term == r->current_term || r->transfer != NULL) {
+        return;
+    }
+    workarounds_elect_alone(f);
+    if (!workarounds_act(f, WORKAROUND_OWN_BARRIER)) {
+        f->leader_ready = true;
+        return;
+    }
+    struct own_barrier *b = calloc(1, sizeof(*b));
+    if (b == NULL) {
+        return;
+    }
+    b->req.data = b;
+    b->workarounds = f;
+    b->term = r->current_term;
+    const raft_index index = raft_last_index(r) + 1;
+    f->leader_ready = false;
+    if (raft_barrier(r, &b->req, on_own_barrier) != 0) {
+        free(b);
+        return;
+    }
+    f->barrier_term = b->term;
+    f->barrier_index = index;
+}
+
+/* What a follower has answered before the barrier was stored here did not count (B1), and
+ * libraft would ask it again with the heartbeat after next only. */
+static void report_barrier(struct workarounds *f)
+{
+    const struct raft *r = f->raft;
+    if (f->barrier_term != 0 && f->barrier_reported != f->barrier_term &&
+        r->last_stored >= f->barrier_index) {
+        f->barrier_reported = f->barrier_term;
+        workarounds_beat(f);
+    }
+}
+
+void workarounds_started(struct workarounds *f)
+{
+    workarounds_remember(f);
+    workarounds_divergence_change(f);
+    workarounds_finish(f);
+}
+
+void workarounds_finish(struct workarounds *f)
+{
+    settle(f);
+    workarounds_keep_change(f);
+    check_engine(f);
+    keep_own_barrier(f);
+    report_barrier(f);
+    f->step(f->arg);
+}
+
+void workarounds_wrap(struct workarounds *f)
+{
+    assert(f->raft != NULL && f->step != NULL && f->overloaded != NULL && f->fatal != NULL);
+    assert(f->due != NULL && f->admits != NULL && f->fits != NULL);
+    raft_configuration_init(&f->committed);
+    f->inner = f->io;
+    f->appends_end = &f->appends;
+    f->tick_ms = workarounds_now_ms(f);
+    f->io.load = workarounds_load;
+    f->io.start = start_switchable;
+    f->io.set_term = workarounds_set_term;
+    f->io.set_vote = workarounds_set_vote;
+    f->io.send = send_switchable;
+    f->io.append = workarounds_append;
+    f->io.truncate = workarounds_truncate;
+    f->io.snapshot_put = workarounds_put_snapshot;
+    f->io.snapshot_get = workarounds_get_snapshot;
+}

@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Roster, beacon, statement of a new TLS key (sks/membership/membership.h). Pure functions over
+ * base/crypt; any thread. */
+#include "sks/membership/membership.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define SIGNED_HEARTBEAT_LABEL "ringkeep/1/beacon"
+#define STATEMENT_LABEL "ringkeep/1/tls-key"
+#define SIGNED_HEARTBEAT_BODY 64u
+#define STATEMENT_BODY 56u
+#define SIGNATURE 64u /* Ed25519 */
+#define SIGNED_HEARTBEAT_AHEAD_S 300u
+
+/* ---- Sealing ---- */
+
+static size_t encode_clear(const struct membership *r, uint8_t out[LIMIT_MEMBERSHIP])
+{
+    memset(out, 0, BLOB_MEMBERSHIP_HEADER);
+    blob_prefix_write(BLOB_MEMBERSHIP, out);
+    memcpy(out + 8, r->smk_id, ID_SIZE);
+    memcpy(out + 24, r->cluster_id, ID_SIZE);
+    put_u64(out + 40, r->version);
+    put_u32(out + 48, r->peer_unseal_window_s);
+    out[52] = r->count;
+    for (unsigned i = 0; i < r->count; i++) {
+        blob_membership_row_write(&r->row[i],
+                                  out + BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW);
+    }
+    return BLOB_MEMBERSHIP_HEADER + (size_t)r->count * BLOB_MEMBERSHIP_ROW;
+}
+
+enum err membership_seal_with(struct membership *r,
+                              const struct smk_opener *opener,
+                              const uint8_t nonce[CRYPT_NONCE],
+                              uint8_t out[LIMIT_MEMBERSHIP],
+                              size_t *size)
+{
+    struct blob_membership_header h;
+    uint8_t nothing[1];
+    if (opener->count == 0) {
+        return ERR_WRONG_KEY;
+    }
+    if (r->count == 0 || r->count > LIMIT_MEMBERSHIP_ROWS) {
+        return ERR_BAD_CONTENT;
+    }
+    memcpy(r->smk_id, opener->key[0].smk_id, ID_SIZE);
+    const size_t clear = encode_clear(r, out);
+    const size_t total = clear + CRYPT_NONCE + CRYPT_TAG;
+    memcpy(out + clear, nonce, CRYPT_NONCE);
+    TRY(xaes_seal_once(opener->key[0].key, nonce, bytes_of(out, clear), bytes_of(nothing, 0),
+                       nothing, out + clear + CRYPT_NONCE));
+    if (blob_membership_parse(bytes_of(out, total), &h) != ERR_OK) {
+        return ERR_BAD_CONTENT;
+    }
+    *size = total;
+    return ERR_OK;
+}
+
+enum err membership_seal(struct membership *r,
+                         const struct smk_opener *opener,
+                         uint8_t out[LIMIT_MEMBERSHIP],
+                         size_t *size)
+{
+    uint8_t nonce[CRYPT_NONCE];
+    TRY(crypt_nonce(nonce, sizeof(nonce)));
+    return membership_seal_with(r, opener, nonce, out, size);
+}
+
+enum err membership_open(struct bytes sealed,
+                         const uint8_t cluster_id[ID_SIZE],
+                         const struct smk_opener *opener,
+                         struct membership *out)
+{
+    uint8_t copy[LIMIT_MEMBERSHIP];
+    uint8_t nothing[1];
+    struct blob_membership_header h;
+    const uint8_t *key = NULL;
+    if (sealed.size > sizeof(copy) || sealed.size == 0) {
+        return ERR_MALFORMED;
+    }
+    memcpy(copy, sealed.data, sealed.size);
+    const struct bytes all = bytes_of(copy, sealed.size);
+    TRY(blob_membership_parse(all, &h));
+    if (blob_id_order(h.cluster_id, cluster_id) != 0) {
+        return ERR_WRONG_KEY;
+    }
+    TRY(smk_opener_find(opener, h.smk_id, &key));
+    const size_t clear = sealed.size - CRYPT_NONCE - CRYPT_TAG;
+    TRY(xaes_unseal_once(key, copy + clear, bytes_of(copy, clear), bytes_of(copy + clear, 0),
+                         copy + clear + CRYPT_NONCE, nothing));
+    memset(out, 0, sizeof(*out));
+    memcpy(out->smk_id, h.smk_id, ID_SIZE);
+    memcpy(out->cluster_id, h.cluster_id, ID_SIZE);
+    out->version = h.version;
+    out->peer_unseal_window_s = h.peer_unseal_window_s;
+    out->count = h.count;
+    for (unsigned i = 0; i < h.count; i++) {
+        blob_membership_row(all, i, &out->row[i]);
+    }
+    return ERR_OK;
+}
+
+bool membership_same(const struct membership *a, const struct membership *b)
+{
+    uint8_t said[2][LIMIT_MEMBERSHIP];
+    const size_t size = encode_clear(a, said[0]);
+    return encode_clear(b, said[1]) == size &&
+           bytes_equal(bytes_of(said[0], size), bytes_of(said[1], size));
+}
+
+/* ---- Rows ---- */
+
+struct blob_membership_row *membership_find(struct membership *r, const uint8_t member_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < r->count; i++) {
+        if (blob_id_order(r->row[i].member_id, member_id) == 0) {
+            return &r->row[i];
+        }
+    }
+    return NULL;
+}
+
+const struct blob_membership_row *membership_find_active(const struct membership *r,
+                                                         const uint8_t member_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < r->count; i++) {
+        if (blob_id_order(r->row[i].member_id, member_id) == 0) {
+            return r->row[i].state == BLOB_MEMBERSHIP_ACTIVE ? &r->row[i] : NULL;
+        }
+    }
+    return NULL;
+}
+
+enum err membership_put(struct membership *r, const struct blob_membership_row *row)
+{
+    struct blob_membership_row *there = membership_find(r, row->member_id);
+    unsigned at = 0;
+    if (there != NULL) {
+        *there = *row;
+        return ERR_OK;
+    }
+    if (r->count >= LIMIT_MEMBERSHIP_ROWS) {
+        return ERR_FULL;
+    }
+    while (at < r->count && blob_id_order(r->row[at].member_id, row->member_id) < 0) {
+        at++;
+    }
+    memmove(&r->row[at + 1], &r->row[at], (r->count - at) * sizeof(r->row[0]));
+    r->row[at] = *row;
+    r->count++;
+    return ERR_OK;
+}
+
+enum err membership_identities(const struct membership *r, struct envelope_identities *out)
+{
+    struct envelope_identities i = { .membership_version = r->version };
+    unsigned members = 0;
+    for (unsigned n = 0; n < r->count; n++) {
+        const bool active = r->row[n].state == BLOB_MEMBERSHIP_ACTIVE;
+        members += active ? 1 : 0;
+        if (active || envelope_is_recovery(r->row[n].member_id)) {
+            memcpy(i.row[i.count].member_id, r->row[n].member_id, ID_SIZE);
+            memcpy(i.row[i.count].id_pub, r->row[n].id_pub, 32);
+            i.count++;
+        }
+    }
+    if (members == 0) {
+        return ERR_NOTFOUND;
+    }
+    *out = i;
+    return ERR_OK;
+}
+
+/* ---- Signed statements: label || cluster_id || body ---- */
+
+#define SIGNED_MAX (sizeof(STATEMENT_LABEL) + ID_SIZE + SIGNED_HEARTBEAT_BODY)
+
+static struct bytes signed_text(const char *label,
+                                const uint8_t cluster_id[ID_SIZE],
+                                struct bytes body,
+                                uint8_t out[SIGNED_MAX])
+{
+    const struct bytes named = bytes_of_text(label);
+    assert(named.size + ID_SIZE + body.size <= SIGNED_MAX);
+    memcpy(out, named.data, named.size);
+    memcpy(out + named.size, cluster_id, ID_SIZE);
+    memcpy(out + named.size + ID_SIZE, body.data, body.size);
+    return bytes_of(out, named.size + ID_SIZE + body.size);
+}
+
+/* out: the body, then room for its signature. */
+static enum err sign_body(const char *label,
+                          const uint8_t cluster_id[ID_SIZE],
+                          const uint8_t id_private[32],
+                          uint8_t *out,
+                          size_t body)
+{
+    uint8_t text[SIGNED_MAX];
+    return ed25519_sign(id_private, signed_text(label, cluster_id, bytes_of(out, body), text),
+                        out + body);
+}
+
+/* copy: what was verified, since who gave it may change it meanwhile. */
+static enum err verify_body(const char *label,
+                            const uint8_t cluster_id[ID_SIZE],
+                            const uint8_t id_pub[32],
+                            struct bytes given,
+                            uint8_t *copy,
+                            size_t body)
+{
+    uint8_t text[SIGNED_MAX];
+    if (given.size != body + SIGNATURE) {
+        return ERR_MALFORMED;
+    }
+    memcpy(copy, given.data, given.size);
+    return ed25519_verify(id_pub, signed_text(label, cluster_id, bytes_of(copy, body), text),
+                          copy + body);
+}
+
+enum err membership_signed_heartbeat_sign(const struct membership_signed_heartbeat *b,
+                                          const uint8_t cluster_id[ID_SIZE],
+                                          const uint8_t id_private[32],
+                                          uint8_t out[MEMBERSHIP_SIGNED_HEARTBEAT])
+{
+    memcpy(out, b->member_id, ID_SIZE);
+    put_u64(out + 16, b->time);
+    put_u64(out + 24, b->membership_version);
+    memcpy(out + 32, b->audit_head, 32);
+    return sign_body(SIGNED_HEARTBEAT_LABEL, cluster_id, id_private, out, SIGNED_HEARTBEAT_BODY);
+}
+
+enum err membership_signed_heartbeat_parse(struct bytes signed_heartbeat,
+                                           struct membership_signed_heartbeat *out)
+{
+    if (signed_heartbeat.size != MEMBERSHIP_SIGNED_HEARTBEAT) {
+        return ERR_MALFORMED;
+    }
+    memcpy(out->member_id, signed_heartbeat.data, ID_SIZE);
+    out->time = get_u64(signed_heartbeat.data + 16);
+    out->membership_version = get_u64(signed_heartbeat.data + 24);
+    memcpy(out->audit_head, signed_heartbeat.data + 32, 32);
+    return ERR_OK;
+}
+
+enum err membership_signed_heartbeat_verify(struct bytes signed_heartbeat,
+                                            const uint8_t cluster_id[ID_SIZE],
+                                            const uint8_t id_pub[32],
+                                            struct membership_signed_heartbeat *out)
+{
+    uint8_t copy[MEMBERSHIP_SIGNED_HEARTBEAT];
+    TRY(verify_body(SIGNED_HEARTBEAT_LABEL, cluster_id, id_pub, signed_heartbeat, copy,
+                    SIGNED_HEARTBEAT_BODY));
+    return membership_signed_heartbeat_parse(bytes_of(copy, sizeof(copy)), out);
+}
+
+enum err membership_signed_heartbeat_fresh(uint64_t signed_heartbeat_time,
+                                           uint32_t peer_unseal_window_s,
+                                           uint64_t now)
+{
+    if (signed_heartbeat_time > now) {
+        /* Not for ever by a beacon made ahead of its time. */
+        return signed_heartbeat_time - now <= SIGNED_HEARTBEAT_AHEAD_S ? ERR_OK : ERR_REFUSED;
+    }
+    return now - signed_heartbeat_time <= peer_unseal_window_s ? ERR_OK : ERR_REFUSED;
+}
+
+enum err membership_statement_sign(const struct membership_statement *s,
+                                   const uint8_t cluster_id[ID_SIZE],
+                                   const uint8_t id_private[32],
+                                   uint8_t out[MEMBERSHIP_STATEMENT])
+{
+    memcpy(out, s->member_id, ID_SIZE);
+    put_u64(out + 16, s->membership_version);
+    memcpy(out + 24, s->spki_hash, 32);
+    return sign_body(STATEMENT_LABEL, cluster_id, id_private, out, STATEMENT_BODY);
+}
+
+enum err membership_statement_parse(struct bytes statement, struct membership_statement *out)
+{
+    if (statement.size != MEMBERSHIP_STATEMENT) {
+        return ERR_MALFORMED;
+    }
+    memcpy(out->member_id, statement.data, ID_SIZE);
+    out->membership_version = get_u64(statement.data + 16);
+    memcpy(out->spki_hash, statement.data + 24, 32);
+    return ERR_OK;
+}
+
+enum err membership_statement_verify(struct bytes statement,
+                                     const uint8_t cluster_id[ID_SIZE],
+                                     const uint8_t id_pub[32],
+                                     struct membership_statement *out)
+{
+    uint8_t copy[MEMBERSHIP_STATEMENT];
+    TRY(verify_body(STATEMENT_LABEL, cluster_id, id_pub, statement, copy, STATEMENT_BODY));
+    return membership_statement_parse(bytes_of(copy, sizeof(copy)), out);
+}
+
+enum err membership_statement_apply(struct membership *r, const struct membership_statement *s)
+{
+    struct blob_membership_row *row = membership_find(r, s->member_id);
+    if (row == NULL || row->state != BLOB_MEMBERSHIP_ACTIVE ||
+        s->membership_version != r->version) {
+        return ERR_REFUSED;
+    }
+    memcpy(row->spki_hash, s->spki_hash, 32);
+    r->version++;
+    return ERR_OK;
+}

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Removed members whose rows made room for new ones (sks/membership/membership.h). A grave row is
+ * one in state removed with an id that no core draws, 8 bytes ff and a number; where a member has
+ * its keys it holds the marks of members that were removed. To a core of release 1 it is a
+ * removed member like others, which it keeps. Pure functions; any thread. */
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "sks/membership/membership.h"
+
+#define MARK 8u
+#define KEYS 3u /* id_pub, ak_pub, spki_hash */
+#define MARKS_IN_KEY (32u / MARK)
+#define MARKS (KEYS * MARKS_IN_KEY)
+#define NAMED 8u /* bytes ff at the beginning of the id */
+
+static bool is_tombstone(const struct blob_membership_row *row)
+{
+    static const uint8_t named[NAMED] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
+    return row->state == BLOB_MEMBERSHIP_REMOVED &&
+           bytes_equal(bytes_of(row->member_id, NAMED), bytes_of(named, NAMED));
+}
+
+/* SHA-256("ringkeep/1/removed" || member_id)[0:8]; never zero, which is a free place. */
+static void mark_of(const uint8_t member_id[ID_SIZE], uint8_t out[MARK])
+{
+    const struct bytes said[] = { bytes_of_text("ringkeep/1/removed"),
+                                  bytes_of(member_id, ID_SIZE) };
+    uint8_t hash[DIGEST_SIZE];
+    digest_sha256(said, 2, hash);
+    memcpy(out, hash, MARK);
+    out[0] = bytes_all_zero(bytes_of(out, MARK)) ? 1 : out[0];
+}
+
+static uint8_t *mark_at(struct blob_membership_row *tombstone, unsigned i)
+{
+    uint8_t *const key[KEYS] = { tombstone->id_pub, tombstone->ak_pub, tombstone->spki_hash };
+    return key[i / MARKS_IN_KEY] + (size_t)(i % MARKS_IN_KEY) * MARK;
+}
+
+static bool holds(const struct blob_membership_row *tombstone, const uint8_t mark[MARK])
+{
+    struct blob_membership_row copy = *tombstone;
+    for (unsigned i = 0; i < MARKS; i++) {
+        if (bytes_equal(bytes_of(mark_at(&copy, i), MARK), bytes_of(mark, MARK))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool membership_knows(const struct membership *r, const uint8_t member_id[ID_SIZE])
+{
+    uint8_t mark[MARK];
+    mark_of(member_id, mark);
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct blob_membership_row *row = &r->row[i];
+        if (blob_id_order(row->member_id, member_id) == 0 ||
+            (is_tombstone(row) && holds(row, mark))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Active members, and the recovery key. */
+static bool stays(const struct blob_membership_row *row)
+{
+    return row->state == BLOB_MEMBERSHIP_ACTIVE || envelope_is_recovery(row->member_id);
+}
+
+bool membership_has_space(const struct membership *r)
+{
+    unsigned staying = 0;
+    for (unsigned i = 0; i < r->count; i++) {
+        staying += stays(&r->row[i]) ? 1 : 0;
+    }
+    return staying < LIMIT_MEMBERSHIP_ROWS;
+}
+
+static void take_out(struct membership *r, unsigned i)
+{
+    memmove(&r->row[i], &r->row[i + 1], (r->count - i - 1u) * sizeof r->row[0]);
+    r->count--;
+}
+
+/* Graves are the last rows, by their ids, and the newest is the last of them. */
+static struct blob_membership_row *newest_tombstone(struct membership *r)
+{
+    struct blob_membership_row *last = &r->row[r->count - 1];
+    return is_tombstone(last) ? last : NULL;
+}
+
+static bool bury_in(struct blob_membership_row *tombstone, const uint8_t member_id[ID_SIZE])
+{
+    for (unsigned i = 0; tombstone != NULL && i < MARKS; i++) {
+        uint8_t *at = mark_at(tombstone, i);
+        if (bytes_all_zero(bytes_of(at, MARK))) {
+            mark_of(member_id, at);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The id after this one; the number in it is big-endian, as ids are ordered. */
+static void count_on(uint8_t tombstone_id[ID_SIZE])
+{
+    unsigned at = ID_SIZE - 1;
+    while (++tombstone_id[at] == 0 && at > NAMED) {
+        at--;
+    }
+}
+
+/* The row of a removed member becomes a mark, or a grave with its mark in it. */
+static void bury(struct membership *r, unsigned i)
+{
+    struct blob_membership_row fresh = { .state = BLOB_MEMBERSHIP_REMOVED, .suite = BLOB_SUITE };
+    struct blob_membership_row *tombstone = newest_tombstone(r);
+    uint8_t member_id[ID_SIZE];
+    memcpy(member_id, r->row[i].member_id, ID_SIZE);
+    if (bury_in(tombstone, member_id)) {
+        take_out(r, i);
+        return;
+    }
+    memset(fresh.member_id, 0xff, NAMED);
+    if (tombstone != NULL) {
+        memcpy(fresh.member_id, tombstone->member_id, ID_SIZE);
+    }
+    count_on(fresh.member_id);
+    (void)bury_in(&fresh, member_id);
+    take_out(r, i);
+    r->row[r->count++] = fresh;
+}
+
+enum err membership_make_space(struct membership *r)
+{
+    if (!membership_has_space(r)) {
+        return ERR_FULL;
+    }
+    while (r->count >= LIMIT_MEMBERSHIP_ROWS) {
+        unsigned i = 0;
+        while (stays(&r->row[i])) {
+            i++;
+        }
+        if (is_tombstone(&r->row[i])) {
+            take_out(r, i); /* the oldest: no removed member has a row of its own any more */
+        } else {
+            bury(r, i);
+        }
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* See migration.h. */
+#include "sks/migration.h"
+
+#include <string.h>
+
+#include "sks/key_box.h"
+#include "sks/wipe.h"
+
+#define FIXED ((size_t)4 * CRYPT_KEY)
+_Static_assert(KEY_BOX_AROUND + FIXED + LIMIT_RECORD <= LIMIT_BACKUP_BOX, "it fits");
+
+void migration_box_wipe(struct migration_box *b)
+{
+    bytes_wipe(b, sizeof(*b));
+}
+
+size_t migration_box_size(const struct migration_box *b)
+{
+    return KEY_BOX_AROUND + FIXED + b->record_size;
+}
+
+enum err migration_box_seal(const struct migration_box *b,
+                            const uint8_t ak_pub[32],
+                            struct bytes clear,
+                            uint8_t *out)
+{
+    SECRET_SCOPED plain = { 0 };
+    TRY(secret_alloc(&plain, FIXED + b->record_size));
+    memcpy(plain.data, b->rows_key, CRYPT_KEY);
+    memcpy(plain.data + 32, b->record_key, CRYPT_KEY);
+    memcpy(plain.data + 64, b->ks, CRYPT_KEY);
+    memcpy(plain.data + 96, b->pub, CRYPT_KEY);
+    memcpy(plain.data + FIXED, b->record, b->record_size);
+    return key_box_seal("house", ak_pub, clear, secret_bytes(&plain), out);
+}
+
+enum err migration_box_open(struct bytes sealed,
+                            const uint8_t ak_private[32],
+                            struct bytes clear,
+                            struct migration_box *out)
+{
+    SECRET_SCOPED plain = { 0 };
+    if (sealed.size <= KEY_BOX_AROUND + FIXED ||
+        sealed.size > KEY_BOX_AROUND + FIXED + LIMIT_RECORD) {
+        return ERR_MALFORMED;
+    }
+    const size_t size = sealed.size - KEY_BOX_AROUND;
+    TRY(secret_alloc(&plain, size));
+    TRY(key_box_open("house", ak_private, clear, sealed, plain.data));
+    memcpy(out->rows_key, plain.data, CRYPT_KEY);
+    memcpy(out->record_key, plain.data + 32, CRYPT_KEY);
+    memcpy(out->ks, plain.data + 64, CRYPT_KEY);
+    memcpy(out->pub, plain.data + 96, CRYPT_KEY);
+    out->record_size = size - FIXED;
+    memcpy(out->record, plain.data + FIXED, out->record_size);
+    return ERR_OK;
+}

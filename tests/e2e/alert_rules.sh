@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# What is made of the table of metrics is as the table says, and promtool takes it: each alert comes
+# when it should and not before, and the dashboard asks what can be asked.
+set -uo pipefail
+cd "$(dirname "$0")/../.." || exit 1
+# shellcheck source=tests/lib/tally.sh
+. tests/lib/tally.sh
+queries=$(mktemp)
+trap 'rm -f "$queries"' EXIT
+t "alerts, dashboard, MIB and docs are made of the table as it is" deploy/monitoring/make.py --check
+t "the alert rules are well formed" promtool check rules deploy/monitoring/alerts.yml
+t "each alert comes when it should" promtool test rules deploy/monitoring/alerts_test.yml
+dashboard() { deploy/monitoring/make.py --queries >"$queries" && promtool check rules "$queries"; }
+t "the dashboard's queries are well formed" dashboard
+ietf=(/usr/lib/erlang/lib/snmp-*/mibs) # Debian's only free copy of SNMPv2-SMI, -TC and -CONF
+valid_mib() { ! SMIPATH=${ietf[0]} smilint -c /dev/null -l 6 -i namelength-32 deploy/monitoring/RINGKEEP-MIB.txt 2>&1 | grep .; }
+if command -v smilint >/dev/null && [ -d "${ietf[0]}" ]; then
+    t "smilint has no error and no warning for the MIB" valid_mib
+else
+    skip "smilint" "it needs smitools and erlang-snmp: deploy/install.sh test"
+fi
+e2e_finish

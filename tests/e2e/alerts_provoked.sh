@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Alerts on living members: Prometheus reads their metrics and judges them by the rules that ship, but
+# without their patience, while one thing after the other goes wrong. docs/internals/testing.md names the alerts
+# that no test provokes here, and why.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+command -v prometheus >/dev/null || { skip "alerts on living members" "there is no prometheus: deploy/install.sh test"; e2e_finish; }
+mkdir "$DIR/watch"
+pids=()
+end() {
+    [ ${#pids[@]} -eq 0 ] || kill "${pids[@]}" 2>/dev/null
+    e2e_end
+}
+trap end EXIT
+port() { echo $((9400 + BASE + 10 * ${1#m})); }
+tell_watch() { printf '\n[watch]\nlisten = 127.0.0.1:%s\n' "$(port "$1")" >>"$DIR/$1/ringkeepd.conf"; }
+
+t "a cluster of three is up" up
+for m in m1 m2 m3; do tell_watch $m && kill -HUP "$(member_pid $m)"; done
+sed 's/for: .*/for: 0s/' "$here/deploy/monitoring/alerts.yml" >"$DIR/watch/rules.yml"
+cat >"$DIR/watch/prometheus.yml" <<EOF
+global: { scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms }
+rule_files: [rules.yml]
+scrape_configs:
+  - job_name: ringkeep
+    static_configs: [{ targets: ["127.0.0.1:$(port m1)", "127.0.0.1:$(port m2)", "127.0.0.1:$(port m3)"] }]
+EOF
+api=127.0.0.1:$((9401 + BASE))
+prometheus --config.file="$DIR/watch/prometheus.yml" --storage.tsdb.path="$DIR/watch/data" --web.listen-address="$api" >"$DIR/watch/log" 2>&1 &
+pids+=($!)
+
+ask() { curl -s --noproxy '*' --get --data-urlencode "query=$1" "http://$api/api/v1/query" | tr '{' '\n'; }
+fires() { ask ALERTS | grep -F "\"alertname\":\"Ringkeep$1\"" | grep -F "127.0.0.1:$(port "$2")\""; } # fires NAME MEMBER
+raised() { t "$1 is raised for $2" wait_ok "${3:-30}" "$1" fires "$1" "$2"; }
+seen() { [ "$(ask 'ringkeep_ready == 1' | grep -c instance)" -eq 3 ]; }
+t "Prometheus sees three members that serve" wait_ok 30 "them" seen
+quiet() { ! ask ALERTS | grep alertname; }
+t "and raises no alert" wait_ok 10 "quiet" quiet
+
+# -- a worker dies, somebody guesses, a disk is full, a core does not start ------------------------
+near_m1() { # so that its clients ask m1
+    admin m1 affinity create near --po-pin-file "$(pin po)" && admin m1 affinity add near m1 --po-pin-file "$(pin po)" &&
+        admin m1 client affinity demo-client near --po-pin-file "$(pin po)"
+}
+t "clients prefer m1" near_m1
+(umask 077 && echo not-the-password >"$DIR/wrong")
+guess() { while sleep 0.1; do client key list demo --pin-file "$DIR/wrong" >/dev/null 2>&1; done; }
+guess &
+pids+=($!)
+kill_worker() { kill -KILL "$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)"; }
+t "a worker of m1 is killed" kill_worker
+printf '\n[raft]\ndisk_floor = 1000000000000000000\n' >>"$DIR/m2/ringkeepd.conf" # more than there is
+again() { stop_member "$1" && start_member "$@"; }
+t "m2 has no room" again m2
+without_key() { stop_member m3 && mv "$DIR/m3/core/mtk" "$DIR/mtk" && start_member m3; }
+t "m3 lost its master tamper key" without_key
+raised WorkerDied m1
+raised DiskFull m2
+raised DiskLow m2
+raised CoreSilent m3
+raised LoginsRefused m1
+raised KeyringLocked m1
+kill "${pids[-1]}" && unset 'pids[-1]'
+
+# -- a member is away, and comes back with a core that computes wrongly ------------------------------
+t "m3 stops" stop_member m3
+raised Down m3
+raised MemberSilent m1
+raised NoSpare m1
+mv "$DIR/mtk" "$DIR/m3/core/mtk"
+mkdir "$DIR/unfit" && cp "$BUILD/ringkeepd" "$DIR/unfit" && cp "$BUILD/ringkeep-hsm-hooks" "$DIR/unfit/ringkeep-hsm" && : >"$DIR/m3/core/spoil-selftest"
+BIN=$DIR/unfit start_member m3
+raised CoreUnfit m3
+
+# -- a member alone, whose certificates end ---------------------------------------------------------
+t "m3 stops for good" stop_member m3
+t "and m2" stop_member m2
+raised NoMajority m1
+raised NoLeader m1
+raised NotReady m1
+t "m1 starts anew, and nobody gives it the master key" again m1
+raised Sealed m1
+ending() { # the files that it shows to clients, and looks at
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=m1 -keyout "$DIR/key" -out "$DIR/ending" 2>/dev/null &&
+        cat "$DIR/ending" >"$DIR/m1/tls/server.crt" && cat "$DIR/ending" >"$DIR/m1/tls/ca.crt"
+}
+t "its certificates end tomorrow" ending
+raised CertificateEnds m1
+raised CaEnds m1
+e2e_finish

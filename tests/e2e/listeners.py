@@ -1,0 +1,250 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Bad input at every door of one member, and a greeting that is right in every byte, which
+only those for whom the door is there get an answer to; prints a line a try, exits 1 where
+one went wrong.
+
+listeners.py DIR BASE: DIR as made by `make up`, BASE added to the ports of member 1.
+"""
+import os
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import tempfile
+import warnings
+
+DIR, BASE = sys.argv[1], int(sys.argv[2])
+CLIENT, PEER, JOIN = 1792 + BASE, 1793 + BASE, 1795 + BASE
+TIMEOUT = 12
+failed = []
+warnings.simplefilter("ignore", DeprecationWarning)  # old versions are offered on purpose
+
+
+def frame(length, kind=1, flags=0, request=1, payload=b""):
+    return struct.pack("<IHHQ", length, kind, flags, request) + payload
+
+
+BAD = {
+    "length 0": frame(0),
+    "length 11": frame(11),
+    "length 2^31": frame(2**31),
+    "length 2^32-1": frame(2**32 - 1),
+    "flags set": frame(12, flags=1),
+    "unknown type": frame(12, kind=0x7fff),
+    "a reply as a request": frame(12, kind=0x8001),
+    "broken protobuf": frame(16, kind=1, payload=b"\xff\xff\xff\xff"),
+    "garbage": os.urandom(512),
+}
+
+
+def closed_or_error(sock):
+    """True when the door closes or answers with an error instead of hanging."""
+    sock.settimeout(TIMEOUT)
+    try:
+        data = sock.recv(4096)
+    except (ssl.SSLError, ConnectionError):
+        return True
+    except TimeoutError:
+        return False
+    return data == b"" or struct.unpack("<H", data[4:6])[0] & 0x8000 != 0
+
+
+def field(number, value):
+    """Protobuf: a number or bytes."""
+    if isinstance(value, int):
+        out = bytes([number << 3])
+        while value > 127:
+            out, value = out + bytes([value & 127 | 128]), value >> 7
+        return out + bytes([value])
+    return bytes([number << 3 | 2, len(value)]) + value
+
+
+HELLO, PEER_HELLO, CLONE_BEGIN = 1, 96, 100
+ID = bytes(range(16))
+GOOD = {
+    HELLO: field(1, 1) + field(2, 0) + field(4, 1),
+    PEER_HELLO: field(1, 1) + field(2, 0) + field(3, ID) + field(4, ID) + field(5, ID) + field(6, 2) + field(7, ID)
+                + b"".join(field(n, 1) for n in range(8, 12)) + field(12, 0),
+    CLONE_BEGIN: field(1, 2) + field(2, bytes(100)),
+}
+
+
+def greet(connect, kind):
+    """The error in the answer to a whole greeting; None: closed without a word."""
+    payload = GOOD[kind]
+    try:
+        with connect() as sock:
+            sock.settimeout(TIMEOUT)
+            sock.sendall(frame(12 + len(payload), kind=kind, payload=payload))
+            data = sock.recv(4096)
+    except (ssl.SSLError, ConnectionError):
+        return None
+    if len(data) < 18:
+        return None
+    # Every reply begins with its error: field 1, a number.
+    return data[17] if struct.unpack("<H", data[4:6])[0] == kind | 0x8000 and data[16] == 8 else -1
+
+
+def expect(name, connect, kind, good):
+    error = greet(connect, kind)
+    right = good(error)
+    print(f"{'ok' if right else 'not ok'} {name}: a greeting without a fault: {'closed' if error is None else f'error {error}'}")
+    if not right:
+        failed.append((name, "greeting"))
+
+
+def served(error):
+    return error == 0
+
+
+def closed(error):
+    return error is None
+
+
+def refused(error):
+    return error is not None and error > 0
+
+
+def attempt(name, connect):
+    for what, data in BAD.items():
+        try:
+            with connect() as sock:
+                sock.sendall(data)
+                good = closed_or_error(sock)
+        except (ssl.SSLError, ConnectionError):
+            good = True
+        except TimeoutError:
+            good = False
+        say(good, name, what)
+
+
+def client_context(cert=None, key=None):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    if cert:
+        context.load_cert_chain(cert, key)
+    return context
+
+
+def tls(port, cert=None, key=None):
+    return client_context(cert, key).wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT))
+
+
+def say(good, name, what):
+    print(f"{'ok' if good else 'not ok'} {name}: {what}")
+    if not good:
+        failed.append((name, what))
+
+
+OLD = {"TLS 1.0": ssl.TLSVersion.TLSv1, "TLS 1.1": ssl.TLSVersion.TLSv1_1, "TLS 1.2": ssl.TLSVersion.TLSv1_2}
+
+
+def old_versions(name, port, cert, key):
+    """With all that was ever in them: RC4, CBC, renegotiation. The door must say no, not we."""
+    for what, version in OLD.items():
+        context = client_context(cert, key)
+        context.set_ciphers("ALL:@SECLEVEL=0")
+        context.minimum_version = ssl.TLSVersion.TLSv1
+        context.maximum_version = version
+        reason = "it was taken"
+        try:
+            context.wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT)).close()
+        except ssl.SSLError as error:
+            reason = error.reason
+        say(reason == "TLSV1_ALERT_PROTOCOL_VERSION", name, f"{what} ({reason})")
+
+
+def hello_bytes():
+    out = ssl.MemoryBIO()
+    try:
+        client_context().wrap_bio(ssl.MemoryBIO(), out).do_handshake()
+    except ssl.SSLWantReadError:
+        return out.read()
+
+
+def records(name, port, cert, key):
+    """Beside the session that is open, on the bare socket; and as a twin, nothing of it."""
+    bad = {"a second hello": hello_bytes(),
+           "a record above 16 KiB": struct.pack(">BHH", 23, 0x0303, 20000) + bytes(20000),
+           "a record that was not sealed": struct.pack(">BHH", 23, 0x0303, 64) + bytes(64),
+           "the old compressed kind": struct.pack(">BHH", 20, 0x0303, 2) + b"\x01\x01"}
+    with tls(port, cert, key) as sock:
+        sock.sendall(frame(16, payload=b"\x08\x01\x10\x00"))
+        sock.settimeout(TIMEOUT)
+        say(struct.unpack("<H", sock.recv(4096)[4:6])[0] == 0x8001, name, "TLS 1.3, and a hello is answered")
+    for what, data in bad.items():
+        with tls(port, cert, key) as sock:
+            socket.socket.sendall(sock, data)
+            try:
+                sock.settimeout(TIMEOUT)
+                good = sock.recv(4096) == b""
+            except (ssl.SSLError, ConnectionError):
+                good = True
+            except TimeoutError:
+                good = False
+        say(good, name, what)
+
+
+def unix():
+    sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+    sock.connect(os.path.join(DIR, "m1/ctl/admin.sock"))
+    return sock
+
+
+def hidden_name(subject):
+    """A subjectAltName that reads as the subject's CN to whoever stops at a NUL."""
+    name = subject.rpartition("CN=")[2].split("/")[0].strip().encode() + b"\0.stranger.example"
+    entry = bytes([0x82, len(name)]) + name
+    return "subjectAltName=DER:" + (bytes([0x30, len(entry)]) + entry).hex(":")
+
+
+def make_certificate(folder, name, subject, *more):
+    cert, key = os.path.join(folder, name + ".crt"), os.path.join(folder, name + ".key")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", key,
+                    "-out", cert, "-subj", subject, "-days", "2", "-addext", "extendedKeyUsage=clientAuth,serverAuth", *more],
+                   check=True, capture_output=True)
+    return cert, key
+
+
+def subject_of(cert):
+    text = subprocess.run(["openssl", "x509", "-in", cert, "-noout", "-subject", "-nameopt", "compat"], check=True, capture_output=True, text=True).stdout
+    return text.strip().removeprefix("subject=").strip()
+
+
+with tempfile.TemporaryDirectory() as work:
+    cert, key = make_certificate(work, "stranger", "/CN=stranger")
+    own = (os.path.join(DIR, "client/client.crt"), os.path.join(DIR, "client/client.key"))
+    member = (os.path.join(DIR, "m2/tls/member.crt"), os.path.join(DIR, "m2/tls/member.key"))
+    plain = socket.create_connection
+    expect("client door, registered client", lambda: tls(CLIENT, *own), HELLO, served)
+    expect("client door, unknown certificate", lambda: tls(CLIENT, cert, key), HELLO, closed)
+    namesake = make_certificate(work, "namesake", subject_of(own[0]))
+    expect("client door, a registered client's name on another key", lambda: tls(CLIENT, *namesake), HELLO, closed)
+    hidden = make_certificate(work, "hidden", "/CN=stranger", "-addext", hidden_name(subject_of(own[0])))
+    expect("client door, a registered client's name before a NUL", lambda: tls(CLIENT, *hidden), HELLO, closed)
+    expect("client door, no certificate", lambda: tls(CLIENT), HELLO, closed)
+    expect("client door, a member's certificate", lambda: tls(CLIENT, *member), HELLO, closed)
+    expect("client door, no TLS", lambda: plain(("127.0.0.1", CLIENT), TIMEOUT), HELLO, closed)
+    expect("peer door, a member's key with another's name", lambda: tls(PEER, *member), PEER_HELLO, refused)
+    expect("peer door, stranger", lambda: tls(PEER, cert, key), PEER_HELLO, closed)
+    expect("peer door, a client's certificate", lambda: tls(PEER, *own), PEER_HELLO, closed)
+    expect("peer door, no TLS", lambda: plain(("127.0.0.1", PEER), TIMEOUT), PEER_HELLO, closed)
+    expect("join door, a stranger who asks for the SMK", lambda: tls(JOIN, cert, key), CLONE_BEGIN, lambda e: e != 0)
+    attempt("client door, registered client", lambda: tls(CLIENT, *own))
+    attempt("client door, unknown certificate", lambda: tls(CLIENT, cert, key))
+    attempt("client door, no certificate", lambda: tls(CLIENT))
+    attempt("client door, no TLS", lambda: socket.create_connection(("127.0.0.1", CLIENT), TIMEOUT))
+    attempt("peer door, stranger", lambda: tls(PEER, cert, key))
+    attempt("peer door, a client's certificate", lambda: tls(PEER, *own))
+    attempt("peer door, no TLS", lambda: socket.create_connection(("127.0.0.1", PEER), TIMEOUT))
+    attempt("join door, stranger", lambda: tls(JOIN, cert, key))
+    attempt("join door, no TLS", lambda: socket.create_connection(("127.0.0.1", JOIN), TIMEOUT))
+    attempt("admin door", unix)
+    old_versions("client door", CLIENT, *own)
+    old_versions("peer door", PEER, cert, key)
+    old_versions("join door", JOIN, cert, key)
+    records("client door", CLIENT, *own)
+sys.exit(1 if failed else 0)

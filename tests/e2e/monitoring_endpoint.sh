@@ -1,0 +1,110 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A member that is watched: its metrics count what happened, /ready says what is missing, bad HTTP
+# costs its clients nothing, and from elsewhere only those read who prove who they are.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+HTTP=http://127.0.0.1:$((9410 + BASE)) HTTPS=https://127.0.0.1:$((9420 + BASE))
+t "a cluster of three is up" up
+watch_on() { # watch_on MEMBER LINE...
+    { echo "[watch]"; printf '%s\n' "${@:2}"; } >>"$DIR/$1/ringkeepd.conf"
+    stop_member "$1" && start_member "$1" && wait_ok 40 "$1 to be authorized" member_is "$1" authorized
+}
+page() { curl -s --noproxy '*' --max-time 60 "$@"; }
+says() { page "$HTTP/$1" | grep -qxF -- "$2"; } # says PAGE LINE
+status() { page -o /dev/null -w '%{http_code}\n' "$@"; }
+value() { page "$HTTP/metrics" | awk -v name="$1" '$1 == name { print $2 }'; }
+
+t "m1 is watched" watch_on m1 "listen = 127.0.0.1:$((9410 + BASE))" "keyrings = yes"
+t "it lives" wait_ok 20 "/live" says live live
+t "it is ready" wait_ok 40 "/ready" says ready ready
+lint() { page "$HTTP/metrics" >"$DIR/metrics" && promtool check metrics <"$DIR/metrics"; }
+t "promtool finds nothing wrong in the metrics" lint
+
+whole() { # but for what never happened, such as a backup
+    local name
+    for name in $(sed -n 's/^VALUE(\([a-z_]*\),.*/\1/p' "$here/appliance/monitoring/metric.def" | grep -v _backup_); do
+        grep -q "^$name [0-9+-]" "$DIR/metrics" || { echo "no $name"; return 1; }
+    done
+}
+t "every value of the table is there" whole
+
+# -- they say what happened ------------------------------------------------------------------
+near_m1() { # clients prefer it
+    admin m1 affinity create near --po-pin-file "$(pin po)" && admin m1 affinity add near m1 --po-pin-file "$(pin po)" &&
+        admin m1 client affinity demo-client near --po-pin-file "$(pin po)"
+}
+t "the client uses m1" near_m1
+sign() { client sign demo watched --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
+t "a key is made" client key generate demo --type ec:P-256 --label watched --pin-file "$(pin demo)"
+signs='ringkeep_requests_total{kind="sign",strict="none",result="ok"}'
+counted() { # a member that is slow for once is passed over
+    sign || return 1
+    sleep 0.3 # who asks sooner gets the answer of before
+    [ "$(value "$signs")" -ge 3 ] && [ "$(value 'ringkeep_keyring_requests_total{keyring="demo",result="ok"}')" -gt 3 ]
+}
+t "signatures are counted" wait_ok 40 "three" counted
+(umask 077 && echo not-the-password >"$DIR/wrong")
+refused_login() {
+    ! client sign demo watched --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$DIR/wrong" || return 1
+    sleep 0.3
+    [ "$(value ringkeep_logins_refused_total)" -ge 1 ]
+}
+t "a refused login is counted" wait_ok 40 "one" refused_login
+
+# -- bad HTTP --------------------------------------------------------------------------------
+before=$(daemon_pid m1)
+maker_begin
+python3 "$here/tests/e2e/bad_http.py" $((9410 + BASE)) || e2e_failed=1
+maker_end
+others_served() { maker_well && maker_has 21; }
+t "clients were served meanwhile" others_served
+same_daemon() { [ "$(daemon_pid m1)" = "$before" ]; }
+t "the daemon is the same process" same_daemon
+
+# -- HTTPS -----------------------------------------------------------------------------------
+(umask 077 && openssl rand -hex 20 >"$DIR/m2/token")
+[ "$(id -u)" -ne 0 ] || chown ringkeep "$DIR/m2/token"
+t "m2 asks for a certificate and a token" watch_on m2 "listen = 127.0.0.1:$((9420 + BASE))" "clients = tls/ca.crt" "token = token"
+proven=(--cacert "$DIR/client/ca.crt" --cert "$DIR/client/client.crt" --key "$DIR/client/client.key")
+with_token() { page "${proven[@]}" -H "Authorization: Bearer $(cat "$DIR/m2/token")" "$HTTPS/metrics" | grep -qx 'ringkeep_authorized 1'; }
+t "who has both reads the metrics" wait_ok 40 "the certificate" with_token
+for_snmp() {
+    timeout 60 "$BUILD/ringkeep-snmp" --url "$HTTPS/metrics" --ca "$DIR/client/ca.crt" --certificate "$DIR/client/client.crt" \
+        --key "$DIR/client/client.key" --token "$DIR/m2/token" --agentx "unix:$DIR/none" 2>"$DIR/agent.log" &
+    wait_ok 10 "its answer" grep -q 'the member answers' "$DIR/agent.log"
+    local code=$?
+    kill $!
+    cat "$DIR/agent.log"
+    return $code
+}
+if [ -x "$BUILD/ringkeep-snmp" ]; then t "ringkeep-snmp reads them, too" for_snmp; else skip "ringkeep-snmp" "it is not built"; fi
+without_token() { [ "$(status "${proven[@]}" "$HTTPS/metrics")" = 401 ] && [ "$(status "${proven[@]}" "$HTTPS/live")" = 200 ]; }
+t "without the token only /live and /ready are open" without_token
+without_certificate() { ! page --cacert "$DIR/client/ca.crt" "$HTTPS/live"; }
+t "without a certificate nothing is" without_certificate
+stranger() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=stranger -keyout "$DIR/s.key" -out "$DIR/s.crt" 2>/dev/null
+    ! page --cacert "$DIR/client/ca.crt" --cert "$DIR/s.crt" --key "$DIR/s.key" "$HTTPS/live"
+}
+t "nor with one of another CA" stranger
+old_tls() { ! page "${proven[@]}" --tls-max 1.2 "$HTTPS/live"; }
+t "nor by TLS 1.2" old_tls
+renewed() { touch "$DIR/m2/tls/server.crt" && with_token; }
+t "a renewed certificate is taken up" renewed
+open_to_all() {
+    sed 's/^listen = 127.0.0.1:/listen = 0.0.0.0:/' "$DIR/m1/ringkeepd.conf" >"$DIR/open.conf"
+    grep -q "^listen = 0.0.0.0:" "$DIR/open.conf" && refused_text 2 "say who may read" "$BIN/ringkeepd" --config "$DIR/open.conf" --workers 1
+}
+t "a door that all could read does not open" open_to_all
+
+# -- nothing to lead ---------------------------------------------------------------------------
+t "m2 stops" stop_member m2
+t "m3 stops" stop_member m3
+not_ready() { [ "$(status "$HTTP/ready")" = 503 ] && says ready "no leader is known"; }
+t "without a majority it is not ready" wait_ok 60 "the loss to be noticed" not_ready
+t "but it lives" says live live
+spare() { [ "$(value ringkeep_voters_spare)" -lt 0 ] && [ "$(value ringkeep_members_silent)" -eq 2 ]; }
+t "and its metrics say that writes have stopped" wait_ok 60 "the members to count as silent" spare
+e2e_finish

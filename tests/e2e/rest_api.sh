@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# REST: accounts do by HTTPS what the command line can, with passwords sealed on their machines; bad
+# HTTP costs nobody anything; the page in the browser, where there is a Chromium.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+PORT=$((8443 + BASE)) URL=https://127.0.0.1:$((8443 + BASE))
+MEMBERS=1 t "a member is up" up
+rest_on() {
+    printf '[rest]\nlisten = 127.0.0.1:%s\n' "$PORT" >>"$DIR/m1/ringkeepd.conf"
+    stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster authorize --co-pin-file "$(pin co)"
+}
+t "it listens for REST" rest_on
+po=(--po-pin-file "$(pin po)")
+account() { # account NAME ROLE: its token to $DIR/NAME.token
+    admin m1 account create "$1" "$2" "${po[@]}" &&
+        (umask 077 && admin m1 --json account add-token "$1" "${po[@]}" | json 'd["token"]' >"$DIR/$1.token")
+}
+t "an administrator's account" account rita admin
+t "a monitor's" account mia monitor
+named() {
+    local key
+    key=$(openssl x509 -in "$DIR/client/client.crt" -noout -pubkey | openssl pkey -pubin -outform DER | sha256sum | cut -d' ' -f1)
+    admin m1 account create cert monitor "${po[@]}" && admin m1 account add-key cert "$key" "${po[@]}"
+}
+t "one that a certificate proves" named
+
+# Somebody at another address sends bad HTTP all the time.
+python3 "$here/tests/e2e/bad_http.py" "$PORT" "$DIR/client/ca.crt" "$(cat "$DIR/rita.token")" >"$DIR/bad" 2>&1 &
+bad=$!
+python3 "$here/tests/e2e/rest.py" "$PORT" "$DIR/client" "$(cat "$DIR/rita.token")" "$(cat "$DIR/mia.token")" || e2e_failed=1
+
+# -- a password --------------------------------------------------------------------------------
+ask() { # ask PATH [BODY FILE]: as rita; prints the answer and its status
+    curl -s --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(cat "$DIR/rita.token")" \
+        ${2:+-H 'Content-Type: application/json' --data-binary "@$2"} -w '%{http_code}\n' "$URL/api/v1/$1"
+}
+# Only what REST answers is used: no socket of the member.
+seal() { # seal LOGINS VERB..: the body to $DIR/body
+    rm -f "$DIR/challenges"
+    for _ in $(seq "$1"); do ask challenge | head -n 1 >>"$DIR/challenges"; done
+    "$BUILD/ringkeep" --socket /nowhere --pins "$DIR/rest.pins" --challenges "$DIR/challenges" seal "${@:2}" >"$DIR/body"
+}
+invite() { seal 1 member invite "${po[@]}" && ask member/invite "$DIR/body" | grep -q '"token": "rk1-'; }
+t "a sealed password is taken" invite
+again() { ask member/invite "$DIR/body" | tail -n 1 | grep -qx 409; }
+t "once" again
+(umask 077 && echo not-the-password >"$DIR/wrong" && echo the-first-password >"$DIR/first")
+wrong() { seal 1 member invite --po-pin-file "$DIR/wrong" && ask member/invite "$DIR/body" | tee /dev/stderr | grep -q 'wrong password.*tries are left'; }
+t "a wrong one is refused and counted" wrong
+create() {
+    seal 2 keyring create payments --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" && ask keyring/create "$DIR/body" | tail -n 1 | grep -qx 200 &&
+        seal 2 keyring create payments --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" && ask keyring/create "$DIR/body" | tail -n 1 | grep -qx 409
+}
+t "a keyring is made, and not a second one of its name" create
+deleted() {
+    admin m1 account delete mia "${po[@]}" &&
+        curl -s --noproxy '*' --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(cat "$DIR/mia.token")" "$URL/api/v1/status" | grep -q '"error": "IDENTITY"'
+}
+t "a deleted account is refused at once" deleted
+
+# -- the page ------------------------------------------------------------------------------------
+chromium=$(command -v chromium || command -v chromium-browser)
+evil() {
+    admin m1 keyring create '<img src=x onerror=alert(1)>' --co-pin-file "$(pin co)" --password-pin-file "$DIR/first"
+}
+if [ -n "$chromium" ]; then
+    t "a keyring whose name looks like HTML" evil
+    python3 "$here/tests/e2e/page.py" "$chromium" "$URL" "$(cat "$DIR/rita.token")" "$DIR" || e2e_failed=1
+else
+    skip "the page in a browser" "there is no chromium here"
+fi
+
+wait "$bad" || e2e_failed=1
+cat "$DIR/bad"
+if python3 -c 'import jsonschema' 2>/dev/null; then
+    t "requests generated from the OpenAPI document are understood" \
+        python3 "$here/tests/e2e/openapi.py" "$PORT" "$DIR/client/ca.crt" "$(cat "$DIR/rita.token")"
+else
+    skip "requests generated from the OpenAPI document" "it needs python3-jsonschema"
+fi
+e2e_finish

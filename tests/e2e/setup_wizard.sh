@@ -1,0 +1,132 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `ringkeep setup` where no service manager is: the options alone, the MTK elsewhere, a second
+# member; and what the launcher tells a manager. systemd_service has the same under systemd.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+chmod 711 "$DIR"
+export HOME=$DIR/home
+mkdir -p "$DIR/secrets" "$HOME"
+for p in so po co; do (umask 077 && echo "password of $p" >"$DIR/secrets/$p.pin"); done
+setup() { # setup m1 PORT OPTIONS..
+    local m=$1 port=$2
+    shift 2
+    "$BUILD/ringkeep" setup "$m" "$@" --dir "$DIR/$m" --address "127.0.0.1:$port" --so-pin-file "$(pin so)" --json </dev/null
+}
+by_hand() { # by_hand COMMAND..: as setup says, the member is started while it waits
+    local code asks
+    : >"$DIR/advice"
+    "$@" >"$DIR/answer" 2>"$DIR/advice" &
+    asks=$!
+    wait_ok 20 "its advice" grep -q 'ringkeep-run --dir' "$DIR/advice" && start_member "$2" --mtk "$DIR/$2.mtk" || return 1
+    wait "$asks"
+    code=$?
+    cat "$DIR/advice" "$DIR/answer"
+    return "$code"
+}
+first() {
+    by_hand setup m1 $((BASE + 1)) --mtk "$DIR/m1.mtk" --cluster trial --policy 15=1 --invites 2 --po-pin-file "$(pin po)" --co-pin-file "$(pin co)" \
+        --domain-out "$(pin domain)"
+}
+t "setup makes a cluster with the first member" first
+says_so() { is "$(member_field m1 state)" authorized && admin m1 status | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
+t "with its policy, and the MTK where it was wanted" says_so
+token=$(json 'd["tokens"][0]' <"$DIR/answer") another=$(json 'd["tokens"][1]' <"$DIR/answer")
+second() { by_hand setup m2 $((BASE + 11)) "$token" --mtk "$DIR/m2.mtk" --domain-pin-file "$(pin domain)"; }
+t "a policy that contradicts the invite is refused" refused_text 1 "contradict the cluster's \(15=1\)" setup m2 $((BASE + 11)) "$token" --policy 15=0
+t "so is one out of range" refused_text 1 "cannot be set to 7" setup m2 $((BASE + 11)) "$token" --policy 15=7
+t "and a token without its end" refused_text 4 "the token is incomplete or mistyped" setup m2 $((BASE + 11)) "${token%????????}"
+t "before anything is written" test ! -e "$DIR/m2"
+t "and another joins by the invite" second
+same_policies() { is "$(admin m2 --json policy list)" "$(admin m1 --json policy list)"; }
+t "with the cluster's policies" same_policies
+both() { [ "$(admin m1 --json member list | json 'len(d["rows"])')" -eq 2 ]; }
+t "both are members" both
+
+# -- a machine that was copied, with its name ---------------------------------------------------
+mkdir "$DIR/m3"
+third() { "$BUILD/ringkeep" setup "$1" "$another" --dir "$DIR/m3" --address "127.0.0.1:$((BASE + 21))" --mtk "beside the data" --policy 15=1 --so-pin-file "$(pin so)" --domain-pin-file "$(pin domain)" </dev/null; }
+copied() {
+    printf '[member]\nname = m1\nclient = 127.0.0.1:%d\npeer = 127.0.0.1:%d\nadmin = 127.0.0.1:%d\n' $((BASE + 21)) $((BASE + 22)) $((BASE + 24)) >"$DIR/m3/ringkeepd.conf"
+    start_member m3 && wait_ok 30 "m3" member_is m3 uninitialised
+}
+t "a third member starts with the name of the first" copied
+so=(--so-pin-file "$(pin so)")
+t "its core is initialised without policy 15" admin m3 init m3 "${so[@]}"
+t "member join refuses that" refused_text 1 "correcting them after the join could destroy its keys.*policy set --policy 15=1" \
+    admin m3 member join "$another" "${so[@]}" --domain-pin-file "$(pin domain)"
+t "the policy is set as it says" admin m3 policy set --policy 15=1,33=50 "${so[@]}"
+t "its name is taken" refused_text 6 "another member has this name" third m1
+t "setup names the file that has it" refused_text 6 "m3/ringkeepd.conf says that this member is 'm1' at " third m3
+renamed() { sed -i 's/^name = m1$/name = m3/' "$DIR/m3/ringkeepd.conf" && stop_member m3 && start_member m3 && wait_ok 30 "m3" member_is m3 initialised && third m3; }
+t "corrected and restarted it joins, and names the policy that still differs" refused_text 0 "to match them, run: ringkeep policy set --policy 33=" renamed
+
+# -- the files of the service -------------------------------------------------------------------
+if [ "$(id -u)" -eq 0 ]; then
+    mkdir -p "$DIR"/machine/{etc/systemd/system,lib/{medium,ringkeep/core}}
+    cp /etc/{passwd,group} "$DIR/machine/etc"
+    # With folders of its own, and no service manager.
+    # shellcheck disable=SC2016
+    machine=(unshare -m sh -c 'mount --bind "$0/lib" /var/lib && mount --bind "$0/etc" /etc && mount -t tmpfs none /run && exec "$@" </dev/null' "$DIR/machine")
+    service=("${machine[@]}" "$BUILD/ringkeep" setup --address 192.0.2.1 --cluster x --mtk /var/lib/medium/mtk --policy "15=1" --invites 0)
+    core=$DIR/machine/lib/ringkeep/core medium=$DIR/machine/lib/medium
+    echo data >"$core/state.0"
+    t "data whose key is elsewhere get no other" refused_text 6 "the core has data, and /var/lib/medium/mtk" "${service[@]}" m1
+    echo key >"$core/mtk"
+    t "nor those with the key beside them" refused_text 6 "the core has its key already" "${service[@]}" m1
+    mv "$core/mtk" "$medium/mtk"
+    moved() {
+        : >"$DIR/advice"
+        "${service[@]}" m1 2>"$DIR/advice" &
+        wait_ok 20 "its advice" grep -q 'ringkeep-run --dir' "$DIR/advice"
+        local code=$?
+        kill $! # it waits for the member
+        cat "$DIR/advice"
+        return "$code"
+    }
+    t "once it was moved, setup goes on" moved
+    drop_in() { grep -x 'Environment="MTK=--mtk /var/lib/medium/mtk"' "$DIR/machine/etc/systemd/system/ringkeep.service.d/mtk.conf" && is "$(cat "$medium/mtk")" key; }
+    t "and the service is told where the key is" drop_in
+    t "another name for it is refused" refused_text 6 "says that this member is 'm1'" "${service[@]}" m2
+else
+    skip "the service's files" "they are root's"
+fi
+
+# -- a service manager ----------------------------------------------------------------------
+t "the first member stops" stop_member m1
+python3 -c '
+import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+while True:
+    print(s.recv(4096).decode(), flush=True)' "$DIR/manager" >"$DIR/told" &
+listener=$!
+wait_ok 10 "a manager" test -S "$DIR/manager"
+hears() { wait_ok 30 "$1" grep -qx "$1" "$DIR/told"; }
+NOTIFY_SOCKET=$DIR/manager start_member m1 --mtk "$DIR/m1.mtk"
+serves() { hears READY=1 && admin m1 status; }
+t "a manager hears that the member serves" serves
+stops() { stop_member m1 && hears STOPPING=1; }
+t "and that it stops" stops
+ends() {
+    NOTIFY_SOCKET=$DIR/manager timeout 60 "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/m1.mtk"
+    is $? 2 && hears "STATUS=ringkeepd is left down: its log says why"
+}
+cp "$DIR/m1/ringkeepd.conf" "$DIR/right.conf"
+echo nonsense >>"$DIR/m1/ringkeepd.conf"
+t "a daemon that cannot go on ends the launcher, too" ends
+sed 's/= 127.0.0.1:/= local..host:/' "$DIR/right.conf" >"$DIR/m1/ringkeepd.conf"
+t "so does one with a malformed name in place of its address" ends
+kill "$listener"
+
+# -- made from the tables -------------------------------------------------------------------
+completes() { # completes "WORDS" WANTED
+    # shellcheck disable=SC2016
+    is "$(bash -c 'eval "$("$0" manual bash)"; read -ra COMP_WORDS <<<"$1"; [[ $1 != *" " ]] || COMP_WORDS+=(""); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _ringkeep; echo "${COMPREPLY[*]}"' "$BUILD/ringkeep" "$1")" "$2"
+}
+t "bash completes verbs" completes "ringkeep mem" member
+t "and their second words" completes "ringkeep --socket x member inv" invite
+t "and options" completes "ringkeep init --so" "--socket --so-pin-file"
+page() { "$BUILD/ringkeep" manual >"$DIR/page.1" && grep -q '^.B member invite' "$DIR/page.1" && ! grep -nE '@[A-Z]+@' "$DIR/page.1"; }
+t "the manual page has the verbs" page
+e2e_finish

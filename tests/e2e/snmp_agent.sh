@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A member by SNMP v3: snmpd, set up here, is told by ringkeep-snmp. All objects are walked under the
+# names of RINGKEEP-MIB, and an alert comes as a trap.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+[ -x "$BUILD/ringkeep-snmp" ] || { skip "snmp" "ringkeep-snmp is not built: deploy/install.sh test"; e2e_finish; }
+SNMP=$((9411 + BASE)) TRAPS=$((9412 + BASE)) HTTP=http://127.0.0.1:$((9410 + BASE))/metrics
+export SNMP_PERSISTENT_DIR=$DIR/snmp SNMPCONFPATH=$DIR/snmp MIBDIRS=$DIR/mibs
+unset MIBS
+mkdir -p "$DIR/m1" "$DIR/snmp" "$DIR/mibs"
+(umask 077 && openssl rand -hex 16 >"$DIR/snmp/word")
+word=$(cat "$DIR/snmp/word")
+user=(-v3 -u watcher -l authPriv -a SHA-256 -A "$word" -x AES -X "$word")
+pids=()
+end() {
+    [ ${#pids[@]} -eq 0 ] || kill "${pids[@]}" 2>/dev/null
+    e2e_end
+}
+trap end EXIT
+
+# As on plain Debian: no IETF module is there, and snmp.conf loads none.
+cp "$here/deploy/monitoring/RINGKEEP-MIB.txt" "$DIR/mibs"
+echo 'mibs :' >"$DIR/snmp/snmp.conf"
+
+cat >"$DIR/snmp/snmpd.conf" <<EOF
+agentaddress udp:127.0.0.1:$SNMP
+master agentx
+agentXSocket unix:$DIR/snmp/agentx
+createUser watcher SHA-256 $word AES $word
+rouser watcher authPriv .1.3.6.1.4.1.8072.9999.9999.1792
+trapsess -Ci ${user[*]} 127.0.0.1:$TRAPS
+EOF
+cat >"$DIR/snmp/snmptrapd.conf" <<EOF
+createUser watcher SHA-256 $word AES $word
+authUser log watcher authPriv
+EOF
+
+as=()
+if [ "$(id -u)" -eq 0 ]; then # as docs/operations/monitoring.md has it
+    as=(setpriv --reuid=ringkeep --regid=ringkeep --clear-groups)
+    echo "agentXPerms 0660 0550 root ringkeep" >>"$DIR/snmp/snmpd.conf"
+fi
+
+t "a cluster is up" up
+watch_on() {
+    printf '[watch]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) >>"$DIR/m1/ringkeepd.conf"
+    stop_member m1 && up # which authorizes it, too
+}
+t "m1 is watched" watch_on
+snmptrapd -m RINGKEEP-MIB -f -Lf "$DIR/snmp/traps" -C -c "$DIR/snmp/snmptrapd.conf" "udp:127.0.0.1:$TRAPS" &
+pids+=($!)
+snmpd -m '' -f -Lf "$DIR/snmp/snmpd.log" -C -c "$DIR/snmp/snmpd.conf" &
+pids+=($!)
+"${as[@]}" "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/agentx" --every 1 2>"$DIR/snmp/agent.log" &
+pids+=($!)
+
+walk() { snmpwalk "${user[@]}" -t 5 "127.0.0.1:$SNMP" "RINGKEEP-MIB::${1:-ringkeepMIB}"; }
+has() { walk "$1" | tee "$DIR/walk" | grep -qE -- "$2"; }
+t "the member is ready" wait_ok 60 "the agent" has ringkeepReady '^RINGKEEP-MIB::ringkeepReady.0 = Counter64: 1$'
+whole() { # but for backups, of which there is none
+    local object
+    walk >"$DIR/walk"
+    for object in $(sed -n 's/^\(ringkeep[A-Za-z0-9]*\) OBJECT-TYPE$/\1/p' "$DIR/mibs/RINGKEEP-MIB.txt" | grep -vE '(Table|Entry|Name)$|^ringkeepBackup'); do
+        grep -q "^RINGKEEP-MIB::$object\\." "$DIR/walk" || { echo "no $object"; return 1; }
+    done
+    ! grep -E 'Wrong Type|No Such' "$DIR/walk"
+}
+t "each object of the MIB is there, of its type" whole
+documented() { # the line of the docs, with this test's password and port
+    local line
+    read -ra line < <(grep -rh '^snmpwalk ' "$here/docs" | sed "s/PASSWORD/$word/g; s/localhost/127.0.0.1:$SNMP/")
+    "${line[@]}" >"$DIR/walk" 2>"$DIR/complaints" && grep '^RINGKEEP-MIB::ringkeepObjects.0 = ' "$DIR/walk" &&
+        ! grep -i 'mib\|module' "$DIR/complaints"
+}
+t "the documented snmpwalk resolves every name without a complaint" documented
+t "members are told by name" has ringkeepMemberTable 'ringkeepMemberAlive."m1" = INTEGER: true\(1\)'
+t "alerts are told by name" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: false\(2\)'
+no_password() { ! snmpwalk -v3 -u watcher -l noAuthNoPriv -t 2 -r 1 "127.0.0.1:$SNMP" RINGKEEP-MIB::ringkeepMIB && ! snmpwalk -v2c -c public -t 2 -r 1 "127.0.0.1:$SNMP" RINGKEEP-MIB::ringkeepMIB; }
+t "who does not prove who he is gets nothing" no_password
+
+kill_worker() { kill -KILL "$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)"; }
+t "a worker is killed" kill_worker
+trapped() { grep -q "$1" "$DIR/snmp/traps"; }
+t "its alert comes as a trap" wait_ok 60 "the trap" trapped 'ringkeepAlertOn.*"RingkeepWorkerDied" = STRING: warning'
+t "and stands in the table" has ringkeepAlertTable 'ringkeepAlertRaised."RingkeepWorkerDied" = INTEGER: true\(1\)'
+t "m1 stops" stop_member m1
+gone() { ! walk ringkeepValues | grep -q 'ringkeepReady.0 = Counter64'; }
+t "a member that does not answer has no values" wait_ok 60 "that to be noticed" gone
+usage() { refused_text 2 "usage" "$BUILD/ringkeep-snmp" "$@"; }
+t "wrong options are refused" usage --port 5
+t "and a certificate without its key" usage --certificate x
+e2e_finish

@@ -1,0 +1,286 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The packages on three bare machines with systemd (tests/lib/service.sh): the commands of
+# docs/operations/install.md make a cluster that signs, typed as they stand there. Then an upgrade while keys are
+# used, removal, purge, and the data of a released version. `make service-test` makes the
+# machines' root; without one this is skipped. RELEASE: of Debian, else this machine's.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+export SERVICE_NET=192.0.2 # as in the page
+# shellcheck source=tests/lib/release_root.sh
+. "$here/tests/lib/release_root.sh"
+# shellcheck source=tests/lib/service.sh
+. "$here/tests/lib/service.sh"
+set +e +o pipefail
+release=${RELEASE:-$(debian_release)}
+none() { # REASON
+    skip "the service" "$1"
+    e2e_finish
+}
+[[ $BUILD != */asan ]] || none "packages hold the release build"
+why=$(service_hindrance)
+[ -z "$why" ] || none "$why"
+[ -e "$RELEASE_ROOTS/$release/service-root" ] || none "there is no bare Debian $release with systemd: make service-test makes one"
+machines_end() {
+    local m
+    for m in m1 m2 m3 m4; do machine_down "$m"; done
+    e2e_end
+}
+trap machines_end EXIT
+
+# -- packages -------------------------------------------------------------------------------
+packages() {
+    mkdir -p "$DIR/packages/1" "$DIR/packages/2"
+    [ -n "${SERVICE_PACKAGES:-}" ] || { "$here/deploy/package/build.sh" && SERVICE_PACKAGES=$here/build/deb; } || return 1
+    cp "$SERVICE_PACKAGES"/*.deb "$DIR/packages/1"
+}
+newer() { # the same with another version
+    local p
+    for p in "$DIR"/packages/1/*.deb; do
+        dpkg-deb -R "$p" "$DIR/packages/tree" && sed -i 's/0-1~/0-2~/' "$DIR/packages/tree/DEBIAN/control" &&
+            dpkg-deb --root-owner-group -Znone -b "$DIR/packages/tree" "$DIR/packages/2" >/dev/null && rm -r "$DIR/packages/tree" || return 1
+    done
+}
+t "make deb" packages
+t "and a newer release" newer
+
+# -- three machines -------------------------------------------------------------------------
+service_net
+page() { # page FIRST: the block of commands in docs/operations/install.md that begins so
+    awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
+        /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
+        inside { text = text $0 "\n" }' "$here/docs/operations/install.md"
+}
+install_on() { # install_on m1 1
+    on "$1" sh -c "cd /packages/$2 && $(page "apt-get install ./ringkeep_")" 2>&1
+}
+tpm_at() { echo "SYSTEMD_TPM2_DEVICE=swtpm:host=127.0.0.1,port=$1"; }
+starts() { # what apt would ask is answered, and it takes what is in its cache
+    machine_up "$release" "m$1" "$1" --bind-ro="$DIR/packages:/packages" --setenv="$(tpm_at 2321)" &&
+        on "m$1" sh -c 'cat >/etc/apt/apt.conf.d/00test' <<<'APT::Get::Assume-Yes "1"; APT::Install-Recommends "0"; quiet "2";'
+}
+for n in 1 2 3; do
+    t "the machine m$n starts" starts "$n"
+    t "the packages are installed" install_on "m$n" 1
+done
+waits_for_setup() { [ "$(on m1 systemctl is-enabled ringkeep)" = enabled ] && [ "$(on m1 systemctl is-active ringkeep)" = inactive ]; }
+t "the service waits for setup" waits_for_setup
+level() { # "Overall exposure level for ringkeep.service: 2.4 OK"
+    on m1 systemd-analyze security ringkeep --no-pager | tail -n 1 | tee /dev/stderr | grep -qE 'service: [0-2]\.[0-9] '
+}
+t "it is sandboxed" level
+goes_on() { is "$(on m1 systemctl show -P OOMPolicy ringkeep)" continue; }
+t "and does not end with a process that memory was short for" goes_on
+t "setup is root's" refused_text 1 "the service is root's to set up: run this as root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
+
+# -- the page's commands --------------------------------------------------------------------
+page "ringkeep setup m1" >"$DIR/commands"
+ten() { [ "$(wc -l <"$DIR/commands")" -eq 10 ]; }
+t "the page has ten commands" ten
+type_line() { # type_line m1 LINE: answers are the same for all officers, and differ for keyrings
+    local fresh="second password"
+    [[ $2 != *"keyring create"* ]] || fresh="first password"
+    "$here/tests/lib/typist.py" '\]: $=' "domain secret=$(cat "$DIR/domain" 2>/dev/null)" "present keyring=first password" "New keyring=$fresh" \
+        "keyring password=second password" "[Pp]assword=officers' password" "yes/no=yes" "alice@m1> =exit" -- \
+        nsenter --target "$(machine_lead "$1")" --all --wdns=/root \
+        env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb DEBIAN_FRONTEND=noninteractive sh -c "$exports $2" | tee -a "$DIR/typed"
+    return "${PIPESTATUS[0]}"
+}
+machine=m1 exports="" token=0
+while read -r line; do
+    if [[ $line =~ \#\ on\ (m[0-9]) ]]; then machine=${BASH_REMATCH[1]}; fi
+    line=${line%%  *#*}
+    if [[ $line == *TOKEN* ]]; then
+        token=$((token + 1))
+        sed -n '/^Domain secret/{n;n;s/^ *//p}' "$DIR/typed" >"$DIR/domain"
+        line=${line/TOKEN/$(grep -o 'rk1-[a-z0-9]*' "$DIR/typed" | sed -n "${token}p")}
+    fi
+    if [[ $line == export* ]]; then
+        exports="$line;"
+    else
+        t "$machine: ${line:0:60}" type_line "$machine" "$line"
+    fi
+done <"$DIR/commands"
+[ "$e2e_failed" -eq 0 ] || e2e_finish # nothing of what follows could be
+all_well() { on "$1" ringkeep status --check; }
+for m in m1 m2 m3; do t "$m is well" wait_ok 30 "$m" all_well "$m"; done
+again() { refused_text 6 "belongs to a cluster already" type_line m1 "ringkeep setup m1 --address 192.0.2.1"; }
+t "setup does not set up twice" again
+stays() { grep "is there and stays as it is" "$DIR/typed"; }
+t "and leaves the configuration" stays
+
+# -- people, only in make service-test --------------------------------------------------------
+# m1 is reached by ssh, from m2, where alice's key is.
+desk() {
+    on m2 sh -c 'apt-get install openssh-client && ssh-keygen -q -t ed25519 -N "" -f .ssh/id_ed25519 && echo "192.0.2.1 m1" >>/etc/hosts' &&
+        on m2 cat .ssh/id_ed25519.pub | on m1 sh -c 'cat >alice.pub'
+}
+types() { # types m1 FIRST: each line of that block of the page
+    local line
+    while read -r line; do t "$1: ${line:0:60}" type_line "$1" "$line"; done < <(page "$2")
+}
+is_user() { on m1 id alice; }
+no_user() { ! is_user; }
+if [ -n "${WHOLE:-}" ]; then
+    exports=""
+    t "alice has a key on her machine" desk
+    types m1 "ringkeep account create"
+    types m1 "apt-get install openssh-server"
+    t "she is a user of the member's machine" wait_ok 20 "a user" is_user
+    types m2 "ssh alice@m1"
+    t "with the exit code of the command" refused 5 on m2 ssh alice@m1 keyring roles nothing
+    t "and with no other program" refused 2 on m2 ssh alice@m1 /bin/sh
+fi
+
+# -- an upgrade -----------------------------------------------------------------------------
+on m1 sh -c 'umask 077; printf "second password" >/root/pin'
+signs() { on m1 ringkeep --config web/ringkeep.conf sign payments first --mechanism ECDSA_SHA256 --in /etc/hostname --out /root/s --pin-file /root/pin; }
+leads() { on "$1" ringkeep status | grep -q '^role  *leader'; }
+find_leader() { for m in m1 m2 m3; do leads "$m" && echo "$m" && return; done; }
+upgrade() {
+    local m n=0
+    m=$(find_leader)
+    install_on "$m" 2 >"$DIR/upgrade" &
+    while kill -0 $! 2>/dev/null; do signs || return 1; n=$((n + 1)); done
+    wait $! || { cat "$DIR/upgrade"; return 1; }
+    echo "$n signatures meanwhile"
+    on "$m" journalctl -u ringkeep --no-pager | grep 'handed over' && wait_ok 60 "$m authorized" all_well "$m" &&
+        on "$m" dpkg -s ringkeep | grep 'Version: .*-2~'
+}
+t "the leader is upgraded while keys are used, and hands over first" upgrade
+restarts() {
+    local run
+    run=$(on m2 systemctl show -P MainPID ringkeep)
+    on m2 sh -c "kill -KILL $run"
+    again_there() { all_well m2 && [ "$(on m2 systemctl show -P MainPID ringkeep)" != "$run" ]; }
+    wait_ok 60 "m2 back" again_there
+}
+t "a member that is killed is started again" restarts
+
+# -- only in make service-test ---------------------------------------------------------------
+alone() { # alone TIMES: after all were down nobody else can give the master key
+    local m
+    for m in m1 m2 m3; do on "$m" systemctl stop ringkeep || return 1; done
+    for m in m1 m2 m3; do on "$m" systemctl start ringkeep || return 1; done
+    for m in m1 m2 m3; do wait_ok 60 "$m authorized" all_well "$m" || { on m1 journalctl -u ringkeep-authorize --no-pager | tail; return 1; }; done
+    [ "$(on m1 journalctl -u ringkeep-authorize --no-pager | grep -c "Finished")" -eq "$1" ]
+}
+# TPMs in software, which systemd asks as it would ask one of the machine.
+tpm() { # tpm PORT
+    on m1 sh -c "mkdir /var/tpm$1 && swtpm socket --tpm2 --daemon --tpmstate dir=/var/tpm$1 --flags not-need-init,startup-clear \
+        --server type=tcp,port=$1 --ctrl type=tcp,port=$(($1 + 1))"
+}
+tpms() { on m1 apt-get install swtpm tpm2-tools libtss2-tcti-swtpm0 && tpm 2321 && tpm 2331; }
+sealed() { # the page's line, but for what systemd-creds finds out by itself where it sees a TPM
+    type_line m1 "$(page "systemd-ask-password" | sed -n "1s/systemd-creds encrypt/$(tpm_at 2321) & --with-key=host+tpm2/p")"
+}
+opens() { on m1 env "$(tpm_at "$1")" systemd-creds decrypt --name=co /etc/ringkeep/co.cred -; }
+bound() { opens 2321 && ! opens 2331; }
+roll() {
+    local m
+    for m in m1 m2 m3; do install_on "$m" 2 >/dev/null && wait_ok 60 "$m authorized" all_well "$m" && signs || return 1; done
+}
+# The page's example for one protocol, to a receiver on m1's loopback.
+forwards() { # forwards tls PORT
+    on m1 sh -c 'cat >/etc/rsyslog.d/ringkeep.conf' <"$here/deploy/package/rsyslog/$1.conf" && on m1 systemctl restart rsyslog || return 1
+    seen() { on m1 ringkeep cluster authorize --co-pin-file co >/dev/null; on m1 grep "class=.login" "/var/log/received-$2"; }
+    wait_ok 30 "a line" seen "$@"
+}
+receiver() {
+    on m1 apt-get install -y -qq --no-install-recommends rsyslog rsyslog-relp rsyslog-openssl && on m1 sh -c '
+        umask 077 && printf "%s" "officers'"'"' password" >co
+        cat >>/etc/hosts && mkdir -p /etc/receiver && cat /etc/hosts' <<<"127.0.0.1 logs.example.com" || return 1
+    openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=logs.example.com -addext subjectAltName=DNS:logs.example.com \
+        -keyout "$DIR/log.key" -out "$DIR/log.crt" 2>/dev/null && on m1 sh -c 'cat >/etc/rsyslog.d/ca.crt' <"$DIR/log.crt" &&
+        on m1 sh -c 'cat >/etc/receiver/key' <"$DIR/log.key" && on m1 sh -c 'cat >/etc/receiver/conf && rsyslogd -f /etc/receiver/conf -i /run/receiver.pid' <<'END'
+global(defaultNetstreamDriverCAFile="/etc/rsyslog.d/ca.crt" defaultNetstreamDriverCertFile="/etc/rsyslog.d/ca.crt"
+       defaultNetstreamDriverKeyFile="/etc/receiver/key" workDirectory="/etc/receiver")
+module(load="imudp") module(load="imrelp")
+module(load="imtcp")
+input(type="imudp" port="514" ruleset="udp") ruleset(name="udp") { action(type="omfile" file="/var/log/received-514-udp") }
+input(type="imtcp" port="514" ruleset="tcp") ruleset(name="tcp") { action(type="omfile" file="/var/log/received-514") }
+input(type="imtcp" port="6514" ruleset="tls" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="anon")
+ruleset(name="tls") { action(type="omfile" file="/var/log/received-6514") }
+input(type="imrelp" port="2514" ruleset="relp") ruleset(name="relp") { action(type="omfile" file="/var/log/received-2514") }
+END
+}
+# As docs/operations/monitoring.md has it. The member is watched from the next reload on.
+snmp() {
+    on m1 sh -c 'apt-get install -y -qq --no-install-recommends /packages/1/ringkeep-snmp_*.deb snmp &&
+        printf "\n[watch]\nlisten = 127.0.0.1:9410\n" >>/etc/ringkeep/ringkeepd.conf && systemctl reload ringkeep && umask 077 &&
+        sed "s/PASSWORD/a-word-of-ours/g; /^trapsess/d" /usr/share/doc/ringkeep-snmp/examples/snmpd.conf >/etc/snmp/snmpd.conf.d/ringkeep.conf &&
+        systemctl restart snmpd && systemctl enable --now ringkeep-snmp'
+}
+walks() {
+    on m1 snmpwalk -v3 -u watcher -l authPriv -a SHA-256 -A a-word-of-ours -x AES -X a-word-of-ours 127.0.0.1 .1.3.6.1.4.1.8072.9999.9999.1792 >"$DIR/walk" &&
+        [ "$(grep -c Counter64 "$DIR/walk")" -gt 50 ] && grep '\.2\.109\.51 = ' "$DIR/walk" # m3, as the index of a table
+}
+snmp_newer() { on m1 sh -c 'apt-get install /packages/2/ringkeep-snmp_*.deb && systemctl is-active ringkeep-snmp' && wait_ok 60 "the table" walks; }
+still_there() { on m1 systemctl is-active ringkeep-people.path && on m2 ssh alice@m1 member list; }
+if [ -n "${WHOLE:-}" ]; then
+    t "ringkeep-snmp is installed beside it" snmp
+    t "and snmpwalk sees the member" wait_ok 60 "the table" walks
+    t "it goes on after an upgrade" snmp_newer
+    t "all members are rolled to the newer release" roll
+    t "alice is still let in" still_there
+    t "her account is deleted" type_line m2 "ringkeep account delete alice"
+    t "and she is no user any more" wait_ok 20 "no user" no_user
+    t "nor let in" refused 255 on m2 ssh alice@m1 member list
+    types m1 "systemd-ask-password"
+    t "a sealed password authorizes a member without a person" alone 1
+    t "there are two TPMs" tpms
+    t "the password is sealed by one of them" sealed
+    t "which authorizes the member, too" alone 2
+    t "the other one does not open it" bound
+    t "a receiver of logs runs" receiver
+    for way in "udp 514-udp" "tcp 514" "tls 6514" "relp 2514"; do
+        # shellcheck disable=SC2086
+        t "logs go over ${way% *}" forwards $way
+    done
+fi
+
+# -- away with it ---------------------------------------------------------------------------
+holds_keys() { on m3 test -e /var/lib/ringkeep/store/CURRENT; }
+remove() { on m3 apt-get remove -y -qq ringkeep && holds_keys && ! on m3 pgrep ringkeepd; }
+t "removal stops the member and keeps its keys" remove
+back() { install_on m3 2 && wait_ok 60 "m3 authorized" all_well m3; }
+t "installed again it goes on" back
+purge() { on m3 apt-get purge -y -qq ringkeep 2>&1 | tee /dev/stderr | grep -q "the keys of this member stay in /var/lib/ringkeep" && holds_keys; }
+t "purge without an answer keeps them, too" purge
+destroy() {
+    install_on m3 2 && on m3 sh -c 'echo ringkeep ringkeep/destroy-keys boolean true | debconf-set-selections' && on m3 apt-get purge -y -qq ringkeep && ! holds_keys
+}
+t "purge with a yes destroys them" destroy
+
+elsewhere() {
+    install_on m3 2 >/dev/null && on m3 sh -c '
+        umask 077 && for role in so po co; do echo "a password of the $role" >$role; done
+        ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk --so-pin-file so --po-pin-file po --co-pin-file co --domain-out domain </dev/null &&
+            ringkeep status | grep "^mtk .*elsewhere"' && [ "$(on m3 stat -c '%U %a %s' /mnt/mtk)" = "ringkeep-core 600 32" ]
+}
+t "the core makes its key on another medium" elsewhere
+forget() { destroy && on m3 sh -c 'rm -rf /mnt/mtk /etc/ringkeep /etc/systemd/system/ringkeep.service.d && systemctl daemon-reload'; }
+t "and is purged again" forget
+
+# -- data of a released version -------------------------------------------------------------
+released() {
+    mkdir "$DIR/old" && tar -C "$DIR/old" -xJf "$1/data.tar.xz" && tar -C "$DIR/old" -c m1 secrets | on m3 tar -C /root -x &&
+        on m3 sh -c 'mkdir -p /var/lib/ringkeep && cp -a m1/. /var/lib/ringkeep && cd /var/lib/ringkeep && chown root: . &&
+            chown -R ringkeep: store raft tls && chown -R ringkeep-core: core && chmod 711 .' && install_on m3 2 || return 1
+    on m3 ringkeep status | grep -E '^state +sealed' && on m3 ringkeep cluster authorize --co-pin-file secrets/co.pin --pins secrets/cores-of-then && on m3 ringkeep keyring list | grep demo
+}
+for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): its data go on under the package" released "$r"; done
+
+if [ -n "${WHOLE:-}" ]; then
+    t "one more account" type_line m1 "ringkeep account create bob monitor"
+    t "is a user" wait_ok 20 "a user" on m1 id bob
+    purged() { on m1 apt-get purge ringkeep && ! on m1 id bob && ! on m1 systemctl is-active ringkeep-people.path; }
+    t "until the packages are purged" purged
+fi
+t "a broken configuration is told" refused_text 3 "the service does not start: " on m3 sh -c '
+    systemctl stop ringkeep; echo nonsense >>/var/lib/ringkeep/ringkeepd.conf; ringkeep setup m1 --address 127.0.0.1:5792 --cluster x </dev/null'
+has_key() {
+    refused_text 6 "the core has its key already: stop the member" on m3 ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk
+}
+t "a core that has its key gets no other" has_key
+e2e_finish

@@ -1,0 +1,94 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Workers are killed from outside, as by the kernel for want of memory, while five clients are
+# busy at the one member there is: each goes on, and nobody is refused or blamed. JUDGE_SPEED=yes
+# (make soak): and nobody waits for five seconds.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+export MEMBERS=1
+t "a cluster of one is up" up
+
+confs=("$DIR/client/ringkeep.conf")
+more_clients() {
+    local i
+    for i in 2 3 4 5; do
+        admin m1 client register "busy-$i" --out "$DIR/busy-$i" --po-pin-file "$(pin po)" &&
+            admin m1 keyring assign demo "busy-$i" --po-pin-file "$(pin po)" || return 1
+        confs+=("$DIR/busy-$i/ringkeep.conf")
+    done
+}
+t "there are five clients" more_clients
+
+makers=()
+make_keys() { # all clients at once, without a pause: a worker always has something in hand
+    local i
+    makers=()
+    rm -f "$DIR/enough"
+    for i in "${!confs[@]}"; do
+        : >"$DIR/made.$i"
+        "$BUILD/tests/standalone/key_generator" "${confs[i]}" demo "$(pin demo)" 900 2 "$DIR/enough" >"$DIR/made.$i" &
+        makers+=($!)
+    done
+    more_each 5
+}
+more_each() { # more_each COUNT: keys than now, for each client
+    local i wanted=()
+    for i in "${!confs[@]}"; do wanted+=($(($(grep -c '^acked' "$DIR/made.$i") + $1))); done
+    have_more() { for i in "${!confs[@]}"; do [ "$(grep -c '^acked' "$DIR/made.$i")" -ge "${wanted[i]}" ] || return 1; done; }
+    wait_ok 60 "more keys of each client" have_more
+}
+enough_keys() { touch "$DIR/enough" && wait "${makers[@]}"; }
+signal_worker() {
+    local worker
+    worker=$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)
+    [ -n "$worker" ] && kill "-$1" "$worker"
+}
+
+make_keys
+killed=0
+for _ in 1 2 3 4 5; do
+    signal_worker KILL && more_each 5 && killed=$((killed + 1))
+done
+enough_keys
+t "five workers were killed, and each client went on" is "$killed" 5
+no_error() { ! grep -h '^error' "$DIR"/made.*; }
+t "no client saw an error" no_error
+python3 - "$DIR"/made.* >"$DIR/longest" <<'PY'
+import sys
+worst = 0
+for name in sys.argv[1:]:
+    at = [int(line.split()[2]) for line in open(name) if line.startswith("acked")]
+    worst = max([worst if len(at) > 20 else 60000] + [b - a for a, b in zip(at, at[1:])])
+print(worst)
+PY
+longest=$(cat "$DIR/longest")
+echo "# the longest time in which a client got no key: $longest ms"
+short() { [ "$longest" -lt 5000 ]; }
+[ -z "${JUDGE_SPEED:-}" ] || t "nobody waited for long" short
+t "no request is refused" is "$(member_field m1 quarantined)" 0
+
+# A worker that crashes is another matter: the one request that it had under work is to blame.
+# Of several that were in one computation, or waited for something, none is until it happens again.
+# 64 signatures in flight keep the workers busy, so that a crash always finds something under work.
+make_keys
+"$BUILD/ringkeep-bench" rsa2048_sign "$DIR/client/ringkeep.conf" demo "$(pin demo)" 300 64 0 "" "" >"$DIR/signed" 2>&1 &
+signer=$!
+more_each 5
+blamed() { [ "$(member_field m1 quarantined)" -ge 1 ]; }
+for _ in $(seq 1 40); do
+    ! blamed || break
+    signal_worker ABRT
+    more_each 5
+done
+kill "$signer"
+enough_keys
+# Its client sees that, or no error where it had asked a second time before.
+blamed_alone() {
+    local errors count
+    errors=$(grep -h '^error' "$DIR"/made.*)
+    count=$(member_field m1 quarantined)
+    printf '%s blamed\n%s\n' "$count" "$errors"
+    [ "$count" -ge 1 ] && [ "$(grep -c '^error 21 ' <<<"$errors")" -le "$count" ] && ! grep -v '^error 21 ' <<<"$errors" | grep -q .
+}
+t "a request is blamed for the crash, and no other fails" blamed_alone
+e2e_finish

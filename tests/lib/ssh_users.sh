@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# After e2e.sh, for scripts whose accounts come by SSH: a real sshd on loopback, on a machine whose users, groups
+# and /run are the script's own. The script has begun with ssh_users_alone, before it read e2e.sh.
+# shellcheck disable=SC2154 # here: of e2e.sh
+ssh_users_alone() { # ssh_users_alone SCRIPT ARGUMENTS..: it goes on in mounts of its own
+    if [ "$(id -u)" -eq 0 ] && [ -z "${OWN_MOUNTS:-}" ]; then
+        OWN_MOUNTS=1 exec unshare -m --propagation private "$@"
+    fi
+}
+# Why there can be no such accounts here; empty: there can.
+ssh_users_missing() {
+    if [ "$(id -u)" -ne 0 ]; then
+        echo "only root can make users"
+    elif [ ! -x /usr/sbin/sshd ] || [ ! -d /var/lib/extrausers ]; then
+        echo "openssh-server or libnss-extrausers is missing"
+    elif [[ $BUILD == */asan ]]; then
+        echo "sshd starts the shell without the sanitizer's options"
+    fi
+}
+ssh_users_end() { # instead of e2e_end
+    [ ! -s "$DIR/sshd.pid" ] || kill "$(cat "$DIR/sshd.pid")" 2>/dev/null
+    e2e_end
+}
+ssh_users_machine() {
+    mkdir -p "$DIR/own/bin" "$DIR/own/users" && chmod 711 "$DIR" "$DIR/own" "$DIR/own/bin" &&
+        install -m 755 "$BUILD/ringkeep" "$DIR/own/bin/ringkeep-shell" &&
+        sed 's/^passwd:.*/passwd: files extrausers/' /etc/nsswitch.conf >"$DIR/own/nsswitch.conf" &&
+        { cat /etc/group; echo "ringkeep-people:x:79999:"; } >"$DIR/own/group" &&
+        mount --bind "$DIR/own/nsswitch.conf" /etc/nsswitch.conf && mount --bind "$DIR/own/group" /etc/group &&
+        mount --bind "$DIR/own/users" /var/lib/extrausers && mount -t tmpfs -o mode=755 tmpfs /run &&
+        install -D -m 755 "$BUILD/ringkeep" /run/libexec/ringkeep/ringkeep-shell && # sshd runs nothing below /tmp
+        mkdir -p /run/sshd /run/ringkeep /run/ringkeep-people/keys && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock
+    chmod 755 "$DIR/own/users"
+}
+ssh_users_noted() { grep -q "^account $1 " "$DIR/m1/ctl/people"; } # by the daemon
+ssh_users_keyed() { grep -A 1 "^account $1 " "$DIR/m1/ctl/people" | grep -q '^key '; }
+ssh_users_users() { "$BUILD/ringkeep-people" "$DIR/m1/ctl/people" "$DIR/own/bin/ringkeep-shell"; }
+ssh_users_sshd() { # ssh_users_sshd PORT NAME..: each gets a key
+    local who port=$1
+    shift
+    ssh-keygen -q -t ed25519 -N '' -f "$DIR/own/host"
+    for who; do ssh-keygen -q -t ed25519 -N '' -C "$who@desk" -f "$DIR/own/$who"; done
+    { printf 'ListenAddress 127.0.0.1:%s\nHostKey %s\nPidFile %s\nUsePAM yes\n' "$port" "$DIR/own/host" "$DIR/sshd.pid"
+      echo "${SSHD_GLOBAL:-}"
+      sed 's|/usr/libexec/|/run/libexec/|' "$here/deploy/package/ringkeep-people.sshd.conf"; } >"$DIR/own/sshd_config"
+    cat >"$DIR/ssh" <<END
+#!/bin/sh
+exec /usr/bin/ssh -F none -p $port -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=$DIR/own/known -o LogLevel=ERROR -i \${KEY:-$DIR/own/$1} \${SHARED:+-S \$SHARED} "\$@"
+END
+    chmod 755 "$DIR/ssh"
+    mkdir -p "$DIR/desk" && ln -s ../ssh "$DIR/desk/ssh"
+    /usr/sbin/sshd -f "$DIR/own/sshd_config" -E "$DIR/sshd.log"
+}
+ssh_users_desk() { # ssh_users_desk ACCOUNT VERB..: from a person's own machine
+    KEY=$DIR/own/$1 PATH=$DIR/desk:$PATH "$BUILD/ringkeep" --member "$1@127.0.0.1" --pins "$DIR/own/cores" "${@:2}"
+}

@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# For tests/run/run.sh: several tests at once, counted as they end. Every one has a
+# network namespace of its own, so that no two meet at a port; where none can be made
+# (not root) one test runs at a time. Reads out (a directory): NAME.log, NAME.pid and
+# NAME.result ("passed failed skipped processor-seconds") of each test.
+: "${out:?}"
+JOBS=${JOBS:-$(($(nproc) + 6))} # most of them wait for something, most of the time
+# shellcheck disable=SC2034 # run.sh's script
+isolated=()
+if [ "$(id -u)" -eq 0 ] && unshare -n true 2>/dev/null; then
+    # shellcheck disable=SC2016,SC2034
+    isolated=(unshare -n -- bash -c 'ip link set lo up && exec "$0" "$@"')
+else
+    JOBS=1
+fi
+parallel_passed=0 parallel_failed=0 parallel_skipped=0 parallel_cpu=0
+declare -A parallel_name=() parallel_since=() # by the pid of who runs it
+parallel_failures=()
+
+parallel_end() { # TERM or INT: what runs is told, and takes its clusters down
+    local name
+    for name in "${parallel_name[@]}"; do
+        [ ! -s "$out/$name.pid" ] || kill -TERM "$(cat "$out/$name.pid")" 2>/dev/null
+    done
+    wait
+    exit 130
+}
+
+parallel_open() {
+    trap parallel_end INT TERM
+    [ "$JOBS" -le 1 ] || echo "$JOBS tests at once, what measures time by itself at the end"
+}
+
+# What failed, first by name, then the end of what the test said besides.
+parallel_excerpt() { # NAME
+    echo "--- $out/$1.log"
+    grep -E '^not ok |^\[FAIL\]|^error: ' "$out/$1.log" | tail -n 40
+    echo "..."
+    grep -vE '^ok ' "$out/$1.log" | tail -n 60 | cut -c1-300
+    echo "---"
+}
+
+parallel_account() { # NAME SECONDS
+    local p=0 f=1 s=0 cpu=0
+    read -r p f s cpu <"$out/$1.result"
+    parallel_passed=$((parallel_passed + p)) parallel_failed=$((parallel_failed + f)) parallel_skipped=$((parallel_skipped + s))
+    grep '^skip ' "$out/$1.log"
+    parallel_cpu=$((parallel_cpu + cpu))
+    printf '%-34s %4d passed %3d failed %3d skipped %5d s, %4d s of a processor\n' "$1" "$p" "$f" "$s" "$2" "$cpu"
+    [ "$f" -ne 0 ] || return 0
+    parallel_failures+=("$1")
+    parallel_excerpt "$1"
+}
+
+# The next one that ends.
+parallel_reap() {
+    local pid=""
+    wait -n -p pid "${!parallel_name[@]}"
+    if [ -z "${pid:-}" ]; then # a signal came between
+        pid=$(printf '%s\n' "${!parallel_name[@]}" | head -n 1)
+        wait "$pid"
+    fi
+    parallel_account "${parallel_name[$pid]}" $((SECONDS - parallel_since[$pid]))
+    unset "parallel_name[$pid]" "parallel_since[$pid]"
+}
+parallel_wait() {
+    while [ "${#parallel_name[@]}" -gt 0 ]; do parallel_reap; done
+}
+
+# parallel_run FUNCTION NAME: begins once a lane is free; no FUNCTION: there is no such test.
+parallel_run() {
+    [ -n "$1" ] || return 0
+    while [ "${#parallel_name[@]}" -ge "$JOBS" ]; do parallel_reap; done
+    "$1" "$2" &
+    parallel_name[$!]=$2 parallel_since[$!]=$SECONDS
+}
+
+# Once more what failed, a line each, and the last line.
+parallel_close() {
+    local name
+    for name in "${parallel_failures[@]}"; do
+        printf 'failed %s: %s\n' "$name" "$(grep -hE '^not ok |^\[FAIL\]' "$out/$name.log" | sed 's/^not ok //' | head -n 12 | cut -c1-120 | paste -sd ';')"
+    done
+    echo "all done in $SECONDS s; the tests took $parallel_cpu s of a processor"
+    echo "$parallel_passed passed, $parallel_failed failed, $parallel_skipped skipped"
+    [ "$parallel_failed" -eq 0 ] && [ "$parallel_passed" -gt 0 ]
+}

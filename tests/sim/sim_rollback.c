@@ -1,0 +1,450 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Members whose disk goes back in time (docs/internals/replication.md 12): images of whole disks,
+ * the file that keeps what is known of the others, and what members tell each other as
+ * cluster/link/rollback_sync.c does, in a hello before anything else and once a second. Only in
+ * seeds that have the fault.
+ *
+ * A disk goes back only where rule 12 promises something: a majority of every
+ * configuration in use did not, somebody has on disk what is forgotten, and it is such a
+ * one whom the member that came back meets first. */
+#include "tests/sim/sim.h"
+
+#include <string.h>
+
+enum { IMAGES = 3, AWAY_MS = 2000, LAG_MS = 6000 };
+
+struct image { /* a whole disk */
+    uint64_t term, vote, first, last, copied;
+    struct sim_snapshot snapshot;
+    struct sim_entry *entries;
+    struct sim_image store;
+    struct sim_rollback_file rollback;
+};
+
+static struct {
+    struct image at[IMAGES];
+    unsigned taken;
+} images[SIM_SLOTS];
+
+/* Lives that have said hello to each other. */
+static unsigned greeted[SIM_SLOTS][SIM_SLOTS];
+static bool asked[SIM_SLOTS][SIM_SLOTS]; /* a hello is under way */
+
+bool sim_rollback_on(void)
+{
+    return (sim.mix >> FAULT_OLD_IMAGE & 1u) != 0;
+}
+
+/* -- the file ------------------------------------------------------------------------- */
+
+static void on_kept(struct sim_member *m, void *arg)
+{
+    const struct sim_rollback_file *f = arg;
+    m->rollback.kept = f->number > m->rollback.kept.number ? *f : m->rollback.kept;
+}
+
+void sim_rollback_keep(void *arg, struct bytes rollback, bool now)
+{
+    struct sim_member *m = arg;
+    struct sim_rollback_file f = { .number = ++m->rollback.wrote, .size = rollback.size };
+    memcpy(f.data, rollback.data, rollback.size);
+    if (now) {
+        m->rollback.kept = f;
+        return;
+    }
+    struct sim_rollback_file *late = sim_alloc(sizeof(*late));
+    *late = f;
+    sim_after(sim_generate(100, 8000), 'p', m, on_kept, late);
+}
+
+/* -- who knows what was forgotten ------------------------------------------------------ */
+
+static struct rollback_claim claim_of(const struct sim_disk *d)
+{
+    return (struct rollback_claim){ .term = d->term, .vote = d->vote, .stored = sim_disk_end(d) };
+}
+
+static bool covers(const struct rollback_claim *most, const struct rollback_claim *lost)
+{
+    const bool vote = most->term > lost->term || lost->vote == 0 || most->vote == lost->vote;
+    return !rollback_before(most->stored, lost->stored) && most->term >= lost->term && vote;
+}
+
+static bool knows(struct rollback *p, const struct sim_member *m)
+{
+    const struct rollback_row *row = rollback_find(p, m->raft_id);
+    return row != NULL && covers(&row->most, &m->rollback.lost);
+}
+
+static bool has_kept(const struct sim_member *x, const struct sim_member *m)
+{
+    struct rollback p;
+    return x->rollback.kept.size > 0 &&
+           rollback_decode(bytes_of(x->rollback.kept.data, x->rollback.kept.size), &p) == ERR_OK &&
+           knows(&p, m);
+}
+
+/* Not in quarantine, as seen from outside: it has again what it had, in a later term. */
+bool sim_rollback_is_whole(const struct sim_member *m)
+{
+    const struct rollback_claim now = claim_of(&m->disk);
+    return !m->rollback.back || (!rollback_before(now.stored, m->rollback.lost.stored) &&
+                                 now.term > m->rollback.lost.term && !m->rollback.unreported);
+}
+
+/* What it loses now, with what it has not got back since the last time. */
+static struct rollback_claim loss_of(const struct sim_member *m)
+{
+    struct rollback_claim lost = claim_of(&m->disk);
+    const struct rollback_claim *before = &m->rollback.lost;
+    if (sim_rollback_is_whole(m)) {
+        return lost;
+    }
+    lost.stored = rollback_before(lost.stored, before->stored) ? before->stored : lost.stored;
+    if (before->term > lost.term || (before->term == lost.term && lost.vote == 0)) {
+        lost.term = before->term;
+        lost.vote = before->vote;
+    }
+    return lost;
+}
+
+static bool somebody_knows(const struct sim_member *m)
+{
+    for (unsigned i = 0; i < SIM_SLOTS; i++) {
+        const struct sim_member *x = &sim.member[i];
+        if (x != m && x->exists && !x->refused && !x->harmed && !x->leaving && has_kept(x, m)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- going back -------------------------------------------------------------------------- */
+
+static void take_image(struct sim_member *m)
+{
+    const struct sim_disk *d = &m->disk;
+    struct image *i = &images[m->slot].at[images[m->slot].taken++ % IMAGES];
+    const size_t count = (size_t)(d->last + 1 - d->first);
+    i->term = d->term;
+    i->vote = d->vote;
+    i->first = d->first;
+    i->last = d->last;
+    i->copied = m->copied;
+    i->snapshot = d->snapshot;
+    i->rollback = m->rollback.kept;
+    i->entries = sim_alloc((count + 1) * sizeof(*i->entries));
+    memcpy(i->entries, &d->entries[d->first], count * sizeof(*i->entries));
+    sim_store_read(m, &i->store);
+}
+
+static void on_image(struct sim_member *none, void *arg)
+{
+    struct sim_member *m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
+    (void)none;
+    (void)arg;
+    if (m->exists && m->up && !m->harmed) {
+        take_image(m);
+    }
+    if (!sim.healed) {
+        sim_after(sim_generate(100, 800) * SIM_MS, 'i', NULL, on_image, NULL);
+    }
+}
+
+static bool put_back_image(struct sim_member *m)
+{
+    struct sim_disk *d = &m->disk;
+    const unsigned taken = images[m->slot].taken;
+    if (taken == 0) {
+        return false;
+    }
+    const unsigned which = (unsigned)sim_generate(1, taken < IMAGES ? taken : IMAGES);
+    const struct image *i = &images[m->slot].at[(taken - which) % IMAGES];
+    d->term = i->term;
+    d->vote = i->vote;
+    d->first = i->first;
+    d->last = i->last;
+    d->snapshot = i->snapshot;
+    memcpy(&d->entries[d->first], i->entries,
+           (size_t)(d->last + 1 - d->first) * sizeof(*i->entries));
+    m->rollback.kept = i->rollback;
+    m->rollback.kept.number = m->rollback.wrote;
+    m->copied = i->copied;
+    sim_store_write(m, &i->store);
+    m->image_count = m->image_have = 0;
+    sim_count(FAULT_OLD_IMAGE);
+    return true;
+}
+
+/* Above the store's index, where nothing but its past can tell. */
+static bool lose_tail(struct sim_member *m)
+{
+    struct sim_disk *d = &m->disk;
+    uint64_t least = d->first > m->committed ? d->first : m->committed;
+    least = least > d->snapshot.index ? least : d->snapshot.index;
+    if (least >= d->last) {
+        return false;
+    }
+    d->last = sim_generate(least, d->last - 1);
+    sim_count(FAULT_LOST_END);
+    return true;
+}
+
+static bool go_back(struct sim_member *m)
+{
+    const bool tail = (sim.mix >> FAULT_LOST_END & 1u) != 0 && sim_randomness(400);
+    const struct sim_rollback_state was = m->rollback;
+    m->rollback.lost = loss_of(m);
+    if (!sim_nemesis_may_lose(m) || m->harmed || !somebody_knows(m) ||
+        !((tail && lose_tail(m)) || put_back_image(m))) {
+        m->rollback.lost = was.lost;
+        return false;
+    }
+    m->rollback.back = true;
+    m->rollback.unreported = !has_kept(m, m);
+    sim_trace("m%u goes back: log to %llu, term %llu; it had (%llu, %llu), term %llu", m->slot,
+              (unsigned long long)m->disk.last, (unsigned long long)m->disk.term,
+              (unsigned long long)m->rollback.lost.stored.term,
+              (unsigned long long)m->rollback.lost.stored.index,
+              (unsigned long long)m->rollback.lost.term);
+    return true;
+}
+
+/* -- when ----------------------------------------------------------------------------------- */
+
+static void catch_up(void)
+{
+    for (unsigned i = 0; i < SIM_SLOTS; i++) {
+        struct sim_member *m = &sim.member[i];
+        if (m->up && m->replica != NULL) {
+            replica_take_entries(m->replica, true);
+        }
+    }
+}
+
+static void on_catch_up(struct sim_member *none, void *arg)
+{
+    (void)none;
+    (void)arg;
+    catch_up();
+}
+
+/* A minority hears of entries, but does not store them. */
+static void hold_back(const struct sim_member *v)
+{
+    unsigned left = sim.members / 2;
+    const unsigned from = (unsigned)sim_generate(0, SIM_SLOTS - 1);
+    for (unsigned i = 0; i < SIM_SLOTS && left > 0; i++) {
+        struct sim_member *m = &sim.member[(from + i) % SIM_SLOTS];
+        if (m != v && m->up && m->replica != NULL && m != sim_member_leader()) {
+            replica_take_entries(m->replica, false);
+            left--;
+        }
+    }
+    sim_after(LAG_MS * SIM_MS, 'i', NULL, on_catch_up, NULL);
+}
+
+static void on_fall(struct sim_member *none, void *arg)
+{
+    struct sim_member *m = arg;
+    (void)none;
+    if (m->exists && !sim.healed) {
+        m->rollback.going = true;
+        sim_member_crash(m);
+    }
+}
+
+void sim_rollback_hurt(struct sim_member *v)
+{
+    if (!sim_rollback_on() || !sim_randomness(200) || v->rollback.going ||
+        !sim_nemesis_may_lose(v)) {
+        return;
+    }
+    if (sim_randomness(700)) {
+        hold_back(v);
+    }
+    sim_after(sim_generate(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
+}
+
+/* Long enough that everybody has heard of what it had. */
+uint64_t sim_rollback_away_ms(const struct sim_member *m)
+{
+    return m->rollback.going && !sim.healed ? AWAY_MS : 0;
+}
+
+/* The leader, who has what was forgotten, is gone when it comes back. */
+void sim_rollback_return(struct sim_member *m)
+{
+    const bool going = m->rollback.going;
+    m->rollback.going = false;
+    if (!going || m->up || sim.healed || !m->exists || m->refused) {
+        return;
+    }
+    struct sim_member *l = sim_member_leader();
+    if (go_back(m) && l != NULL && sim_randomness(700)) {
+        sim_member_crash(l);
+    }
+    catch_up();
+}
+
+/* -- hello and gossip ---------------------------------------------------------------------------
+ */
+
+struct news {
+    uint64_t from_id;
+    unsigned from, from_life, count;
+    struct rollback_claim self;
+    struct {
+        uint64_t id;
+        struct rollback_claim most;
+    } known[SIM_SLOTS];
+};
+
+static void take_news(struct sim_member *m, void *arg)
+{
+    const struct news *n = arg;
+    (void)replica_heard(m->replica, n->from_id, &n->self);
+    for (unsigned i = 0; i < n->count; i++) {
+        const enum rollback_news p =
+            replica_reported(m->replica, n->from_id, n->known[i].id, &n->known[i].most);
+        if (p == ROLLBACK_WENT_BACK) {
+            sim_trace("hears of m%u that it went back in time", n->from);
+        }
+    }
+}
+
+/* What m says; `to`: only what it knows of that one, as in a hello. */
+static void fill_news(struct sim_member *m, const struct sim_member *to, struct news *n)
+{
+    *n = (struct news){ .from_id = m->raft_id, .from = m->slot, .from_life = m->life };
+    replica_claim(m->replica, &n->self);
+    for (unsigned i = 0; i < SIM_SLOTS; i++) {
+        const struct sim_member *x = &sim.member[i];
+        if (x != m && x->exists && (to == NULL || x == to) &&
+            replica_known(m->replica, x->raft_id, &n->known[n->count].most)) {
+            n->known[n->count++].id = x->raft_id;
+        }
+    }
+}
+
+static bool runs(const struct sim_member *m)
+{
+    return m->up && m->replica != NULL && m->replica->started;
+}
+
+/* Who came back meets one first who can tell. */
+static bool may_meet(const struct sim_member *m, struct sim_member *x)
+{
+    return !m->rollback.unreported || knows(&x->replica->workarounds.rollback, m);
+}
+
+static bool can_greet(struct sim_member *a, struct sim_member *b)
+{
+    return runs(a) && runs(b) && a->paused_until <= sim.now && b->paused_until <= sim.now &&
+           !sim.cut[a->slot][b->slot] && !sim.cut[b->slot][a->slot] && may_meet(a, b) &&
+           may_meet(b, a);
+}
+
+static void on_hello(struct sim_member *none, void *arg)
+{
+    const struct sim_member *const *pair = arg;
+    struct sim_member *a = &sim.member[pair[0]->slot];
+    struct sim_member *b = &sim.member[pair[1]->slot];
+    struct news of_a, of_b;
+    (void)none;
+    asked[a->slot][b->slot] = asked[b->slot][a->slot] = false;
+    if (!can_greet(a, b)) {
+        return;
+    }
+    fill_news(a, b, &of_a);
+    fill_news(b, a, &of_b);
+    if (of_a.self.run == 0 || of_b.self.run == 0 || !sim_enter(a, take_news, &of_b) ||
+        !sim_enter(b, take_news, &of_a)) {
+        return;
+    }
+    a->rollback.unreported = b->rollback.unreported = false;
+    greeted[a->slot][b->slot] = b->life;
+    greeted[b->slot][a->slot] = a->life;
+}
+
+/* Nothing is sent before it; else one is begun. */
+bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to)
+{
+    if (!sim_rollback_on() || (greeted[from->slot][to->slot] == to->life &&
+                               greeted[to->slot][from->slot] == from->life)) {
+        return true;
+    }
+    if (!asked[from->slot][to->slot]) {
+        const struct sim_member **pair = sim_alloc(2 * sizeof(*pair));
+        pair[0] = from;
+        pair[1] = to;
+        asked[from->slot][to->slot] = asked[to->slot][from->slot] = true;
+        sim_after(sim_generate(500, 20000), 'i', NULL, on_hello, pair);
+    }
+    return false;
+}
+
+static void on_news(struct sim_member *m, void *arg)
+{
+    struct news *n = arg;
+    const struct sim_member *from = &sim.member[n->from];
+    const bool there = from->up && from->life == n->from_life && from->raft_id == n->from_id;
+    if (there && !sim.cut[n->from][m->slot]) {
+        take_news(m, n);
+    }
+}
+
+/* Those who knew have gone, or went back themselves: it is to be replaced. */
+static void give_up(struct sim_member *m)
+{
+    if (m->rollback.unreported && !somebody_knows(m)) {
+        sim_trace("nobody knows what it had");
+        m->refused = true;
+        sim_member_crash(m);
+    }
+}
+
+static void on_gossip(struct sim_member *m, void *arg)
+{
+    (void)arg;
+    give_up(m);
+    sim_after(LIMIT_ROLLBACK_MS * SIM_MS, 'g', m, on_gossip, NULL);
+    for (unsigned i = 0; i < SIM_SLOTS; i++) {
+        struct sim_member *x = &sim.member[i];
+        if (x == m || !runs(x) || !sim_rollback_met(m, x) || sim_strikes(FAULT_LOSS, 60)) {
+            continue;
+        }
+        struct news *n = sim_alloc(sizeof(*n));
+        fill_news(m, NULL, n);
+        const uint64_t late = sim_strikes(FAULT_DELAY, 40) ? sim_generate(1, 400) * SIM_MS : 0;
+        sim_after(sim_generate(100, 1500) + late, 'g', x, on_news, n);
+    }
+}
+
+/* -- begin and end
+ * ---------------------------------------------------------------------------------- */
+
+void sim_rollback_boot(struct sim_member *m)
+{
+    if (sim_rollback_on()) {
+        sim_after(sim_generate(1, LIMIT_ROLLBACK_MS) * SIM_MS, 'g', m, on_gossip, NULL);
+    }
+}
+
+void sim_rollback_create(struct sim_member *m)
+{
+    memset(&m->rollback, 0, sizeof(m->rollback));
+    images[m->slot].taken = 0;
+}
+
+void sim_rollback_start(void)
+{
+    if (sim_rollback_on()) {
+        sim_after(sim_generate(500, 1500) * SIM_MS, 'i', NULL, on_image, NULL);
+    }
+}
+
+void sim_rollback_heal(void)
+{
+    catch_up();
+}

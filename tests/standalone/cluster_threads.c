@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Members whose clusters have threads of their own, for TSan (MODE=tsan): writes, reads,
+ * leases and looks from outside while state moves, a leader whose clients' loop stands still,
+ * a stop and a restart. */
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/policy.h"
+#include "tests/lib/fixture/cluster.h"
+
+enum { WRITES = 300 };
+
+static struct cluster_fixture k;
+static struct cluster_fixture_answer writes[WRITES], reads[WRITES];
+
+/* libuv closes a socket by the bare system call, which TSan does not see: the next file of that
+ * number would be a race with whoever made the socket. */
+const char *__tsan_default_suppressions(void);
+const char *__tsan_default_suppressions(void)
+{
+    return "race:start_connecting\nrace:dial\nrace:on_connection\n";
+}
+
+static bool has_three_voters(void *arg)
+{
+    return cluster_fixture_all_know(arg, 3);
+}
+
+static bool has_leader(void *arg)
+{
+    return cluster_fixture_leader(arg) < CLUSTER_FIXTURE_MEMBERS;
+}
+
+/* All that callers may look at, as administrators and signatures do. */
+static void look(const struct cluster_fixture_member *m)
+{
+    struct cluster_member member[LIMIT_MEMBERS];
+    struct cluster_lease_state lease;
+    struct cluster_transfer transfer;
+    struct scrub now, last;
+    uint8_t id[ID_SIZE];
+    (void)cluster_covers(m->cluster, POLICY_STRICT_LEASE, UINT64_MAX);
+    (void)cluster_members(m->cluster, member, LIMIT_MEMBERS);
+    cluster_lease_status(m->cluster, &lease);
+    cluster_transfer_status(m->cluster, &transfer);
+    cluster_scrub_status(m->cluster, &now, &last);
+    cluster_recovery_epoch(m->cluster, id);
+    (void)(cluster_stale_s(m->cluster) + cluster_map_epoch(m->cluster) +
+           cluster_version(m->cluster));
+    (void)(cluster_is_damaged(m->cluster) || cluster_in_divergence(m->cluster) ||
+           cluster_members_settled(m->cluster) || cluster_has_state(m->cluster) ||
+           cluster_renews(m->cluster) || cluster_is_confirmed(m->cluster));
+    cluster_peer_unseal(m->cluster);
+}
+
+static void must(bool good, const char *what)
+{
+    printf("%s %s\n", good ? "ok" : "not ok", what);
+    if (!good) {
+        exit(1);
+    }
+}
+
+static void must_succeed(const char *what, unsigned i, struct cluster_fixture_answer *a)
+{
+    const bool came = cluster_fixture_until(&k, cluster_fixture_answered, a, 40000);
+    if (!came || a->error != ERR_OK) {
+        char text[96];
+        (void)snprintf(text, sizeof text, "%s %u at member %u: %s", what, i, i % 3,
+                       came ? err_name(a->error) : "no answer");
+        must(false, text);
+    }
+}
+
+static void begin_read(unsigned i)
+{
+    reads[i] = (struct cluster_fixture_answer){ 0 };
+    const enum err e =
+        cluster_read_index(k.member[i % 3].cluster, 30000, cluster_fixture_on_index, &reads[i]);
+    assert(e == ERR_OK);
+}
+
+/* A read ends after LIMIT_REQUEST_MS, and an election may last longer. A client would ask again. */
+static void await_read(unsigned i)
+{
+    for (unsigned attempts = 0; attempts < 6; attempts++) {
+        if (!cluster_fixture_until(&k, cluster_fixture_answered, &reads[i], 40000) ||
+            reads[i].error != ERR_NO_QUORUM) {
+            return;
+        }
+        begin_read(i);
+    }
+}
+
+static void write_and_read(unsigned first, unsigned count)
+{
+    for (unsigned i = first; i < first + count; i++) {
+        struct cluster_fixture_member *m = &k.member[i % 3];
+        cluster_fixture_write(&k, i % 3, i, true, 30000, &writes[i]);
+        begin_read(i);
+        look(m);
+        cluster_fixture_step(&k);
+    }
+    for (unsigned i = first; i < first + count; i++) {
+        must_succeed("write", i, &writes[i]);
+        await_read(i);
+        must_succeed("read", i, &reads[i]);
+    }
+}
+
+int main(void)
+{
+    cluster_fixture_open(&k);
+    k.threads = true;
+    k.election_ms = 3000;            /* TSan is slow, */
+    k.store_map = (size_t)256 << 20; /* and has less room */
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_fixture_up(&k, i);
+        if (i == 0) {
+            cluster_fixture_must_create(&k, 0);
+        } else {
+            cluster_fixture_must_join(&k, i, 0);
+        }
+    }
+    must(cluster_fixture_until(&k, has_three_voters, &k, 60000),
+         "three members, each with two loops");
+    write_and_read(0, WRITES / 3);
+    const unsigned leader = cluster_fixture_leader(&k);
+    k.member[leader].frozen = true;
+    cluster_fixture_run(&k, 1000);
+    k.member[leader].frozen = false;
+    write_and_read(WRITES / 3, WRITES / 3);
+    must(true, "writes and reads beside a loop that stood still");
+    cluster_fixture_down(&k, leader);
+    cluster_fixture_up(&k, leader);
+    must(cluster_fixture_until(&k, has_leader, &k, 60000), "a leader stops and comes back");
+    write_and_read(2 * (WRITES / 3), WRITES / 3);
+    must(cluster_fixture_until(&k, cluster_fixture_digests_equal, &k, 60000), "all have the same");
+    cluster_fixture_close(&k);
+    return 0;
+}

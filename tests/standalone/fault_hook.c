@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Faults in signatures (attacks 44, 45). Planted by the core's test hook: a result changes
+ * before its check. No byte comes out, the key is set aside, others go on. And in the parts of
+ * an RSA key: one bit of d, p, q, dP, dQ or qInv is another when it is used. Linked with the
+ * core's hook objects.
+ *
+ * fault_hook [RUNS]: so many of each kind for RSA; 500 */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "hsm-sim/mechanism/fastkey.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/policy.h"
+#include "tests/lib/fixture/multibuf.h"
+#include "tests/lib/fixture/worker.h"
+
+static struct worker_fixture fixture;
+static const struct bytes none;
+static int failed;
+
+static void say(bool good, const char *name)
+{
+    printf("%s %s\n", good ? "ok" : "not ok", name);
+    failed |= !good;
+}
+
+/* The key of a blob under a new object id each time. */
+static struct buf again(const struct buf *blob)
+{
+    static uint8_t plain[LIMIT_BLOB];
+    struct seal_opened opened;
+    const struct seal_source source = { .now = fixture.wall_s };
+    struct buf out = { 0 };
+    if (seal_open(buf_bytes(blob), &fixture.ring, &source, SEAL_K, plain, sizeof plain, &opened) ==
+        ERR_OK) {
+        out = worker_fixture_seal(&fixture, &opened.info);
+    }
+    return out;
+}
+
+static bool nothing_left(void)
+{
+    return fixture.reply.section[0].size == 0 && bytes_all_zero(bytes_of(fixture.out, 512));
+}
+
+static enum err sign(const struct buf *blob, uint64_t mechanism, struct bytes p)
+{
+    memset(fixture.out, 0, 1024);
+    return worker_fixture_operate(&fixture, CORE_SIGN, mechanism, blob, p, bytes_of_text("message"),
+                                  none);
+}
+
+/* `runs` faults, each in a key of its own; then the fault in a row and the key afterwards. */
+static void faults(
+    const char *name, const struct buf *blob, uint64_t mechanism, struct bytes p, unsigned runs)
+{
+    bool good = true;
+    for (unsigned i = 0; i < runs && good; i++) {
+        BUF_SCOPED key = again(blob);
+        fastkey_fault_plant(1);
+        good = sign(&key, mechanism, p) == ERR_FAULT && nothing_left();
+        good = good && sign(&key, mechanism, p) == ERR_FAULT && nothing_left();
+    }
+    good = good && sign(blob, mechanism, p) == ERR_OK && fixture.reply.section[0].size > 0;
+    say(good, name);
+}
+
+/* The same among eight that are computed at once: the one that is hit, and no other. */
+static bool one_of_eight(const struct buf *key, uint64_t mechanism)
+{
+    struct core_request r = { .command = CORE_SIGN,
+                              .mechanism = mechanism,
+                              .handle = FIXTURE_USER };
+    struct core_reply reply;
+    unsigned faulty = 0, good = 0;
+    r.section[0] = buf_bytes(key);
+    r.section[2] = bytes_of_text("message");
+    fastkey_fault_plant(1);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        worker_multibuf_begin(fixture.worker, i, &r);
+        worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &reply);
+        if (!worker_multibuf_waits(fixture.worker)) {
+            return false;
+        }
+    }
+    worker_multibuf_compute(fixture.worker);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        memset(fixture.out, 0, 1024);
+        worker_multibuf_resume(fixture.worker, i);
+        worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &fixture.reply);
+        worker_multibuf_end(fixture.worker);
+        faulty += fixture.reply.error == ERR_FAULT && nothing_left() ? 1 : 0;
+        good += fixture.reply.error == ERR_OK && fixture.reply.section[0].size > 0 ? 1 : 0;
+    }
+    return faulty == 1 && good == MULTIBUF_WIDTH - 1 && sign(key, mechanism, none) == ERR_FAULT;
+}
+
+static void faults_in_multibuf(const char *name,
+                               const struct buf *blob,
+                               uint64_t mechanism,
+                               unsigned runs)
+{
+    struct multibuf *multibuf = multibuf_fixture_open();
+    bool good = true;
+    if (multibuf == NULL) {
+        printf("skip %s: no crypto-mb here, or not for this processor\n", name);
+        return;
+    }
+    worker_use_multibuf(fixture.worker, multibuf);
+    for (unsigned i = 0; i < runs && good; i++) {
+        BUF_SCOPED key = again(blob);
+        good = one_of_eight(&key, mechanism);
+    }
+    worker_use_multibuf(fixture.worker, NULL);
+    multibuf_close(multibuf);
+    say(good, name);
+}
+
+enum { RSA_PUBLIC = 256 + 8, RSA_ALL = RSA_PUBLIC + 256 + 5 * 128 };
+
+/* What comes out, if anything, is the right signature: OpenSSL may do without the part. */
+static bool broken_key_signs_rightly(const struct key_info *info,
+                                     unsigned at,
+                                     const struct buf *public)
+{
+    static uint8_t broken[RSA_ALL];
+    struct key_info changed = *info;
+    memcpy(broken, info->material.data, RSA_ALL);
+    broken[at] ^= (uint8_t)(1u << at % 8);
+    changed.material = bytes_of(broken, RSA_ALL);
+    BUF_SCOPED key = worker_fixture_seal(&fixture, &changed);
+    if (sign(&key, CKM_SHA256_RSA_PKCS, none) != ERR_OK) {
+        return nothing_left();
+    }
+    BUF_SCOPED signature = worker_fixture_take(&fixture, 0);
+    return worker_fixture_operate(&fixture, CORE_VERIFY, CKM_SHA256_RSA_PKCS, public, none,
+                                  bytes_of_text("message"), buf_bytes(&signature)) == ERR_OK;
+}
+
+static void broken_keys(const struct buf blob[2], unsigned runs)
+{
+    static uint8_t plain[LIMIT_BLOB];
+    struct seal_opened opened;
+    const struct seal_source source = { .now = fixture.wall_s };
+    bool good = seal_open(buf_bytes(&blob[1]), &fixture.ring, &source, SEAL_K, plain, sizeof plain,
+                          &opened) == ERR_OK &&
+                opened.info.material.size == RSA_ALL;
+    for (unsigned i = 0; i < runs && good; i++) {
+        const unsigned at =
+            RSA_PUBLIC + i * 7919u % (RSA_ALL - RSA_PUBLIC); /* all, in a mixed order */
+        good = broken_key_signs_rightly(&opened.info, at, &blob[0]);
+    }
+    say(good, "no_faulty_signature_of_a_broken_rsa_key_comes_out");
+}
+
+/* Hedged, as it is without a parameter. */
+static void pqc_faults(
+    const char *name, uint64_t generator, uint64_t set, uint64_t mechanism, unsigned runs)
+{
+    struct buf blob[2] = { { 0 } }, a[2] = { { 0 } };
+    BUF_SCOPED t = { 0 };
+    if (template_put_u64(&t, CKA_PARAMETER_SET, set) != ERR_OK ||
+        worker_fixture_pair(&fixture, generator, &t, NULL, blob, a) != ERR_OK) {
+        printf("skip %s: this OpenSSL is older than 3.5\n", name);
+        return;
+    }
+    faults(name, &blob[1], mechanism, none, runs);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+}
+
+int main(int argc, char **argv)
+{
+    const unsigned runs = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : 500;
+    struct buf blob[2] = { { 0 } }, a[2] = { { 0 } };
+    BUF_SCOPED pss = { 0 };
+    const struct mechanism_pss wire = { CKM_SHA256, CKG_MGF1_SHA256, 32 };
+    (void)!freopen("/dev/null", "w", stderr); /* a line in the security log for each */
+    worker_fixture_open(&fixture);
+    fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
+    if (mechanism_pss_append(&pss, &wire) != ERR_OK) {
+        return 1;
+    }
+    worker_fixture_rsa_pair(&fixture, blob, a);
+    faults("no_faulty_rsa_signature_comes_out", &blob[1], CKM_SHA256_RSA_PKCS, none, runs);
+    faults("no_faulty_pss_signature_comes_out", &blob[1], CKM_SHA256_RSA_PKCS_PSS, buf_bytes(&pss),
+           runs);
+    faults_in_multibuf("no_faulty_rsa_signature_comes_out_of_a_lane", &blob[1], CKM_SHA256_RSA_PKCS,
+                       runs);
+    broken_keys(blob, runs);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+    worker_fixture_ec_pair(&fixture, SEAL_CURVE_ED25519, blob, a);
+    faults("no_faulty_ed25519_signature_comes_out", &blob[1], CKM_EDDSA, none, 4000);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+    worker_fixture_ec_pair(&fixture, SEAL_CURVE_ED448, blob, a);
+    faults("no_faulty_ed448_signature_comes_out", &blob[1], CKM_EDDSA, none, 1000);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+    worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
+    faults("no_faulty_ecdsa_signature_comes_out_where_the_policy_checks", &blob[1],
+           CKM_ECDSA_SHA256, none, 4000);
+    faults_in_multibuf("no_faulty_ecdsa_signature_comes_out_of_a_lane_where_the_policy_checks",
+                       &blob[1], CKM_ECDSA_SHA256, 1000);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+    pqc_faults("no_faulty_ml_dsa_signature_comes_out", CKM_ML_DSA_KEY_PAIR_GEN, CKP_ML_DSA_65,
+               CKM_ML_DSA, 1000);
+    pqc_faults("no_faulty_slh_dsa_signature_comes_out", CKM_SLH_DSA_KEY_PAIR_GEN,
+               CKP_SLH_DSA_SHA2_128F, CKM_SLH_DSA, 30);
+    worker_fixture_close(&fixture);
+    return failed;
+}

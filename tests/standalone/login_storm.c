@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Programs that all log in to one role at once, as after a recovery: each is a process with
+ * connections of its own. Prints how many failed and when the last was in; fails where one was
+ * refused, or where the last was later than MOST_MS. A machine that is too busy to answer in time
+ * is asked again, as a program's supervisor does.
+ * login_storm CONF KEYRING PIN_FILE PROGRAMS [MOST_MS] */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "client/link/internal.h"
+#include "tests/lib/fixture/client.h"
+
+#define PROGRAMS 1000u
+#define STARTS 5u
+
+struct outcome {
+    int error;
+    unsigned again; /* starts after one without an answer */
+    uint64_t took_ms;
+    char text[128];
+};
+
+static bool too_busy(int error)
+{
+    return error == RINGKEEP_ERR_TIMEOUT || error == RINGKEEP_ERR_UNREACHABLE ||
+           error == RINGKEEP_ERR_NO_QUORUM;
+}
+
+static void log_in(char **argv, int gate, struct outcome *out)
+{
+    struct client_fixture fixture = { 0 };
+    char byte;
+    (void)!read(gate, &byte, 1); /* ends when all stand ready */
+    const uint64_t start = clock_mono_ms(clock_system());
+    do {
+        ringkeep_close(fixture.client);
+        fixture.client = NULL;
+        out->error = client_fixture_open(&fixture, argv[1], argv[2], argv[3]);
+    } while (too_busy(out->error) && ++out->again < STARTS);
+    out->took_ms = clock_mono_ms(clock_system()) - start;
+    (void)snprintf(out->text, sizeof out->text, "%s: %s", ringkeep_error_text(out->error),
+                   ringkeep_last_text());
+    ringkeep_close(fixture.client);
+}
+
+static int report(const struct outcome *all, unsigned count, uint64_t most_ms)
+{
+    unsigned failed = 0, again = 0;
+    uint64_t last = 0;
+    for (unsigned i = 0; i < count; i++) {
+        last = all[i].took_ms > last ? all[i].took_ms : last;
+        failed += all[i].error == 0 ? 0 : 1;
+        again += all[i].again;
+        if (all[i].error != 0 && failed <= 5) {
+            printf("program %u after %llu ms: %s\n", i, (unsigned long long)all[i].took_ms,
+                   all[i].text);
+        }
+    }
+    printf("%u logins at once, %u failed, %u begun again, the last was in after %llu ms\n", count,
+           failed, again, (unsigned long long)last);
+    return failed == 0 && last <= most_ms ? 0 : 1;
+}
+
+int main(int argc, char **argv)
+{
+    int gate[2];
+    const unsigned count = argc < 5 ? 0 : (unsigned)strtoul(argv[4], NULL, 10);
+    const uint64_t most_ms = argc < 6 ? UINT64_MAX : strtoull(argv[5], NULL, 10);
+    struct outcome *all = mmap(NULL, PROGRAMS * sizeof *all, PROT_READ | PROT_WRITE,
+                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (count == 0 || count > PROGRAMS || all == MAP_FAILED || pipe(gate) != 0) {
+        return 2;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        all[i].error = -1; /* a child that dies says nothing */
+        if (fork() == 0) {
+            (void)close(gate[1]);
+            log_in(argv, gate[0], &all[i]);
+            _exit(0);
+        }
+    }
+    (void)sleep(2);
+    (void)close(gate[1]);
+    while (wait(NULL) > 0) {
+    }
+    return report(all, count, most_ms);
+}

@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* RSA decryption as an oracle, through the worker's verb DECRYPT (attacks 33, 35).
+ *
+ *     oracle_decrypt [samples]
+ *
+ * PKCS#1 v1.5: a mauled ciphertext gives ERR_OK and a message like any other, always the
+ * same for the same one, without a word in the log. OAEP: a mauled one gives one code and
+ * no byte. Both take the time that a right one (a wrong one of another kind) takes. */
+#define OPENSSL_API_COMPAT 10101
+#include <math.h>
+#include <openssl/evp.h>
+#include <openssl/rsa.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/mechanism/selftest_key.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "tests/lib/timing.h"
+#include "tests/lib/fixture/worker.h"
+
+#define K 256u
+#define HASH 32u
+#define PS_LEAST 8u
+#define MESSAGE_MOST (K - 3u - PS_LEAST)
+#define LEAK 3000000.0 /* steps of the planted leak, over the root of the samples */
+#define TWIN_MOST 5000u
+#define CHECK_AGAIN 16u /* every so many ciphertexts are decrypted twice */
+
+static const struct bytes none;
+static const struct key_info key = {
+    .class = SEAL_CLASS_PRIVATE,
+    .type = SEAL_KEY_RSA,
+    .bits = 2048,
+    .usage = SEAL_DECRYPT,
+    .material = { selftest_rsa, sizeof selftest_rsa },
+};
+static struct worker_fixture fixture;
+static struct rsa_st *rsa;
+static EVP_MD *sha256;
+static struct buf blob, parameter;
+static uint8_t em[K], unmasked[K], cipher[K];
+static unsigned kind;  /* of the input: 0 right, else how it was mauled */
+static size_t message; /* bytes, of a right one */
+static unsigned leak, made;
+static uint64_t *heads; /* first 8 bytes of what mauled ones gave */
+static size_t head_count, mauled, size_sum, seen_right, again;
+
+static void must(bool good, const char *what)
+{
+    if (!good) {
+        printf("not ok row_33_35: %s (kind %u)\n", what, kind);
+        exit(1);
+    }
+}
+
+/* A twin has something to see: fewer do. */
+static size_t twin_samples(size_t samples)
+{
+    return samples > TWIN_MOST ? TWIN_MOST : samples;
+}
+
+static unsigned randomness(unsigned below)
+{
+    uint32_t n = 0;
+    must(crypt_random((uint8_t *)&n, sizeof n) == ERR_OK, "random");
+    return n % below;
+}
+
+/* em -> cipher. */
+static void seal_em(void)
+{
+    must(fastkey_rsa_public(rsa, em, cipher) == ERR_OK, "em is below n");
+}
+
+/* -- PKCS#1 v1.5 -------------------------------------------------------------------------- */
+
+static void maul_type2(void)
+{
+    switch (kind) {
+        case 1: em[0] = 1; break;
+        case 2: em[1] = (uint8_t)(3 + randomness(253)); break;
+        case 3: em[2 + randomness(PS_LEAST)] = 0; break;
+        case 4: em[K - 1 - message] |= 1; break;
+        default: /* what a bit changed in a ciphertext gives */
+            (void)!crypt_random(em, K);
+            em[0] = (uint8_t)(1 + randomness(0x7f));
+    }
+}
+
+/* Right messages measure what made-up ones do: anything from none to the most. */
+static void prepare_type2(unsigned class)
+{
+    (void)!crypt_random(em, K);
+    message = randomness(MESSAGE_MOST + 1);
+    for (unsigned i = 0; i < K; i++) {
+        em[i] |= 1; /* none is zero, of the message neither */
+    }
+    em[0] = 0;
+    em[1] = 2;
+    em[K - 1 - message] = 0;
+    kind = class == 0 ? 0 : 1 + made++ % 5;
+    if (kind != 0) {
+        maul_type2();
+    }
+    seal_em();
+}
+
+static enum err decrypt_type2(void)
+{
+    return worker_fixture_operate(&fixture, CORE_DECRYPT, CKM_RSA_PKCS, &blob, none,
+                                  bytes_of(cipher, K), none);
+}
+
+static void run_type2(void)
+{
+    must(decrypt_type2() == ERR_OK, "PKCS#1 tells that a block was wrong");
+}
+
+static void run_leaky(void)
+{
+    run_type2();
+    timing_spin(kind != 0 ? leak : 0);
+}
+
+static void note_mauled(struct bytes got)
+{
+    mauled++;
+    size_sum += got.size;
+    if (got.size >= sizeof *heads) {
+        memcpy(&heads[head_count++], got.data, sizeof *heads);
+    }
+}
+
+static void evaluate_type2(void)
+{
+    static uint8_t first[K];
+    const struct bytes got = fixture.reply.section[0];
+    must(got.size <= MESSAGE_MOST && fixture.reply.number == 0, "a size or number that tells");
+    if (kind == 0) {
+        must(bytes_equal(got, bytes_of(em + K - message, message)), "a right one is decrypted");
+        seen_right++;
+    } else {
+        note_mauled(got);
+    }
+    if (randomness(CHECK_AGAIN) == 0) {
+        const size_t size = got.size;
+        memcpy(first, got.data, size);
+        run_type2();
+        must(bytes_equal(fixture.reply.section[0], bytes_of(first, size)), "another answer");
+        again++;
+    }
+}
+
+static int ascending(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof *heads);
+}
+
+/* No two mauled ones gave the same, and their sizes are spread evenly (six deviations). */
+static int evaluate_answers(void)
+{
+    const double mean = (double)size_sum / (double)mauled, middle = MESSAGE_MOST / 2.0;
+    const double slack = 6 * 71.0;
+    bool good = mauled > 0 && head_count > mauled * 9 / 10 && again > 0;
+    qsort(heads, head_count, sizeof *heads, ascending);
+    for (size_t i = 1; i < head_count; i++) {
+        good = good && heads[i] != heads[i - 1];
+    }
+    good = good && (mean - middle) * (mean - middle) < slack * slack / (double)mauled;
+    printf(
+        "# %zu mauled gave ERR_OK and %.1f bytes on average, %zu right ones; %zu decrypted twice\n",
+        mauled, mean, seen_right, again);
+    (void)fflush(stdout);
+    printf("%s row_33_every_mauled_pkcs1_ciphertext_gives_a_message_of_its_own\n",
+           good ? "ok" : "not ok");
+    return good ? 0 : 1;
+}
+
+/* The log for the time of a measure. A refusal, last, shows that it would have spoken. */
+static int measure_in_silence(const struct timing_case *c, size_t samples)
+{
+    const int log = memfd_create("log", 0), screen = dup(STDERR_FILENO);
+    struct stat said = { 0 }, refused = { 0 };
+    must(log >= 0 && dup2(log, STDERR_FILENO) >= 0, "a log");
+    int failed = timing_check(c, samples);
+    must(fstat(log, &said) == 0, "the log");
+    must(worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_PKCS, &blob, none, bytes_of(em, 32),
+                                none) != ERR_OK,
+         "a key that may not sign");
+    must(fstat(log, &refused) == 0 && refused.st_size > 0, "a refusal is logged");
+    must(dup2(screen, STDERR_FILENO) >= 0 && close(screen) == 0 && close(log) == 0, "the screen");
+    printf("%s row_33_no_line_of_the_log_tells_of_a_mauled_ciphertext\n",
+           said.st_size == 0 ? "ok" : "not ok");
+    return failed | (said.st_size != 0);
+}
+
+static int row_33(size_t samples)
+{
+    const struct timing_case even = {
+        "row_33_decrypt_pkcs1_tells_nothing_by_its_time",
+        prepare_type2,
+        run_type2,
+        evaluate_type2,
+        false,
+    };
+    const struct timing_case leaky = {
+        "row_33_the_measure_sees_a_planted_leak", prepare_type2, run_leaky, evaluate_type2, true,
+    };
+    heads = calloc(samples * TIMING_ATTEMPTS, sizeof *heads);
+    must(heads != NULL, "room");
+    int failed = measure_in_silence(&even, samples);
+    failed |= evaluate_answers();
+    head_count = 0;
+    failed |= timing_check(&leaky, twin_samples(samples));
+    free(heads);
+    return failed;
+}
+
+/* -- OAEP --------------------------------------------------------------------------------- */
+
+/* seed and DB into em, masked (RFC 8017 7.1.1). */
+static void mask_oaep(uint8_t first)
+{
+    uint8_t mask[K];
+    uint8_t *seed = em + 1, *db = em + 1 + HASH;
+    const long size = K - 1 - HASH;
+    em[0] = first;
+    must(PKCS1_MGF1(mask, size, seed, HASH, sha256) == 0, "MGF1");
+    for (long i = 0; i < size; i++) {
+        db[i] ^= mask[i];
+    }
+    must(PKCS1_MGF1(mask, HASH, db, size, sha256) == 0, "MGF1");
+    for (unsigned i = 0; i < HASH; i++) {
+        seed[i] ^= mask[i];
+    }
+}
+
+/* Class 1: right but for the first byte, Manger's question. Class 0: a right first byte and
+ * something else wrong. Class 2 is right. */
+static void prepare_oaep(unsigned class)
+{
+    uint8_t *db = em + 1 + HASH;
+    (void)!crypt_random(em, K);
+    must(EVP_Digest("", 0, db, NULL, sha256, NULL) == 1, "the label's hash");
+    message = randomness(K - 2 * HASH - 2 + 1);
+    memset(db + HASH, 0, K - 1 - HASH - HASH - message);
+    em[K - 1 - message] = 1;
+    kind = class == 2 ? 0 : class == 1 ? 1 : 2 + made++ % 3;
+    if (kind == 2) {
+        db[randomness(HASH)] ^= (uint8_t)(1 + randomness(255)); /* of another label */
+    } else if (kind == 3) {
+        em[K - 1 - message] = 2; /* neither padding nor its end */
+    } else if (kind == 4) {
+        memset(db + HASH, 0, K - 1 - HASH - HASH); /* without end */
+    }
+    memcpy(unmasked, em, K);
+    mask_oaep(class == 1 ? (uint8_t)(1 + randomness(0x7f)) : 0);
+    seal_em();
+}
+
+static void run_oaep(void)
+{
+    const enum err e = worker_fixture_operate(&fixture, CORE_DECRYPT, CKM_RSA_PKCS_OAEP, &blob,
+                                              buf_bytes(&parameter), bytes_of(cipher, K), none);
+    must(e == (kind == 0 ? ERR_OK : ERR_DATA_INVALID), "OAEP tells more than one thing");
+}
+
+static void run_oaep_leaky(void)
+{
+    run_oaep();
+    timing_spin(kind == 1 ? leak : 0);
+}
+
+static void evaluate_oaep(void)
+{
+    mauled++;
+    must(fixture.reply.section[0].size == 0 && fixture.reply.number == 0, "bytes of a mauled one");
+}
+
+static int row_35(size_t samples)
+{
+    const struct mechanism_oaep wire = { CKM_SHA256, CKG_MGF1_SHA256, none };
+    const struct timing_case even = { "row_35_decrypt_oaep_tells_nothing_by_its_time", prepare_oaep,
+                                      run_oaep, evaluate_oaep, false };
+    const struct timing_case leaky = { "row_35_the_measure_sees_a_planted_leak", prepare_oaep,
+                                       run_oaep_leaky, evaluate_oaep, true };
+    must(mechanism_oaep_append(&parameter, &wire) == ERR_OK, "parameter");
+    mauled = 0;
+    int failed = timing_check(&even, samples);
+    printf("# %zu mauled, each with ERR_DATA_INVALID and no byte\n", mauled);
+    printf("ok row_35_every_mauled_oaep_ciphertext_gets_one_answer\n");
+    prepare_oaep(2);
+    run_oaep();
+    must(bytes_equal(fixture.reply.section[0], bytes_of(unmasked + K - message, message)),
+         "a right one is decrypted");
+    printf("ok row_35_a_right_oaep_ciphertext_is_decrypted\n");
+    failed |= timing_check(&leaky, twin_samples(samples));
+    return failed;
+}
+
+int main(int argc, char **argv)
+{
+    const size_t samples = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000;
+    int failed;
+#ifdef RINGKEEP_ASAN
+    printf("skip oracle_decrypt: sanitizers have times of their own\n");
+    return 0;
+#endif
+    worker_fixture_open(&fixture);
+    sha256 = EVP_MD_fetch(NULL, "SHA2-256", NULL);
+    must(sha256 != NULL && fastkey_rsa_open(&key, &rsa) == ERR_OK && samples > 0, "set up");
+    blob = worker_fixture_seal(&fixture, &key);
+    leak = (unsigned)(LEAK / sqrt((double)twin_samples(samples)));
+    failed = row_33(samples);
+    failed |= row_35(samples);
+    buf_drop(&blob);
+    buf_drop(&parameter);
+    fastkey_rsa_close(&rsa);
+    EVP_MD_free(sha256);
+    worker_fixture_close(&fixture);
+    return failed;
+}

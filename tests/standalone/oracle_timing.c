@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Does the time of unpadding alone tell a right block from a wrong one (attacks 33, 35)?
+ * oracle_decrypt.c asks the same of the whole verb, where it drowns sooner.
+ *
+ *     oracle_timing [samples] */
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/crypt.h"
+#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/mechanism/selftest_key.h"
+#include "tests/lib/timing.h"
+
+#define K 256u
+
+static const struct key_info key = {
+    .class = SEAL_CLASS_PRIVATE,
+    .type = SEAL_KEY_RSA,
+    .bits = 2048,
+    .material = { selftest_rsa, sizeof selftest_rsa },
+};
+static struct rsa_st *rsa;
+static EVP_MD *sha256;
+static uint8_t em[K];
+
+/* -- classes: 0 right (or wrong late), 1 wrong early -------------------------------------- */
+
+/* Both classes are made alike; sizes of messages spread over all that there are, as
+ * those that are made up do. */
+static void make_type2(unsigned class)
+{
+    uint8_t place;
+    (void)!crypt_random(em, K);
+    (void)!crypt_random(&place, 1);
+    for (unsigned i = 0; i < K; i++) {
+        em[i] |= 1;
+    }
+    em[0] = 0;
+    em[1] = (uint8_t)(2 + class);
+    em[10 + place % (K - 10)] = 0;
+}
+
+/* Wrong in the first byte, or wrong in the hash of the label alone: Manger's question. */
+static void make_oaep(unsigned class)
+{
+    (void)!crypt_random(em, K);
+    em[0] = (uint8_t) class;
+}
+
+static void run_type2(void)
+{
+    uint8_t out[K], in[K];
+    size_t size = 0;
+    memcpy(in, em, K);
+    if (fastkey_rsa_unpad_type2(&key, in, em, out, &size) != ERR_OK) {
+        abort();
+    }
+}
+
+static void run_oaep(void)
+{
+    const struct fastkey_rsa_padding p = { .hash = sha256, .mgf = sha256 };
+    uint8_t out[K];
+    size_t size = 0;
+    if (fastkey_rsa_unpad_oaep(rsa, &p, em, out, &size) != ERR_DATA_INVALID) {
+        abort();
+    }
+}
+
+/* What the measure must see: a wrong block ends a little earlier. */
+static void run_leaky(void)
+{
+    run_type2();
+    timing_spin(em[1] == 2 ? 900 : 0);
+}
+
+static const struct timing_case cases[] = {
+    { "row_33_unpadding_pkcs1_tells_nothing_by_its_time", make_type2, run_type2, NULL, false },
+    { "row_35_unpadding_oaep_tells_nothing_by_its_time", make_oaep, run_oaep, NULL, false },
+    { "the_measure_sees_a_leak_of_some_hundred_steps", make_type2, run_leaky, NULL, true },
+};
+
+int main(int argc, char **argv)
+{
+    const size_t samples = argc > 1 ? strtoull(argv[1], NULL, 10) : 20000;
+    int failed = 0;
+#ifdef RINGKEEP_ASAN
+    printf("skip oracle_timing: sanitizers have times of their own\n");
+    return 0;
+#endif
+    sha256 = EVP_MD_fetch(NULL, "SHA2-256", NULL);
+    if (crypt_init() != ERR_OK || fastkey_rsa_open(&key, &rsa) != ERR_OK || sha256 == NULL ||
+        samples == 0) {
+        printf("not ok set up\n");
+        return 1;
+    }
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        failed |= timing_check(&cases[i], samples);
+    }
+    fastkey_rsa_close(&rsa);
+    EVP_MD_free(sha256);
+    return failed;
+}

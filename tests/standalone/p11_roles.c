@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Roles through the module's function list, error codes to the letter, on a keyring of
+ * dual identity whose KRSO has chosen its password. Prints "ok NAME" or "not ok NAME".
+ *
+ * p11_roles MODULE LABEL KRSO_PIN            the KRSO makes the KRCO, and all refusals
+ * p11_roles MODULE LABEL KRSO_PIN anew       C_InitToken, where keyring policy 51 is on */
+#include <dlfcn.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <p11-kit/pkcs11.h>
+
+#define FIRST "first-password-of-user"
+#define OWN "own-password-of-user"
+#define USER_CU 0x80000008ul
+#define LABEL 32
+
+static CK_FUNCTION_LIST_PTR p11;
+static CK_SLOT_ID slot;
+static CK_SESSION_HANDLE session;
+static int failed;
+
+static void want(CK_RV wanted, CK_RV rv, const char *name)
+{
+    printf("%s roles: %s", rv == wanted ? "ok" : "not ok", name);
+    if (rv != wanted) {
+        printf(" (rv 0x%lx, wanted 0x%lx)", rv, wanted);
+        failed = 1;
+    }
+    puts("");
+    (void)fflush(stdout);
+}
+
+static void flag(CK_FLAGS wanted, int there, const char *name)
+{
+    CK_TOKEN_INFO info;
+    CK_RV rv = p11->C_GetTokenInfo(slot, &info);
+    want(CKR_OK,
+         rv != CKR_OK                                 ? rv
+         : ((info.flags & wanted) == wanted) == there ? CKR_OK
+                                                      : info.flags,
+         name);
+}
+
+static CK_RV login(CK_USER_TYPE user, const char *pin)
+{
+    return p11->C_Login(session, user, (CK_BYTE *)(unsigned long)pin, strlen(pin));
+}
+
+static CK_RV init_pin(const char *pin)
+{
+    return p11->C_InitPIN(session, (CK_BYTE *)(unsigned long)pin, strlen(pin));
+}
+
+static CK_RV set_pin(const char *before, const char *after)
+{
+    return p11->C_SetPIN(session, (CK_BYTE *)(unsigned long)before, strlen(before),
+                         (CK_BYTE *)(unsigned long)after, strlen(after));
+}
+
+static CK_RV init_token(const char *pin, const char *label)
+{
+    CK_BYTE padded[LABEL];
+    memset(padded, ' ', sizeof padded);
+    memcpy(padded, label, strlen(label));
+    return p11->C_InitToken(slot, (CK_BYTE *)(unsigned long)pin, strlen(pin), padded);
+}
+
+static CK_RV make_key(void)
+{
+    CK_MECHANISM m = { CKM_AES_KEY_GEN, NULL, 0 };
+    CK_ULONG size = 32;
+    CK_ATTRIBUTE t[] = { { CKA_VALUE_LEN, &size, sizeof size } };
+    CK_OBJECT_HANDLE key = 0;
+    return p11->C_GenerateKey(session, &m, t, 1, &key);
+}
+
+static CK_RV find_slot(const char *label)
+{
+    CK_SLOT_ID list[64];
+    CK_ULONG count = 64;
+    CK_RV rv = p11->C_GetSlotList(CK_TRUE, list, &count);
+    for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
+        CK_TOKEN_INFO info;
+        rv = p11->C_GetTokenInfo(list[i], &info);
+        if (rv == CKR_OK && memcmp(info.label, label, strlen(label)) == 0 &&
+            info.label[strlen(label)] == ' ') {
+            slot = list[i];
+            return CKR_OK;
+        }
+    }
+    return rv != CKR_OK ? rv : CKR_TOKEN_NOT_PRESENT;
+}
+
+static void the_so(const char *so)
+{
+    CK_SESSION_INFO info;
+    CK_SESSION_HANDLE only = 0;
+    want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "C_InitPIN without a login");
+    want(CKR_OK, p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &only),
+         "a read-only session");
+    want(CKR_SESSION_READ_ONLY_EXISTS, login(CKU_SO, so), "keeps the SO out");
+    want(CKR_OK, p11->C_CloseSession(only), "it closes");
+    want(CKR_PIN_INCORRECT, login(CKU_SO, "not the password"), "a wrong SO PIN");
+    flag(CKF_SO_PIN_COUNT_LOW, 1, "shows in the token's flags");
+    want(CKR_OK, login(CKU_SO, so), "the SO logs in");
+    want(CKR_OK, p11->C_GetSessionInfo(session, &info), "session info");
+    want(CKS_RW_SO_FUNCTIONS, info.state, "SO state");
+    flag(CKF_SO_PIN_COUNT_LOW, 0, "the flag is gone");
+    want(CKR_USER_ALREADY_LOGGED_IN, login(CKU_SO, so), "the SO twice");
+    want(CKR_USER_ANOTHER_ALREADY_LOGGED_IN, login(CKU_USER, OWN), "the user beside it");
+    want(CKR_USER_NOT_LOGGED_IN, make_key(), "the SO makes no key");
+    want(CKR_PIN_LEN_RANGE, init_pin("short"), "a short PIN");
+    want(CKR_ARGUMENTS_BAD, p11->C_InitPIN(session, NULL, 9), "no PIN");
+    want(CKR_OK, init_pin(FIRST), "C_InitPIN makes the user");
+    want(CKR_OK, p11->C_Logout(session), "the SO logs out");
+}
+
+static void the_user(void)
+{
+    flag(CKF_USER_PIN_TO_BE_CHANGED, 1, "its PIN is to be changed");
+    want(CKR_PIN_EXPIRED, login(CKU_USER, FIRST), "a first PIN opens nothing");
+    want(CKR_PIN_INCORRECT, set_pin("not the password", OWN), "a change with a wrong old PIN");
+    want(CKR_PIN_LEN_RANGE, set_pin(FIRST, "short"), "a change to a short one");
+    want(CKR_PIN_LEN_RANGE, set_pin("not the password", "short\r\n\r\n"),
+         "line ends make it no longer");
+    want(CKR_PIN_INVALID, set_pin("not the password", "with a\ttab in it"),
+         "nor may it have a tab");
+    want(CKR_OK, set_pin(FIRST, OWN), "C_SetPIN in a public session is the user's");
+    want(CKR_PIN_INVALID, set_pin(OWN, OWN), "a change to the same");
+    want(CKR_PIN_INCORRECT, login(CKU_USER, "not the password"), "a wrong PIN");
+    want(CKR_OK, login(CKU_USER, OWN "\r\n"),
+         "the user logs in with a file's line end, as libp11 has it");
+    flag(CKF_USER_PIN_COUNT_LOW, 0, "no wrong PIN is left in the flags");
+    want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "the user sets nobody");
+    want(CKR_OK, make_key(), "and makes a key");
+    want(CKR_OK, p11->C_Logout(session), "logs out");
+    want(CKR_USER_PIN_NOT_INITIALIZED, login(USER_CU, OWN), "there is no CU");
+    want(CKR_USER_TYPE_INVALID, login(99, OWN), "no such user type");
+}
+
+static void the_token(const char *so)
+{
+    want(CKR_SESSION_EXISTS, init_token(so, "any"), "C_InitToken with a session open");
+    want(CKR_OK, p11->C_CloseAllSessions(slot), "all close");
+    want(CKR_PIN_INCORRECT, init_token("not the password", "any"), "C_InitToken with a wrong PIN");
+    want(CKR_TOKEN_WRITE_PROTECTED, init_token(so, "any"), "C_InitToken without policy 51");
+    want(CKR_SLOT_ID_INVALID,
+         p11->C_InitToken(0xffff, (CK_BYTE *)(unsigned long)so, strlen(so),
+                          (CK_BYTE *)(unsigned long)so),
+         "no such slot");
+}
+
+static void restart(const char *so, const char *label)
+{
+    want(CKR_OK, p11->C_CloseAllSessions(slot), "all close");
+    want(CKR_OK, init_token(so, label), "C_InitToken with policy 51");
+    want(CKR_OK,
+         p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session),
+         "a session");
+    want(CKR_USER_PIN_NOT_INITIALIZED, login(CKU_USER, OWN), "the user is gone");
+    want(CKR_OK, login(CKU_SO, so), "the SO stays");
+    want(CKR_OK, init_pin(FIRST), "and makes another");
+    want(CKR_OK, p11->C_Logout(session), "logs out");
+    want(CKR_OK, set_pin(FIRST, OWN), "who chooses a PIN");
+    want(CKR_OK, login(CKU_USER, OWN), "logs in");
+    want(CKR_OK, set_pin(OWN, "another-pin-of-the-user"),
+         "changes it: the empty token gets another key");
+    want(CKR_OK, make_key(), "and makes a key in the same session");
+}
+
+int main(int argc, char **argv)
+{
+    if (argc < 4) {
+        return 2;
+    }
+    void *module = dlopen(argv[1], RTLD_NOW | RTLD_LOCAL);
+    CK_C_GetFunctionList get = NULL;
+    if (module != NULL) {
+        *(void **)&get = dlsym(module, "C_GetFunctionList");
+    }
+    if (get == NULL || get(&p11) != CKR_OK) {
+        fprintf(stderr, "p11_roles: %s\n", dlerror());
+        return 2;
+    }
+    want(CKR_OK, p11->C_Initialize(NULL), "C_Initialize");
+    want(CKR_OK, find_slot(argv[2]), "the keyring's slot");
+    want(CKR_OK,
+         p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &session),
+         "a session");
+    if (argc > 4) {
+        restart(argv[3], argv[2]);
+    } else {
+        the_so(argv[3]);
+        the_user();
+        the_token(argv[3]);
+    }
+    want(CKR_OK, p11->C_Finalize(NULL), "C_Finalize");
+    return failed;
+}

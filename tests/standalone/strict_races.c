@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Races of a destroy against uses elsewhere: one client makes a P-256 key; every other
+ * client signs with it once, to have it at hand; the first destroys it, and the moment
+ * that is acknowledged each of the others asks for another signature. A signature then
+ * is a stale use. The clients know nothing of each other's indexes.
+ *
+ * Prints "stale S races N refused R other O failed F TEXT", where R are uses that found no key.
+ *
+ * With a PID that process is stopped before each destroy and goes on a moment after the
+ * others have asked: what they asked of it lies in its sockets meanwhile.
+ *
+ * strict_races KEYRING PIN_FILE COUNT[:PID] CONF_WRITER CONF_USER.. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "tests/lib/fixture/client.h"
+
+#define CLIENTS 8
+
+static struct client_fixture clients[CLIENTS];
+static int count;
+static pid_t stopped; /* 0: none */
+
+struct tally {
+    unsigned stale, races, refused, other;
+};
+
+/* A child of ours goes on with it, since we wait for its answer. */
+static void go_on_later(void)
+{
+    static const struct timespec pause = { 0, 100000000 };
+    if (stopped == 0 || fork() != 0) {
+        return;
+    }
+    (void)nanosleep(&pause, NULL);
+    (void)kill(stopped, SIGCONT);
+    _exit(0);
+}
+
+static int race(struct tally *t)
+{
+    uint8_t key_id[16];
+    TRY((enum err)client_fixture_make_p256(&clients[0], key_id));
+    for (int i = 1; i < count; i++) {
+        (void)client_fixture_sign(&clients[i],
+                                  key_id); /* may come too early where nothing is confirmed */
+    }
+    if (stopped != 0) {
+        (void)kill(stopped, SIGSTOP);
+    }
+    const enum err e = (enum err)ringkeep_destroy(clients[0].client, clients[0].keyring_id, key_id);
+    go_on_later();
+    TRY(e);
+    for (int i = 1; i < count; i++) {
+        const int error = client_fixture_sign(&clients[i], key_id);
+        t->stale += error == ERR_OK ? 1 : 0;
+        t->refused += error == ERR_NOTFOUND ? 1 : 0;
+        t->other += error != ERR_OK && error != ERR_NOTFOUND ? 1 : 0;
+    }
+    t->races++;
+    return ERR_OK;
+}
+
+int main(int argc, char **argv)
+{
+    struct tally t = { 0 };
+    unsigned failed = 0, in_a_row = 0;
+    count = argc - 4;
+    if (count < 2 || count > CLIENTS) {
+        return 2;
+    }
+    for (int i = 0; i < count; i++) {
+        if (client_fixture_open(&clients[i], argv[4 + i], argv[1], argv[2]) != ERR_OK) {
+            return 1;
+        }
+    }
+    char *end = NULL;
+    const unsigned wanted = (unsigned)strtoul(argv[3], &end, 10);
+    stopped = *end == ':' ? (pid_t)strtol(end + 1, NULL, 10) : 0;
+    int error = ERR_OK;
+    while (t.races < wanted && in_a_row < 100) {
+        const int e = race(&t); /* fails at an election: the outcome is not known */
+        failed += e == ERR_OK ? 0 : 1;
+        in_a_row = e == ERR_OK ? 0 : in_a_row + 1;
+        error = e == ERR_OK ? error : e;
+    }
+    printf("stale %u races %u refused %u other %u failed %u %s\n", t.stale, t.races, t.refused,
+           t.other, failed, ringkeep_error_text(error));
+    return t.races == wanted ? 0 : 1;
+}

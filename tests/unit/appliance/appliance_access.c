@@ -1,0 +1,426 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Role by request at the client door, and password by verb at the admin door: every cell
+ * of ops.def and admin.def, with a core that would do whatever it is asked. */
+#include <criterion/criterion.h>
+
+#include "tests/lib/fixture/appliance.h"
+
+#include "appliance/request/dispatch.h"
+
+#include <peer.pb-c.h>
+
+#define FILL 2u /* bytes in a field of bytes: no handler takes it for more than it is */
+
+/* -- messages of any type ------------------------------------------------------------ */
+
+static const ProtobufCMessageDescriptor *const types[] = {
+#define FRAME(number, name, message) [number] = &ringkeep__##message##__descriptor,
+#include "proto/table/frame.def"
+#undef FRAME
+};
+
+static void *take(size_t size)
+{
+    void *at = calloc(1, size);
+    cr_assert_not_null(at);
+    return at;
+}
+
+static ProtobufCMessage *fill(const ProtobufCMessageDescriptor *type, uint64_t session);
+
+/* The value of a required field; `session` where it is the session's. */
+static void fill_field(const ProtobufCFieldDescriptor *f, uint8_t *at, uint64_t session)
+{
+    const uint64_t wide = strcmp(f->name, "session") == 0 ? session : 1;
+    const uint32_t narrow = ROLE_CU;
+    const protobuf_c_boolean yes = 1;
+    char *text = NULL;
+    ProtobufCBinaryData data = { FILL, NULL };
+    ProtobufCMessage *sub = NULL;
+    switch ((unsigned)f->type) {
+        case PROTOBUF_C_TYPE_UINT64: memcpy(at, &wide, sizeof wide); break;
+        case PROTOBUF_C_TYPE_UINT32: memcpy(at, &narrow, sizeof narrow); break;
+        case PROTOBUF_C_TYPE_BOOL: memcpy(at, &yes, sizeof yes); break;
+        case PROTOBUF_C_TYPE_STRING:
+            text = strdup("x");
+            cr_assert_not_null(text);
+            memcpy(at, &text, sizeof text);
+            break;
+        case PROTOBUF_C_TYPE_BYTES:
+            data.data = take(FILL);
+            memcpy(at, &data, sizeof data);
+            break;
+        default: sub = fill(f->descriptor, session); memcpy(at, &sub, sizeof(void *));
+    }
+}
+
+static ProtobufCMessage *fill(const ProtobufCMessageDescriptor *type, uint64_t session)
+{
+    ProtobufCMessage *m = take(type->sizeof_message);
+    protobuf_c_message_init(type, m);
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &type->fields[i];
+        const bool named = f->label == PROTOBUF_C_LABEL_OPTIONAL && strcmp(f->name, "session") == 0;
+        const protobuf_c_boolean yes = 1;
+        if (f->label == PROTOBUF_C_LABEL_REQUIRED || named) {
+            fill_field(f, (uint8_t *)m + f->offset, session);
+        }
+        if (named) {
+            memcpy((uint8_t *)m + f->quantifier_offset, &yes, sizeof yes);
+        }
+    }
+    return m;
+}
+
+/* -- the client door --------------------------------------------------------------------- */
+
+static uint64_t open_as(struct appliance_fixture *k, unsigned role)
+{
+    uint8_t id[ID_SIZE], ticket[BLOB_TICKET_SIZE] = { 0 };
+    Ringkeep__Open m = RINGKEEP__OPEN__INIT;
+    sample_id(id, 'K', 1);
+    k->role = (uint8_t)role;
+    m.keyring_id = fixture_data(id, sizeof id);
+    m.has_ticket = role != ROLE_PUBLIC;
+    m.ticket = fixture_data(ticket, sizeof ticket);
+    const Ringkeep__Reply *reply = fixture_ask(k, FRAME_OPEN, &m);
+    cr_assert_eq(reply->error, ERR_OK);
+    return reply->session;
+}
+
+static enum err try_cell(struct appliance_fixture *k, unsigned type, uint64_t session)
+{
+    ProtobufCMessage *m = fill(types[type], session);
+    k->now_ms += 1000; /* so many lines a second */
+    const enum err e = err_from_wire(fixture_ask(k, type, m)->error);
+    protobuf_c_message_free_unpacked(m, NULL);
+    return e;
+}
+
+Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 120)
+{
+    APPLIANCE_FIXTURE_SCOPED fixture;
+    struct appliance_fixture *k = &fixture;
+    unsigned allowed = 0, refused = 0;
+    fixture_start(k);
+    fixture_connect(k, true);
+    for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
+        if (role != ROLE_PUBLIC && role < ROLE_KRSO) {
+            continue; /* no ticket has it */
+        }
+        for (unsigned type = 0; type < DISPATCH_TYPES; type++) {
+            const struct op_row *row = dispatch_find(type);
+            if (row == NULL || row->roles == ROLES_ANYONE) {
+                continue;
+            }
+            const uint64_t session = open_as(k, role);
+            const uint64_t index = k->f.index;
+            const unsigned proposals = k->proposals;
+            const enum err e = try_cell(k, type, session);
+            if ((row->roles & UINT32_C(1) << role) != 0) {
+                cr_expect(e != ERR_ROLE && e != ERR_LOGIN_REQUIRED, "%s by %s: %s",
+                          frame_name(type), role_name(role), err_name(e));
+                allowed++;
+            } else {
+                cr_expect_eq(e, role == ROLE_PUBLIC ? ERR_LOGIN_REQUIRED : ERR_ROLE, "%s by %s: %s",
+                             frame_name(type), role_name(role), err_name(e));
+                cr_expect_eq(k->f.index, index);
+                cr_expect_eq(k->proposals, proposals);
+                refused++;
+            }
+            Ringkeep__Close close = RINGKEEP__CLOSE__INIT;
+            close.session = session;
+            (void)fixture_ask(k, FRAME_CLOSE, &close);
+        }
+    }
+    cr_expect_gt(allowed, 30);
+    cr_expect_gt(refused, 15);
+    /* No client comes as far as a login of the HSM SO: its wrong passwords destroy the core's
+     * keys. */
+    cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0);
+    cr_expect_eq(k->calls[CORE_ROLE_PASSWORD], 0);
+    cr_expect_eq(k->calls[CORE_ZEROIZE], 0);
+    cr_expect_eq(k->calls[CORE_AUDITOR_INIT], 0);
+}
+
+/* -- the admin door ------------------------------------------------------------------------- */
+
+/* Of "purpose:role:act ..": the first whose password is compared; 0: none. */
+static unsigned first_login(const char *logins)
+{
+    for (const char *at = logins; *at != '\0'; at += strcspn(at, " "), at += strspn(at, " ")) {
+        const char *role = strchr(at, ':') + 1;
+        if (strncmp(role + 2, "set", 3) != 0) {
+            return (unsigned)(role[0] - '0');
+        }
+    }
+    return 0;
+}
+
+struct admin_ask {
+    Ringkeep__AdminRequest m;
+    Ringkeep__AdminEnvelope envelope[6], *envelopes[6];
+    Ringkeep__AdminArgument argument[12], *arguments[12];
+    char purpose[6][16];
+};
+static const uint8_t filler[ENVELOPE_PIN];
+
+static void add_envelopes(struct admin_ask *a, const char *logins)
+{
+    for (const char *at = logins; *at != '\0'; at += strcspn(at, " "), at += strspn(at, " ")) {
+        const size_t i = a->m.n_envelopes++;
+        (void)snprintf(a->purpose[i], sizeof a->purpose[i], "%.*s", (int)strcspn(at, ":"), at);
+        ringkeep__admin_envelope__init(&a->envelope[i]);
+        a->envelope[i].purpose = a->purpose[i];
+        a->envelope[i].challenge = fixture_data(filler, 16);
+        a->envelope[i].envelope = fixture_data(filler, ENVELOPE_PIN);
+        a->envelopes[i] = &a->envelope[i];
+    }
+}
+
+static void add_argument(struct admin_ask *a, const char *name, const char *value)
+{
+    const size_t i = a->m.n_arguments++;
+    ringkeep__admin_argument__init(&a->argument[i]);
+    a->argument[i].name = (char *)(uintptr_t)name;
+    a->argument[i].text = (char *)(uintptr_t)value;
+    a->arguments[i] = &a->argument[i];
+}
+
+/* What a verb wants besides, before it asks for a password; state 0: an authorized member. */
+static const struct need {
+    const char *command;
+    const char *name, *value;
+    enum core_state state;
+} needs[] = {
+    { "cluster create", NULL, NULL, CORE_INITIALISED },
+    { "cluster authorize", NULL, NULL, CORE_MEMBER },
+    { "member join", "token", NULL, CORE_INITIALISED },
+    { "member remove", "member", "m2", 0 },
+    { "member delete", "member", "m3", 0 },
+    { "member promote", "member", "m2", 0 },
+    { "member demote", "member", "m2", 0 },
+    { "client register", "spki", "3059", 0 },
+    { "client affinity", "group", "team", 0 },
+    { "affinity create", "group", "fresh", 0 },
+    { "affinity rename", "group", "team", 0 },
+    { "affinity delete", "group", "team", 0 },
+    { "affinity add", "group", "team", 0 },
+    { "affinity remove", "group", "team", 0 },
+};
+
+static const struct need *need_of(const char *command)
+{
+    static const struct need none = { 0 };
+    for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++) {
+        if (strcmp(needs[i].command, command) == 0) {
+            return &needs[i];
+        }
+    }
+    return &none;
+}
+
+static const char *sample_token(void)
+{
+    static char text[ENVELOPE_TOKEN_TEXT];
+    const struct envelope_token t = { .cluster_id = { 1 },
+                                      .domain_id = { 2 },
+                                      .invite_id = { 3 },
+                                      .secret = { 4 },
+                                      .count = 1,
+                                      .address = { "127.0.0.1:1795" } };
+    cr_assert_eq(envelope_token_encode(&t, text), ERR_OK);
+    return text;
+}
+
+/* That says aloud what the verb destroys. */
+static const char *word_of(const char *command)
+{
+    return strstr(command, "factory") != NULL       ? "factory-reset"
+           : strcmp(command, "keyring delete") == 0 ? "delete"
+                                                    : "zeroize";
+}
+
+static void begin(struct admin_ask *a,
+                  const char *command,
+                  const char *logins,
+                  const struct need *need)
+{
+    memset(a, 0, sizeof *a);
+    ringkeep__admin_request__init(&a->m);
+    a->m.command = (char *)(uintptr_t)command;
+    a->m.envelopes = a->envelopes;
+    a->m.arguments = a->arguments;
+    add_envelopes(a, logins);
+    add_argument(a, "label", "new");
+    add_argument(a, "keyring", "one");
+    add_argument(a, "keyring_id", "000102030405060708090a0b0c0d0e0f");
+    add_argument(a, "client", "web");
+    add_argument(a, "name", "other");
+    add_argument(a, "word", word_of(command));
+    if (strcmp(command, "keyring batch") == 0) {
+        a->argument[1].has_data = 1;
+        a->argument[1].data = fixture_data(filler, ID_SIZE);
+    }
+    if (strcmp(command, "policy set") == 0) {
+        add_argument(a, "changes", NULL);
+        a->argument[a->m.n_arguments - 1].has_data = 1;
+        a->argument[a->m.n_arguments - 1].data = fixture_data(filler, 8);
+    }
+    if (strncmp(command, "affinity ", 9) == 0) {
+        add_argument(a, "member", "m1");
+    }
+    if (strncmp(command, "account ", 8) == 0 || strstr(command, " lend") != NULL) {
+        add_argument(a, "account", "alice");
+        add_argument(a, "role", "monitor");
+        add_argument(a, "key", "ab00112233445566778899aabbccddeeff00112233445566778899aabbccddee");
+        add_argument(a, "verbs", "status");
+        add_argument(a, "id", "ab");
+    }
+    if (strcmp(command, "backup key") == 0) {
+        add_argument(a, "needed", "1");
+        add_argument(a, "holders", "alice");
+    }
+    if (need->name != NULL) {
+        add_argument(a, need->name, need->value != NULL ? need->value : sample_token());
+    }
+}
+
+static enum err ask_admin(struct appliance_fixture *k, struct admin_ask *a)
+{
+    fixture_send(k, FRAME_ADMIN, &a->m);
+    const Ringkeep__AdminReply *reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 60);
+    cr_assert_not_null(reply, "%s", a->m.command);
+    return err_from_wire(reply->error);
+}
+
+/* The daemon knows its core's state from the last time that it asked. */
+static void be_in(struct appliance_fixture *k, enum core_state state)
+{
+    struct admin_ask a;
+    k->state = state;
+    k->fresh = state == CORE_INITIALISED;
+    begin(&a, "status", "", need_of("status"));
+    cr_assert_eq(ask_admin(k, &a), ERR_OK);
+}
+
+/* The group that verbs about groups want; there already, or taken away by the one before. */
+static void make_group(struct appliance_fixture *k)
+{
+    static const struct need team = { "affinity create", "group", "team", 0 };
+    struct admin_ask a;
+    be_in(k, CORE_AUTHORIZED);
+    k->right_role = ROLE_PO;
+    begin(&a, "affinity create", "po:3:login", &team);
+    const enum err e = ask_admin(k, &a);
+    cr_assert(e == ERR_OK || e == ERR_EXISTS, "%s", err_name(e));
+}
+
+/* One password at one verb, right for this role alone. */
+static void try_password(struct appliance_fixture *k,
+                         const struct admin_row *row,
+                         unsigned own,
+                         unsigned role)
+{
+    const struct need *need = need_of(row->command);
+    struct admin_ask a;
+    make_group(k);
+    be_in(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
+    begin(&a, row->command, row->logins, need);
+    k->right_role = role;
+    k->calls[CORE_LOGIN_CORE] = 0;
+    k->calls[CORE_ROLE_PASSWORD] = 0;
+    const unsigned proposals = k->proposals;
+    const enum err e = ask_admin(k, &a);
+    cr_expect_gt(k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD], 0,
+                 "%s by %s never asked for a password: %s", row->command, role_name(role),
+                 err_name(e));
+    if (role == own) {
+        cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
+    } else {
+        cr_expect_eq(e, ERR_PIN_INCORRECT, "%s by %s: %s", row->command, role_name(role),
+                     err_name(e));
+        cr_expect_eq(k->proposals, proposals);
+    }
+}
+
+/* The wrong roles first: the right one may take away what the verb is about. */
+Test(access,
+     every_command_of_the_admin_listener_takes_the_password_of_its_row_and_of_no_other_role,
+     .timeout = 120)
+{
+    APPLIANCE_FIXTURE_SCOPED fixture;
+    struct appliance_fixture *k = &fixture;
+    size_t count = 0;
+    const struct admin_row *rows = admin_listener_rows(&count);
+    fixture_start(k);
+    fixture_pair(k, admin_listener_server(k->a.admins));
+    k->peers = true;
+    for (size_t i = 0; i < count; i++) {
+        /* These look into a file first: tests/e2e/backup_and_restore.sh, smk_backup.sh,
+         * keyring_migration.sh. */
+        const bool elsewhere = strcmp(rows[i].command, "backup open") == 0 ||
+                               strcmp(rows[i].command, "smk restore") == 0 ||
+                               strcmp(rows[i].command, "keyring import") == 0;
+        const unsigned own = elsewhere ? 0 : first_login(rows[i].logins);
+        for (unsigned role = ROLE_HSM_SO; own != 0 && role <= ROLE_CO; role++) {
+            if (role != own) {
+                try_password(k, &rows[i], own, role);
+            }
+        }
+        if (own != 0) {
+            try_password(k, &rows[i], own, own);
+        }
+    }
+}
+
+Test(access, a_change_of_attributes_without_a_write_part_ended_the_daemon, .timeout = 60)
+{
+    APPLIANCE_FIXTURE_SCOPED fixture;
+    struct appliance_fixture *k = &fixture;
+    fixture_start(k);
+    fixture_connect(k, true);
+    const uint64_t session = open_as(k, ROLE_KRCO);
+    cr_expect_eq(try_cell(k, FRAME_SET_ATTRIBUTES, session), ERR_MALFORMED);
+    cr_expect_eq(try_cell(k, FRAME_SLOTS, session), ERR_OK);
+}
+
+/* An object whose row cannot be read at this member. */
+static void damage(struct appliance_fixture *k, const uint8_t object_id[ID_SIZE])
+{
+    static const uint8_t nothing[] = { 0xff };
+    uint8_t key[2 * ID_SIZE];
+    struct store_txn *t = NULL;
+    sample_id(key, 'K', 1);
+    memcpy(key + ID_SIZE, object_id, ID_SIZE);
+    cr_assert_eq(store_begin(k->f.store, &t), ERR_OK);
+    cr_assert_eq(store_txn_put(t, STORE_OBJECTS, bytes_of(key, sizeof key),
+                               bytes_of(nothing, sizeof nothing)),
+                 ERR_OK);
+    cr_assert_eq(store_commit(&t), ERR_OK);
+}
+
+/* After any failure of the store the core was not asked whether the object may go. */
+Test(access, an_object_that_cannot_be_read_is_not_destroyed_unasked, .timeout = 60)
+{
+    APPLIANCE_FIXTURE_SCOPED fixture;
+    struct appliance_fixture *k = &fixture;
+    uint8_t request[ID_SIZE], object[ID_SIZE];
+    Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
+    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
+    fixture_start(k);
+    fixture_connect(k, true);
+    sample_no_request(&k->f.sample);
+    sample_objects_create(&k->f.command, &k->f.sample, 1, 1, 1);
+    fixture_apply_command(k);
+    sample_id(object, 'O', 1);
+    damage(k, object);
+    sample_id(request, 'R', 9);
+    write.request_id = fixture_data(request, ID_SIZE);
+    write.base_index = k->f.index;
+    m.session = open_as(k, ROLE_KRCO);
+    m.object_id = fixture_data(object, ID_SIZE);
+    m.write = &write;
+    cr_expect_eq(fixture_ask(k, FRAME_DESTROY, &m)->error, ERR_CORRUPT);
+    cr_expect_eq(k->proposals, 0);
+}

@@ -1,0 +1,733 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Administrative verbs through the local door, duties of the member. */
+#include <criterion/criterion.h>
+
+#include "tests/lib/fixture/appliance.h"
+
+#include <malloc.h>
+
+#include "appliance/periodic/periodic.h"
+
+#define FIXTURE                                                                                    \
+    APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
+    struct appliance_fixture *k = &fixture;                                                        \
+    fixture_start(k);                                                                              \
+    fixture_pair(k, admin_listener_server(k->a.admins))
+
+#define ARGUMENTS 6u
+
+struct ask {
+    Ringkeep__AdminRequest m;
+    Ringkeep__AdminArgument argument[ARGUMENTS], *arguments[ARGUMENTS];
+    Ringkeep__AdminEnvelope envelope[ARGUMENTS], *envelopes[ARGUMENTS];
+};
+static const uint8_t filler[ENVELOPE_PIN];
+
+static char *text(const char *t)
+{
+    return (char *)(uintptr_t)t;
+}
+
+static void begin(struct ask *a, const char *command)
+{
+    ringkeep__admin_request__init(&a->m);
+    a->m.command = text(command);
+    a->m.arguments = a->arguments;
+    a->m.envelopes = a->envelopes;
+}
+
+static void argue(struct ask *a, const char *name, const char *value, struct bytes data)
+{
+    Ringkeep__AdminArgument *g = &a->argument[a->m.n_arguments];
+    ringkeep__admin_argument__init(g);
+    g->name = text(name);
+    g->text = text(value);
+    g->has_data = data.size > 0;
+    g->data = fixture_data(data.data, data.size);
+    a->arguments[a->m.n_arguments++] = g;
+}
+
+static void seal(struct ask *a, const char *purpose, size_t size)
+{
+    Ringkeep__AdminEnvelope *e = &a->envelope[a->m.n_envelopes];
+    ringkeep__admin_envelope__init(e);
+    e->purpose = text(purpose);
+    e->challenge = fixture_data(filler, 16);
+    e->envelope = fixture_data(filler, size);
+    a->envelopes[a->m.n_envelopes++] = e;
+}
+
+static const Ringkeep__AdminReply *run(struct appliance_fixture *k, const struct ask *a)
+{
+    fixture_send(k, FRAME_ADMIN, &a->m);
+    const Ringkeep__AdminReply *reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 60);
+    cr_assert_not_null(reply, "no answer to %s", a->m.command);
+    return reply;
+}
+
+static const Ringkeep__AdminField *field(const Ringkeep__AdminReply *reply, const char *name)
+{
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        if (strcmp(reply->fields[i]->name, name) == 0) {
+            return reply->fields[i];
+        }
+    }
+    return NULL;
+}
+
+static const char *field_text(const Ringkeep__AdminReply *reply, const char *name)
+{
+    const Ringkeep__AdminField *f = field(reply, name);
+    return f == NULL || f->text == NULL ? "" : f->text;
+}
+
+static uint64_t field_number(const Ringkeep__AdminReply *reply, const char *name)
+{
+    const Ringkeep__AdminField *f = field(reply, name);
+    return f == NULL ? UINT64_MAX : f->number;
+}
+
+static struct bytes none(void)
+{
+    return bytes_of(NULL, 0);
+}
+
+Test(admin, status_says_what_this_member_is_and_that_no_keyring_is_strict, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    begin(&a, "status");
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK);
+    cr_expect_str_eq(field_text(reply, "state"), "authorized");
+    cr_expect_neq(strstr(field_text(reply, "strict_text"), "policy 52"), NULL);
+    cr_expect_str_eq(field_text(reply, "role"), "leader");
+    cr_expect_eq(field_number(reply, "applied"), k->f.index);
+    cr_expect_str_eq(field_text(reply, "client_door"), "not open");
+    cr_expect_eq(reply->n_rows, 1);
+}
+
+Test(admin, a_sealed_member_says_how_to_authorize_it, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    bool said = false;
+    k->state = CORE_MEMBER;
+    begin(&a, "status");
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_expect_str_eq(field_text(reply, "state"), "sealed");
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        said = said || (strcmp(reply->fields[i]->name, "next") == 0 &&
+                        strstr(reply->fields[i]->text, "ringkeep cluster authorize") != NULL);
+    }
+    cr_expect(said);
+    begin(&a, "keyring create");
+    argue(&a, "label", "x", none());
+    reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_SEALED);
+    cr_expect_not_null(strstr(reply->text, "authorize"));
+}
+
+Test(admin, unknown_commands_and_missing_parts_get_a_sentence, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    begin(&a, "destroy everything");
+    cr_expect_eq(run(k, &a)->error, ERR_UNSUPPORTED);
+    begin(&a, "keyring create");
+    argue(&a, "label", "x", none());
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_USAGE);
+    cr_expect_not_null(strstr(reply->text, "id"));
+    begin(&a, "member invite");
+    reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_USAGE);
+    cr_expect_not_null(strstr(reply->text, "envelope"));
+    begin(&a, "member invite");
+    seal(&a, "po", ENVELOPE_PIN - 1);
+    cr_expect_eq(run(k, &a)->error, ERR_USAGE);
+    begin(&a, "member join");
+    k->state = CORE_INITIALISED;
+    argue(&a, "token", "rk1-nonsense", none());
+    cr_expect_eq(run(k, &a)->error, ERR_TOKEN);
+    cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0, "nothing reached the core");
+}
+
+static void make_keyring(struct ask *a, const char *label, const uint8_t id[ID_SIZE])
+{
+    begin(a, "keyring create");
+    argue(a, "label", label, none());
+    argue(a, "keyring_id", NULL, bytes_of(id, ID_SIZE));
+    seal(a, "co", ENVELOPE_PIN);
+    seal(a, "password", ENVELOPE_PIN);
+}
+
+/* Policy 15 can be had without a loss only before each of these: they say what holds. */
+Test(admin, what_decides_about_resets_says_so_before_it_is_too_late, .timeout = 60)
+{
+    for (unsigned on = 0; on < 2; on++) {
+        FIXTURE;
+        struct ask a;
+        uint8_t id[ID_SIZE];
+        const char *said = on == 1 ? "policy 15 is on" : "policy 15 is off";
+        k->resets = on == 1;
+        k->state = CORE_UNINITIALISED;
+        begin(&a, "init");
+        argue(&a, "label", "core", none());
+        seal(&a, "so", ENVELOPE_PIN);
+        const Ringkeep__AdminReply *reply = run(k, &a);
+        cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+        cr_expect_eq(strncmp(field_text(reply, "resets"), on == 1 ? "on " : "off ", 3), 0);
+        k->state = CORE_AUTHORIZED;
+        sample_id(id, 'K', 2);
+        core_port_refresh(k->a.port, NULL, NULL);
+        fixture_spin(k);
+        make_keyring(&a, "two", id);
+        argue(&a, "identity", "dual", none());
+        reply = run(k, &a);
+        cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+        cr_expect_not_null(strstr(field_text(reply, "warning"), said));
+    }
+}
+
+Test(admin, a_keyring_is_deleted_by_its_word_and_the_co, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    sample_no_request(&k->f.sample);
+    sample_objects_create(&k->f.command, &k->f.sample, 1, 1, 2);
+    fixture_apply_command(k);
+    begin(&a, "keyring delete");
+    argue(&a, "keyring", "one", none());
+    seal(&a, "co", ENVELOPE_PIN);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_CONFIRM);
+    cr_expect_not_null(strstr(reply->text, "2 objects"));
+    cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0);
+    argue(&a, "word", "delete", none());
+    k->answer[CORE_LOGIN_CORE] = ERR_PIN_INCORRECT;
+    cr_expect_eq(run(k, &a)->error, ERR_PIN_INCORRECT);
+    k->answer[CORE_LOGIN_CORE] = ERR_OK;
+    cr_assert_eq(run(k, &a)->error, ERR_OK);
+    cr_expect_eq(run(k, &a)->error, ERR_NOTFOUND);
+}
+
+Test(admin, a_keyring_is_made_assigned_listed_and_taken_away, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'K', 2);
+    make_keyring(&a, "two", id);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+    cr_expect_eq(k->calls[CORE_CLOSE], 1, "the login ends with the request");
+    make_keyring(&a, "two", id);
+    cr_expect_eq(run(k, &a)->error, ERR_REFUSED, "the id is taken");
+    begin(&a, "keyring assign");
+    argue(&a, "keyring", "two", none());
+    argue(&a, "client", "web", none());
+    seal(&a, "po", ENVELOPE_PIN);
+    cr_expect_eq(run(k, &a)->error, ERR_OK);
+    begin(&a, "keyring list");
+    reply = run(k, &a);
+    cr_expect_eq(reply->n_rows, 2);
+    begin(&a, "keyring unassign");
+    argue(&a, "keyring", "two", none());
+    argue(&a, "client", "web", none());
+    seal(&a, "po", ENVELOPE_PIN);
+    cr_expect_eq(run(k, &a)->error, ERR_OK);
+    a.argument[1].text = text("nobody");
+    cr_expect_eq(run(k, &a)->error, ERR_NOTFOUND);
+}
+
+static const char *row_text(const Ringkeep__AdminReply *reply, size_t row, const char *name)
+{
+    for (size_t i = 0; row < reply->n_rows && i < reply->rows[row]->n_fields; i++) {
+        if (strcmp(reply->rows[row]->fields[i]->name, name) == 0) {
+            return reply->rows[row]->fields[i]->text;
+        }
+    }
+    return "";
+}
+
+static void add_keyring(struct ask *a, const char *label, unsigned number)
+{
+    static uint8_t id[4][ID_SIZE];
+    sample_id(id[number], 'K', number);
+    argue(a, "keyring", label, bytes_of(id[number], ID_SIZE));
+    seal(a, "password", ENVELOPE_PIN);
+}
+
+/* One login for all; what is there stays, so that the same command goes on. */
+Test(admin, many_keyrings_are_made_in_one_act_that_can_go_on, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    begin(&a, "keyring batch");
+    seal(&a, "co", ENVELOPE_PIN);
+    add_keyring(&a, "one", 3); /* another keyring has this label */
+    add_keyring(&a, "two", 2);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+    cr_expect_eq(field_number(reply, "made"), 1);
+    cr_expect_str_eq(row_text(reply, 0, "state"), "there already");
+    cr_expect_str_eq(row_text(reply, 1, "state"), "made");
+    cr_expect_eq(k->calls[CORE_LOGIN_CORE], 1);
+    cr_expect_eq(k->calls[CORE_KEYRING_CREATE], 1);
+    add_keyring(&a, "three", 1);
+    k->answer[CORE_KEYRING_CREATE] = ERR_POLICY;
+    reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK, "what is made is told");
+    cr_expect_eq(field_number(reply, "error"), ERR_POLICY);
+    cr_expect_str_eq(row_text(reply, 2, "state"), "not made");
+    a.m.n_envelopes--;
+    cr_expect_eq(run(k, &a)->error, ERR_USAGE, "a password for each");
+}
+
+/* Its time only rises; one command of an officer sets it back, and says so where there is
+ * nothing to do. */
+Test(admin, the_time_of_a_jump_forward_is_set_back_by_po_or_co, .timeout = 60)
+{
+    static const char *const officers[] = { "po", "co" };
+    for (unsigned i = 0; i < 2; i++) {
+        FIXTURE;
+        struct ask a;
+        begin(&a, "cluster clock");
+        seal(&a, officers[i], ENVELOPE_PIN);
+        const Ringkeep__AdminReply *reply = run(k, &a);
+        cr_expect_eq(reply->error, ERR_WRONG_STATE);
+        cr_expect_not_null(strstr(reply->text, "nothing to set back"));
+        k->f.sample.stamp_s += 1000;
+        sample_keyring_put(&k->f.command, &k->f.sample, 3, "three", 1, 1);
+        fixture_apply_command(k);
+        k->f.sample.stamp_s -= 1000;
+        reply = run(k, &a);
+        cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+        cr_expect_eq(field_number(reply, "back_s"), 1000);
+        cr_expect_eq(k->login_number, i == 0 ? ROLE_PO : ROLE_CO);
+        cr_expect_eq(run(k, &a)->error, ERR_WRONG_STATE);
+    }
+}
+
+/* "choose another name" is no advice for these. */
+Test(admin, what_exists_already_is_said_for_each_command, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    begin(&a, "keyring assign");
+    argue(&a, "keyring", "one", none());
+    argue(&a, "client", "web", none());
+    seal(&a, "po", ENVELOPE_PIN);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_EXISTS);
+    cr_expect_not_null(strstr(reply->text, "may use this keyring already"), "%s", reply->text);
+    begin(&a, "init");
+    argue(&a, "label", "core", none());
+    seal(&a, "so", ENVELOPE_PIN);
+    k->answer[CORE_INIT] = ERR_EXISTS;
+    reply = run(k, &a);
+    cr_expect_not_null(strstr(reply->text, "initialised"), "%s", reply->text);
+    cr_expect_null(strstr(reply->text, "another name"));
+}
+
+static void revoke_web(struct ask *a)
+{
+    begin(a, "client revoke");
+    argue(a, "client", "web", none());
+    seal(a, "po", ENVELOPE_PIN);
+}
+
+Test(admin, a_revocation_says_who_has_confirmed_it, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    revoke_web(&a);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+    cr_expect_eq(field_number(reply, "confirmed"), 1u);
+    cr_expect_str_eq(row_text(reply, 0, "revocation"), "confirmed");
+    cr_expect_eq(run(k, &a)->error, ERR_NOTFOUND, "its name may be given to another");
+    begin(&a, "client list");
+    cr_expect_str_eq(row_text(run(k, &a), 0, "state"), "revoked");
+}
+
+/* What it says of a member that has not heard of it. */
+static const char *when_it_stops(struct appliance_fixture *k)
+{
+    struct ask a;
+    const Ringkeep__AdminReply *reply = NULL;
+    k->behind = true;
+    revoke_web(&a);
+    fixture_send(k, FRAME_ADMIN, &a.m);
+    cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 60),
+                   "they are waited for");
+    k->now_ms += 3000;
+    for (unsigned i = 0; i < 500 && reply == NULL; i++) {
+        (void)usleep(10000);
+        reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 3);
+    }
+    cr_assert_not_null(reply);
+    cr_expect_eq(reply->error, ERR_OK);
+    cr_expect_eq(field_number(reply, "confirmed"), 0u);
+    cr_expect_str_eq(row_text(reply, 0, "revocation"), "not confirmed");
+    return row_text(reply, 0, "stops");
+}
+
+Test(admin, a_revocation_says_until_when_the_others_may_serve_the_client, .timeout = 60)
+{
+    FIXTURE;
+    const char *stops = when_it_stops(k);
+    cr_expect_not_null(strstr(stops, "Z at the latest"), "%s", stops);
+}
+
+static void for_ever(void *message)
+{
+    Ringkeep__KeyringPut *m = message;
+    m->has_max_stale = 1;
+    m->max_stale = LIMIT_STALE_FOR_EVER;
+}
+
+/* Keyring 1, the client's first, is on the shelf, and keyring 2 is what counts; or the other way
+ * round. */
+static void revoke_with_one_on_the_soft_deleted(unsigned soft_deleted)
+{
+    FIXTURE;
+    sample_no_request(&k->f.sample);
+    k->f.sample.edit = for_ever;
+    sample_keyring_put(&k->f.command, &k->f.sample, 2, "two", 1, 1);
+    fixture_apply_command(k);
+    k->f.sample.edit = NULL;
+    sample_assign(&k->f.command, &k->f.sample, 2, 1);
+    fixture_apply_command(k);
+    sample_keyring_soft_delete(&k->f.command, &k->f.sample, soft_deleted);
+    fixture_apply_command(k);
+    const char *stops = when_it_stops(k);
+    cr_expect_not_null(strstr(stops, "never by itself"), "%s", stops);
+}
+
+Test(admin, a_revocation_counts_the_keyrings_behind_a_deleted_one, .timeout = 60)
+{
+    revoke_with_one_on_the_soft_deleted(1);
+}
+
+Test(admin, a_revocation_counts_a_deleted_keyring_that_the_others_may_still_have, .timeout = 60)
+{
+    revoke_with_one_on_the_soft_deleted(2);
+}
+
+Test(admin, a_list_says_when_it_is_of_this_member_alone, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    begin(&a, "keyring list");
+    cr_expect_null(field(run(k, &a), "as_of"));
+    k->read_error = ERR_NO_QUORUM;
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK);
+    cr_assert_not_null(field(reply, "as_of"));
+    cr_expect_not_null(strstr(field_text(reply, "as_of"), "no majority"));
+    cr_expect_eq(reply->n_rows, 1, "what it has is shown");
+}
+
+Test(admin, a_wrong_password_does_nothing, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    const uint64_t index = k->f.index;
+    k->answer[CORE_LOGIN_CORE] = ERR_PIN_INCORRECT;
+    begin(&a, "keyring unassign");
+    argue(&a, "keyring", "one", none());
+    argue(&a, "client", "web", none());
+    seal(&a, "po", ENVELOPE_PIN);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_PIN_INCORRECT);
+    cr_expect_gt(strlen(reply->text), 10);
+    cr_expect_eq(k->f.index, index);
+    cr_expect_eq(k->calls[CORE_CLOSE], 0);
+}
+
+Test(admin, a_failure_after_the_login_closes_its_handle, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    k->propose_error = ERR_NO_QUORUM;
+    k->refusals = 100;
+    begin(&a, "keyring assign");
+    argue(&a, "keyring", "one", none());
+    argue(&a, "client", "web", none());
+    seal(&a, "po", ENVELOPE_PIN);
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_expect_eq(reply->error, ERR_NO_QUORUM);
+    cr_expect_not_null(strstr(reply->text, "majority"));
+    cr_expect_eq(k->calls[CORE_CLOSE], 1);
+}
+
+Test(admin, objects_are_listed_a_page_at_a_time, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    char after[32];
+    sample_no_request(&k->f.sample);
+    for (unsigned i = 0; i < 800; i++) {
+        sample_objects_create(&k->f.command, &k->f.sample, 1, 2 * i + 1, 2);
+        fixture_apply_command(k);
+    }
+    begin(&a, "objects");
+    argue(&a, "keyring", "one", none());
+    const Ringkeep__AdminReply *reply = run(k, &a);
+    cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+    cr_assert_eq(reply->n_rows, 1500);
+    (void)snprintf(after, sizeof after, "%llu", (unsigned long long)field_number(reply, "more"));
+    argue(&a, "after", after, none());
+    reply = run(k, &a);
+    cr_expect_eq(reply->n_rows, 100);
+    cr_expect_null(field(reply, "more"));
+}
+
+Test(admin, a_frame_of_another_listener_ends_the_connection, .timeout = 60)
+{
+    FIXTURE;
+    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
+    hello.major = PROTOCOL_MAJOR;
+    fixture_send(k, FRAME_HELLO, &hello);
+    cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 20));
+}
+
+/* -- duties -------------------------------------------------------------------------- */
+
+static void rounds(struct appliance_fixture *k, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        periodic_run(k->a.periodic);
+        fixture_spin(k);
+        fixture_spin(k);
+    }
+}
+
+Test(periodic,
+     report_the_core_the_membership_and_sign_once_a_signed_heartbeat_and_a_login_key,
+     .timeout = 60)
+{
+    FIXTURE;
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    rounds(k, 1);
+    cr_expect_eq(k->calls[CORE_MEMBERSHIP_SEEN], 1);
+    cr_expect_eq(k->calls[CORE_SIGNED_HEARTBEAT], 1);
+    cr_expect_eq(k->calls[CORE_LOGIN_KEY], 1);
+    rounds(k, 5);
+    cr_expect_eq(k->calls[CORE_SIGNED_HEARTBEAT], 1);
+    k->now_ms += (LIMIT_SIGNED_HEARTBEAT_S + 1) * 1000u;
+    rounds(k, 3);
+    cr_expect_eq(k->calls[CORE_SIGNED_HEARTBEAT], 2);
+    cr_expect_eq(k->calls[CORE_LOGIN_KEY], 1);
+    periodic_close(k->a.periodic);
+}
+
+static uint64_t rows_in(struct appliance_fixture *k, enum store_table table)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(&k->f);
+    return store_count(view, table);
+}
+
+/* 300 objects: ten times what the command that deletes takes away by itself. */
+Test(periodic, sweep_what_a_deleted_keyring_left_though_nobody_writes, .timeout = 60)
+{
+    FIXTURE;
+    sample_no_request(&k->f.sample);
+    for (unsigned i = 0; i < 150; i++) {
+        sample_objects_create(&k->f.command, &k->f.sample, 1, 2 * i + 1, 2);
+        fixture_apply_command(k);
+    }
+    sample_keyring_delete(&k->f.command, &k->f.sample, 1);
+    fixture_apply_command(k);
+    cr_expect_gt(rows_in(k, STORE_OBJECTS), 200);
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    rounds(k, 3);
+    cr_expect_eq(rows_in(k, STORE_OBJECTS), 0);
+    cr_expect_eq(rows_in(k, STORE_HANDLES), 0);
+    cr_expect_eq(rows_in(k, STORE_PURGING), 0);
+    const unsigned proposals = k->proposals;
+    rounds(k, 3);
+    cr_expect_eq(k->proposals, proposals, "nothing is left to do");
+    periodic_close(k->a.periodic);
+}
+
+/* What is freed is overwritten, so that an answer that still finds its way there fails
+ * without a sanitizer, too. */
+Test(periodic, close_under_way_waits_for_the_core_s_answers, .timeout = 60)
+{
+    FIXTURE;
+    (void)mallopt(M_PERTURB, 0x5a);
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    k->hold_core = true;
+    periodic_run(k->a.periodic);
+    fixture_spin(k);
+    periodic_close(k->a.periodic);
+    k->a.periodic = NULL;
+    for (unsigned i = 0; i < 5; i++) {
+        fixture_spin(k); /* its handles close */
+    }
+    const unsigned asked = k->calls[CORE_SIGNED_HEARTBEAT];
+    k->hold_core = false;
+    for (unsigned i = 0; i < 5; i++) {
+        fixture_spin(k);
+    }
+    cr_expect_geq(asked + k->calls[CORE_SIGNED_HEARTBEAT], 1, "there was something under way");
+    (void)mallopt(M_PERTURB, 0);
+}
+
+Test(periodic, the_leader_expires_reservations_that_nobody_resolved, .timeout = 60)
+{
+    FIXTURE;
+    STORE_VIEW_SCOPED *view = NULL;
+    MESSAGE_SCOPED *arena = NULL;
+    struct bytes value;
+    void *row = NULL;
+    uint8_t key[ID_SIZE + 1];
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    sample_id(key, 'A', 1);
+    memcpy(k->a.run, key, APPLIANCE_RUN); /* of this process */
+    sample_no_request(&k->f.sample);
+    sample_login_reserve(&k->f.command, &k->f.sample, 1, 6, 1, 1);
+    fixture_apply_command(k);
+    rounds(k, 6);
+    k->f.sample.stamp_s += LIMIT_RESERVATION_S + 1;
+    rounds(k, 6);
+    sample_id(key, 'K', 1);
+    key[ID_SIZE] = 6;
+    cr_assert_eq(store_view_open(k->f.store, &view), ERR_OK);
+    cr_assert_eq(store_get(view, STORE_LOGINS, bytes_of(key, sizeof key), &value), ERR_OK);
+    cr_assert_eq(message_unpack(&ringkeep__login_row__descriptor, value, &arena, &row), ERR_OK);
+    cr_expect_eq(((Ringkeep__LoginRow *)row)->failed, 1);
+    cr_expect_eq(((Ringkeep__LoginRow *)row)->n_pending, 0);
+    periodic_close(k->a.periodic);
+}
+
+static unsigned failed_of(struct appliance_fixture *k, size_t *pending)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    MESSAGE_SCOPED *arena = NULL;
+    struct bytes value;
+    void *row = NULL;
+    uint8_t key[ID_SIZE + 1];
+    sample_id(key, 'K', 1);
+    key[ID_SIZE] = 6;
+    cr_assert_eq(store_view_open(k->f.store, &view), ERR_OK);
+    cr_assert_eq(store_get(view, STORE_LOGINS, bytes_of(key, sizeof key), &value), ERR_OK);
+    cr_assert_eq(message_unpack(&ringkeep__login_row__descriptor, value, &arena, &row), ERR_OK);
+    *pending = ((Ringkeep__LoginRow *)row)->n_pending;
+    return ((Ringkeep__LoginRow *)row)->failed;
+}
+
+/* Killed between count and comparison: the role was busy for a minute, and the try counts. */
+Test(periodic, an_earlier_process_s_reservation_counts_as_failed_at_once, .timeout = 60)
+{
+    FIXTURE;
+    size_t pending = 0;
+    uint8_t own[ID_SIZE], attempt[ID_SIZE];
+    cluster_member_id(k->a.cluster, own);
+    sample_no_request(&k->f.sample);
+    sample_login_reserve(&k->f.command, &k->f.sample, 1, 6, 1, 1);
+    fixture_apply_command(k);
+    sample_id(attempt, 'M', 1);
+    cr_assert_eq(memcmp(own, attempt, ID_SIZE), 0, "the kit's member");
+    cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
+    sample_id(attempt, 'A', 1);
+    memcpy(k->a.run, attempt, APPLIANCE_RUN); /* ours: under way */
+    rounds(k, 6);
+    cr_expect_eq(failed_of(k, &pending), 0);
+    cr_expect_eq(pending, 1);
+    k->a.run[0] ^= 1; /* of another process */
+    rounds(k, 6);
+    cr_expect_eq(failed_of(k, &pending), 1);
+    cr_expect_eq(pending, 0);
+    periodic_close(k->a.periodic);
+}
+
+Test(periodic, a_core_that_stops_answering_is_no_longer_authorized, .timeout = 60)
+{
+    FIXTURE;
+    const struct cluster_core *core = core_port_cluster(k->a.port);
+    cr_expect(core->authorized(core->impl));
+    k->answer[CORE_STATUS] = ERR_TIMEOUT;
+    for (unsigned i = 0; i < CORE_PORT_MISSES; i++) {
+        core_port_refresh(k->a.port, NULL, NULL);
+        fixture_spin(k);
+    }
+    cr_expect_not(core->authorized(core->impl));
+    cr_expect_eq(appliance_state_check(&k->a, CORE_AUTHORIZED), ERR_SEALED);
+    k->answer[CORE_STATUS] = ERR_OK;
+    core_port_refresh(k->a.port, NULL, NULL);
+    fixture_spin(k);
+    cr_expect(core->authorized(core->impl));
+}
+
+/* -- after a recovery ----------------------------------------------------------------------- */
+
+static void count_answer(void *arg, enum err e, const struct core_reply *reply)
+{
+    (void)e, (void)reply;
+    ++*(unsigned *)arg;
+}
+
+Test(recovered, a_core_that_was_not_renewed_is_asked_nothing_of_an_authorized_one, .timeout = 60)
+{
+    FIXTURE;
+    struct ask a;
+    unsigned answers = 0;
+    core_port_hold(k->a.port, true);
+    core_port_refresh(k->a.port, NULL, NULL);
+    fixture_spin(k);
+    const struct cluster_core *core = core_port_cluster(k->a.port);
+    cr_expect_not(core->authorized(core->impl), "though its core is");
+    cr_expect_eq(appliance_state_check(&k->a, CORE_AUTHORIZED), ERR_SEALED);
+    size_t count = 0;
+    const struct core_command_row *row = core_command_rows(&count);
+    memset(k->calls, 0, sizeof k->calls);
+    for (size_t i = 0; i < count; i++) {
+        const struct core_request q = { .command = row[i].command };
+        const bool passes = row[i].state != CORE_AUTHORIZED;
+        const enum err e = core_call(k->a.core, &q, 100, count_answer, &answers);
+        cr_expect_eq(e, passes ? ERR_OK : ERR_SEALED, "%s", row[i].name);
+        cr_expect_eq(k->calls[row[i].command], passes ? 1u : 0u, "%s", row[i].name);
+    }
+    fixture_spin(k);
+    begin(&a, "status");
+    cr_expect_str_eq(field_text(run(k, &a), "state"), "sealed");
+}
+
+static const Ringkeep__AdminReply *authorize(struct appliance_fixture *k)
+{
+    struct ask a;
+    begin(&a, "cluster authorize");
+    seal(&a, "co", ENVELOPE_PIN);
+    return run(k, &a);
+}
+
+Test(recovered, the_officer_renews_once_and_then_all_is_served, .timeout = 60)
+{
+    FIXTURE;
+    core_port_hold(k->a.port, true);
+    core_port_refresh(k->a.port, NULL, NULL);
+    fixture_spin(k);
+    k->answer[CORE_LOGIN_CORE] = ERR_PIN_INCORRECT;
+    cr_expect_eq(authorize(k)->error, ERR_PIN_INCORRECT);
+    cr_expect(core_port_holds(k->a.port));
+    cr_expect_eq(k->renewed, 0u);
+    k->answer[CORE_LOGIN_CORE] = ERR_OK;
+    k->renew_fails = ERR_IO;
+    cr_expect_eq(authorize(k)->error, ERR_IO, "what is not written is done again");
+    cr_expect(core_port_holds(k->a.port));
+    k->renew_fails = ERR_OK;
+    const Ringkeep__AdminReply *reply = authorize(k);
+    cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
+    cr_expect_eq(k->login_number, (uint64_t)ROLE_CO | KEYMGR_RENEW);
+    cr_expect_eq(k->renewed, 2u);
+    cr_expect_str_eq(field_text(reply, "state"), "authorized");
+    cr_expect_not(core_port_holds(k->a.port));
+    cr_expect_eq(appliance_state_check(&k->a, CORE_AUTHORIZED), ERR_OK);
+    cr_expect_eq(authorize(k)->error, ERR_OK);
+    cr_expect_eq(k->login_number, (uint64_t)ROLE_CO, "the next one renews nothing");
+    cr_expect_eq(k->renewed, 2u);
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The dispatch records every changing command of admin.def, against a scripted core; and the files
+ * of the exported log are never truncated. */
+#include <criterion/criterion.h>
+
+#include "tests/lib/fixture/appliance.h"
+
+#include "appliance/periodic/export_files.h"
+
+#define FIXTURE                                                                                    \
+    APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
+    struct appliance_fixture *k = &fixture;                                                        \
+    fixture_start(k);                                                                              \
+    fixture_pair(k, admin_listener_server(k->a.admins))
+
+static const Ringkeep__AdminReply *ask(struct appliance_fixture *k, const char *command)
+{
+    Ringkeep__AdminRequest m = RINGKEEP__ADMIN_REQUEST__INIT;
+    m.command = (char *)(uintptr_t)command;
+    memset(k->calls, 0, sizeof k->calls);
+    fixture_send(k, FRAME_ADMIN, &m);
+    const Ringkeep__AdminReply *reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 60);
+    cr_assert_not_null(reply, "%s", command);
+    return reply;
+}
+
+Test(command_records, every_changing_command_has_one_and_no_other_has, .timeout = 60)
+{
+    FIXTURE;
+    size_t count = 0;
+    const struct admin_row *rows = admin_listener_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        (void)ask(k, rows[i].command);
+        cr_expect_eq(k->calls[CORE_AUDIT_OUTCOME], rows[i].read_only ? 0 : 1, "%s",
+                     rows[i].command);
+        k->now_ms += 1000;
+    }
+}
+
+Test(command_records, no_handler_runs_unless_the_core_admits_it, .timeout = 60)
+{
+    FIXTURE;
+    size_t count = 0;
+    const struct admin_row *rows = admin_listener_rows(&count);
+    k->answer[CORE_AUDIT_ADMIT] = ERR_AUDIT_FULL;
+    for (size_t i = 0; i < count; i++) {
+        /* A note is its own record, and the core refuses it by itself. */
+        if (!rows[i].read_only && strcmp(rows[i].command, "audit note") != 0) {
+            cr_expect_eq(ask(k, rows[i].command)->error, ERR_AUDIT_FULL, "%s", rows[i].command);
+        }
+    }
+    cr_expect_eq(k->proposals, 0);
+}
+
+Test(command_records, success_is_not_answered_without_its_record, .timeout = 60)
+{
+    FIXTURE;
+    cr_assert_eq(ask(k, "cluster inherit")->error, ERR_OK);
+    k->answer[CORE_AUDIT_OUTCOME] = ERR_CANCELLED;
+    const Ringkeep__AdminReply *reply = ask(k, "cluster inherit");
+    cr_expect_eq(reply->error, ERR_UNKNOWN_OUTCOME);
+    cr_expect_not_null(strstr(reply->text, "the core did not confirm its audit record"));
+}
+
+/* -- export files ----------------------------------------------------------------------------- */
+
+static char directory[] = "/tmp/ringkeep-export-XXXXXX";
+
+static void remove_directory(void)
+{
+    fixture_remove(directory);
+}
+
+static void make_file(struct export_file *f, uint64_t begins, uint64_t now_s, const char *text)
+{
+    *f = (struct export_file){ .fd = -1 };
+    cr_assert_eq(export_file_create(f, directory, begins, now_s), ERR_OK);
+    cr_assert_eq(export_file_write(f, begins, bytes_of_text(text)), ERR_OK);
+}
+
+static void expect_content(const char *path, const char *text)
+{
+    char found[64] = "";
+    FILE *in = fopen(path, "r");
+    cr_assert_not_null(in);
+    found[fread(found, 1, sizeof found - 1, in)] = '\0';
+    (void)fclose(in);
+    cr_expect_str_eq(found, text);
+}
+
+Test(export_files, what_exists_is_compared_and_never_replaced, .fini = remove_directory)
+{
+    struct export_file old, f = { .fd = -1 };
+    cr_assert_not_null(mkdtemp(directory));
+    make_file(&old, 0, 1000, "one\ntw");
+    export_file_close(&old);
+
+    const struct audit_status shorter = { .to = 4 }, longer = { .to = 100 };
+    cr_expect_eq(export_file_resume(&f, directory, &shorter), ERR_NOTFOUND);
+    cr_assert_eq(export_file_resume(&f, directory, &longer), ERR_OK);
+    cr_expect_eq(export_file_write(&f, 0, bytes_of_text("another log\n")), ERR_CORRUPT);
+    expect_content(old.path, "one\ntw");
+    cr_expect_eq(export_file_write(&f, 0, bytes_of_text("one\ntwo\n")), ERR_OK, "a torn write");
+    export_file_close(&f);
+
+    make_file(&f, 0, 1000, "the same second and offset\n");
+    cr_expect_str_neq(f.path, old.path);
+    expect_content(old.path, "one\ntwo\n");
+    export_file_close(&f);
+}
+
+Test(export_files, the_furthest_file_goes_on_whatever_the_clock_said, .fini = remove_directory)
+{
+    struct export_file first, second, f = { .fd = -1 };
+    cr_assert_not_null(mkdtemp(directory));
+    make_file(&first, 0, 2000000000, "one\n");
+    make_file(&second, 4, 1000, "two\n");
+    cr_assert_eq(export_file_resume(&f, directory, &(struct audit_status){ .to = 8 }), ERR_OK);
+    cr_expect_str_eq(f.path, second.path);
+    cr_assert_eq(unlink(second.path), 0);
+    cr_expect_eq(export_file_write(&f, 8, bytes_of_text("three\n")), ERR_NOTFOUND);
+    export_file_close(&first);
+    export_file_close(&second);
+    export_file_close(&f);
+}

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The member's part in backups: a stop in the middle of one, and a folder that does not answer. */
+#include <criterion/criterion.h>
+
+#include "tests/lib/fixture/appliance.h"
+
+#include <malloc.h>
+
+#include "appliance/backup/restore.h"
+
+#define FIXTURE                                                                                    \
+    APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
+    struct appliance_fixture *k = &fixture;                                                        \
+    fixture_start(k);                                                                              \
+    open_backups(k)
+
+static void open_backups(struct appliance_fixture *k)
+{
+    (void)snprintf(k->settings.store, sizeof k->settings.store, "%s", k->f.dir);
+    (void)snprintf(k->settings.backup_directory, sizeof k->settings.backup_directory, "%s", k->tls);
+    cr_assert_eq(backups_open(&k->a, &k->a.backups), ERR_OK);
+}
+
+static void close_backups(struct appliance_fixture *k)
+{
+    backups_close(k->a.backups);
+    k->a.backups = NULL;
+}
+
+/* -- a stop ---------------------------------------------------------------------------------- */
+
+/* A keyring comes back, and the last command about it is on its way. */
+static void begin_restore(struct appliance_fixture *k)
+{
+    struct restore *x = calloc(1, sizeof *x);
+    uint8_t id[ID_SIZE];
+    STORE_VIEW_SCOPED *view = NULL;
+    cr_assert_not_null(x);
+    sample_id(id, 'K', 1);
+    x->b = k->a.backups;
+    x->kind = RESTORE_KEYRING;
+    cr_assert_eq(store_view_open(k->f.store, &view), ERR_OK);
+    cr_assert_eq(rows_get_keyring(view, bytes_of(id, ID_SIZE), &x->keyring), ERR_OK);
+    cr_assert_eq(backup_job_begin(x->b, "restore"), ERR_OK);
+    restore_put_keyring(x);
+    cr_assert_eq(k->proposals, 1);
+}
+
+/* The cluster answers all that was asked when it stops, after the backups were closed. What is
+ * freed is overwritten, so that an answer that still finds its way there fails without a sanitizer,
+ * too. */
+static void stop_in_a_restore(bool turns)
+{
+    static struct backups *b; /* the process's, where the loop has turned before the answer */
+    FIXTURE;
+    (void)mallopt(M_PERTURB, 0x5a);
+    b = k->a.backups;
+    k->refusals = 1;
+    k->propose_error = ERR_UNKNOWN_OUTCOME;
+    begin_restore(k);
+    close_backups(k);
+    if (turns) {
+        (void)uv_run(&k->loop, UV_RUN_NOWAIT);
+    }
+    fixture_run_jobs(k);
+    cr_expect_not(b->busy);
+    cr_expect_neq(b->error, ERR_OK);
+    cr_expect_eq(k->proposals, 1, "it is not tried again");
+    (void)mallopt(M_PERTURB, 0);
+}
+
+Test(backups, a_restore_hears_from_the_cluster_after_the_stop, .timeout = 60)
+{
+    stop_in_a_restore(false);
+}
+
+Test(backups, and_from_what_answers_in_the_last_turn_of_the_loop, .timeout = 60)
+{
+    stop_in_a_restore(true);
+}
+
+/* -- a folder that does not answer ------------------------------------------------------------- */
+
+/* Whoever opens this file waits until somebody writes to it: so does who looks at a mount that is
+ * gone. */
+static void hang(const struct appliance_fixture *k, char path[128])
+{
+    fixture_tls_path(k, "20260101-000000-00000000.rkbackup", path);
+    cr_assert_eq(mkfifo(path, 0600), 0);
+}
+
+static void answer(const char *path)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+    cr_assert_geq(fd, 0);
+    cr_assert_eq(unlink(path), 0);
+    (void)close(fd);
+}
+
+/* With a keyring, and a password of each role that is asked for one. */
+static void ask(struct appliance_fixture *k, const char *command)
+{
+    static uint8_t filler[ENVELOPE_PIN];
+    static char keyring[] = "keyring", label[] = "one", co[] = "co";
+    Ringkeep__AdminRequest m = RINGKEEP__ADMIN_REQUEST__INIT;
+    Ringkeep__AdminArgument argument = RINGKEEP__ADMIN_ARGUMENT__INIT, *arguments[] = { &argument };
+    Ringkeep__AdminEnvelope envelope = RINGKEEP__ADMIN_ENVELOPE__INIT, *envelopes[] = { &envelope };
+    argument.name = keyring;
+    argument.text = label;
+    envelope.purpose = co;
+    envelope.challenge = fixture_data(filler, ID_SIZE);
+    envelope.envelope = fixture_data(filler, ENVELOPE_PIN);
+    m.command = (char *)(uintptr_t)command;
+    m.n_arguments = strcmp(command, "keyring export") == 0 ? 1 : 0; /* the others take none */
+    m.n_envelopes = 1;
+    m.arguments = arguments;
+    m.envelopes = envelopes;
+    fixture_send(k, FRAME_ADMIN, &m);
+}
+
+/* Other threads have their part in it: it takes as long as it takes. */
+static const Ringkeep__AdminReply *hear_error(struct appliance_fixture *k, enum err e)
+{
+    const Ringkeep__AdminReply *reply = NULL;
+    while (reply == NULL) {
+        (void)usleep(1000);
+        reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 3);
+    }
+    cr_expect_eq(reply->error, (unsigned)e, "%s: %s", err_name(err_from_wire(reply->error)),
+                 reply->text);
+    return reply;
+}
+
+static const Ringkeep__AdminReply *hear(struct appliance_fixture *k)
+{
+    return hear_error(k, ERR_OK);
+}
+
+/* Whoever asks this has no answer yet, and others have theirs. */
+static void ask_in_vain(struct appliance_fixture *k, const char *command)
+{
+    fixture_pair(k, admin_listener_server(k->a.admins));
+    const int asker = k->fd;
+    ask(k, command);
+    cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 60), "%s", command);
+    fixture_pair(k, admin_listener_server(k->a.admins));
+    ask(k, "status");
+    (void)hear(k);
+    (void)close(k->fd);
+    k->fd = asker;
+}
+
+Test(backups, a_directory_that_hangs_holds_up_nobody_but_who_asks_for_it, .timeout = 60)
+{
+    FIXTURE;
+    char path[128];
+    hang(k, path);
+    ask_in_vain(k, "backup list");
+    answer(path);
+    cr_expect_eq(hear(k)->n_rows, 0);
+    close_backups(k);
+}
+
+static void wait_for(void *arg)
+{
+    uv_sem_wait(arg);
+}
+
+/* What was sent lies in the folder, too. */
+static void wait_alone(const char *command)
+{
+    FIXTURE;
+    char path[128];
+    fixture_tls_path(k, BACKUP_UPLOAD, path);
+    cr_assert_eq(mkfifo(path, 0600), 0);
+    ask_in_vain(k, command);
+    answer(path);
+    (void)hear_error(k, ERR_USAGE); /* nothing was sent */
+    fixture_disconnect(k);
+    close_backups(k);
+}
+
+Test(backups, a_restore_waits_alone_for_a_directory_that_hangs, .timeout = 60)
+{
+    wait_alone("backup open");
+}
+
+Test(backups, an_import_waits_alone_for_a_directory_that_hangs, .timeout = 60)
+{
+    wait_alone("keyring import");
+}
+
+/* Where a FIFO does not hold up who removes a file or looks for room, the threads do. */
+Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .timeout = 60)
+{
+    static const struct {
+        const char *command;
+        enum err then;
+    } rows[] = {
+        { "backup create", ERR_NOTFOUND }, /* there is no recovery key */
+        { "keyring export", ERR_USAGE },   /* no request of another cluster was given */
+    };
+    FIXTURE;
+    uv_sem_t answers;
+    cr_assert_eq(uv_sem_init(&answers, 0), 0);
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &answers), ERR_OK);
+        cr_assert_eq(backup_directory_post(k->a.backups, wait_for, NULL, &answers), ERR_OK);
+        ask_in_vain(k, rows[i].command);
+        uv_sem_post(&answers);
+        uv_sem_post(&answers);
+        (void)hear_error(k, rows[i].then);
+        fixture_disconnect(k);
+    }
+    close_backups(k);
+    uv_sem_destroy(&answers);
+}
+
+Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout = 60)
+{
+    FIXTURE;
+    uv_sem_t made;
+    cr_assert_eq(uv_sem_init(&made, 0), 0);
+    cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &made), ERR_OK);
+    fixture_pair(k, admin_listener_server(k->a.admins));
+    ask(k, "backup list");
+    (void)hear(k);
+    uv_sem_post(&made);
+    close_backups(k);
+    uv_sem_destroy(&made);
+}
+
+/* The loop turns while the timer has the folder looked at; a backup begins when that has answered.
+ */
+Test(backups, the_schedule_waits_for_the_directory_and_no_client_does, .timeout = 60)
+{
+    FIXTURE;
+    char path[128];
+    int fd = -1;
+    k->settings.backup_every_h = 1;
+    hang(k, path);
+    while (fd < 0) { /* until somebody has it open */
+        fixture_spin(k);
+        (void)usleep(1000);
+        fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    }
+    fixture_spin(k);
+    cr_expect_str_eq(k->a.backups->what, "", "none has begun");
+    cr_assert_eq(unlink(path), 0);
+    (void)close(fd);
+    while (k->a.backups->what[0] == '\0') {
+        fixture_spin(k);
+        (void)usleep(1000);
+    }
+    cr_expect_str_eq(k->a.backups->what, "create");
+    close_backups(k);
+}
+
+/* -- tombstones ------------------------------------------------------------------------------ */
+
+static struct rows_key tombstone(uint64_t stamp, const uint8_t *keyring, const uint8_t *object)
+{
+    const struct rows_key id = rows_key_pair(bytes_of(keyring, ID_SIZE), bytes_of(object, ID_SIZE));
+    return rows_key_order(stamp, rows_key_bytes(&id));
+}
+
+/* A member that is cut off dates its backup long after a key was destroyed elsewhere. */
+Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_has_it)
+{
+    FIXTURE;
+    static const uint8_t all[ID_SIZE], gone[ID_SIZE] = { 1 }, kept[ID_SIZE] = { 2 };
+    struct restore x = { .b = k->a.backups, .kind = RESTORE_KEYRING, .source_id = { 9 } };
+    struct store_txn *t = NULL;
+    const struct rows_key keys[] = { tombstone(5, x.source_id, all),
+                                     tombstone(10, x.source_id, gone),
+                                     tombstone(20, x.source_id, gone), tombstone(30, gone, kept) };
+    x.head.time = 1000000;
+    cr_assert_eq(store_begin(k->f.store, &t), ERR_OK);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        cr_assert_eq(store_txn_put(t, STORE_DESTROYED, rows_key_bytes(&keys[i]), bytes_of(NULL, 0)),
+                     ERR_OK);
+    }
+    cr_assert_eq(store_commit(&t), ERR_OK);
+    cr_assert_eq(restore_destroyed_load(&x), ERR_OK);
+    cr_expect(restore_is_destroyed(&x, kept), "the keyring was reset after the backup");
+    restore_destroyed_cancel(&x, rows_key_bytes(&keys[0]));
+    cr_expect_not(restore_is_destroyed(&x, kept), "or before it");
+    restore_destroyed_cancel(&x, rows_key_bytes(&keys[1]));
+    cr_expect(restore_is_destroyed(&x, gone), "revived, backed up, and destroyed again");
+    restore_destroyed_cancel(&x, rows_key_bytes(&keys[2]));
+    cr_expect_not(restore_is_destroyed(&x, gone));
+    free(x.destroyed);
+    close_backups(k);
+}

@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Logins that come together: they share a reservation while they are right, each wrong one is
+ * counted, and no client's crowd keeps another's program out. */
+#include <criterion/criterion.h>
+
+#include "appliance/state/attempts.h"
+#include "tests/lib/fixture/appliance.h"
+
+TestSuite(appliance_logins, .timeout = 60);
+
+#define FIXTURE                                                                                    \
+    APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
+    struct appliance_fixture *k = &fixture;                                                        \
+    fixture_start(k);                                                                              \
+    fixture_connect(k, true)
+
+static const uint8_t filler[ENVELOPE_PIN];
+
+static void send_login(struct appliance_fixture *k)
+{
+    uint8_t id[ID_SIZE];
+    Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
+    sample_id(id, 'K', 1);
+    m.keyring_id = fixture_data(id, sizeof id);
+    m.role = ROLE_KRCO;
+    m.challenge = fixture_data(filler, 16);
+    m.envelope = fixture_data(filler, ENVELOPE_PIN);
+    m.request_id = fixture_data(filler, 16);
+    fixture_send(k, FRAME_LOGIN, &m);
+}
+
+/* All wait before the first is compared. */
+static void send_together(struct appliance_fixture *k, unsigned count)
+{
+    k->hold_core = true;
+    for (unsigned i = 0; i < count; i++) {
+        send_login(k);
+    }
+    cr_assert_null(fixture_receive(k, &ringkeep__reply__descriptor, 20));
+    k->hold_core = false;
+}
+
+/* How many of the answers say this. */
+static unsigned count_answers(struct appliance_fixture *k, unsigned count, enum err e)
+{
+    unsigned said = 0;
+    for (unsigned i = 0; i < count; i++) {
+        const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 400);
+        cr_assert_not_null(reply, "answer %u", i);
+        said += reply->error == (uint32_t)e ? 1 : 0;
+    }
+    return said;
+}
+
+static uint32_t failed(struct appliance_fixture *k, size_t *pending)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t id[ID_SIZE];
+    ROW_SCOPED Ringkeep__LoginRow *row = NULL;
+    sample_id(id, 'K', 1);
+    *pending = 0;
+    cr_assert_eq(store_view_open(k->f.store, &view), ERR_OK);
+    if (query_login(view, id, ROLE_KRCO, &row) != ERR_OK) {
+        return 0;
+    }
+    *pending = row->n_pending;
+    return row->failed;
+}
+
+Test(appliance_logins, each_of_sixty_right_logins_waited_for_two_commits_of_its_own)
+{
+    FIXTURE;
+    size_t pending = 0;
+    const unsigned before = k->proposals;
+    send_together(k, 60);
+    cr_expect_eq(count_answers(k, 60, ERR_OK), 60);
+    cr_expect_eq(k->calls[CORE_LOGIN], 60, "each is judged by the core");
+    cr_expect_eq(k->proposals - before, 2);
+    cr_expect_eq(failed(k, &pending), 0);
+    cr_expect_eq(pending, 0);
+}
+
+Test(appliance_logins, a_wrong_one_spends_the_reservation_and_is_counted)
+{
+    FIXTURE;
+    size_t pending = 0;
+    const unsigned before = k->proposals;
+    k->right_first = 3;
+    k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
+    send_together(k, 6);
+    cr_expect_eq(count_answers(k, 6, ERR_PIN_INCORRECT), 3);
+    /* reserve, three right, one wrong: count it, resolve; then two alone. */
+    cr_expect_eq(k->proposals - before, 3 + 2 + 2);
+    cr_expect_eq(failed(k, &pending), 2, "those behind the last right one");
+    cr_expect_eq(pending, 0);
+}
+
+Test(appliance_logins, parallel_guesses_are_compared_no_oftener_than_the_limit)
+{
+    FIXTURE;
+    size_t pending = 0;
+    k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
+    send_together(k, 40);
+    (void)count_answers(k, 40, ERR_PIN_INCORRECT);
+    cr_expect_eq(k->calls[CORE_LOGIN], failed(k, &pending));
+    cr_expect_leq(k->calls[CORE_LOGIN], LIMIT_MAX_FAIL);
+}
+
+Test(appliance_logins, what_the_core_did_not_compare_ends_a_round_and_costs_nothing)
+{
+    FIXTURE;
+    size_t pending = 0;
+    k->right_first = 2;
+    k->answer[CORE_LOGIN] = ERR_REFUSED;
+    send_together(k, 4);
+    cr_expect_eq(count_answers(k, 4, ERR_REFUSED), 2);
+    cr_expect_eq(failed(k, &pending), 0);
+    cr_expect_eq(pending, 0);
+}
+
+/* A core that saw a wrong password counts for itself until it is shown a right one. */
+Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
+{
+    FIXTURE;
+    STORE_VIEW_SCOPED *view = NULL;
+    const struct core_role counted = {
+        .role = ROLE_KRCO, .flags = CORE_ROLE_EXISTS, .failures = 3, .most = 10
+    };
+    struct roles_fact fact[ROLE_COUNT];
+    uint8_t id[ID_SIZE], row[CORE_ROLE_SIZE];
+    size_t count = 0;
+    core_role_encode(&counted, row);
+    sample_id(id, 'K', 1);
+    k->right_first = 1;
+    k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
+    for (unsigned wrong = 0; wrong < 2; wrong++) {
+        ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+        send_login(k);
+        (void)count_answers(k, 1, ERR_OK);
+        cr_assert_eq(store_view_open(k->f.store, &view), ERR_OK);
+        cr_assert_eq(query_keyring(view, id, &keyring), ERR_OK);
+        cr_assert_eq(roles_info(view, keyring, bytes_of(row, sizeof row), 0, fact, &count), ERR_OK);
+        cr_expect_eq(fact[0].tried, wrong == 1);
+        cr_expect_eq(fact[0].tries_left, 7, "that core takes no more");
+        store_view_close(view);
+        view = NULL;
+    }
+}
+
+Test(appliance_logins, the_core_hears_for_whom_a_challenge_is)
+{
+    FIXTURE;
+    uint8_t id[ID_SIZE];
+    Ringkeep__Challenge m = RINGKEEP__CHALLENGE__INIT;
+    sample_id(id, 'K', 1);
+    m.keyring_id = fixture_data(id, sizeof id);
+    cr_assert_eq(fixture_ask(k, FRAME_CHALLENGE, &m)->error, (uint32_t)ERR_OK);
+    cr_expect_neq(k->challenge_number, 0, "0 is the local door");
+}
+
+/* -- a key's own authorization data ------------------------------------------------------ */
+
+static uint32_t failed_at_key(struct appliance_fixture *k, bool *pending)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(&k->f);
+    uint8_t keyring[ID_SIZE], object[ID_SIZE];
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    sample_id(keyring, 'K', 1);
+    sample_id(object, 'O', 1);
+    cr_assert_eq(query_object(view, keyring, object, &row), ERR_OK);
+    *pending = row->pending != NULL;
+    return row->failed;
+}
+
+/* A core that was busy had compared nothing, and the try counted all the same. */
+Test(appliance_logins, a_try_at_a_key_that_the_core_did_not_take_was_counted_as_wrong)
+{
+    FIXTURE;
+    bool pending = true;
+    uint8_t id[ID_SIZE], ticket[BLOB_TICKET_SIZE] = { 0 };
+    Ringkeep__Open open = RINGKEEP__OPEN__INIT;
+    Ringkeep__KeyAuthorize m = RINGKEEP__KEY_AUTHORIZE__INIT;
+    sample_no_request(&k->f.sample);
+    sample_objects_create(&k->f.command, &k->f.sample, 1, 1, 1);
+    fixture_apply_command(k);
+    sample_id(id, 'K', 1);
+    open.keyring_id = fixture_data(id, sizeof id);
+    open.has_ticket = 1;
+    open.ticket = fixture_data(ticket, sizeof ticket);
+    m.session = fixture_ask(k, FRAME_OPEN, &open)->session;
+    sample_id(id, 'O', 1);
+    m.object_id = fixture_data(id, sizeof id);
+    m.challenge = fixture_data(filler, ID_SIZE);
+    m.envelope = fixture_data(filler, ENVELOPE_IMPORT_OVERHEAD);
+    k->full = CORE_KEY_AUTH;
+    cr_expect_eq(fixture_ask(k, FRAME_KEY_AUTHORIZE, &m)->error, ERR_BUSY);
+    cr_expect_eq(failed_at_key(k, &pending), 0);
+    cr_expect_not(pending);
+    k->full = 0;
+    k->answer[CORE_KEY_AUTH] = ERR_PIN_INCORRECT;
+    cr_expect_eq(fixture_ask(k, FRAME_KEY_AUTHORIZE, &m)->error, ERR_PIN_INCORRECT);
+    cr_expect_eq(failed_at_key(k, &pending), 1, "a wrong one is");
+}
+
+/* -- shares --------------------------------------------------------------------------- */
+
+struct turn {
+    struct logins_turn t;
+    unsigned calls;
+    enum err last;
+};
+static void on_turn(void *arg, enum err e)
+{
+    struct turn *t = arg;
+    t->calls++;
+    t->last = e;
+}
+static enum err enter(struct logins *l, struct turn *t, unsigned keyring, uint8_t client)
+{
+    memset(t, 0, sizeof *t);
+    sample_id(t->t.keyring_id, 'K', keyring);
+    t->t.role = ROLE_KRCO;
+    t->t.client[0] = client;
+    t->t.deadline_ms = 100;
+    t->t.joins = true;
+    t->t.cb = on_turn;
+    t->t.arg = t;
+    return logins_enter(l, &t->t);
+}
+
+Test(appliance_logins, a_client_with_many_waiting_kept_another_one_out)
+{
+    static struct turn greedy[LIMIT_LOGIN_WAITING + 1];
+    struct turn other;
+    struct logins *l = NULL;
+    cr_assert_eq(logins_open(&l), ERR_OK);
+    for (unsigned i = 0; i <= LIMIT_LOGIN_WAITING; i++) {
+        cr_assert_eq(enter(l, &greedy[i], 1, 1), ERR_OK);
+    }
+    struct turn more;
+    cr_expect_eq(enter(l, &more, 1, 1), ERR_BUSY);
+    cr_expect_eq(enter(l, &other, 1, 2), ERR_OK);
+    cr_expect_eq(greedy[LIMIT_LOGIN_WAITING].last, ERR_BUSY, "the greedy one's last gives way");
+    logins_leave(l, &greedy[0].t);
+    cr_expect_eq(other.calls, 1, "and the other one is next");
+    logins_leave(l, &other.t);
+    for (unsigned i = 1; i < LIMIT_LOGIN_WAITING; i++) {
+        logins_leave(l, &greedy[i].t);
+    }
+    cr_expect_eq(logins_waiting(l), 0);
+    logins_close(l);
+}
+
+Test(appliance_logins, wrong_passwords_for_many_keyrings_filled_the_core)
+{
+    static struct turn greedy[3 * LIMIT_LOGIN_ROUNDS];
+    struct turn other;
+    struct logins *l = NULL;
+    unsigned compared = 0;
+    cr_assert_eq(logins_open(&l), ERR_OK);
+    for (unsigned i = 0; i < 3 * LIMIT_LOGIN_ROUNDS; i++) {
+        cr_assert_eq(enter(l, &greedy[i], i + 1, 1), ERR_OK);
+        compared += greedy[i].calls;
+    }
+    cr_expect_eq(compared, LIMIT_LOGIN_ROUNDS);
+    cr_expect_eq(enter(l, &other, 500, 2), ERR_OK);
+    cr_expect_eq(other.calls, 0);
+    logins_leave(l, &greedy[0].t);
+    cr_expect_eq(other.calls, 1);
+    logins_leave(l, &other.t);
+    for (unsigned i = 1; i < 3 * LIMIT_LOGIN_ROUNDS; i++) {
+        logins_leave(l, &greedy[i].t);
+    }
+    logins_close(l);
+}
+
+Test(appliance_logins, a_reservation_is_handed_on_by_turns_and_to_its_role_alone)
+{
+    struct turn first, again, other, elsewhere;
+    struct logins *l = NULL;
+    cr_assert_eq(logins_open(&l), ERR_OK);
+    cr_assert_eq(enter(l, &first, 1, 1), ERR_OK);
+    cr_assert_eq(enter(l, &again, 1, 1), ERR_OK);
+    cr_assert_eq(enter(l, &other, 1, 2), ERR_OK);
+    cr_assert_eq(enter(l, &elsewhere, 2, 3), ERR_OK);
+    again.t.joins = false;
+    cr_expect_eq(logins_next(l, &first.t), &other.t);
+    cr_expect_null(logins_next(l, &other.t), "a change of password wants its own");
+    logins_leave(l, &first.t);
+    cr_expect_eq(again.calls, 0, "the round goes on");
+    logins_leave(l, &other.t);
+    cr_expect_eq(again.calls, 1);
+    logins_leave(l, &again.t);
+    logins_leave(l, &elsewhere.t);
+    logins_close(l);
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a start removes of a restore that was cut off, and what it never removes. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "appliance/backup/backup.h"
+#include "tests/lib/keyring_fixture.h"
+
+struct half_way {
+    struct keyring_fixture f;
+    struct settings s;
+};
+
+static void write_file(const char *directory, const char *name, const char *text)
+{
+    char path[600];
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    FILE *file = fopen(path, "we");
+    cr_assert_not_null(file);
+    cr_assert_geq(fputs(text, file), 0);
+    cr_assert_eq(fclose(file), 0);
+}
+
+static bool is_there(const char *directory, const char *name)
+{
+    char path[600];
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    return access(path, F_OK) == 0;
+}
+
+/* A store with a cluster and a log, and a mark beside them. */
+static void begin(struct half_way *h, const char *mark, const char *text)
+{
+    fixture_cluster(&h->f, 0);
+    fixture_commit(&h->f);
+    store_close(h->f.store);
+    h->f.store = NULL;
+    (void)snprintf(h->s.store, sizeof h->s.store, "%s", h->f.dir);
+    (void)snprintf(h->s.raft, sizeof h->s.raft, "%s/raft", h->f.dir);
+    cr_assert_eq(mkdir(h->s.raft, 0700), 0);
+    write_file(h->s.raft, "open-1", "entries");
+    write_file(h->s.raft, "metadata1", "term");
+    if (mark != NULL) {
+        write_file(h->s.store, mark, text);
+    }
+}
+
+/* Removes the fixture, whose store has or has not its cluster yet. */
+static void end(struct half_way *h, bool kept)
+{
+    cr_expect_eq(is_there(h->s.raft, "open-1"), kept);
+    cr_expect_eq(is_there(h->s.raft, "metadata1"), kept);
+    fixture_reopen(&h->f);
+    cr_expect_eq(h->f.index, kept ? 3 : 0);
+    fixture_close(&h->f);
+}
+
+static const char *recovery_epoch_of(char hex[2 * ID_SIZE + 1])
+{
+    struct sample s;
+    sample_begin(&s);
+    return hex_from(bytes_of(s.origin.recovery_epoch, ID_SIZE), hex);
+}
+
+Test(half, without_a_mark_all_stays, .timeout = 60)
+{
+    struct half_way h = { 0 };
+    begin(&h, NULL, NULL);
+    cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
+    end(&h, true);
+}
+
+Test(half, rows_of_the_restore_that_the_mark_names_go, .timeout = 60)
+{
+    char hex[2 * ID_SIZE + 1];
+    struct half_way h = { 0 };
+    begin(&h, "restore.rows", recovery_epoch_of(hex));
+    cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
+    cr_expect_not(is_there(h.s.store, "restore.rows"));
+    cr_expect_not(is_there(h.s.store, "restore.going"));
+    end(&h, false);
+}
+
+static void expect_only_the_mark_goes(const char *text)
+{
+    struct half_way h = { 0 };
+    begin(&h, "restore.rows", text);
+    cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
+    cr_expect_not(is_there(h.s.store, "restore.rows"));
+    end(&h, true);
+}
+
+Test(half, data_of_another_history_stay_and_the_mark_goes, .timeout = 60)
+{
+    expect_only_the_mark_goes("00112233445566778899aabbccddeeff");
+}
+
+Test(half, a_mark_that_was_cut_off_says_nothing, .timeout = 60)
+{
+    expect_only_the_mark_goes("0011");
+}
+
+Test(half, whole_rows_wait_for_the_word_of_the_core, .timeout = 60)
+{
+    char hex[2 * ID_SIZE + 1];
+    struct half_way h = { 0 };
+    begin(&h, "restore.whole", recovery_epoch_of(hex));
+    cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
+    cr_expect(is_there(h.s.store, "restore.whole"));
+    end(&h, true);
+}
+
+Test(half, a_removal_that_was_cut_off_goes_on, .timeout = 60)
+{
+    char path[600];
+    struct half_way h = { 0 };
+    begin(&h, "restore.going", "");
+    (void)snprintf(path, sizeof path, "%s/1/data.mdb", h.s.store);
+    cr_assert_eq(unlink(path), 0);
+    cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
+    cr_expect_not(is_there(h.s.store, "restore.going"));
+    end(&h, false);
+}

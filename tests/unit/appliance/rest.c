@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* REST without a network: bodies and queries as requests of the admin door and back, what is wrong
+ * with them, statuses of HTTP, and shares of accounts. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/rest/form.h"
+#include "appliance/rest/internal.h"
+#include "proto/answer_json.h"
+#include "proto/frame.h"
+
+#include <admin.pb-c.h>
+
+static struct answer_command command(const char *words)
+{
+    struct answer_command v;
+    cr_assert(answer_find(words, ' ', &v), "%s", words);
+    return v;
+}
+
+static enum err fill(const char *words,
+                     struct bytes text,
+                     struct buf *frame,
+                     char wrong[FORM_WRONG])
+{
+    BUF_SCOPED body = { 0 };
+    const struct answer_command v = command(words);
+    cr_assert_eq(buf_append(&body, text, 65536), ERR_OK);
+    buf_clear(frame);
+    return form_frame(&v, &body, frame, wrong);
+}
+
+/* As the admin door reads it. */
+static const Ringkeep__AdminRequest *read_frame(const struct buf *frame,
+                                                struct message_arena **arena)
+{
+    struct frame f;
+    size_t used = 0;
+    void *message = NULL;
+    cr_assert_eq(frame_parse(buf_bytes(frame), LIMIT_FRAME_ADMIN, &f, &used), ERR_OK);
+    cr_assert_eq(used, frame->size);
+    cr_assert_eq(f.type, FRAME_ADMIN);
+    cr_assert_eq(message_unpack(&ringkeep__admin_request__descriptor, f.payload, arena, &message),
+                 ERR_OK);
+    return message;
+}
+
+static const struct {
+    const char *command, *body;
+} whole[] = {
+    { "cluster inherit", "{}" },
+    { "member remove", "{\"member\": \"m2\", \"for_cause\": true}" },
+    { "keyring assign",
+      "{\"keyring\": \"Z\\u00fcrich \\\"1\\\"\", \"client\": \"web\", \"logins\": [{\"purpose\": "
+      "\"po\", "
+      "\"challenge\": \"000102030405060708090a0b0c0d0e0f\", \"envelope\": \"ff00\"}]}" },
+    { "keyring create", "{\"label\": \"a\", \"keyring_id\": \"000102030405060708090a0b0c0d0e0f\", "
+                        "\"policies\": {\"9\": 1, \"52\": 2}}" },
+    { "keyring batch", "{\"keyring\": [{\"label\": \"a\", \"id\": \"0001\"}, {\"label\": \"b\", "
+                       "\"id\": \"0203\"}], \"identity\": \"dual\"}" },
+    { "policy set", "{\"changes\": {\"33\": 10}, \"dry_run\": true}" },
+};
+
+/* What `ringkeep seal` prints of a request, REST makes the same request of. */
+Test(rest, a_body_becomes_a_request_and_a_request_a_body, .timeout = 60)
+{
+    for (size_t i = 0; i < sizeof whole / sizeof whole[0]; i++) {
+        BUF_SCOPED frame = { 0 };
+        MESSAGE_SCOPED *arena = NULL;
+        char wrong[FORM_WRONG];
+        cr_assert_eq(fill(whole[i].command, bytes_of_text(whole[i].body), &frame, wrong), ERR_OK,
+                     "%s", wrong);
+        const Ringkeep__AdminRequest *m = read_frame(&frame, &arena);
+        cr_expect_str_eq(m->command, whole[i].command);
+        json_t *given = json_loads(whole[i].body, 0, NULL), *back = answer_json_request(m);
+        char *text = json_dumps(back, 0);
+        cr_expect(json_equal(given, back) == 1, "%s: %s", whole[i].body, text);
+        free(text);
+        json_decref(given);
+        json_decref(back);
+    }
+}
+
+Test(rest, a_query_becomes_a_request, .timeout = 60)
+{
+    static const char query[] = "keyring=pay=ments\0after=12";
+    BUF_SCOPED frame = { 0 };
+    MESSAGE_SCOPED *arena = NULL;
+    char wrong[FORM_WRONG];
+    cr_assert_eq(fill("objects", bytes_of(query, sizeof query), &frame, wrong), ERR_OK, "%s",
+                 wrong);
+    const Ringkeep__AdminRequest *m = read_frame(&frame, &arena);
+    cr_assert_eq(m->n_arguments, 2);
+    cr_expect_str_eq(m->arguments[0]->text, "pay=ments");
+    cr_expect_str_eq(m->arguments[1]->name, "after");
+    cr_expect_str_eq(m->arguments[1]->text, "12");
+}
+
+Test(rest, a_body_as_editors_save_it_is_taken, .timeout = 60)
+{
+    static const char marked[] = "\xef\xbb\xbf{\"member\":\r\n\"m2\"}\r\n";
+    static const char wide[] = "\xff\xfe{\0\"\0m\0e\0m\0b\0e\0r\0\"\0:\0\"\0m\0002\0\"\0}\0";
+    const struct bytes bodies[] = { bytes_of(marked, sizeof marked - 1),
+                                    bytes_of(wide, sizeof wide - 1) };
+    for (size_t i = 0; i < 2; i++) {
+        BUF_SCOPED frame = { 0 };
+        MESSAGE_SCOPED *arena = NULL;
+        char wrong[FORM_WRONG];
+        cr_assert_eq(fill("member promote", bodies[i], &frame, wrong), ERR_OK, "%zu: %s", i, wrong);
+        cr_expect_str_eq(read_frame(&frame, &arena)->arguments[0]->text, "m2");
+    }
+}
+
+Test(rest, a_wrong_body_is_reported_what_is_wrong, .timeout = 60)
+{
+    static const struct {
+        const char *command, *body, *says;
+    } rows[] = {
+        { "member remove", "{\"member\": ", "the body is no JSON: " },
+        { "member remove", "[]", "the body must be a JSON object" },
+        { "member remove", "{\"member\": \"a\", \"member\": \"b\"}", "duplicate" },
+        { "member remove", "{}", "'member remove' needs 'member'" },
+        { "member remove", "{\"name\": \"m2\"}", "does not take 'name', but member, for_cause" },
+        { "member remove", "{\"member\": 2}", "'member' must be a text" },
+        { "member remove", "{\"member\": \"m2\", \"for_cause\": \"yes\"}",
+          "'for_cause' must be true or false" },
+        { "member remove", "{\"member\": \"m2\", \"logins\": {}}", "'logins' must be a list" },
+        { "member remove", "{\"member\": \"m2\", \"logins\": [{}]}",
+          "needs purpose, challenge and envelope" },
+        { "member remove",
+          "{\"member\": \"m2\", \"logins\": [{\"purpose\": \"po\", \"challenge\": \"0\"}]}",
+          "'challenge' must be text of hexadecimal digits" },
+        { "cluster inherit", "{\"logins\": []}", "does not take 'logins', but nothing" },
+        { "keyring create", "{\"label\": \"a\", \"keyring_id\": \"xy\"}",
+          "'keyring_id' must be text of hexadecimal digits" },
+        { "policy set", "{\"changes\": {\"strict\": 1}}",
+          "must be an object of policies by their numbers" },
+        { "policy set", "{\"changes\": {\"33\": -1}}",
+          "policy 33 in 'changes' must have a number" },
+        { "keyring batch", "{\"keyring\": []}", "must be a list of objects with label and id" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        BUF_SCOPED frame = { 0 };
+        char wrong[FORM_WRONG];
+        cr_expect_neq(fill(rows[i].command, bytes_of_text(rows[i].body), &frame, wrong), ERR_OK);
+        cr_expect_not_null(strstr(wrong, rows[i].says), "%s: %s", rows[i].body, wrong);
+    }
+}
+
+Test(rest, each_error_has_a_status_that_says_whose_it_is, .timeout = 60)
+{
+    for (unsigned n = 1; n < ERR_COUNT; n++) {
+        const enum err e = err_from_wire(n);
+        const unsigned status = reply_status(e);
+        cr_expect(status >= 400 && status < 600, "%s: %u", err_name(e), status);
+        cr_expect(err_class_of(e) != ERR_CLASS_RETRY || status >= 500, "%s: %u", err_name(e),
+                  status);
+    }
+    cr_expect_eq(reply_status(ERR_OK), 200);
+}
+
+Test(rest, one_account_has_its_share, .timeout = 60)
+{
+    static struct quotas s;
+    struct quota *mine[LIMIT_REST_CALLS_OF_ONE + 1], *other = NULL;
+    for (unsigned i = 0; i < LIMIT_REST_BURST; i++) {
+        cr_assert_eq(quota_take(&s, "ann", 1000), ERR_OK);
+    }
+    cr_expect_eq(quota_take(&s, "ann", 1000), ERR_BUSY);
+    cr_expect_eq(quota_take(&s, "bob", 1000), ERR_OK);
+    for (unsigned i = 0; i < LIMIT_REST_PER_S; i++) {
+        cr_assert_eq(quota_take(&s, "ann", 2000), ERR_OK);
+    }
+    cr_expect_eq(quota_take(&s, "ann", 2000), ERR_BUSY);
+    for (unsigned i = 0; i < LIMIT_REST_CALLS_OF_ONE; i++) {
+        cr_assert_eq(quota_begin(&s, "ann", &mine[i]), ERR_OK);
+    }
+    cr_expect_eq(quota_begin(&s, "ann", &mine[LIMIT_REST_CALLS_OF_ONE]), ERR_BUSY);
+    cr_assert_eq(quota_begin(&s, "bob", &other), ERR_OK);
+    quota_end(&s, mine[0]);
+    cr_expect_eq(quota_begin(&s, "ann", &mine[0]), ERR_OK);
+}
+
+Test(rest, busy_accounts_leave_calls_for_the_others)
+{
+    static struct quotas s;
+    static const char *const busy[] = { "a", "b", "c", "d" };
+    struct quota *of = NULL;
+    unsigned calls = 0;
+    for (unsigned i = 0; i < 4 * LIMIT_REST_CALLS_OF_ONE; i++) {
+        calls += quota_begin(&s, busy[i % 4], &of) == ERR_OK ? 1 : 0;
+    }
+    cr_expect_eq(calls, LIMIT_REST_CALLS - LIMIT_REST_CALLS_KEPT);
+    cr_expect_eq(quota_begin(&s, "e", &of), ERR_OK);
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Files that are read whole, replaced whole, and left alone where that fails. */
+#include <criterion/criterion.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+
+TestSuite(file, .timeout = 20);
+
+enum { MUCH = 300000 }; /* more than a pipe holds */
+static char directory[] = "/tmp/ringkeep-file-XXXXXX", path[64], fresh[72];
+
+static void begin(void)
+{
+    cr_assert_not_null(mkdtemp(directory));
+    (void)snprintf(path, sizeof path, "%s/name", directory);
+    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
+}
+
+static void end(void)
+{
+    (void)unlink(path);
+    (void)unlink(fresh);
+    cr_expect_eq(rmdir(directory), 0, "something was left behind");
+}
+
+static void expect_content(const char *text)
+{
+    char have[64] = "";
+    size_t size = 0;
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    cr_assert_eq(file_read(fd, have, sizeof have - 1, &size), ERR_OK);
+    cr_expect_str_eq(have, text);
+    cr_expect_eq(size, strlen(text));
+}
+
+static void *write_much(void *arg)
+{
+    static uint8_t data[MUCH];
+    const int fd = *(const int *)arg;
+    memset(data, 7, sizeof data);
+    const enum err e = file_write(fd, bytes_of(data, sizeof data));
+    (void)close(fd);
+    return e == ERR_OK ? arg : NULL;
+}
+
+Test(file, what_comes_in_chunks_is_read_and_written_whole)
+{
+    static uint8_t data[MUCH + 1];
+    int ends[2];
+    size_t size = 0;
+    pthread_t writer;
+    void *written = NULL;
+    cr_assert_eq(pipe(ends), 0);
+    cr_assert_eq(pthread_create(&writer, NULL, write_much, &ends[1]), 0);
+    cr_expect_eq(file_read(ends[0], data, 1000, &size), ERR_OK);
+    cr_expect_eq(size, 1000);
+    cr_expect_eq(file_read(ends[0], data, sizeof data, &size), ERR_OK);
+    cr_expect_eq(size, MUCH - 1000);
+    cr_expect_eq(data[MUCH - 1001], 7);
+    (void)pthread_join(writer, &written);
+    cr_expect_not_null(written);
+    (void)close(ends[0]);
+}
+
+Test(file, an_error_says_why)
+{
+    uint8_t byte = 0;
+    size_t size = 9;
+    FD_SCOPED fd = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    cr_expect_eq(file_read(fd, &byte, 1, &size), ERR_IO);
+    cr_expect_eq(errno, EISDIR);
+    cr_expect_eq(size, 0);
+    cr_expect_eq(file_write(fd, bytes_of("x", 1)), ERR_IO);
+    cr_expect_eq(errno, EBADF);
+}
+
+Test(file, one_is_replaced_whole, .init = begin, .fini = end)
+{
+    struct stat st;
+    cr_assert_eq(file_replace(path, bytes_of("first", 5), 0640), ERR_OK);
+    expect_content("first");
+    cr_assert_eq(stat(path, &st), 0);
+    cr_expect_eq(st.st_mode & 0777, 0640);
+    cr_assert_eq(file_replace(path, bytes_of("2nd", 3), 0600), ERR_OK);
+    expect_content("2nd");
+    cr_expect_neq(access(fresh, F_OK), 0);
+}
+
+/* A link at the name beside it is removed, and what it shows stays as it is. */
+Test(file, what_an_earlier_run_left_is_no_hindrance, .init = begin, .fini = end)
+{
+    cr_assert_eq(file_replace(path, bytes_of("first", 5), 0600), ERR_OK);
+    cr_assert_eq(symlink("/dev/full", fresh), 0);
+    cr_assert_eq(file_replace(path, bytes_of("2nd", 3), 0600), ERR_OK);
+    expect_content("2nd");
+}
+
+Test(file, what_is_there_stays_where_it_cannot_be_replaced, .init = begin, .fini = end)
+{
+    char longer[PATH_MAX + 1] = "";
+    cr_assert_eq(file_replace(path, bytes_of("first", 5), 0600), ERR_OK);
+    cr_assert_eq(mkdir(fresh, 0700), 0);
+    cr_expect_eq(file_replace(path, bytes_of("2nd", 3), 0600), ERR_IO);
+    cr_expect_eq(errno, EEXIST);
+    expect_content("first");
+    cr_assert_eq(rmdir(fresh), 0);
+    memset(longer, 'a', PATH_MAX - 2);
+    cr_expect_eq(file_replace(longer, bytes_of("x", 1), 0600), ERR_TOO_LARGE);
+}
+
+Test(file, directories_are_synced_by_the_name_of_a_file, .init = begin, .fini = end)
+{
+    cr_expect_eq(file_sync_name(path), ERR_OK);
+    cr_expect_eq(file_sync_name("no-folder-here"), ERR_OK);
+    cr_expect_eq(file_sync_name("/top"), ERR_OK);
+    cr_expect_eq(file_sync_name("/no/such/folder"), ERR_IO);
+    cr_expect_eq(file_sync_directory(path), ERR_IO);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The recorded cause of a failed system call, and which modes keep a file secret. */
+#include <criterion/criterion.h>
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "base/syserr.h"
+
+Test(syserr, names_path_and_reason_once, .timeout = 20)
+{
+    cr_expect_eq(file_replace("/nonexistent/f", bytes_of_text("x"), 0600), ERR_IO);
+    cr_expect_eq(errno, ENOENT);
+    cr_expect_eq(syserr_classify(ERR_IO), ERR_IO);
+    cr_expect_str_eq(syserr_text(ERR_IO), "cannot write /nonexistent/f: No such file or directory");
+    cr_expect_str_eq(syserr_text(ERR_IO), err_text(ERR_IO));
+}
+
+Test(syserr, explains_no_other_error, .timeout = 20)
+{
+    (void)syserr_code(EACCES, "open f");
+    cr_expect_str_eq(syserr_text(ERR_BUSY), err_text(ERR_BUSY));
+    (void)syserr_code(EACCES, "open f");
+    cr_expect_str_eq(syserr_text(err_from_wire(ERR_IO)), err_text(ERR_IO));
+}
+
+Test(syserr, a_full_disk_survives_a_long_path, .timeout = 20)
+{
+    char path[2 * SYSERR_TEXT] = "";
+    memset(path, 'a', sizeof path - 1);
+    cr_expect_eq(syserr_classify(syserr_code(-ENOSPC, "write %s", path)), ERR_FULL);
+    cr_expect_not_null(strstr(syserr_text(ERR_IO), "a: No space left on device"));
+}
+
+Test(syserr, only_a_file_of_root_may_be_read_by_its_group, .timeout = 20)
+{
+    static const struct {
+        uid_t owner;
+        mode_t mode;
+        bool private;
+    } rows[] = {
+        { 7, 0600, true },  { 7, 0640, false }, { 0, 0440, true },  { 0, 0640, true },
+        { 0, 0660, false }, { 0, 0650, false }, { 0, 0444, false },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct stat st = { .st_uid = rows[i].owner, .st_mode = S_IFREG | rows[i].mode };
+        cr_expect_eq(file_is_private(&st), rows[i].private, "row %zu", i);
+    }
+}

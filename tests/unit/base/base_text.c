@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Text files as editors save them, and what is read from them. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/config.h"
+#include "base/limits.h"
+#include "base/text.h"
+
+TestSuite(text, .timeout = 20);
+
+struct saved {
+    const char *bytes;
+    size_t size;
+    const char *text; /* NULL: refused */
+};
+#define SAVED(bytes, text)                                                                         \
+    {                                                                                              \
+        bytes, sizeof(bytes) - 1, text                                                             \
+    }
+
+Test(text, what_editors_write_is_the_same_text)
+{
+    static const struct saved files[] = {
+        SAVED("", ""),
+        SAVED("a", "a"),
+        SAVED("a\nb", "a\nb"),
+        SAVED("a\r\nb\r\n", "a\nb\n"),
+        SAVED("a\r\r\nb", "a\nb"),
+        SAVED("a\rb\r", "a\nb\n"),
+        SAVED("a\rb\n", "a\rb\n"),
+        SAVED("\xef\xbb\xbf"
+              "a\r\n",
+              "a\n"),
+        SAVED("\xff\xfe"
+              "a\0\r\0\n\0\xe9\0",
+              "a\n\xc3\xa9"),
+        SAVED("\xfe\xff"
+              "\0a\0\r\0\n\x20\xac",
+              "a\n\xe2\x82\xac"),
+        SAVED("\xff\xfe"
+              "\x3d\xd8\x11\xdd",
+              "\xf0\x9f\x94\x91"),
+        SAVED("a\0b\0\n\0", "ab\n"),
+        SAVED("\0a\0b\0\n", "ab\n"),
+        SAVED("M\xfcller", "M\xfcller"),
+        SAVED("\xff\xfe"
+              "a\0\r",
+              NULL),
+        SAVED("\xff\xfe"
+              "\x11\xdd",
+              NULL),
+        SAVED("\xff\xfe"
+              "\x3d\xd8"
+              "a\0",
+              NULL),
+        SAVED("\xff\xfe\0\0"
+              "a\0\0\0",
+              NULL),
+        SAVED("\0\0\xfe\xff"
+              "\0\0\0a",
+              NULL),
+    };
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        BUF_SCOPED file = { 0 };
+        const char *why = NULL;
+        cr_assert_eq(buf_append(&file, bytes_of(files[i].bytes, files[i].size), 100), ERR_OK);
+        const enum err e = text_clean(&file, 100, &why);
+        if (files[i].text == NULL) {
+            cr_expect_eq(e, ERR_DATA_INVALID, "row %zu", i);
+            cr_expect_not_null(strstr(why, "save it as UTF-8"), "row %zu", i);
+            continue;
+        }
+        cr_assert_eq(e, ERR_OK, "row %zu", i);
+        cr_expect_eq(file.size, strlen(files[i].text), "row %zu: %zu bytes", i, file.size);
+        cr_expect_str_eq((char *)file.data, files[i].text, "row %zu", i);
+    }
+}
+
+Test(text, it_may_not_grow_past_its_limit)
+{
+    BUF_SCOPED file = { 0 };
+    const char *why = NULL;
+    cr_assert_eq(buf_append(&file, bytes_of("\xff\xfe\xac\x20\xac\x20", 6), 6), ERR_OK);
+    cr_expect_eq(text_clean(&file, 5, &why), ERR_TOO_LARGE);
+    cr_expect_eq(text_clean(&file, 6, &why), ERR_OK);
+}
+
+static char path[] = "/tmp/base_text.XXXXXX";
+
+/* The member's address, or the message. */
+static const char *read_member(const char *bytes, size_t size)
+{
+    static char member[LIMIT_ADDRESS], error[256];
+    const struct config_key key = { "cluster",      "member", CONFIG_TEXT, member,
+                                    sizeof(member), 0,        0,           NULL };
+    FILE *file = fopen(path, "we");
+    cr_assert_not_null(file);
+    cr_assert_eq(fwrite(bytes, 1, size, file), size);
+    cr_assert_eq(fclose(file), 0);
+    return config_read(path, &key, 1, error, sizeof(error)) == ERR_OK ? member : error;
+}
+
+static void expect_member(const char *bytes, size_t size)
+{
+    cr_expect_str_eq(read_member(bytes, size), "10.0.0.1:1792", "%s", bytes);
+}
+
+Test(text, a_configuration_saved_by_windows_was_refused)
+{
+    static const char plain[] = "[cluster]\r\nmember = 10.0.0.1:1792 # m1\r\n";
+    char wide[2 * sizeof(plain)] = "\xff\xfe";
+    const int fd = mkstemp(path);
+    cr_assert_geq(fd, 0);
+    (void)close(fd);
+    expect_member(plain, sizeof(plain) - 1);
+    for (size_t i = 0; i < sizeof(plain) - 1; i++) {
+        wide[2 + 2 * i] = plain[i];
+    }
+    expect_member(wide, sizeof(wide));
+    static const char *const typed[] = {
+        "\xef\xbb\xbf[cluster]\nmember=10.0.0.1:1792",
+        "[Cluster]\nMember = 10.0.0.1:1792",
+        "[ CLUSTER ]\n\tmember\t=\t10.0.0.1:1792\t",
+        "[cluster]\nmember = \"10.0.0.1:1792\" # \"m1\"",
+        "[cluster]\nmember\302\240=\302\24010.0.0.1:1792\302\240\n",
+    };
+    for (size_t i = 0; i < sizeof(typed) / sizeof(typed[0]); i++) {
+        expect_member(typed[i], strlen(typed[i]));
+    }
+    static const char quoted[] = "[cluster]\nmember = \"a # b\" # c";
+    cr_expect_str_eq(read_member(quoted, sizeof(quoted) - 1), "a # b");
+    cr_expect_not_null(strstr(read_member("\xff\xfe\0\0[\0\0\0", 8), "save it as UTF-8"));
+    (void)unlink(path);
+}

@@ -1,0 +1,884 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command without a daemon: tables, options, exit codes, password files,
+ * known cores, local verbs; and a client's verbs at a cluster that the test plays. */
+#include <criterion/criterion.h>
+#include <jansson.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/crypt/x509.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/cli/key/template.h"
+#include "client/cli/command/client_setup.h"
+#include "client/cli/command/setup.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+#include "tests/lib/fake/fake_cluster.h"
+
+static char directory[32] = "/tmp/cli_commands.XXXXXX";
+
+static const char *in_directory(const char *name)
+{
+    static char paths[8][128];
+    static unsigned next;
+    char *path = paths[next++ % 8];
+    (void)snprintf(path, 128, "%s/%s", directory, name);
+    return path;
+}
+
+static void make_directory(void)
+{
+    cr_assert_not_null(mkdtemp(directory));
+}
+
+static void remove_directory(void)
+{
+    char command[64];
+    (void)snprintf(command, sizeof(command), "rm -rf %s", directory);
+    cr_expect_eq(system(command), 0);
+}
+
+static char out_text[16384], err_text_said[4096];
+
+/* Runs the command with the words of one line. */
+static int run(const char *line)
+{
+    char copy[1024], *argv[32] = { NULL }, *rest = copy;
+    int argc = 0;
+    FILE *out = tmpfile(), *err = tmpfile();
+    (void)snprintf(copy, sizeof(copy), "%s", line);
+    while (rest != NULL && argc < 31) {
+        argv[argc++] = strsep(&rest, " ");
+    }
+    const int code = cli_main(argc, argv, out, err);
+    rewind(out);
+    rewind(err);
+    out_text[fread(out_text, 1, sizeof(out_text) - 1, out)] = '\0';
+    err_text_said[fread(err_text_said, 1, sizeof(err_text_said) - 1, err)] = '\0';
+    (void)fclose(out);
+    (void)fclose(err);
+    return code;
+}
+
+static void write_file(const char *name, const char *text, mode_t mode)
+{
+    const int fd = open(in_directory(name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+    cr_assert_geq(fd, 0);
+    cr_assert_eq(write(fd, text, strlen(text)), (ssize_t)strlen(text));
+    (void)fchmod(fd, mode);
+    (void)close(fd);
+}
+
+/* -- tables ----------------------------------------------------------------------------- */
+
+Test(shell_exit, every_error_has_a_code, .timeout = 60)
+{
+    static const int allowed[] = { 1, 2, 3, 4, 5, 6, 7, 70 };
+    cr_expect_eq(cli_exit_code(ERR_OK), 0);
+    for (unsigned e = 1; e < ERR_COUNT; e++) {
+        if (err_from_wire(e) != (enum err)e) {
+            continue; /* a number that is nobody's */
+        }
+        bool known = false;
+        for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++) {
+            known = known || cli_exit_code((enum err)e) == allowed[i];
+        }
+        cr_expect(known, "%s", err_name((enum err)e));
+        /* Internal must be meant: only these. */
+        const bool internal = e == ERR_NOMEM || e == ERR_WORKER_DIED || e == ERR_IO ||
+                              e == ERR_CORRUPT || e == ERR_CRYPTO || e == ERR_PROTOCOL;
+        cr_expect_eq(cli_exit_code((enum err)e) == 70, internal, "%s", err_name((enum err)e));
+    }
+    cr_expect_eq(cli_exit_code(ERR_SEALED), 7);
+    cr_expect_eq(cli_exit_code(ERR_PIN_INCORRECT), 4);
+    cr_expect_eq(cli_exit_code(ERR_NOTFOUND), 5);
+    cr_expect_eq(cli_exit_code(ERR_EXISTS), 6);
+    cr_expect_eq(cli_exit_code(ERR_UNREACHABLE), 3);
+    cr_expect_eq(cli_exit_code((enum err)9999), 70);
+}
+
+Test(shell_table, every_row_can_be_read, .timeout = 60)
+{
+    size_t rows = 0;
+    for (; command_at(rows) != NULL; rows++) {
+        struct command_login login[CLI_LOGINS];
+        struct command_argument argument[CLI_ARGUMENTS];
+        size_t count = 0, used = 0;
+        const struct cli_command *v = command_at(rows);
+        cr_expect_eq(command_logins(v, login, &count), ERR_OK, "%s", v->name);
+        for (size_t i = 0; i < count; i++) {
+            cr_expect(login[i].role <= 8 && login[i].purpose[0] != '\0');
+        }
+        cr_expect_eq(command_arguments(v, argument, &count), ERR_OK, "%s", v->name);
+        const char *words[2] = { v->name, NULL };
+        char copy[64];
+        (void)snprintf(copy, sizeof(copy), "%s", v->name);
+        char *second = strchr(copy, ' ');
+        if (second != NULL) {
+            *second++ = '\0';
+            words[0] = copy;
+            words[1] = second;
+        }
+        const struct cli_command *found = command_find(words, second == NULL ? 1 : 2, &used);
+        cr_expect_not_null(found);
+        cr_expect_str_eq(found->name, v->name);
+        cr_expect_eq(used, second == NULL ? 1 : 2);
+    }
+    cr_expect_geq(rows, 20);
+}
+
+/* A local verb around a daemon's row asks for the same passwords. */
+Test(shell_table, local_rows_agree_with_admin_rows, .timeout = 60)
+{
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        const struct cli_command *v = command_at(n), *admin = command_admin(v->name);
+        if (v->run != NULL && admin != NULL) {
+            cr_expect_str_eq(v->logins, admin->logins, "%s", v->name);
+        }
+    }
+}
+
+Test(shell_table, broken_rows_are_reported, .timeout = 60)
+{
+    static const char *const broken[] = { "so",
+                                          "so:1",
+                                          "so:x:set",
+                                          "so:9:set",
+                                          "so:1:steal",
+                                          ":1:set",
+                                          "a:1:set b:1:set c:1:set d:1:set e:1:set" };
+    struct command_login login[CLI_LOGINS];
+    struct command_argument argument[CLI_ARGUMENTS];
+    size_t count = 0;
+    for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++) {
+        const struct cli_command v = { .name = "x", .logins = broken[i] };
+        cr_expect_eq(command_logins(&v, login, &count), ERR_MALFORMED, "%s", broken[i]);
+    }
+    const struct cli_command open = { .name = "x", .arguments = "<label" };
+    cr_expect_eq(command_arguments(&open, argument, &count), ERR_MALFORMED);
+    const struct cli_command good = { .name = "x", .arguments = "<a> <b> [c]" };
+    cr_expect_eq(command_arguments(&good, argument, &count), ERR_OK);
+    cr_expect_eq(count, 3);
+    cr_expect_str_eq(argument[1].name, "b");
+    cr_expect(argument[2].optional && !argument[1].optional);
+}
+
+/* -- the line ----------------------------------------------------------------------------- */
+
+Test(cli_line, mistakes_are_usage_errors_with_words, .timeout = 60)
+{
+    static const char *const wrong[] = {
+        "ringkeep",
+        "ringkeep nonsense",
+        "ringkeep init",
+        "ringkeep init a b",
+        "ringkeep status --pin 1234",
+        "ringkeep status --password x",
+        "ringkeep status --socket",
+        "ringkeep init l --so-pin-fd x",
+        "ringkeep init l --so-pin-fd 3 --so-pin-file f",
+        "ringkeep cluster",
+        "ringkeep keyring assign k",
+    };
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        cr_expect_eq(run(wrong[i]), 2, "%s", wrong[i]);
+        cr_expect_eq(strncmp(err_text_said, "ringkeep: ", 10), 0, "%s", err_text_said);
+        cr_expect_eq(out_text[0], '\0');
+    }
+}
+
+Test(cli_line, help_and_version_need_no_daemon, .timeout = 60)
+{
+    cr_expect_eq(run("ringkeep --version"), 0);
+    cr_expect_not_null(strstr(out_text, RINGKEEP_VERSION));
+    cr_expect_eq(run("ringkeep help"), 0);
+    cr_expect_not_null(strstr(out_text, "cluster authorize"));
+    cr_expect_null(strstr(out_text, "\n  challenge "), "not for people");
+    cr_expect_eq(run("ringkeep --help"), 0);
+    cr_expect_eq(run("ringkeep cluster create --help"), 0);
+    cr_expect_not_null(strstr(out_text, "--domain-pin-file"));
+    cr_expect_eq(run("ringkeep help member join"), 0);
+    cr_expect_not_null(strstr(out_text, "--so-pin-file"));
+}
+
+Test(cli_line, no_daemon_is_unreachable, .timeout = 60)
+{
+    cr_expect_eq(run("ringkeep --socket /nonexistent/admin.sock status --json"), 3);
+    cr_expect_not_null(strstr(out_text, "\"ok\": false"));
+    cr_expect_not_null(strstr(out_text, "\"error\": \"UNREACHABLE\""));
+    cr_expect_not_null(strstr(err_text_said, "is ringkeepd running"));
+}
+
+/* -- passwords ------------------------------------------------------------------------------ */
+
+static struct cli quiet_shell(void)
+{
+    struct cli s = { 0 };
+    s.out = tmpfile();
+    s.err = tmpfile();
+    return s;
+}
+
+static void end_shell(struct cli *s)
+{
+    (void)fclose(s->out);
+    (void)fclose(s->err);
+}
+
+static enum err read_password(const char *name, struct cli_password *p)
+{
+    struct cli s = quiet_shell();
+    const enum err e = password_read_file(&s, in_directory(name), p);
+    end_shell(&s);
+    return e;
+}
+
+#define DOMAIN "babab-dadad-fafaf-gagag-hihih-jojoj-kukuk-lalal"
+
+Test(cli_password,
+     a_generated_domain_secret_is_taken_as_ssh_users_copy_it,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    static const struct {
+        const char *file, *secret;
+    } rows[] = {
+        { DOMAIN "\n", DOMAIN },
+        { "\xef\xbb\xbf    " DOMAIN " \r\n \r\n", DOMAIN },
+        { "BABAB DADAD FAFAF GAGAG\nhihih - jojoj\tKukuk\xc2\xa0lalal", DOMAIN },
+        { "\"BABAB dadad fafaf gagag hihih jojoj kukuk lalal\"",
+          "BABAB dadad fafaf gagag hihih jojoj kukuk lalal" },
+        { "A Secret Of My Own ", "A Secret Of My Own " },
+        { DOMAIN " B", DOMAIN " B" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct cli s = quiet_shell();
+        struct cli_password p;
+        write_file("domain", rows[i].file, 0600);
+        s.options.source[s.options.source_count++] =
+            (struct cli_source){ "domain", in_directory("domain"), -1 };
+        cr_assert_eq(password_get(&s, "domain", "domain secret", false, &p), ERR_OK, "row %zu", i);
+        cr_expect(bytes_equal(bytes_of(p.data, p.size), bytes_of_text(rows[i].secret)), "row %zu",
+                  i);
+        end_shell(&s);
+    }
+}
+
+Test(cli_password,
+     files_are_for_their_owner_alone,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    struct cli_password p;
+    write_file("good", "secret words\n", 0600);
+    cr_assert_eq(read_password("good", &p), ERR_OK);
+    cr_expect_eq(p.size, 12);
+    cr_expect_arr_eq(p.data, "secret words", 12);
+    write_file("strict", "x", 0400);
+    cr_expect_eq(read_password("strict", &p), ERR_OK);
+    write_file("two", "a\n\n", 0600);
+    cr_assert_eq(read_password("two", &p), ERR_OK);
+    cr_expect_eq(p.size, 2, "one newline is dropped, not more");
+    write_file("open", "secret\n", 0644);
+    cr_expect_eq(read_password("open", &p), ERR_USAGE);
+    write_file("group", "secret\n", 0620);
+    cr_expect_eq(read_password("group", &p), ERR_USAGE);
+    write_file("empty", "\n", 0600);
+    cr_expect_eq(read_password("empty", &p), ERR_PIN_LENGTH);
+    char text[LIMIT_PASSWORD + 3];
+    memset(text, 'a', sizeof(text));
+    text[LIMIT_PASSWORD + 1] = '\0';
+    write_file("long", text, 0600);
+    cr_expect_eq(read_password("long", &p), ERR_PIN_LENGTH);
+    text[LIMIT_PASSWORD] = '\n';
+    write_file("longest", text, 0600);
+    cr_expect_eq(read_password("longest", &p), ERR_OK);
+    cr_expect_eq(p.size, LIMIT_PASSWORD);
+    cr_expect_eq(read_password("absent", &p), ERR_USAGE);
+    cr_assert_eq(mkfifo(in_directory("pipe"), 0600), 0);
+    cr_expect_eq(read_password("pipe", &p), ERR_USAGE, "and does not hang");
+    if (geteuid() == 0) {
+        cr_assert_eq(chown(in_directory("good"), 12345, 12345), 0);
+        cr_expect_eq(read_password("good", &p), ERR_USAGE);
+    }
+}
+
+Test(cli_password, descriptors_serve_too, .timeout = 60)
+{
+    struct cli s = quiet_shell();
+    struct cli_password p;
+    int ends[2];
+    cr_assert_eq(pipe(ends), 0);
+    cr_assert_eq(write(ends[1], "from a pipe\n", 12), 12);
+    (void)close(ends[1]);
+    (void)snprintf(s.options.source[0].purpose, CLI_PURPOSE, "so");
+    s.options.source[0].fd = ends[0];
+    s.options.source_count = 1;
+    cr_assert_eq(password_get(&s, "so", "HSM SO password", true, &p), ERR_OK);
+    cr_expect_eq(p.size, 11);
+    (void)close(ends[0]);
+    end_shell(&s);
+}
+
+/* -- known cores ------------------------------------------------------------------------------- */
+
+static struct known_core core_of(uint8_t fill)
+{
+    struct known_core k;
+    memset(&k, fill, sizeof(k));
+    return k;
+}
+
+Test(shell_cores,
+     a_changed_core_is_refused_until_init,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    struct cli s = quiet_shell();
+    struct stat info;
+    uint8_t id[32];
+    struct known_core a = core_of(1), b = core_of(2);
+    s.options.pins = in_directory("cores");
+    s.options.socket = "/run/m1.sock";
+    cr_expect_eq(known_cores_check(&s, &a), ERR_OK, "new here");
+    cr_expect_eq(known_cores_check(&s, &a), ERR_OK);
+    cr_assert_eq(stat(in_directory("cores"), &info), 0);
+    cr_expect_eq(info.st_mode & 0777, 0600);
+    cr_expect_eq(known_cores_check(&s, &b), ERR_IDENTITY);
+    struct known_core changed = a;
+    changed.ak_pub[5] ^= 1;
+    cr_expect_eq(known_cores_check(&s, &changed), ERR_IDENTITY, "same core, another AK");
+    cr_expect_not_null(strstr(cli_last_error(), "no password is sent"));
+    s.options.socket = "/run/m2.sock";
+    cr_expect_eq(known_cores_check(&s, &b), ERR_OK, "another member");
+    s.options.socket = "/run/m1.sock";
+    struct known_core third = core_of(3);
+    cr_assert_eq(known_cores_replace(&s, &third), ERR_OK);
+    cr_expect_eq(known_cores_check(&s, &third), ERR_OK);
+    cr_expect_eq(known_cores_check(&s, &a), ERR_IDENTITY);
+    cr_expect(known_cores_has(&s, b.core_id, id));
+    cr_expect_arr_eq(id, b.id_pub, 32);
+    cr_expect_not(known_cores_has(&s, a.core_id, id));
+    write_file("cores", "# mine\nnonsense\n", 0600);
+    cr_expect_eq(known_cores_check(&s, &a), ERR_CONFIG, "a broken file trusts nobody");
+    end_shell(&s);
+}
+
+/* As an editor saves it: each line ends in \r\n, each character has so many bytes. */
+static void save_as(const char *name, const char *mark, size_t bytes)
+{
+    BUF_SCOPED saved = { 0 };
+    struct cli s = quiet_shell();
+    cr_assert_eq(cli_file_read(&s, in_directory("cores"), 4096, &saved), ERR_OK);
+    FILE *f = fopen(in_directory(name), "we");
+    cr_assert(f != NULL && fputs(mark, f) >= 0);
+    for (size_t i = 0; i < saved.size; i++) {
+        const char both[2][2] = { { '\r', 0 }, { (char)saved.data[i], 0 } };
+        const size_t first = saved.data[i] == '\n' ? 0 : 1;
+        for (size_t n = first; n < 2; n++) {
+            cr_assert_eq(fwrite(both[n], 1, bytes, f), bytes);
+        }
+    }
+    cr_assert_eq(fclose(f), 0);
+    end_shell(&s);
+}
+
+Test(shell_cores,
+     a_file_that_an_editor_saved_pinned_no_core,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    static const struct {
+        const char *name, *mark;
+        size_t bytes;
+    } saved[] = { { "crlf", "", 1 }, { "marked", "\xef\xbb\xbf", 1 }, { "utf16", "\xff\xfe", 2 } };
+    struct cli s = quiet_shell();
+    const struct known_core a = core_of(1), b = core_of(2);
+    s.options.pins = in_directory("cores");
+    s.options.socket = "/run/m1.sock";
+    cr_assert_eq(known_cores_check(&s, &a), ERR_OK);
+    for (size_t i = 0; i < sizeof(saved) / sizeof(saved[0]); i++) {
+        save_as(saved[i].name, saved[i].mark, saved[i].bytes);
+        s.options.pins = in_directory(saved[i].name);
+        cr_expect_eq(known_cores_check(&s, &b), ERR_IDENTITY, "%s", saved[i].name);
+        cr_expect_eq(known_cores_check(&s, &a), ERR_OK, "%s", saved[i].name);
+    }
+    end_shell(&s);
+}
+
+/* -- local verbs ----------------------------------------------------------------------------------
+ */
+
+Test(shell_client,
+     init_makes_a_key_once,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    char line[256], first[sizeof(out_text)];
+    struct stat info;
+    (void)snprintf(line, sizeof(line), "ringkeep client init %s --json", in_directory("c"));
+    cr_assert_eq(run(line), 0);
+    (void)snprintf(first, sizeof(first), "%s", out_text);
+    cr_expect_not_null(strstr(first, "spki_sha256"));
+    cr_assert_eq(stat(in_directory("c/client.key"), &info), 0);
+    cr_expect_eq(info.st_mode & 0777, 0600);
+    cr_assert_eq(run(line), 0);
+    cr_expect_str_eq(out_text, first, "the key stays");
+}
+
+static void expect_content(const char *name, const char *content)
+{
+    struct cli s = quiet_shell();
+    BUF_SCOPED found = { 0 };
+    cr_assert_eq(cli_file_read(&s, in_directory(name), 4096, &found), ERR_OK, "%s",
+                 cli_last_error());
+    cr_expect(bytes_equal(buf_bytes(&found), bytes_of_text(content)), "%s: %.*s", name,
+              (int)found.size, (char *)found.data);
+    end_shell(&s);
+}
+
+#define CONFIG(id, member) "[client]\n[cluster]\nid = " id "\nmember = " member "\n"
+#define ID_OF_1 "01010101010101010101010101010101"
+
+Test(shell_client,
+     a_registration_again_lost_what_ssh_users_had_written,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    static const char first[] = CONFIG(ID_OF_1, "m1:1792"), fresh[] = CONFIG(ID_OF_1, "m9:1792");
+    static const char extended[] =
+        CONFIG(ID_OF_1,
+               "m2:1792") "[cluster 1]\nid = 02020202020202020202020202020202\nmember = n1:1792\n";
+    static const char other[] = CONFIG("02020202020202020202020202020202", "n1:1792"),
+                      broken[] = "[cluster]\nnothing\n";
+    struct client_setup_members members = { .address = { "m9:1792" }, .count = 1 };
+    struct cli s = quiet_shell();
+    uint8_t id[ID_SIZE];
+    memset(id, 1, sizeof(id));
+    const char *path = in_directory("ringkeep.conf");
+    cr_assert_eq(client_setup_config(&s, path, id, bytes_of_text(first), &members), ERR_OK);
+    expect_content("ringkeep.conf", first);
+    write_file("ringkeep.conf", extended, 0644);
+    cr_assert_eq(client_setup_config(&s, path, id, bytes_of_text(fresh), &members), ERR_OK);
+    expect_content("ringkeep.conf", extended);
+    write_file("ringkeep.conf", other, 0644);
+    cr_assert_eq(client_setup_config(&s, path, id, bytes_of_text(fresh), &members), ERR_OK);
+    expect_content("ringkeep.conf", fresh);
+    write_file("ringkeep.conf", broken, 0644);
+    cr_assert_eq(client_setup_config(&s, path, id, bytes_of_text(fresh), &members), ERR_OK);
+    expect_content("ringkeep.conf", fresh);
+    expect_content("ringkeep.conf.1", other);
+    expect_content("ringkeep.conf.2", broken);
+    rewind(s.err);
+    err_text_said[fread(err_text_said, 1, sizeof(err_text_said) - 1, s.err)] = '\0';
+    cr_expect_not_null(strstr(err_text_said, "names this cluster already and stays as it is"));
+    cr_expect_not_null(strstr(err_text_said, "ringkeep.conf.1: it is of another cluster"));
+    cr_expect_not_null(strstr(err_text_said, "the old configuration is kept as"));
+    end_shell(&s);
+}
+
+/* After a restore the cluster has its id of before, and other machines. */
+Test(shell_client,
+     a_client_registered_again_kept_only_dead_addresses,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+    static const char kept[] = CONFIG(ID_OF_1, "m1:1792"), fresh[] = CONFIG(ID_OF_1, "m9:1792");
+    static const char elsewhere[] =
+        "[client]\nkey = other/client.key\n[cluster]\nid = " ID_OF_1 "\nmember = m1:1792\n";
+    struct client_setup_members members = { .address = { "m8:1792", "m9:1792" }, .count = 2 };
+    struct cli s = quiet_shell();
+    uint8_t id[ID_SIZE];
+    memset(id, 1, sizeof(id));
+    write_file("ringkeep.conf", kept, 0644);
+    cr_assert_eq(
+        client_setup_config(&s, in_directory("ringkeep.conf"), id, bytes_of_text(fresh), &members),
+        ERR_OK);
+    expect_content("ringkeep.conf", kept);
+    expect_content(
+        "login.state.members",
+        "# members of the cluster, as last told; written by libringkeep\nm8:1792\nm9:1792\n");
+    write_file("ringkeep.conf", elsewhere, 0644);
+    cr_assert_eq(
+        client_setup_config(&s, in_directory("ringkeep.conf"), id, bytes_of_text(fresh), &members),
+        ERR_OK);
+    expect_content("ringkeep.conf", fresh);
+    expect_content("ringkeep.conf.1", elsewhere);
+    end_shell(&s);
+}
+
+/* `setup` takes an address in digits and a name of 32 bytes; a configuration may have others. */
+Test(cli_setup,
+     a_valid_configuration_was_refused,
+     .init = make_directory,
+     .fini = remove_directory,
+     .timeout = 60)
+{
+#define NAME_OF_33 "my-member-with-a-name-of-33-bytes"
+    static const struct {
+        const char *text;
+        enum err e;
+    } rows[] = {
+        { "[member]\nname = m1\nclient = 127.0.0.1:1792\n", ERR_OK },
+        { "[member]\nname = m1\nclient = m1.example:1792\n[bind]\nclient = 127.0.0.1:1792\n",
+          ERR_OK },
+        { "[member]\nname = " NAME_OF_33 "\nclient = 127.0.0.1:1792\n", ERR_OK },
+        { "[member]\nname = m2\nclient = m1.example:1792\n", ERR_EXISTS },
+        { "[member]\nname = " NAME_OF_33 "\nclient = 127.0.0.2:1792\n", ERR_EXISTS },
+        { "[member]\nname = m1\nclient = [::1]:1792\n", ERR_EXISTS },
+    };
+    struct cli s = quiet_shell();
+    struct setup x = { .s = &s, .name = "m1", .host = "127.0.0.1", .port = 1792 };
+    s.options.dir = directory;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        write_file("ringkeepd.conf", rows[i].text, 0644);
+        cr_expect_eq(setup_fits(&x), rows[i].e, "row %zu: %s", i, cli_last_error());
+    }
+    end_shell(&s);
+}
+
+Test(shell_key, types_become_templates, .timeout = 60)
+{
+    static const char *const good[] = { "rsa:2048", "rsa:3072", "ec:P-256", "ec:P-384",
+                                        "ec:P-521", "aes:128",  "aes:256" };
+    static const char *const bad[] = { "rsa",      "rsa:",       "rsa:x",  "rsa:2047",
+                                       "ec:P-255", "aes:999999", "des:56", "" };
+    struct cli s = quiet_shell();
+    s.options.label = "signer";
+    s.options.id = "0a0b";
+    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+        BUF_SCOPED own = { 0 };
+        BUF_SCOPED pub = { 0 };
+        uint64_t mechanism = 0;
+        s.options.type = good[i];
+        cr_assert_eq(key_template_make(&s, &mechanism, &own, &pub), ERR_OK, "%s", good[i]);
+        cr_expect_eq(template_check(buf_bytes(&own)), ERR_OK);
+        cr_expect_eq(template_check(buf_bytes(&pub)), ERR_OK);
+        cr_expect_eq(pub.size == 0, good[i][0] == 'a');
+    }
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+        BUF_SCOPED own = { 0 };
+        BUF_SCOPED pub = { 0 };
+        uint64_t mechanism = 0;
+        s.options.type = bad[i];
+        cr_expect_eq(key_template_make(&s, &mechanism, &own, &pub), ERR_USAGE, "%s", bad[i]);
+    }
+    end_shell(&s);
+}
+
+Test(shell_key, a_list_that_fails_halfway_is_still_one_json_document, .timeout = 60)
+{
+    char text[512] = "";
+    struct cli s = { .out = fmemopen(text, sizeof text, "w") };
+    json_t *rows = json_array();
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(json_array_append_new(rows, json_pack("{si}", "handle", i)), 0);
+        output_json_rows(&s, rows);
+    }
+    output_failure(&s, ERR_TIMEOUT);
+    cr_assert_eq(fclose(s.out), 0);
+    json_t *whole = json_loads(text, 0, NULL);
+    cr_expect(json_is_false(json_object_get(whole, "ok")), "%s", text);
+    cr_expect_eq(json_array_size(json_object_get(whole, "rows")), 2);
+    json_decref(whole);
+    json_decref(rows);
+}
+
+/* -- at a cluster
+ * ------------------------------------------------------------------------------------- */
+
+static struct fake_cluster f;
+
+/* Objects of its keyring, by handle. */
+static struct {
+    uint64_t class;
+    const char *label;
+    uint8_t id;
+    struct buf attributes;
+} objects[] = {
+    { CKO_PRIVATE_KEY, "web", 1, { 0 } },  { CKO_PUBLIC_KEY, "web", 1, { 0 } },
+    { CKO_CERTIFICATE, "web", 1, { 0 } },  { CKO_PRIVATE_KEY, "db", 2, { 0 } },
+    { CKO_PRIVATE_KEY, "mail", 2, { 0 } }, { CKO_SECRET_KEY, "disk", 3, { 0 } },
+    { CKO_PRIVATE_KEY, "vpn", 3, { 0 } },  { CKO_SECRET_KEY, "tape", 4, { 0 } },
+};
+#define OBJECTS (sizeof(objects) / sizeof(objects[0]))
+
+/* Each object has attributes of its own, and the member is of this release. */
+static void refine(const struct frame *request, struct buf *out)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    struct frame answer = { 0 };
+    size_t used = 0;
+    void *message = NULL;
+    cr_assert_eq(frame_parse(buf_bytes(out), LIMIT_FRAME_CLIENT, &answer, &used), ERR_OK);
+    cr_assert_eq(message_unpack(&ringkeep__reply__descriptor, answer.payload, &arena, &message),
+                 ERR_OK);
+    Ringkeep__Reply *reply = message;
+    reply->has_minor = request->type == FRAME_HELLO;
+    reply->minor = PROTOCOL_MINOR;
+    for (size_t i = 0; request->type == FRAME_FIND && i < reply->n_objects; i++) {
+        const struct buf *own = &objects[reply->objects[i]->handle - 1].attributes;
+        reply->objects[i]->attributes = client_pb_of(own->data, own->size);
+    }
+    BUF_SCOPED whole = { 0 };
+    cr_assert_eq(message_append(&whole, answer.type, answer.request, reply, LIMIT_FRAME_CLIENT),
+                 ERR_OK);
+    buf_clear(out);
+    cr_assert_eq(buf_append(out, buf_bytes(&whole), LIMIT_FRAME_CLIENT), ERR_OK);
+}
+
+static void open_cluster(void)
+{
+    make_directory();
+    fake_cluster_open(&f, 1, 1);
+    write_file("pin", f.password, 0600);
+    for (size_t i = 0; i < OBJECTS; i++) {
+        struct buf *list = &objects[i].attributes;
+        cr_assert_eq(template_put_u64(list, CKA_CLASS, objects[i].class), ERR_OK);
+        cr_assert_eq(template_put(list, CKA_LABEL, bytes_of_text(objects[i].label)), ERR_OK);
+        cr_assert_eq(template_put(list, CKA_ID, bytes_of(&objects[i].id, 1)), ERR_OK);
+        f.object[i] = (struct fake_object){ .object_id = { (uint8_t)(0xa0 + i) },
+                                            .handle = i + 1,
+                                            .is_private = true };
+    }
+    f.object_count = OBJECTS;
+    f.twist = refine;
+}
+
+static void close_cluster(void)
+{
+    fake_cluster_close(&f);
+    remove_directory();
+}
+
+static int run_at(const char *words)
+{
+    char line[512];
+    (void)snprintf(line, sizeof(line), "ringkeep --config %s %s",
+                   fake_cluster_path(&f, "ringkeep.conf"), words);
+    return run(line);
+}
+
+static int run_key(const char *words)
+{
+    char line[256];
+    (void)snprintf(line, sizeof(line), "key %s --pin-file %s", words, in_directory("pin"));
+    return run_at(line);
+}
+
+Test(shell_key,
+     destroy_took_all_keys_of_an_id,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    cr_expect_eq(run_key("destroy signing 02"), 2, "%s", err_text_said);
+    cr_expect_not_null(
+        strstr(err_text_said, "private key a3000000000000000000000000000000 'db', private key a4"),
+        "%s", err_text_said);
+    cr_expect_eq(run_key("destroy signing 03"), 2, "%s", err_text_said);
+    cr_expect_not_null(strstr(err_text_said, "stands for several keys, and nothing was destroyed"),
+                       "%s", err_text_said);
+    cr_expect_eq(f.object_count, OBJECTS, "a secret key and a private one are no pair");
+    cr_assert_eq(run_key("destroy signing 01"), 0, "%s", err_text_said);
+    cr_expect_str_eq(out_text, "ok\n");
+    cr_expect_not_null(
+        strstr(err_text_said, "destroyed private key a0000000000000000000000000000000 'web'"), "%s",
+        err_text_said);
+    cr_expect_eq(f.object_count, OBJECTS - 3, "a pair and its certificate");
+    cr_expect_eq(run_key("destroy signing a3000000000000000000000000000000"), 0, "%s",
+                 err_text_said);
+    cr_expect_eq(run_key("destroy signing 04 --json"), 0, "%s", err_text_said);
+    cr_expect_not_null(strstr(out_text, "{\"ok\": true, \"rows\": [{\"object\": \"a7"), "%s",
+                       out_text);
+    cr_expect_eq(f.object_count, OBJECTS - 5);
+}
+
+/* The member's log names it. */
+Test(shell_key,
+     what_no_core_can_open_could_not_be_destroyed,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    cr_expect_eq(run_key("destroy signing f0000000000000000000000000000000"), 0, "%s",
+                 err_text_said);
+    cr_expect_not_null(strstr(err_text_said, "destroyed object f0000000000000000000000000000000\n"),
+                       "%s", err_text_said);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_DESTROY), 1,
+                 "the member knows whether it is there");
+    cr_expect_eq(run_key("destroy signing f0"), 5, "%s", err_text_said);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_DESTROY), 1);
+    fake_cluster_script(&f, 0, FRAME_DESTROY, FAKE_ERROR, ERR_NOTFOUND, 0);
+    cr_expect_eq(run_key("destroy signing f1000000000000000000000000000000"), 5, "%s",
+                 err_text_said);
+    cr_expect_not_null(
+        strstr(err_text_said,
+               "no object 'f1000000000000000000000000000000' in this keyring: 'ringkeep key list'"),
+        "%s", err_text_said);
+}
+
+/* Another object's CKA_ID may be the same bytes. */
+Test(shell_key,
+     an_object_id_is_of_one_object,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    cr_assert_eq(
+        template_put(&objects[0].attributes, CKA_ID, bytes_of(f.object[3].object_id, ID_SIZE)),
+        ERR_OK);
+    cr_expect_eq(run_key("destroy signing a3000000000000000000000000000000"), 0, "%s",
+                 err_text_said);
+    cr_expect_eq(f.object_count, OBJECTS - 1);
+    cr_expect_eq(f.object[0].handle, 1);
+}
+
+/* One object, with a blob where it is the session's. */
+static enum err answer_kem(unsigned type, Ringkeep__Reply *reply)
+{
+    static Ringkeep__ObjectInfo made, *pointer = &made;
+    static ProtobufCBinaryData blob;
+    ringkeep__object_info__init(&made);
+    made.object_id = client_pb_of("0123456789abcdef", ID_SIZE);
+    made.attributes = client_pb_of(objects[5].attributes.data, objects[5].attributes.size);
+    reply->n_objects = 1;
+    reply->objects = &pointer;
+    if (type == FRAME_ENCAPSULATE) {
+        blob = client_pb_of("session blob", 12);
+        reply->n_blobs = 1;
+        reply->blobs = &blob;
+        reply->has_data = 1;
+        reply->data = client_pb_of("other half", 10);
+    }
+    return type == FRAME_ENCAPSULATE || type == FRAME_COPY ? ERR_OK : ERR_UNSUPPORTED;
+}
+
+Test(shell_key,
+     encapsulate_kept_a_secret_whose_other_half_was_lost,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    char line[128];
+    f.other = answer_kem;
+    cr_expect_eq(run_key("encapsulate signing web --out /nonexistent/sent"), 70, "%s",
+                 err_text_said);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_ENCAPSULATE), 1);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_COPY), 0, "nothing is stored");
+    cr_expect_str_eq(out_text, "");
+    (void)snprintf(line, sizeof(line), "encapsulate signing web --out %s", in_directory("sent"));
+    cr_expect_eq(run_key(line), 0, "%s", err_text_said);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_COPY), 1);
+    cr_expect_not_null(strstr(out_text, "secret key"), "%s", out_text);
+    expect_content("sent", "other half");
+    fake_cluster_script(&f, 0, FRAME_COPY, FAKE_ERROR, ERR_FULL, 0);
+    cr_expect_neq(run_key(line), 0);
+    cr_expect_not_null(strstr(err_text_said, "the file that was written is of no use"), "%s",
+                       err_text_said);
+}
+
+/* -- certificates that end
+ * ------------------------------------------------------------------------------- */
+
+static struct fake_cluster g; /* the second one of the file */
+static struct buf renewed[2]; /* of both clusters: the same certificates again */
+
+static enum err answer_renewal(unsigned type, Ringkeep__Reply *reply, const struct buf *der)
+{
+    reply->has_data = 1;
+    reply->data = client_pb_of(der->data, der->size);
+    return type == FRAME_RENEW ? ERR_OK : ERR_UNSUPPORTED;
+}
+
+static enum err answer_first(unsigned type, Ringkeep__Reply *reply)
+{
+    return answer_renewal(type, reply, &renewed[0]);
+}
+
+static enum err answer_second(unsigned type, Ringkeep__Reply *reply)
+{
+    return answer_renewal(type, reply, &renewed[1]);
+}
+
+/* What stands before a certificate in its file is no part of it, and goes when another is written.
+ */
+static void mark_old(struct fake_cluster *c, struct buf *der)
+{
+    cr_assert_eq(x509_cert_read(fake_cluster_path(c, "client.crt"), der), ERR_OK);
+    cr_assert_eq(x509_cert_write(fake_cluster_path(c, "client.crt"), buf_bytes(der)), ERR_OK);
+    FILE *file = fopen(fake_cluster_path(c, "client.crt"), "r+e");
+    char pem[2048];
+    cr_assert_not_null(file);
+    const size_t size = fread(pem, 1, sizeof(pem), file);
+    rewind(file);
+    cr_assert(fputs("old\n", file) >= 0 && fwrite(pem, 1, size, file) == size && fclose(file) == 0);
+}
+
+static bool is_old(struct fake_cluster *c)
+{
+    FILE *file = fopen(fake_cluster_path(c, "client.crt"), "re");
+    cr_assert_not_null(file);
+    const bool old = fgetc(file) == 'o';
+    (void)fclose(file);
+    return old;
+}
+
+Test(shell_client,
+     renew_forgot_all_clusters_but_the_first,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    char hex[2 * ID_SIZE + 1];
+    fake_cluster_open(&g, 1, 1);
+    FILE *config = fopen(fake_cluster_path(&f, "ringkeep.conf"), "ae");
+    cr_assert_not_null(config);
+    (void)fprintf(config, "[cluster 1]\nid = %s\nmember = %s\nfolder = %s\n",
+                  hex_from(bytes_of(g.cluster_id, ID_SIZE), hex), g.member[0].address, g.directory);
+    cr_assert_eq(fclose(config), 0);
+    mark_old(&f, &renewed[0]);
+    mark_old(&g, &renewed[1]);
+    f.other = answer_first;
+    g.other = answer_second;
+    fake_cluster_script(&f, 0, FRAME_RENEW, FAKE_ERROR, ERR_REFUSED, 1);
+    cr_expect_eq(run_at("client renew"), 1, "%s", err_text_said);
+    cr_expect_not_null(strstr(err_text_said, fake_cluster_path(&f, "client.crt")), "%s",
+                       err_text_said);
+    cr_expect_not_null(strstr(out_text, fake_cluster_path(&g, "client.crt")), "%s", out_text);
+    cr_expect(is_old(&f) && !is_old(&g), "one failure stops no other");
+    cr_expect_eq(run_at("client renew --json"), 0, "%s", err_text_said);
+    cr_expect_str_eq(out_text, "{\"ok\": true}\n");
+    cr_expect(!is_old(&f));
+    fake_cluster_close(&g);
+}
+
+/* Those of the fake end in some days. */
+Test(shell_client,
+     the_doctor_had_a_ca_renewed,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    (void)run_at("client doctor");
+    const char *own = strstr(out_text, "client.crt ends in "),
+               *ca = strstr(out_text, "ca.crt ends in ");
+    cr_assert(own != NULL && ca != NULL, "%s", out_text);
+    own = strstr(own, "-> ");
+    ca = strstr(ca, "-> ");
+    cr_expect_eq(strncmp(own, "-> run: ringkeep client renew\n", 30), 0, "%s", out_text);
+    cr_expect_eq(strncmp(ca, "-> a cluster's CA cannot be renewed: make a new cluster", 55), 0,
+                 "%s", out_text);
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passwords from files as editors and shells save them. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/internal.h"
+
+TestSuite(cli_passwords, .timeout = 60);
+
+struct given {
+    const char *text;
+    size_t size;
+};
+#define GIVEN(text)                                                                                \
+    {                                                                                              \
+        text, sizeof(text) - 1                                                                     \
+    }
+
+static enum err get(
+    const struct given *g, const char *purpose, bool is_new, struct cli_password *out, char *said)
+{
+    struct cli s = { .out = tmpfile(), .err = tmpfile() };
+    FILE *file = tmpfile(); /* read where it stands: at its beginning */
+    cr_assert_eq(fwrite(g->text, 1, g->size, file), g->size);
+    cr_assert_eq(fflush(file), 0);
+    rewind(file);
+    s.options.source[0] = (struct cli_source){ .fd = fileno(file) };
+    (void)snprintf(s.options.source[0].purpose, sizeof s.options.source[0].purpose, "%s", purpose);
+    s.options.source_count = 1;
+    const enum err e = password_get(&s, purpose, "keyring password", is_new, out);
+    rewind(s.err);
+    said[fread(said, 1, 255, s.err)] = '\0';
+    (void)fclose(s.out);
+    (void)fclose(s.err);
+    (void)fclose(file);
+    return e;
+}
+
+Test(cli_passwords, a_new_one_took_over_what_the_editor_added)
+{
+    static const struct given files[] = {
+        GIVEN("secret words"),
+        GIVEN("secret words\r\n"),
+        GIVEN("\xef\xbb\xbfsecret words\r\n"),
+        GIVEN("\xff\xfes\0e\0c\0r\0e\0t\0 \0w\0o\0r\0d\0s\0\r\0\n\0"),
+    };
+    struct cli_password p;
+    char said[256];
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        cr_assert_eq(get(&files[i], "new", true, &p, said), ERR_OK, "%zu: %s", i, said);
+        cr_expect_eq(p.size, 12, "%zu", i);
+        cr_expect_arr_eq(p.data, "secret words", 12);
+        cr_assert_eq(get(&files[i], "domain", false, &p, said), ERR_OK, "%zu: %s", i, said);
+        cr_expect_eq(p.size, 12, "%zu: the same key at each member", i);
+    }
+}
+
+Test(cli_passwords, a_present_one_goes_to_the_core_as_it_always_did)
+{
+    static const struct given file = GIVEN("secret words\r\n");
+    struct cli_password p;
+    char said[256];
+    cr_assert_eq(get(&file, "", false, &p, said), ERR_OK);
+    cr_expect_eq(p.size, 13);
+    cr_expect_eq(p.data[12], '\r');
+}
+
+Test(cli_passwords, what_cannot_be_read_or_seen_is_refused_by_its_cause)
+{
+    static const struct given tab = GIVEN("secret\twords\n"),
+                              bare = GIVEN("s\0e\0c\0r\0e\0t\0w\0o\0");
+    struct cli_password p;
+    char said[256];
+    cr_expect_eq(get(&tab, "new", true, &p, said), ERR_REFUSED);
+    cr_expect_not_null(strstr(said, "control character"));
+    cr_expect_eq(get(&bare, "", false, &p, said), ERR_USAGE);
+    cr_expect_not_null(strstr(said, "UTF-16"));
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Policies on the command line: options, templates, and what an export reads like. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/command/policy_text.h"
+
+TestSuite(cli_policies, .timeout = 60);
+
+static char said[4096];
+
+/* The shell with these values of --policy, up to NULL, and of --value. */
+static enum err parse(enum policy_scope scope,
+                      const char *const *given,
+                      const char *values,
+                      struct policy_changes *out)
+{
+    FILE *err = tmpfile();
+    struct cli s = { .out = stdout, .err = err };
+    s.options.value = values;
+    for (; given[s.options.policy_count] != NULL; s.options.policy_count++) {
+        s.options.policy[s.options.policy_count] = given[s.options.policy_count];
+    }
+    const enum err e = policy_text_options(&s, scope, out);
+    rewind(err);
+    said[fread(said, 1, sizeof(said) - 1, err)] = '\0';
+    (void)fclose(err);
+    return e;
+}
+
+Test(cli_policies, three_ways_to_say_the_same)
+{
+    static const char *const ways[][4] = { { "33=0", "37=1", "40=1", NULL },
+                                           { "33=0,37=1,40=1", NULL },
+                                           { "33,37,40", NULL },
+                                           { "40=1", "33,37", NULL } };
+    static const char *const values[] = { NULL, NULL, "0,1,1", "0,1" };
+    for (unsigned i = 0; i < 4; i++) {
+        struct policy_changes c;
+        cr_assert_eq(parse(POLICY_OF_KEYRING, ways[i], values[i], &c), ERR_OK, "way %u: %s", i,
+                     said);
+        cr_assert_eq(c.count, 3);
+        cr_expect(c.row[0].number == 33 && c.row[0].value == 0);
+        cr_expect(c.row[1].number == 37 && c.row[1].value == 1);
+        cr_expect(c.row[2].number == 40 && c.row[2].value == 1);
+    }
+}
+
+Test(cli_policies, a_name_is_as_good_as_its_number)
+{
+    static const char *const names[] = { "raw_rsa=1", NULL }, *const so[] = { "so_reset=1", NULL };
+    struct policy_changes c;
+    cr_assert_eq(parse(POLICY_OF_KEYRING, names, NULL, &c), ERR_OK);
+    cr_expect_eq(c.row[0].number, 18);
+    cr_assert_eq(parse(POLICY_OF_HSM, so, NULL, &c), ERR_OK);
+    cr_expect_eq(c.row[0].number, 15);
+    cr_expect_eq(parse(POLICY_OF_KEYRING, so, NULL, &c), ERR_USAGE, "a name of the other scope");
+}
+
+Test(cli_policies, what_cannot_be_read_is_said)
+{
+    static const struct {
+        const char *given[3], *values, *words;
+    } bad[] = {
+        { { NULL }, NULL, "say which policies" },
+        { { "33" }, NULL, "no value" },
+        { { "33=" }, NULL, "no value" },
+        { { "33=-1" }, NULL, "no value" },
+        { { "33=99999999999" }, NULL, "no value" },
+        { { "64=1" }, NULL, "no policy" },
+        { { "noise=1" }, NULL, "no policy" },
+        { { "33=1", "33=0" }, NULL, "twice" },
+        { { "33" }, "1,2", "more values" },
+    };
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+        struct policy_changes c;
+        cr_expect_eq(parse(POLICY_OF_KEYRING, bad[i].given, bad[i].values, &c), ERR_USAGE,
+                     "row %zu", i);
+        cr_expect_not_null(strstr(said, bad[i].words), "row %zu: %s", i, said);
+    }
+}
+
+static enum err read_template(const char *text, enum policy_scope scope, struct policy_changes *out)
+{
+    char path[] = "/tmp/cli_policies.XXXXXX";
+    FILE *err = tmpfile();
+    struct cli s = { .out = stdout, .err = err };
+    const int fd = mkstemp(path);
+    cr_assert_geq(fd, 0);
+    cr_assert_eq(write(fd, text, strlen(text)), (ssize_t)strlen(text));
+    (void)close(fd);
+    const enum err e = policy_text_template(&s, path, scope, out);
+    (void)unlink(path);
+    rewind(err);
+    said[fread(said, 1, sizeof(said) - 1, err)] = '\0';
+    (void)fclose(err);
+    return e;
+}
+
+static bool has(const struct policy_changes *c, unsigned number, uint32_t value)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        if (c->row[i].number == number) {
+            return c->row[i].value == value;
+        }
+    }
+    return false;
+}
+
+Test(cli_policies, an_export_reads_back_as_it_was)
+{
+    struct policy_set hsm, keyring;
+    struct policy_changes c;
+    BUF_SCOPED text = { 0 };
+    policy_set_initial(POLICY_OF_HSM, &hsm);
+    policy_set_initial(POLICY_OF_KEYRING, &keyring);
+    hsm.value[POLICY_HSM_KEYRINGS] = 7;
+    keyring.value[POLICY_RAW_RSA] = 1;
+    cr_assert_eq(policy_text_export(&hsm, &keyring, &text), ERR_OK);
+    cr_assert_eq(buf_append(&text, bytes_of("", 1), 65536), ERR_OK);
+    cr_expect_not_null(strstr((char *)text.data, "\n33 = 7  # keyrings\n"));
+    cr_assert_eq(read_template((char *)text.data, POLICY_OF_HSM, &c), ERR_OK, "%s", said);
+    cr_expect(has(&c, POLICY_HSM_KEYRINGS, 7));
+    cr_expect(has(&c, POLICY_HSM_NON_FIPS, 1), "initial values too");
+    cr_assert_eq(read_template((char *)text.data, POLICY_OF_KEYRING, &c), ERR_OK, "%s", said);
+    cr_expect(has(&c, POLICY_RAW_RSA, 1));
+    cr_expect_not(has(&c, POLICY_FORCE_STC, 0), "what cannot be set is left out");
+}
+
+Test(cli_policies, a_template_that_does_not_fit_says_every_line)
+{
+    struct policy_changes c;
+    const char *text = "# all wrong but one\n"
+                       "[hsm]\n"
+                       "33 = 0\n"
+                       "50 = 1  # modules\n"
+                       "16 = 1\n"
+                       "[keyring]\n"
+                       "raw_rsa = 2\n"
+                       "noise = 1\n"
+                       "18\n"
+                       "[other]\n";
+    static const char *const lines[] = {
+        ":3: 33 = 0: 1..3500", ":4: 50 = 1: not supported", ":7: raw_rsa = 2: 0..1", ":8: ", ":9: ",
+        ":10: [other]",        "6 lines cannot be"
+    };
+    cr_expect_eq(read_template(text, POLICY_OF_HSM, &c), ERR_POLICY);
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        cr_expect_not_null(strstr(said, lines[i]), "%s is missing in: %s", lines[i], said);
+    }
+    cr_expect_eq(read_template("33 = 1\n", POLICY_OF_HSM, &c), ERR_POLICY, "before any section");
+    cr_expect_eq(read_template("[hsm]\n33 = 1\n33 = 2\n", POLICY_OF_HSM, &c), ERR_POLICY, "twice");
+    cr_expect_eq(read_template("[hsm]\n33 = 1\n", POLICY_OF_HSM, &c), ERR_OK);
+}
+
+Test(cli_policies, a_template_saved_by_windows_was_refused)
+{
+    struct policy_changes c;
+    cr_assert_eq(read_template("\xef\xbb\xbf[Keyring]\r\nRaw_RSA = \"1\"\r\n33\xc2\xa0= 0",
+                               POLICY_OF_KEYRING, &c),
+                 ERR_OK, "%s", said);
+    cr_expect_eq(c.count, 2);
+    cr_expect(has(&c, POLICY_RAW_RSA, 1));
+}

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Secrets that exist once, in the hands of the command: the shares of a recovery key and the domain
+ * secret. No file that is in the way and no lost answer may take them from the administrator. */
+#include <sys/stat.h>
+
+#include "proto/backup/share.h"
+#include "proto/envelope.h"
+#include "proto/role.h"
+#include "tests/unit/client/cli/cli_member.h"
+
+TestSuite(secrets, .timeout = 60);
+
+static char directory[40];
+static enum {
+    MAKES,
+    LOSES,
+    OVERTAKEN,
+    REFUSES,
+    HANGS_UP,
+    DOUBTS
+} does; /* where it is asked for the secret */
+static unsigned made;
+
+static const char *in_directory(const char *name)
+{
+    static char path[96];
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    return path;
+}
+
+static bool is_there(const char *name)
+{
+    return access(in_directory(name), F_OK) == 0;
+}
+
+/* "" where there is none. */
+static const char *content(const char *name)
+{
+    static char was[1024];
+    FILE *f = fopen(in_directory(name), "re");
+    was[0] = '\0';
+    if (f != NULL) {
+        read_back(f, was, sizeof was);
+    }
+    return was;
+}
+
+static void write_data(const char *name, const void *data, size_t size, mode_t mode)
+{
+    FILE *f = fopen(in_directory(name), "we");
+    cr_assert(f != NULL && fwrite(data, 1, size, f) == size && fchmod(fileno(f), mode) == 0 &&
+              fclose(f) == 0);
+}
+
+static void write_pin(const char *name, mode_t mode)
+{
+    write_data(name, "a password 1\n", 13, mode);
+}
+
+/* -- a core that can be sealed to -----------------------------------------------------------------
+ */
+
+static const uint8_t ak_private[32] = { 8, 1 }, challenge[ID_SIZE] = { 1 },
+                     request_id[ID_SIZE] = { 2 };
+
+static void say_bytes(struct reply *r, const char *name, const uint8_t *data, size_t size)
+{
+    say(r, name, "", 0);
+    Ringkeep__AdminField *f = &r->field[r->m.n_fields - 1];
+    f->text = NULL;
+    f->has_data = 1;
+    f->data.data = (uint8_t *)(uintptr_t)data;
+    f->data.len = size;
+}
+
+static void say_challenge(struct reply *r)
+{
+    static uint8_t ak[32];
+    static const uint8_t id[32] = { 3 };
+    cr_assert_eq(x25519_public(ak_private, ak), ERR_OK);
+    say_bytes(r, "challenge", challenge, ID_SIZE);
+    say_bytes(r, "core", id, ID_SIZE);
+    say_bytes(r, "id", id, 32);
+    say_bytes(r, "ak", ak, 32);
+}
+
+/* Three, sealed to who gave the PO's password. */
+static void say_shares(const Ringkeep__AdminRequest *request, struct reply *r)
+{
+    static uint8_t sealed[3 * BACKUP_SHARE_SENT + ENVELOPE_REVEAL_OVERHEAD];
+    uint8_t shares[3 * BACKUP_SHARE_SENT] = { 0 }, packed[ENVELOPE_PIN_CONTEXT];
+    struct envelope_context context = { .role = ROLE_PO };
+    struct envelope_pin pin;
+    const ProtobufCBinaryData given = request->envelopes[0]->envelope;
+    memcpy(context.challenge, challenge, ID_SIZE);
+    envelope_pin_context(&context, packed);
+    cr_assert_eq(envelope_pin_open(bytes_of(given.data, given.len), ak_private, packed, &pin),
+                 ERR_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        shares[i * BACKUP_SHARE_SENT] = (uint8_t)(i + 1);
+    }
+    cr_assert_eq(envelope_reveal_seal(pin.ts, request_id, bytes_of(shares, sizeof shares), sealed),
+                 ERR_OK);
+    say_bytes(r, "shares", sealed, sizeof sealed);
+    say_bytes(r, "request", request_id, ID_SIZE);
+}
+
+static void answer(const Ringkeep__AdminRequest *request, struct reply *r)
+{
+    if (strcmp(request->command, "challenge") == 0) {
+        say_challenge(r);
+        return;
+    }
+    made++;
+    member.answers = does == HANGS_UP ? ANSWERS_NOTHING : ANSWERS_WHOLE;
+    if (does == LOSES) {
+        (void)unlink(in_directory("shares/share-2.txt"));
+    }
+    if (does == OVERTAKEN) {
+        write_data("shares/share-1.txt", "a share", 7, 0600);
+    }
+    if (does == OVERTAKEN || does == REFUSES || does == DOUBTS) {
+        r->m.error = does == DOUBTS ? ERR_UNKNOWN_OUTCOME : ERR_PIN_INCORRECT;
+    } else if (strcmp(request->command, "backup key") == 0) {
+        say_shares(request, r);
+    }
+}
+
+static void begin(void)
+{
+    (void)snprintf(directory, sizeof directory, "/tmp/cli_secrets.XXXXXX");
+    cr_assert(mkdtemp(directory) != NULL && crypt_init() == ERR_OK);
+    write_pin("pin", 0600);
+    write_pin("open", 0644);
+    open_member(answer);
+}
+
+static void end(void)
+{
+    char line[96];
+    close_member();
+    (void)snprintf(line, sizeof line, "rm -rf '%s'", directory);
+    cr_expect_eq(system(line), 0);
+}
+
+/* @ in a line is the folder. */
+static int ask(const char *line)
+{
+    char whole[400];
+    size_t used = 0;
+    for (; *line != '\0' && used + sizeof directory < sizeof whole; line++) {
+        used += (size_t)snprintf(whole + used, sizeof whole - used, "%.*s", *line == '@' ? 40 : 1,
+                                 *line == '@' ? directory : line);
+    }
+    member.answers = ANSWERS_WHOLE;
+    return run(whole);
+}
+
+/* -- the shares of a recovery key
+ * ---------------------------------------------------------------------- */
+
+#define KEY "backup key 2 alice,bob,carol --pins @/cores --po-pin-file @/pin "
+
+Test(secrets, no_recovery_key_is_made_whose_shares_have_no_place)
+{
+    static const struct {
+        const char *line, *words;
+        int code;
+    } rows[] = {
+        { KEY "--out @/shares", "name a new folder", 6 },
+        { KEY "--out @/pin", "pin/share-1.txt: Not a directory", 70 },
+        { KEY "--out @/new --share-pin-file @/none", "none: No such file", 2 },
+        { KEY "--out @/new --share-pin-file @/pin --share-pin-file @/open", "others may read it",
+          2 },
+    };
+    char first[1024];
+    begin();
+    cr_assert_eq(ask(KEY "--out @/shares --share-pin-file @/pin"), 0, "%s", err_said);
+    cr_expect_not_null(
+        strstr(content("shares/share-1.txt"), "held by alice; 2 open a backup; under a PIN"));
+    cr_expect_not_null(strstr(content("shares/share-3.txt"), "held by carol; 2 open a backup."));
+    (void)snprintf(first, sizeof first, "%s", content("shares/share-1.txt"));
+    (void)unlink(in_directory("shares/share-3.txt"));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        cr_expect_eq(ask(rows[i].line), rows[i].code, "row %zu: %s", i, err_said);
+        cr_expect_not_null(strstr(err_said, rows[i].words), "row %zu: %s", i, err_said);
+    }
+    cr_expect_eq(made, 1, "the member was asked for %u keys", made);
+    cr_expect_str_eq(content("shares/share-1.txt"), first);
+    end();
+}
+
+Test(secrets, a_share_that_no_file_takes_is_shown)
+{
+    struct backup_share share;
+    begin();
+    does = LOSES;
+    cr_expect_eq(ask(KEY "--out @/shares"), 70);
+    cr_expect_not_null(strstr(err_said, "share 2 is shown instead"), "%s", err_said);
+    cr_expect_not_null(strstr(out_text, "share 2 of 3, held by bob"), "%s", out_text);
+    cr_expect_eq(backup_share_read(out_text, &share), ERR_OK, "it alone: %s", out_text);
+    cr_expect_eq(backup_share_read(content("shares/share-3.txt"), &share), ERR_OK);
+    end();
+}
+
+Test(secrets, a_key_that_is_not_made_leaves_no_files)
+{
+    begin();
+    does = REFUSES;
+    cr_expect_eq(ask(KEY "--out @/shares"), 4);
+    cr_expect_null(strstr(err_said, "nobody has its shares"), "%s", err_said);
+    cr_expect(!is_there("shares/share-1.txt") && !is_there("shares/share-3.txt"));
+    does = HANGS_UP;
+    cr_expect_eq(ask(KEY "--out @/shares"), 3);
+    cr_expect_not_null(strstr(err_said, "nobody has its shares"), "%s", err_said);
+    cr_expect(!is_there("shares/share-1.txt") && !is_there("shares/share-3.txt"));
+    end();
+}
+
+/* Ctrl-C at the password leaves the files that were to take the shares. */
+Test(secrets, a_key_command_that_was_ended_could_not_be_given_again)
+{
+    static const uint8_t blank[512];
+    begin();
+    cr_assert_eq(mkdir(in_directory("shares"), 0700), 0);
+    write_data("shares/share-1.txt", blank, sizeof blank, 0600);
+    write_data("shares/share-2.txt", blank, sizeof blank - 1, 0600);
+    cr_expect_eq(ask(KEY "--out @/shares"), 6, "not one of this command's");
+    write_data("shares/share-1.txt", blank, sizeof blank, 0600);
+    write_data("shares/share-2.txt", blank, sizeof blank, 0600);
+    cr_expect_eq(ask(KEY "--out @/shares"), 0, "%s", err_said);
+    cr_expect_not_null(strstr(content("shares/share-1.txt"), "held by alice"));
+    cr_expect_not_null(strstr(content("shares/share-2.txt"), "held by bob"));
+    cr_expect_eq(made, 1);
+    end();
+}
+
+Test(secrets, a_refused_command_takes_no_share_of_another_one)
+{
+    begin();
+    does = OVERTAKEN;
+    cr_expect_eq(ask(KEY "--out @/shares"), 4);
+    cr_expect_str_eq(content("shares/share-1.txt"), "a share");
+    cr_expect_not(is_there("shares/share-2.txt"));
+    end();
+}
+
+/* -- the domain secret
+ * ---------------------------------------------------------------------------------- */
+
+#define CREATE                                                                                     \
+    "cluster create c --pins @/cores --so-pin-file @/pin --po-pin-file @/pin --co-pin-file @/pin"
+
+Test(secrets, the_domain_secret_outlives_an_answer_that_is_lost)
+{
+    begin();
+    for (does = HANGS_UP; does <= DOUBTS; does++) {
+        cr_expect_eq(ask(CREATE " --domain-out @/domain"), 3, "%s", err_said);
+        cr_expect_not_null(strstr(err_said, "the cluster may exist all the same"), "%s", err_said);
+        cr_expect_gt(strlen(content("domain")), 40);
+        (void)unlink(in_directory("domain"));
+        cr_expect_eq(ask(CREATE), 3);
+        cr_expect_not_null(strstr(err_said, "Domain secret, shown this once"), "%s", err_said);
+    }
+    end();
+}
+
+Test(secrets, a_request_that_is_sealed_for_rest_needs_its_domain_secret)
+{
+    begin();
+    cr_expect_eq(ask("seal " CREATE " --domain-out @/domain"), 0, "%s", err_said);
+    cr_expect_gt(strlen(content("domain")), 40);
+    cr_expect_eq(ask("seal " CREATE), 0);
+    cr_expect_not_null(strstr(err_said, "Domain secret, shown this once"), "%s", err_said);
+    cr_expect_eq(made, 0);
+    end();
+}
+
+Test(secrets, without_a_cluster_there_is_no_domain_secret)
+{
+    begin();
+    does = REFUSES;
+    cr_expect_eq(ask(CREATE " --domain-out @/domain"), 4);
+    cr_expect(!is_there("domain"), "refused");
+    cr_expect_eq(ask(CREATE " --domain-out @/domain --socket @/nobody"), 3);
+    cr_expect(!is_there("domain"), "never asked");
+    cr_expect_null(strstr(err_said, "may exist"), "%s", err_said);
+    cr_expect_eq(ask(CREATE), 4);
+    cr_expect_null(strstr(err_said, "Domain secret"), "%s", err_said);
+    end();
+}

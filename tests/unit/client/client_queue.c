@@ -1,0 +1,574 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Many calls in flight against scripted members: every call ends once, whatever
+ * the members do, and a write stays one write. */
+#include <criterion/criterion.h>
+#include <poll.h>
+#include <pthread.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/err.h"
+#include "client/link/internal.h"
+#include "proto/frame.h"
+#include "tests/lib/fake/fake_cluster.h"
+#include "tests/lib/in_time.h"
+
+static struct fake_cluster f;
+static struct ringkeep_client *c;
+static struct ringkeep_queue *q;
+
+#define CALLS 200u
+static unsigned ended, good, wrong, again;
+static int last_error;
+
+static void open_all(unsigned members, unsigned depth, unsigned spread)
+{
+    const char *text = "";
+    fake_cluster_open(&f, members, members);
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s",
+                 text);
+    cr_assert_eq(
+        ringkeep_login(c, f.keyring_id, RINGKEEP_ROLE_KRCO, f.password, strlen(f.password)),
+        ERR_OK);
+    cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, depth, spread, &q), ERR_OK, "%s",
+                 ringkeep_last_text());
+    ended = good = wrong = again = 0;
+    last_error = ERR_OK;
+}
+
+static void close_all(void)
+{
+    ringkeep_queue_close(q);
+    ringkeep_close(c);
+    fake_cluster_close(&f);
+}
+
+static const uint8_t id[16] = { 1 };
+
+static int submit(unsigned n);
+
+static void on_signed(void *arg, const struct ringkeep_result *r)
+{
+    const char *mine = arg;
+    ended++;
+    last_error = r->error == ERR_OK ? last_error : r->error;
+    if (r->error == ERR_OK) {
+        const bool right = r->size == 5 && r->data[0] == 'S' && memcmp(r->data + 1, mine, 4) == 0;
+        good += right;
+        wrong += !right;
+    }
+    if (again > 0) { /* a callback may submit */
+        again--;
+        cr_expect_eq(submit(0), ERR_OK);
+    }
+}
+
+static char texts[CALLS][4];
+
+static int submit(unsigned n)
+{
+    memcpy(texts[n], &n, 4);
+    const struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
+                                      .key = { .object_id = id },
+                                      .mechanism = 1,
+                                      .data = texts[n],
+                                      .data_size = 4 };
+    return ringkeep_queue_operate(q, &use, on_signed, texts[n]);
+}
+
+static void drain(void)
+{
+    unsigned counted = 0;
+    const unsigned before = ended;
+    while (ringkeep_queue_pending(q) > 0) {
+        counted += ringkeep_queue_poll(q, 1000);
+    }
+    cr_expect_eq(counted, ended - before);
+}
+
+static void sign_all(void)
+{
+    for (unsigned n = 0; n < CALLS; n++) {
+        int e = submit(n);
+        while (e == ERR_BUSY) {
+            (void)ringkeep_queue_poll(q, 1000);
+            e = submit(n);
+        }
+        cr_assert_eq(e, ERR_OK);
+    }
+    drain();
+}
+
+/* Where the queue opened its session. A few calls all go there, unless that member was late. */
+static unsigned first_choice(void)
+{
+    unsigned member = 0;
+    while (member + 1 < f.count && fake_cluster_seen(&f, member, FRAME_OPEN) == 0) {
+        member++;
+    }
+    return member;
+}
+
+static bool all_have_signed(void)
+{
+    bool all = true;
+    for (unsigned i = 0; i < f.count; i++) {
+        all = all && fake_cluster_seen(&f, i, FRAME_SIGN) > 0;
+    }
+    return all;
+}
+
+static uint64_t second_attempts(void)
+{
+    struct ringkeep_counters counters;
+    ringkeep_counters(c, &counters);
+    return counters.hedges;
+}
+
+/* Returns how many rounds it took. */
+static unsigned sign_until_all_have(void)
+{
+    unsigned rounds = 0;
+    do { /* by who is least busy: one that is slow to begin with gets none */
+        sign_all();
+        rounds++;
+    } while (!all_have_signed() && rounds < 100);
+    cr_expect(all_have_signed(), "calls are spread");
+    return rounds;
+}
+
+Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
+{
+    struct ringkeep_counters counters;
+    open_all(3, 64, 0);
+    const unsigned rounds = sign_until_all_have();
+    cr_expect_eq(good, CALLS * rounds);
+    ringkeep_counters(
+        c, &counters); /* a call that moves on may leave a session that was slow to open */
+    cr_expect_lt(fake_cluster_seen_all(&f, FRAME_OPEN), 10 + counters.hedges + counters.failovers,
+                 "a session is a lane's, not a call's");
+    close_all();
+}
+
+/* Signs all. True where one member got every request but the second tries. */
+static bool one_signs_all(void)
+{
+    unsigned before[FAKE_MEMBERS] = { 0 }, sum = 0, most = 0;
+    const uint64_t earlier = second_attempts();
+    for (unsigned i = 0; i < f.count; i++) {
+        before[i] = fake_cluster_seen(&f, i, FRAME_SIGN);
+    }
+    good = 0;
+    sign_all();
+    cr_expect_eq(good, CALLS);
+    for (unsigned i = 0; i < f.count; i++) {
+        const unsigned seen = fake_cluster_seen(&f, i, FRAME_SIGN) - before[i];
+        sum += seen;
+        most = seen > most ? seen : most;
+    }
+    return sum - most <= second_attempts() - earlier;
+}
+
+/* Calls move away from a late member, and one member may get a whole round by chance. So the
+ * test asks for a few rounds in a row, out of many. */
+Test(client_queue, one_member_where_one_was_asked_for, .timeout = 60)
+{
+    const unsigned wanted = 4;
+    unsigned in_a_row = 0;
+    open_all(3, 64, 0);
+    (void)sign_until_all_have(); /* each is ready to take calls */
+    ringkeep_queue_close(q);
+    cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, 64, 1, &q), ERR_OK);
+    for (unsigned rounds = 0; rounds < 60 && in_a_row < wanted; rounds++) {
+        in_a_row = one_signs_all() ? in_a_row + 1 : 0;
+    }
+    cr_expect_eq(in_a_row, wanted, "calls were spread");
+    close_all();
+}
+
+Test(client_queue, more_than_its_depth_is_refused, .timeout = 60)
+{
+    open_all(1, 2, 0);
+    cr_expect_eq(submit(0), ERR_OK);
+    cr_expect_eq(submit(1), ERR_OK);
+    cr_expect_eq(submit(2), ERR_BUSY);
+    cr_expect_eq(ringkeep_queue_pending(q), 2);
+    drain();
+    again = 3;
+    cr_expect_eq(submit(2), ERR_OK);
+    drain();
+    cr_expect_eq(good, 6);
+    close_all();
+}
+
+Test(client_queue, wrong_arguments_take_no_place, .timeout = 60)
+{
+    struct ringkeep_queue *none = NULL;
+    const struct ringkeep_use keyless = { .operation = RINGKEEP_SIGN,
+                                          .data = "data",
+                                          .data_size = 4 };
+    open_all(1, 1, 0);
+    cr_expect_eq(ringkeep_queue_open(c, f.keyring_id, 0, 0, &none), ERR_USAGE);
+    cr_expect_eq(ringkeep_queue_operate(q, &keyless, on_signed, NULL), ERR_USAGE);
+    cr_expect_eq(ringkeep_queue_pending(q), 0);
+    cr_expect_eq(submit(0), ERR_OK);
+    drain();
+    cr_expect_eq(good, 1);
+    cr_expect_eq(ended, 1);
+    close_all();
+}
+
+Test(client_queue, refusals_come_back_and_are_not_asked_twice, .timeout = 60)
+{
+    open_all(1, 4, 0);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_KEY_USAGE, 1);
+    cr_expect_eq(submit(0), ERR_OK);
+    drain();
+    cr_expect_eq(last_error, ERR_KEY_USAGE);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_SIGN), 1);
+    close_all();
+}
+
+Test(client_queue, a_member_that_breaks_costs_no_call, .timeout = 120)
+{
+    static const enum fake_fault faults[] = { FAKE_CLOSE,    FAKE_GARBAGE,   FAKE_NOISE,
+                                              FAKE_WRONG_ID, FAKE_TOO_LONG,  FAKE_TRUNCATED,
+                                              FAKE_TWICE,    FAKE_WRONG_TYPE };
+    for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+        open_all(3, 64, 0);
+        fake_cluster_script(&f, first_choice(), FRAME_SIGN, faults[i], ERR_OK, 1);
+        sign_all();
+        cr_expect_eq(ended, CALLS);
+        cr_expect_eq(good, CALLS, "fault %u: %u good, %u wrong, error %d", i, good, wrong,
+                     last_error);
+        close_all();
+    }
+}
+
+Test(client_queue, what_one_member_cannot_answer_another_does, .timeout = 60)
+{
+    open_all(2, 16, 0);
+    fake_cluster_script(&f, first_choice(), FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 0);
+    for (unsigned n = 0; n < 8; n++) {
+        cr_assert_eq(submit(n), ERR_OK);
+    }
+    drain();
+    cr_expect_eq(good, 8);
+    close_all();
+}
+
+Test(client_queue, a_session_that_is_gone_is_opened_again, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
+    sign_all();
+    cr_expect_eq(good, CALLS);
+    cr_expect_geq(fake_cluster_seen(&f, 0, FRAME_OPEN), 2);
+    close_all();
+}
+
+Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
+{
+    open_all(2, 128, 0); /* more than one member gets at once */
+    fake_cluster_stop(&f, 0);
+    sign_all();
+    cr_expect_eq(good, CALLS);
+    fake_cluster_start(&f, 0);
+    const unsigned before = fake_cluster_seen(&f, 0, FRAME_SIGN);
+    for (unsigned i = 0; i < 60 && fake_cluster_seen(&f, 0, FRAME_SIGN) == before; i++) {
+        sign_all();
+        (void)ringkeep_queue_poll(q, 0);
+        const struct timespec t = { 0, 100000000 };
+        (void)nanosleep(&t, NULL);
+    }
+    cr_expect_gt(fake_cluster_seen(&f, 0, FRAME_SIGN), before);
+    close_all();
+}
+
+/* -- members that keep silent ------------------------------------------------------------ */
+
+Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
+{
+    bool asked = false;
+    for (unsigned attempts = 0; attempts < 20 && !asked; attempts++) {
+        open_all(3, 30, 0);
+        const unsigned silent = first_choice();
+        const uint64_t earlier = second_attempts();
+        fake_cluster_script(&f, silent, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        for (unsigned n = 0; n < 30; n++) {
+            cr_assert_eq(submit(n), ERR_OK);
+        }
+        drain();
+        cr_expect_eq(good, 30, "error %d", last_error);
+        asked = fake_cluster_seen(&f, silent, FRAME_SIGN) > 0;
+        cr_expect(!asked || second_attempts() > earlier, "no second try");
+        close_all();
+    }
+    cr_expect(asked, "the silent member was never asked");
+}
+
+/* A queue of a client whose group has one active member had one lane: when that member was
+ * paused, its calls waited until the queue next looked for members, up to a second. */
+Test(client_queue, a_silent_member_s_calls_waited_where_no_other_job_was_open, .timeout = 60)
+{
+    struct in_time t = { .limit_ms = LIMIT_SILENCE_MS / 2 };
+    do {
+        open_all(3, 8, 1);
+        in_time_start(&t);
+        fake_cluster_script_all(&f, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
+        for (unsigned i = 0; i < 3; i++) {
+            if (fake_cluster_seen(&f, i, FRAME_OPEN) == 0) {
+                fake_cluster_script(&f, i, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
+            }
+        }
+        for (unsigned n = 0; n < 8; n++) {
+            cr_assert_eq(submit(n), ERR_OK);
+        }
+        drain();
+        cr_expect_eq(good, 8, "error %d", last_error);
+        (void)in_time_stop(&t);
+        close_all();
+    } while (in_time_again(&t));
+}
+
+Test(client_queue, a_late_answer_is_dropped_and_costs_no_connection, .timeout = 60)
+{
+    open_all(2, 8, 0);
+    const struct fake_member *slow = &f.member[first_choice()];
+    const unsigned ended_before = slow->connections - slow->open;
+    fake_cluster_script(&f, slow->number, FRAME_SIGN, FAKE_SLOW, ERR_OK, 1);
+    for (unsigned round = 0; round < 30; round++) {
+        for (unsigned n = 0; n < 8; n++) {
+            cr_assert_eq(submit(n), ERR_OK);
+        }
+        drain();
+        const struct timespec t = { 0, 20000000 };
+        (void)nanosleep(&t, NULL);
+    }
+    cr_expect_eq(good, 8 * 30);
+    cr_expect_eq(wrong, 0);
+    cr_expect_eq(slow->connections - slow->open, ended_before);
+    close_all();
+}
+
+Test(client_queue, its_descriptor_reports_of_an_answer, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    struct pollfd fd = { ringkeep_queue_fd(q), POLLIN, 0 };
+    cr_expect_eq(poll(&fd, 1, 0), 0);
+    cr_assert_eq(submit(0), ERR_OK);
+    while (ringkeep_queue_poll(q, 0) == 0) {
+        cr_assert_geq(poll(&fd, 1, 10000), 0);
+    }
+    cr_expect_eq(good, 1);
+    close_all();
+}
+
+/* -- beside other calls ------------------------------------------------------------------ */
+
+static int sign(void)
+{
+    const struct ringkeep_key key = { .object_id = id };
+    char out[16] = "";
+    size_t size = sizeof(out);
+    return ringkeep_operate(c, f.keyring_id, RINGKEEP_SIGN, &key, 1, NULL, 0, "data", 4, NULL, 0,
+                            out, &size);
+}
+
+static uint64_t connections(void)
+{
+    struct ringkeep_counters counters;
+    ringkeep_counters(c, &counters);
+    return counters.connections;
+}
+
+Test(client_queue, it_has_the_connections_of_all_calls, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    sign_all();
+    cr_expect_eq(sign(), ERR_OK);
+    cr_expect_eq(connections(), 1);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 1, "and their session");
+    close_all();
+}
+
+Test(client_queue, closing_with_calls_under_way_costs_nobody_a_connection, .timeout = 60)
+{
+    open_all(1, 40, 0);
+    for (unsigned n = 0; n < 40; n++) {
+        cr_assert_eq(submit(n), ERR_OK);
+    }
+    (void)ringkeep_queue_poll(q, 0);
+    ringkeep_queue_close(q);
+    q = NULL;
+    cr_expect_eq(ended, 40);
+    cr_expect_eq(sign(), ERR_OK);
+    cr_expect_eq(connections(), 1);
+    close_all();
+}
+
+Test(client_queue, its_descriptor_reports_of_an_answer_that_another_call_read, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    struct pollfd fd = { ringkeep_queue_fd(q), POLLIN, 0 };
+    fake_cluster_script(&f, 0, FRAME_SIGN, FAKE_SLOW, ERR_OK, 1); /* no poll of ours reads it */
+    cr_assert_eq(submit(0), ERR_OK);
+    cr_assert_eq(ringkeep_queue_poll(q, 0), 0);
+    cr_expect_eq(sign(), ERR_OK); /* answered behind it */
+    cr_expect_eq(poll(&fd, 1, 0), 1);
+    cr_expect_eq(ringkeep_queue_poll(q, 0), 1);
+    cr_expect_eq(good, 1);
+    cr_expect_eq(poll(&fd, 1, 0), 0);
+    close_all();
+}
+
+static void *sign_many(void *arg)
+{
+    unsigned *failures = arg;
+    for (unsigned i = 0; i < CALLS; i++) {
+        *failures += sign() != ERR_OK;
+    }
+    return NULL;
+}
+
+Test(client_queue, threads_and_a_queue_lose_no_call_while_members_die, .timeout = 60)
+{
+    pthread_t thread[4];
+    unsigned failures[4] = { 0 };
+    open_all(3, 32, 0);
+    for (unsigned i = 0; i < 4; i++) {
+        cr_assert_eq(pthread_create(&thread[i], NULL, sign_many, &failures[i]), 0);
+    }
+    for (unsigned round = 0; round < 3; round++) {
+        fake_cluster_stop(&f, round);
+        sign_all();
+        fake_cluster_start(&f, round);
+    }
+    for (unsigned i = 0; i < 4; i++) {
+        cr_assert_eq(pthread_join(thread[i], NULL), 0);
+        cr_expect_eq(failures[i], 0);
+    }
+    cr_expect_eq(good, 3 * CALLS, "error %d", last_error);
+    close_all();
+}
+
+/* A queue had sessions of its own, which a logout did not end. */
+Test(client_queue, it_signed_after_a_logout, .timeout = 60)
+{
+    open_all(2, 8, 0);
+    sign_all();
+    cr_assert_eq(ringkeep_logout(c, f.keyring_id), ERR_OK);
+    cr_assert_eq(submit(0), ERR_OK);
+    drain();
+    cr_expect_eq(last_error, ERR_LOGIN_REQUIRED);
+    cr_expect_eq(good, CALLS);
+    cr_assert_eq(
+        ringkeep_login(c, f.keyring_id, RINGKEEP_ROLE_KRCO, f.password, strlen(f.password)),
+        ERR_OK);
+    sign_all();
+    cr_expect_eq(good, 2 * CALLS);
+    close_all();
+}
+
+/* -- writes --------------------------------------------------------------------------- */
+
+static unsigned made;
+
+static void on_made(void *arg, const struct ringkeep_result *r)
+{
+    (void)arg;
+    ended++;
+    last_error = r->error;
+    made += r->error == ERR_OK && r->object_count == 1;
+}
+
+static int generate_as(bool token)
+{
+    static const uint8_t list[] = { 0, 0, 0, 0, 8, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0 };
+    const struct ringkeep_recipe recipe = { 0x1080, list, sizeof(list), NULL, 0, token };
+    return ringkeep_queue_generate(q, &recipe, on_made, NULL);
+}
+
+static int generate(void)
+{
+    return generate_as(true);
+}
+
+Test(client_queue, a_write_that_is_redone_is_the_same_write, .timeout = 60)
+{
+    static const enum fake_fault lost[] = { FAKE_DO_CLOSE, FAKE_DO_ERROR };
+    for (unsigned i = 0; i < 2; i++) {
+        open_all(2, 8, 0);
+        made = 0;
+        fake_cluster_script_all(&f, FRAME_GENERATE, lost[i], ERR_UNKNOWN_OUTCOME, 1);
+        cr_assert_eq(generate(), ERR_OK);
+        drain();
+        cr_expect_eq(made, 1, "error %d", last_error);
+        cr_expect_eq(f.write_count, 1);
+        cr_expect_geq(f.request_count, 2);
+        for (unsigned n = 1; n < f.request_count; n++) {
+            cr_expect_arr_eq(f.request_id[n], f.request_id[0], 16);
+            cr_expect_eq(f.base_index[n], f.base_index[0]);
+        }
+        close_all();
+    }
+}
+
+/* Without a majority a write waits for one, and nobody else waits for that write. */
+Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
+{
+    open_all(3, 8, 0);
+    made = 0;
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_ERROR, ERR_NO_QUORUM, 0);
+    cr_assert_eq(generate(), ERR_OK);
+    for (unsigned n = 0; n < 20; n++) {
+        const unsigned before = good;
+        cr_assert_eq(submit(n), ERR_OK);
+        while (good == before) {
+            (void)ringkeep_queue_poll(q, 10);
+            cr_assert_eq(made, 0);
+        }
+    }
+    cr_expect_eq(ringkeep_queue_pending(q), 1);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_NONE, ERR_OK, 0);
+    drain();
+    cr_expect_eq(made, 1, "error %d", last_error);
+    cr_expect_eq(f.write_count, 1);
+    close_all();
+}
+
+Test(client_queue, a_write_without_an_answer_is_in_divergence, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
+    ringkeep_set_call_ms(c, 500);
+    cr_assert_eq(generate(), ERR_OK);
+    drain();
+    cr_expect_eq(ended, 1);
+    cr_expect_eq(last_error, ERR_UNKNOWN_OUTCOME);
+    close_all();
+}
+
+/* What makes session objects had as long as a signature, and was asked for again. */
+Test(client_queue, a_session_key_was_cut_off_after_five_seconds, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
+    ringkeep_set_call_ms(c, LIMIT_REQUEST_MS + 500);
+    cr_assert_eq(generate_as(false), ERR_OK);
+    drain();
+    cr_expect_eq(last_error, ERR_TIMEOUT);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_GENERATE), 1);
+    close_all();
+}
+
+Test(client_queue, closing_ends_what_is_under_way_once, .timeout = 60)
+{
+    open_all(1, 8, 0);
+    for (unsigned n = 0; n < 8; n++) {
+        cr_assert_eq(submit(n), ERR_OK);
+    }
+    close_all();
+    cr_expect_eq(ended, 8);
+    cr_expect_eq(last_error, ERR_CANCELLED);
+}

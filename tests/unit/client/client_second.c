@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Second tries (client/link/hedge.h) at members that break off. */
+#include <criterion/criterion.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "client/link/pool.h"
+#include "proto/frame.h"
+#include "tests/lib/fake/fake_cluster.h"
+
+static struct fake_cluster f;
+static struct ringkeep_client *c;
+
+/* The connection seems alive until something is written to it. */
+static void break_writes(const struct client_conn *conn)
+{
+    int pair[2];
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair), 0);
+    cr_assert_eq(shutdown(pair[1], SHUT_RD), 0);
+    cr_assert_geq(dup3(pair[0], conn->fd, O_CLOEXEC), 0);
+    (void)close(pair[0]);
+}
+
+/* All members have a connection; of all but the first choice's the writes fail. */
+static void connect_and_break(void)
+{
+    uint64_t tried = 0;
+    uint8_t out[4];
+    for (unsigned i = 0; i < f.count; i++) {
+        (void)client_pool_choose(c, &tried); /* the next call goes to the next member */
+        cr_assert_eq(ringkeep_random(c, out, sizeof(out)), ERR_OK);
+    }
+    for (unsigned i = 0; i < f.count; i++) {
+        client_pool_release(c, i);
+    }
+    tried = 0;
+    const unsigned first = client_pool_choose(c, &tried);
+    client_pool_release(c, first);
+    for (const struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
+        if (conn->member != first) {
+            break_writes(conn);
+        }
+    }
+}
+
+Test(client_second, a_program_was_aborted_when_two_members_broke_off_in_a_second_try, .timeout = 60)
+{
+    const char *text = "";
+    uint8_t out[4];
+    fake_cluster_open(&f, 3, 3);
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s",
+                 text);
+    connect_and_break();
+    fake_cluster_script_first(&f, FRAME_RANDOM, FAKE_SILENT);
+    cr_expect_eq(ringkeep_random(c, out, sizeof(out)), ERR_OK);
+    ringkeep_close(c);
+    fake_cluster_close(&f);
+}

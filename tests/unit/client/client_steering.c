@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which of the members that are fit gets the next request. */
+#include <criterion/criterion.h>
+
+#include "client/link/pool.h"
+#include "tests/lib/fake/fake_cluster.h"
+
+static struct fake_cluster f;
+static struct ringkeep_client *c;
+
+static void open_all(void)
+{
+    const char *text = "";
+    fake_cluster_open(&f, 3, 3);
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s",
+                 text);
+}
+
+static void close_all(void)
+{
+    ringkeep_close(c);
+    fake_cluster_close(&f);
+}
+
+/* A core computes many at once, and one member that is awake does more than three that are woken.
+ */
+Test(client_steering, short_calls_keep_together, .timeout = 60)
+{
+    unsigned at[64] = { 0 }, members = 0;
+    open_all();
+    for (unsigned i = 0; i < 48; i++) {
+        uint64_t tried = 0;
+        const unsigned m = client_pool_choose(c, &tried);
+        cr_assert_lt(m, 3);
+        members += at[m] == 0 ? 1 : 0;
+        at[m]++;
+        cr_expect_eq(members, i / 16 + 1, "the %uth at member %u", i, m);
+    }
+    for (unsigned i = 0; i < 48; i++) {
+        client_pool_release(c, i % 3);
+    }
+    close_all();
+}
+
+Test(client_steering, the_member_with_the_fewest_requests_is_chosen, .timeout = 60)
+{
+    uint64_t tried = 0;
+    open_all();
+    for (unsigned i = 0; i < 3; i++) {
+        client_pool_took(c, i, 100000);
+    }
+    const unsigned a = client_pool_choose(c, &tried);
+    tried = 0;
+    const unsigned b = client_pool_choose(c, &tried);
+    tried = 0;
+    const unsigned d = client_pool_choose(c, &tried);
+    cr_expect(a != b && b != d && a != d, "%u %u %u", a, b, d);
+    client_pool_release(c, b);
+    tried = 0;
+    cr_expect_eq(client_pool_choose(c, &tried), b);
+    client_pool_failed(c, b); /* set aside: others first, itself last */
+    client_pool_release(c, b);
+    tried = 0;
+    cr_expect_neq(client_pool_choose(c, &tried), b);
+    cr_expect_neq(client_pool_choose(c, &tried), b);
+    cr_expect_eq(client_pool_choose(c, &tried), b);
+    cr_expect_eq(client_pool_choose(c, &tried), CLIENT_NO_MEMBER);
+    close_all();
+}

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Leases for strict keyrings: the decisions on clocks that this file moves, and whole members
+ * (docs/internals/replication.md 1). */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "cluster/log/use_lease.h"
+#include "command.pb-c.h"
+#include "proto/policy.h"
+#include "tests/lib/fixture/cluster.h"
+
+TestSuite(cluster_lease, .timeout = 120);
+
+#define D LIMIT_USE_LEASE_MS
+
+/* -- decisions ----------------------------------------------------------------------- */
+
+Test(cluster_lease, it_counts_from_the_note_and_not_from_the_answer)
+{
+    struct use_lease l = { 0 };
+    cr_expect_not(use_lease_holds(&l, 10));
+    /* Asked at 1000; the answer lay in a socket for a minute. */
+    use_lease_grant(&l, 1000, 7);
+    cr_expect(use_lease_holds(&l, 1000));
+    cr_expect(use_lease_holds(&l, 1000 + D - 2));
+    cr_expect_not(use_lease_holds(&l, 1000 + D - 1), "clocks are rounded down");
+    cr_expect_not(use_lease_holds(&l, 61000));
+}
+
+/* A view that was opened before the lease came lacks what the lease promises. */
+Test(cluster_lease, it_covers_no_view_that_is_older_than_it)
+{
+    struct use_lease l = { 0 };
+    use_lease_grant(&l, 1000, 7);
+    cr_expect_not(use_lease_covers(&l, 1001, 6));
+    cr_expect(use_lease_covers(&l, 1001, 7));
+    cr_expect_not(use_lease_covers(&l, 1000 + D, 7));
+}
+
+Test(cluster_lease, an_answer_to_an_earlier_question_renews_nothing)
+{
+    struct use_lease l = { 0 };
+    use_lease_grant(&l, 5000, 20);
+    use_lease_grant(&l, 4000, 10);
+    cr_expect_eq(l.index, 20u);
+    cr_expect_eq(l.until_ms, 5000u + D);
+    cr_expect_not(use_lease_is_due(&l, 5000 + D / 2 - 1));
+    cr_expect(use_lease_is_due(&l, 5000 + D / 2));
+}
+
+/* The member's clock runs at `rate` thousandths of the one that waits: whatever the
+ * moments, it uses nothing after the wait is over. */
+Test(cluster_lease, no_use_outlives_the_wait_at_rates_within_the_bound)
+{
+    for (unsigned rate = 980; rate <= 1020; rate++) {
+        for (uint64_t asked = 0; asked <= 3000; asked += 7) {
+            const uint64_t committed = asked; /* the first moment that the lease may not know of */
+            const uint64_t end = committed + use_lease_wait_ms();
+            struct use_lease l = { 0 };
+            use_lease_grant(&l, asked * rate / 1000, 1);
+            cr_assert_not(use_lease_holds(&l, end * rate / 1000), "rate %u asked %llu", rate,
+                          (unsigned long long)asked);
+        }
+    }
+}
+
+Test(cluster_lease, who_went_a_moment_ago_is_waited_for)
+{
+    struct use_lease l = { 0 };
+    use_lease_left(&l, 10000);
+    cr_expect_not(use_lease_counts_all(&l, 10000));
+    cr_expect_not(use_lease_counts_all(&l, 10000 + use_lease_wait_ms() - 1));
+    cr_expect(use_lease_counts_all(&l, 10000 + use_lease_wait_ms()));
+}
+
+/* -- members --------------------------------------------------------------------------- */
+
+struct at {
+    struct cluster_fixture *k;
+    unsigned i, wanted;
+};
+
+static bool covers(struct cluster *c)
+{
+    return cluster_covers(c, POLICY_STRICT_LEASE, UINT64_MAX);
+}
+
+static bool has_lease(void *arg)
+{
+    const struct at *a = arg;
+    return covers(a->k->member[a->i].cluster);
+}
+
+static void three(struct cluster_fixture *k)
+{
+    cluster_fixture_open(k);
+    cluster_fixture_must_be_three(k);
+}
+
+/* How long it takes to settle, by the machine's clock. */
+static uint64_t settle(struct cluster_fixture *k, unsigned i, uint64_t index)
+{
+    const uint64_t begun = clock_boot_ms(clock_system());
+    struct cluster_fixture_answer a = { 0 };
+    cr_assert_eq(cluster_settle(k->member[i].cluster, index, cluster_fixture_on_index, &a), ERR_OK);
+    cr_expect_eq(a.calls, 0u);
+    cr_assert(cluster_fixture_until(k, cluster_fixture_answered, &a, 20000));
+    cr_expect_eq(a.error, ERR_OK);
+    cr_expect_eq(a.calls, 1u);
+    return clock_boot_ms(clock_system()) - begun;
+}
+
+Test(cluster_lease, members_have_leases_and_lose_them_without_a_majority)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    for (unsigned i = 0; i < 3; i++) {
+        struct at here = { &k, i, 0 };
+        cr_expect(cluster_fixture_until(&k, has_lease, &here, 5000), "member %u", i);
+    }
+    struct cluster_lease_state before, after;
+    cluster_lease_status(k.member[1].cluster, &before);
+    for (unsigned n = 0; n < 100; n++) {
+        (void)covers(k.member[1].cluster);
+    }
+    cluster_fixture_run(&k, 50);
+    cluster_lease_status(k.member[1].cluster, &after);
+    cr_expect_leq(after.renewals, before.renewals + 1, "uses ask nobody");
+    k.member[0].frozen = true;
+    k.member[2].frozen = true;
+    cluster_fixture_run(&k, D + 100);
+    cr_expect_not(covers(k.member[1].cluster));
+    cluster_fixture_run(&k, D);
+    cr_expect_not(covers(k.member[1].cluster), "a renewal wants a majority");
+    k.member[0].frozen = false;
+    k.member[2].frozen = false;
+    cluster_fixture_close(&k);
+}
+
+Test(cluster_lease, a_command_is_settled_when_all_show_it_or_after_the_wait)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    cr_expect_geq(settle(&k, 1, cluster_fixture_must_write(&k, 1, 1)), 0u);
+    cluster_fixture_run(&k, (unsigned)use_lease_wait_ms() +
+                                200); /* since the directories were complete */
+    uint64_t least = UINT64_MAX;
+    for (unsigned n = 0; n < 5; n++) {
+        const uint64_t took = settle(&k, n % 3, cluster_fixture_must_write(&k, n % 3, 2 + n));
+        least = took < least ? took : least;
+    }
+    cr_expect_lt(least, D, "the members said so: %llu ms", (unsigned long long)least);
+    const unsigned leader = cluster_fixture_leader(&k), frozen = (leader + 1) % 3;
+    k.member[frozen].frozen = true;
+    const uint64_t took = settle(&k, leader, cluster_fixture_must_write(&k, leader, 20));
+    cr_expect_geq(took, use_lease_wait_ms() - 1, "one may hold a lease: %llu ms",
+                  (unsigned long long)took);
+    k.member[frozen].frozen = false;
+    cluster_fixture_close(&k);
+}
+
+Test(cluster_lease, a_reader_has_no_lease_and_nobody_waits_for_it)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    cluster_fixture_up(&k, 3);
+    k.member[3].non_voting = true;
+    cluster_fixture_must_join(&k, 3, 0);
+    cluster_fixture_run(&k, (unsigned)use_lease_wait_ms() + 500);
+    cr_expect_not(covers(k.member[3].cluster));
+    cluster_fixture_run(&k, 500);
+    cr_expect_not(covers(k.member[3].cluster));
+    const unsigned leader = cluster_fixture_leader(&k);
+    k.member[3].frozen = true;
+    uint64_t least = UINT64_MAX;
+    for (unsigned n = 0; n < 5; n++) {
+        const uint64_t took = settle(&k, leader, cluster_fixture_must_write(&k, leader, 30 + n));
+        least = took < least ? took : least;
+    }
+    cr_expect_lt(least, D, "%llu ms", (unsigned long long)least);
+    k.member[3].frozen = false;
+    cluster_fixture_close(&k);
+}
+
+/* Nobody waits for a reader's lease, so it must know that it is one before it takes the next. */
+Test(cluster_lease, who_slept_through_becoming_a_reader_gets_no_lease)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    const unsigned leader = cluster_fixture_leader(&k), sleeper = (leader + 1) % 3;
+    struct at here = { &k, sleeper, 0 };
+    cr_assert(cluster_fixture_until(&k, has_lease, &here, 5000));
+    k.member[sleeper].frozen = true;
+    cluster_fixture_must_set_reader(&k, leader, sleeper, true, ERR_OK);
+    cluster_fixture_run(&k, D + 100);
+    k.member[sleeper].frozen = false;
+    cr_expect_not(cluster_fixture_until(&k, has_lease, &here, 2000));
+    cluster_fixture_close(&k);
+}

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* That a recovered member's core must renew its ticket key is remembered over crashes, for
+ * the incarnation that the recovery began and for no other. */
+#include <criterion/criterion.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/join/internal.h"
+
+TestSuite(cluster_renew, .timeout = 30);
+
+static const uint8_t before[ID_SIZE] = { 1 }, after[ID_SIZE] = { 2 };
+
+static char *make_directory(void)
+{
+    static char directory[] = "/tmp/ringkeep-renew.XXXXXX";
+    cr_assert_not_null(mkdtemp(directory));
+    return directory;
+}
+
+static void path_of(const char *directory, char out[CLUSTER_PATH])
+{
+    (void)snprintf(out, CLUSTER_PATH, "%s/renew", directory);
+}
+
+static void drop(const char *directory)
+{
+    char path[CLUSTER_PATH];
+    path_of(directory, path);
+    (void)unlink(path);
+    cr_expect_eq(rmdir(directory), 0, "nothing else is left there");
+}
+
+Test(cluster_renew, a_member_that_was_never_recovered_renews_nothing)
+{
+    const char *directory = make_directory();
+    cr_expect_not(renew_is_due(directory, before));
+    cr_expect_eq(renew_done(directory), ERR_OK);
+    drop(directory);
+}
+
+/* The mark is first: a crash before the facts leaves a member of its old cluster, whose
+ * ticket key must stay that of the others. */
+Test(cluster_renew, it_counts_once_the_facts_name_the_new_recovery_epoch)
+{
+    const char *directory = make_directory();
+    cr_assert_eq(renew_mark(directory, after), ERR_OK);
+    cr_expect_not(renew_is_due(directory, before));
+    cr_expect(renew_is_due(directory, after));
+    cr_expect(renew_is_due(directory, after), "until it is done");
+    cr_expect_eq(renew_done(directory), ERR_OK);
+    cr_expect_not(renew_is_due(directory, after));
+    drop(directory);
+}
+
+Test(cluster_renew, a_second_recovery_marks_again)
+{
+    const char *directory = make_directory();
+    cr_assert_eq(renew_mark(directory, before), ERR_OK);
+    cr_assert_eq(renew_mark(directory, after), ERR_OK);
+    cr_expect(renew_is_due(directory, after));
+    drop(directory);
+}
+
+Test(cluster_renew, what_cannot_be_read_counts_as_due)
+{
+    const char *directory = make_directory();
+    char path[CLUSTER_PATH];
+    path_of(directory, path);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    cr_assert(fd >= 0 && write(fd, after, 3) == 3);
+    (void)close(fd);
+    cr_expect(renew_is_due(directory, before));
+    cr_assert_eq(unlink(path), 0);
+    cr_assert_eq(mkdir(path, 0700), 0);
+    cr_expect(renew_is_due(directory, before));
+    cr_expect_eq(renew_done(directory), ERR_IO);
+    cr_assert_eq(rmdir(path), 0);
+    drop(directory);
+}
+
+Test(cluster_renew, a_recovery_that_cannot_mark_does_not_begin)
+{
+    cr_expect_eq(renew_mark("/tmp/ringkeep-no-such-folder", after), ERR_IO);
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* raft/past: what had to be on disk first stays there, however late the applier is. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cluster/link/internal.h"
+
+TestSuite(cluster_rollback_sync, .timeout = 60);
+
+/* An applier that is busy: it holds its job until the test lets it go. */
+struct held {
+    executor_work_cb work;
+    executor_done_cb done;
+    void *arg;
+};
+
+static enum err hold(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
+{
+    *(struct held *)impl = (struct held){ work, done, arg };
+    return ERR_OK;
+}
+
+static void let_go(struct held *h)
+{
+    h->work(h->arg);
+    h->done(h->arg);
+}
+
+static void on_fatal(void *arg, const char *reason)
+{
+    (void)arg;
+    cr_assert_fail("%s", reason);
+}
+
+static void must_find(const char *dir, const char *expected)
+{
+    static struct cluster again;
+    again = (struct cluster){ .holds = 1 };
+    (void)snprintf(again.raft_dir, sizeof again.raft_dir, "%s", dir);
+    const struct bytes found = rollback_sync_load(&again);
+    cr_expect(bytes_equal(found, bytes_of_text(expected)), "%.*s", (int)found.size,
+              (const char *)found.data);
+}
+
+Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
+{
+    static struct cluster c;
+    struct held job = { 0 };
+    const struct executor busy = { .post = hold, .impl = &job };
+    char dir[] = "/tmp/ringkeep-recall-XXXXXX";
+    cr_assert_not_null(mkdtemp(dir));
+    c = (struct cluster){ .holds = 1, .o = { .applier = &busy, .fatal = on_fatal } };
+    (void)snprintf(c.raft_dir, sizeof c.raft_dir, "%s", dir);
+    cr_expect_eq(rollback_sync_load(&c).size, 0u);
+    rollback_sync_keep(&c, bytes_of_text("first"), false);
+    rollback_sync_tick(&c);
+    cr_assert_not_null(job.work);
+    rollback_sync_keep(&c, bytes_of_text("second"), true);
+    rollback_sync_keep(&c, bytes_of_text("third"), true); /* in the slot that the job is for */
+    let_go(&job);
+    must_find(dir, "third");
+    rollback_sync_keep(&c, bytes_of_text("fourth"), false);
+    rollback_sync_tick(&c);
+    let_go(&job);
+    must_find(dir, "fourth");
+    (void)unlink(c.rollback_sync.path);
+    (void)rmdir(dir);
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A rolling update (docs/internals/replication.md 8): what only the next release knows is refused
+ * until the last member has it, and taken from then on; an older binary does not join
+ * afterwards. */
+#include <criterion/criterion.h>
+
+#include "command.pb-c.h"
+#include "tests/lib/fixture/cluster.h"
+
+TestSuite(cluster_version, .timeout = 120);
+
+#define NEXT 99u /* SAMPLE_NEXT */
+
+struct expected {
+    struct cluster_fixture *k;
+    unsigned observer, of;
+    uint32_t version;
+};
+
+static bool is_known(void *arg)
+{
+    const struct expected *x = arg;
+    struct cluster_member member[LIMIT_MEMBERS];
+    const unsigned n = cluster_members(x->k->member[x->observer].cluster, member, LIMIT_MEMBERS);
+    bool known = false;
+    for (unsigned i = 0; i < n; i++) {
+        known = known || (strcmp(member[i].name, x->k->member[x->of].name) == 0 &&
+                          member[i].knows == x->version);
+    }
+    return known;
+}
+
+static bool has_version(void *arg)
+{
+    const struct expected *x = arg;
+    return cluster_version(x->k->member[x->observer].cluster) == x->version;
+}
+
+/* A command of the next release, from member i. */
+static enum err try_next(struct cluster_fixture *k, unsigned i)
+{
+    const Ringkeep__Trial trial = RINGKEEP__TRIAL__INIT;
+    struct cluster_fixture_answer a;
+    cluster_fixture_propose(k, i, RINGKEEP__COMMAND__OP_TRIAL, &trial, true, 20000, &a);
+    cr_assert(cluster_fixture_until(k, cluster_fixture_answered, &a, 21000));
+    return a.error;
+}
+
+static void update(struct cluster_fixture *k, unsigned i)
+{
+    cluster_fixture_down(k, i);
+    k->member[i].knows = NEXT;
+    cluster_fixture_up(k, i);
+    for (unsigned other = 0; other < 3; other++) {
+        struct expected x = { k, other, i, NEXT };
+        cr_assert(cluster_fixture_until(k, is_known, &x, 20000), "m%u says it to m%u", i, other);
+    }
+}
+
+static void three(struct cluster_fixture *k)
+{
+    cluster_fixture_open(k);
+    for (unsigned i = 0; i < 3; i++) {
+        k->member[i].knows = 1;
+    }
+    cluster_fixture_must_be_three(k);
+}
+
+Test(cluster_version, it_rises_with_the_last_member_and_not_before)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_expect_eq(try_next(&k, i), ERR_RELEASE, "%u are updated", i);
+        cr_expect_eq(cluster_version(k.member[i].cluster), 1u);
+        update(&k, i);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        struct expected x = { &k, i, i, NEXT };
+        cr_expect(cluster_fixture_until(&k, has_version, &x, 20000), "at m%u", i);
+    }
+    for (unsigned i = 0; i < 3;
+         i++) { /* the leader judges, and its store may be the last to show it */
+        cr_expect_eq(try_next(&k, i), ERR_OK);
+    }
+    cluster_fixture_close(&k);
+}
+
+Test(cluster_version, who_is_away_holds_it_back)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    update(&k, 0);
+    update(&k, 1);
+    cluster_fixture_down(&k, 2);
+    struct expected away = { &k, 0, 2, 0 }, next = { &k, 0, 0, NEXT };
+    cr_assert(cluster_fixture_until(&k, is_known, &away, 20000));
+    cluster_fixture_run(&k, 3000); /* some looks of the leader's */
+    cr_expect_eq(cluster_version(k.member[0].cluster), 1u);
+    k.member[2].knows = NEXT;
+    cluster_fixture_up(&k, 2);
+    cr_expect(cluster_fixture_until(&k, has_version, &next, 30000));
+    cluster_fixture_close(&k);
+}
+
+Test(cluster_version, an_older_joiner_is_refused_in_words)
+{
+    static struct cluster_fixture k;
+    struct cluster_fixture_invite v;
+    struct cluster_fixture_answer a;
+    char listener[1][LIMIT_ADDRESS];
+    cluster_fixture_open(&k);
+    k.member[0].knows = NEXT;
+    cluster_fixture_up(&k, 0);
+    cluster_fixture_must_create(&k, 0);
+    struct expected x = { &k, 0, 0, NEXT };
+    cr_assert(cluster_fixture_until(&k, has_version, &x, 20000), "alone it rises at once");
+    k.member[1].knows = 1;
+    cluster_fixture_up(&k, 1);
+    cluster_fixture_must_invite(&k, 0, &v);
+    memcpy(listener[0], k.member[0].join, sizeof listener[0]);
+    cluster_fixture_join(&k, 1, &v, (const char(*)[LIMIT_ADDRESS])listener, 1, &a);
+    cr_expect_eq(a.error, ERR_RELEASE, "%s", err_name(a.error));
+    cr_expect_not_null(strstr(a.text, "install that release on the new member"), "%s", a.text);
+    cluster_fixture_close(&k);
+}

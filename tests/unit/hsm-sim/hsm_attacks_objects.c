@@ -1,0 +1,583 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The attack catalogue's rows about templates and roles of keys, at the worker: where
+ * nothing but the core stands in the way. Each refusal has its legal twin. */
+#include "tests/unit/hsm-sim/hsm_attacks_objects.h"
+
+ATTACK(row_01_wrap_and_decrypt_in_one_key)
+{
+    static const uint32_t bad[][3] = {
+        { CKA_WRAP, CKA_DECRYPT, 0 }, { CKA_WRAP, CKA_ENCRYPT, 0 },  { CKA_UNWRAP, CKA_ENCRYPT, 0 },
+        { CKA_WRAP, CKA_SIGN, 0 },    { CKA_UNWRAP, CKA_DERIVE, 0 }, { CKA_UNWRAP, CKA_VERIFY, 0 },
+    };
+    for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        MADE m = { 0 };
+        IS(aes(BOOLS(bad[i][0], 1, bad[i][1], 1), &m), ERR_TEMPLATE);
+    }
+    MADE legal = { 0 };
+    IS(aes(BOOLS(CKA_WRAP, 1, CKA_UNWRAP, 1), &legal), ERR_OK);
+    cr_expect(flag(&legal.a, CKA_WRAP) && !flag(&legal.a, CKA_DECRYPT));
+    cr_expect(flag(&legal.a, CKA_SENSITIVE) && !flag(&legal.a, CKA_EXTRACTABLE));
+    MADE leaves = { 0 };
+    IS(aes(BOOLS(CKA_WRAP, 1, CKA_EXTRACTABLE, 1), &leaves), ERR_TEMPLATE);
+}
+
+ATTACK(row_02_usage_is_chosen_at_creation_for_ever)
+{
+    MADE k = { 0 };
+    MADE plain = { 0 };
+    MADE out = { 0 };
+    kek(&k);
+    open_key(&plain);
+    BUF_SCOPED decrypts = { 0 };
+    BUF_SCOPED wraps = { 0 };
+    BUF_SCOPED less = { 0 };
+    say(&decrypts, BOOLS(CKA_DECRYPT, 1));
+    say(&wraps, BOOLS(CKA_WRAP, 1));
+    say(&less, BOOLS(CKA_DECRYPT, 0));
+    IS(worker_fixture_change(&fixture, &k.blob, &decrypts, &out), ERR_ATTRIBUTE_READ_ONLY);
+    IS(worker_fixture_change(&fixture, &plain.blob, &wraps, &out), ERR_ATTRIBUTE_READ_ONLY);
+    IS(worker_fixture_change(&fixture, &plain.blob, &less, &out), ERR_OK);
+    cr_expect_not(flag(&out.a, CKA_DECRYPT));
+    MADE back = { 0 };
+    IS(worker_fixture_change(&fixture, &out.blob, &decrypts, &back), ERR_ATTRIBUTE_READ_ONLY);
+}
+
+ATTACK(row_03_usage_gained_by_a_copy)
+{
+    MADE k = { 0 };
+    MADE plain = { 0 };
+    kek(&k);
+    open_key(&plain);
+    BUF_SCOPED decrypts = { 0 };
+    BUF_SCOPED wraps = { 0 };
+    BUF_SCOPED label = { 0 };
+    say(&decrypts, BOOLS(CKA_DECRYPT, 1));
+    say(&wraps, BOOLS(CKA_WRAP, 1));
+    cr_assert_eq(template_put(&label, CKA_LABEL, bytes_of_text("twin")), ERR_OK);
+    MADE out = { 0 };
+    IS(worker_fixture_copy(&fixture, &k.blob, &decrypts, BLOB_TOKEN, &out),
+       ERR_ATTRIBUTE_READ_ONLY);
+    IS(worker_fixture_copy(&fixture, &plain.blob, &wraps, BLOB_TOKEN, &out),
+       ERR_ATTRIBUTE_READ_ONLY);
+    IS(worker_fixture_copy(&fixture, &plain.blob, &label, BLOB_TOKEN, &out), ERR_OK);
+    IS(encrypt(&out.blob), ERR_OK);
+    struct blob_header a, b;
+    cr_assert_eq(blob_parse(buf_bytes(&plain.blob), &a), ERR_OK);
+    cr_assert_eq(blob_parse(buf_bytes(&out.blob), &b), ERR_OK);
+    cr_expect(memcmp(a.object_id, b.object_id, ID_SIZE) != 0);
+}
+
+ATTACK(row_04_key_wrap_undone_with_ecb)
+{
+    static const uint8_t block[16];
+    MADE k = { 0 };
+    MADE target = { 0 };
+    BUF_SCOPED wrapped = { 0 };
+    BUF_SCOPED more = { 0 };
+    kek(&k);
+    open_key(&target);
+    IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP, &k.blob, &target.blob, none, &wrapped),
+       ERR_OK);
+    cr_expect_eq(wrapped.size, 40);
+    IS(worker_fixture_operate(&fixture, CORE_DECRYPT, CKM_AES_ECB, &k.blob, none,
+                              bytes_of(block, 16), none),
+       ERR_KEY_USAGE);
+    uint8_t list[8];
+    put_u64(list, CKM_AES_ECB);
+    say(&more, BOOLS(CKA_WRAP, 1));
+    cr_assert_eq(template_put(&more, CKA_ALLOWED_MECHANISMS, bytes_of(list, 8)), ERR_OK);
+    MADE out = { 0 };
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &more, &out), ERR_TEMPLATE);
+}
+
+ATTACK(row_05_a_key_that_encrypts_does_not_unwrap)
+{
+    MADE plain = { 0 };
+    MADE out = { 0 };
+    BUF_SCOPED t = { 0 };
+    uint8_t bytes[40] = { 1 };
+    open_key(&plain);
+    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP, &plain.blob, bytes_of(bytes, 40), none, &t,
+                             &out),
+       ERR_KEY_USAGE);
+}
+
+ATTACK(row_06_no_keystream_from_a_wrapping_key)
+{
+    MADE k = { 0 };
+    static const uint8_t bytes[16];
+    kek(&k);
+    for (unsigned i = 0; i < 2; i++) {
+        IS(worker_fixture_operate(&fixture, i == 0 ? CORE_ENCRYPT : CORE_DECRYPT, CKM_AES_CBC,
+                                  &k.blob, bytes_of(bytes, 16), bytes_of(bytes, 16), none),
+           ERR_KEY_USAGE);
+    }
+}
+
+ATTACK(row_07_imported_keys_do_not_wrap)
+{
+    uint8_t known[32] = { 1, 2, 3 };
+    static const uint32_t bad[] = { CKA_WRAP, CKA_UNWRAP };
+    for (unsigned i = 0; i < 2; i++) {
+        MADE m = { 0 };
+        BUF_SCOPED t = { 0 };
+        ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(bad[i], 1));
+        IS(import(bytes_of(known, 32), &t, &m), ERR_TEMPLATE);
+    }
+    MADE legal = { 0 };
+    BUF_SCOPED t = { 0 };
+    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    IS(import(bytes_of(known, 32), &t, &legal), ERR_OK);
+    cr_expect_not(flag(&legal.a, CKA_NEVER_EXTRACTABLE) || flag(&legal.a, CKA_ALWAYS_SENSITIVE) ||
+                  flag(&legal.a, CKA_LOCAL));
+}
+
+static void oaep(struct buf *out)
+{
+    const struct mechanism_oaep p = { .hash = CKM_SHA256, .mgf = CKG_MGF1_SHA256 };
+    cr_assert_eq(mechanism_oaep_append(out, &p), ERR_OK);
+}
+
+/* A pair that wraps and unwraps. */
+static void wrapping_pair(struct buf blob[2], struct buf a[2])
+{
+    BUF_SCOPED public = { 0 };
+    BUF_SCOPED private = { 0 };
+    cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 3072), ERR_OK);
+    say(&public, BOOLS(CKA_WRAP, 1));
+    say(&private, BOOLS(CKA_UNWRAP, 1));
+    cr_assert_eq(
+        worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, &private, blob, a),
+        ERR_OK);
+}
+
+ATTACK(row_08_public_keys_wrap_only_while_trusted)
+{
+    struct buf blob[2] = { 0 }, a[2] = { 0 };
+    MADE target = { 0 };
+    BUF_SCOPED p = { 0 };
+    BUF_SCOPED wrapped = { 0 };
+    struct blob_header h;
+    oaep(&p);
+    BUF_SCOPED open = { 0 };
+    say(&open, BOOLS(CKA_EXTRACTABLE, 1));
+    cr_assert_eq(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 16, &open, &target), ERR_OK);
+    wrapping_pair(blob, a);
+    cr_expect(flag(&a[0], CKA_PRIVATE), "under the SMK alone another could be put in its place");
+    IS(worker_fixture_wrap(&fixture, CKM_RSA_PKCS_OAEP, &blob[0], &target.blob, buf_bytes(&p),
+                           &wrapped),
+       ERR_NOT_WRAPPABLE);
+    cr_assert_eq(blob_parse(buf_bytes(&blob[0]), &h), ERR_OK);
+    memcpy(fixture.trusted, h.object_id, ID_SIZE);
+    IS(worker_fixture_wrap(&fixture, CKM_RSA_PKCS, &blob[0], &target.blob, none, &wrapped),
+       ERR_MECHANISM);
+    IS(worker_fixture_wrap(&fixture, CKM_RSA_PKCS_OAEP, &blob[0], &target.blob, buf_bytes(&p),
+                           &wrapped),
+       ERR_OK);
+    MADE back = { 0 };
+    BUF_SCOPED t = { 0 };
+    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    IS(worker_fixture_unwrap(&fixture, CKM_RSA_PKCS_OAEP, &blob[1], buf_bytes(&wrapped),
+                             buf_bytes(&p), &t, &back),
+       ERR_OK);
+    IS(encrypt(&back.blob), ERR_OK);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+}
+
+ATTACK(row_08_a_public_key_in_the_clear_does_not_wrap)
+{
+    BUF_SCOPED public = { 0 };
+    struct buf blob[2] = { 0 }, a[2] = { 0 };
+    cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 3072), ERR_OK);
+    say(&public, BOOLS(CKA_WRAP, 1, CKA_PRIVATE, 0));
+    IS(worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, NULL, blob, a),
+       ERR_TEMPLATE);
+}
+
+ATTACK(row_09_weak_rsa_public_keys_and_raw_wrap)
+{
+    uint8_t n[384], e = 1;
+    MADE k = { 0 };
+    MADE target = { 0 };
+    BUF_SCOPED t = { 0 };
+    BUF_SCOPED wrapped = { 0 };
+    memset(n, 0xa5, sizeof n);
+    n[383] |= 1;
+    ask_for(&t, CKO_PUBLIC_KEY, CKK_RSA, BOOLS(CKA_WRAP, 1));
+    cr_assert_eq(template_put(&t, CKA_MODULUS, bytes_of(n, sizeof n)), ERR_OK);
+    cr_assert_eq(template_put(&t, CKA_PUBLIC_EXPONENT, bytes_of(&e, 1)), ERR_OK);
+    MADE out = { 0 };
+    IS(import(none, &t, &out), ERR_ATTRIBUTE);
+    kek(&k);
+    open_key(&target);
+    IS(worker_fixture_wrap(&fixture, CKM_RSA_X_509, &k.blob, &target.blob, none, &wrapped),
+       ERR_MECHANISM);
+}
+
+ATTACK(row_10_nobody_trusts_a_key_by_a_template)
+{
+    MADE m = { 0 };
+    MADE k = { 0 };
+    MADE out = { 0 };
+    BUF_SCOPED trusted = { 0 };
+    say(&trusted, BOOLS(CKA_TRUSTED, 1));
+    IS(aes(BOOLS(CKA_TRUSTED, 1), &m), ERR_ATTRIBUTE_READ_ONLY);
+    open_key(&k);
+    IS(worker_fixture_change(&fixture, &k.blob, &trusted, &out), ERR_ATTRIBUTE_READ_ONLY);
+    IS(worker_fixture_copy(&fixture, &k.blob, &trusted, BLOB_TOKEN, &out), ERR_ATTRIBUTE_READ_ONLY);
+}
+
+ATTACK(row_11_wrap_with_trusted)
+{
+    MADE k = { 0 };
+    MADE target = { 0 };
+    MADE out = { 0 };
+    BUF_SCOPED wrapped = { 0 };
+    BUF_SCOPED off = { 0 };
+    struct blob_header h;
+    kek(&k);
+    cr_assert_eq(aes(BOOLS(CKA_EXTRACTABLE, 1, CKA_WRAP_WITH_TRUSTED, 1), &target), ERR_OK);
+    say(&off, BOOLS(CKA_WRAP_WITH_TRUSTED, 0));
+    IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, &target.blob, none, &wrapped),
+       ERR_NOT_WRAPPABLE);
+    IS(worker_fixture_change(&fixture, &target.blob, &off, &out), ERR_ATTRIBUTE_READ_ONLY);
+    IS(worker_fixture_copy(&fixture, &target.blob, &off, BLOB_TOKEN, &out),
+       ERR_ATTRIBUTE_READ_ONLY);
+    cr_assert_eq(blob_parse(buf_bytes(&k.blob), &h), ERR_OK);
+    memcpy(fixture.trusted, h.object_id, ID_SIZE);
+    IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, &target.blob, none, &wrapped),
+       ERR_OK);
+}
+
+ATTACK(row_12_and_13_values_that_stay)
+{
+    static const uint32_t stays[][2] = { { 1, 0 }, { 1, 1 }, { 0, 0 } };
+    BUF_SCOPED value = { 0 };
+    worker_fixture_policy(&fixture, POLICY_READABLE_DERIVED, 1);
+    for (unsigned i = 0; i < 3; i++) {
+        MADE m = { 0 };
+        cr_assert_eq(aes(BOOLS(CKA_SENSITIVE, stays[i][0], CKA_EXTRACTABLE, stays[i][1]), &m),
+                     ERR_OK);
+        IS(worker_fixture_reveal(&fixture, &m.blob, &value), ERR_SENSITIVE);
+    }
+    MADE reported = { 0 };
+    cr_assert_eq(aes(BOOLS(CKA_SENSITIVE, 0, CKA_EXTRACTABLE, 1), &reported), ERR_OK);
+    IS(worker_fixture_reveal(&fixture, &reported.blob, &value), ERR_OK);
+    cr_expect_eq(value.size, 32);
+    struct buf blob[2] = { 0 }, a[2] = { 0 };
+    worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
+    IS(worker_fixture_reveal(&fixture, &blob[1], &value), ERR_SENSITIVE);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+}
+
+ATTACK(row_14_secrecy_only_grows)
+{
+    static const uint32_t bad[][2] = { { CKA_SENSITIVE, 0 }, { CKA_EXTRACTABLE, 1 } };
+    MADE m = { 0 };
+    MADE out = { 0 };
+    cr_assert_eq(aes(BOOLS(CKA_ENCRYPT, 1), &m), ERR_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        BUF_SCOPED t = { 0 };
+        say(&t, BOOLS(bad[i][0], bad[i][1]));
+        IS(worker_fixture_change(&fixture, &m.blob, &t, &out), ERR_ATTRIBUTE_READ_ONLY);
+        IS(worker_fixture_copy(&fixture, &m.blob, &t, BLOB_SESSION, &out), ERR_ATTRIBUTE_READ_ONLY);
+    }
+    MADE open = { 0 };
+    BUF_SCOPED closed = { 0 };
+    open_key(&open);
+    say(&closed, BOOLS(CKA_EXTRACTABLE, 0));
+    IS(worker_fixture_change(&fixture, &open.blob, &closed, &out), ERR_OK);
+    cr_expect_not(flag(&out.a, CKA_EXTRACTABLE) || flag(&out.a, CKA_NEVER_EXTRACTABLE));
+}
+
+ATTACK(row_15_what_the_core_computes_is_not_given)
+{
+    static const uint32_t computed[] = { CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE, CKA_LOCAL,
+                                         CKA_RINGKEEP_ASSIGNED };
+    MADE base = { 0 };
+    open_key(&base);
+    for (unsigned i = 0; i < 4; i++) {
+        BUF_SCOPED t = { 0 };
+        BUF_SCOPED whole = { 0 };
+        uint8_t known[32] = { 4 };
+        MADE out = { 0 };
+        say(&t, BOOLS(computed[i], 1));
+        IS(aes(BOOLS(computed[i], 1), &out), ERR_ATTRIBUTE_READ_ONLY);
+        ask_for(&whole, CKO_SECRET_KEY, CKK_AES, BOOLS(computed[i], 1));
+        IS(import(bytes_of(known, 32), &whole, &out), ERR_ATTRIBUTE_READ_ONLY);
+        if (computed[i] != CKA_ALWAYS_SENSITIVE && computed[i] != CKA_LOCAL) {
+            IS(worker_fixture_change(&fixture, &base.blob, &t, &out), ERR_ATTRIBUTE_READ_ONLY);
+        }
+    }
+}
+
+ATTACK(row_24_templates_in_templates)
+{
+    BUF_SCOPED inner = { 0 };
+    BUF_SCOPED middle = { 0 };
+    BUF_SCOPED outer = { 0 };
+    MADE m = { 0 };
+    say(&inner, BOOLS(CKA_EXTRACTABLE, 0));
+    cr_assert_eq(template_put(&middle, CKA_WRAP_TEMPLATE, buf_bytes(&inner)), ERR_OK);
+    cr_assert_eq(template_put(&outer, CKA_WRAP_TEMPLATE, buf_bytes(&middle)), ERR_OK);
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &outer, &m), ERR_TEMPLATE);
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &middle, &m), ERR_OK);
+    MADE bad = { 0 };
+    BUF_SCOPED many = { 0 };
+    BUF_SCOPED full = { 0 };
+    for (uint32_t i = 0; i < LIMIT_ATTRIBUTES + 1; i++) {
+        cr_assert_eq(template_put_bool(&many, UINT32_C(0x80000000) + i, true), ERR_OK);
+    }
+    cr_assert_eq(template_put(&full, CKA_WRAP_TEMPLATE, buf_bytes(&many)), ERR_OK);
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &full, &bad), ERR_TEMPLATE);
+    static const uint8_t cut[] = { 0x62, 1, 0, 0, 0xff, 0xff, 0xff, 0xff, 1 };
+    cr_assert_eq(template_put(&full, CKA_WRAP_TEMPLATE, bytes_of(cut, sizeof cut)), ERR_OK);
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &full, &bad), ERR_TEMPLATE);
+}
+
+ATTACK(row_25_a_template_that_contradicts_itself)
+{
+    BUF_SCOPED once = { 0 };
+    BUF_SCOPED twice = { 0 };
+    MADE m = { 0 };
+    say(&once, BOOLS(CKA_SENSITIVE, 1));
+    cr_assert_eq(buf_append(&twice, buf_bytes(&once), 4096), ERR_OK);
+    cr_assert_eq(buf_append(&twice, buf_bytes(&once), 4096), ERR_OK);
+    twice.data[twice.size - 1] = 0;
+    worker_fixture_request(&fixture, CORE_GENERATE_KEY, FIXTURE_USER);
+    fixture.request.mechanism = CKM_AES_KEY_GEN;
+    fixture.request.number = BLOB_TOKEN;
+    fixture.request.section[0] = buf_bytes(&twice);
+    fixture.request.section[1] = worker_fixture_id(&fixture);
+    IS(worker_fixture_answer(&fixture), ERR_TEMPLATE);
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &once, &m), ERR_OK);
+}
+
+ATTACK(row_26_booleans_that_are_none)
+{
+    static const uint8_t bad[] = { 2, 0xff };
+    for (unsigned i = 0; i < 2; i++) {
+        BUF_SCOPED t = { 0 };
+        BUF_SCOPED nested = { 0 };
+        BUF_SCOPED list = { 0 };
+        MADE m = { 0 };
+        cr_assert_eq(template_put(&t, CKA_WRAP_WITH_TRUSTED, bytes_of(&bad[i], 1)), ERR_OK);
+        IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &t, &m), ERR_ATTRIBUTE);
+        cr_assert_eq(template_put(&list, CKA_EXTRACTABLE, bytes_of(&bad[i], 1)), ERR_OK);
+        cr_assert_eq(template_put(&nested, CKA_DERIVE_TEMPLATE, buf_bytes(&list)), ERR_OK);
+        IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &nested, &m), ERR_TEMPLATE);
+    }
+}
+
+static enum err may_destroy(const struct buf *blob, uint64_t handle, struct bytes authorization)
+{
+    worker_fixture_request(&fixture, CORE_DESTROY_CHECK, handle);
+    fixture.request.section[0] = buf_bytes(blob);
+    fixture.request.section[1] = authorization;
+    return worker_fixture_answer(&fixture);
+}
+
+ATTACK(row_30_objects_that_forbid)
+{
+    static const uint32_t forbids[] = { CKA_DESTROYABLE, CKA_COPYABLE, CKA_MODIFIABLE };
+    BUF_SCOPED label = { 0 };
+    cr_assert_eq(template_put(&label, CKA_LABEL, bytes_of_text("new")), ERR_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        MADE m = { 0 };
+        MADE out = { 0 };
+        MADE copy = { 0 };
+        cr_assert_eq(aes(BOOLS(forbids[i], 0), &m), ERR_OK);
+        IS(may_destroy(&m.blob, FIXTURE_USER, none), i == 0 ? ERR_PROHIBITED : ERR_OK);
+        IS(worker_fixture_copy(&fixture, &m.blob, &label, BLOB_TOKEN, &copy),
+           i == 1 ? ERR_PROHIBITED : ERR_OK);
+        IS(worker_fixture_change(&fixture, &m.blob, &label, &out),
+           i == 2 ? ERR_ATTRIBUTE_READ_ONLY : ERR_OK);
+    }
+}
+
+/* -- keys with authorization data of their own, and always-authenticate ------------------- */
+
+static const char secret_text[] = "correct horse";
+
+static void assign(const struct worker_fixture_made *m, struct worker_fixture_made *out)
+{
+    uint8_t unused[ID_SIZE];
+    cr_assert_eq(worker_fixture_key_auth(&fixture, ENVELOPE_KEY_ASSIGN, &m->blob,
+                                         bytes_of_text(secret_text), none, unused, out),
+                 ERR_OK);
+}
+
+static enum err authorize(const struct buf *blob, const char *data, uint8_t got[ID_SIZE])
+{
+    return worker_fixture_key_auth(&fixture, ENVELOPE_KEY_USE, blob, bytes_of_text(data), none, got,
+                                   NULL);
+}
+
+static enum err encrypt_with(const struct buf *blob, struct bytes authorization)
+{
+    static const uint8_t block[16];
+    worker_fixture_request(&fixture, CORE_ENCRYPT, FIXTURE_USER);
+    fixture.request.mechanism = CKM_AES_CBC_PAD;
+    fixture.request.section[0] = buf_bytes(blob);
+    fixture.request.section[1] = bytes_of(block, 16);
+    fixture.request.section[2] = bytes_of(block, 16);
+    fixture.request.section[4] = authorization;
+    return worker_fixture_answer(&fixture);
+}
+
+ATTACK(an_assigned_key_wants_its_owners_data)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    MADE other = { 0 };
+    MADE other_key = { 0 };
+    uint8_t grant[ID_SIZE];
+    open_key(&pool);
+    open_key(&other);
+    assign(&pool, &key);
+    assign(&other, &other_key);
+    cr_expect(flag(&key.a, CKA_RINGKEEP_ASSIGNED));
+    IS(encrypt_with(&key.blob, none), ERR_KEY_AUTH);
+    IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_INCORRECT);
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+    const struct bytes right = bytes_of(grant, ID_SIZE);
+    IS(encrypt_with(&key.blob, right), ERR_OK);
+    IS(encrypt_with(&key.blob, right), ERR_OK);
+    IS(encrypt_with(&other_key.blob, right), ERR_KEY_AUTH);
+    fixture.request.handle = FIXTURE_OTHER_LOGIN;
+    fixture.request.section[0] = buf_bytes(&key.blob);
+    IS(worker_fixture_answer(&fixture), ERR_KEY_AUTH);
+    grant[3] ^= 1;
+    IS(encrypt_with(&key.blob, bytes_of(grant, ID_SIZE)), ERR_KEY_AUTH_ELSEWHERE);
+    grant[3] ^= 1;
+    fixture.mono_ms += 3601u * 1000u;
+    IS(encrypt_with(&key.blob, bytes_of(grant, ID_SIZE)), ERR_KEY_AUTH);
+}
+
+ATTACK(attempts_at_a_key_are_counted_by_the_core_itself)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    uint8_t grant[ID_SIZE];
+    open_key(&pool);
+    assign(&pool, &key);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_INCORRECT);
+    }
+    IS(authorize(&key.blob, secret_text, grant), ERR_PIN_LOCKED);
+    MADE second = { 0 };
+    MADE fresh = { 0 };
+    open_key(&second);
+    assign(&second, &fresh);
+    IS(authorize(&fresh.blob, secret_text, grant), ERR_OK);
+    fixture.request.mechanism = LIMIT_MAX_FAIL; /* what the replicated count says */
+    IS(worker_fixture_answer(&fixture), ERR_PIN_LOCKED);
+}
+
+ATTACK(lco_deletes_only_with_the_keys_own_secret)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    uint8_t grant[ID_SIZE];
+    open_key(&pool);
+    IS(may_destroy(&pool.blob, FIXTURE_LIMITED, none), ERR_KEY_AUTH);
+    assign(&pool, &key);
+    IS(may_destroy(&key.blob, FIXTURE_LIMITED, none), ERR_KEY_AUTH);
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+    IS(may_destroy(&key.blob, FIXTURE_LIMITED, bytes_of(grant, ID_SIZE)), ERR_KEY_AUTH);
+    fixture.as = FIXTURE_LIMITED; /* now by itself */
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+    IS(may_destroy(&key.blob, FIXTURE_LIMITED, bytes_of(grant, ID_SIZE)), ERR_OK);
+    worker_fixture_request(&fixture, CORE_DESTROY_CHECK, FIXTURE_USER);
+    fixture.request.section[0] = buf_bytes(&key.blob);
+    IS(worker_fixture_answer(&fixture), ERR_OK);
+    IS(may_destroy(&key.blob, FIXTURE_CRYPTO_USER, bytes_of(grant, ID_SIZE)), ERR_ROLE);
+}
+
+ATTACK(an_assigned_key_is_changed_only_by_its_owner_and_not_copied_or_wrapped)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    MADE k = { 0 };
+    MADE out = { 0 };
+    BUF_SCOPED label = { 0 };
+    BUF_SCOPED wrapped = { 0 };
+    uint8_t grant[ID_SIZE];
+    cr_assert_eq(template_put(&label, CKA_LABEL, bytes_of_text("mine")), ERR_OK);
+    open_key(&pool);
+    kek(&k);
+    assign(&pool, &key);
+    IS(worker_fixture_copy(&fixture, &key.blob, &label, BLOB_TOKEN, &out), ERR_PROHIBITED);
+    IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP, &k.blob, &key.blob, none, &wrapped),
+       ERR_NOT_WRAPPABLE);
+    IS(worker_fixture_change(&fixture, &key.blob, &label, &out), ERR_KEY_AUTH);
+    IS(worker_fixture_key_auth(&fixture, ENVELOPE_KEY_ASSIGN, &key.blob,
+                               bytes_of_text("stolen secret"), none, grant, &out),
+       ERR_KEY_AUTH);
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+    IS(worker_fixture_key_auth(&fixture, ENVELOPE_KEY_ASSIGN, &key.blob, none,
+                               bytes_of(grant, ID_SIZE), grant, &out),
+       ERR_OK);
+    cr_expect_not(flag(&out.a, CKA_RINGKEEP_ASSIGNED), "back in the pool");
+    IS(encrypt(&out.blob), ERR_OK);
+}
+
+ATTACK(policy_40_lets_pool_keys_wait_for_an_owner)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    uint8_t grant[ID_SIZE];
+    worker_fixture_policy(&fixture, POLICY_REQUIRE_KEY_AUTH, 1);
+    open_key(&pool);
+    IS(encrypt(&pool.blob), ERR_POLICY);
+    assign(&pool, &key);
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+    IS(encrypt_with(&key.blob, bytes_of(grant, ID_SIZE)), ERR_OK);
+}
+
+static enum err sign_with(const struct buf *blob, struct bytes authorization)
+{
+    worker_fixture_request(&fixture, CORE_SIGN, FIXTURE_USER);
+    fixture.request.mechanism = CKM_ECDSA_SHA256;
+    fixture.request.section[0] = buf_bytes(blob);
+    fixture.request.section[2] = bytes_of_text("x");
+    fixture.request.section[4] = authorization;
+    return worker_fixture_answer(&fixture);
+}
+
+/* What CONTEXT gives after the password was right once more. */
+static void login_grant(const struct buf *blob, uint8_t grant[ID_SIZE])
+{
+    static const uint8_t core[ID_SIZE] = { 7 }, family[ID_SIZE] = { 1 };
+    struct blob_header h;
+    cr_assert_eq(blob_parse(buf_bytes(blob), &h), ERR_OK);
+    const struct keymgr_grant_of of = { KEYMGR_GRANT_LOGIN_ONCE, core, h.keyring_id, family,
+                                        h.object_id };
+    cr_assert_eq(keymgr_grants_make(fixture.grants, &of, fixture.mono_ms, grant), ERR_OK);
+}
+
+ATTACK(row_31_always_authenticate_is_one_use)
+{
+    BUF_SCOPED public = { 0 };
+    BUF_SCOPED private = { 0 };
+    struct buf blob[2] = { 0 }, a[2] = { 0 };
+    uint8_t grant[ID_SIZE];
+    cr_assert_eq(template_put(&public, CKA_EC_PARAMS, worker_fixture_curve(SEAL_CURVE_P256)),
+                 ERR_OK);
+    say(&private, BOOLS(CKA_ALWAYS_AUTHENTICATE, 1));
+    cr_assert_eq(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &public, &private, blob, a),
+                 ERR_OK);
+    IS(sign_with(&blob[1], none), ERR_KEY_AUTH);
+    login_grant(&blob[1], grant);
+    const struct bytes once = bytes_of(grant, ID_SIZE);
+    IS(sign_with(&blob[1], once), ERR_OK);
+    IS(sign_with(&blob[1], once), ERR_KEY_AUTH);
+    login_grant(&blob[1], grant);
+    fixture.mono_ms += 61u * 1000u;
+    IS(sign_with(&blob[1], once), ERR_KEY_AUTH);
+    worker_fixture_drop(blob, 2);
+    worker_fixture_drop(a, 2);
+}

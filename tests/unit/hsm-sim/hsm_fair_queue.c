@@ -1,0 +1,387 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Whose calls workers get: clients at the daemon's side of the rings, workers played here that
+ * say what each call cost. Orders and sums of costs are looked at, no times. */
+#include <criterion/criterion.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/clock.h"
+#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/boundary/ring.h"
+#include "proto/key/template.h"
+
+#include <p11-kit/pkcs11.h>
+
+#define TIMEOUT .timeout = 60
+#define MS UINT32_C(1000000)
+#define CLIENTS 8u
+
+enum { RSA = 1, EC = 2 }; /* mechanisms, for the worker played here */
+
+static uint8_t room[LIMIT_RING_LARGE];
+
+struct bed {
+    uv_loop_t loop;
+    struct core_rings *rings;
+    struct ring *worker[2];
+    unsigned workers;
+    uint64_t served_ns[CLIENTS]; /* by client */
+    unsigned served[CLIENTS], answered[CLIENTS];
+    unsigned order[64], ordered; /* who was served, first calls only */
+};
+
+static struct bed *bed; /* of the test that runs */
+
+static struct ring *attach(const int fds[3])
+{
+    struct ring *r = NULL;
+    int mine[3];
+    for (unsigned i = 0; i < 3; i++) {
+        mine[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, 3);
+    }
+    cr_assert_eq(ring_attach(mine, true, &r), ERR_OK);
+    return r;
+}
+
+static void turn(void)
+{
+    (void)uv_run(&bed->loop, UV_RUN_NOWAIT);
+}
+
+static void open_bed(struct bed *b, unsigned workers)
+{
+    int fds[6];
+    memset(b, 0, sizeof *b);
+    bed = b;
+    b->workers = workers;
+    cr_assert_eq(uv_loop_init(&b->loop), 0);
+    for (unsigned i = 0; i < workers; i++) {
+        cr_assert_eq(ring_create(fds + (size_t)3 * i), ERR_OK);
+        b->worker[i] = attach(fds + (size_t)3 * i);
+    }
+    cr_assert_eq(core_rings_open(&b->loop, fds, workers, &b->rings), ERR_OK);
+    for (unsigned i = 0; i < workers; i++) {
+        ring_worker_start(b->worker[i]);
+    }
+    turn();
+}
+
+static void close_bed(struct bed *b)
+{
+    core_rings_close(b->rings);
+    cr_expect_eq(uv_run(&b->loop, UV_RUN_DEFAULT), 0);
+    cr_expect_eq(uv_loop_close(&b->loop), 0);
+    for (unsigned i = 0; i < b->workers; i++) {
+        ring_detach(b->worker[i]);
+    }
+}
+
+static void on_reply(void *arg, enum err e, const struct core_reply *reply)
+{
+    const unsigned client = (unsigned)(uintptr_t)arg;
+    (void)e, (void)reply;
+    bed->answered[client]++;
+}
+
+/* The handle tells the worker whose it is. Client 0 is the member itself. */
+static enum err call(unsigned client, unsigned command, uint64_t mechanism, struct bytes first)
+{
+    const struct core_request r = { .command = command,
+                                    .handle = client,
+                                    .mechanism = mechanism,
+                                    .section = { first },
+                                    .share = client };
+    return core_call(core_rings_core(bed->rings), &r, 600000, on_reply, (void *)(uintptr_t)client);
+}
+
+static void sign(unsigned client, uint64_t mechanism, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        cr_assert_eq(call(client, CORE_SIGN, mechanism, bytes_of(NULL, 0)), ERR_OK);
+    }
+}
+
+/* The worker does its next call. False: it has none. */
+static bool work(unsigned worker, uint32_t rsa_ns, uint32_t ec_ns)
+{
+    unsigned token = 0;
+    size_t size = 0;
+    uint8_t out[CORE_REPLY_HEAD];
+    struct core_request r;
+    const struct core_reply answer = { 0 };
+    if (ring_take(bed->worker[worker], room, &size, &token) != ERR_OK) {
+        return false;
+    }
+    cr_assert_eq(core_request_decode(bytes_of(room, size), &r), ERR_OK);
+    const uint32_t cost = r.mechanism == RSA || r.command == CORE_GENERATE_PAIR ? rsa_ns : ec_ns;
+    bed->served_ns[r.handle] += cost;
+    bed->served[r.handle]++;
+    if (bed->ordered < sizeof bed->order / sizeof bed->order[0]) {
+        bed->order[bed->ordered++] = (unsigned)r.handle;
+    }
+    core_reply_encode(&answer, out);
+    ring_report_cost(bed->worker[worker], cost);
+    cr_assert_eq(ring_reply(bed->worker[worker], token, bytes_of(out, sizeof out)), ERR_OK);
+    return true;
+}
+
+/* Each client keeps `deep` calls under way until the workers have done so much. */
+static void keep_busy(const uint64_t *mechanism, unsigned clients, unsigned deep, uint64_t until_ns)
+{
+    uint64_t all = 0;
+    for (unsigned c = 1; c <= clients; c++) {
+        sign(c, mechanism[c], deep);
+    }
+    while (all < until_ns) {
+        unsigned before[CLIENTS];
+        memcpy(before, bed->answered, sizeof before);
+        (void)work(0, 5 * MS, MS / 40);
+        turn();
+        all = 0;
+        for (unsigned c = 1; c <= clients; c++) {
+            sign(c, mechanism[c], bed->answered[c] - before[c]);
+            all += bed->served_ns[c];
+        }
+    }
+}
+
+/* 180 RSA calls of one client cut another's P-256 signatures from 18,158 to 53 a second: each
+ * call was one turn, though one costs as much as 200 others. */
+Test(hsm_fair_queue, one_clients_slow_calls_took_anothers_share_of_the_core, TIMEOUT)
+{
+    struct bed b;
+    const uint64_t mechanism[CLIENTS] = { 0, RSA, EC };
+    open_bed(&b, 1);
+    keep_busy(mechanism, 2, 180, UINT64_C(4000) * MS);
+    cr_expect_gt(b.served_ns[2], UINT64_C(1600) * MS, "of 4 s the quick calls had %u ms",
+                 (unsigned)(b.served_ns[2] / MS));
+    cr_expect_gt(b.served_ns[1], UINT64_C(1600) * MS, "of 4 s the slow calls had %u ms",
+                 (unsigned)(b.served_ns[1] / MS));
+    close_bed(&b);
+}
+
+Test(hsm_fair_queue, each_of_five_clients_has_a_fifth_whatever_it_asks, TIMEOUT)
+{
+    struct bed b;
+    const uint64_t mechanism[CLIENTS] = { 0, RSA, EC, RSA, EC, RSA };
+    open_bed(&b, 1);
+    keep_busy(mechanism, 5, 64, UINT64_C(5000) * MS);
+    for (unsigned c = 1; c <= 5; c++) {
+        cr_expect_gt(b.served_ns[c], UINT64_C(800) * MS, "client %u had %u ms of 5 s", c,
+                     (unsigned)(b.served_ns[c] / MS));
+    }
+    close_bed(&b);
+}
+
+/* The queue decides who is next, not what lies in the ring already. */
+Test(hsm_fair_queue, a_newcomer_waited_behind_all_that_another_had_sent, TIMEOUT)
+{
+    struct bed b;
+    open_bed(&b, 1);
+    sign(1, RSA, 1);
+    cr_assert(work(0, 5 * MS, 1)); /* what it costs is known from here on */
+    turn();
+    sign(1, RSA, 100);
+    sign(2, EC, 1);
+    while (b.served[2] == 0) {
+        cr_assert(work(0, 5 * MS, 1));
+        turn();
+    }
+    cr_expect_leq(b.served[1], 1 + LIMIT_CORE_ALONE_US / 5000, "%u were before it", b.served[1]);
+    close_bed(&b);
+}
+
+Test(hsm_fair_queue, an_administrators_call_waited_behind_a_clients_thousand, TIMEOUT)
+{
+    struct bed b;
+    open_bed(&b, 1);
+    sign(1, RSA, 1000);
+    sign(2, EC, 1000);
+    cr_assert_eq(call(0, CORE_STATUS, 0, bytes_of(NULL, 0)), ERR_OK);
+    while (b.served[0] == 0) {
+        cr_assert(work(0, MS, MS));
+        turn();
+    }
+    cr_expect_leq(b.served[1] + b.served[2], 2, "%u were before it", b.served[1] + b.served[2]);
+    close_bed(&b);
+}
+
+/* 64 signatures in flight keep two workers busy without a word from the daemon. */
+Test(hsm_fair_queue, one_client_alone_fills_the_rings, TIMEOUT)
+{
+    struct bed b;
+    unsigned there = 0;
+    open_bed(&b, 2);
+    sign(1, EC, 1);
+    cr_assert(work(0, 1, MS / 40) || work(1, 1, MS / 40));
+    turn();
+    sign(1, EC, 64);
+    while (work(0, 1, MS / 40) || work(1, 1, MS / 40)) {
+        there++;
+    }
+    cr_expect_eq(there, 64);
+    close_bed(&b);
+}
+
+/* How many calls of client 1 and another one, or itself again, lie in the ring of a worker at once.
+ */
+static unsigned count_company(unsigned multibuf, uint32_t cost_ns, unsigned other)
+{
+    struct bed b;
+    unsigned there = 0;
+    open_bed(&b, 1);
+    ring_report_multibuf(b.worker[0], multibuf);
+    sign(1, RSA, 1);
+    cr_assert(work(0, cost_ns, 1));
+    turn();
+    sign(1, RSA, 20);
+    sign(other, RSA, 20);
+    while (work(0, cost_ns, 1)) {
+        there++;
+    }
+    while (b.answered[1] + b.answered[2] < 41) {
+        turn();
+        (void)work(0, cost_ns, 1);
+    }
+    close_bed(&b);
+    return there;
+}
+
+/* Signatures with P-384 of several clients came one by one, though eight cost less than one. */
+Test(hsm_fair_queue, what_is_computed_together_lies_there_together, TIMEOUT)
+{
+    cr_expect_leq(count_company(1, 5 * MS, 2), 2);
+    cr_expect_eq(count_company(8, 5 * MS, 2), 8);
+}
+
+/* A worker that begins before the daemon has filled its ring again computes with empty lanes. */
+Test(hsm_fair_queue, a_client_alone_fills_the_next_computation_too, TIMEOUT)
+{
+    cr_expect_eq(count_company(8, MS / 10 * 9, 1), 16);
+    cr_expect_eq(count_company(1, MS / 10 * 9, 1), 12, "10 ms of work");
+    cr_expect_eq(count_company(8, 5 * MS, 1), 8, "whoever comes next would wait too long");
+}
+
+static void rsa_template(struct buf *out, uint64_t bits)
+{
+    cr_assert_eq(template_put_u64(out, CKA_MODULUS_BITS, bits), ERR_OK);
+}
+
+/* Both workers made one client's RSA keys while all others waited. */
+Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
+{
+    struct bed b;
+    BUF_SCOPED list = { 0 };
+    rsa_template(&list, 2048);
+    open_bed(&b, 2);
+    sign(2, EC, 1);
+    while (b.answered[2] == 0) {
+        (void)(work(0, 1, MS / 40) || work(1, 1, MS / 40));
+        turn();
+    }
+    for (unsigned i = 0; i < 6; i++) {
+        cr_assert_eq(call(1, CORE_GENERATE_PAIR, CKM_RSA_PKCS_KEY_PAIR_GEN, buf_bytes(&list)),
+                     ERR_OK);
+    }
+    const unsigned first = work(0, 80 * MS, 1), second = work(1, 80 * MS, 1);
+    cr_expect_eq(first + second, 1, "one worker is free");
+    while (b.answered[1] < 6) { /* alone again, it has both */
+        (void)work(0, 80 * MS, 1);
+        (void)work(1, 80 * MS, 1);
+        turn();
+    }
+    close_bed(&b);
+}
+
+/* Eight of one client's long keys in the queue, and everybody else was told BUSY. */
+/* Long calls that the second worker did between 1,000 short ones of another client. False: the
+ * machine was busy and made pauses, in which a long one may come. */
+static bool count_between(unsigned *between)
+{
+    struct bed b;
+    bool calm = true;
+    open_bed(&b, 2);
+    sign(1, RSA, 1);
+    sign(2, EC, 1);
+    while (b.answered[1] + b.answered[2] < 2) { /* what they cost is known then */
+        (void)work(0, MS / 2, MS / 40);
+        (void)work(1, MS / 2, MS / 40);
+        turn();
+    }
+    sign(2, EC, 1);
+    sign(1, RSA, 100);
+    uint64_t last_ms = clock_mono_ms(clock_system());
+    *between = 0;
+    for (unsigned i = 0; i < 1000; i++) {
+        sign(2, EC, 1);
+        const unsigned before = b.served[1];
+        while (work(1, MS / 2, MS / 40)) {
+            turn();
+        }
+        *between += b.served[1] - before;
+        if (i % 20 == 0) { /* the first worker is at them all the time */
+            (void)work(0, MS / 2, MS / 40);
+        }
+        turn();
+        const uint64_t now_ms = clock_mono_ms(clock_system());
+        calm = calm && now_ms - last_ms <= 1;
+        last_ms = now_ms;
+    }
+    while (work(0, MS / 2, MS / 40) || work(1, MS / 2, MS / 40)) {
+        turn();
+    }
+    close_bed(&b);
+    return calm;
+}
+
+/* Behind each short call stood a long one of another client, however short its own turn was:
+ * signatures with P-256 went at a quarter of their speed beside RSA. */
+Test(hsm_fair_queue, rsa_leaves_a_worker_to_short_calls_that_follow_each_other, TIMEOUT)
+{
+    unsigned between = 0, attempts = 1;
+    while (!count_between(&between) && attempts < 50) {
+        attempts++;
+    }
+    cr_expect(between < 10 || attempts == 50, "%u long calls came between 1,000 short ones",
+              between);
+}
+
+Test(hsm_fair_queue, long_keys_are_made_for_each_client_in_turn, TIMEOUT)
+{
+    struct bed b;
+    BUF_SCOPED list = { 0 };
+    enum err e = ERR_OK;
+    rsa_template(&list, 4096);
+    open_bed(&b, 1);
+    while (e == ERR_OK) {
+        e = call(1, CORE_GENERATE_PAIR, CKM_RSA_PKCS_KEY_PAIR_GEN, buf_bytes(&list));
+    }
+    cr_expect_eq(e, ERR_BUSY);
+    cr_expect_eq(call(2, CORE_GENERATE_PAIR, CKM_RSA_PKCS_KEY_PAIR_GEN, buf_bytes(&list)), ERR_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_assert(work(0, 1, 1));
+        cr_assert_not(work(0, 1, 1), "one at a time");
+        turn();
+    }
+    cr_expect_eq(b.served[2], 1, "it had its turn among the first three");
+    close_bed(&b);
+}
+
+Test(hsm_fair_queue, one_clients_waiting_calls_shut_another_out, TIMEOUT)
+{
+    struct bed b;
+    unsigned of_one = 0, of_two = 0;
+    open_bed(&b, 1);
+    while (call(1, CORE_SIGN, RSA, bytes_of(NULL, 0)) == ERR_OK) {
+        of_one++;
+    }
+    while (call(2, CORE_SIGN, EC, bytes_of(NULL, 0)) == ERR_OK) {
+        of_two++;
+    }
+    cr_expect_geq(of_one, LIMIT_CORE_WAITING);
+    cr_expect_geq(of_two, LIMIT_CORE_WAITING / 2);
+    cr_expect_leq(of_two, LIMIT_CORE_WAITING / 2 + 1);
+    close_bed(&b);
+}

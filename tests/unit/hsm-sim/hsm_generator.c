@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The thread that makes long RSA keys (hsm-sim/worker/generator.h): one at a time, until its
+ * deadline, and what is left behind. */
+#include <criterion/criterion.h>
+#include <poll.h>
+#include <string.h>
+
+#include "base/crypt/crypt.h"
+#include "hsm-sim/mechanism/fastkey.h"
+#include "hsm-sim/worker/generator.h"
+
+#define E 65537u
+
+static struct worker_generator *generator;
+static uint8_t key[FASTKEY_RSA_MATERIAL];
+
+static void begin(void)
+{
+    cr_assert_eq(crypt_init(), ERR_OK);
+    cr_assert_eq(worker_generator_open(clock_system(), &generator), ERR_OK);
+}
+static void end(void)
+{
+    worker_generator_close(generator);
+}
+TestSuite(hsm_generator, .init = begin, .fini = end, .timeout = 300);
+
+static void wait_done(void)
+{
+    struct pollfd p = { .fd = worker_generator_fd(generator), .events = POLLIN };
+    cr_assert_eq(poll(&p, 1, 250000), 1);
+    cr_assert(worker_generator_done(generator));
+}
+
+/* n and e of the first bytes, checked as an imported key is. */
+static void expect_key(unsigned bits)
+{
+    struct key_info info = { .class = SEAL_CLASS_PRIVATE,
+                             .type = SEAL_KEY_RSA,
+                             .bits = (uint16_t)bits };
+    const size_t k = bits / 8u;
+    info.material = bytes_of(key, 2 * k + 8 + 5 * (k / 2));
+    cr_expect_eq(fastkey_rsa_check(&info), ERR_OK);
+}
+
+Test(hsm_generator, a_key_is_begun_once_and_given_when_it_is_done)
+{
+    cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY);
+    cr_expect(worker_generator_began(generator));
+    cr_expect_not(worker_generator_began(generator));
+    wait_done();
+    cr_expect_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY, "whoever else asks");
+    worker_generator_claim(generator);
+    cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_OK);
+    cr_expect_not(worker_generator_began(generator));
+    expect_key(2048);
+    worker_generator_forget(generator);
+    cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY,
+                 "another one, not the same again");
+    cr_expect(worker_generator_began(generator));
+}
+
+Test(hsm_generator, while_one_is_made_another_is_busy)
+{
+    cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);
+    cr_assert(worker_generator_began(generator));
+    cr_expect_eq(worker_generator_rsa(generator, 4096, E, key), ERR_BUSY);
+    cr_expect_not(worker_generator_began(generator));
+    /* Closing gives up: the test ends long before 8,192 bits are made, mostly. */
+}
+
+Test(hsm_generator, past_its_deadline_a_key_ends_with_an_error_and_the_next_is_made)
+{
+    worker_generator_deadline(generator, 1);
+    cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);
+    wait_done();
+    worker_generator_claim(generator);
+    cr_expect_eq(worker_generator_rsa(generator, 8192, E, key), ERR_TIMEOUT);
+    worker_generator_forget(generator);
+    worker_generator_deadline(generator, LIMIT_KEYGEN_MS);
+    cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY);
+    wait_done();
+    worker_generator_claim(generator);
+    cr_expect_eq(worker_generator_rsa(generator, 2048, E, key), ERR_OK);
+    expect_key(2048);
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Who guesses by the answers for wrong data waits, whoever else is about. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "hsm-sim/worker/internal.h"
+
+TestSuite(hsm_guesses, .timeout = 60);
+
+static uint64_t mono(void *impl)
+{
+    return *(const uint64_t *)impl * UINT64_C(1000000);
+}
+
+static void be(struct key_use *u, uint8_t keyring, unsigned login)
+{
+    memset(u->keys->session_info.keyring_id, keyring, ID_SIZE);
+    memset(u->keys->session_info.family, keyring, ID_SIZE);
+    put_u32(u->keys->session_info.family, login);
+}
+
+Test(hsm_guesses, uses_by_many_other_logins_gave_a_guesser_new_attempts)
+{
+    static struct worker w;
+    static struct session_keys keys;
+    static uint64_t now_ms = 1000;
+    static const struct clock clock = { .mono_ns = mono, .impl = &now_ms };
+    struct key_use u = { .worker = &w, .keys = &keys };
+    w.clock = &clock;
+    be(&u, 1, 1);
+    for (unsigned i = 1; i < LIMIT_GUESSES; i++) {
+        cr_expect_eq(worker_guess_failed(&u, ERR_DATA_INVALID), ERR_DATA_INVALID);
+        cr_expect_eq(worker_guess_may(&u), ERR_OK);
+    }
+    for (unsigned i = 0; i < 4 * WORKER_GUESSERS; i++) {
+        be(&u, 2, i);
+        now_ms++;
+        cr_expect_eq(worker_guess_may(&u), ERR_OK);
+        (void)!worker_guess_failed(&u, ERR_DATA_INVALID);
+    }
+    be(&u, 1, 1);
+    (void)!worker_guess_failed(&u, ERR_DATA_INVALID);
+    cr_expect_eq(worker_guess_may(&u), ERR_THROTTLED);
+}

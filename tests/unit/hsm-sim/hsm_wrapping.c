@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The forms of wrapped keys by themselves (hsm-sim/object/wrapping.h). */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "hsm-sim/object/wrapping.h"
+
+/* Found by fuzz_sealed: zero bytes behind the padding were no part of what was decoded. */
+Test(hsm_wrapping, a_whole_key_has_one_encoding, .timeout = 10)
+{
+    static const uint8_t value[32] = { 1 };
+    const struct key_info key = { .class = SEAL_CLASS_SECRET,
+                                  .type = SEAL_KEY_AES,
+                                  .bits = 256,
+                                  .usage = SEAL_ENCRYPT,
+                                  .material = { value, sizeof value } };
+    uint8_t out[512] = { 0 };
+    struct key_info back;
+    size_t size = 0;
+    cr_assert_eq(wrapping_encode_whole(&key, out, sizeof out, &size), ERR_OK);
+    cr_assert_eq(wrapping_decode_whole(bytes_of(out, size), &back), ERR_OK);
+    cr_expect(bytes_equal(back.material, key.material));
+    for (size_t more = 1; more <= 8; more++) {
+        cr_expect_neq(wrapping_decode_whole(bytes_of(out, size + more), &back), ERR_OK, "%zu more",
+                      more);
+    }
+}

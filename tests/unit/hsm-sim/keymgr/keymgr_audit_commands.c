@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's part in command records and in cluster-wide audit classes. */
+#include <criterion/criterion.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "hsm-sim/audit/slot.h"
+#include "proto/audit/classes.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_audit_commands, .timeout = 120);
+
+#define AUDITOR "password-of-auditor"
+#define FEW ((unsigned)AUDIT_ACCESS | AUDIT_LOGMANAGE | AUDIT_SUCCESS)
+
+static struct fixture_reply reply;
+
+static struct audit_status status_of(struct fixture *c)
+{
+    struct audit_status s;
+    fixture_ask(c, CORE_AUDIT_STATUS, 0, 0, NULL, 0, &reply);
+    cr_assert_eq(audit_status_decode(reply.section[0], &s), ERR_OK);
+    return s;
+}
+
+static unsigned count_in_log(struct fixture *c, const char *words)
+{
+    static char text[1 << 20];
+    const struct audit_status s = status_of(c);
+    unsigned count = 0;
+    size_t size = 0;
+    for (; s.from + size < s.to; size += reply.section[0].size) {
+        fixture_ask(c, CORE_AUDIT_READ, 0, s.from + size, NULL, 0, &reply);
+        cr_assert_eq(reply.error, ERR_OK);
+        memcpy(text + size, reply.section[0].data, reply.section[0].size);
+    }
+    text[size] = '\0';
+    for (const char *at = text; (at = strstr(at, words)) != NULL; at++) {
+        count++;
+    }
+    return count;
+}
+
+/* The note is the longest that there can be: every byte needs an escape. */
+static enum err command(
+    struct fixture *c, unsigned command, const char *name, unsigned id, enum err e)
+{
+    static uint8_t scratch[256];
+    uint8_t note[LIMIT_AUDIT_TEXT];
+    struct core_reply answer;
+    struct core_request q = { .command = command,
+                              .number = (uint64_t)e,
+                              .origin.account = "alice" };
+    memset(note, 1, sizeof note);
+    q.section[0] = bytes_of_text(name);
+    q.section[4] = bytes_of(note, sizeof note);
+    put_u32(q.request_id, id);
+    cr_assert_eq(fixture_link(c, &q, false, scratch, sizeof scratch, &answer), ERR_OK);
+    return answer.error;
+}
+#define ADMIT(name, id) command(&c, CORE_AUDIT_ADMIT, name, id, ERR_OK)
+#define OUTCOME(name, id, e) command(&c, CORE_AUDIT_OUTCOME, name, id, e)
+
+Test(keymgr_audit_commands, admitted_commands_are_recorded_although_the_log_filled_meanwhile)
+{
+    struct fixture c;
+    uint64_t handle = 0;
+    fixture_must_found(&c);
+    for (unsigned id = 0; id < LIMIT_AUDIT_COMMANDS; id++) {
+        cr_assert_eq(ADMIT("keyring delete", id), ERR_OK);
+    }
+    cr_expect_eq(ADMIT("keyring delete", 0), ERR_OK, "a repetition");
+    cr_expect_eq(ADMIT("keyring delete", 99), ERR_BUSY);
+    while (status_of(&c).lost == 0) {
+        cr_assert_eq(OUTCOME("account create", 99, ERR_ROLE), ERR_OK);
+    }
+    cr_assert_eq(fixture_login_core(&c, ROLE_PO, FIXTURE_PO, &handle), ERR_OK);
+    for (unsigned id = 0; id < LIMIT_AUDIT_COMMANDS; id++) {
+        cr_assert_eq(OUTCOME("keyring delete", id, ERR_OK), ERR_OK);
+    }
+    cr_expect_eq(count_in_log(&c, "keyring delete\",\"result\":\"OK\",\"account\":\"alice\""),
+                 LIMIT_AUDIT_COMMANDS);
+    cr_expect_gt(status_of(&c).lost, 0, "the count outlives the record that reports it");
+    fixture_drop(&c);
+}
+
+Test(keymgr_audit_commands, a_flood_of_refusals_leaves_space_for_recovery)
+{
+    struct fixture c;
+    fixture_must_found(&c);
+    fixture_ask(&c, CORE_AUDIT_RELEASE, 0, status_of(&c).to, NULL, 0, &reply);
+    while (status_of(&c).lost == 0) {
+        cr_assert_eq(OUTCOME("audit classes", 1, ERR_PIN_WAIT), ERR_OK);
+    }
+    cr_expect_eq(ADMIT("account create", 2), ERR_AUDIT_FULL);
+    cr_assert_eq(ADMIT("policy set", 3), ERR_OK);
+    cr_assert_eq(OUTCOME("policy set", 3, ERR_OK), ERR_OK);
+    cr_expect_eq(count_in_log(&c, "command: policy set"), 1);
+    unsigned admitted = 1;
+    for (; ADMIT("policy set", 4) == ERR_OK; admitted++) {
+        cr_assert_eq(OUTCOME("policy set", 4, ERR_OK), ERR_OK);
+    }
+    cr_expect_eq(count_in_log(&c, "command: policy set"), admitted);
+    cr_expect_eq(ADMIT("audit rotate", 5), ERR_OK, "the auditor can always free the log");
+    fixture_drop(&c);
+}
+
+Test(keymgr_audit_commands, an_outcome_that_never_arrives_is_recorded_as_unknown)
+{
+    struct fixture c;
+    fixture_must_found(&c);
+    cr_expect_eq(ADMIT("a\",\"result\":\"OK", 1), ERR_MALFORMED);
+    cr_assert_eq(ADMIT("backup delete", 1), ERR_OK);
+    c.boot_ms += LIMIT_AUDIT_COMMAND_MS;
+    cr_expect_eq(count_in_log(&c, "backup delete\",\"result\":\"UNKNOWN_OUTCOME\""), 1);
+    cr_assert_eq(ADMIT("client revoke", 2), ERR_OK);
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    cr_expect_eq(count_in_log(&c, "client revoke\",\"result\":\"UNKNOWN_OUTCOME\""), 1);
+    fixture_drop(&c);
+}
+
+/* -- classes ---------------------------------------------------------------------------------- */
+
+static void make_auditor(struct fixture *c, const char *password)
+{
+    struct fixture_envelope e;
+    fixture_status(c);
+    const struct fixture_pin p = {
+        .command = 3, .role = ROLE_AUDITOR, .kr_id = c->status.core_id, .new_pin = password
+    };
+    fixture_seal(c, &p, &e);
+    const struct bytes sections[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593) };
+    fixture_ask(c, CORE_AUDITOR_INIT, 0, 0, sections, 2, &reply);
+    cr_assert_eq(reply.error, ERR_OK);
+}
+
+static void issue(struct fixture *c, unsigned classes, uint64_t current, uint8_t out[AUDIT_SETTING])
+{
+    uint64_t auditor = 0;
+    cr_assert_eq(fixture_login_core(c, ROLE_AUDITOR, AUDITOR, &auditor), ERR_OK);
+    fixture_ask(c, CORE_AUDIT_CHOOSE, auditor, classes, NULL, 0, &reply);
+    fixture_ask(c, CORE_AUDIT_CLASSES_ISSUE, auditor, current, NULL, 0, &reply);
+    cr_assert(reply.error == ERR_OK && reply.section[0].size == AUDIT_SETTING);
+    memcpy(out, reply.section[0].data, AUDIT_SETTING);
+}
+
+static enum err show(struct fixture *c, const uint8_t setting[AUDIT_SETTING])
+{
+    const struct bytes section = bytes_of(setting, AUDIT_SETTING);
+    fixture_ask(c, CORE_AUDIT_CLASSES_SEEN, 0, 0, &section, 1, &reply);
+    return reply.error;
+}
+
+static void make_pair(struct fixture *a, struct fixture *b)
+{
+    fixture_must_found(a);
+    fixture_init(b);
+    fixture_must_initialise(b);
+    fixture_must_join(a, b);
+    make_auditor(a, AUDITOR);
+}
+
+Test(keymgr_audit_commands, a_setting_cannot_be_forged_or_replayed)
+{
+    struct fixture a, b;
+    uint8_t few[AUDIT_SETTING], more[AUDIT_SETTING];
+    make_pair(&a, &b);
+    cr_expect_neq(status_of(&b).choice & AUDIT_KEYMANAGE, 0, "new cores record key management");
+    issue(&a, FEW | AUDIT_HOLD, 0, few);
+    issue(&a, FEW | AUDIT_FIRST, 1, more);
+    for (size_t i = 0; i < AUDIT_SETTING; i++) {
+        few[i] ^= 1;
+        cr_expect_eq(show(&b, few), ERR_REFUSED, "byte %zu", i);
+        few[i] ^= 1;
+    }
+    cr_assert_eq(show(&b, few), ERR_OK);
+    cr_expect_eq(status_of(&b).choice, FEW, "no hold without an auditor who can release it");
+    cr_assert_eq(show(&b, more), ERR_OK);
+    uint64_t co = 0;
+    cr_assert_eq(fixture_restart(&b), ERR_OK);
+    cr_assert_eq(fixture_login_core(&b, ROLE_CO, FIXTURE_CO, &co), ERR_OK);
+    cr_assert_eq(show(&b, few), ERR_OK);
+    cr_expect_eq(status_of(&b).choice, FEW | AUDIT_FIRST);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+Test(keymgr_audit_commands, another_auditor_only_adds_classes)
+{
+    struct fixture a, b;
+    uint8_t setting[AUDIT_SETTING];
+    make_pair(&a, &b);
+    make_auditor(&b, "another-password");
+    issue(&a, FEW | AUDIT_FIRST | AUDIT_HOLD, 0, setting);
+    cr_assert_eq(show(&b, setting), ERR_OK);
+    cr_expect_eq(status_of(&b).choice, AUDIT_INITIAL | AUDIT_FIRST);
+    cr_expect_eq(count_in_log(&b, "applied in part"), 1);
+
+    cr_assert_eq(fixture_own_password(&b, ROLE_AUDITOR, "another-password", AUDITOR, 0), ERR_OK);
+    issue(&a, FEW | AUDIT_HOLD, 1, setting);
+    cr_assert_eq(show(&b, setting), ERR_OK);
+    cr_expect_eq(status_of(&b).choice, FEW | AUDIT_HOLD);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+/* Classes of an earlier release stay, and its cores can read the slot until the version rises. */
+Test(keymgr_audit_commands, the_old_slot_form_and_its_classes_stay)
+{
+    struct fixture a, b;
+    uint8_t setting[AUDIT_SETTING], sealed[AUDIT_SLOT];
+    struct audit_slot slot;
+    make_pair(&a, &b);
+    issue(&a, AUDIT_INITIAL & ~(unsigned)AUDIT_KEYMANAGE, 0, setting);
+    cr_assert_eq(fixture_restart(&a), ERR_OK);
+    cr_expect_eq(status_of(&a).choice, AUDIT_INITIAL & ~(unsigned)AUDIT_KEYMANAGE);
+    for (off_t at = 0; at < (off_t)AUDIT_SLOTS; at += AUDIT_SLOT) {
+        cr_assert_eq(pread(a.audit_fd, sealed, sizeof sealed, at), (ssize_t)sizeof sealed);
+        cr_assert_eq(audit_slot_open(sealed, a.mtk, &slot), ERR_OK);
+        cr_expect_not(slot.stores_shared);
+    }
+    fixture_drop(&a);
+    fixture_drop(&b);
+}

@@ -1,0 +1,770 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keyring logins in a core: counted before compared, envelopes bound, first
+ * passwords changed, tickets opened, floors kept, clocks guarded. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "proto/policy.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_login, .timeout = 120);
+
+#define FIRST "first-password"
+#define OWN "password-of-owner"
+
+struct world {
+    struct fixture c;
+    struct fixture_keyring kr;
+    uint8_t ticket[264];
+};
+
+static void open_world(struct world *w, unsigned mode)
+{
+    fixture_must_found(&w->c);
+    fixture_must_keyring(&w->c, mode, FIRST, &w->kr);
+    cr_assert_eq(fixture_password(&w->c, &w->kr, 6, FIRST, OWN, 0), ERR_OK);
+    cr_assert_eq(fixture_login(&w->c, &w->kr, 6, OWN, w->ticket), ERR_OK);
+}
+
+static void restart(struct world *w)
+{
+    uint64_t handle = 0;
+    cr_assert_eq(fixture_restart(&w->c), ERR_OK);
+    cr_assert_eq(fixture_login_core(&w->c, 4, FIXTURE_CO, &handle), ERR_OK);
+}
+
+Test(keymgr_login, a_first_password_opens_nothing_but_its_change)
+{
+    struct world w;
+    fixture_must_found(&w.c);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, FIRST, w.ticket), ERR_PIN_MUST_CHANGE);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 5, FIRST, w.ticket), ERR_PIN_MUST_CHANGE);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, FIRST, "short", 0), ERR_PIN_LENGTH);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, FIRST, FIRST, 0), ERR_REFUSED);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, FIRST, OWN, 0), ERR_OK);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, FIRST, w.ticket), ERR_PIN_INCORRECT);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, single_identity_changes_both_rows)
+{
+    struct world w;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 5, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 5, OWN, "by-the-krso-now", 0), ERR_OK);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, "by-the-krso-now", w.ticket), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, the_krso_gets_no_blob_key)
+{
+    struct world w;
+    struct keymgr_keys keys;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
+    cr_expect_eq(keys.has_bk, 1u);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 5, OWN, w.ticket), ERR_OK);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
+    cr_expect_eq(keys.has_bk, 0u);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, the_key_stays_over_a_later_change)
+{
+    struct world w;
+    struct keymgr_keys before, after;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, handle, &before), ERR_OK);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", 0), ERR_OK);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "another-password", w.ticket), ERR_OK);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, handle, &after), ERR_OK);
+    cr_expect_arr_eq(before.bk, after.bk, 32);
+    cr_expect_arr_eq(before.kk_id, after.kk_id, 16);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, the_first_record_and_password_open_no_key_later)
+{
+    struct world w;
+    struct fixture_keyring first;
+    fixture_must_found(&w.c);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
+    first = w.kr;
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, FIRST, OWN, 0), ERR_OK);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(fixture_password(&w.c, &first, 6, FIRST, "of-the-creator", 0), ERR_REFUSED);
+    restart(&w);
+    cr_expect_eq(fixture_password(&w.c, &first, 6, FIRST, "of-the-creator", 0), ERR_REFUSED);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, wrong_passwords_count_on_disk_and_lock)
+{
+    struct world w;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DELAY_LOCKOUT, 0);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(fixture_login(&w.c, &w.kr, 6, "wrong-password", w.ticket), ERR_PIN_INCORRECT);
+        restart(&w);
+    }
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_PIN_LOCKED);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 5, OWN, w.ticket), ERR_PIN_LOCKED,
+                 "one password, one count");
+    fixture_drop(&w.c);
+}
+
+/* Two hundred guesses, ten for each version that another role's user made. */
+Test(keymgr_login, any_new_version_of_the_record_gave_ten_new_guesses)
+{
+    struct world w;
+    unsigned guesses = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    for (unsigned i = 0; i < 20; i++) {
+        fixture_must_policy(&w.c, &w.kr, POLICY_RAW_RSA, i % 2);
+        for (unsigned n = 0; n < LIMIT_MAX_FAIL; n++) {
+            guesses +=
+                fixture_login(&w.c, &w.kr, 6, "wrong-password", w.ticket) == ERR_PIN_INCORRECT;
+        }
+        if (i == 10) {
+            restart(&w);
+        }
+    }
+    cr_expect_eq(guesses, LIMIT_MAX_FAIL);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_new_password_gives_new_attempts)
+{
+    struct world w;
+    struct fixture other;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DELAY_LOCKOUT, 0);
+    fixture_init(&other);
+    fixture_must_initialise(&other);
+    fixture_must_join(&w.c, &other);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(fixture_login(&w.c, &w.kr, 6, "wrong-password", w.ticket), ERR_PIN_INCORRECT);
+    }
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_PIN_LOCKED);
+    cr_assert_eq(fixture_password(&other, &w.kr, 5, OWN, "another-password", 0), ERR_OK);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, "another-password", w.ticket), ERR_OK);
+    fixture_drop(&other);
+    fixture_drop(&w.c);
+}
+
+/* A scrypt thread that stands still: what a crash between count and comparison
+ * leaves is what the next keeper finds. */
+struct held {
+    executor_work_cb work;
+    executor_done_cb done;
+    void *arg;
+    unsigned posted;
+};
+
+static enum err hold(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
+{
+    struct held *h = impl;
+    *h = (struct held){ work, done, arg, h->posted + 1 };
+    return ERR_OK;
+}
+
+static void note_error(void *arg, const struct core_reply *reply)
+{
+    *(enum err *)arg = reply->error;
+}
+
+Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
+{
+    struct fixture c;
+    struct held held = { 0 };
+    const struct executor executor = { hold, NULL, &held };
+    enum err answered = ERR_COUNT;
+    struct keymgr *slow = NULL;
+    uint64_t handle = 0;
+    struct fixture_envelope e;
+    fixture_init(&c);
+    fixture_must_initialise(&c);
+    struct keymgr_options o = { .state_fd = { c.fd[0], c.fd[1] },
+                                .clock = &c.clock,
+                                .scrypt = &executor };
+    cr_assert_eq(secret_copy(&o.mtk, bytes_of(c.mtk, 32)), ERR_OK);
+    cr_assert_eq(keymgr_open(&o, &slow), ERR_OK);
+    struct keymgr *usual = c.keymgr;
+    for (unsigned i = 0; i < 2; i++) {
+        c.keymgr = slow;
+        const struct fixture_pin p = {
+            .command = 1, .role = 1, .kr_id = c.status.core_id, .pin = "wrong-password"
+        };
+        fixture_seal(&c, &p, &e);
+        const struct core_request q = {
+            .command = CORE_LOGIN_CORE,
+            .number = 1,
+            .section = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593) },
+        };
+        keymgr_answer(slow, &q, false, note_error, &answered);
+        cr_expect_eq(answered, ERR_COUNT, "not compared yet");
+        struct held first = held;
+        c.keymgr = usual;
+        cr_assert_eq(fixture_restart(&c), ERR_OK);
+        usual = c.keymgr;
+        first.work(first.arg);
+        first.done(first.arg);
+        cr_expect_eq(answered, ERR_PIN_INCORRECT);
+        answered = ERR_COUNT;
+    }
+    /* Two counts were on disk: one more ends the core. */
+    cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
+    fixture_status(&c);
+    cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
+    keymgr_close(slow);
+    fixture_drop(&c);
+}
+
+/* Many scrypt threads that stand still until the test lets them go. */
+struct queue {
+    struct held job[8];
+    unsigned count;
+};
+
+static enum err enqueue(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
+{
+    struct queue *q = impl;
+    q->job[q->count++] = (struct held){ work, done, arg, 0 };
+    return ERR_OK;
+}
+
+static void let_go(const struct held *h)
+{
+    h->work(h->arg);
+    h->done(h->arg);
+}
+
+static void ask_so(struct fixture *c, const char *pin, enum err *answer)
+{
+    struct fixture_envelope e;
+    const struct fixture_pin p = {
+        .command = 1, .role = 1, .kr_id = c->status.core_id, .pin = pin
+    };
+    fixture_seal(c, &p, &e);
+    const struct core_request q = {
+        .command = CORE_LOGIN_CORE,
+        .number = 1,
+        .section = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593) },
+    };
+    *answer = ERR_COUNT;
+    keymgr_answer(c->keymgr, &q, false, note_error, answer);
+}
+
+Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
+{
+    struct fixture c;
+    struct queue queue = { 0 };
+    const struct executor executor = { enqueue, NULL, &queue };
+    struct keymgr *slow = NULL;
+    enum err answer[5];
+    uint64_t handle = 0;
+    fixture_init(&c);
+    fixture_must_initialise(&c);
+    struct keymgr_options o = { .state_fd = { c.fd[0], c.fd[1] },
+                                .clock = &c.clock,
+                                .scrypt = &executor };
+    cr_assert_eq(secret_copy(&o.mtk, bytes_of(c.mtk, 32)), ERR_OK);
+    cr_assert_eq(keymgr_open(&o, &slow), ERR_OK);
+    keymgr_close(c.keymgr);
+    c.keymgr = slow;
+    ask_so(&c, "wrong-password", &answer[0]);
+    ask_so(&c, FIXTURE_SO, &answer[1]);
+    ask_so(&c, "wrong-password", &answer[2]);
+    ask_so(&c, FIXTURE_SO, &answer[3]);
+    cr_expect_eq(answer[3], ERR_BUSY, "three are under way");
+    let_go(&queue.job[0]);
+    cr_expect_eq(answer[0], ERR_PIN_INCORRECT);
+    let_go(&queue.job[1]);
+    cr_expect_eq(answer[1], ERR_OK, "leaves the count of the one under way");
+    let_go(&queue.job[2]);
+    cr_expect_eq(answer[2], ERR_PIN_INCORRECT);
+    fixture_status(&c);
+    cr_expect_eq(c.status.state, (unsigned)CORE_INITIALISED);
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
+    cr_expect_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_OK);
+    fixture_drop(&c);
+}
+
+Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_not_count)
+{
+    struct fixture d, c;
+    struct queue queue = { 0 };
+    struct fixture_reply r;
+    enum err answer = ERR_COUNT;
+    uint64_t handle = 0, po = 0;
+    fixture_must_found(&d);
+    fixture_init(&c);
+    fixture_must_initialise(&c);
+    fixture_must_join(&d, &c);
+    const struct executor usual = c.scrypt;
+    c.scrypt = (struct executor){ enqueue, NULL, &queue };
+    ask_so(&c, FIXTURE_SO, &answer);
+    cr_assert_eq(queue.count, 1);
+    const struct bytes s[] = { bytes_of(c.status.core_id, ID_SIZE),
+                               bytes_of(d.membership, d.membership_size) };
+    cr_assert_eq(fixture_login_core(&d, 3, FIXTURE_PO, &po), ERR_OK);
+    fixture_ask(&d, CORE_MEMBER_REMOVE, po, 0, s, 2, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    const struct bytes membership = bytes_of(r.section[0].data, r.section[0].size);
+    struct fixture_reply seen;
+    fixture_ask(&c, CORE_MEMBERSHIP_SEEN, 0, 0, &membership, 1, &seen);
+    fixture_status(&c);
+    cr_assert_eq(c.status.state, (unsigned)CORE_INITIALISED);
+    let_go(&queue.job[0]);
+    cr_expect_eq(answer, ERR_UNINITIALISED);
+    c.scrypt = usual;
+    for (unsigned i = 0; i + 1 < LIMIT_MAX_FAIL_SO; i++) {
+        cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
+    }
+    cr_expect_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_OK);
+    fixture_drop(&c);
+    fixture_drop(&d);
+}
+
+/* -- envelopes --------------------------------------------------------------- */
+
+struct twist {
+    const char *name;
+    bool challenge, keyring, role, client, command, flip;
+};
+
+Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
+{
+    static const struct twist twists[] = {
+        { .name = "challenge", .challenge = true }, { .name = "keyring", .keyring = true },
+        { .name = "role", .role = true },           { .name = "client", .client = true },
+        { .name = "verb", .command = true },        { .name = "flipped", .flip = true },
+    };
+    struct world w;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    for (unsigned round = 0; round < 3; round++) {
+        for (unsigned i = 0; i < sizeof twists / sizeof twists[0]; i++) {
+            const struct twist *t = &twists[i];
+            struct fixture_envelope e;
+            struct fixture_reply r;
+            uint8_t start[8];
+            const uint8_t other[32] = { 7 };
+            const struct fixture_pin p = { .by_lk = true,
+                                           .command = t->command ? 2 : 1,
+                                           .role = t->role ? 5 : 6,
+                                           .kr_id = t->keyring ? other : w.kr.id,
+                                           .client_spki = t->client ? other : fixture_spki,
+                                           .pin = "wrong-password",
+                                           .new_pin = t->command ? "new-password" : NULL };
+            fixture_seal(&w.c, &p, &e);
+            if (t->challenge) {
+                fixture_challenge(&w.c, e.challenge);
+            }
+            e.envelope[round * 200 + 40] ^= t->flip ? 4 : 0;
+            put_u64(start, w.c.boot_ms);
+            const struct bytes s[] = { bytes_of(e.challenge, 16),
+                                       bytes_of(e.envelope, 593),
+                                       bytes_of(w.kr.record, w.kr.size),
+                                       bytes_of(fixture_spki, 32),
+                                       bytes_of(w.kr.id, 16),
+                                       bytes_of(start, 8) };
+            fixture_ask(&w.c, CORE_LOGIN, 0, 6, s, 6, &r);
+            cr_expect_eq(r.error, ERR_REFUSED, "%s", t->name);
+        }
+    }
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, an_old_reservation_is_not_compared)
+{
+    struct world w;
+    struct fixture_reply r;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    static const uint64_t ages[] = { 30001, 60000, UINT64_MAX };
+    for (unsigned i = 0; i < 3; i++) {
+        struct fixture_envelope e;
+        uint8_t start[8];
+        const struct fixture_pin p = { .by_lk = true,
+                                       .command = 1,
+                                       .role = 6,
+                                       .kr_id = w.kr.id,
+                                       .client_spki = fixture_spki,
+                                       .pin = OWN };
+        fixture_seal(&w.c, &p, &e);
+        put_u64(start, w.c.boot_ms - ages[i]);
+        const struct bytes s[] = {
+            bytes_of(e.challenge, 16),  bytes_of(e.envelope, 593), bytes_of(w.kr.record, w.kr.size),
+            bytes_of(fixture_spki, 32), bytes_of(w.kr.id, 16),     bytes_of(start, 8)
+        };
+        fixture_ask(&w.c, CORE_LOGIN, 0, 6, s, 6, &r);
+        cr_expect_eq(r.error, ERR_TIMEOUT);
+    }
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, the_login_reply_pins_what_the_challenge_showed)
+{
+    struct world w;
+    struct fixture_reply r;
+    struct envelope_identities ids;
+    struct envelope_login_key l;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_ask(&w.c, CORE_CHALLENGE, 0, 0, NULL, 0, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    cr_expect_eq(envelope_login_key_verify(r.section[1], w.c.status.cluster_id, w.c.status.id_pub),
+                 ERR_OK);
+    cr_assert_eq(envelope_login_key_parse(r.section[1], &l), ERR_OK);
+    cr_expect_eq(l.lk_version, w.c.status.lk_version);
+    cr_assert_eq(envelope_identities_decode(r.section[2], &ids), ERR_OK);
+    cr_expect_neq(envelope_identities_find(&ids, w.c.status.core_id), NULL);
+    fixture_drop(&w.c);
+}
+
+/* -- tickets ----------------------------------------------------------------- */
+
+Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
+{
+    struct world w;
+    struct keymgr_keys keys;
+    const uint8_t thief[32] = { 9 };
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, thief, &handle), ERR_REFUSED);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    w.c.wall_s += LIMIT_TICKET_S - 1;
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
+    w.c.wall_s += 1;
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_TICKET_EXPIRED);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    /* Putting the clock back does not bring it back. */
+    w.c.wall_s -= 86400;
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_CLOCK);
+    fixture_drop(&w.c);
+}
+
+/* A program that is idle for longer than 12 hours was logged out, and no policy let it be. */
+Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
+{
+    struct world w;
+    struct fixture_reply r;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_must_policy(&w.c, &w.kr, POLICY_TICKET_HOURS, 72);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    w.c.wall_s += (uint64_t)72 * 3600 - 1;
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    cr_assert_eq(r.section[0].size, sizeof w.ticket);
+    memcpy(w.ticket, r.section[0].data, sizeof w.ticket);
+    w.c.wall_s += (uint64_t)72 * 3600 - 1;
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK,
+                 "the next one, too");
+    w.c.wall_s += 1;
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    fixture_drop(&w.c);
+}
+
+/* The latest time seen stood still with the clock, and tickets with it. */
+Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
+{
+    struct world w;
+    struct keymgr_keys keys;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    w.c.wall_s -= 200;
+    w.c.boot_ms += LIMIT_TICKET_S * UINT64_C(999);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
+    cr_expect_gt(keys.now_s, w.c.wall_s + LIMIT_TICKET_S / 2, "workers hear the time");
+    w.c.boot_ms += LIMIT_TICKET_S * UINT64_C(3);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_TICKET_EXPIRED);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_clock_that_is_set_back_a_little_every_hour_stays_good)
+{
+    struct world w;
+    uint8_t signed_heartbeat[128];
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    for (unsigned hour = 0; hour < 1000; hour++) {
+        w.c.boot_ms += 3602 * UINT64_C(1000); /* two seconds an hour fast */
+        w.c.wall_s += 3600;
+        fixture_signed_heartbeat(&w.c, signed_heartbeat); /* looks at the time */
+    }
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+static enum err accept_clock(struct fixture *c)
+{
+    struct fixture_reply r;
+    uint64_t so = 0;
+    cr_assert_eq(fixture_login_core(c, 1, FIXTURE_SO, &so), ERR_OK);
+    fixture_ask(c, CORE_CLOCK_ACCEPT, so, 0, NULL, 0, &r);
+    return r.error;
+}
+
+/* Once in the future, for an hour: no login until real time came as far. */
+Test(keymgr_login, one_jump_of_the_clock_spoiled_a_core_for_good)
+{
+    const uint64_t year = 365 * UINT64_C(86400);
+    struct world w;
+    struct core_role krco;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_must_policy(&w.c, &w.kr, POLICY_IGNORE_FAILED, 1);
+    w.c.wall_s += year;
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, "wrong-password", w.ticket), ERR_PIN_INCORRECT);
+    w.c.wall_s -= year;
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_CLOCK);
+    restart(&w);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_CLOCK);
+    cr_expect_eq(accept_clock(&w.c), ERR_OK);
+    cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &krco), ERR_OK);
+    cr_expect(krco.wait_s > 0 && krco.wait_s <= LIMIT_DELAY_FIRST_S,
+              "the pause is as long as it was");
+    w.c.wall_s += LIMIT_DELAY_FIRST_S;
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    restart(&w);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, after_a_jump_old_tickets_expire_and_new_ones_open)
+{
+    const uint64_t month = 30 * UINT64_C(86400);
+    struct world w;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_must_policy(&w.c, &w.kr, POLICY_AUTO_ACTIVATION, 0);
+    w.c.wall_s += month;
+    restart(&w);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    w.c.wall_s -= month;
+    cr_assert_eq(accept_clock(&w.c), ERR_OK);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_factory_reset_forgets_the_future)
+{
+    struct world w;
+    struct fixture_reply r;
+    uint64_t so = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    w.c.wall_s += 86400;
+    cr_assert_eq(fixture_login_core(&w.c, 1, FIXTURE_SO, &so), ERR_OK);
+    w.c.wall_s -= 86400;
+    const struct bytes word = bytes_of_text(KEYMGR_FACTORY_CONFIRM);
+    fixture_ask(&w.c, CORE_ZEROIZE, so, KEYMGR_FACTORY_RESET, &word, 1, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    fixture_status(&w.c);
+    fixture_must_initialise(&w.c);
+    fixture_must_create(&w.c);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, FIRST, OWN, 0), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_ticket_renews_without_a_password)
+{
+    struct world w;
+    struct fixture_reply r;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    w.c.wall_s += LIMIT_TICKET_S / 2;
+    fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    w.c.wall_s += LIMIT_TICKET_S - 1;
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    memcpy(w.ticket, r.section[0].data, 264);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    w.c.wall_s -= 400;
+    fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
+    cr_expect_eq(r.error, ERR_CLOCK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
+{
+    struct world w;
+    struct fixture_keyring old;
+    struct fixture_reply r;
+    struct keymgr_keys keys;
+    uint8_t fresh[264];
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    old = w.kr;
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", KEYMGR_END_SESSIONS),
+                 ERR_OK);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_OK, "not yet committed");
+    const struct bytes s[] = { bytes_of(w.kr.record, w.kr.size) };
+    fixture_ask(&w.c, CORE_RECORD_SEEN, 0, 0, s, 1, &r);
+    cr_expect_eq(r.error, ERR_OK);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
+                 "below the floor");
+    restart(&w);
+    cr_expect_eq(fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
+                 "also after a restart");
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "another-password", fresh), ERR_OK);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_change_without_end_of_sessions_leaves_tickets)
+{
+    struct world w;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", 0), ERR_OK);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_late_member_says_late)
+{
+    struct fixture other;
+    struct world w;
+    struct fixture_keyring old;
+    uint8_t fresh[264];
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    fixture_init(&other);
+    fixture_must_initialise(&other);
+    fixture_must_join(&w.c, &other);
+    old = w.kr;
+    cr_expect_eq(fixture_open(&other, &old, w.ticket, fixture_spki, &handle), ERR_OK,
+                 "any member's core");
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", KEYMGR_END_SESSIONS),
+                 ERR_OK);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "another-password", fresh), ERR_OK);
+    cr_expect_eq(fixture_open(&other, &old, fresh, fixture_spki, &handle), ERR_TICKET_LATE);
+    cr_expect_eq(fixture_open(&other, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
+    fixture_drop(&other);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, every_flip_of_a_ticket_is_refused)
+{
+    struct world w;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    for (unsigned at = 0; at < 264; at++) {
+        w.ticket[at] ^= (uint8_t)(1u << (at % 8));
+        const enum err e = fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle);
+        cr_expect(e == ERR_REFUSED || e == ERR_TICKET_EXPIRED, "byte %u: %d", at, (int)e);
+        w.ticket[at] ^= (uint8_t)(1u << (at % 8));
+    }
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, a_public_session_has_the_public_key_alone)
+{
+    struct world w;
+    struct fixture_reply r;
+    struct keymgr_keys keys;
+    static const uint8_t zero[32];
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    const struct bytes s[] = { bytes_of(w.kr.record, w.kr.size), bytes_of(fixture_spki, 32) };
+    fixture_ask(&w.c, CORE_OPEN_PUBLIC, 0, 0, s, 2, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, r.number, &keys), ERR_OK);
+    cr_expect_eq(keys.role, 0u);
+    cr_expect_eq(keys.has_bk, 0u);
+    cr_expect_arr_eq(keys.bk, zero, 32);
+    cr_expect_arr_neq(keys.pub, zero, 32);
+    const uint64_t handle = r.number;
+    fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
+    cr_expect_eq(r.error, ERR_LOGIN_REQUIRED);
+    fixture_ask(&w.c, CORE_CLOSE, handle, 0, NULL, 0, &r);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, an_import_key_is_the_envelopes_and_serves_once)
+{
+    struct world w;
+    struct fixture_reply r;
+    struct envelope_login_key l;
+    struct envelope_context context = { 0 };
+    const uint8_t list[] = { 0 };
+    uint8_t bound[ENVELOPE_IMPORT_CONTEXT], envelope[ENVELOPE_IMPORT_OVERHEAD + 16], out[64];
+    size_t size = 0;
+    uint64_t handle = 0;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    fixture_ask(&w.c, CORE_LOGIN_KEY, 0, 0, NULL, 0, &r);
+    cr_assert_eq(envelope_login_key_parse(r.section[0], &l), ERR_OK);
+    fixture_challenge(&w.c, context.challenge);
+    memcpy(context.cluster_id, w.c.status.cluster_id, 16);
+    memcpy(context.kr_id, w.kr.id, 16);
+    memcpy(context.client_spki, fixture_spki, 32);
+    envelope_import_context(&context, bytes_of(list, 1), bound);
+    cr_assert_eq(envelope_import_seal(l.lk_pub, bound, bytes_of("0123456789abcdef", 16), envelope),
+                 ERR_OK);
+    const struct bytes s[] = { bytes_of(envelope, 32), bytes_of(context.challenge, 16),
+                               bytes_of(bound + 80, 32) };
+    fixture_ask(&w.c, CORE_IMPORT_KEY, handle, 0, s, 3, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    cr_expect_arr_eq(r.section[1].data, bound, sizeof bound);
+    cr_assert_eq(envelope_import_open(bytes_of(envelope, sizeof envelope), r.section[0].data, bound,
+                                      out, &size),
+                 ERR_OK);
+    cr_expect_eq(size, 16u);
+    cr_expect_arr_eq(out, "0123456789abcdef", 16);
+    fixture_ask(&w.c, CORE_IMPORT_KEY, handle, 0, s, 3, &r);
+    cr_expect_eq(r.error, ERR_REFUSED);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, the_smk_without_the_password_opens_nothing)
+{
+    struct world w;
+    struct fixture_reply r;
+    struct keymgr_keys keys;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    const struct bytes s[] = { bytes_of(w.kr.record, w.kr.size), bytes_of(fixture_spki, 32) };
+    fixture_ask(&w.c, CORE_OPEN_PUBLIC, 0, 0, s, 2, &r);
+    cr_assert_eq(fixture_keys(&w.c, r.number, &keys), ERR_OK);
+    cr_expect_eq(keys.has_bk, 0u);
+    /* Nor does a ticket go together with another keyring's record. */
+    struct fixture_keyring other;
+    uint64_t handle = 0;
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &other);
+    cr_expect_eq(fixture_open(&w.c, &other, w.ticket, fixture_spki, &handle), ERR_REFUSED);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_login, records_are_taken_whole_or_not)
+{
+    struct world w;
+    struct fixture_reply r;
+    open_world(&w, KEYMGR_IDENTITY_SINGLE);
+    for (size_t at = 0; at < w.kr.size; at++) {
+        w.kr.record[at] ^= (uint8_t)(1u << (at % 8));
+        const struct bytes s[] = { bytes_of(w.kr.record, w.kr.size) };
+        fixture_ask(&w.c, CORE_RECORD_SEEN, 0, 0, s, 1, &r);
+        cr_expect_eq(r.error, ERR_REFUSED, "byte %zu", at);
+        w.kr.record[at] ^= (uint8_t)(1u << (at % 8));
+    }
+    fixture_drop(&w.c);
+}

@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Who was removed, and what was withdrawn, stays out: one version of roster and records has
+ * one content, and a cluster outlives any number of its members. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "hsm-sim/state/state.h"
+#include "hsm-sim/keymgr/test.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_members, .timeout = 120);
+
+#define FIRST "first-password"
+#define OLD "old-password"
+#define NEXT "next-password"
+#define OTHER "other-password"
+
+static const struct bytes none = { NULL, 0 };
+
+static void must_join(struct fixture *d, struct fixture *j)
+{
+    fixture_init(j);
+    fixture_must_initialise(j);
+    fixture_must_join(d, j);
+}
+
+/* The roster after this one without the member, as a core makes it; nobody has seen it yet. */
+static enum err removal_with(struct fixture *d,
+                             const uint8_t id[16],
+                             uint64_t number,
+                             struct fixture *out)
+{
+    struct fixture_reply r;
+    uint64_t po = 0;
+    const struct bytes s[] = { bytes_of(id, 16), bytes_of(d->membership, d->membership_size) };
+    cr_assert_eq(fixture_login_core(d, 3, FIXTURE_PO, &po), ERR_OK);
+    fixture_ask(d, CORE_MEMBER_REMOVE, po, number, s, 2, &r);
+    if (r.error == ERR_OK) {
+        memcpy(out->membership, r.section[0].data, r.section[0].size);
+        out->membership_size = r.section[0].size;
+    }
+    return r.error;
+}
+
+static enum err removal(struct fixture *d, const uint8_t id[16], struct fixture *out)
+{
+    return removal_with(d, id, 0, out);
+}
+
+static void must_remove(struct fixture *d, const uint8_t id[16])
+{
+    cr_assert_eq(removal(d, id, d), ERR_OK);
+    cr_assert_eq(fixture_membership_seen(d, d), ERR_OK);
+}
+
+static enum err peer_unseal(struct fixture *d, struct fixture *j)
+{
+    uint8_t signed_heartbeat[128];
+    fixture_signed_heartbeat(j, signed_heartbeat);
+    cr_assert_eq(fixture_restart(j), ERR_OK);
+    return fixture_peer_unseal(d, j, bytes_of(signed_heartbeat, 128));
+}
+
+/* -- one version, one content -------------------------------------------------- */
+
+Test(keymgr_members, a_removed_member_does_not_come_back_by_another_membership_of_that_version)
+{
+    struct fixture d, thief, third;
+    struct fixture never = { 0 };
+    uint64_t co = 0;
+    fixture_must_found(&d);
+    must_join(&d, &thief);
+    must_join(&d, &third);
+    /* Two successors of one version, both sealed by a core: the second is committed. */
+    cr_assert_eq(removal(&d, third.status.core_id, &never), ERR_OK);
+    must_remove(&d, thief.status.core_id);
+    cr_expect_eq(fixture_membership_seen(&d, &never), ERR_REFUSED, "the thief is active in it");
+    memcpy(d.membership, never.membership, never.membership_size);
+    d.membership_size = never.membership_size;
+    cr_expect_eq(peer_unseal(&d, &thief), ERR_REFUSED);
+    cr_assert_eq(fixture_restart(&d), ERR_OK);
+    cr_assert_eq(fixture_login_core(&d, 4, FIXTURE_CO, &co), ERR_OK);
+    cr_expect_eq(fixture_membership_seen(&d, &never), ERR_REFUSED, "nor after a restart");
+    fixture_drop(&third);
+    fixture_drop(&thief);
+    fixture_drop(&d);
+}
+
+Test(keymgr_members, a_member_inherits_no_other_membership_of_the_version_it_saw)
+{
+    struct fixture d, j, third;
+    struct fixture never = { 0 };
+    fixture_must_found(&d);
+    must_join(&d, &j);
+    must_join(&d, &third);
+    cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
+    struct fixture at_j = j;
+    cr_assert_eq(removal(&d, third.status.core_id, &never), ERR_OK);
+    cr_assert_eq(removal(&j, third.status.core_id, &at_j), ERR_OK);
+    cr_expect_eq(fixture_membership_seen(&j, &at_j), ERR_OK);
+    cr_expect_eq(fixture_membership_seen(&j, &never), ERR_OK,
+                 "the same members, sealed by another core");
+    /* A donor that was shown what was never committed. */
+    struct smk_opener opener;
+    struct membership other = { 0 };
+    keymgr_test_opener(d.keymgr, SMK_MEMBERSHIP, &opener);
+    cr_assert_eq(membership_open(bytes_of(never.membership, never.membership_size),
+                                 d.status.cluster_id, &opener, &other),
+                 ERR_OK);
+    other.peer_unseal_window_s++;
+    cr_assert_eq(membership_seal(&other, &opener, d.membership, &d.membership_size), ERR_OK);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    cr_expect_eq(peer_unseal(&d, &j), ERR_REFUSED);
+    fixture_status(&j);
+    cr_expect_eq(j.status.state, (unsigned)CORE_MEMBER);
+    fixture_drop(&third);
+    fixture_drop(&j);
+    fixture_drop(&d);
+}
+
+static enum err show(struct fixture *c, const struct fixture_keyring *kr)
+{
+    struct fixture_reply r;
+    const struct bytes s[] = { bytes_of(kr->record, kr->size) };
+    fixture_ask(c, CORE_RECORD_SEEN, 0, 0, s, 1, &r);
+    return r.error;
+}
+
+Test(keymgr_members, a_withdrawn_password_does_not_come_back_by_another_record_of_that_version)
+{
+    struct fixture c;
+    struct fixture_keyring kr, never;
+    uint8_t ticket[264];
+    uint64_t co = 0, handle = 0;
+    fixture_must_found(&c);
+    fixture_must_keyring(&c, KEYMGR_IDENTITY_SINGLE, FIRST, &kr);
+    cr_assert_eq(fixture_password(&c, &kr, 6, FIRST, OLD, 0), ERR_OK);
+    never = kr;
+    cr_assert_eq(fixture_password(&c, &never, 6, OLD, OTHER, 0), ERR_OK);
+    cr_assert_eq(fixture_password(&c, &kr, 6, OLD, NEXT, 0), ERR_OK);
+    cr_assert_eq(fixture_login(&c, &kr, 6, NEXT, ticket), ERR_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        uint8_t refused[264];
+        const unsigned before = c.scrypts;
+        cr_expect_eq(fixture_login(&c, &never, 6, OTHER, refused), ERR_REFUSED);
+        cr_expect_eq(c.scrypts, before, "before anything is compared");
+        cr_expect_eq(fixture_open(&c, &never, ticket, fixture_spki, &handle), ERR_REFUSED);
+        cr_expect_eq(show(&c, &never), ERR_REFUSED);
+        cr_expect_eq(fixture_open(&c, &kr, ticket, fixture_spki, &handle), ERR_OK);
+        cr_assert_eq(fixture_restart(&c), ERR_OK);
+        cr_assert_eq(fixture_login_core(&c, 4, FIXTURE_CO, &co), ERR_OK);
+    }
+    fixture_drop(&c);
+}
+
+Test(keymgr_members, another_cluster_record_of_the_version_seen_is_refused)
+{
+    struct fixture c;
+    struct fixture_reply reply;
+    struct record r = { 0 };
+    struct smk_opener opener;
+    uint8_t other[LIMIT_RECORD];
+    size_t size = 0;
+    fixture_must_found(&c);
+    keymgr_test_opener(c.keymgr, SMK_CLUSTER_RECORD, &opener);
+    cr_assert_eq(record_open(bytes_of(c.record, c.record_size), BLOB_CLUSTER_RECORD,
+                             c.status.cluster_id, &opener, &r),
+                 ERR_OK);
+    cr_assert_eq(record_seal(&r, &opener, other, &size), ERR_OK);
+    const struct bytes s[] = { bytes_of(other, size) };
+    fixture_ask(&c, CORE_CLUSTER_RECORD_SEEN, 0, 0, s, 1, &reply);
+    cr_expect_eq(reply.error, ERR_OK, "a donor seals anew what it has at home");
+    record_row_find(&r, RECORD_PO)->salt[0] ^= 1;
+    cr_assert_eq(record_seal(&r, &opener, other, &size), ERR_OK);
+    fixture_ask(&c, CORE_CLUSTER_RECORD_SEEN, 0, 0, s, 1, &reply);
+    cr_expect_eq(reply.error, ERR_REFUSED);
+    fixture_drop(&c);
+}
+
+/* The state as it lies on the disk of a core that is down. */
+static struct keymgr_state *load_state(struct fixture *c, struct keymgr_slots *slots)
+{
+    struct keymgr_state *s = calloc(1, sizeof *s);
+    *slots = (struct keymgr_slots){ .fd = { c->fd[0], c->fd[1] } };
+    memcpy(slots->mtk, c->mtk, sizeof slots->mtk);
+    cr_assert_not_null(s);
+    cr_assert_eq(keymgr_slots_load(slots, s), ERR_OK);
+    return s;
+}
+
+Test(keymgr_members, a_core_can_go_back_to_release_1_until_every_member_has_the_next)
+{
+    struct fixture c;
+    struct fixture_reply r;
+    struct keymgr_slots slots;
+    uint64_t co = 0;
+    fixture_must_found(&c);
+    struct keymgr_state *s = load_state(&c, &slots);
+    cr_expect_eq(s->form, KEYMGR_FORM_2, "a new core has no release to go back to");
+    s->form = KEYMGR_FORM_1;
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
+    }
+    free(s);
+    const struct bytes membership = bytes_of(c.membership, c.membership_size);
+    for (unsigned version = 1; version <= 2; version++) {
+        cr_assert_eq(fixture_restart(&c), ERR_OK);
+        cr_assert_eq(fixture_login_core(&c, 4, FIXTURE_CO, &co), ERR_OK);
+        fixture_ask(&c, CORE_MEMBERSHIP_SEEN, 0, version, &membership, 1, &r);
+        cr_assert_eq(r.error, ERR_OK);
+        s = load_state(&c, &slots);
+        cr_expect_eq(s->form, version == 1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2);
+        free(s);
+    }
+    fixture_drop(&c);
+}
+
+/* -- for cause ------------------------------------------------------------------- */
+
+/* The same without a restart: an authorized core takes newer keys. */
+static enum err peer_unseal_awake(struct fixture *d, struct fixture *j)
+{
+    uint8_t signed_heartbeat[128];
+    fixture_signed_heartbeat(j, signed_heartbeat);
+    return fixture_peer_unseal(d, j, bytes_of(signed_heartbeat, 128));
+}
+
+Test(keymgr_members, a_second_one_removed_for_cause_does_not_hide_the_first)
+{
+    struct fixture d, first, second;
+    struct fixture never = { 0 };
+    fixture_must_found(&d);
+    must_join(&d, &first);
+    must_join(&d, &second);
+    const uint64_t version = d.status.lk_version;
+    cr_assert_eq(removal_with(&d, first.status.core_id, KEYMGR_RENEW, &d), ERR_OK);
+    /* That roster holds. The next one, made before the core was told of it, never does. */
+    cr_assert_eq(removal_with(&d, second.status.core_id, KEYMGR_RENEW, &never), ERR_OK);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    fixture_status(&d);
+    cr_expect_gt(d.status.lk_version, version);
+    fixture_drop(&second);
+    fixture_drop(&first);
+    fixture_drop(&d);
+}
+
+Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
+{
+    struct fixture d, j, thief;
+    struct fixture_keyring kr;
+    uint8_t before[264], after[264];
+    uint64_t handle = 0, co = 0;
+    fixture_must_found(&d);
+    must_join(&d, &j);
+    must_join(&d, &thief);
+    cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
+    fixture_must_keyring(&d, KEYMGR_IDENTITY_SINGLE, FIRST, &kr);
+    cr_assert_eq(fixture_password(&d, &kr, 6, FIRST, OLD, 0), ERR_OK);
+    cr_assert_eq(fixture_login(&j, &kr, 6, OLD, before), ERR_OK);
+    const uint64_t version = d.status.lk_version;
+    cr_assert_eq(removal_with(&d, thief.status.core_id, KEYMGR_RENEW, &d), ERR_OK);
+    fixture_status(&d);
+    cr_expect_eq(d.status.lk_version, version,
+                 "not before the removal holds: it would get them, too");
+    cr_assert_eq(fixture_restart(&d), ERR_OK);
+    cr_assert_eq(fixture_login_core(&d, 4, FIXTURE_CO, &co), ERR_OK);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    fixture_status(&d);
+    cr_expect_gt(d.status.lk_version, version, "also where the core was stopped in between");
+    cr_expect_eq(fixture_open(&d, &kr, before, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
+    cr_assert_eq(peer_unseal_awake(&d, &j), ERR_OK);
+    fixture_status(&j);
+    cr_expect_eq(j.status.lk_version, d.status.lk_version);
+    cr_assert_eq(fixture_login(&j, &kr, 6, OLD, after), ERR_OK);
+    cr_expect_eq(fixture_open(&d, &kr, after, fixture_spki, &handle), ERR_OK,
+                 "one key in all cores again");
+    cr_expect_eq(peer_unseal_awake(&d, &thief), ERR_REFUSED);
+    cr_expect_eq(peer_unseal_awake(&thief, &j), ERR_REFUSED, "nor does anybody take its old ones");
+    fixture_drop(&thief);
+    fixture_drop(&j);
+    fixture_drop(&d);
+}
+
+/* -- lives ---------------------------------------------------------------------- */
+
+#define LIVES 100u
+
+static enum err ask_to_join(struct fixture *d, struct fixture *j)
+{
+    struct fixture_invite v;
+    struct fixture_run r;
+    fixture_must_invite(d, 60, &v);
+    const enum err e = fixture_join_begin(d, j, &v, FIXTURE_DOMAIN, &r);
+    return e != ERR_OK ? e : fixture_m1(d, CLONE_JOIN, &v, none, &r);
+}
+
+Test(keymgr_members, the_hundredth_member_joins_and_none_of_those_before_comes_back)
+{
+    static struct fixture gone[LIVES];
+    struct fixture d, away;
+    fixture_must_found(&d);
+    keymgr_test_policy(d.keymgr, POLICY_HSM_AUDIT_FULL, 0); /* nobody copies its audit log */
+    must_join(&d, &away);
+    must_remove(&d, away.status.core_id); /* it hears of it when its row has long gone */
+    for (unsigned i = 0; i < LIVES; i++) {
+        must_join(&d, &gone[i]);
+        must_remove(&d, gone[i].status.core_id);
+        cr_assert_eq(fixture_membership_seen(&gone[i], &d), ERR_OK);
+    }
+    for (unsigned i = 0; i < LIVES; i++) {
+        cr_expect_eq(ask_to_join(&d, &gone[i]), ERR_REFUSED, "member %u", i);
+        fixture_drop(&gone[i]);
+    }
+    cr_expect_eq(peer_unseal(&d, &away), ERR_REFUSED);
+    fixture_drop(&away);
+    fixture_drop(&d);
+}
+
+Test(keymgr_members, who_was_away_while_its_row_went_erases_its_keys_too)
+{
+    struct fixture d, away, j;
+    fixture_must_found(&d);
+    must_join(&d, &away);
+    must_remove(&d, away.status.core_id);
+    for (unsigned i = 0; i < 40; i++) {
+        must_join(&d, &j);
+        must_remove(&d, j.status.core_id);
+        fixture_drop(&j);
+    }
+    cr_assert_eq(fixture_membership_seen(&away, &d), ERR_OK);
+    fixture_status(&away);
+    cr_expect_eq(away.status.state, (unsigned)CORE_INITIALISED);
+    fixture_drop(&away);
+    fixture_drop(&d);
+}

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's part of a keyring that moves to another cluster: who may have it, once, and that the
+ * same password opens the same keys there. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "hsm-sim/state/time.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/migration.h"
+#include "proto/policy.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_migration, .timeout = 120);
+
+#define PIN "keyring-password"
+#define WEEK ((uint64_t)LIMIT_MIGRATION_S)
+static const uint8_t rows_key[32] = "the daemon's key for the rows...";
+
+struct migration {
+    struct fixture fixture[2], *here, *there;
+    struct fixture_keyring kr;
+    uint8_t request[MIGRATION_REQUEST], front[LIMIT_BACKUP_FRONT], end[BACKUP_END];
+    size_t front_size;
+};
+
+static void ask_request(struct fixture *c, uint8_t out[MIGRATION_REQUEST])
+{
+    const struct bytes label = bytes_of_text("there");
+    struct fixture_reply r;
+    fixture_ask(c, CORE_MIGRATION_REQUEST, 0, 0, &label, 1, &r);
+    cr_assert_eq(r.error, ERR_OK, "%s", err_name(r.error));
+    cr_assert_eq(r.section[0].size, MIGRATION_REQUEST);
+    memcpy(out, r.section[0].data, MIGRATION_REQUEST);
+}
+
+static uint64_t login_co(struct fixture *c)
+{
+    uint64_t co = 0;
+    cr_assert_eq(fixture_login_core(c, 4, FIXTURE_CO, &co), ERR_OK);
+    return co;
+}
+
+/* said: what the CO has confirmed. */
+static enum err seal_as(struct migration *h,
+                        uint64_t handle,
+                        struct bytes request,
+                        struct bytes said)
+{
+    uint8_t proof[MIGRATION_PROOF];
+    struct fixture_reply r;
+    cr_assert_eq(migration_proof(fixture_ts, said, proof), ERR_OK);
+    const struct bytes s[] = { request, bytes_of(proof, sizeof proof),
+                               bytes_of(h->kr.record, h->kr.size), bytes_of(rows_key, 32),
+                               bytes_of_text("here") };
+    fixture_ask(h->here, CORE_MIGRATION_SEAL, handle, 77, s, 5, &r);
+    if (r.error == ERR_OK) {
+        memcpy(h->front, r.section[0].data, r.section[0].size);
+        h->front_size = r.section[0].size;
+    }
+    return r.error;
+}
+
+static enum err seal(struct migration *h)
+{
+    const struct bytes request = bytes_of(h->request, MIGRATION_REQUEST);
+    return seal_as(h, login_co(h->here), request, request);
+}
+
+/* The end of a file without rows. */
+static void sign(struct migration *h)
+{
+    struct backup_head head;
+    struct fixture_reply r;
+    cr_assert_eq(backup_head_parse(bytes_of(h->front, h->front_size), &head), ERR_OK);
+    cr_expect(head.migration && head.index == 77);
+    memset(h->end, 0, sizeof h->end);
+    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(h->end, BACKUP_END_SAID) };
+    fixture_ask(h->here, CORE_BACKUP_SIGN, 0, 0, s, 2, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    memcpy(h->end + BACKUP_END_SAID, r.section[0].data, r.section[0].size);
+}
+
+static void begin(struct migration *h)
+{
+    h->here = &h->fixture[0];
+    h->there = &h->fixture[1];
+    fixture_must_found(h->here);
+    fixture_must_found(h->there);
+    fixture_must_keyring(h->here, KEYMGR_IDENTITY_SINGLE, "first-password", &h->kr);
+    cr_assert_eq(fixture_password(h->here, &h->kr, 6, "first-password", PIN, KEYMGR_EMPTY), ERR_OK);
+    fixture_must_policy(h->here, &h->kr, POLICY_PRIVATE_CLONING, 1);
+    fixture_must_policy(h->here, &h->kr, POLICY_SECRET_CLONING, 1);
+    ask_request(h->there, h->request);
+}
+
+static void finish(struct migration *h)
+{
+    fixture_drop(&h->fixture[0]);
+    fixture_drop(&h->fixture[1]);
+}
+#define MIGRATION_SCOPED __attribute__((cleanup(finish))) struct migration
+
+static enum err open_at(struct fixture *c, const struct migration *h, uint64_t *run)
+{
+    uint8_t proof[MIGRATION_PROOF];
+    struct fixture_reply r;
+    cr_assert_eq(migration_proof(fixture_ts, bytes_of(h->end, BACKUP_END), proof), ERR_OK);
+    const struct bytes s[] = { bytes_of(h->front, h->front_size), bytes_of(h->end, BACKUP_END),
+                               bytes_of(proof, sizeof proof) };
+    fixture_ask(c, CORE_MIGRATION_OPEN, login_co(c), 0, s, 3, &r);
+    if (r.error == ERR_OK) {
+        cr_expect(bytes_equal(r.section[0], bytes_of(rows_key, 32)));
+        *run = r.number;
+    }
+    return r.error;
+}
+
+static enum err take(struct fixture *c, uint64_t run, struct fixture_keyring *out)
+{
+    struct fixture_reply r;
+    fixture_ask(c, CORE_MIGRATION_TAKE, 0, run, NULL, 0, &r);
+    if (r.error == ERR_OK) {
+        memcpy(out->record, r.section[0].data, r.section[0].size);
+        out->size = r.section[0].size;
+    }
+    return r.error;
+}
+
+static void move(struct migration *h, struct fixture_keyring *out)
+{
+    uint64_t run = 0;
+    cr_assert_eq(seal(h), ERR_OK);
+    sign(h);
+    cr_assert_eq(open_at(h->there, h, &run), ERR_OK);
+    memcpy(out->id, h->kr.id, 16);
+    cr_assert_eq(take(h->there, run, out), ERR_OK);
+}
+
+/* What a worker gets: its keys, and those under other SMKs. */
+static size_t ask_keys(struct fixture *c,
+                       uint64_t handle,
+                       struct keymgr_keys *keys,
+                       uint8_t rollback[4 * KEYMGR_PREVIOUS_KEYS])
+{
+    static uint8_t scratch[LIMIT_KEYMGR_FRAME];
+    const struct core_request q = { .command = CORE_KEYS, .handle = handle };
+    struct core_reply r = { 0 };
+    cr_assert_eq(fixture_link(c, &q, true, scratch, sizeof scratch, &r), ERR_OK);
+    cr_assert_eq(r.error, ERR_OK);
+    cr_assert_eq(keymgr_keys_decode(r.section[0], keys), ERR_OK);
+    cr_assert_leq(r.section[1].size, 4 * KEYMGR_PREVIOUS_KEYS);
+    if (r.section[1].size > 0) {
+        memcpy(rollback, r.section[1].data, r.section[1].size);
+    }
+    return r.section[1].size;
+}
+
+Test(keymgr_migration, the_same_password_opens_the_same_keys_there)
+{
+    MIGRATION_SCOPED h = { .front_size = 0 };
+    struct fixture_keyring moved;
+    struct keymgr_keys before, after;
+    struct blob_record_header old, new;
+    uint8_t rollback[4 * KEYMGR_PREVIOUS_KEYS];
+    uint64_t handle = 0;
+    begin(&h);
+    cr_assert_eq(fixture_handle(h.here, &h.kr, 6, PIN, &handle), ERR_OK);
+    cr_expect_eq(ask_keys(h.here, handle, &before, rollback), 0u);
+    move(&h, &moved);
+    cr_assert_eq(blob_record_parse(bytes_of(h.kr.record, h.kr.size), BLOB_RECORD, &old), ERR_OK);
+    cr_assert_eq(blob_record_parse(bytes_of(moved.record, moved.size), BLOB_RECORD, &new), ERR_OK);
+    cr_expect(new.version >= h.there->wall_s &&new.epoch >= h.there->wall_s &&new.version >
+              old.version);
+    cr_expect_eq(fixture_handle(h.there, &moved, 6, "another-password", &handle),
+                 ERR_PIN_INCORRECT);
+    cr_assert_eq(fixture_handle(h.there, &moved, 6, PIN, &handle), ERR_OK);
+    cr_assert_eq(ask_keys(h.there, handle, &after, rollback), KEYMGR_PREVIOUS_KEYS);
+    cr_expect_arr_eq(after.kk_id, before.kk_id, 16);
+    cr_expect_arr_neq(after.bk, before.bk, 32);
+    cr_expect_arr_eq(rollback, before.smk_id, 16);
+    cr_expect_arr_eq(rollback + 24, before.pub, 32);
+    cr_expect_arr_eq(rollback + 56, before.bk, 32, "what lies under the old SMK opens");
+}
+
+Test(keymgr_migration, a_file_is_good_once_also_after_a_restart)
+{
+    MIGRATION_SCOPED h = { .front_size = 0 };
+    struct fixture_keyring moved;
+    uint64_t run = 0;
+    begin(&h);
+    cr_assert_eq(seal(&h), ERR_OK);
+    sign(&h);
+    cr_assert_eq(open_at(h.there, &h, &run), ERR_OK);
+    cr_assert_eq(open_at(h.there, &h, &run), ERR_OK, "nothing is spent before the rows wait");
+    cr_expect_eq(take(h.there, run + 1, &moved), ERR_NOTFOUND);
+    cr_expect_eq(take(h.there, run, &moved), ERR_OK);
+    cr_expect_eq(take(h.there, run, &moved), ERR_NOTFOUND);
+    cr_expect_eq(open_at(h.there, &h, &run), ERR_EXISTS);
+    cr_assert_eq(fixture_restart(h.there), ERR_OK);
+    uint64_t co = 0;
+    cr_assert_eq(fixture_login_core(h.there, 4, FIXTURE_CO, &co), ERR_OK);
+    cr_expect_eq(open_at(h.there, &h, &run), ERR_EXISTS);
+}
+
+Test(keymgr_migration, only_the_core_that_asked_opens_it_and_in_time)
+{
+    MIGRATION_SCOPED h = { .front_size = 0 };
+    uint64_t run = 0;
+    begin(&h);
+    cr_assert_eq(seal(&h), ERR_OK);
+    sign(&h);
+    cr_expect_eq(open_at(h.here, &h, &run), ERR_WRONG_KEY);
+    for (size_t i = 0; i < h.front_size; i += i < 200 || i + 80 > h.front_size ? 1 : 37) {
+        h.front[i] ^= 0x40;
+        cr_expect_neq(open_at(h.there, &h, &run), ERR_OK, "byte %zu", i);
+        h.front[i] ^= 0x40;
+    }
+    const size_t size = h.front_size;
+    for (h.front_size = 0; h.front_size < size; h.front_size += 61) {
+        cr_expect_neq(open_at(h.there, &h, &run), ERR_OK, "%zu bytes", h.front_size);
+    }
+    h.front_size = size;
+    h.end[3] ^= 1;
+    cr_expect_eq(open_at(h.there, &h, &run), ERR_BAD_TAG);
+    h.end[3] ^= 1;
+    h.there->wall_s += WEEK - 60;
+    cr_expect_eq(open_at(h.there, &h, &run), ERR_OK);
+    h.there->wall_s += 60;
+    cr_expect_eq(open_at(h.there, &h, &run), ERR_TICKET_EXPIRED);
+}
+
+Test(keymgr_migration, a_request_is_of_another_cluster_whole_in_time_and_what_the_co_means)
+{
+    MIGRATION_SCOPED h = { .front_size = 0 };
+    uint8_t other[MIGRATION_REQUEST];
+    const struct bytes request = bytes_of(h.request, MIGRATION_REQUEST),
+                       own = bytes_of(other, MIGRATION_REQUEST);
+    begin(&h);
+    ask_request(h.here, other);
+    cr_expect_eq(seal_as(&h, login_co(h.here), own, own), ERR_EXISTS);
+    cr_expect_eq(seal_as(&h, login_co(h.here), request, own), ERR_REFUSED,
+                 "the daemon put another one in its place");
+    uint64_t po = 0;
+    cr_assert_eq(fixture_login_core(h.here, 3, FIXTURE_PO, &po), ERR_OK);
+    cr_expect_eq(seal_as(&h, po, request, request), ERR_ROLE);
+    cr_expect_eq(seal_as(&h, 0, request, request), ERR_LOGIN_REQUIRED);
+    for (size_t i = 0; i < MIGRATION_REQUEST; i++) {
+        h.request[i] ^= 1;
+        cr_expect_neq(seal(&h), ERR_OK, "byte %zu", i);
+        h.request[i] ^= 1;
+    }
+    cr_expect_eq(seal_as(&h, login_co(h.here), bytes_of(h.request, 100), bytes_of(h.request, 100)),
+                 ERR_MALFORMED);
+    h.there->wall_s += KEYMGR_CLOCK_BACK_S + 60;
+    ask_request(h.there, h.request);
+    cr_expect_eq(seal(&h), ERR_CLOCK);
+    h.here->wall_s += KEYMGR_CLOCK_BACK_S + 60;
+    cr_expect_eq(seal(&h), ERR_OK);
+    h.here->wall_s += WEEK;
+    cr_expect_eq(seal(&h), ERR_TICKET_EXPIRED);
+}
+
+Test(keymgr_migration, both_policies_let_a_keyring_go)
+{
+    static const unsigned numbers[] = { POLICY_PRIVATE_CLONING, POLICY_SECRET_CLONING };
+    MIGRATION_SCOPED h = { .front_size = 0 };
+    begin(&h);
+    for (unsigned i = 0; i < 2; i++) {
+        fixture_must_policy(h.here, &h.kr, numbers[i], 0);
+        cr_expect_eq(seal(&h), ERR_POLICY);
+        fixture_must_policy(h.here, &h.kr, numbers[i], 1);
+        cr_expect_eq(seal(&h), ERR_OK);
+    }
+}
+
+/* There and back: what was made here opens by this SMK again, what was made there by a share. */
+Test(keymgr_migration, a_keyring_comes_back)
+{
+    MIGRATION_SCOPED h = { .front_size = 0 };
+    struct fixture_keyring moved, back;
+    struct keymgr_keys first, there, again;
+    uint8_t rollback[4 * KEYMGR_PREVIOUS_KEYS];
+    uint64_t handle = 0;
+    begin(&h);
+    cr_assert_eq(fixture_handle(h.here, &h.kr, 6, PIN, &handle), ERR_OK);
+    (void)ask_keys(h.here, handle, &first, rollback);
+    move(&h, &moved);
+    cr_assert_eq(fixture_handle(h.there, &moved, 6, PIN, &handle), ERR_OK);
+    (void)ask_keys(h.there, handle, &there, rollback);
+    h.here = &h.fixture[1];
+    h.there = &h.fixture[0];
+    h.kr = moved;
+    ask_request(h.there, h.request);
+    h.here->wall_s += 10;
+    h.there->wall_s += 10;
+    move(&h, &back);
+    cr_assert_eq(fixture_handle(h.there, &back, 6, PIN, &handle), ERR_OK);
+    cr_assert_eq(ask_keys(h.there, handle, &again, rollback), KEYMGR_PREVIOUS_KEYS);
+    cr_expect_arr_eq(again.bk, first.bk, 32);
+    cr_expect_arr_eq(rollback + 56, there.bk, 32);
+}

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Equal logins share a comparison, and a guess costs what it did; passwords with bytes that
+ * nobody sees. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "hsm-sim/keymgr/test.h"
+#include "proto/policy.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_proof, .timeout = 120);
+
+#define FIRST "first-password"
+#define OWN "password-of-owner"
+#define KRCO 6u
+
+struct world {
+    struct fixture c;
+    struct fixture_keyring kr;
+    uint8_t ticket[264];
+};
+
+static void open_with(struct world *w, const char *own)
+{
+    fixture_must_found(&w->c);
+    fixture_must_keyring(&w->c, KEYMGR_IDENTITY_SINGLE, FIRST, &w->kr);
+    cr_assert_eq(fixture_password(&w->c, &w->kr, KRCO, FIRST, own, 0), ERR_OK);
+}
+
+static unsigned left(struct world *w)
+{
+    struct core_role role;
+    cr_assert_eq(fixture_role(&w->c, &w->kr, KRCO, &role), ERR_OK);
+    return (unsigned)(role.most - role.failures);
+}
+
+Test(keymgr_proof, two_hundred_equal_logins_were_two_hundred_scrypts)
+{
+    struct world w;
+    struct keymgr_keys first, last;
+    uint64_t handle = 0;
+    open_with(&w, OWN);
+    const unsigned before = w.c.scrypts;
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, KRCO, OWN, &handle), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, handle, &first), ERR_OK);
+    for (unsigned i = 0; i < 199; i++) {
+        cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    }
+    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, handle, &last), ERR_OK);
+    cr_expect_arr_eq(first.bk, last.bk, sizeof first.bk);
+    cr_expect_eq(w.c.scrypts - before, 1);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_proof, a_guess_beside_a_proof_is_compared_and_counted)
+{
+    struct world w;
+    open_with(&w, OWN);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    const unsigned before = w.c.scrypts;
+    for (unsigned i = 1; i <= 3; i++) {
+        cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, "password-of-ownes", w.ticket),
+                     ERR_PIN_INCORRECT);
+        cr_expect_eq(left(&w), LIMIT_MAX_FAIL - i);
+        cr_expect_eq(w.c.scrypts - before, i);
+    }
+    cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_proof, a_full_counter_hears_no_proof)
+{
+    struct world w;
+    open_with(&w, OWN);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, "wrong-password", w.ticket),
+                     ERR_PIN_INCORRECT);
+    }
+    const enum err e = fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket);
+    cr_expect(e == ERR_PIN_LOCKED || e == ERR_PIN_WAIT);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_proof, ends_after_seconds_and_with_the_record_it_was_for)
+{
+    struct world w;
+    open_with(&w, OWN);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    unsigned before = w.c.scrypts;
+    w.c.boot_ms += LIMIT_PROOF_MS - 1;
+    cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(w.c.scrypts, before, "still good");
+    w.c.boot_ms += 1;
+    cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(w.c.scrypts, before + 1, "a use does not lengthen it");
+    before = w.c.scrypts;
+    fixture_must_policy(&w.c, &w.kr, POLICY_RAW_RSA, 1);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    cr_expect_eq(w.c.scrypts, before + 1, "another record");
+    cr_assert_eq(fixture_password(&w.c, &w.kr, KRCO, OWN, "another-password", 0), ERR_OK);
+    cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_PIN_INCORRECT);
+    fixture_drop(&w.c);
+}
+
+/* -- bytes that nobody sees ------------------------------------------------------------- */
+
+Test(keymgr_proof, a_line_end_behind_a_password_was_a_wrong_password)
+{
+    static const char *const given[] = { OWN "\n", OWN "\r\n", "\xef\xbb\xbf" OWN "\r\n", OWN };
+    struct world w;
+    open_with(&w, OWN);
+    for (unsigned i = 0; i < sizeof given / sizeof given[0]; i++) {
+        w.c.boot_ms += LIMIT_PROOF_MS;
+        cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, given[i], w.ticket), ERR_OK, "%u", i);
+        cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+    }
+    cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, "wrong-password\r\n", w.ticket),
+                 ERR_PIN_INCORRECT);
+    cr_expect_eq(left(&w), LIMIT_MAX_FAIL - 1, "three forms, one try");
+    fixture_drop(&w.c);
+}
+
+/* As a release that stored them as they came would have. */
+static void store_as_given(struct world *w, const char *own)
+{
+    struct smk_opener opener;
+    struct record r;
+    uint8_t kk[32];
+    keymgr_test_opener(w->c.keymgr, SMK_RECORD, &opener);
+    cr_assert_eq(
+        record_open(bytes_of(w->kr.record, w->kr.size), BLOB_RECORD, w->kr.id, &opener, &r),
+        ERR_OK);
+    struct record_row *row = record_row_find(&r, KRCO);
+    cr_assert_eq(record_row_login(row, w->kr.id, r.kk_id, bytes_of(OWN, strlen(OWN)), kk), ERR_OK);
+    cr_assert_eq(record_row_set(row, w->kr.id, r.kk_id, bytes_of(own, strlen(own)), kk), ERR_OK);
+    r.version++;
+    cr_assert_eq(record_seal(&r, &opener, w->kr.record, &w->kr.size), ERR_OK);
+}
+
+Test(keymgr_proof, old_passwords_with_such_bytes_open_and_cost_no_try)
+{
+    static const struct {
+        const char *stored, *given;
+    } rows[] = {
+        { OWN "\r", OWN "\r" },   /* the command line and a file with CRLF */
+        { OWN "\r", OWN "\r\n" }, /* the same file through libp11 */
+        { OWN "\n", OWN "\n" },   /* C_SetPIN and C_Login with a whole file */
+        { "\xef\xbb\xbf" OWN, "\xef\xbb\xbf" OWN "\n" },
+        { "tab\tbetween", "tab\tbetween" },
+    };
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct world w;
+        open_with(&w, OWN);
+        store_as_given(&w, rows[i].stored);
+        cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, rows[i].given, w.ticket), ERR_OK, "%u", i);
+        cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, rows[i].given, w.ticket), ERR_OK, "%u proven",
+                     i);
+        cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+        cr_expect_eq(fixture_password(&w.c, &w.kr, KRCO, rows[i].given, "new-password\r\n", 0),
+                     ERR_OK);
+        cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, "new-password", w.ticket), ERR_OK);
+        fixture_drop(&w.c);
+    }
+}
+
+Test(keymgr_proof, a_new_password_has_nothing_unseen_and_is_not_the_old_one_with_a_line_end)
+{
+    struct world w;
+    open_with(&w, OWN);
+    const unsigned before = w.c.scrypts;
+    cr_expect_eq(fixture_password(&w.c, &w.kr, KRCO, OWN, OWN "\n", 0), ERR_REFUSED);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, KRCO, OWN, "new\rpassword", 0), ERR_REFUSED);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, KRCO, "wrong-password", "seven77\r\n", 0),
+                 ERR_PIN_LENGTH);
+    cr_expect_eq(w.c.scrypts, before, "the new one is judged before the old one is compared");
+    cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+    fixture_drop(&w.c);
+}

@@ -1,0 +1,643 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Roles in a core: made, reset, removed, locked and delayed; passwords of the core's
+ * own roles; zeroize; what is refused changes nothing. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "hsm-sim/keymgr/test.h"
+#include "proto/policy.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_roles, .timeout = 120);
+
+#define FIRST "first-password"
+#define SO "password-of-krso"
+#define CO "password-of-krco"
+#define WRONG "wrong-password"
+#define END KEYMGR_END_SESSIONS
+
+struct world {
+    struct fixture c;
+    struct fixture_keyring kr;
+    uint64_t so, co; /* handles */
+};
+
+static void open_core(struct world *w)
+{
+    fixture_must_found(&w->c);
+}
+
+/* A keyring whose KRSO chose its password, and logged in. */
+static void open_dual(struct world *w, bool reset)
+{
+    open_core(w);
+    keymgr_test_policy(w->c.keymgr, POLICY_HSM_SO_RESET, reset ? 1 : 0);
+    fixture_must_keyring(&w->c, KEYMGR_IDENTITY_DUAL, FIRST, &w->kr);
+    cr_assert_eq(fixture_password(&w->c, &w->kr, 5, FIRST, SO, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w->c, &w->kr, 5, SO, &w->so), ERR_OK);
+}
+
+/* And its KRCO, who chose its own. */
+static void open_both(struct world *w, bool reset)
+{
+    open_dual(w, reset);
+    cr_assert_eq(fixture_role_set(&w->c, &w->kr, w->so, 6, FIRST, 0), ERR_OK);
+    cr_assert_eq(fixture_password(&w->c, &w->kr, 6, FIRST, CO, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w->c, &w->kr, 6, CO, &w->co), ERR_OK);
+}
+
+static void open_single(struct world *w)
+{
+    open_core(w);
+    fixture_must_keyring(&w->c, KEYMGR_IDENTITY_SINGLE, FIRST, &w->kr);
+    cr_assert_eq(fixture_password(&w->c, &w->kr, 6, FIRST, CO, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w->c, &w->kr, 6, CO, &w->co), ERR_OK);
+}
+
+static enum err login(struct world *w, unsigned role, const char *pin)
+{
+    uint8_t ticket[264];
+    return fixture_login(&w->c, &w->kr, role, pin, ticket);
+}
+
+static bool has_key(struct world *w, uint64_t handle)
+{
+    struct keymgr_keys keys;
+    cr_assert_eq(fixture_keys(&w->c, handle, &keys), ERR_OK);
+    return keys.has_bk == 1;
+}
+
+/* -- dual identity ------------------------------------------------------------- */
+
+Test(keymgr_roles, in_dual_identity_the_krso_is_made_first_and_makes_the_krco)
+{
+    struct world w;
+    struct core_role r;
+    open_core(&w);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_DUAL, FIRST, &w.kr);
+    cr_expect_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_NOTFOUND);
+    cr_expect_eq(login(&w, 6, FIRST), ERR_NOTFOUND);
+    cr_expect_eq(login(&w, 5, FIRST), ERR_PIN_MUST_CHANGE);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 5, FIRST, SO, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 5, SO, &w.so), ERR_OK);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, FIRST, 0), ERR_OK);
+    cr_expect_eq(login(&w, 6, FIRST), ERR_PIN_MUST_CHANGE, "HSM policy 21");
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, FIRST, CO, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, CO, &w.co), ERR_OK);
+    cr_expect(has_key(&w, w.co));
+    cr_expect_not(has_key(&w, w.so));
+    cr_expect_eq(login(&w, 6, SO), ERR_PIN_INCORRECT);
+    cr_expect_eq(login(&w, 5, SO), ERR_OK, "its own count");
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, a_krso_without_a_wrap_resets_nobody_also_after_policy_15_is_turned_on)
+{
+    struct world w;
+    struct core_role r;
+    open_both(&w, false);
+    const struct fixture_keyring before = w.kr;
+    cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_OK);
+    cr_expect_eq(r.flags & CORE_ROLE_RESETTABLE, 0);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, "reset-password", 0), ERR_REFUSED);
+    keymgr_test_policy(w.c.keymgr, POLICY_HSM_SO_RESET, 1);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, "reset-password", 0), ERR_REFUSED);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 5, SO, "krso-password-2", 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 5, "krso-password-2", &w.so), ERR_OK);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, "reset-password", 0), ERR_REFUSED,
+                 "a change of its password gives it no wrap");
+    cr_expect_eq(login(&w, 6, CO), ERR_OK);
+    (void)before;
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, a_krso_with_a_wrap_resets_a_locked_krco_whose_keys_stay)
+{
+    struct world w;
+    struct core_role r;
+    struct keymgr_keys before, after;
+    open_both(&w, true);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DELAY_LOCKOUT, 0);
+    cr_assert_eq(fixture_keys(&w.c, w.co, &before), ERR_OK);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    }
+    cr_expect_eq(login(&w, 6, CO), ERR_PIN_LOCKED);
+    cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_OK);
+    cr_expect_eq(r.flags, CORE_ROLE_EXISTS | CORE_ROLE_LOCKED | CORE_ROLE_RESETTABLE);
+    keymgr_test_policy(w.c.keymgr, POLICY_HSM_SO_RESET, 0);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, "reset-password", END), ERR_REFUSED);
+    keymgr_test_policy(w.c.keymgr, POLICY_HSM_SO_RESET, 1);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, "reset-password", END), ERR_OK);
+    cr_expect_eq(login(&w, 6, "reset-password"), ERR_PIN_MUST_CHANGE);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, "reset-password", "krco-password-2", 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, "krco-password-2", &w.co), ERR_OK);
+    cr_assert_eq(fixture_keys(&w.c, w.co, &after), ERR_OK);
+    cr_expect_arr_eq(before.bk, after.bk, 32);
+    cr_expect_eq(fixture_keys(&w.c, w.so, &after), ERR_LOGIN_REQUIRED, "the epoch ended it");
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, in_single_identity_nobody_sets_the_krco_but_by_a_change)
+{
+    struct world w;
+    uint64_t so = 0;
+    open_single(&w);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 5, CO, &so), ERR_OK);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, so, 6, "reset-password", 0), ERR_REFUSED);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 5, CO, "changed-password", 0), ERR_OK);
+    cr_expect_eq(login(&w, 6, "changed-password"), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, without_a_forced_change_first_passwords_stand)
+{
+    struct world w;
+    open_core(&w);
+    keymgr_test_policy(w.c.keymgr, POLICY_HSM_FORCE_CHANGE, 0);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, FIRST, &w.co), ERR_OK);
+    cr_expect(has_key(&w, w.co));
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, "cu-password", 0), ERR_OK);
+    cr_expect_eq(login(&w, 8, "cu-password"), ERR_OK);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_DUAL, FIRST, &w.kr);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 5, FIRST, &w.so), ERR_OK);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, CO, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, CO, &w.co), ERR_OK);
+    cr_expect(has_key(&w, w.co));
+    fixture_drop(&w.c);
+}
+
+/* -- LCO and CU ------------------------------------------------------------------ */
+
+Test(keymgr_roles, lco_and_cu_come_from_the_krco_alone_and_open_the_same_key)
+{
+    struct world w;
+    struct keymgr_keys co, cu;
+    uint64_t handle = 0;
+    open_both(&w, false);
+    cr_assert_eq(fixture_keys(&w.c, w.co, &co), ERR_OK);
+    for (unsigned role = 7; role <= 8; role++) {
+        cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.so, role, FIRST, 0), ERR_ROLE);
+        cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, role, FIRST, 0), ERR_OK);
+        cr_expect_eq(login(&w, role, FIRST), ERR_PIN_MUST_CHANGE);
+        cr_assert_eq(fixture_password(&w.c, &w.kr, role, FIRST, "own-password", 0), ERR_OK);
+        cr_assert_eq(fixture_handle(&w.c, &w.kr, role, "own-password", &handle), ERR_OK);
+        cr_assert_eq(fixture_keys(&w.c, handle, &cu), ERR_OK);
+        cr_expect_eq(cu.role, role);
+        cr_expect_arr_eq(co.bk, cu.bk, 32);
+        for (unsigned other = 5; other <= 8; other++) {
+            cr_expect_eq(fixture_role_set(&w.c, &w.kr, handle, other, FIRST, 0), ERR_ROLE);
+            cr_expect_eq(fixture_role_remove(&w.c, &w.kr, handle, other), ERR_ROLE);
+        }
+    }
+    for (unsigned role = 0; role <= 6; role++) {
+        cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.co, role, FIRST, 0), ERR_ROLE, "%u", role);
+        cr_expect_eq(fixture_role_remove(&w.c, &w.kr, w.co, role), ERR_ROLE, "%u", role);
+    }
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, a_role_locks_alone_and_its_reset_unlocks_it)
+{
+    struct world w;
+    open_both(&w, false);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DELAY_LOCKOUT, 0);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, FIRST, 0), ERR_OK);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 7, FIRST, 0), ERR_OK);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(fixture_password(&w.c, &w.kr, 8, WRONG, "own-password", 0), ERR_PIN_INCORRECT);
+    }
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 8, FIRST, "own-password", 0), ERR_PIN_LOCKED);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 7, FIRST, "own-password", 0), ERR_OK);
+    cr_expect_eq(login(&w, 6, CO), ERR_OK);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, "second-password", 0), ERR_OK);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 8, "second-password", "own-password", 0), ERR_OK);
+    cr_expect_eq(login(&w, 8, "own-password"), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, tickets_of_a_removed_role_stay_dead_when_it_is_made_again)
+{
+    struct world w;
+    struct fixture_reply r;
+    struct keymgr_keys keys;
+    uint8_t ticket[264];
+    uint64_t handle = 0, again = 0;
+    open_both(&w, false);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, FIRST, 0), ERR_OK);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 8, FIRST, "own-password", 0), ERR_OK);
+    cr_assert_eq(fixture_login(&w.c, &w.kr, 8, "own-password", ticket), ERR_OK);
+    cr_assert_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(fixture_role_remove(&w.c, &w.kr, w.co, 8), ERR_OK);
+    const struct bytes s[] = { bytes_of(w.kr.record, w.kr.size) };
+    fixture_ask(&w.c, CORE_RECORD_SEEN, 0, 0, s, 1, &r);
+    cr_expect_eq(r.error, ERR_OK);
+    cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
+    cr_expect_eq(login(&w, 8, "own-password"), ERR_NOTFOUND);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &again), ERR_TICKET_EXPIRED);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, CO, &w.co), ERR_OK);
+    cr_expect_eq(fixture_role_remove(&w.c, &w.kr, w.co, 8), ERR_NOTFOUND);
+    cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, FIRST, 0), ERR_OK);
+    cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &again), ERR_TICKET_EXPIRED);
+    fixture_drop(&w.c);
+}
+
+/* -- envelopes and password rules ---------------------------------------------------- */
+
+Test(keymgr_roles, a_set_stands_only_by_its_own_login_keyring_role_and_record)
+{
+    static const uint8_t strange[32] = "another login's secret of 32 byt";
+    struct world w;
+    struct fixture_keyring other;
+    struct fixture_envelope e;
+    struct fixture_reply r;
+    open_both(&w, false);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_DUAL, FIRST, &other);
+    for (unsigned i = 0; i < 5; i++) {
+        const struct fixture_pin p = { .by_lk = true,
+                                       .command = 3,
+                                       .role = i == 1 ? 7 : 8,
+                                       .kr_id = i == 2 ? other.id : w.kr.id,
+                                       .client_spki = i == 3 ? strange : fixture_spki,
+                                       .new_pin = FIRST,
+                                       .ts = i == 0 ? strange : fixture_ts };
+        const struct fixture_keyring *kr = i == 4 ? &other : &w.kr;
+        fixture_seal(&w.c, &p, &e);
+        const struct bytes s[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593),
+                                   bytes_of(kr->record, kr->size) };
+        fixture_ask(&w.c, CORE_KEYRING_ROLE_SET, w.co, 8, s, 3, &r);
+        cr_expect_eq(r.error, ERR_REFUSED, "%u", i);
+    }
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, FIRST, 0), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, password_lengths_follow_the_keyrings_policies_and_cost_no_try)
+{
+    struct world w;
+    struct core_role r;
+    open_both(&w, false);
+    fixture_must_policy(&w.c, &w.kr, POLICY_PIN_MIN, 12);
+    fixture_must_policy(&w.c, &w.kr, POLICY_PIN_MAX, 16);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, CO, "11 bytes!!!", 0), ERR_PIN_LENGTH);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, CO, "17 bytes!!!!!!!!!", 0), ERR_PIN_LENGTH);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, "11 bytes!!!", 0), ERR_PIN_LENGTH);
+    cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_OK);
+    cr_expect_eq(r.failures, 0);
+    cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, "12 bytes!!!!", 0), ERR_OK);
+    cr_expect_eq(fixture_password(&w.c, &w.kr, 6, CO, "16 bytes!!!!!!!!", 0), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+/* -- counters ------------------------------------------------------------------------- */
+
+Test(keymgr_roles, policy_20_lowers_the_attempts_and_the_last_wrong_answer_says_so)
+{
+    struct world w;
+    struct core_role r;
+    open_single(&w);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DELAY_LOCKOUT, 0);
+    fixture_must_policy(&w.c, &w.kr, POLICY_MAX_FAILED, 3);
+    cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    cr_expect_eq(login(&w, 5, WRONG), ERR_PIN_INCORRECT, "one password, one count");
+    cr_assert_eq(fixture_role(&w.c, &w.kr, 5, &r), ERR_OK);
+    cr_expect_eq(r.failures, 2);
+    cr_expect_eq(r.most, 3);
+    cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    cr_expect_eq(login(&w, 6, CO), ERR_PIN_LOCKED);
+    cr_expect_eq(login(&w, 5, CO), ERR_PIN_LOCKED);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, ten_wrong_passwords_locked_a_new_keyring_for_good)
+{
+    struct world w;
+    open_single(&w);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    }
+    cr_expect_eq(login(&w, 6, CO), ERR_PIN_WAIT);
+    w.c.wall_s += LIMIT_DELAY_FIRST_S;
+    cr_expect_eq(login(&w, 6, CO), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, where_the_policy_delays_each_further_wrong_try_waits_longer)
+{
+    struct world w;
+    struct core_role r;
+    uint64_t waited = 0;
+    open_single(&w);
+    fixture_must_policy(&w.c, &w.kr, POLICY_DELAY_LOCKOUT, 1);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    }
+    for (unsigned i = 0; i < 12; i++) {
+        cr_expect_eq(login(&w, 6, CO), ERR_PIN_WAIT);
+        cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_OK);
+        cr_expect_eq(r.flags & CORE_ROLE_LOCKED, 0);
+        cr_expect_eq(r.wait_s, role_delay_s(i));
+        w.c.wall_s += r.wait_s - 1;
+        cr_expect_eq(login(&w, 6, CO), ERR_PIN_WAIT, "not a second before");
+        cr_assert_eq(fixture_restart(&w.c), ERR_OK);
+        cr_assert_eq(fixture_login_core(&w.c, 4, FIXTURE_CO, &w.so), ERR_OK);
+        cr_expect_eq(login(&w, 6, CO), ERR_PIN_WAIT, "a restart does not shorten it");
+        w.c.wall_s += 1;
+        cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+        cr_expect_geq(r.wait_s, waited);
+        cr_expect_leq(r.wait_s, LIMIT_DELAY_LAST_S);
+        waited = r.wait_s;
+    }
+    w.c.wall_s += LIMIT_DELAY_LAST_S;
+    cr_expect_eq(login(&w, 6, CO), ERR_OK);
+    cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT, "and the count is new");
+    cr_expect_eq(login(&w, 6, CO), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, policy_15_delays_from_the_first_wrong_try_on)
+{
+    struct world w;
+    open_single(&w);
+    fixture_must_policy(&w.c, &w.kr, POLICY_IGNORE_FAILED, 1);
+    cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    cr_expect_eq(login(&w, 6, CO), ERR_PIN_WAIT);
+    w.c.wall_s += LIMIT_DELAY_FIRST_S;
+    cr_expect_eq(login(&w, 6, CO), ERR_OK);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_roles, a_clock_put_back_does_not_shorten_a_pause_nor_lengthen_it)
+{
+    struct world w;
+    struct core_role r;
+    open_single(&w);
+    fixture_must_policy(&w.c, &w.kr, POLICY_IGNORE_FAILED, 1);
+    cr_expect_eq(login(&w, 6, WRONG), ERR_PIN_INCORRECT);
+    w.c.wall_s -= 200;
+    cr_expect_eq(login(&w, 6, CO), ERR_PIN_WAIT);
+    cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_OK);
+    cr_expect_leq(r.wait_s, LIMIT_DELAY_FIRST_S);
+    fixture_drop(&w.c);
+}
+
+/* -- the core's own roles ----------------------------------------------------------------- */
+
+static enum err auditor_init(struct fixture *c, const char *pin)
+{
+    struct fixture_envelope e;
+    struct fixture_reply r;
+    fixture_status(c);
+    const struct fixture_pin p = {
+        .command = 3, .role = 2, .kr_id = c->status.core_id, .new_pin = pin
+    };
+    fixture_seal(c, &p, &e);
+    const struct bytes s[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593) };
+    fixture_ask(c, CORE_AUDITOR_INIT, 0, 0, s, 2, &r);
+    return r.error;
+}
+
+Test(keymgr_roles, the_auditor_is_made_once_without_the_so_and_pauses_for_ten_minutes)
+{
+    struct fixture c;
+    struct fixture_reply r;
+    uint64_t handle = 0;
+    fixture_init(&c);
+    fixture_must_initialise(&c);
+    cr_expect_eq(fixture_login_core(&c, 2, "auditor-password", &handle), ERR_NOTFOUND);
+    cr_expect_eq(auditor_init(&c, "short"), ERR_PIN_LENGTH);
+    cr_assert_eq(auditor_init(&c, "auditor-password"), ERR_OK);
+    cr_expect_eq(auditor_init(&c, "another-password"), ERR_EXISTS);
+    cr_assert_eq(fixture_login_core(&c, 2, "auditor-password", &handle), ERR_OK);
+    fixture_ask(&c, CORE_LOG_STATUS, handle, 0, NULL, 0, &r);
+    cr_expect_eq(r.error, ERR_OK);
+    cr_expect_gt(r.number, 0);
+    fixture_ask(&c, CORE_ZEROIZE, handle, 0, NULL, 0, &r);
+    cr_expect_eq(r.error, ERR_ROLE);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(fixture_login_core(&c, 2, WRONG, &handle), ERR_PIN_INCORRECT);
+        cr_assert_eq(fixture_restart(&c), ERR_OK);
+    }
+    cr_expect_eq(fixture_login_core(&c, 2, "auditor-password", &handle), ERR_PIN_WAIT);
+    c.wall_s += LIMIT_AUDITOR_LOCK_S - 1;
+    cr_expect_eq(fixture_login_core(&c, 2, "auditor-password", &handle), ERR_PIN_WAIT);
+    c.wall_s += 1;
+    for (unsigned i = 0; i + 1 < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(fixture_login_core(&c, 2, WRONG, &handle), ERR_PIN_INCORRECT,
+                     "nine new tries");
+    }
+    cr_expect_eq(fixture_login_core(&c, 2, "auditor-password", &handle), ERR_OK);
+    cr_expect_eq(fixture_own_password(&c, 2, "auditor-password", "auditor-password", 0),
+                 ERR_REFUSED);
+    cr_expect_eq(fixture_own_password(&c, 2, "auditor-password", "auditor-second", 0), ERR_OK);
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    cr_expect_eq(fixture_login_core(&c, 2, "auditor-second", &handle), ERR_OK);
+    fixture_drop(&c);
+}
+
+Test(keymgr_roles, the_hsm_so_changes_its_password_and_a_wrong_old_one_counts)
+{
+    struct fixture c;
+    struct core_role r;
+    uint64_t handle = 0, kept = 0;
+    fixture_init(&c);
+    fixture_must_initialise(&c);
+    cr_assert_eq(fixture_login_core(&c, 1, FIXTURE_SO, &kept), ERR_OK);
+    cr_expect_eq(fixture_own_password(&c, 1, WRONG, "so-second-password", 0), ERR_PIN_INCORRECT);
+    cr_expect_eq(fixture_own_password(&c, 1, FIXTURE_SO, "short", 0), ERR_PIN_LENGTH);
+    cr_expect_eq(fixture_own_password(&c, 1, WRONG, "so-second-password", 0), ERR_PIN_INCORRECT);
+    fixture_own_role(&c, 1, &r);
+    cr_expect_eq(r.failures, 2);
+    cr_expect_eq(r.most, 3);
+    cr_expect_eq(r.flags, CORE_ROLE_EXISTS | CORE_ROLE_DESTROYS);
+    cr_expect_eq(fixture_own_password(&c, 1, FIXTURE_SO, "so-second-password", END), ERR_OK);
+    struct fixture_reply reply;
+    fixture_ask(&c, CORE_LOG_STATUS, kept, 0, NULL, 0, &reply);
+    cr_expect_eq(reply.error, ERR_LOGIN_REQUIRED, "its login ended");
+    cr_expect_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_PIN_INCORRECT);
+    cr_expect_eq(fixture_login_core(&c, 1, "so-second-password", &handle), ERR_OK);
+    fixture_own_role(&c, 1, &r);
+    cr_expect_eq(r.failures, 0);
+    fixture_drop(&c);
+}
+
+Test(keymgr_roles, zeroize_wants_the_so_and_its_word_and_keeps_the_policies)
+{
+    struct fixture c;
+    struct fixture_reply r;
+    uint8_t id[16];
+    uint64_t handle = 0;
+    for (unsigned round = 0; round < 2; round++) {
+        const char *word = round == 0 ? KEYMGR_ZEROIZE_CONFIRM : KEYMGR_FACTORY_CONFIRM;
+        fixture_must_found(&c);
+        keymgr_test_policy(c.keymgr, POLICY_HSM_MODEL_LOCKOUT, 1);
+        memcpy(id, c.status.core_id, 16);
+        cr_assert_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_OK);
+        const struct bytes bad[] = { bytes_of_text(round == 0 ? KEYMGR_FACTORY_CONFIRM : "") };
+        fixture_ask(&c, CORE_ZEROIZE, handle, round, bad, 1, &r);
+        cr_expect_eq(r.error, ERR_CONFIRM);
+        const struct bytes good[] = { bytes_of_text(word) };
+        fixture_ask(&c, CORE_ZEROIZE, handle, round, good, 1, &r);
+        cr_expect_eq(r.error, ERR_OK);
+        cr_assert_eq(fixture_restart(&c), ERR_OK);
+        cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
+        cr_expect_arr_neq(c.status.core_id, id, 16);
+        fixture_must_initialise(&c);
+        fixture_must_create(&c);
+        for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+            cr_expect_eq(fixture_login_core(&c, 4, WRONG, &handle), ERR_PIN_INCORRECT);
+        }
+        cr_expect_eq(fixture_login_core(&c, 4, FIXTURE_CO, &handle),
+                     round == 0 ? ERR_PIN_LOCKED : ERR_PIN_WAIT, "policy 58 is kept by zeroize");
+        fixture_drop(&c);
+    }
+}
+
+Test(keymgr_roles, ten_wrong_passwords_of_the_po_delay_or_as_the_model_zeroize_the_partition)
+{
+    struct fixture c;
+    uint64_t handle = 0;
+    fixture_must_found(&c);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_expect_eq(fixture_login_core(&c, 3, WRONG, &handle), ERR_PIN_INCORRECT);
+    }
+    cr_expect_eq(fixture_login_core(&c, 3, FIXTURE_PO, &handle), ERR_PIN_WAIT);
+    c.wall_s += LIMIT_DELAY_FIRST_S;
+    cr_expect_eq(fixture_login_core(&c, 3, FIXTURE_PO, &handle), ERR_OK);
+    keymgr_test_policy(c.keymgr, POLICY_HSM_MODEL_LOCKOUT, 1);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        fixture_status(&c);
+        cr_expect_eq(c.status.state, (unsigned)CORE_AUTHORIZED);
+        cr_expect_eq(fixture_login_core(&c, 3, WRONG, &handle), ERR_PIN_INCORRECT);
+    }
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    cr_expect_eq(c.status.state, (unsigned)CORE_INITIALISED);
+    cr_expect_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_OK, "the HSM SO stays");
+    fixture_drop(&c);
+}
+
+Test(keymgr_roles, a_change_of_the_co_password_takes_on_every_member_that_hears_of_it)
+{
+    struct fixture a, b;
+    uint64_t handle = 0;
+    fixture_init(&a);
+    fixture_init(&b);
+    fixture_must_initialise(&a);
+    fixture_must_initialise(&b);
+    fixture_must_create(&a);
+    fixture_must_join(&a, &b);
+    cr_assert_eq(fixture_own_password(&a, 4, FIXTURE_CO, "co-second-password", 0), ERR_OK);
+    cr_expect_eq(fixture_login_core(&a, 4, FIXTURE_CO, &handle), ERR_PIN_INCORRECT);
+    /* A member that was away: the old one still authorizes it, cold and alone. */
+    cr_assert_eq(fixture_restart(&b), ERR_OK);
+    cr_expect_eq(fixture_login_core(&b, 4, FIXTURE_CO, &handle), ERR_OK);
+    memcpy(b.record, a.record, a.record_size);
+    b.record_size = a.record_size;
+    cr_assert_eq(fixture_record_seen(&b), ERR_OK);
+    cr_expect_eq(fixture_login_core(&b, 4, FIXTURE_CO, &handle), ERR_PIN_INCORRECT);
+    cr_assert_eq(fixture_restart(&b), ERR_OK);
+    b.record_size = 0;
+    cr_expect_eq(fixture_login_core(&b, 4, FIXTURE_CO, &handle), ERR_PIN_INCORRECT,
+                 "also at a cold start");
+    cr_expect_eq(fixture_login_core(&b, 4, "co-second-password", &handle), ERR_OK);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+static enum err reset_co(struct fixture *c, uint64_t handle, const char *pin)
+{
+    struct fixture_envelope e;
+    struct fixture_reply r;
+    fixture_status(c);
+    const struct fixture_pin p = {
+        .command = 3, .role = 4, .kr_id = c->status.cluster_id, .new_pin = pin, .ts = fixture_ts
+    };
+    fixture_seal(c, &p, &e);
+    const struct bytes s[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593),
+                               bytes_of(c->record, c->record_size) };
+    fixture_ask(c, CORE_ROLE_RESET, handle, 0, s, 3, &r);
+    if (r.error == ERR_OK) {
+        c->record_size = r.section[0].size;
+        memcpy(c->record, r.section[0].data, c->record_size);
+        return fixture_record_seen(c);
+    }
+    return r.error;
+}
+
+Test(keymgr_roles, the_po_resets_a_locked_co_only_where_policy_15_was_on_at_the_beginning)
+{
+    for (unsigned on = 0; on < 2; on++) {
+        struct fixture c;
+        struct core_role r;
+        uint64_t handle = 0, po = 0;
+        fixture_init(&c);
+        fixture_must_initialise(&c);
+        keymgr_test_policy(c.keymgr, POLICY_HSM_SO_RESET, on);
+        keymgr_test_policy(c.keymgr, POLICY_HSM_MODEL_LOCKOUT, 1);
+        fixture_must_create(&c);
+        keymgr_test_policy(c.keymgr, POLICY_HSM_SO_RESET, 1);
+        for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+            cr_expect_eq(fixture_login_core(&c, 4, WRONG, &handle), ERR_PIN_INCORRECT);
+        }
+        cr_expect_eq(fixture_login_core(&c, 4, FIXTURE_CO, &handle), ERR_PIN_LOCKED);
+        fixture_own_role(&c, 4, &r);
+        cr_expect_eq((r.flags & CORE_ROLE_RESETTABLE) != 0, on == 1);
+        cr_assert_eq(fixture_login_core(&c, 3, FIXTURE_PO, &po), ERR_OK);
+        cr_expect_eq(reset_co(&c, po, "co-from-the-po"), on == 1 ? ERR_OK : ERR_REFUSED);
+        if (on == 1) {
+            cr_expect_eq(fixture_login_core(&c, 4, "co-from-the-po", &handle), ERR_PIN_MUST_CHANGE);
+            cr_expect_eq(fixture_own_password(&c, 4, "co-from-the-po", "co-second-password", 0),
+                         ERR_OK);
+            cr_assert_eq(fixture_restart(&c), ERR_OK);
+            cr_expect_eq(fixture_login_core(&c, 4, "co-second-password", &handle), ERR_OK);
+            fixture_status(&c);
+            cr_expect_eq(c.status.state, (unsigned)CORE_AUTHORIZED);
+        }
+        fixture_drop(&c);
+    }
+}
+
+Test(keymgr_roles, a_po_whose_login_another_member_has_ended_resets_nobody)
+{
+    struct fixture a, b;
+    uint64_t po = 0;
+    fixture_init(&a);
+    fixture_init(&b);
+    fixture_must_initialise(&a);
+    fixture_must_initialise(&b);
+    keymgr_test_policy(a.keymgr, POLICY_HSM_SO_RESET, 1);
+    keymgr_test_policy(b.keymgr, POLICY_HSM_SO_RESET, 1);
+    fixture_must_create(&a);
+    fixture_must_join(&a, &b);
+    cr_assert_eq(fixture_login_core(&b, 3, FIXTURE_PO, &po), ERR_OK);
+    cr_assert_eq(fixture_own_password(&a, 3, FIXTURE_PO, "po-second-password", KEYMGR_END_SESSIONS),
+                 ERR_OK);
+    memcpy(b.record, a.record, a.record_size);
+    b.record_size = a.record_size;
+    cr_expect_eq(reset_co(&b, po, "co-from-the-po"), ERR_LOGIN_REQUIRED);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+/* -- C_InitToken ------------------------------------------------------------------------------ */
+
+Test(keymgr_roles, a_token_begins_again_only_where_policy_51_lets_the_krso)
+{
+    for (unsigned reset = 0; reset < 2; reset++) {
+        struct world w;
+        struct core_role r;
+        open_both(&w, reset == 1);
+        cr_expect_eq(fixture_init_token(&w.c, &w.kr, w.so, SO), ERR_POLICY);
+        fixture_must_policy(&w.c, &w.kr, POLICY_TOKEN_FUNCTIONS, 1);
+        cr_expect_eq(fixture_init_token(&w.c, &w.kr, w.co, CO), ERR_ROLE);
+        cr_assert_eq(fixture_init_token(&w.c, &w.kr, w.so, SO), ERR_OK);
+        cr_expect_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_NOTFOUND);
+        cr_assert_eq(fixture_handle(&w.c, &w.kr, 5, SO, &w.so), ERR_OK);
+        cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, FIRST, 0), ERR_OK);
+        cr_assert_eq(fixture_password(&w.c, &w.kr, 6, FIRST, CO, 0), ERR_OK);
+        cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, CO, &w.co), ERR_OK);
+        cr_expect(has_key(&w, w.co));
+        fixture_drop(&w.c);
+    }
+}

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The body of a core's state: written and read back, cut at every length, flipped
+ * at every byte; floors and invites within their bounds. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "hsm-sim/state/state.h"
+
+TestSuite(keymgr_state, .timeout = 120);
+
+static struct record_row make_row(unsigned role)
+{
+    struct record_row row = {
+        .role = (uint8_t)role, .flags = RECORD_NO_WRAP, .log_n = 15, .max_fail = 3, .changed_at = 7
+    };
+    memset(row.salt, (int)role, sizeof row.salt);
+    return row;
+}
+
+/* A member's state, as full as the counts say. */
+static struct keymgr_state *make_state(unsigned floors, unsigned invites)
+{
+    struct keymgr_state *s = calloc(1, sizeof *s);
+    struct membership membership = { .version = 9, .peer_unseal_window_s = 60 };
+    struct blob_membership_row member = { .state = BLOB_MEMBERSHIP_ACTIVE, .suite = 1 };
+    struct smk_opener opener = { .count = 1 };
+    static const uint8_t nonce[CRYPT_NONCE];
+    uint8_t id[ID_SIZE];
+    cr_assert_not_null(s);
+    s->state = CORE_MEMBER;
+    memset(s->core_id, 1, ID_SIZE);
+    memset(s->cluster_id, 2, ID_SIZE);
+    s->so = make_row(RECORD_HSM_SO);
+    s->auditor = make_row(RECORD_AUDITOR);
+    s->wait_until[RECORD_AUDITOR] = 77;
+    policy_set_initial(POLICY_OF_HSM, &s->policy);
+    s->policy.value[POLICY_HSM_SO_RESET] = 1;
+    s->failures[RECORD_CO] = 4;
+    s->home = (struct record){ .kind = BLOB_CLUSTER_RECORD, .version = 3, .epoch = 1, .state = 2 };
+    memcpy(s->home.owner_id, s->cluster_id, ID_SIZE);
+    s->home.policy_count = 1;
+    s->home.policy[0] = (struct record_policy){ 21, 1 };
+    s->home.row_count = 1;
+    s->home.row[0] = make_row(RECORD_CO);
+    memset(member.member_id, 1, ID_SIZE);
+    memset(member.id_pub, 3, sizeof member.id_pub);
+    memset(opener.key[0].key, 4, CRYPT_KEY);
+    memcpy(membership.cluster_id, s->cluster_id, ID_SIZE);
+    cr_assert_eq(smk_id(opener.key[0].key, opener.key[0].smk_id), ERR_OK);
+    cr_assert_eq(membership_put(&membership, &member), ERR_OK);
+    cr_assert_eq(
+        membership_seal_with(&membership, &opener, nonce, s->membership, &s->membership_size),
+        ERR_OK);
+    for (unsigned i = 0; i < floors; i++) {
+        memset(id, 0, sizeof id);
+        put_u32(id, i + 1);
+        struct keymgr_floor *f = keymgr_floor_use(s, id);
+        f->version = i;
+        memset(f->digest, (int)(i % 250), sizeof f->digest);
+        memset(f->salt, (int)(i % 249), sizeof f->salt);
+        f->failures[1] = (uint8_t)(i % 10);
+    }
+    for (unsigned i = 0; i < invites; i++) {
+        memset(id, 0, sizeof id);
+        put_u32(id, i + 1);
+        struct keymgr_invite *v = keymgr_invite_use(s, id, 1000 + i, 10);
+        cr_assert_not_null(v);
+        v->spent = 1;
+    }
+    return s;
+}
+
+static void round_trip(unsigned floors, unsigned invites)
+{
+    struct keymgr_state *s = make_state(floors, invites);
+    struct keymgr_state *back = calloc(1, sizeof *back);
+    SECRET_SCOPED body = { 0 };
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    cr_assert_eq(keymgr_state_decode(secret_bytes(&body), back), ERR_OK);
+    cr_expect_arr_eq(s->floor, back->floor, sizeof s->floor);
+    cr_expect_arr_eq(s->invite, back->invite, sizeof s->invite);
+    cr_expect_arr_eq(s->membership, back->membership, sizeof s->membership);
+    cr_expect_arr_eq(s->failures, back->failures, sizeof s->failures);
+    cr_expect_eq(back->home.version, 3u);
+    cr_expect_eq(back->home.policy[0].value, 1u);
+    cr_expect_arr_eq(back->home.row[0].salt, s->home.row[0].salt, 32);
+    free(s);
+    free(back);
+}
+
+Test(keymgr_state, comes_back_as_it_was)
+{
+    round_trip(0, 0);
+    round_trip(3, 2);
+    round_trip(LIMIT_KEYRING_FLOORS, KEYMGR_INVITES);
+}
+
+/* The body that the core of release 1 writes for this state. */
+Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
+{
+    static const char released[] =
+        "2b6eeaa6758e0986a840004de465c4b3d110182964071a22cb91888176f98f87";
+    struct keymgr_state *s = make_state(3, 2);
+    struct keymgr_state *back = calloc(1, sizeof *back);
+    SECRET_SCOPED body = { 0 };
+    SECRET_SCOPED again = { 0 };
+    uint8_t hash[DIGEST_SIZE];
+    char hex[2 * DIGEST_SIZE + 1];
+    memset(s->floor[0].digest, 9, DIGEST_SIZE);
+    s->form = KEYMGR_FORM_1;
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    const struct bytes written = secret_bytes(&body);
+    digest_sha256(&written, 1, hash);
+    cr_expect_str_eq(hex_from(bytes_of(hash, sizeof hash), hex), released);
+    cr_assert_eq(keymgr_state_decode(written, back), ERR_OK);
+    cr_expect(bytes_all_zero(bytes_of(back->floor[0].digest, DIGEST_SIZE)));
+    cr_expect_eq(back->floor[1].version, 1u);
+    cr_assert_eq(keymgr_state_encode(back, &again), ERR_OK);
+    cr_expect(bytes_equal(secret_bytes(&again), written), "a member can go back to its release");
+    free(s);
+    free(back);
+}
+
+Test(keymgr_state, no_shorter_or_longer_body_is_read)
+{
+    struct keymgr_state *s = make_state(2, 2);
+    struct keymgr_state *back = calloc(1, sizeof *back);
+    SECRET_SCOPED body = { 0 };
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    for (size_t size = 0; size < body.size; size++) {
+        /* A copy of that size, so that a sanitizer sees a byte too far. */
+        uint8_t *cut = malloc(size + 1);
+        memcpy(cut, body.data, size);
+        memset(back, 0, sizeof *back);
+        cr_expect_eq(keymgr_state_decode(bytes_of(cut, size), back), ERR_CORRUPT, "%zu bytes",
+                     size);
+        free(cut);
+    }
+    uint8_t *more = calloc(1, body.size + 1);
+    memcpy(more, body.data, body.size);
+    cr_expect_eq(keymgr_state_decode(bytes_of(more, body.size + 1), back), ERR_CORRUPT);
+    free(more);
+    free(s);
+    free(back);
+}
+
+Test(keymgr_state, a_wild_body_is_read_within_its_bounds)
+{
+    struct keymgr_state *s = make_state(2, 2);
+    struct keymgr_state *back = calloc(1, sizeof *back);
+    SECRET_SCOPED body = { 0 };
+    static const uint8_t wild[] = { 0x01, 0x80, 0xff };
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    for (size_t at = 0; at < body.size; at++) {
+        for (unsigned i = 0; i < sizeof wild; i++) {
+            body.data[at] ^= wild[i];
+            memset(back, 0, sizeof *back);
+            const enum err e = keymgr_state_decode(secret_bytes(&body), back);
+            cr_expect(e == ERR_OK || e == ERR_CORRUPT);
+            body.data[at] ^= wild[i];
+        }
+    }
+    free(s);
+    free(back);
+}
+
+Test(keymgr_state, the_oldest_idle_floor_makes_room)
+{
+    struct keymgr_state *s = make_state(LIMIT_KEYRING_FLOORS, 0);
+    uint8_t id[ID_SIZE] = { 1 };
+    struct keymgr_floor *first = keymgr_floor_find(s, id);
+    cr_assert_not_null(first);
+    first->in_flight[0] = 1;
+    memset(id, 0xaa, sizeof id);
+    cr_assert_not_null(keymgr_floor_use(s, id));
+    put_u32(memset(id, 0, sizeof id), 1);
+    cr_expect_eq(keymgr_floor_find(s, id), first, "a comparison is under way");
+    put_u32(id, 2);
+    cr_expect_not_null(keymgr_floor_find(s, id), "its wrong passwords stay counted");
+    put_u32(id, 11);
+    cr_expect_null(keymgr_floor_find(s, id), "the oldest idle one without any went");
+    free(s);
+}
+
+Test(keymgr_state, spent_invites_are_kept_until_they_expire)
+{
+    struct keymgr_state *s = make_state(0, KEYMGR_INVITES);
+    uint8_t id[ID_SIZE] = { 0, 0, 0xbb };
+    cr_expect_null(keymgr_invite_use(s, id, 5000, 999), "full, none expired");
+    cr_assert_not_null(keymgr_invite_use(s, id, 5000, 1000));
+    cr_expect_not_null(keymgr_invite_find(s, id));
+    put_u32(memset(id, 0, sizeof id), 1);
+    cr_expect_null(keymgr_invite_find(s, id), "it had expired");
+    free(s);
+}

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Uses of keys on their way from a worker into the audit log: counted, told once a second, first
+ * ones once for all workers; and what shows of a worker that ended. */
+#include <criterion/criterion.h>
+#include <p11-kit/pkcs11.h>
+#include <string.h>
+
+#include "hsm-sim/audit/uses.h"
+#include "hsm-sim/keymgr/test.h"
+#include "hsm-sim/worker/worker.h"
+#include "proto/key/template.h"
+#include "sks/blob.h"
+#include "tests/lib/fixture/keymgr.h"
+
+TestSuite(keymgr_uses, .timeout = 120);
+
+#define PIN "password-of-owner"
+#define MAC_KEY 32u
+
+struct world {
+    struct fixture c;
+    struct fixture_keyring kr;
+    struct worker *worker[2];
+    uint64_t handle, ns;
+    uint8_t blob[2][4096];
+    size_t size[2];
+    uint8_t out[LIMIT_RING_LARGE];
+};
+static struct world w;
+
+static void choose(unsigned choice)
+{
+    struct fixture_envelope e;
+    struct fixture_reply r;
+    uint64_t auditor = 0;
+    const struct fixture_pin p = {
+        .command = 3, .role = 2, .kr_id = w.c.status.core_id, .new_pin = PIN
+    };
+    fixture_seal(&w.c, &p, &e);
+    const struct bytes s[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593) };
+    fixture_ask(&w.c, CORE_AUDITOR_INIT, 0, 0, s, 2, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    cr_assert_eq(fixture_login_core(&w.c, ROLE_AUDITOR, PIN, &auditor), ERR_OK);
+    fixture_ask(&w.c, CORE_AUDIT_CHOOSE, auditor, choice, NULL, 0, &r);
+    cr_assert_eq(r.error, ERR_OK);
+}
+
+static enum err ask(unsigned worker, const struct core_request *q, struct core_reply *reply)
+{
+    worker_answer(w.worker[worker], q, w.out, sizeof w.out, reply);
+    return reply->error;
+}
+
+/* An HMAC key with this id. */
+static void make_key(unsigned which)
+{
+    BUF_SCOPED t = { 0 };
+    uint8_t id[ID_SIZE], number[8], yes = 1;
+    struct core_reply reply;
+    struct core_request q = { .command = CORE_GENERATE_KEY,
+                              .handle = w.handle,
+                              .number = BLOB_TOKEN };
+    memset(id, (int)which + 1, sizeof id);
+    put_u64(number, CKO_SECRET_KEY);
+    cr_assert_eq(template_put(&t, CKA_CLASS, bytes_of(number, 8)), ERR_OK);
+    put_u64(number, CKK_GENERIC_SECRET);
+    cr_assert_eq(template_put(&t, CKA_KEY_TYPE, bytes_of(number, 8)), ERR_OK);
+    cr_assert_eq(template_put(&t, CKA_SIGN, bytes_of(&yes, 1)), ERR_OK);
+    put_u64(number, MAC_KEY);
+    cr_assert_eq(template_put(&t, CKA_VALUE_LEN, bytes_of(number, 8)), ERR_OK);
+    q.mechanism = CKM_GENERIC_SECRET_KEY_GEN;
+    q.section[0] = buf_bytes(&t);
+    q.section[1] = bytes_of(id, sizeof id);
+    cr_assert_eq(ask(0, &q, &reply), ERR_OK, "%s", err_name(reply.error));
+    w.size[which] = reply.section[0].size;
+    memcpy(w.blob[which], reply.section[0].data, w.size[which]);
+}
+
+static void sign(unsigned worker, unsigned key, unsigned times)
+{
+    struct core_reply reply;
+    const struct core_request q = {
+        .command = CORE_SIGN,
+        .handle = w.handle,
+        .mechanism = CKM_SHA256_HMAC,
+        .origin = { .operation = 77 },
+        .section = { bytes_of(w.blob[key], w.size[key]), { 0 }, bytes_of_text("data") }
+    };
+    for (unsigned i = 0; i < times; i++) {
+        cr_assert_eq(ask(worker, &q, &reply), ERR_OK, "%s", err_name(reply.error));
+    }
+}
+
+static void open_world(unsigned choice)
+{
+    memset(&w, 0, sizeof w);
+    fixture_must_found(&w.c);
+    choose(choice);
+    fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, "first-password", &w.kr);
+    cr_assert_eq(fixture_password(&w.c, &w.kr, 6, "first-password", PIN, 0), ERR_OK);
+    cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, PIN, &w.handle), ERR_OK);
+    const struct keymgr_link link = { fixture_link, &w.c };
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(worker_open(&w.c.clock, &link, &w.worker[i]), ERR_OK);
+    }
+    make_key(0);
+    make_key(1);
+}
+
+/* The workers tell, the keeper writes. */
+static void wait_a_second(void)
+{
+    w.ns += UINT64_C(2000000) * LIMIT_AUDIT_MS;
+    for (unsigned i = 0; i < 2; i++) {
+        if (w.worker[i] != NULL) {
+            worker_tick(w.worker[i], w.ns);
+        }
+    }
+    w.c.boot_ms += 2 * LIMIT_AUDIT_MS;
+    keymgr_tick(w.c.keymgr);
+}
+
+/* How many records have these words. */
+static unsigned count(const char *words)
+{
+    static char text[1u << 20];
+    struct audit_status s;
+    struct fixture_reply r;
+    size_t size = 0;
+    unsigned found = 0;
+    fixture_ask(&w.c, CORE_AUDIT_STATUS, 0, 0, NULL, 0, &r);
+    cr_assert_eq(audit_status_decode(r.section[0], &s), ERR_OK);
+    for (uint64_t at = s.from; at < s.to; at += r.section[0].size) {
+        fixture_ask(&w.c, CORE_AUDIT_READ, 0, at, NULL, 0, &r);
+        cr_assert(r.error == ERR_OK && size + r.section[0].size < sizeof text);
+        memcpy(text + size, r.section[0].data, r.section[0].size);
+        size += r.section[0].size;
+    }
+    text[size] = '\0';
+    for (const char *at = text; (at = strstr(at, words)) != NULL; at++) {
+        found++;
+    }
+    return found;
+}
+
+static void close_world(void)
+{
+    worker_close(w.worker[0]);
+    worker_close(w.worker[1]);
+    fixture_drop(&w.c);
+}
+
+#define BOTH ((unsigned)AUDIT_SUCCESS | AUDIT_FAILURE)
+
+Test(keymgr_uses, every_use_is_counted)
+{
+    open_world(AUDIT_USAGE | BOTH);
+    sign(0, 0, 5);
+    sign(0, 1, 2);
+    cr_expect_eq(count("\"what\":\"signed\""), 0, "within the second");
+    wait_a_second();
+    cr_expect_eq(count("\"what\":\"signed\""), 2);
+    cr_expect_eq(count("\"times\":5,\"op\":\"000000000000004d\""), 1);
+    cr_expect_eq(
+        count(
+            "\"object\":\"02020202020202020202020202020202\",\"mechanism\":\"0x251\",\"times\":2"),
+        1);
+    close_world();
+}
+
+Test(keymgr_uses, a_first_use_is_reported_once_by_all_workers)
+{
+    open_world(AUDIT_FIRST | BOTH);
+    sign(0, 0, 5);
+    sign(1, 0, 5);
+    wait_a_second();
+    sign(1, 0, 1);
+    sign(1, 1, 1);
+    wait_a_second();
+    cr_expect_eq(count("\"class\":\"first\",\"what\":\"signed\""), 2, "one for each key");
+    close_world();
+}
+
+Test(keymgr_uses, a_key_that_is_made_is_reported_before_its_answer)
+{
+    open_world(AUDIT_KEYMANAGE | BOTH);
+    w.c.boot_ms += 2 * LIMIT_AUDIT_MS;
+    keymgr_tick(w.c.keymgr);
+    cr_expect_eq(count("\"what\":\"key made\",\"result\":\"OK\",\"role\":\"krco\""), 2,
+                 "the worker was not asked again");
+    close_world();
+}
+
+Test(keymgr_uses, nothing_is_reported_that_nobody_chose)
+{
+    open_world(AUDIT_ACCESS | BOTH);
+    sign(0, 0, 3);
+    wait_a_second();
+    cr_expect_eq(count("signed"), 0);
+    cr_expect_eq(count("key made"), 0);
+    close_world();
+}
+
+Test(keymgr_uses, a_worker_that_ended_with_uses_in_hand_leaves_a_gap_that_shows)
+{
+    open_world(AUDIT_USAGE | BOTH);
+    sign(0, 0, 1);
+    sign(1, 0, 1);
+    worker_close(w.worker[0]); /* as a crash would: it tells nothing more */
+    w.worker[0] = NULL;
+    for (unsigned i = 0; i < 12; i++) {
+        wait_a_second();
+    }
+    cr_expect_eq(count("a worker ended: uses of its last second may be missing"), 1,
+                 "the other one ended none");
+    close_world();
+}
+
+Test(keymgr_uses, a_flood_of_refusals_is_few_records)
+{
+    struct audit_uses u = { 0 };
+    struct audit_use use = { .command = CORE_SIGN, .result = ERR_REFUSED, .times = 1 };
+    unsigned all = 0, full = 0;
+    for (unsigned i = 0; i < 100000; i++) {
+        put_u32(use.object, i);
+        full += audit_uses_add(&u, &use) == ERR_OK ? 0 : 1;
+    }
+    cr_expect_eq(full, 0);
+    for (unsigned i = 0; i < u.count; i++) {
+        all += u.row[i].times;
+    }
+    cr_expect_eq(all, 100000, "each is counted");
+    cr_expect_leq(u.count, LIMIT_AUDIT_BATCH / 2 + 1);
+}

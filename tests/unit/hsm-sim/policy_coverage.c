@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Every policy that acts has a test that names it, and docs/reference/policies.md says of every
+ * row what proto/table/policy.def says. Run from the top of the tree. */
+#include <criterion/criterion.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/policy.h"
+#include "tests/lib/unit_source.h"
+
+TestSuite(policy_coverage, .timeout = 60);
+
+#define HSM POLICY_OF_HSM
+#define KEYRING POLICY_OF_KEYRING
+
+/* The test's file has "policy SCOPE number" or POLICY_NAME in it. */
+static const struct {
+    enum policy_scope scope;
+    unsigned number;
+    const char *test;
+} covered[] = {
+    { HSM, 7, "keymgr_policies" },         { HSM, 12, "keymgr_policies" },
+    { HSM, 15, "keymgr_roles" },           { HSM, 16, "keymgr_policies" },
+    { HSM, 21, "keymgr_roles" },           { HSM, 33, "keymgr_policies" },
+    { HSM, 43, "hsm_multibuf_worker" },    { HSM, 57, "keymgr_policies" },
+    { HSM, 58, "keymgr_roles" },           { KEYRING, 58, "hsm_multibuf_worker" },
+    { HSM, 59, "keymgr_audit" },           { HSM, 60, "keymgr_audit" },
+    { KEYRING, 0, "keymgr_migration" },    { KEYRING, 4, "keymgr_migration" },
+    { KEYRING, 1, "hsm_policies" },        { KEYRING, 2, "hsm_policies" },
+    { KEYRING, 5, "hsm_policies" },        { KEYRING, 6, "hsm_policies" },
+    { KEYRING, 9, "hsm_policies" },        { KEYRING, 10, "hsm_policies" },
+    { KEYRING, 11, "hsm_policies" },       { KEYRING, 15, "keymgr_roles" },
+    { KEYRING, 17, "hsm_policies" },       { KEYRING, 18, "hsm_policies" },
+    { KEYRING, 20, "keymgr_policies" },    { KEYRING, 21, "keymgr_policies" },
+    { KEYRING, 22, "keymgr_policies" },    { KEYRING, 23, "keymgr_policies" },
+    { KEYRING, 25, "keymgr_roles" },       { KEYRING, 26, "keymgr_roles" },
+    { KEYRING, 28, "hsm_policies" },       { KEYRING, 29, "hsm_policies" },
+    { KEYRING, 33, "hsm_policies" },       { KEYRING, 39, "hsm_policies" },
+    { KEYRING, 40, "hsm_policies" },       { KEYRING, 41, "keymgr_policies" },
+    { KEYRING, 43, "hsm_policies" },       { KEYRING, 48, "hsm_policies" },
+    { KEYRING, 49, "hsm_policies" },       { KEYRING, 50, "keymgr_roles" },
+    { KEYRING, 51, "keymgr_roles" },       { KEYRING, 52, "appliance_policies" },
+    { KEYRING, 53, "appliance_policies" }, { KEYRING, 54, "kat_ec" },
+    { KEYRING, 55, "hsm_policies" },       { KEYRING, 56, "keymgr_login" },
+    { KEYRING, 57, "keymgr_purpose" },     { KEYRING, 62, "keyring_soft_delete" },
+    { KEYRING, 63, "appliance_uses" },
+};
+#define COVERED (sizeof covered / sizeof covered[0])
+
+static char *read_all(const char *path)
+{
+    static char text[262144];
+    FILE *f = fopen(path, "r");
+    cr_assert_not_null(f, "%s: run from the top of the tree", path);
+    const size_t size = fread(text, 1, sizeof text - 1, f);
+    (void)fclose(f);
+    text[size] = '\0';
+    return text;
+}
+
+/* The name as a whole word. */
+static bool names(const char *text, const char *name)
+{
+    const size_t size = strlen(name);
+    for (const char *at = strstr(text, name); at != NULL; at = strstr(at + 1, name)) {
+        if (at[size] != '_' && isalnum((unsigned char)at[size]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *test_of(const struct policy_row *row)
+{
+    for (size_t i = 0; i < COVERED; i++) {
+        if (covered[i].scope == row->scope && covered[i].number == row->number) {
+            return covered[i].test;
+        }
+    }
+    return NULL;
+}
+
+Test(policy_coverage, no_policy_that_acts_is_without_a_test)
+{
+    size_t count = 0;
+    const struct policy_row *rows = policy_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        const struct policy_row *row = &rows[i];
+        const char *test = test_of(row);
+        char path[64], marker[64], name[64];
+        cr_expect_eq(row->acts, test != NULL, "policy %u, %s", row->number, row->name);
+        if (test == NULL) {
+            continue;
+        }
+        unit_source(test, path, sizeof path);
+        (void)snprintf(marker, sizeof marker, "policy %s %u", row->scope == HSM ? "HSM" : "KEYRING",
+                       row->number);
+        (void)snprintf(name, sizeof name, "POLICY_%s", row->name);
+        const char *text = read_all(path);
+        cr_expect(names(text, marker) || names(text, name), "%s says nothing of %s", path, name);
+    }
+}
+
+static const char *way_text(unsigned way)
+{
+    static const char *const texts[] = { "never", "up", "down", "both ways" };
+    return texts[way & 3u];
+}
+
+/* "| 33 | `keyrings` | 3500 | 1..3500 | up | never | yes | most keyrings |" */
+static void line_of(const struct policy_row *row, char *out, size_t size)
+{
+    const char *name = row->scope == HSM ? row->name + 4 : row->name;
+    char lower[64], bounds[32];
+    size_t n = 0;
+    for (; name[n] != '\0' && n + 1 < sizeof lower; n++) {
+        lower[n] = (char)tolower((unsigned char)name[n]);
+    }
+    lower[n] = '\0';
+    (void)snprintf(bounds, sizeof bounds, "%u..%u", row->least, row->most);
+    (void)snprintf(out, size, "| %u | `%s` | %u | %s | %s | %s | %s | %s |\n", row->number, lower,
+                   policy_first(row), row->least == row->most ? "fixed" : bounds,
+                   way_text(row->looser), way_text(row->destructive), row->acts ? "yes" : "no",
+                   row->text);
+}
+
+Test(policy_coverage, the_document_says_what_the_table_says)
+{
+    size_t count = 0, lines = 0;
+    const struct policy_row *rows = policy_rows(&count);
+    const char *text = read_all("docs/reference/policies.md");
+    for (size_t i = 0; i < count; i++) {
+        char line[256];
+        line_of(&rows[i], line, sizeof line);
+        cr_expect_not_null(strstr(text, line), "docs/reference/policies.md lacks: %s", line);
+    }
+    for (const char *at = strstr(text, "\n| "); at != NULL; at = strstr(at + 1, "\n| ")) {
+        lines += isdigit((unsigned char)at[3]) != 0 ? 1 : 0;
+    }
+    cr_expect_eq(lines, count, "docs/reference/policies.md has rows that do not exist");
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A key that some member's core could not use is refused by the log, whoever is away
+ * (docs/internals/replication.md 26). */
+#include <criterion/criterion.h>
+
+#include "command.pb-c.h"
+#include "keyring/store/command.h"
+#include "proto/key/pqc.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define F FIXTURE_SCOPED f
+#define DO(what, ...) sample_##what(&f.command, &f.sample, ##__VA_ARGS__)
+#define SAY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
+
+static enum err say_able(struct keyring_fixture *f, unsigned member, uint32_t abilities)
+{
+    Ringkeep__MemberAbilities m = RINGKEEP__MEMBER_ABILITIES__INIT;
+    uint8_t id[ID_SIZE];
+    uint32_t version = 0;
+    sample_id(id, 'M', member);
+    m.member_id.data = id;
+    m.member_id.len = ID_SIZE;
+    m.abilities = abilities;
+    buf_clear(&f->command);
+    cr_assert_eq(
+        command_build(&f->command, &f->sample.origin, RINGKEEP__COMMAND__OP_MEMBER_ABILITIES, &m),
+        ERR_OK);
+    cr_assert_eq(command_stamp(&f->command, f->sample.stamp_s, &version), ERR_OK);
+    cr_expect_eq(version, 3);
+    return fixture_apply(f);
+}
+
+static unsigned common(struct keyring_fixture *f)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    unsigned all = 0;
+    cr_assert_eq(query_abilities(v, &all), ERR_OK);
+    return all;
+}
+
+static void needs_ml_dsa(void *op)
+{
+    Ringkeep__ObjectsCreate *create = op;
+    create->has_needs = 1;
+    create->needs = PQC_ML_DSA;
+}
+
+static enum err create(struct keyring_fixture *f, unsigned object)
+{
+    f->sample.edit = needs_ml_dsa;
+    sample_objects_create(&f->command, &f->sample, 1, object, 1);
+    return fixture_apply(f);
+}
+
+Test(abilities, a_key_comes_once_every_member_can_use_it, .timeout = 60)
+{
+    F;
+    fixture_keyring(&f, 0);
+    cr_expect_eq(common(&f), 0);
+    cr_expect_eq(create(&f, 50), ERR_ABILITY);
+    DO(objects_create, 1, 50, 1);
+    SAY(ERR_OK); /* of other types as ever */
+    cr_expect_eq(say_able(&f, 1, PQC_ALL), ERR_OK);
+    cr_expect_eq(say_able(&f, 2, PQC_ALL), ERR_OK);
+    cr_expect_eq(create(&f, 51), ERR_ABILITY, "member 3 has never said it");
+    cr_expect_eq(say_able(&f, 3, PQC_ML_KEM), ERR_OK);
+    cr_expect_eq(create(&f, 51), ERR_ABILITY);
+    cr_expect_eq(common(&f), PQC_ML_KEM);
+    cr_expect_eq(say_able(&f, 3, PQC_ML_DSA | PQC_ML_KEM), ERR_OK);
+    cr_expect_eq(create(&f, 51), ERR_OK);
+    cr_expect_eq(say_able(&f, 2, 0), ERR_OK);
+    cr_expect_eq(create(&f, 52), ERR_ABILITY, "its OpenSSL is an older one again");
+    cr_expect_eq(say_able(&f, 9, PQC_ALL), ERR_NOTFOUND);
+}
+
+/* What it says of itself otherwise leaves the row's word alone; who joins has said nothing, who is
+ * removed counts no more. */
+Test(abilities, they_stay_with_the_member, .timeout = 60)
+{
+    F;
+    fixture_keyring(&f, 0);
+    for (unsigned i = 1; i <= 3; i++) {
+        cr_assert_eq(say_able(&f, i, PQC_ALL), ERR_OK);
+    }
+    DO(member_put, 2);
+    SAY(ERR_OK);
+    cr_expect_eq(common(&f), PQC_ALL);
+    cr_assert_eq(say_able(&f, 3, 0), ERR_OK);
+    cr_expect_eq(common(&f), 0);
+    fixture_commit(&f);
+    fixture_reopen(&f);
+    cr_expect_eq(common(&f), 0);
+}

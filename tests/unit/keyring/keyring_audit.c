@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Heads of audit logs in the replicated state: one that does not go on from the last is refused. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "command.pb-c.h"
+#include "keyring/store/command.h"
+#include "proto/audit/audit.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define F FIXTURE_SCOPED f
+#define HEAD(text, from, to) sample_audit_head(&f.command, &f.sample, 1, text, from, to)
+#define SAY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
+
+static uint64_t count_of(struct keyring_fixture *f, bool ended)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    ROW_SCOPED Ringkeep__MemberRow *m = NULL;
+    struct audit_seal seal;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'M', 1);
+    cr_assert_eq(query_member(v, id, &m), ERR_OK);
+    const ProtobufCBinaryData line = ended ? m->audit_ended : m->audit_seal;
+    cr_assert_eq(audit_seal_read(bytes_of(line.data, line.len), &seal), ERR_OK);
+    return seal.count;
+}
+
+Test(heads, go_on_from_each_other_or_are_refused, .timeout = 60)
+{
+    F;
+    fixture_keyring(&f, 0);
+    HEAD("log", 0, 5);
+    SAY(ERR_OK);
+    HEAD("log", 5, 9);
+    SAY(ERR_OK);
+    cr_expect_eq(count_of(&f, false), 9);
+    HEAD("log", 5, 9);
+    SAY(ERR_REFUSED); /* said twice, from what is not the last any more */
+    HEAD("log", 9, 9);
+    SAY(ERR_OK);
+    HEAD("log", 0, 7);
+    SAY(ERR_REFUSED); /* its disk was put back */
+    HEAD("lie", 9, 12);
+    SAY(ERR_REFUSED); /* the same log's name over another past */
+    cr_expect_eq(count_of(&f, false), 9);
+    HEAD("anew", 0, 2);
+    SAY(ERR_OK);
+    cr_expect_eq(count_of(&f, false), 2);
+    cr_expect_eq(count_of(&f, true), 9, "the head of the log before stays");
+}
+
+Test(heads, are_of_members_and_whole, .timeout = 60)
+{
+    F;
+    fixture_keyring(&f, 0);
+    sample_audit_head(&f.command, &f.sample, 9, "log", 0, 5);
+    SAY(ERR_NOTFOUND);
+    HEAD("log", 1, 5);
+    SAY(ERR_REFUSED);
+}
+
+/* Returns how many heads the cluster's row keeps, and the one at this index. */
+static size_t kept(struct keyring_fixture *f, size_t index, struct audit_kept *out)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    cr_assert_eq(query_cluster(v, &row), ERR_OK);
+    const size_t count = row->audit_kept.len / sizeof *out;
+    if (index < count) {
+        memcpy(out, row->audit_kept.data + index * sizeof *out, sizeof *out);
+    }
+    return count;
+}
+
+static void raise_to_5(struct keyring_fixture *f)
+{
+    sample_cluster_raise(&f->command, &f->sample, 5, 1);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+Test(heads, of_a_removed_member_are_kept_from_version_5, .timeout = 60)
+{
+    for (unsigned raised = 0; raised < 2; raised++) {
+        F;
+        struct audit_kept head;
+        uint8_t id[ID_SIZE];
+        fixture_keyring(&f, 0);
+        if (raised == 1) {
+            raise_to_5(&f);
+        }
+        sample_audit_head(&f.command, &f.sample, 3, "log", 0, 5);
+        SAY(ERR_OK);
+        sample_membership_put(&f.command, &f.sample, 2, 3, 4, 0);
+        SAY(ERR_OK);
+        cr_assert_eq(kept(&f, 0, &head), raised);
+        sample_id(id, 'M', 3);
+        cr_expect(raised == 0 || (get_u64(head.count) == 5 && memcmp(head.core, id, ID_SIZE) == 0));
+    }
+}
+
+Test(heads, of_earlier_logs_are_kept_and_push_out_only_their_own, .timeout = 60)
+{
+    F;
+    struct audit_kept head;
+    char name[8];
+    fixture_keyring(&f, 0);
+    raise_to_5(&f);
+    sample_audit_head(&f.command, &f.sample, 3, "log", 0, 50);
+    SAY(ERR_OK);
+    sample_membership_put(&f.command, &f.sample, 2, 3, 4, 0);
+    SAY(ERR_OK);
+    for (unsigned i = 1; i <= LIMIT_AUDIT_KEPT_CORE + 4; i++) {
+        (void)snprintf(name, sizeof name, "%c", 'A' + i);
+        HEAD(name, 0, i);
+        SAY(ERR_OK);
+    }
+    cr_expect_eq(kept(&f, 0, &head), 1 + LIMIT_AUDIT_KEPT_CORE);
+    cr_expect_eq(get_u64(head.count), 50);
+    (void)kept(&f, 1, &head);
+    cr_expect_eq(get_u64(head.count), 3, "the member's row has the last two, and two are gone");
+}

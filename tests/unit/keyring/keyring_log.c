@@ -1,0 +1,489 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The recorded logs (docs/internals/replication.md 8): tests/vectors/log-vN is replayed into an
+ * empty store by every build that knows command version N. Its lines are "NUMBER OUTCOME HEX",
+ * the last one "digest HEX". A line that comes to something else means that a released command
+ * changed its meaning: what is new is a new version, never these files.
+ *
+ * `make record-log` writes the file of this build's version anew: until that is released. */
+#include <criterion/criterion.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "command.pb-c.h"
+#include "keyring/store/command.h"
+#include "proto/frame.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define LINE ((size_t)2 * LIMIT_COMMAND + 64)
+#define COMMANDS_MAX 10000u
+
+/* -- recording ------------------------------------------------------------------------- */
+
+/* What the sample log of the other tests does not say: its last members are 1 and 3, of
+ * roster 4, its keyring is 1. */
+#define ENTRY(name, call)                                                                          \
+    static void name(struct buf *o, struct sample *s)                                              \
+    {                                                                                              \
+        call;                                                                                      \
+    }
+
+static void edit_keyring(void *op)
+{
+    static uint32_t roles[] = { 5, 6 };
+    Ringkeep__KeyringPut *put = op;
+    put->has_max_fail = put->has_active = put->has_delay = put->has_one_counter = 1;
+    put->has_strict = put->has_max_stale = 1;
+    put->max_fail = 5;
+    put->delay = put->one_counter = 1;
+    put->n_clear_roles = 2;
+    put->clear_roles = roles;
+    put->strict = 1;
+    put->max_stale = 48;
+}
+static void edit_reset(void *op)
+{
+    Ringkeep__KeyringReset *reset = op;
+    reset->has_max_fail = reset->has_delay = reset->has_strict = reset->has_max_stale = 1;
+    reset->max_fail = 7;
+    reset->strict = 2;
+    reset->max_stale = 12;
+}
+static void edit_client(void *op)
+{
+    Ringkeep__ClientPut *put = op;
+    put->has_affinity = 1;
+    put->affinity = 2;
+}
+static void edit_login(void *op)
+{
+    Ringkeep__LoginResolve *resolve = op;
+    resolve->has_not_compared = resolve->not_compared = 1;
+}
+static void edit_key(void *op)
+{
+    Ringkeep__KeyResolve *resolve = op;
+    resolve->has_not_compared = resolve->not_compared = 1;
+}
+static void edit_joiner(void *op)
+{
+    Ringkeep__MembershipPut *put = op;
+    put->has_knows = 1;
+    put->knows = 1;
+}
+#define EDIT(with, call) (s->edit = (with), (call))
+
+ENTRY(keyring, EDIT(edit_keyring, sample_keyring_put(o, s, 4, "fourth", 1, 1)))
+ENTRY(reset, EDIT(edit_reset, sample_keyring_reset(o, s, 4, "again", 2, 2)))
+ENTRY(non_voting, sample_member_non_voting(o, s, 3, true))
+ENTRY(last_voter, sample_member_non_voting(o, s, 1, true))
+ENTRY(north, sample_affinity_put(o, s, "north"))
+ENTRY(south, sample_affinity_put(o, s, "south"))
+ENTRY(rename_south, sample_affinity_rename(o, s, 2, "east"))
+ENTRY(add_first, sample_affinity_add(o, s, 1, 1, false))
+ENTRY(add_third, sample_affinity_add(o, s, 1, 3, true))
+ENTRY(add_removed, sample_affinity_add(o, s, 1, 2, false))
+ENTRY(leave_third, sample_affinity_remove(o, s, 1, 3))
+ENTRY(prefer, sample_client_affinity(o, s, 1, 1))
+ENTRY(client, EDIT(edit_client, sample_client_put(o, s, 3, "east client")))
+ENTRY(drop_south, sample_affinity_delete(o, s, 2))
+ENTRY(login, sample_login_reserve(o, s, 1, 6, 7, 1))
+ENTRY(no_login, EDIT(edit_login, sample_login_resolve(o, s, 1, 6, 7, false)))
+ENTRY(key, sample_key_reserve(o, s, 1, 1, 8, 1))
+ENTRY(no_key, EDIT(edit_key, sample_key_resolve(o, s, 1, 1, 8, false)))
+ENTRY(not_down, sample_cluster_raise(o, s, 1, 4))
+ENTRY(pair, sample_cluster_pair(o, s, true))
+ENTRY(joiner, EDIT(edit_joiner, sample_membership_put(o, s, 5, 13, 2, 4)))
+ENTRY(recover, sample_cluster_recover(o, s, 0, 2))
+ENTRY(cut_off, sample_keyring_delete(o, s, 1))
+
+/* Version 2, in the history that `recover` began. */
+#define RECOVERED(call) (sample_id(s->origin.recovery_epoch, 'I', 2), (call))
+ENTRY(raise_2, RECOVERED(sample_cluster_raise(o, s, 2, 5)))
+ENTRY(clock_back, RECOVERED(sample_cluster_clock(o, s, s->stamp_s - 100)))
+ENTRY(clock_on, RECOVERED(sample_cluster_clock(o, s, s->stamp_s + 100)))
+
+/* Version 3. */
+static void member_abilities(struct buf *o, struct sample *s)
+{
+    Ringkeep__MemberAbilities m = RINGKEEP__MEMBER_ABILITIES__INIT;
+    uint8_t id[ID_SIZE];
+    uint32_t version = 0;
+    sample_id(id, 'M', 1);
+    m.member_id.data = id;
+    m.member_id.len = ID_SIZE;
+    m.abilities = 7;
+    buf_clear(o);
+    cr_assert_eq(command_build(o, &s->origin, RINGKEEP__COMMAND__OP_MEMBER_ABILITIES, &m), ERR_OK);
+    cr_assert_eq(command_stamp(o, s->stamp_s, &version), ERR_OK);
+}
+static void edit_needs(void *op)
+{
+    Ringkeep__ObjectsCreate *create = op;
+    create->has_needs = 1;
+    create->needs = 2;
+}
+ENTRY(raise_3, RECOVERED(sample_cluster_raise(o, s, 3, 5)))
+ENTRY(able, RECOVERED(member_abilities(o, s)))
+ENTRY(needing, RECOVERED(EDIT(edit_needs, sample_objects_create(o, s, 1, 30, 1))))
+
+/* Version 4. */
+static void edit_graceful(void *op)
+{
+    Ringkeep__KeyringPut *put = op;
+    put->has_grace_days = 1;
+    put->grace_days = 3;
+    put->has_count_uses = 1;
+    put->count_uses = 1;
+}
+static void edit_ungraceful(void *op)
+{
+    Ringkeep__KeyringReset *reset = op;
+    reset->has_grace_days = 1;
+    reset->grace_days = 7;
+    reset->has_count_uses = 1;
+}
+ENTRY(raise_4, RECOVERED(sample_cluster_raise(o, s, 4, 5)))
+ENTRY(graceful, RECOVERED(EDIT(edit_graceful, sample_keyring_put(o, s, 5, "fifth", 1, 1))))
+ENTRY(soft_delete, RECOVERED(sample_keyring_soft_delete(o, s, 5)))
+ENTRY(too_soon, RECOVERED(sample_keyring_end(o, s, 5, false)))
+ENTRY(back, RECOVERED(sample_keyring_return(o, s, 5, "fifth again")))
+ENTRY(ungraceful, RECOVERED(EDIT(edit_ungraceful, sample_keyring_reset(o, s, 5, "fifth", 2, 2))))
+ENTRY(soft_delete_again, RECOVERED(sample_keyring_soft_delete(o, s, 5)))
+ENTRY(end_now, RECOVERED(sample_keyring_end(o, s, 5, true)))
+/* Version 4: accounts. */
+static void pack_account(struct buf *o, struct sample *s, unsigned field, const void *op)
+{
+    uint32_t version = 0;
+    sample_id(s->origin.recovery_epoch, 'I', 2);
+    buf_clear(o);
+    cr_assert_eq(command_build(o, &s->origin, field, op), ERR_OK);
+    cr_assert_eq(command_stamp(o, s->stamp_s, &version), ERR_OK);
+}
+static char ci[] = "ci", generator[] = "maker";
+static void put_account(struct buf *o, struct sample *s, bool create, const char *role)
+{
+    Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
+    m.name = ci;
+    m.role = (char *)(uintptr_t)role;
+    m.create = create;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m);
+}
+/* Version 5: with an instance id. */
+static void put_account_instance(struct buf *o, struct sample *s, size_t size)
+{
+    static char role[] = "monitor";
+    uint8_t instance[ID_SIZE];
+    Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
+    sample_id(instance, 'A', 1);
+    m.name = ci;
+    m.role = role;
+    m.create = true;
+    m.has_instance = 1;
+    m.instance = (ProtobufCBinaryData){ size, instance };
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m);
+}
+static void put_account_key(struct buf *o, struct sample *s, unsigned kind)
+{
+    static char text[] = "ssh-ed25519 AAAA", note[] = "ci@build";
+    Ringkeep__AccountKeyPut m = RINGKEEP__ACCOUNT_KEY_PUT__INIT;
+    Ringkeep__AccountKey key = RINGKEEP__ACCOUNT_KEY__INIT;
+    uint8_t id[32];
+    memset(id, (int)kind, sizeof id);
+    key.kind = kind;
+    key.id.data = id;
+    key.id.len = sizeof id;
+    key.text = kind == 1 ? text : NULL;
+    key.note = kind == 1 ? note : NULL;
+    key.has_end_s = kind == 3;
+    key.end_s = s->stamp_s + 1;
+    m.name = ci;
+    m.key = &key;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m);
+}
+static void drop_account_key(struct buf *o, struct sample *s)
+{
+    Ringkeep__AccountKeyDelete m = RINGKEEP__ACCOUNT_KEY_DELETE__INIT;
+    uint8_t id[32];
+    memset(id, 2, sizeof id);
+    m.name = ci;
+    m.id.data = id;
+    m.id.len = sizeof id;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m);
+}
+static void put_account_role(struct buf *o, struct sample *s)
+{
+    static char status[] = "status", list[] = "keyring list", *commands[] = { status, list };
+    Ringkeep__AccountRolePut m = RINGKEEP__ACCOUNT_ROLE_PUT__INIT;
+    m.name = generator;
+    m.n_commands = 2;
+    m.commands = commands;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m);
+}
+static void drop_account_role(struct buf *o, struct sample *s)
+{
+    Ringkeep__AccountRoleDelete m = RINGKEEP__ACCOUNT_ROLE_DELETE__INIT;
+    m.name = generator;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m);
+}
+static void drop_account(struct buf *o, struct sample *s)
+{
+    Ringkeep__AccountDelete m = RINGKEEP__ACCOUNT_DELETE__INIT;
+    m.name = ci;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m);
+}
+ENTRY(role_unknown, put_account(o, s, true, "maker"))
+ENTRY(account, put_account(o, s, true, "monitor"))
+ENTRY(short_instance, put_account_instance(o, s, 3))
+ENTRY(account_instance, put_account_instance(o, s, ID_SIZE))
+ENTRY(account_role, put_account(o, s, false, "maker"))
+ENTRY(ssh_key, put_account_key(o, s, 1))
+ENTRY(certificate, put_account_key(o, s, 2))
+ENTRY(token, put_account_key(o, s, 3)) /* is over when the next command comes */
+/* Version 4: heads of audit logs. */
+ENTRY(audit_head, RECOVERED(sample_audit_head(o, s, 1, "a log", 0, 5)))
+ENTRY(audit_on, RECOVERED(sample_audit_head(o, s, 1, "a log", 5, 9)))
+ENTRY(audit_forked, RECOVERED(sample_audit_head(o, s, 1, "another past", 9, 12)))
+ENTRY(audit_again, RECOVERED(sample_audit_head(o, s, 1, "next log", 0, 2)))
+ENTRY(no_restore, RECOVERED(sample_restore_rows(o, s, 1, 40)))
+ENTRY(stage_some, RECOVERED(sample_keyring_stage(o, s, 9, 1, 2)))
+ENTRY(stage_more, RECOVERED(sample_keyring_stage(o, s, 9, 2, 2)))
+ENTRY(too_few, RECOVERED(sample_keyring_restore(o, s, 9, "ninth", 4)))
+ENTRY(restored, RECOVERED(sample_keyring_restore(o, s, 9, "ninth", 3)))
+ENTRY(smk_older, RECOVERED(sample_smk_restored(o, s, 5, 6, 1)))
+ENTRY(smk_restored, RECOVERED(sample_smk_restored(o, s, 90, 6, 1)))
+
+/* Version 5. */
+ENTRY(raise_5, RECOVERED(sample_cluster_raise(o, s, 5, 90)))
+#define TAGGED(call)                                                                               \
+    (s->tags = (const uint8_t *)"class...........label...........id..............", (call))
+ENTRY(index_untagged, RECOVERED(sample_objects_create(o, s, 9, 50, 2)))
+ENTRY(index_create, RECOVERED(TAGGED(sample_objects_create(o, s, 9, 52, 2))))
+ENTRY(index_reseal, RECOVERED(TAGGED(sample_objects_reseal(o, s, 9, 1, 1, 1))))
+ENTRY(index_unreadable, RECOVERED(sample_objects_reseal(o, s, 9, 2, 2, 1)))
+ENTRY(index_update, RECOVERED(TAGGED(sample_object_update(o, s, 9, 50, 2))))
+ENTRY(index_update_untagged, RECOVERED(sample_object_update(o, s, 9, 1, 2)))
+ENTRY(index_destroy, RECOVERED(sample_object_destroy(o, s, 9, 52)))
+ENTRY(key_restored, RECOVERED(sample_object_restore(o, s, 9, 7, 0)))
+ENTRY(keyring_renamed, RECOVERED(sample_keyring_rename(o, s, 9, "nine")))
+ENTRY(keyring_retired, RECOVERED(sample_keyring_retire(o, s, 9)))
+ENTRY(keyring_reassigned, RECOVERED(sample_keyring_reassign(o, s, 9, "nine")))
+ENTRY(backup_made, RECOVERED(sample_backup_made(o, s)))
+ENTRY(audit_classes, RECOVERED(sample_audit_classes(o, s, 2)))
+ENTRY(audit_classes_older, RECOVERED(sample_audit_classes(o, s, 1)))
+
+static void (*const more[])(struct buf *, struct sample *) = {
+    keyring,
+    reset,
+    non_voting,
+    last_voter,
+    north,
+    south,
+    rename_south,
+    add_first,
+    add_third,
+    add_removed,
+    leave_third,
+    prefer,
+    client,
+    drop_south,
+    login,
+    no_login,
+    key,
+    no_key,
+    not_down,
+    pair,
+    joiner,
+    recover,
+    cut_off,
+    raise_2,
+    clock_back,
+    clock_on,
+    raise_3,
+    able,
+    needing,
+    raise_4,
+    graceful,
+    soft_delete,
+    too_soon,
+    back,
+    ungraceful,
+    soft_delete_again,
+    end_now,
+    role_unknown,
+    account,
+    put_account_role,
+    account_role,
+    drop_account_role,
+    ssh_key,
+    certificate,
+    token,
+    drop_account_key,
+    drop_account,
+    drop_account_role,
+    audit_head,
+    audit_on,
+    audit_forked,
+    audit_again,
+    no_restore,
+    stage_some,
+    stage_more,
+    too_few,
+    restored,
+    smk_older,
+    smk_restored,
+    raise_5,
+    index_untagged,
+    index_create,
+    index_reseal,
+    index_unreadable,
+    index_update,
+    index_update_untagged,
+    index_destroy,
+    short_instance,
+    account_instance,
+    key_restored,
+    keyring_renamed,
+    keyring_retired,
+    keyring_reassigned,
+    backup_made,
+    audit_classes,
+    audit_classes_older,
+};
+#define MORE (sizeof(more) / sizeof(more[0]))
+
+static void make(struct buf *out, unsigned i)
+{
+    struct sample s;
+    if (i < SAMPLE_LOG) {
+        sample_log(out, i);
+        return;
+    }
+    sample_begin(&s);
+    s.stamp_s += 200 + i - SAMPLE_LOG;
+    more[i - SAMPLE_LOG](out, &s);
+}
+
+static void record(const char *path)
+{
+    FIXTURE_SCOPED f;
+    uint8_t digest[DIGEST_SIZE];
+    char *hex = malloc(LINE);
+    FILE *file = fopen(path, "w");
+    cr_assert(hex != NULL && file != NULL);
+    fixture_open(&f, 0);
+    for (unsigned i = 0; i < SAMPLE_LOG + MORE; i++) {
+        make(&f.command, i);
+        fixture_apply_at(&f, i + 1);
+        (void)fprintf(file, "%u %s %s\n", i + 1, err_name(f.last.error),
+                      hex_from(buf_bytes(&f.command), hex));
+    }
+    fixture_digest(&f, digest);
+    (void)fprintf(file, "digest %s\n", hex_from(bytes_of(digest, DIGEST_SIZE), hex));
+    cr_expect_eq(fclose(file), 0);
+    free(hex);
+}
+
+/* -- replay ------------------------------------------------------------------------------- */
+
+static bool seen[COMMANDS_MAX]; /* verbs of all logs */
+
+struct replay {
+    struct keyring_fixture *f;
+    unsigned count;
+    uint32_t version; /* of the log */
+    bool ended;
+};
+
+static void note_command(struct replay *r)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    void *message = NULL;
+    cr_assert_eq(
+        message_unpack(&ringkeep__command__descriptor, buf_bytes(&r->f->command), &arena, &message),
+        ERR_OK);
+    const Ringkeep__Command *c = message;
+    cr_expect_leq(c->version, r->version);
+    cr_assert_lt((unsigned)c->op_case, COMMANDS_MAX);
+    seen[c->op_case] = true;
+}
+
+static void take_command(struct replay *r, const char *outcome, const char *hex)
+{
+    uint8_t *at = NULL;
+    const size_t size = strlen(hex) / 2;
+    buf_clear(&r->f->command);
+    cr_assert_eq(buf_reserve(&r->f->command, size, LIMIT_COMMAND, &at), ERR_OK);
+    cr_assert_eq(hex_to(hex, at, size), ERR_OK, "line %u", r->count);
+    r->f->command.size = size;
+    note_command(r);
+    fixture_apply_at(r->f, r->count);
+    cr_expect_str_eq(err_name(r->f->last.error), outcome, "entry %u came to %s, not %s", r->count,
+                     err_name(r->f->last.error), outcome);
+}
+
+static void take_digest(struct replay *r, const char *expected)
+{
+    uint8_t digest[DIGEST_SIZE];
+    char hex[2 * DIGEST_SIZE + 1];
+    fixture_digest(r->f, digest);
+    cr_expect_str_eq(hex_from(bytes_of(digest, DIGEST_SIZE), hex), expected,
+                     "the log of version %u makes another state now", r->version);
+    r->ended = true;
+}
+
+static void take_line(struct replay *r, char *line)
+{
+    char *rest = NULL;
+    const char *first = strtok_r(line, " \n", &rest), *second = strtok_r(NULL, " \n", &rest);
+    cr_assert(first != NULL && second != NULL && !r->ended);
+    if (strcmp(first, "digest") == 0) {
+        take_digest(r, second);
+        return;
+    }
+    r->count++;
+    const char *hex = strtok_r(NULL, " \n", &rest);
+    cr_assert(hex != NULL && strtoul(first, NULL, 10) == r->count);
+    take_command(r, second, hex);
+}
+
+/* False: there is no log of this version. */
+static bool replay(uint32_t version)
+{
+    FIXTURE_SCOPED f;
+    struct replay r = { .f = &f, .version = version };
+    char *line = malloc(LINE), text[200], path[64];
+    (void)snprintf(path, sizeof path, "./tests/vectors/log-v%u", version);
+    FILE *file = fopen(path, "r");
+    cr_assert(line != NULL);
+    if (file == NULL) {
+        free(line);
+        return false;
+    }
+    fixture_open(&f, 0);
+    while (fgets(line, (int)LINE, file) != NULL) {
+        take_line(&r, line);
+    }
+    (void)fclose(file);
+    free(line);
+    cr_expect(r.ended && r.count > 0);
+    cr_expect_eq(fixture_check(&f, text, sizeof text), ERR_OK, "%s", text);
+    return true;
+}
+
+Test(log, each_version_makes_the_state_that_was_recorded, .timeout = 60)
+{
+    const ProtobufCMessageDescriptor *c = &ringkeep__command__descriptor;
+    if (getenv("RINGKEEP_LOG") != NULL) {
+        record(getenv("RINGKEEP_LOG"));
+    }
+    for (uint32_t version = 1; version <= COMMAND_VERSION; version++) {
+        cr_expect(replay(version), "version %u has no log: make record-log", version);
+    }
+    for (unsigned i = 0; i < c->n_fields; i++) {
+        const bool op = (c->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
+        const bool known = c->fields[i].id < 100 * (COMMAND_VERSION + 1);
+        cr_expect(!op || !known || seen[c->fields[i].id], "%s is in no log", c->fields[i].name);
+    }
+}

@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reservations: a try at a login is counted before the comparison
+ * (docs/internals/replication.md 3). */
+#include <criterion/criterion.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "command.pb-c.h"
+#include "proto/role.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define F FIXTURE_SCOPED f
+#define SAY(e)                                                                                     \
+    cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
+#define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
+#define KRCO 6u
+#define LIMIT_HERE 3u
+
+static void limit_three(void *op)
+{
+    Ringkeep__KeyringPut *put = op;
+    put->has_max_fail = 1;
+    put->max_fail = LIMIT_HERE;
+}
+
+static void open_with_limit(struct keyring_fixture *f)
+{
+    fixture_keyring(f, 0);
+    f->sample.edit = limit_three;
+    sample_keyring_activate(&f->command, &f->sample, 1, 3, 1);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+static void counters(struct keyring_fixture *f, unsigned *failed, size_t *pending)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    ROW_SCOPED Ringkeep__LoginRow *row = NULL;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'K', 1);
+    *failed = 0;
+    *pending = 0;
+    if (query_login(v, id, KRCO, &row) == ERR_OK) {
+        *failed = row->failed;
+        *pending = row->n_pending;
+    }
+}
+#define COUNTS(want_failed, want_pending)                                                          \
+    do {                                                                                           \
+        unsigned failed = 0;                                                                       \
+        size_t pending = 0;                                                                        \
+        counters(&f, &failed, &pending);                                                           \
+        cr_expect_eq(failed, (want_failed), "failed is %u", failed);                               \
+        cr_expect_eq(pending, (want_pending), "pending is %zu", pending);                          \
+    } while (0)
+
+Test(logins, success_clears_and_the_row_goes, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_OK);
+    COUNTS(0, 1);
+    DO(login_resolve, 1, KRCO, 1, false);
+    SAY(ERR_OK);
+    cr_expect_eq(f.last.number, 1);
+    COUNTS(1, 0);
+    DO(login_reserve, 1, KRCO, 2, 1);
+    SAY(ERR_OK);
+    DO(login_resolve, 1, KRCO, 2, true);
+    SAY(ERR_OK);
+    COUNTS(0, 0);
+    STORE_VIEW_SCOPED *v = fixture_view(&f);
+    cr_expect_eq(store_count(v, STORE_LOGINS), 0);
+}
+
+static void refused_before(void *op)
+{
+    Ringkeep__LoginResolve *resolve = op;
+    resolve->has_not_compared = 1;
+    resolve->not_compared = 1;
+}
+
+Test(logins, a_refusal_before_the_comparison_counts_and_clears_nothing, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_OK);
+    DO(login_resolve, 1, KRCO, 1, false);
+    SAY(ERR_OK);
+    for (unsigned i = 2; i <= 4 * LIMIT_HERE; i++) {
+        DO(login_reserve, 1, KRCO, i, 1);
+        SAY(ERR_OK);
+        f.sample.edit = refused_before;
+        DO(login_resolve, 1, KRCO, i, false);
+        SAY(ERR_OK);
+        COUNTS(1, 0);
+    }
+    DO(login_reserve, 1, KRCO, 99, 1);
+    SAY(ERR_OK);
+    f.sample.edit = refused_before;
+    DO(login_resolve, 1, KRCO, 99, true);
+    SAY(ERR_MALFORMED);
+    COUNTS(1, 1);
+}
+
+Test(logins, failures_lock_and_only_at_the_limit, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    for (unsigned i = 1; i <= LIMIT_HERE; i++) {
+        DO(login_reserve, 1, KRCO, i, 1);
+        SAY(ERR_OK);
+        DO(login_resolve, 1, KRCO, i, false);
+        SAY(ERR_OK);
+    }
+    DO(login_reserve, 1, KRCO, 9, 2);
+    SAY(ERR_PIN_LOCKED);
+    DO(login_reserve, 1, KRCO + 1, 9, 2); /* another role is not */
+    SAY(ERR_OK);
+    DO(keyring_activate, 1, 4, 2); /* a new record leaves the counter alone */
+    SAY(ERR_OK);
+    DO(login_reserve, 1, KRCO, 10, 2);
+    SAY(ERR_PIN_LOCKED);
+}
+
+Test(logins, open_attempts_make_others_wait_and_never_lock, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_OK);
+    DO(login_resolve, 1, KRCO, 1, false);
+    SAY(ERR_OK);
+    DO(login_reserve, 1, KRCO, 2, 1);
+    SAY(ERR_OK);
+    DO(login_reserve, 1, KRCO, 2, 2);
+    SAY(ERR_EXISTS);
+    DO(login_reserve, 1, KRCO, 3, 1); /* one a member */
+    SAY(ERR_BUSY);
+    DO(login_reserve, 1, KRCO, 3, 2);
+    SAY(ERR_OK);
+    DO(login_reserve, 1, KRCO, 4, 3); /* 1 failed + 2 open = the limit */
+    SAY(ERR_BUSY);
+    COUNTS(1, 2);
+    DO(login_resolve, 1, KRCO, 3, true);
+    SAY(ERR_OK);
+    COUNTS(0, 1); /* member 1's goes on */
+    DO(login_reserve, 1, KRCO, 4, 3);
+    SAY(ERR_OK);
+}
+
+Test(logins, an_expired_attempt_counts_and_clears_nothing, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_OK);
+    f.sample.stamp_s += LIMIT_RESERVATION_S;
+    DO(login_expire, 1, KRCO);
+    SAY(ERR_OK);
+    COUNTS(0, 1); /* not older than 60 s yet */
+    f.sample.stamp_s += 1;
+    DO(login_resolve, 1, KRCO, 1, true); /* expired by the stamp, though nobody wrote it down */
+    SAY(ERR_TIMEOUT);
+    DO(login_expire, 1, KRCO);
+    SAY(ERR_OK);
+    cr_expect_eq(f.last.number, 1);
+    COUNTS(1, 0);
+    DO(login_resolve, 1, KRCO, 1, true);
+    SAY(ERR_TIMEOUT);
+    COUNTS(1, 0);
+    DO(login_resolve, 1, KRCO, 1, false); /* counts again */
+    SAY(ERR_OK);
+    COUNTS(2, 0);
+}
+
+Test(logins, a_stamp_that_goes_back_revives_no_attempt, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_OK);
+    f.sample.stamp_s += LIMIT_RESERVATION_S + 1;
+    DO(signed_heartbeat_put, 1);
+    SAY(ERR_OK);
+    f.sample.stamp_s -= LIMIT_RESERVATION_S; /* another leader, its clock behind */
+    DO(login_resolve, 1, KRCO, 1, true);
+    SAY(ERR_TIMEOUT);
+}
+
+Test(logins, the_next_reservation_counts_expired_ones, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    for (unsigned m = 1; m <= LIMIT_HERE; m++) {
+        DO(login_reserve, 1, KRCO, m, m);
+        SAY(ERR_OK);
+    }
+    f.sample.stamp_s += LIMIT_RESERVATION_S + 1;
+    DO(login_reserve, 1, KRCO, 9, 1);
+    SAY(ERR_PIN_LOCKED);
+    DO(login_expire, 1, KRCO);
+    SAY(ERR_OK);
+    cr_expect_eq(f.last.number, 3);
+    DO(login_expire, 1, KRCO);
+    SAY(ERR_OK);
+    COUNTS(3, 0);
+}
+
+static void role_four(void *op)
+{
+    ((Ringkeep__LoginReserve *)op)->role = 4;
+}
+static void short_attempt(void *op)
+{
+    ((Ringkeep__LoginReserve *)op)->attempt_id.len = 8;
+}
+
+Test(logins, are_for_keyring_roles_of_known_keyrings_by_members, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    f.sample.edit = role_four;
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_MALFORMED);
+    f.sample.edit = short_attempt;
+    DO(login_reserve, 1, KRCO, 1, 1);
+    SAY(ERR_MALFORMED);
+    DO(login_reserve, 1, 9, 1, 1);
+    SAY(ERR_MALFORMED);
+    DO(login_reserve, 7, KRCO, 1, 1);
+    SAY(ERR_NOTFOUND);
+    DO(login_reserve, 1, KRCO, 1, 9);
+    SAY(ERR_REFUSED);
+    DO(login_resolve, 7, KRCO, 1, true);
+    SAY(ERR_NOTFOUND);
+    DO(login_expire, 7, KRCO);
+    SAY(ERR_NOTFOUND);
+    DO(login_expire, 1, KRCO);
+    SAY(ERR_OK);
+}
+
+/* -- pauses, one counter, cleared counters ------------------------------------------------- */
+
+static void three_and_delay(void *op)
+{
+    limit_three(op);
+    ((Ringkeep__KeyringPut *)op)->has_delay = 1;
+    ((Ringkeep__KeyringPut *)op)->delay = 1;
+}
+
+static void open_with_delay(struct keyring_fixture *f)
+{
+    fixture_keyring(f, 0);
+    f->sample.edit = three_and_delay;
+    sample_keyring_activate(&f->command, &f->sample, 1, 3, 1);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+Test(logins, where_a_full_counter_delays_each_wrong_try_waits_longer_by_the_stamps, .timeout = 60)
+{
+    F;
+    unsigned attempt = 1;
+    open_with_delay(&f);
+    for (; attempt <= LIMIT_HERE; attempt++) {
+        DO(login_reserve, 1, KRCO, attempt, 1);
+        SAY(ERR_OK);
+        DO(login_resolve, 1, KRCO, attempt, false);
+        SAY(ERR_OK);
+    }
+    for (unsigned over = 0; over < 12; over++, attempt++) {
+        DO(login_reserve, 1, KRCO, attempt, 2);
+        SAY(ERR_PIN_WAIT);
+        f.sample.stamp_s += role_delay_s(over) - 1;
+        DO(login_reserve, 1, KRCO, attempt, 2);
+        SAY(ERR_PIN_WAIT);
+        f.sample.stamp_s += 1;
+        DO(login_reserve, 1, KRCO, attempt, 2);
+        SAY(ERR_OK);
+        DO(login_reserve, 1, KRCO, 1000 + attempt, 3); /* one at a time */
+        SAY(ERR_BUSY);
+        DO(login_resolve, 1, KRCO, attempt, false);
+        SAY(ERR_OK);
+    }
+    COUNTS(LIMIT_HERE + 12, 0);
+    f.sample.stamp_s += LIMIT_DELAY_LAST_S;
+    DO(login_reserve, 1, KRCO, attempt, 1);
+    SAY(ERR_OK);
+    DO(login_resolve, 1, KRCO, attempt, true);
+    SAY(ERR_OK);
+    COUNTS(0, 0);
+    DO(login_reserve, 1, KRCO, attempt + 1, 1);
+    SAY(ERR_OK);
+}
+
+Test(logins, a_try_that_was_never_resolved_pauses_from_its_own_time, .timeout = 60)
+{
+    F;
+    open_with_delay(&f);
+    for (unsigned i = 1; i <= LIMIT_HERE; i++) {
+        DO(login_reserve, 1, KRCO, i, i);
+        SAY(ERR_OK);
+    }
+    f.sample.stamp_s += LIMIT_RESERVATION_S + 1; /* longer than the pause of their failure */
+    DO(login_reserve, 1, KRCO, 9, 1);
+    SAY(ERR_OK);
+    COUNTS(LIMIT_HERE, 1);
+}
+
+static void pair(void *op)
+{
+    ((Ringkeep__KeyringPut *)op)->has_one_counter = 1;
+    ((Ringkeep__KeyringPut *)op)->one_counter = 1;
+}
+
+Test(logins, one_password_was_counted_per_role_twice_the_limit_of_guesses, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    f.sample.edit = pair;
+    DO(keyring_put, 1, "one", 1, 1);
+    SAY(ERR_OK);
+    f.sample.edit = limit_three;
+    DO(keyring_activate, 1, 2, 1);
+    SAY(ERR_OK);
+    for (unsigned i = 1; i <= LIMIT_HERE; i++) {
+        DO(login_reserve, 1, i % 2 == 0 ? ROLE_KRCO : ROLE_KRSO, i, 1);
+        SAY(ERR_OK);
+        DO(login_resolve, 1, i % 2 == 0 ? ROLE_KRCO : ROLE_KRSO, i, false);
+        SAY(ERR_OK);
+    }
+    COUNTS(LIMIT_HERE, 0);
+    DO(login_reserve, 1, ROLE_KRSO, 9, 1);
+    SAY(ERR_PIN_LOCKED);
+    DO(login_reserve, 1, ROLE_KRCO, 9, 1);
+    SAY(ERR_PIN_LOCKED);
+    DO(login_reserve, 1, ROLE_CU, 9, 1);
+    SAY(ERR_OK);
+}
+
+static uint32_t cleared[1] = { ROLE_KRCO };
+static void clear_krco(void *op)
+{
+    Ringkeep__KeyringPut *put = op;
+    put->n_clear_roles = 1;
+    put->clear_roles = malloc(sizeof *put->clear_roles); /* freed with the message */
+    cr_assert_not_null(put->clear_roles);
+    put->clear_roles[0] = cleared[0];
+}
+
+Test(logins, a_role_set_again_has_a_new_counter_and_its_old_attempts_clear_nothing, .timeout = 60)
+{
+    F;
+    open_with_limit(&f);
+    for (unsigned i = 1; i <= LIMIT_HERE; i++) {
+        DO(login_reserve, 1, KRCO, i, i);
+        SAY(ERR_OK);
+    }
+    cleared[0] = 4;
+    f.sample.edit = clear_krco;
+    DO(keyring_activate, 1, 4, 1);
+    SAY(ERR_MALFORMED);
+    cleared[0] = KRCO;
+    f.sample.edit = clear_krco;
+    DO(keyring_activate, 1, 4, 1);
+    SAY(ERR_OK);
+    COUNTS(0, 0);
+    DO(login_resolve, 1, KRCO, 1, true);
+    SAY(ERR_TIMEOUT);
+    DO(login_resolve, 1, KRCO, 2, false);
+    SAY(ERR_OK);
+    COUNTS(1, 0);
+}

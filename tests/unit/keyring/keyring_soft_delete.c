@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Deleted keyrings that can be taken back: POLICY_GRACE_DAYS. */
+#include <criterion/criterion.h>
+
+#include "command.pb-c.h"
+#include "keyring/store/rows.h"
+#include "proto/role.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define F FIXTURE_SCOPED f
+#define SAY(e)                                                                                     \
+    cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
+#define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
+#define WHOLE()                                                                                    \
+    do {                                                                                           \
+        char text[200];                                                                            \
+        cr_expect_eq(fixture_check(&f, text, sizeof(text)), ERR_OK, "%s", text);                   \
+    } while (0)
+#define DAY 86400u
+
+TestSuite(soft_deleted, .timeout = 60);
+
+static void begin(struct keyring_fixture *f)
+{
+    fixture_keyring(f, 0);
+    sample_objects_create(&f->command, &f->sample, 1, 1, 2);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+Test(soft_deleted, a_deleted_keyring_is_gone_and_comes_back_whole)
+{
+    F;
+    uint8_t id[ID_SIZE], spki[32], object[ID_SIZE];
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *lost = NULL, *found = NULL;
+    begin(&f);
+    sample_id(id, 'K', 1);
+    sample_id(object, 'O', 1);
+    sample_spki(spki, 1);
+    DO(keyring_soft_delete, 1);
+    SAY(ERR_OK);
+    cr_expect_eq(f.last.number, 2);
+    WHOLE();
+    STORE_VIEW_SCOPED *gone = fixture_view(&f);
+    cr_expect_eq(query_keyring(gone, id, &row), ERR_NOTFOUND);
+    cr_expect_eq(query_object(gone, id, object, &lost), ERR_NOTFOUND);
+    cr_expect_eq(query_keyring_by_label(gone, "one", id), ERR_NOTFOUND);
+    DO(keyring_soft_delete, 1);
+    SAY(ERR_NOTFOUND);
+    DO(assign, 1, 1);
+    SAY(ERR_NOTFOUND);
+    DO(keyring_put, 1, "other", 1, 1); /* the id is taken */
+    SAY(ERR_EXISTS);
+    DO(keyring_put, 2, "one", 1, 1); /* the label is free */
+    SAY(ERR_OK);
+    DO(keyring_return, 1, "one");
+    SAY(ERR_EXISTS);
+    DO(keyring_return, 1, "a\tb");
+    SAY(ERR_MALFORMED);
+    DO(keyring_return, 1, "old one");
+    SAY(ERR_OK);
+    WHOLE();
+    STORE_VIEW_SCOPED *back = fixture_view(&f);
+    sample_id(id, 'K', 1);
+    cr_assert_eq(query_keyring(back, id, &row), ERR_OK);
+    cr_expect_str_eq(row->label, "old one");
+    cr_expect_eq(row->object_count, 2);
+    cr_expect_eq(query_object(back, id, object, &found), ERR_OK);
+    cr_expect_eq(query_assigned(back, spki, id), ERR_OK);
+    DO(keyring_return, 1, "again");
+    SAY(ERR_NOTFOUND);
+}
+
+Test(soft_deleted, it_is_destroyed_when_its_time_is_over_by_the_stamp_and_not_before)
+{
+    F;
+    begin(&f);
+    DO(keyring_soft_delete, 1);
+    SAY(ERR_OK);
+    DO(keyring_end, 1, false);
+    SAY(ERR_REFUSED);
+    f.sample.stamp_s += 7 * DAY - 1;
+    DO(keyring_end, 1, false);
+    SAY(ERR_REFUSED);
+    f.sample.stamp_s += 1;
+    DO(keyring_end, 1, false);
+    SAY(ERR_OK);
+    WHOLE();
+    DO(keyring_return, 1, "one");
+    SAY(ERR_NOTFOUND);
+    STORE_VIEW_SCOPED *v = fixture_view(&f);
+    cr_expect_eq(store_count(v, STORE_SOFT_DELETED), 0);
+    cr_expect_eq(store_count(v, STORE_OBJECTS), 0);
+    cr_expect_eq(store_count(v, STORE_ASSIGNMENTS), 0);
+}
+
+static void days_0(void *op)
+{
+    ((Ringkeep__KeyringPut *)op)->has_grace_days = 1;
+}
+static void days_91(void *op)
+{
+    days_0(op);
+    ((Ringkeep__KeyringPut *)op)->grace_days = 91;
+}
+static void days_2(void *op)
+{
+    days_0(op);
+    ((Ringkeep__KeyringPut *)op)->grace_days = 2;
+}
+
+Test(soft_deleted, the_keyring_says_how_long)
+{
+    F;
+    begin(&f);
+    f.sample.edit = days_91;
+    DO(keyring_put, 2, "two", 1, 1);
+    SAY(ERR_MALFORMED);
+    f.sample.edit = days_0;
+    DO(keyring_put, 2, "two", 1, 1);
+    SAY(ERR_OK);
+    f.sample.edit = days_2;
+    DO(keyring_put, 3, "three", 1, 1);
+    SAY(ERR_OK);
+    f.sample.edit = NULL;
+    DO(keyring_soft_delete, 2);
+    SAY(ERR_POLICY);
+    DO(keyring_soft_delete, 3);
+    SAY(ERR_OK);
+    f.sample.stamp_s += 2 * DAY;
+    DO(keyring_end, 3, false);
+    SAY(ERR_OK);
+    DO(keyring_soft_delete, 1);
+    SAY(ERR_OK);
+    DO(keyring_end, 1, true); /* an officer wants it now */
+    SAY(ERR_OK);
+    WHOLE();
+}
+
+Test(soft_deleted, wrong_passwords_are_not_forgotten_on_it)
+{
+    F;
+    uint8_t id[ID_SIZE];
+    ROW_SCOPED Ringkeep__LoginRow *row = NULL;
+    begin(&f);
+    sample_id(id, 'K', 1);
+    DO(login_reserve, 1, ROLE_KRCO, 1, 1);
+    SAY(ERR_OK);
+    DO(login_resolve, 1, ROLE_KRCO, 1, false);
+    SAY(ERR_OK);
+    DO(login_reserve, 1, ROLE_KRCO, 2, 1); /* under way when it is deleted */
+    SAY(ERR_OK);
+    DO(keyring_soft_delete, 1);
+    SAY(ERR_OK);
+    WHOLE();
+    DO(keyring_return, 1, "one");
+    SAY(ERR_OK);
+    WHOLE();
+    STORE_VIEW_SCOPED *v = fixture_view(&f);
+    cr_assert_eq(query_login(v, id, ROLE_KRCO, &row), ERR_OK);
+    cr_expect_eq(row->failed, 2);
+    cr_expect_eq(row->n_pending, 0);
+}
+
+Test(soft_deleted, a_clock_that_is_set_back_leaves_no_longer_time_than_the_policy)
+{
+    F;
+    begin(&f);
+    f.sample.stamp_s += 1000 * DAY; /* the clocks stand in the future */
+    DO(keyring_soft_delete, 1);
+    SAY(ERR_OK);
+    f.sample.stamp_s -= 1000 * DAY;
+    DO(cluster_clock, f.sample.stamp_s);
+    SAY(ERR_OK);
+    f.sample.stamp_s += 7 * DAY;
+    DO(keyring_end, 1, false);
+    SAY(ERR_OK);
+}

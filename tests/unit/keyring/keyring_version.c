@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The cluster version (docs/internals/replication.md 8): commands say which release they need, a
+ * member stops at what it does not know, the version rises and never falls, and a store that
+ * went on with a newer release is not opened by an older one. */
+#include <criterion/criterion.h>
+
+#include "command.pb-c.h"
+#include "proto/frame.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define F FIXTURE_SCOPED f
+#define DO(what, ...) sample_##what(&f.command, &f.sample, ##__VA_ARGS__)
+#define SAY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
+
+static void know(struct keyring_fixture *f, uint32_t version)
+{
+    f->options.knows = version;
+    fixture_commit(f);
+    fixture_reopen(f);
+}
+
+static uint32_t cluster_version(struct keyring_fixture *f)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    uint32_t version = 0;
+    cr_assert_eq(query_version(v, &version), ERR_OK);
+    return version;
+}
+
+static uint32_t stamped(struct buf *command)
+{
+    uint32_t version = 0;
+    cr_assert_eq(command_stamp(command, 1, &version), ERR_OK);
+    return version;
+}
+
+Test(version, a_command_is_of_the_lowest_version_that_has_all_it_holds, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    DO(keyring_put, 1, "one", 1, 1);
+    cr_expect_eq(stamped(&f.command), 1);
+    DO(trial);
+    cr_expect_eq(stamped(&f.command), SAMPLE_NEXT);
+    f.command.data[1] = 1; /* whatever its maker says */
+    cr_expect_eq(stamped(&f.command), SAMPLE_NEXT);
+}
+
+/* Field 250 of a command of the next version, which is nothing that this build has ever seen. */
+Test(version, an_older_leader_says_that_the_cluster_is_not_updated, .timeout = 60)
+{
+    F;
+    uint32_t version = 0;
+    fixture_cluster(&f, 0);
+    DO(keyring_delete, 1);
+    cr_assert_eq(buf_append(&f.command, bytes_of("\xd0\x0f\x01", 3), LIMIT_COMMAND), ERR_OK);
+    cr_expect_eq(command_stamp(&f.command, 1, &version), ERR_MALFORMED,
+                 "garbage in a command of 1");
+    cr_assert_eq(f.command.data[0], 0x08); /* field 1, version */
+    f.command.data[1] = COMMAND_VERSION + 1;
+    cr_expect_eq(command_stamp(&f.command, 1, &version), ERR_RELEASE);
+    cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION, "in the log it ends the member");
+}
+
+Test(version, a_member_stops_at_a_command_that_only_newer_ones_know, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    DO(trial);
+    cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION);
+    cr_expect_eq(store_txn_index(f.txn), f.index, "nothing was refused as an outcome");
+    know(&f, SAMPLE_NEXT);
+    SAY(ERR_OK);
+}
+
+Test(version, it_rises_and_never_falls, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    cr_expect_eq(cluster_version(&f), 1);
+    DO(cluster_raise, COMMAND_VERSION + 1, 1);
+    cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION, "above what this member knows");
+    know(&f, SAMPLE_NEXT);
+    DO(cluster_raise, 1, 1);
+    SAY(ERR_REFUSED);
+    DO(cluster_raise, 3, 1);
+    SAY(ERR_OK);
+    DO(cluster_raise, 2, 1);
+    SAY(ERR_REFUSED);
+    cr_expect_eq(cluster_version(&f), 3);
+}
+
+Test(version, it_does_not_rise_over_a_member_that_joined_meanwhile, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    know(&f, SAMPLE_NEXT);
+    DO(membership_put, 2, 15, 0, 4);
+    SAY(ERR_OK);
+    DO(cluster_raise, 2, 1); /* whoever proposed it looked at the roster before */
+    SAY(ERR_REFUSED);
+    cr_expect_eq(cluster_version(&f), 1);
+}
+
+static void know_two(void *op)
+{
+    Ringkeep__MembershipPut *put = op;
+    put->has_knows = 1;
+    put->knows = 2;
+}
+
+Test(version, an_older_joiner_is_refused_after_the_raise, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    know(&f, SAMPLE_NEXT);
+    DO(cluster_raise, 2, 1);
+    SAY(ERR_OK);
+    DO(membership_put, 2, 15, 0, 4);
+    SAY(ERR_RELEASE);
+    f.sample.edit = know_two;
+    DO(membership_put, 2, 15, 0, 4);
+    SAY(ERR_OK);
+    DO(membership_put, 3, 7, 8, 0); /* one that goes needs nothing */
+    SAY(ERR_OK);
+}
+
+Test(version, an_older_release_does_not_open_the_store, .timeout = 60)
+{
+    F;
+    struct store *s = NULL;
+    fixture_cluster(&f, 0);
+    know(&f, SAMPLE_NEXT);
+    DO(cluster_raise, 2, 1);
+    SAY(ERR_OK);
+    fixture_commit(&f);
+    store_close(f.store);
+    f.store = NULL;
+    f.options.knows = 1;
+    cr_expect_eq(store_open_test(f.dir, &f.options, &s), ERR_VERSION);
+    f.options.knows = 2;
+    cr_assert_eq(store_open_test(f.dir, &f.options, &f.store), ERR_OK);
+}

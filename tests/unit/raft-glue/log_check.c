@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A raft log at rest: what libraft wrote is whole, a byte that changed is found wherever
+ * it lies, and what the loader would cut without a word is named (B5). */
+#include <criterion/criterion.h>
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "raft-glue/log_check.h"
+#include "tests/lib/raft/raft_net.h"
+
+TestSuite(log_check, .timeout = 120);
+
+enum { OBJECTS = 60, THRESHOLD = 25, TRAILING = 10 };
+
+/* A manifest's cluster is judged by that of the other. */
+static bool has_two_snapshots(struct raft_net *n, void *arg)
+{
+    (void)arg;
+    return raft_net_status(n, 0).snapshot_index >= 2 * THRESHOLD;
+}
+
+/* The log of a member that was killed; n stays open for its folder. */
+static void make_log(struct raft_net *n, char path[160])
+{
+    struct raft_net_answer a;
+    raft_net_open_small(n, 1, THRESHOLD, TRAILING);
+    for (uint32_t k = 1; k <= OBJECTS; k++) {
+        raft_net_create(n, k, 100, &a);
+    }
+    cr_assert(raft_net_until(n, 20000, has_two_snapshots, NULL));
+    raft_net_run(n, 200);
+    raft_net_kill(n, 0);
+    (void)snprintf(path, 160, "%s/raft", n->nodes[0].dir);
+}
+
+static void must_check(const char *path, struct log_check *c)
+{
+    cr_assert_eq(log_check(path, c), ERR_OK);
+}
+
+Test(log_check, a_log_that_libraft_wrote_is_whole)
+{
+    struct raft_net n;
+    struct log_check c;
+    char path[160];
+    make_log(&n, path);
+    must_check(path, &c);
+    cr_expect_eq(c.problems, 0, "%s: %s", c.problem[0].file, c.problem[0].what);
+    cr_expect_geq(c.snapshots, 1);
+    cr_expect_geq(c.snapshot, THRESHOLD);
+    cr_expect_geq(c.last, OBJECTS);
+    cr_expect_geq(c.term, 1);
+    raft_net_close(&n);
+}
+
+static void flip(const char *path, long at)
+{
+    uint8_t byte = 0;
+    const int fd = open(path, O_RDWR | O_CLOEXEC);
+    cr_assert(fd >= 0 && pread(fd, &byte, 1, at) == 1);
+    byte ^= 0x20;
+    cr_assert_eq(pwrite(fd, &byte, 1, at), 1);
+    close(fd);
+}
+
+/* How many bytes of the file hold anything. */
+static long used_of(const char *path)
+{
+    static uint8_t data[1 << 24];
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    cr_assert_geq(fd, 0);
+    long size = read(fd, data, sizeof data);
+    close(fd);
+    while (size > 0 && data[size - 1] == 0) {
+        size--;
+    }
+    return size;
+}
+
+/* A manifest has no sum: what it says of the store's index is not judged here. */
+static bool is_evaluated(const char *name, long at)
+{
+    const size_t size = strlen(name);
+    const bool manifest = strncmp(name, "snapshot-", 9) == 0 && name[size - 1] != 'a';
+    return !manifest || at < 48;
+}
+
+/* Bytes of every segment and snapshot, one at a time. */
+Test(log_check, a_flipped_byte_is_found_wherever_it_lies)
+{
+    struct raft_net n;
+    struct log_check c;
+    char path[160], file[512];
+    unsigned tried = 0;
+    make_log(&n, path);
+    DIR *d = opendir(path);
+    cr_assert_not_null(d);
+    for (const struct dirent *e = readdir(d); e != NULL; e = readdir(d)) {
+        (void)snprintf(file, sizeof file, "%s/%s", path, e->d_name);
+        const bool log = strncmp(e->d_name, "open-", 5) == 0 || e->d_name[0] == '0' ||
+                         strncmp(e->d_name, "snapshot-", 9) == 0;
+        const long used = log ? used_of(file) : 0;
+        const long step = used / 60 + 1;
+        for (long at = 0; at < used; at += step, tried++) {
+            if (!is_evaluated(e->d_name, at)) {
+                continue;
+            }
+            flip(file, at);
+            must_check(path, &c);
+            cr_assert_gt(c.problems, 0, "%s, byte %ld of %ld", e->d_name, at, used);
+            flip(file, at);
+        }
+    }
+    closedir(d);
+    cr_expect_gt(tried, 60);
+    must_check(path, &c);
+    cr_expect_eq(c.problems, 0);
+    raft_net_close(&n);
+}
+
+Test(log_check, a_directory_without_a_log_has_no_problems_and_none_is_an_error)
+{
+    struct log_check c;
+    char dir[] = "/tmp/ringkeep-check-XXXXXX";
+    cr_assert_not_null(mkdtemp(dir));
+    must_check(dir, &c);
+    cr_expect_eq(c.problems, 0);
+    cr_expect_eq(c.entries, 0);
+    rmdir(dir);
+    cr_expect_eq(log_check(dir, &c), ERR_IO);
+}

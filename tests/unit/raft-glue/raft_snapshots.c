@@ -1,0 +1,493 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Snapshots that are manifests, and state fetched before they are accepted: real logs and
+ * stores of several members (docs/internals/replication.md 5, 21). */
+#include <criterion/criterion.h>
+
+#include <string.h>
+
+#include "raft-glue/internal.h"
+#include "raft-glue/workarounds/manifest.h"
+#include "tests/lib/raft/raft_net.h"
+#include "tests/lib/raft/raft_sample.h"
+
+TestSuite(raft_snapshots, .timeout = 120);
+
+enum { THRESHOLD = 40, TRAILING = 15, ROUND = 10 };
+enum { DISK_MS = 20000 }; /* for a snapshot to get onto a slow disk */
+
+static enum err propose(
+    struct raft_net *n, unsigned leader, uint32_t number, size_t size, struct raft_net_answer *a)
+{
+    BUF_SCOPED c = { 0 };
+    raft_sample_object(&c, number, size);
+    *a = (struct raft_net_answer){ 0 };
+    return replica_propose(n->nodes[leader].replica, buf_bytes(&c), raft_net_outcome, a);
+}
+
+/* Objects from..to with so many bytes each, a few at a time; proposers may be pushed
+ * back. */
+static void create_large(struct raft_net *n, uint32_t from, uint32_t to, size_t size)
+{
+    struct raft_net_answer a[ROUND];
+    for (uint32_t k = from; k <= to;) {
+        const unsigned leader = raft_net_leader(n);
+        unsigned count = 0;
+        while (count < ROUND && k <= to && propose(n, leader, k, size, &a[count]) == ERR_OK) {
+            count++;
+            k++;
+        }
+        raft_net_run(n, count == 0 ? 5 : 0);
+        for (unsigned i = 0; i < count; i++) {
+            raft_net_wait(n, &a[i]);
+            cr_assert_eq(a[i].error, ERR_OK);
+            cr_assert_eq(a[i].outcome.error, ERR_OK);
+        }
+    }
+}
+
+static void create_some(struct raft_net *n, uint32_t from, uint32_t to)
+{
+    create_large(n, from, to, 100);
+}
+
+static void command(struct raft_net *n, struct buf *packed, struct outcome *out)
+{
+    struct raft_net_answer a = { 0 };
+    struct replica *leader = n->nodes[raft_net_leader(n)].replica;
+    cr_assert_eq(replica_propose(leader, buf_bytes(packed), raft_net_outcome, &a), ERR_OK);
+    raft_net_wait(n, &a);
+    cr_assert_eq(a.error, ERR_OK);
+    *out = a.outcome;
+}
+
+static void lease(struct raft_net *n, unsigned seconds, uint64_t entries)
+{
+    BUF_SCOPED packed = { 0 };
+    struct outcome o;
+    raft_sample_lease(&packed, seconds, entries);
+    command(n, &packed, &o);
+    cr_assert_eq(o.error, ERR_OK);
+}
+
+static bool all_have(struct raft_net *n, void *arg)
+{
+    const uint64_t index = *(uint64_t *)arg;
+    for (unsigned i = 0; i < n->count; i++) {
+        if (n->nodes[i].up && raft_net_status(n, i).snapshot_index < index) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint64_t last_of(struct raft_net *n)
+{
+    return raft_net_status(n, raft_net_leader(n)).last_index;
+}
+
+static bool leader_has_newer(struct raft_net *n, void *index)
+{
+    return raft_net_status(n, raft_net_leader(n)).snapshot_index > *(uint64_t *)index;
+}
+
+/* Objects from..to. Returns when all that run have cut away what came before them, which takes a
+ * snapshot on the disk: who lacks them can then only fetch the state. */
+static void create_and_cut(struct raft_net *n, uint32_t from, uint32_t to)
+{
+    uint64_t beyond = last_of(n) + THRESHOLD + TRAILING;
+    create_some(n, from, to);
+    cr_assert(raft_net_until(n, DISK_MS, all_have, &beyond));
+    raft_net_run(n, 500); /* heartbeats push older entries out of libraft's queue for the absent */
+}
+
+/* The log that each member keeps, the largest. */
+static uint64_t longest_log(struct raft_net *n)
+{
+    uint64_t most = 0;
+    for (unsigned i = 0; i < n->count; i++) {
+        const uint64_t entries = n->nodes[i].up ? raft_net_status(n, i).log_entries : 0;
+        most = entries > most ? entries : most;
+    }
+    return most;
+}
+
+Test(raft_snapshots, bound_the_log_of_every_member_while_writes_go_on)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    create_some(&n, 1, 400);
+    uint64_t recent = last_of(&n) - THRESHOLD - 2 * ROUND;
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &recent));
+    cr_expect_leq(longest_log(&n), THRESHOLD + TRAILING + 3 * ROUND);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(n.nodes[2].store), 400);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, restart_from_one_applies_nothing_twice)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    create_some(&n, 1, 200);
+    for (unsigned i = 0; i < 3; i++) {
+        raft_net_kill(&n, i);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        raft_net_start(&n, i, false);
+    }
+    create_some(&n, 201, 260);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(n.nodes[0].store), 260);
+    raft_net_close(&n);
+}
+
+/* The scenario of docs/internals/replication.md 5: a snapshot ahead of the store would leave a
+ * hole after a crash. */
+Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    const unsigned leader = raft_net_leader(&n);
+    const unsigned late = (leader + 1) % 3;
+    create_some(&n, 1, 20);
+    n.nodes[late].hold = true;
+    create_some(&n, 21, 150);
+    uint64_t snapshot = raft_net_status(&n, late).snapshot_index;
+    cr_expect_leq(snapshot, raft_net_status(&n, late).visible_index);
+    cr_expect(raft_net_until(&n, DISK_MS, leader_has_newer, &snapshot));
+    raft_net_kill(&n, late);
+    raft_net_start(&n, late, false); /* would not start with a hole */
+    create_some(&n, 151, 160);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(n.nodes[late].store), 160);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 1, THRESHOLD, TRAILING);
+    create_some(&n, 1, 100);
+    uint64_t some = THRESHOLD;
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &some));
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    const unsigned away = (raft_net_leader(&n) + 1) % 3;
+    create_some(&n, 1, 10);
+    raft_net_kill(&n, away);
+    create_and_cut(&n, 11, 200);
+    raft_net_start(&n, away, false);
+    n.nodes[away].hold_fetch = true;
+    const uint64_t before = raft_net_status(&n, away).log_entries;
+    raft_net_run(&n, 3000); /* offered several times: nothing is installed */
+    cr_expect(n.nodes[away].wants);
+    cr_expect_eq(raft_net_status(&n, away).log_entries, before);
+    cr_expect_eq(raft_net_status(&n, away).fetches, 1);
+    n.nodes[away].hold_fetch = false;
+    create_some(&n, 201, 230);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(n.nodes[away].store), 230);
+    cr_expect_geq(raft_net_status(&n, away).fetches, 1);
+    raft_net_close(&n);
+}
+
+/* A copy is ahead of the log that it comes to: no lost end. */
+Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    const unsigned away = (raft_net_leader(&n) + 1) % 3;
+    raft_net_kill(&n, away);
+    create_and_cut(&n, 1, 200);
+    raft_net_start(&n, away, false);
+    n.nodes[away].hold_fetch = true;
+    raft_net_run(&n, 2500);
+    cr_assert(n.nodes[away].wants);
+    n.nodes[away].hold_fetch = false;
+    n.nodes[away].hold = true;
+    cr_assert(raft_net_fetch(&n, away));
+    raft_net_isolate(&n, away, true);
+    n.nodes[away].hold = false;
+    raft_net_run(&n, 50);
+    const struct replica_status s = raft_net_status(&n, away);
+    cr_assert_gt(s.visible_index, s.last_index);
+    raft_net_kill(&n, away);
+    raft_net_start(&n, away, false);
+    cr_expect_eq(raft_net_status(&n, away).visible_index, s.visible_index);
+    raft_net_isolate(&n, away, false);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_net_status(&n, away).fetches, 0);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, a_new_member_gets_the_state_and_not_the_log)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    create_and_cut(&n, 1, 300);
+    n.count = 4;
+    raft_net_join(&n, 3);
+    create_some(&n, 301, 320);
+    raft_net_settle(&n);
+    cr_expect_eq(raft_net_status(&n, 3).fetches, 1);
+    cr_expect_eq(raft_sample_objects(n.nodes[3].store), 320);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, a_source_that_cannot_be_reached_is_tried_again)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    const unsigned leader = raft_net_leader(&n);
+    const unsigned away = (leader + 1) % 3;
+    raft_net_kill(&n, away);
+    create_and_cut(&n, 1, 200);
+    raft_net_start(&n, away, false);
+    n.nodes[away].hold_fetch = true;
+    raft_net_run(&n, 2500);
+    cr_assert(n.nodes[away].wants);
+    raft_net_isolate(&n, away, true);
+    cr_expect(!raft_net_fetch(&n, away));
+    raft_net_isolate(&n, away, false);
+    n.nodes[away].hold_fetch = false;
+    raft_net_settle(&n);
+    cr_expect_eq(raft_net_status(&n, away).fetches, 2);
+    raft_net_close(&n);
+}
+
+static bool has_committed(struct raft_net *n, void *arg)
+{
+    const unsigned i = *(unsigned *)arg;
+    return raft_net_status(n, i).commit_index == last_of(n);
+}
+
+/* The log was faster than the copy. What the applier had open is committed before the copy is
+ * looked at, and nothing else may come for a long time that would show it. */
+Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
+{
+    struct raft_net n;
+    raft_net_open(&n, 3, false);
+    unsigned behind = (raft_net_leader(&n) + 1) % 3;
+    struct raft_net_node *node = &n.nodes[behind];
+    node->hold = true;
+    create_some(&n, 1, 1);
+    cr_assert(raft_net_until(&n, 5000, has_committed, &behind));
+    node->source = node->raft_id; /* its own state, which is older than its log */
+    node->wants = true;
+    cr_assert(raft_net_fetch(&n, behind));
+    node->hold = false;
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(node->store), 1);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    lease(&n, LIMIT_LEASE_S, 1000);
+    const uint64_t from = last_of(&n);
+    create_some(&n, 1, 200);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_expect_leq(raft_net_status(&n, i).snapshot_index, from);
+        cr_expect_geq(raft_net_status(&n, i).log_entries, 200);
+    }
+    raft_net_kill(&n, raft_net_leader(&n)); /* the next leader honours it too */
+    create_some(&n, 201, 250);
+    cr_expect_leq(raft_net_status(&n, raft_net_leader(&n)).snapshot_index, from);
+    n.wall_s += LIMIT_LEASE_S + 1;
+    uint64_t recent = last_of(&n);
+    create_some(&n, 251, 260);
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &recent));
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, a_lease_ends_at_its_bound_and_writes_go_on)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    lease(&n, LIMIT_LEASE_S, 100);
+    uint64_t bound = last_of(&n) + 100;
+    create_some(&n, 1, 250);
+    cr_expect(raft_net_until(&n, DISK_MS, all_have, &bound));
+    cr_expect_leq(longest_log(&n), 100 + THRESHOLD + TRAILING + 3 * ROUND);
+    raft_net_close(&n);
+}
+
+static uint64_t largest_log(struct raft_net *n)
+{
+    uint64_t most = 0;
+    for (unsigned i = 0; i < n->count; i++) {
+        const uint64_t bytes = n->nodes[i].up ? raft_net_status(n, i).log_bytes : 0;
+        most = bytes > most ? bytes : most;
+    }
+    return most;
+}
+
+/* A member that had to wait for a processor cuts its log a little later. */
+static bool all_within_bytes(struct raft_net *n, void *arg)
+{
+    (void)arg;
+    return largest_log(n) <= n->log_bytes;
+}
+
+/* Growth in bytes (docs/internals/replication.md 21): the threshold counts entries and would not
+ * stop it before 4 MB. */
+Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
+{
+    struct raft_net n;
+    raft_net_prepare(&n, 3, false);
+    n.threshold = 4000;
+    n.trailing = 4000;
+    n.log_bytes = 1024u * 1024u;
+    raft_net_open_prepared(&n, 3);
+    create_large(&n, 1, 200, 8192);
+    cr_expect(raft_net_until(&n, DISK_MS, all_within_bytes, NULL));
+    raft_net_settle(&n);
+    cr_expect_eq(raft_sample_objects(n.nodes[2].store), 200);
+    raft_net_close(&n);
+}
+
+Test(raft_snapshots, a_lease_does_not_hold_the_log_beyond_three_quarters_of_its_bytes)
+{
+    struct raft_net n;
+    raft_net_prepare(&n, 3, false);
+    n.threshold = 20;
+    n.trailing = 10;
+    n.log_bytes = 1024u * 1024u;
+    raft_net_open_prepared(&n, 3);
+    lease(&n, LIMIT_LEASE_S, 100000);
+    uint64_t from = last_of(&n);
+    create_large(&n, 1, 60, 8192);
+    cr_expect_leq(raft_net_status(&n, 0).snapshot_index, from, "below, it holds");
+    create_large(&n, 61, 200, 8192);
+    cr_expect(leader_has_newer(&n, &from));
+    cr_expect(raft_net_until(&n, DISK_MS, all_within_bytes, NULL));
+    raft_net_close(&n);
+}
+
+static bool is_answered(struct raft_net *n, void *arg)
+{
+    const struct raft_net_answer *a = arg;
+    (void)n;
+    return a->calls > 0;
+}
+
+Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
+{
+    enum { MANY = 700 };
+    struct raft_net n;
+    raft_net_prepare(&n, 3, false);
+    n.log_bytes = 16u * 1024u * 1024u;
+    raft_net_open_prepared(&n, 3);
+    const unsigned leader = raft_net_leader(&n);
+    struct raft_net_answer *a = calloc(MANY, sizeof(*a));
+    unsigned taken = 0;
+    n.nodes[leader].hold = true; /* its applier: no snapshot is to be had */
+    while (taken < MANY && propose(&n, leader, taken + 1, 60000, &a[taken]) == ERR_OK) {
+        taken++;
+        raft_net_run(&n, 2);
+    }
+    cr_expect_lt(taken, MANY);
+    const enum err refusal = propose(&n, leader, MANY, 60000, &a[MANY - 1]);
+    cr_expect(refusal == ERR_BUSY || refusal == ERR_NOT_LEADER, "%s", err_name(refusal));
+    cr_expect_leq(largest_log(&n), n.log_bytes + LIMIT_PROPOSAL_BATCH_SIZE);
+    n.nodes[leader].hold = false;
+    for (unsigned i = 0; i < taken; i++) {
+        cr_expect(raft_net_until(&n, 60000, is_answered, &a[i]));
+        const bool lost = a[i].error == ERR_UNKNOWN_OUTCOME || a[i].error == ERR_NOT_LEADER;
+        cr_expect(a[i].error == ERR_OK || lost, "a busy machine may elect another leader");
+    }
+    create_large(&n, 1000, 1010, 60000); /* and goes on */
+    cr_expect_leq(largest_log(&n), n.log_bytes + LIMIT_PROPOSAL_BATCH_SIZE);
+    raft_net_close(&n);
+    free(a);
+}
+
+/* Without a lease the member would run after a snapshot that moves on with the writes. */
+Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
+{
+    struct raft_net n;
+    raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
+    const unsigned away = (raft_net_leader(&n) + 1) % 3;
+    raft_net_kill(&n, away);
+    create_and_cut(&n, 1, 200);
+    raft_net_start(&n, away, false);
+    n.nodes[away].hold_fetch = true;
+    raft_net_run(&n, 2500);
+    cr_assert(n.nodes[away].wants);
+    lease(&n, LIMIT_LEASE_S, 5000);
+    n.nodes[away].hold = true;
+    cr_assert(raft_net_fetch(&n, away));
+    create_some(&n, 201, 400); /* ten thresholds while the copy is on its way */
+    n.nodes[away].hold = n.nodes[away].hold_fetch = false;
+    raft_net_settle(&n);
+    cr_expect_eq(raft_net_status(&n, away).fetches, 1);
+    raft_net_close(&n);
+}
+
+/* Outcomes come before the store's commit, and only commits count as used: the quarter
+ * that a real map keeps free holds any number of them, this small one does not. */
+static void wait_visible(struct raft_net *n, uint64_t index)
+{
+    struct raft_net_answer a = { 0 };
+    cr_assert_eq(replica_wait_visible(n->nodes[0].replica, index, 2000, raft_net_index, &a),
+                 ERR_OK);
+    raft_net_wait(n, &a);
+    cr_assert_eq(a.error, ERR_OK);
+}
+
+/* A map is never resized, so a leader takes nothing that grows it once it is three
+ * quarters full; a full map would end every member at the same entry. */
+Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_else)
+{
+    struct raft_net n;
+    BUF_SCOPED object = { 0 };
+    enum err e = ERR_OK;
+    unsigned made = 0;
+    raft_net_prepare(&n, 1, false);
+    n.map_size = (size_t)4 << 20;
+    raft_net_start(&n, 0, true);
+    raft_net_make_world(&n);
+    while (e == ERR_OK && made < 200) {
+        struct raft_net_answer a = { 0 };
+        raft_sample_object(&object, ++made, 50000);
+        e = replica_propose(n.nodes[0].replica, buf_bytes(&object), raft_net_outcome, &a);
+        if (e == ERR_OK) {
+            raft_net_wait(&n, &a);
+            cr_assert_eq(a.outcome.error, ERR_OK);
+            wait_visible(&n, a.outcome.index);
+        }
+    }
+    cr_expect_eq(e, ERR_FULL);
+    cr_expect_gt(made, 20);
+    lease(&n, LIMIT_LEASE_S, 100);
+    raft_net_close(&n);
+}
+
+/* -- the bytes ------------------------------------------------------------------------- */
+
+Test(raft_snapshots, a_manifest_reads_back_and_nothing_else_does)
+{
+    struct replica_manifest m = { .index = 77, .state_index = 70 }, back;
+    uint8_t bytes[MANIFEST_SIZE];
+    memset(m.cluster_id, 1, ID_SIZE);
+    memset(m.recovery_epoch, 2, ID_SIZE);
+    manifest_write(&m, bytes);
+    cr_assert_eq(manifest_read(bytes_of(bytes, sizeof(bytes)), &back), ERR_OK);
+    cr_expect_eq(memcmp(&m, &back, sizeof(m)), 0);
+    cr_expect_eq(manifest_read(bytes_of(bytes, sizeof(bytes) - 1), &back), ERR_CORRUPT);
+    bytes[0] ^= 1;
+    cr_expect_eq(manifest_read(bytes_of(bytes, sizeof(bytes)), &back), ERR_CORRUPT);
+    bytes[0] ^= 1;
+    bytes[MANIFEST_SIZE - 1] = 1;
+    cr_expect_eq(manifest_read(bytes_of(bytes, sizeof(bytes)), &back), ERR_CORRUPT);
+    m.state_index = 78;
+    manifest_write(&m, bytes);
+    cr_expect_eq(manifest_read(bytes_of(bytes, sizeof(bytes)), &back), ERR_CORRUPT);
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences around configurations (B12) and an only voter (B22), over the scripted world of
+ * raft_workarounds_fixture.h. */
+#include "tests/unit/raft-glue/raft_workarounds_fixture.h"
+
+TestSuite(raft_workarounds_change, .timeout = 60);
+
+/* Entry 21 of term 2: this server alone. */
+static void receive_change(void)
+{
+    struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES };
+    struct raft_append_entries *a = &m.append_entries;
+    struct raft_configuration c;
+    raft_configuration_init(&c);
+    cr_assert_eq(raft_configuration_add(&c, ME, "one", RAFT_VOTER), 0);
+    *a = (struct raft_append_entries){
+        .term = 2, .prev_log_index = 20, .prev_log_term = 1, .leader_commit = 20, .n_entries = 1
+    };
+    a->entries = raft_calloc(1, sizeof(*a->entries));
+    a->entries[0] = (struct raft_entry){ .term = 2, .type = RAFT_CHANGE };
+    cr_assert_eq(raft_configuration_encode(&c, &a->entries[0].buf), 0);
+    a->entries[0].batch = a->entries[0].buf.base;
+    raft_configuration_close(&c);
+    receive(&m, OTHER);
+    complete_appends();
+}
+
+/* libraft would decode the entry of the configuration before, which was cut. */
+Test(raft_workarounds_change, b12_a_change_is_undone_though_the_one_before_was_cut)
+{
+    start_cut(20, 15, 20);
+    receive_entries(OTHER, 2, 20, 1, 0, 0, 20);
+    receive_change();
+    cr_assert_eq(s.raft.configuration.n, 1);
+    cr_assert_eq(s.raft.configuration_uncommitted_index, 21);
+    receive_entries(THIRD, 3, 20, 1, 2, 3, 20); /* another leader never had it */
+    complete_appends();
+    cr_expect_eq(s.raft.configuration.n, 3);
+    cr_expect_eq(s.raft.configuration_uncommitted_index, 0);
+    cr_expect_eq(raft_last_index(&s.raft), 22);
+}
+
+/* Seed 937 of the simulator: libraft went on doubting a change that a snapshot had
+ * brought, so that this server as leader took no other change and no snapshot, ever. */
+Test(raft_workarounds_change, b12_a_change_that_a_snapshot_covers_is_committed)
+{
+    start_cut(20, 15, 20);
+    receive_entries(OTHER, 2, 20, 1, 0, 0, 20);
+    receive_change();
+    cr_assert_eq(s.raft.configuration_uncommitted_index, 21);
+    s.admit = true;
+    receive_snapshot(40, 2);
+    complete_put(0);
+    cr_assert_eq(raft_last_applied(&s.raft), 40);
+    cr_expect_eq(s.raft.configuration_uncommitted_index, 0);
+    cr_expect_eq(s.raft.configuration.n, 3);
+}
+
+/* -- B22: an only voter
+ * ------------------------------------------------------------------------------------- */
+
+Test(raft_workarounds_change, b22_an_only_voter_begins_a_term_of_its_own)
+{
+    struct raft_configuration c;
+    set_log(5, 8);
+    raft_configuration_init(&c);
+    cr_assert_eq(raft_configuration_add(&c, ME, "one", RAFT_VOTER), 0);
+    cr_assert_eq(raft_configuration_add(&c, OTHER, "two", RAFT_STANDBY), 0);
+    raft_free(s.entries[0].buf.base);
+    cr_assert_eq(raft_configuration_encode(&c, &s.entries[0].buf), 0);
+    raft_configuration_close(&c);
+    prepare();
+    cr_assert_eq(raft_start(&s.raft), 0);
+    workarounds_started(&s.workarounds);
+    cr_assert_eq(s.raft.state, RAFT_LEADER);
+    cr_assert_eq(s.raft.current_term, 2, "it led term 1 before");
+    cr_assert_eq(s.term, 2, "on disk, too");
+    cr_assert_eq(s.votes, 1);
+    tick(10);
+    cr_assert_eq(s.raft.current_term, 2);
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A leader that is gone (raft-glue/workarounds/leader.c), over the scripted world of
+ * raft_workarounds_fixture.h. */
+#include "tests/unit/raft-glue/raft_workarounds_fixture.h"
+
+TestSuite(raft_workarounds_leader, .timeout = 60);
+
+/* The election waited for the slower of two timers, up to 1.2 s, though both voters had seen
+ * the leader's connections end. */
+Test(raft_workarounds_leader, a_lost_leader_is_no_reason_to_refuse_a_candidate)
+{
+    start(5);
+    receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
+    workarounds_lost(&s.workarounds, THIRD); /* who does not lead */
+    ask_for_vote(THIRD, 7, true, 6);
+    cr_expect(!last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
+    workarounds_lost(&s.workarounds, OTHER);
+    ask_for_vote(THIRD, 7, true, 6);
+    cr_expect(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
+}
+
+Test(raft_workarounds_leader, the_first_voter_left_campaigns_within_two_heartbeats)
+{
+    start(5);
+    receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
+    workarounds_lost(&s.workarounds, OTHER);
+    tick(19);
+    cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
+    tick(1);
+    cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
+}
+
+Test(raft_workarounds_leader, a_leader_that_is_heard_again_is_the_leader)
+{
+    start(5);
+    receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
+    workarounds_lost(&s.workarounds, OTHER);
+    receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
+    tick(99);
+    cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
+    ask_for_vote(THIRD, 7, true, 6);
+    cr_expect(!last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
+}
+
+/* libraft addressed it to server 0 at no address, which raft_uv copies. */
+Test(raft_workarounds_leader, a_write_that_ends_without_a_leader_is_answered_to_nobody)
+{
+    start(5);
+    receive_entries(OTHER, 6, 5, 1, 2, 6, 5);
+    const unsigned before = s.sent_count;
+    workarounds_lost(&s.workarounds, OTHER);
+    complete_appends();
+    cr_expect_eq(s.sent_count, before);
+    cr_expect_eq(s.raft.last_stored, 7);
+}
+
+/* Their first answers do not count (B1), and the next ones waited for two heartbeats. */
+Test(raft_workarounds_leader, a_new_leader_asks_again_once_its_barrier_is_stored)
+{
+    start(5);
+    become_leader();
+    receive_ack(OTHER, 5);
+    const unsigned before = s.sent_count;
+    complete_appends();
+    cr_expect_eq(count_sent(RAFT_IO_APPEND_ENTRIES, before), 2u);
+    const unsigned asked = s.sent_count;
+    receive_ack(OTHER, 6);
+    cr_expect(s.workarounds.leader_ready);
+    complete_sends(asked);
+}

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fences around members that went back in time, over the scripted world of
+ * raft_workarounds_fixture.h (docs/internals/replication.md 12). */
+#include "tests/unit/raft-glue/raft_workarounds_fixture.h"
+
+TestSuite(raft_workarounds_rollback, .timeout = 60);
+
+static unsigned kept;
+
+static void keep_rollback(void *arg)
+{
+    (void)arg;
+    kept++;
+}
+
+/* This member has entries up to `last` of term 1. */
+static void start_kept(raft_index last)
+{
+    s.workarounds.keep_rollback = keep_rollback;
+    s.workarounds.run = 77;
+    start(last);
+}
+
+static struct rollback_claim had(raft_term term, raft_id vote, raft_term last_term, raft_index last)
+{
+    return (struct rollback_claim){ 5, term, vote, { last_term, last }, { 0, 0 } };
+}
+
+static void report(const struct rollback_claim *most)
+{
+    (void)workarounds_reported(&s.workarounds, most, OTHER);
+}
+
+/* A candidate with a longer log than ours. */
+static void request_vote(raft_id from, raft_term term)
+{
+    struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE };
+    m.request_vote = (struct raft_request_vote){ .term = term,
+                                                 .candidate_id = from,
+                                                 .last_log_index = 100,
+                                                 .last_log_term = 1,
+                                                 .disrupt_leader = true };
+    receive(&m, from);
+}
+
+static void send_back(raft_id id)
+{
+    struct rollback_row *row = rollback_row(&s.workarounds.rollback, id);
+    const struct rollback_claim before = had(4, 0, 1, 9), after = { 6, 4, 0, { 1, 2 }, { 0, 0 } };
+    (void)rollback_hear(&s.workarounds.rollback, row, &before, 1);
+    cr_assert_eq(rollback_hear(&s.workarounds.rollback, row, &after, 1), ROLLBACK_WENT_BACK);
+}
+
+Test(raft_workarounds_rollback, a_claim_is_what_is_on_disk)
+{
+    struct rollback_claim c;
+    start_kept(5);
+    workarounds_claim(&s.workarounds, &c);
+    cr_expect_eq(c.run, 77);
+    cr_expect_eq(c.stored.term, 1);
+    cr_expect_eq(c.stored.index, 5);
+    receive_entries(OTHER, 2, 5, 1, 3, 2, 0);
+    workarounds_claim(&s.workarounds, &c);
+    cr_expect_eq(c.stored.index, 5, "the write is in flight");
+    complete_appends();
+    workarounds_claim(&s.workarounds, &c);
+    cr_expect_eq(c.stored.term, 2);
+    cr_expect_eq(c.stored.index, 8);
+    s.admit = true;
+    receive_snapshot(50, 2);
+    workarounds_claim(&s.workarounds, &c);
+    cr_expect_eq(c.stored.index, 8, "an install is under way");
+    complete_put(0);
+    workarounds_claim(&s.workarounds, &c);
+    cr_expect_eq(c.stored.index, 50);
+}
+
+Test(raft_workarounds_rollback, c12_who_went_back_gives_no_vote_before_it_has_it_all)
+{
+    const struct rollback_claim most = had(1, 0, 1, 8);
+    start_kept(5);
+    report(&most);
+    cr_expect_eq(kept, 1, "written before anything else");
+    request_vote(OTHER, 7);
+    cr_expect_eq(s.votes, 0);
+    cr_expect_eq(s.raft.current_term, 7);
+    cr_expect_eq(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted, false);
+    receive_entries(OTHER, 7, 5, 1, 3, 7, 0); /* up to 8 */
+    request_vote(THIRD, 8);
+    cr_expect_eq(s.votes, 0, "they are not on disk yet");
+    complete_appends();
+    request_vote(THIRD, 9);
+    cr_expect_eq(s.votes, 0, "the candidate's log is older now");
+    struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE };
+    m.request_vote = (struct raft_request_vote){ .term = 9,
+                                                 .candidate_id = THIRD,
+                                                 .last_log_index = 8,
+                                                 .last_log_term = 7,
+                                                 .disrupt_leader = true };
+    receive(&m, THIRD);
+    cr_expect_eq(s.votes, 1);
+    cr_expect_eq(s.workarounds.fired[WORKAROUND_BACK_VOTE], 2);
+}
+
+Test(raft_workarounds_rollback, c12_a_forgotten_vote_is_not_given_again_in_its_term)
+{
+    const struct rollback_claim most = had(6, THIRD, 1, 5);
+    start_kept(5);
+    report(&most);
+    cr_expect_eq(s.raft.current_term, 6, "raised to the term it was in");
+    cr_expect_eq(s.term, 6, "on disk");
+    request_vote(OTHER, 6);
+    cr_expect_eq(s.votes, 0);
+    request_vote(OTHER, 7);
+    cr_expect_eq(s.votes, 1);
+}
+
+/* What it promised in that term: it would help an older leader to commit otherwise. */
+Test(raft_workarounds_rollback, c12_entries_of_an_older_leader_are_not_taken_any_more)
+{
+    const struct rollback_claim most = had(6, THIRD, 1, 5);
+    start_kept(5);
+    receive_entries(OTHER, 5, 5, 1, 0, 0, 0);
+    report(&most);
+    receive_entries(OTHER, 5, 5, 1, 2, 5, 0);
+    cr_expect_eq(s.append_count, 0);
+    cr_expect_eq(raft_last_index(&s.raft), 5);
+    const struct raft_message *m = last_sent(RAFT_IO_APPEND_ENTRIES_RESULT);
+    cr_expect_eq(m->append_entries_result.term, 6);
+    cr_expect_neq(m->append_entries_result.rejected, 0);
+}
+
+Test(raft_workarounds_rollback, c12_a_candidate_and_a_leader_go_to_the_forgotten_term)
+{
+    struct rollback_claim most = had(9, THIRD, 1, 5);
+    start_kept(5);
+    tick(250);
+    cr_assert_eq(s.raft.state, RAFT_CANDIDATE);
+    report(&most);
+    cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
+    cr_expect_eq(s.raft.current_term, 9);
+    become_leader();
+    most.term = 20;
+    report(&most);
+    cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
+    cr_expect_eq(s.raft.current_term, 20);
+    cr_expect_eq(s.votes, 1, "only the one for itself");
+}
+
+Test(raft_workarounds_rollback, c12_who_went_back_does_not_campaign)
+{
+    const struct rollback_claim most = had(1, 0, 1, 8);
+    start_kept(5);
+    report(&most);
+    tick(5000);
+    cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
+    struct raft_message m = { .type = RAFT_IO_TIMEOUT_NOW };
+    m.timeout_now = (struct raft_timeout_now){ 1, 5, 1 };
+    receive(&m, OTHER);
+    cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
+    receive_entries(OTHER, 2, 5, 1, 3, 2, 0);
+    complete_appends();
+    tick(5000);
+    cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
+}
+
+Test(raft_workarounds_rollback, c12_a_candidate_that_is_found_out_counts_no_votes)
+{
+    const struct rollback_claim most = had(1, 0, 1, 8);
+    start_kept(5);
+    tick(250);
+    cr_assert_eq(s.raft.state, RAFT_CANDIDATE);
+    report(&most);
+    receive_vote(OTHER, true);
+    receive_vote(OTHER, false);
+    cr_expect_neq(s.raft.state, RAFT_LEADER);
+    cr_expect_eq(s.votes, 0);
+}
+
+Test(raft_workarounds_rollback, c12_the_vote_of_who_went_back_is_not_asked_and_not_counted)
+{
+    start_kept(9);
+    send_back(OTHER);
+    tick(250);
+    cr_assert_eq(s.raft.state, RAFT_CANDIDATE);
+    for (unsigned i = 0; i < s.sent_count; i++) {
+        cr_expect_neq(s.sent[i].m.server_id, OTHER);
+    }
+    cr_expect_eq(count_sent(RAFT_IO_REQUEST_VOTE, 0), 1);
+    receive_vote(OTHER, true);
+    cr_expect_eq(s.votes, 0, "still before the election proper");
+    receive_vote(THIRD, true); /* an honest majority goes on without it */
+    receive_vote(OTHER, false);
+    cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
+    receive_vote(THIRD, false);
+    cr_expect_eq(s.raft.state, RAFT_LEADER);
+}
+
+Test(raft_workarounds_rollback, c12_who_went_back_is_not_voted_for)
+{
+    start_kept(5);
+    send_back(OTHER);
+    request_vote(OTHER, 7);
+    cr_expect_eq(s.votes, 0);
+    request_vote(THIRD, 7);
+    cr_expect_eq(s.votes, 1);
+}
+
+/* Four acknowledged 6, one of them lost it: three are left, which is a majority of five
+ * no more where two of these lose it, too. */
+Test(raft_workarounds_rollback, c12_a_leader_does_not_count_on_what_is_gone)
+{
+    start_kept(5);
+    become_leader();
+    complete_appends();
+    receive_ack(OTHER, 6);
+    cr_assert_eq(s.raft.commit_index, 6);
+    struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES_RESULT };
+    m.append_entries_result.term = s.raft.current_term;
+    m.append_entries_result.rejected = 6;
+    m.append_entries_result.last_log_index = 3;
+    receive(&m, OTHER);
+    for (unsigned i = 0; i < 3; i++) {
+        if (s.raft.configuration.servers[i].id == OTHER) {
+            cr_expect_leq(s.raft.leader_state.progress[i].match_index, 3);
+            cr_expect_leq(s.raft.leader_state.progress[i].next_index, 4);
+        }
+    }
+    cr_expect_eq(s.raft.commit_index, 6, "what is committed stays so");
+    receive_ack(OTHER, 6);
+    for (unsigned i = 0; i < 3; i++) {
+        if (s.raft.configuration.servers[i].id == OTHER) {
+            cr_expect_eq(s.raft.leader_state.progress[i].match_index, 6);
+        }
+    }
+}
+
+Test(raft_workarounds_rollback, acknowledgements_and_votes_are_remembered)
+{
+    start_kept(5);
+    become_leader();
+    complete_appends();
+    receive_ack(OTHER, 6);
+    const struct rollback_row *other = rollback_find(&s.workarounds.rollback, OTHER);
+    cr_assert_not_null(other);
+    cr_expect_eq(other->most.term, s.raft.current_term);
+    cr_expect_eq(other->most.vote, ME);
+    cr_expect_eq(other->most.stored.term, s.raft.current_term);
+    cr_expect_eq(other->most.stored.index, 6);
+    cr_expect_null(rollback_find(&s.workarounds.rollback, THIRD));
+}
+
+Test(raft_workarounds_rollback, c12_what_this_member_itself_kept_finds_it_out)
+{
+    struct rollback_row *self = rollback_row(&s.workarounds.rollback, ME);
+    self->most = had(1, 0, 1, 9); /* the log lost its end since */
+    start_kept(5);
+    cr_expect(self->back);
+    cr_expect_eq(kept, 1);
+    request_vote(OTHER, 7);
+    cr_expect_eq(s.votes, 0);
+}
+
+Test(raft_workarounds_rollback, c12_a_cut_is_kept_before_it_is_made)
+{
+    struct rollback_claim c;
+    start_kept(9);
+    receive_entries(OTHER, 2, 5, 1, 1, 2, 0); /* 6 of another term */
+    cr_expect_eq(kept, 1);
+    workarounds_claim(&s.workarounds, &c);
+    cr_expect_eq(c.cut.term, 2);
+    cr_expect_eq(c.cut.index, 6);
+    cr_expect_eq(c.stored.index, 5);
+    const struct rollback_claim most = had(2, 0, 1, 9);
+    report(&most);
+    cr_expect(!rollback_find(&s.workarounds.rollback, ME)->back, "nothing is lost");
+}
+
+/* An only voter leads its first term without a vote: its restart is no way back. */
+Test(raft_workarounds_rollback, a_leader_is_not_known_to_have_voted_for_itself)
+{
+    start_kept(5);
+    receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
+    const struct rollback_row *other = rollback_find(&s.workarounds.rollback, OTHER);
+    cr_assert_not_null(other);
+    cr_expect_eq(other->most.term, 2);
+    cr_expect_eq(other->most.vote, 0);
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A backup of an SMK that another implementation made (tests/lib/smk_backup.py --vector), and what
+ * is refused of one. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "sks/smk/box.h"
+
+TestSuite(sks_smk_box, .timeout = 60);
+
+static void load(uint8_t out[SMK_BACKUP])
+{
+    char line[128], hex[2 * SMK_BACKUP + 1] = "";
+    FILE *in = fopen("tests/vectors/smk-backup.txt", "re");
+    cr_assert_not_null(in, "run this from the top of the tree");
+    while (fgets(line, sizeof line, in) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        cr_assert_lt(strlen(hex) + strlen(line), sizeof hex);
+        (void)strcat(hex, line);
+    }
+    (void)fclose(in);
+    cr_assert_eq(crypt_init(), ERR_OK);
+    cr_assert_eq(hex_to(hex, out, SMK_BACKUP), ERR_OK);
+}
+
+static void sign(uint8_t file[SMK_BACKUP])
+{
+    uint8_t id[32];
+    memset(id, 1, sizeof id);
+    cr_assert_eq(smk_backup_sign(id, file), ERR_OK);
+}
+
+Test(sks_smk_box, a_file_of_another_implementation_opens)
+{
+    uint8_t file[SMK_BACKUP], again[SMK_BACKUP], dk[32], cuk[32], two[32], five[32], id[ID_SIZE];
+    struct smk_backup said;
+    struct smk_box box;
+    struct smk_box_keys keys;
+    load(file);
+    memset(dk, 3, sizeof dk);
+    memset(cuk, 4, sizeof cuk);
+    memset(two, 2, sizeof two);
+    memset(five, 5, sizeof five);
+    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &said), ERR_OK);
+    cr_expect_str_eq(said.cluster, "cluster");
+    cr_expect_str_eq(said.label, "safe");
+    cr_expect_eq(said.time, 1700000000u);
+    cr_assert_eq(smk_box_open(file + SMK_BACKUP_HEAD, dk, file, &box), ERR_OK);
+    cr_expect_eq(box.co.changed_at, 9u);
+    cr_assert_eq(smk_box_unlock(&box, cuk, file, &keys), ERR_OK);
+    cr_expect_arr_eq(keys.set.primary, two, 32);
+    cr_expect_arr_eq(keys.successor, five, 32);
+    cr_expect_eq(keys.set.lk_version, 7u);
+    cr_assert_eq(smk_id(keys.set.primary, id), ERR_OK);
+    cr_expect_arr_eq(id, said.smk_id, ID_SIZE);
+    /* And this one makes the same bytes. */
+    smk_backup_head_write(&said, again);
+    cr_assert_eq(smk_box_lock(&keys, cuk, again, box.inner), ERR_OK);
+    cr_assert_eq(smk_box_seal(&box, dk, again, again + SMK_BACKUP_HEAD), ERR_OK);
+    sign(again);
+    cr_expect_arr_eq(again, file, SMK_BACKUP);
+    cr_expect_eq(smk_box_open(file + SMK_BACKUP_HEAD, cuk, file, &box), ERR_BAD_TAG);
+    cr_expect_eq(smk_box_unlock(&box, dk, file, &keys), ERR_BAD_TAG);
+}
+
+Test(sks_smk_box, what_is_no_such_file)
+{
+    uint8_t file[SMK_BACKUP + 1] = { 0 };
+    struct smk_backup said;
+    load(file);
+    for (size_t size = 0; size <= sizeof file; size++) {
+        const enum err e = smk_backup_read(bytes_of(file, size), &said);
+        cr_expect_eq(e, size == SMK_BACKUP ? ERR_OK : ERR_MALFORMED, "%zu bytes", size);
+    }
+    const struct {
+        size_t at;
+        uint8_t value;
+        enum err error;
+    } rows[] = {
+        { 0, 'X', ERR_MALFORMED }, /* no magic */
+        { 4, 40, ERR_MALFORMED },  /* a whole backup */
+        { 2, 2, ERR_UNSUPPORTED }, /* another format */
+        { 3, 2, ERR_UNSUPPORTED }, /* another suite */
+        { 7, 1, ERR_UNSUPPORTED },
+        { 130, '\n', ERR_MALFORMED }, /* a label that would write on a terminal */
+        { 128, 0, ERR_MALFORMED },    /* an empty one */
+        { 191, 'x', ERR_MALFORMED },  /* something behind its end */
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        load(file);
+        file[rows[i].at] = rows[i].value;
+        sign(file);
+        cr_expect_eq(smk_backup_read(bytes_of(file, SMK_BACKUP), &said), rows[i].error, "row %zu",
+                     i);
+    }
+}
