@@ -17,7 +17,7 @@ struct changes {
 static void note(void *arg, const char *section, const char *key)
 {
     struct changes *c = arg;
-    if (strcmp(section, "watch") == 0 || strcmp(section, "rest") == 0) {
+    if (strcmp(section, "monitoring") == 0 || strcmp(section, "rest") == 0) {
         c->monitoring = true;
     } else if (strcmp(section, "log") != 0 || strcmp(key, "level") != 0) {
         log_warn("configuration: [%s] %s has another value now: it takes a restart", section, key);

@@ -77,6 +77,12 @@ static bool same_section(const char *row, const char *section)
     return strcasecmp(row == NULL ? "" : row, section) == 0;
 }
 
+/* A renamed section is still accepted under its former name. */
+static const char *current_section(const char *name)
+{
+    return strcasecmp(name, "watch") == 0 ? "monitoring" : name;
+}
+
 static enum err set_number(struct reader *r, const struct config_key *k, const char *value)
 {
     uint64_t number = 0;
@@ -191,7 +197,8 @@ static enum err read_pair(struct reader *r, char *text)
         return refuse(r, "key '%s' has no value", key);
     }
     for (size_t i = 0; i < r->count; i++) {
-        if (same_section(r->keys[i].section, r->section) && strcasecmp(r->keys[i].key, key) == 0) {
+        if (same_section(r->keys[i].section, current_section(r->section)) &&
+            strcasecmp(r->keys[i].key, key) == 0) {
             return set_key(r, i, value);
         }
     }
@@ -208,7 +215,7 @@ static enum err read_section(struct reader *r, char *text)
     text[size - 1] = '\0';
     const char *name = text_trim(text + 1);
     for (size_t i = 0; i < r->count; i++) {
-        if (*name != '\0' && same_section(r->keys[i].section, name)) {
+        if (*name != '\0' && same_section(r->keys[i].section, current_section(name))) {
             (void)snprintf(r->section, sizeof(r->section), "%s", name);
             return ERR_OK;
         }

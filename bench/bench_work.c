@@ -275,9 +275,9 @@ static int submit(struct run *r, struct slot *s)
     const struct work *w = r->work;
     s->began_us = bench_now_us();
     if (creates(r)) {
-        const struct ringkeep_recipe recipe = { w->mechanism,         r->private_list.data,
-                                                r->private_list.size, r->public_list.data,
-                                                r->public_list.size,  true };
+        const struct ringkeep_keygen_params recipe = { w->mechanism,         r->private_list.data,
+                                                       r->private_list.size, r->public_list.data,
+                                                       r->public_list.size,  true };
         return ringkeep_queue_generate(r->queue, &recipe, on_done, s);
     }
     s->key = (unsigned)(r->submitted % w->keys);

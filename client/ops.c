@@ -106,7 +106,7 @@ enum err client_ops_make(struct ringkeep_client *c,
     return e;
 }
 
-enum err client_ops_generate(const struct ringkeep_recipe *recipe,
+enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
                              const struct client_ids *ids,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,
@@ -138,7 +138,7 @@ enum err client_ops_generate(const struct ringkeep_recipe *recipe,
 
 int ringkeep_generate_with(struct ringkeep_client *c,
                            const uint8_t keyring_id[16],
-                           const struct ringkeep_recipe *with,
+                           const struct ringkeep_keygen_params *with,
                            ringkeep_object_cb cb,
                            void *arg)
 {
@@ -164,8 +164,9 @@ int ringkeep_generate(struct ringkeep_client *c,
                       ringkeep_object_cb cb,
                       void *arg)
 {
-    const struct ringkeep_recipe with = { mechanism,           template_tlv,         template_size,
-                                          public_template_tlv, public_template_size, token };
+    const struct ringkeep_keygen_params with = {
+        mechanism, template_tlv, template_size, public_template_tlv, public_template_size, token
+    };
     return ringkeep_generate_with(c, keyring_id, &with, cb, arg);
 }
 

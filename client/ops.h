@@ -35,7 +35,7 @@ enum err client_gcm_stream(struct ringkeep_client *c,
                            void *out,
                            size_t *size) MUST_USE;
 /* ERR_TOO_LARGE. Points m at ids and write, and r at m. */
-enum err client_ops_generate(const struct ringkeep_recipe *recipe,
+enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
                              const struct client_ids *ids,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,

@@ -152,7 +152,7 @@ int ringkeep_queue_operate(struct ringkeep_queue *q,
 }
 
 int ringkeep_queue_generate(struct ringkeep_queue *q,
-                            const struct ringkeep_recipe *recipe,
+                            const struct ringkeep_keygen_params *recipe,
                             ringkeep_done_cb cb,
                             void *arg)
 {

@@ -167,7 +167,7 @@ struct ringkeep_use { /* ringkeep_operate */
     const void *signature;
     size_t signature_size;
 };
-struct ringkeep_recipe { /* ringkeep_generate */
+struct ringkeep_keygen_params { /* ringkeep_generate */
     uint64_t mechanism;
     const void *template_tlv;
     size_t template_size;
@@ -175,7 +175,8 @@ struct ringkeep_recipe { /* ringkeep_generate */
     size_t public_template_size;
     bool token;
 };
-struct ringkeep_material { /* ringkeep_import */
+#define ringkeep_recipe ringkeep_keygen_params /* its former name */
+struct ringkeep_material {                     /* ringkeep_import */
     const void *template_tlv;
     size_t template_size;
     const void *material;
@@ -318,7 +319,7 @@ RINGKEEP_API int ringkeep_generate(struct ringkeep_client *c,
                                    void *arg);
 RINGKEEP_API int ringkeep_generate_with(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
-                                        const struct ringkeep_recipe *with,
+                                        const struct ringkeep_keygen_params *with,
                                         ringkeep_object_cb cb,
                                         void *arg);
 /* The template names class, type and curve; material is the key, numbers big-endian and
@@ -478,7 +479,7 @@ RINGKEEP_API int ringkeep_queue_operate(struct ringkeep_queue *q,
                                         ringkeep_done_cb cb,
                                         void *arg);
 RINGKEEP_API int ringkeep_queue_generate(struct ringkeep_queue *q,
-                                         const struct ringkeep_recipe *recipe,
+                                         const struct ringkeep_keygen_params *recipe,
                                          ringkeep_done_cb cb,
                                          void *arg);
 RINGKEEP_API int ringkeep_queue_derive(struct ringkeep_queue *q,

@@ -148,9 +148,12 @@ struct target {
 static void read_arguments(struct run_setup *s, int argc, char **argv)
 {
     static const struct option options[] = {
-        { "dir", 1, NULL, 0 },       { "bin", 1, NULL, 1 },   { "user", 1, NULL, 2 },
-        { "core-user", 1, NULL, 3 }, { "mtk", 1, NULL, 4 },   { "log", 1, NULL, 5 },
-        { "workers", 1, NULL, 6 },   { "lanes", 1, NULL, 7 }, { NULL, 0, NULL, 0 },
+        { "dir", 1, NULL, 0 },     { "bin", 1, NULL, 1 },
+        { "user", 1, NULL, 2 },    { "core-user", 1, NULL, 3 },
+        { "mtk", 1, NULL, 4 },     { "log", 1, NULL, 5 },
+        { "workers", 1, NULL, 6 }, { "multi-buffer", 1, NULL, 7 },
+        { "lanes", 1, NULL, 7 }, /* the former name of --multi-buffer */
+        { NULL, 0, NULL, 0 },
     };
     char number[16] = "2";
     const size_t variable = strlen("RINGKEEP_MTK=");
@@ -187,7 +190,7 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
         errno = EINVAL;
         run_setup_refuse("usage: ringkeep-run --dir DIR/mN --bin BINDIR [--workers 1..16] "
                          "[--user U] [--core-user U] [--mtk FILE]",
-                         "[--log DIR|-] [--lanes yes|no]");
+                         "[--log DIR|-] [--multi-buffer yes|no]");
     }
 }
 

@@ -24,6 +24,12 @@ static const struct {
     const char *one, *all;
 } lists[] = { { "next", "next_steps" }, { "damaged_row", "damaged_rows" } };
 
+static const struct {
+    const char *wire_name, *public_name;
+} renamed[] = { { "po lend", "po delegate" },
+                { "co lend", "co delegate" },
+                { "cluster inherit", "cluster unseal-from-peer" } };
+
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
 /* -- verbs ------------------------------------------------------------------------------ */
@@ -35,6 +41,26 @@ bool answer_command(size_t n, struct answer_command *out)
     }
     *out = commands[n];
     return true;
+}
+
+const char *answer_public_name(const char *wire_name)
+{
+    for (size_t i = 0; i < COUNT(renamed); i++) {
+        if (strcmp(renamed[i].wire_name, wire_name) == 0) {
+            return renamed[i].public_name;
+        }
+    }
+    return wire_name;
+}
+
+const char *answer_wire_name(const char *public_name)
+{
+    for (size_t i = 0; i < COUNT(renamed); i++) {
+        if (strcmp(renamed[i].public_name, public_name) == 0) {
+            return renamed[i].wire_name;
+        }
+    }
+    return public_name;
 }
 
 static bool same_words(const char *command, const char *words, char between)

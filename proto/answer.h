@@ -50,6 +50,12 @@ bool answer_command(size_t n, struct answer_command *out);
 /* By its words, with this between them. */
 bool answer_find(const char *words, char between, struct answer_command *out);
 
+/* A renamed command keeps its first name in admin.def, and so on the wire, in REST routes, in
+ * stored roles and in audit records. These translate between that name and the one that users see,
+ * and return any other text unchanged. */
+const char *answer_public_name(const char *wire_name);
+const char *answer_wire_name(const char *public_name);
+
 /* The next of a list of names; *list moves on, from its begin to its end. */
 bool answer_next(const char **list, struct answer_name *out);
 /* Likewise, of the column `arguments`. ERR_MALFORMED: it is broken;

@@ -7,6 +7,7 @@
 
 #include "appliance/account/access.h"
 #include "keyring/store/query.h"
+#include "proto/answer.h"
 
 #include <command.pb-c.h>
 
@@ -82,7 +83,8 @@ bool custom_role_add(struct custom_role *role, const char *word, size_t size)
     const struct admin_row *rows = admin_listener_rows(&count);
     bool found = false;
     for (size_t i = 0; i < count; i++) {
-        if (selects(word, size, rows[i].command)) {
+        if (selects(word, size, rows[i].command) ||
+            selects(word, size, answer_public_name(rows[i].command))) {
             add(role, rows[i].command);
             found = true;
         }

@@ -201,8 +201,9 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
         return ERR_CONFIG;
     }
     if (!is_place(s->monitoring_listen)) {
-        (void)snprintf(error, size,
-                       "[watch] listen must be an IP address and a port, such as 127.0.0.1:9410");
+        (void)snprintf(
+            error, size,
+            "[monitoring] listen must be an IP address and a port, such as 127.0.0.1:9410");
         return ERR_CONFIG;
     }
     if (!is_place(s->rest_listen)) {
@@ -212,9 +213,10 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
     }
     if (s->monitoring_listen[0] != '\0' && !settings_is_local(s->monitoring_listen) &&
         s->monitoring_token[0] == '\0' && s->monitoring_clients[0] == '\0') {
-        (void)snprintf(error, size,
-                       "[watch] listen is open to other machines: say who may read, by token or "
-                       "clients, or listen at 127.0.0.1");
+        (void)snprintf(
+            error, size,
+            "[monitoring] listen is open to other machines: say who may read, by token or "
+            "clients, or listen at 127.0.0.1");
         return ERR_CONFIG;
     }
     return ERR_OK;
@@ -267,10 +269,10 @@ static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
         { "audit", "rotate_size", CONFIG_NUMBER, &s->audit_rotate_size, 0, 65536, UINT64_MAX / 4,
           NULL },
         { "audit", "rotate_hours", CONFIG_NUMBER, &s->audit_rotate_hours, 0, 1, 87600, NULL },
-        TEXT("watch", "listen", monitoring_listen),
-        TEXT("watch", "token", monitoring_token),
-        TEXT("watch", "clients", monitoring_clients),
-        { "watch", "keyrings", CONFIG_BOOL, &s->monitoring_keyrings, 0, 0, 0, NULL },
+        TEXT("monitoring", "listen", monitoring_listen),
+        TEXT("monitoring", "token", monitoring_token),
+        TEXT("monitoring", "clients", monitoring_clients),
+        { "monitoring", "keyrings", CONFIG_BOOL, &s->monitoring_keyrings, 0, 0, 0, NULL },
         TEXT("rest", "listen", rest_listen),
         TEXT("rest", "names", rest_names),
         TEXT("rest", "certificate", rest_certificate),

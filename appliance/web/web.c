@@ -73,9 +73,10 @@ bool web_ready(struct web *w, enum web_site site)
     }
     if (!web_listener_knows(w->a->settings, site)) {
         if (is_to_say(w, site)) {
-            log_error("%s: [watch] clients: %s must be a file with the certificate of a CA, in "
-                      "PEM; trying on",
-                      names[site], w->a->settings->monitoring_clients);
+            log_error(
+                "%s: [monitoring] clients: %s must be a file with the certificate of a CA, in "
+                "PEM; trying on",
+                names[site], w->a->settings->monitoring_clients);
         }
         return false;
     }
@@ -199,14 +200,14 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
     SECRET_SCOPED token = { 0 };
     const enum err e = s->monitoring_token[0] == '\0' ? ERR_OK : web_token(s, &token);
     if (e == ERR_IO) {
-        (void)snprintf(text, text_size, "[watch] token: %s", syserr_text(e));
+        (void)snprintf(text, text_size, "[monitoring] token: %s", syserr_text(e));
         return ERR_CONFIG;
     }
     if (e != ERR_OK) {
-        (void)snprintf(
-            text, text_size,
-            "[watch] token: %s must be a file with the token, that nobody else may read: chmod 600",
-            s->monitoring_token);
+        (void)snprintf(text, text_size,
+                       "[monitoring] token: %s must be a file with the token, that nobody else may "
+                       "read: chmod 600",
+                       s->monitoring_token);
         return ERR_CONFIG;
     }
     return s->rest_certificate[0] == '\0' ? ERR_OK : check_certificate(s, text, text_size);

@@ -161,7 +161,7 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
         TRY(seal_all(s, ask, &x));
     }
     (void)snprintf(name, sizeof(name), "%s%s", dry_run && !s->seals ? ANSWER_DRY_RUN : "",
-                   ask->command->name);
+                   answer_wire_name(ask->command->name));
     request.command = name;
     request.n_arguments = l.count;
     request.arguments = l.pointer;

@@ -247,7 +247,7 @@ enum err admin_socket_evaluate(struct cli *s,
     if (e != ERR_OK) {
         char sentence[SENTENCE];
         answer_sentence(e, r->reply->text, sentence, sizeof(sentence));
-        return cli_error(s, e, "%s: %s", request->command, sentence);
+        return cli_error(s, e, "%s: %s", answer_public_name(request->command), sentence);
     }
     return ERR_OK;
 }
@@ -268,7 +268,8 @@ enum err admin_socket_ask(struct cli *s,
 {
     struct admin_relay listener = { -1, 0 };
     cli_reply_drop(r);
-    if (s->seals && (request->n_envelopes > 0 || strcmp(request->command, s->command->name) == 0)) {
+    if (s->seals && (request->n_envelopes > 0 ||
+                     strcmp(request->command, answer_wire_name(s->command->name)) == 0)) {
         return seal_print(s, request);
     }
     TRY(open_listener(s, &listener));

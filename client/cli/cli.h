@@ -29,6 +29,7 @@ struct cli_command {
     const char *options; /* its own, as local.def lists them */
     enum answer_effect effect;
     cli_command_cb run; /* NULL: asked of the daemon as it stands */
+    const char *alias;  /* the former name of a renamed command, else NULL */
 };
 /* Row n of both tables, NULL past the end; local verbs first. */
 const struct cli_command *command_at(size_t n);

@@ -6,46 +6,26 @@
 #include "client/cli/cli.h"
 #include "proto/answer.h"
 
-/* Not const: the first look completes the WRAP rows. */
+/* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
 #define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
-    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
+    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler, NULL },
 #define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
 #include "client/cli/local.def"
 #undef LOCAL
 #undef WRAP
 };
 
-static const struct cli_command admin_commands[] = {
+static struct cli_command admin_commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { (command), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
+    { (command), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL, NULL },
 #include "proto/table/admin.def"
 };
 
 #define LOCAL_COUNT (sizeof(local_commands) / sizeof(local_commands[0]))
 #define ADMIN_COUNT (sizeof(admin_commands) / sizeof(admin_commands[0]))
 
-static const struct cli_command *complete(struct cli_command *v)
-{
-    const struct cli_command *row = v->help == NULL ? command_admin(v->name) : NULL;
-    if (row != NULL) {
-        const struct cli_command wrap = *v;
-        *v = *row;
-        v->options = wrap.options;
-        v->run = wrap.run;
-    }
-    return v;
-}
-
-const struct cli_command *command_at(size_t n)
-{
-    if (n < LOCAL_COUNT) {
-        return complete(&local_commands[n]);
-    }
-    return n - LOCAL_COUNT < ADMIN_COUNT ? &admin_commands[n - LOCAL_COUNT] : NULL;
-}
-
-const struct cli_command *command_admin(const char *name)
+static const struct cli_command *find_admin(const char *name)
 {
     for (size_t i = 0; i < ADMIN_COUNT; i++) {
         if (strcmp(admin_commands[i].name, name) == 0) {
@@ -53,6 +33,46 @@ const struct cli_command *command_admin(const char *name)
         }
     }
     return NULL;
+}
+
+/* Gives renamed commands their public names, and fills the WRAP rows from admin.def. */
+static void prepare(void)
+{
+    static bool prepared;
+    if (prepared) {
+        return;
+    }
+    prepared = true;
+    for (size_t i = 0; i < ADMIN_COUNT; i++) {
+        struct cli_command *v = &admin_commands[i];
+        const char *name = answer_public_name(v->name);
+        v->alias = strcmp(name, v->name) == 0 ? NULL : v->name;
+        v->name = name;
+    }
+    for (size_t i = 0; i < LOCAL_COUNT; i++) {
+        struct cli_command *v = &local_commands[i];
+        const struct cli_command wrap = *v, *row = v->help == NULL ? find_admin(v->name) : NULL;
+        if (row != NULL) {
+            *v = *row;
+            v->options = wrap.options;
+            v->run = wrap.run;
+        }
+    }
+}
+
+const struct cli_command *command_at(size_t n)
+{
+    prepare();
+    if (n < LOCAL_COUNT) {
+        return &local_commands[n];
+    }
+    return n - LOCAL_COUNT < ADMIN_COUNT ? &admin_commands[n - LOCAL_COUNT] : NULL;
+}
+
+const struct cli_command *command_admin(const char *name)
+{
+    prepare();
+    return find_admin(name);
 }
 
 /* How many words of the line the name takes, 0: another verb. */
@@ -73,9 +93,11 @@ const struct cli_command *command_find(const char *const *words, size_t count, s
     const struct cli_command *best = NULL;
     *used = 0;
     for (size_t n = 0; command_at(n) != NULL; n++) {
-        const size_t taken = matches(command_at(n)->name, words, count);
+        const struct cli_command *v = command_at(n);
+        size_t taken = matches(v->name, words, count);
+        taken = taken == 0 && v->alias != NULL ? matches(v->alias, words, count) : taken;
         if (taken > *used) {
-            best = command_at(n);
+            best = v;
             *used = taken;
         }
     }

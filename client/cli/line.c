@@ -130,6 +130,20 @@ static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t tex
     }
 }
 
+/* If the second word begins the former name of a renamed command, stores the current one. */
+static size_t find_renamed(
+    const char *first, const char *begin, line_may_cb may, const void *arg, char out[LIMIT_NAME])
+{
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        const struct cli_command *v = command_at(n);
+        if (v->alias != NULL && may(arg, v->name) && word_of(v->alias, 1, first, out) &&
+            strncasecmp(out, begin, strlen(begin)) == 0) {
+            return word_of(v->name, 1, first, out) ? 1 : 0;
+        }
+    }
+    return 0;
+}
+
 enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size)
 {
@@ -139,7 +153,10 @@ enum err line_expand(
         if (all == 0 && place == 1) {
             return ERR_OK; /* a verb of one word */
         }
-        const size_t count = gather(place, whole[0], w->word[place], may, arg, found, CANDIDATES);
+        size_t count = gather(place, whole[0], w->word[place], may, arg, found, CANDIDATES);
+        if (count == 0 && place == 1) {
+            count = find_renamed(whole[0], w->word[1], may, arg, found[0]);
+        }
         const char *name = choose(w->word[place], found, count);
         if (name == NULL) {
             (void)snprintf(text, text_size, "'%.64s' %s", w->word[place],

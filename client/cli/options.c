@@ -18,8 +18,9 @@ enum {
 };
 
 #define NAME_SIZE 40u
+#define ALIAS_COUNT 1u
 #define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
-#define TABLE_SIZE (PLAIN_COUNT + 2 * CLI_SOURCES + 1)
+#define TABLE_SIZE (PLAIN_COUNT + ALIAS_COUNT + 2 * CLI_SOURCES + 1)
 
 struct table {
     struct option option[TABLE_SIZE];
@@ -80,6 +81,7 @@ static void make_table(struct table *t)
 #define FLAG(name, field, scope, help) add(t, name, false, OPTION_##field);
 #define LIST(name, field, scope, help) add(t, name, true, OPTION_##field);
 #include "client/cli/options.def"
+    add(t, "reader", false, OPTION_non_voting); /* its former name */
     add_purposes(t);
 }
 

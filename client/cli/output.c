@@ -232,7 +232,7 @@ enum err output_reply(struct cli *s, const struct cli_reply *r)
 {
     const Ringkeep__AdminReply *reply = r->reply;
     if (s->options.json) {
-        output_json(s, answer_json(s->command->name, reply));
+        output_json(s, answer_json(answer_wire_name(s->command->name), reply));
         return ERR_OK;
     }
     const Ringkeep__AdminField *would = admin_socket_field(r, "would");

@@ -21,7 +21,7 @@ bool rights_have(const struct cli_reply *rights, const char *command)
     const Ringkeep__AdminReply *reply = rights->reply;
     for (size_t i = 0; reply != NULL && i < reply->n_rows; i++) {
         const char *name = reply->rows[i]->n_fields == 0 ? NULL : reply->rows[i]->fields[0]->text;
-        if (name != NULL && strcmp(name, command) == 0) {
+        if (name != NULL && strcmp(name, answer_wire_name(command)) == 0) {
             return true;
         }
     }
@@ -65,7 +65,7 @@ static enum err try_alone(struct cli *s, struct cli *aside, const struct cli_com
         argument[i].text = i < count ? (char *)(uintptr_t)s->argument[i] : probe;
         pointer[i] = &argument[i];
     }
-    request.command = (char *)(uintptr_t)row->name;
+    request.command = (char *)(uintptr_t)answer_wire_name(row->name);
     request.n_arguments = count + 1;
     request.arguments = pointer;
     return admin_socket_ask(aside, &request, &r) == ERR_ROLE

@@ -84,7 +84,7 @@ static enum err try_command(struct person *p, const struct line_words *w)
     if (v == NULL) {
         return ERR_OK;
     }
-    request.command = (char *)(uintptr_t)v->name;
+    request.command = (char *)(uintptr_t)answer_wire_name(v->name);
     const enum err e = admin_socket_ask(p->s, &request, &r);
     return e == ERR_OK ? ERR_ROLE : e;
 }

@@ -14,7 +14,7 @@
 struct keymgr_counter keymgr_officer_counter(struct keymgr *k, unsigned role)
 {
     struct keymgr_state *s = &k->state;
-    const bool model = s->policy.value[POLICY_HSM_MODEL_LOCKOUT] != 0;
+    const bool model = s->policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0;
     const struct record_row *row = role == RECORD_HSM_SO    ? &s->so
                                    : role == RECORD_AUDITOR ? &s->auditor
                                                             : record_row_of(&s->home, role);

@@ -15,7 +15,7 @@ static bool may_share(struct worker *w, const struct core_request *r)
 {
     struct session_keys *keys = NULL;
     return worker_keys_get(w, r->handle, &keys) == ERR_OK &&
-           policy_on(keys->session_info.policies, POLICY_SHARED_LANES);
+           policy_on(keys->session_info.policies, POLICY_SHARED_BATCHES);
 }
 
 void worker_multibuf_begin(struct worker *w, unsigned job, const struct core_request *r)

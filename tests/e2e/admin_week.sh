@@ -72,8 +72,8 @@ does OK "a keyring, with the CO's password from the desk" ssh otto keyring creat
 does EXISTS "not twice" ssh otto keyring create payments "${co[@]}" --password-pin-file "$DIR/first"
 does PIN_INCORRECT "not with a wrong password" ssh otto keyring create invoices --co-pin-file "$DIR/wrong" --password-pin-file "$DIR/first"
 does ROLE "not by who may only look" ssh mona keyring create invoices "${co[@]}" --password-pin-file "$DIR/first"
-does OK "the PO lends a program his power" line po lend otto --for 1h "${po[@]}"
-admin m1 po lend otto --for 1h --out "$DIR/own/power" "${po[@]}" >/dev/null
+does OK "the PO lends a program his power" line po delegate otto --for 1h "${po[@]}"
+admin m1 po delegate otto --for 1h --out "$DIR/own/power" "${po[@]}" >/dev/null
 does OK "which lets a client use the keyring" rest otto keyring/assign "{\"keyring\": \"payments\", \"client\": \"demo-client\", $(lent po "$DIR/own/power")}"
 does EXISTS "once" rest otto keyring/assign "{\"keyring\": \"payments\", \"client\": \"demo-client\", $(lent po "$DIR/own/power")}"
 does USAGE "not without it" rest otto keyring/assign '{"keyring": "payments", "client": "demo-client"}'

@@ -15,7 +15,7 @@ end() {
 }
 trap end EXIT
 port() { echo $((9400 + BASE + 10 * ${1#m})); }
-tell_watch() { printf '\n[watch]\nlisten = 127.0.0.1:%s\n' "$(port "$1")" >>"$DIR/$1/ringkeepd.conf"; }
+tell_watch() { printf '\n[monitoring]\nlisten = 127.0.0.1:%s\n' "$(port "$1")" >>"$DIR/$1/ringkeepd.conf"; }
 
 t "a cluster of three is up" up
 for m in m1 m2 m3; do tell_watch $m && kill -HUP "$(member_pid $m)"; done

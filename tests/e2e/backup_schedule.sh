@@ -21,7 +21,7 @@ rest() { # rest PATH [BODY], as an operator
 }
 names() { admin m1 --json backup list | json "' '.join(r['backup'] for r in d['rows'] if r['kind'] == '$1')"; }
 count_is() { is "$(names "$1" | wc -w)" "$2"; }
-printf '[watch]\nlisten = 127.0.0.1:%s\n[rest]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
+printf '[monitoring]\nlisten = 127.0.0.1:%s\n[rest]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
 cp "$DIR/m1/ringkeepd.conf" "$DIR/plain.conf"
 schedule() { { cat "$DIR/plain.conf" && printf '[backup]\nevery_hours = 24\nkeep = 2\n'; } >"$DIR/m1/ringkeepd.conf"; }
 no_schedule() { cat "$DIR/plain.conf" >"$DIR/m1/ringkeepd.conf"; }

@@ -48,7 +48,7 @@ END
 t "each has a line or is counted" wait_ok 10 "the count" counted
 # -- settings, use counts ------------------------------------------------------------------------
 port=$((BASE + 410))
-printf '\n[log]\nlevel = debug\n[watch]\nlisten = 127.0.0.1:%s\n[raft]\ntransfer_rate = 1048576\n' "$port" >>"$DIR/m1/ringkeepd.conf"
+printf '\n[log]\nlevel = debug\n[monitoring]\nlisten = 127.0.0.1:%s\n[raft]\ntransfer_rate = 1048576\n' "$port" >>"$DIR/m1/ringkeepd.conf"
 before=$(daemon_pid m1)
 page() { curl -sf "http://127.0.0.1:$port/metrics"; }
 kill -HUP "$(member_pid m1)"

@@ -104,7 +104,7 @@ conf=$DIR/m1/ringkeepd.conf
 cp "$conf" "$DIR/plain.conf"
 echo a-token-for-metrics >"$DIR/m1/token" && chown ringkeep "$DIR/m1/token" && chmod 600 "$DIR/m1/token"
 reload() { # reload LINES OF [rest]..
-    { cat "$DIR/plain.conf" && printf '%s\n' '[watch]' 'listen = 0.0.0.0:9410' 'token = token' '[rest]' \
+    { cat "$DIR/plain.conf" && printf '%s\n' '[monitoring]' 'listen = 0.0.0.0:9410' 'token = token' '[rest]' \
         'listen = 127.0.0.1:8443' "$@"; } >"$conf" && kill -HUP "$(member_pid m1)"
 }
 serves() { # serves NAME CA

@@ -8,7 +8,7 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 HTTP=http://127.0.0.1:$((9410 + BASE)) HTTPS=https://127.0.0.1:$((9420 + BASE))
 t "a cluster of three is up" up
 watch_on() { # watch_on MEMBER LINE...
-    { echo "[watch]"; printf '%s\n' "${@:2}"; } >>"$DIR/$1/ringkeepd.conf"
+    { echo "[monitoring]"; printf '%s\n' "${@:2}"; } >>"$DIR/$1/ringkeepd.conf"
     stop_member "$1" && start_member "$1" && wait_ok 40 "$1 to be authorized" member_is "$1" authorized
 }
 page() { curl -s --noproxy '*' --max-time 60 "$@"; }

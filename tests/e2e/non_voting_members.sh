@@ -21,7 +21,7 @@ t "a fourth member joins" begin_join m4
 t "it serves" wait_ok 60 "m4" member_is m4 authorized
 t "it is a standby" wait_ok 60 "votes" votes m1 "m1 voter" "m2 voter" "m3 voter" "m4 standby"
 write_conf m5 5
-t "a fifth joins as a reader" begin_join m5 --reader
+t "a fifth joins as a reader" begin_join m5 --non-voting
 t "it serves" wait_ok 60 "m5" member_is m5 authorized
 t "it is a reader" wait_ok 60 "votes" votes m1 "m5 reader" "m4 standby"
 t "its own list says so" wait_ok 60 "votes" votes m5 "m5 reader" "m4 standby" "m1 voter"

@@ -109,18 +109,18 @@ t "nor does the member read one for her" refused_text 2 'the file is of your own
 t "another role binds at once" po m1 account role alice operator
 t "with the PO's password, sealed at her desk" at_desk affinity create north --po-pin-file "$(pin po)"
 t "and typed into ssh" by_ssh alice@127.0.0.1 affinity create south --po-pin-fd 0 <"$(pin po)"
-t "the PO lends her his power" po m1 po lend alice --for 1h --out "$DIR/own/power"
+t "the PO lends her his power" po m1 po delegate alice --for 1h --out "$DIR/own/power"
 t "it stands for his password" at_desk affinity delete north --po-pin-file "$DIR/own/power"
 t "for her alone" refused_text 4 'lent to another account' admin m2 affinity delete south --po-pin-file "$DIR/own/power"
 t "it makes no invite" refused_text 1 "officer's own password" at_desk member invite --po-pin-file "$DIR/own/power"
-po m1 po lend root --for 1h --out "$DIR/own/roots" >/dev/null
+po m1 po delegate root --for 1h --out "$DIR/own/roots" >/dev/null
 lent() { admin m1 "$@" --po-pin-file "$DIR/own/roots"; }
 t "it creates no account" refused_text 1 "officer's own password" lent account create eve admin
 t "changes no account's role" refused_text 1 "officer's own password" lent account role alice admin
 t "adds no token" refused_text 1 "officer's own password" lent account add-token alice 3650
 t "adds no key" refused_text 1 "officer's own password" lent account add-key alice "$(cat "$DIR/own/carol.pub")"
 t "defines no role" refused_text 1 "officer's own password" lent account define-role all account
-t "the CO lends root his" admin m1 co lend root --out "$DIR/own/co" --co-pin-file "$(pin co)"
+t "the CO lends root his" admin m1 co delegate root --out "$DIR/own/co" --co-pin-file "$(pin co)"
 printf 'password-of-lent-1\n' >"$DIR/own/first" && chmod 600 "$DIR/own/first"
 t "a keyring is made by it" admin m2 keyring create lent --co-pin-file "$DIR/own/co" --password-pin-file "$DIR/own/first"
 t "and many" admin m2 keyring create lent --count 3 --co-pin-file "$DIR/own/co" --password-pin-file "$DIR/own/first"
@@ -174,7 +174,7 @@ ssh_users_users
 t "the old connection is not the new account" refused 4 held alice whoami
 kill "$holder"
 t "the old account's power is void" refused_text 4 'deleted one of this name' at_desk affinity delete south --po-pin-file "$DIR/own/power"
-t "a new one is lent" po m1 po lend alice --out "$DIR/own/power2"
+t "a new one is lent" po m1 po delegate alice --out "$DIR/own/power2"
 t "and works" at_desk affinity delete south --po-pin-file "$DIR/own/power2"
 t "a lent power can take access away" lent account delete alice
 

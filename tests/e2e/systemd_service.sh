@@ -207,7 +207,7 @@ END
 # As docs/operations/monitoring.md has it. The member is watched from the next reload on.
 snmp() {
     on m1 sh -c 'apt-get install -y -qq --no-install-recommends /packages/1/ringkeep-snmp_*.deb snmp &&
-        printf "\n[watch]\nlisten = 127.0.0.1:9410\n" >>/etc/ringkeep/ringkeepd.conf && systemctl reload ringkeep && umask 077 &&
+        printf "\n[monitoring]\nlisten = 127.0.0.1:9410\n" >>/etc/ringkeep/ringkeepd.conf && systemctl reload ringkeep && umask 077 &&
         sed "s/PASSWORD/a-word-of-ours/g; /^trapsess/d" /usr/share/doc/ringkeep-snmp/examples/snmpd.conf >/etc/snmp/snmpd.conf.d/ringkeep.conf &&
         systemctl restart snmpd && systemctl enable --now ringkeep-snmp'
 }

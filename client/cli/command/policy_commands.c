@@ -101,7 +101,7 @@ static void list_json(struct cli *s, const struct values *v)
         (void)json_array_append_new(
             rows,
             json_pack("{ss,si,ss,sI,sI,sI,sI,sI,ss,ss,ss}", "scope", hsm ? "hsm" : "keyring",
-                      "number", (int)row->number, "name", name, "value",
+                      "number", (int)row->number, "name", policy_text_json_name(name), "value",
                       (json_int_t)(hsm ? &v->core : &v->keyring)->value[row->number], "effective",
                       (json_int_t)(hsm ? &v->core : &v->effective)->value[row->number], "initial",
                       (json_int_t)policy_first(row), "least", (json_int_t)row->least, "most",

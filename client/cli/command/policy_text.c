@@ -23,6 +23,19 @@ void policy_text_name(const struct policy_row *row, char out[LIMIT_NAME])
     out[i] = '\0';
 }
 
+const char *policy_text_json_name(const char *name)
+{
+    static const struct {
+        const char *current, *former;
+    } renamed[] = { { "shared_batches", "shared_lanes" }, { "luna_lockout", "model_lockout" } };
+    for (size_t i = 0; i < sizeof(renamed) / sizeof(renamed[0]); i++) {
+        if (strcmp(renamed[i].current, name) == 0) {
+            return renamed[i].former;
+        }
+    }
+    return name;
+}
+
 void policy_text_reason(enum policy_scope scope,
                         const struct policy_verdict *v,
                         char out[LIMIT_NAME + 64])
@@ -63,7 +76,8 @@ static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *nu
     }
     for (size_t i = 0; i < count; i++) {
         policy_text_name(&rows[i], name);
-        if (rows[i].scope == scope && strcasecmp(name, text) == 0) {
+        if (rows[i].scope == scope &&
+            (strcasecmp(name, text) == 0 || strcasecmp(policy_text_json_name(name), text) == 0)) {
             *number = rows[i].number;
             return true;
         }

@@ -198,7 +198,8 @@ static enum err check_options(const struct setup *x)
 {
     const struct cli_options *o = &x->s->options;
     if (x->token == NULL && o->non_voting) {
-        return cli_error(x->s, ERR_USAGE, "setup: --reader is for a member that joins by a token");
+        return cli_error(x->s, ERR_USAGE,
+                         "setup: --non-voting is for a member that joins by a token");
     }
     if (x->token != NULL && (o->invites != NULL || o->domain_out != NULL)) {
         return cli_error(x->s, ERR_USAGE,

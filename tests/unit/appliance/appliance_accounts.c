@@ -170,6 +170,17 @@ Test(accounts, a_made_role_may_what_it_names_and_what_that_needs, .timeout = 60)
                  reply->n_rows);
 }
 
+Test(accounts, a_role_takes_both_names_of_a_renamed_command, .timeout = 60)
+{
+    FIXTURE;
+    EXPECT(ERR_OK, "account define-role", "role", "maker", "verbs", "po delegate,co lend");
+    EXPECT(ERR_OK, "account create", "account", "ci", "role", "maker");
+    become(k, "ci");
+    EXPECT(ERR_USAGE, "po lend", NULL); /* allowed, but it lacks its arguments */
+    EXPECT(ERR_USAGE, "co lend", NULL);
+    EXPECT(ERR_ROLE, "cluster inherit", NULL);
+}
+
 /* The commands ask these besides, and nobody can name them. */
 Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeout = 60)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Metrics: the table, what is counted and told, labels that stay text, and what [watch] takes. */
+/* Metrics: the table, what is counted and told, labels that stay text, and what [monitoring] takes.
+ */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"
@@ -301,7 +302,7 @@ static enum err read_watch(const char *lines, struct settings *s, char *error, s
     assert(fd >= 0);
     (void)dprintf(fd,
                   "[member]\nname = m1\nclient = 127.0.0.1:1\npeer = 127.0.0.1:2\nadmin = "
-                  "127.0.0.1:3\n[watch]\n%s",
+                  "127.0.0.1:3\n[monitoring]\n%s",
                   lines);
     (void)close(fd);
     const enum err e = settings_read(path, s, error, size);
@@ -326,6 +327,9 @@ Test(watch_settings, others_than_this_machine_must_say_who_they_are, .timeout = 
         { "listen = 192.0.2.1:9410\nclients = ca.crt\n", ERR_OK },
         { "listen = localhost:9410\n", ERR_CONFIG },
         { "listen = 9410\n", ERR_CONFIG },
+        /* [watch] is the former name of the same section. */
+        { "listen = 192.0.2.1:9410\n[watch]\ntoken = t\n", ERR_OK },
+        { "token = t\n[watch]\ntoken = u\n", ERR_CONFIG },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct settings s;

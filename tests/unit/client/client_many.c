@@ -211,7 +211,7 @@ Test(client_many,
      .timeout = 60)
 {
     struct ringkeep_queue *q = NULL;
-    const struct ringkeep_recipe recipe = {
+    const struct ringkeep_keygen_params recipe = {
         .mechanism = 0x1080, .template_tlv = list, .template_size = sizeof(list), .token = true
     };
     int error = -1;
@@ -272,7 +272,7 @@ Test(client_many, a_full_disk_hid_that_a_write_may_have_been_done, .timeout = 60
 Test(client_many, an_unknown_outcome_was_lost_behind_later_errors, .timeout = 60)
 {
     struct ringkeep_queue *q = NULL;
-    const struct ringkeep_recipe recipe = {
+    const struct ringkeep_keygen_params recipe = {
         .mechanism = 0x1080, .template_tlv = list, .template_size = sizeof(list), .token = true
     };
     int error = -1;

@@ -485,7 +485,7 @@ static void on_made(void *arg, const struct ringkeep_result *r)
 static int generate_as(bool token)
 {
     static const uint8_t list[] = { 0, 0, 0, 0, 8, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0 };
-    const struct ringkeep_recipe recipe = { 0x1080, list, sizeof(list), NULL, 0, token };
+    const struct ringkeep_keygen_params recipe = { 0x1080, list, sizeof(list), NULL, 0, token };
     return ringkeep_queue_generate(q, &recipe, on_made, NULL);
 }
 

@@ -201,7 +201,7 @@ Test(hsm_multibuf_worker, a_policy_keeps_keys_apart)
     }
     for (unsigned row = 0; row < 3; row++) {
         fixture.hsm_policy.value[POLICY_HSM_LOW_LEVEL_MATH] = rows[row].core;
-        worker_fixture_policy(&fixture, POLICY_SHARED_LANES, rows[row].keyring);
+        worker_fixture_policy(&fixture, POLICY_SHARED_BATCHES, rows[row].keyring);
         answer_all(r, MULTIBUF_WIDTH);
         cr_expect_eq(noted, rows[row].noted, "row %u", row);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {

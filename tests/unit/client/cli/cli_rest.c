@@ -19,7 +19,7 @@ Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
         }
         const struct cli_command *asked = command_admin(shown->name);
         char path[LIMIT_NAME + 1];
-        (void)snprintf(path, sizeof path, "/%s", shown->name);
+        (void)snprintf(path, sizeof path, "/%s", answer_wire_name(shown->name));
         char *blank = strchr(path, ' ');
         if (blank != NULL) {
             *blank = '/';

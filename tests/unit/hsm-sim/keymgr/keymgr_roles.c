@@ -471,7 +471,7 @@ Test(keymgr_roles, zeroize_wants_the_so_and_its_word_and_keeps_the_policies)
     for (unsigned round = 0; round < 2; round++) {
         const char *word = round == 0 ? KEYMGR_ZEROIZE_CONFIRM : KEYMGR_FACTORY_CONFIRM;
         fixture_must_found(&c);
-        keymgr_test_policy(c.keymgr, POLICY_HSM_MODEL_LOCKOUT, 1);
+        keymgr_test_policy(c.keymgr, POLICY_HSM_LUNA_LOCKOUT, 1);
         memcpy(id, c.status.core_id, 16);
         cr_assert_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_OK);
         const struct bytes bad[] = { bytes_of_text(round == 0 ? KEYMGR_FACTORY_CONFIRM : "") };
@@ -505,7 +505,7 @@ Test(keymgr_roles, ten_wrong_passwords_of_the_po_delay_or_as_the_model_zeroize_t
     cr_expect_eq(fixture_login_core(&c, 3, FIXTURE_PO, &handle), ERR_PIN_WAIT);
     c.wall_s += LIMIT_DELAY_FIRST_S;
     cr_expect_eq(fixture_login_core(&c, 3, FIXTURE_PO, &handle), ERR_OK);
-    keymgr_test_policy(c.keymgr, POLICY_HSM_MODEL_LOCKOUT, 1);
+    keymgr_test_policy(c.keymgr, POLICY_HSM_LUNA_LOCKOUT, 1);
     for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
         fixture_status(&c);
         cr_expect_eq(c.status.state, (unsigned)CORE_AUTHORIZED);
@@ -574,7 +574,7 @@ Test(keymgr_roles, the_po_resets_a_locked_co_only_where_policy_15_was_on_at_the_
         fixture_init(&c);
         fixture_must_initialise(&c);
         keymgr_test_policy(c.keymgr, POLICY_HSM_SO_RESET, on);
-        keymgr_test_policy(c.keymgr, POLICY_HSM_MODEL_LOCKOUT, 1);
+        keymgr_test_policy(c.keymgr, POLICY_HSM_LUNA_LOCKOUT, 1);
         fixture_must_create(&c);
         keymgr_test_policy(c.keymgr, POLICY_HSM_SO_RESET, 1);
         for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
