@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeepd --config FILE --recover [WORD]: a cluster whose majority is lost for good goes on
- * from this member, which does not run (docs/operations/install.md, "A majority is lost for good").
+ * from this member, which does not run (docs/operations/disaster-recovery.md).
  * Without the word nothing is changed: it says what may be lost and which word goes on. */
 #ifndef RINGKEEP_APPLIANCE_RECOVER_H
 #define RINGKEEP_APPLIANCE_RECOVER_H

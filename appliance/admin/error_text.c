@@ -68,7 +68,7 @@ static const struct {
     { "smk restore", ERR_POLICY, "HSM policies 7 and 16 let no SMK into this core" },
     { "smk restore", ERR_NO_QUORUM,
       "the other members are lost: stop this one, and run ringkeep cluster recover before "
-      "(docs/operations/install.md)" },
+      "(docs/operations/disaster-recovery.md)" },
     { "smk backup", ERR_POLICY, "HSM policies 7 and 16 keep the SMK in this core" },
     { "smk backup", ERR_FULL,
       "the cluster has its 32 members: the key of a backup takes the place of one" },

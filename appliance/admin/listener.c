@@ -128,7 +128,7 @@ static enum err find_user(const struct admin_listener *d,
         (void)snprintf(who->account, sizeof who->account, "#%u", uid);
         (void)snprintf(who->origin, sizeof who->origin, "local");
         who->refusal = "there is no account for this user: it was deleted, or this is not an SSH "
-                       "login that ringkeep-people set up (docs/operations/install.md, By ssh)";
+                       "login that ringkeep-people set up (docs/operations/accounts.md)";
     }
     return ERR_OK;
 }

@@ -293,7 +293,8 @@ static void put_next_votes(struct admin_request *r, const struct tally *t)
             r, "next",
             "members in quarantine went back in time, and the others are no majority: start the "
             "members that are away or, where none has what was lost, put the newest disks back or "
-            "recover from the newest member (docs/operations/install.md); writes and logins wait");
+            "recover from the newest member (docs/operations/disaster-recovery.md); writes and "
+            "logins wait");
     } else if (t->behind > 0) {
         admin_text(r, "next",
                    "a member in quarantine went back in time (an old disk image, or a faulty "

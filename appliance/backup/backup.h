@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Backups of the cluster made by this member, and a cluster or a keyring made anew from one
- * (docs/operations/install.md, "Backups"). One job at a time, in a thread of its own with a tenth
+ * (docs/operations/backup-and-restore.md). One job at a time, in a thread of its own with a tenth
  * of the weight of those that serve clients. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_BACKUP_BACKUP_H
 #define RINGKEEP_APPLIANCE_BACKUP_BACKUP_H

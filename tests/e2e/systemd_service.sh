@@ -46,10 +46,10 @@ t "and a newer release" newer
 
 # -- three machines -------------------------------------------------------------------------
 service_net
-page() { # page FIRST: the block of commands in docs/operations/install.md that begins so
+page() { # page FIRST: the block of commands in docs/operations that begins so
     awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
-        inside { text = text $0 "\n" }' "$here/docs/operations/install.md"
+        inside { text = text $0 "\n" }' "$here"/docs/operations/{install,accounts,restart-and-unseal}.md
 }
 install_on() { # install_on m1 1
     on "$1" sh -c "cd /packages/$2 && $(page "apt-get install ./ringkeep_")" 2>&1

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A cluster is made, and later runs, under a wrong clock. Once the clock is right and the commands
-# of docs/operations/install.md are given, clients work and nothing is lost; until then `status --check` fails.
+# of docs/operations/troubleshooting.md are given, clients work and nothing is lost; until then
+# `status --check` fails.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh

@@ -195,7 +195,7 @@ Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeou
         { "taker", "keyring import", { true, false, true, false } },
         { "keeper",
           "status,keyring",
-          { false, false, false, false } }, /* of docs/operations/install.md */
+          { false, false, false, false } }, /* of docs/operations/accounts.md */
         { "mover", "keyring,keyring export,keyring import", { true, true, true, false } },
         { "restorer", "backup restore", { true, false, true, true } },
         { "looker", "backup list", { false, false, false, false } },
