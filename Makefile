@@ -74,7 +74,7 @@ help:
 	@echo "make models                     Spin walks through the models of leases and logins, wider than in make test"
 	@echo "make workarounds [ONLY=NAME]         each fence around libraft taken out in turn: its unit tests must fail"
 	@echo "make chaos [SECONDS=60] [SEED=x]  real processes killed, paused, cut off, with bad disks and clocks"
-	@echo "make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  hours of it: docs/soak.txt"
+	@echo "make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  hours of it: docs/reference/performance.md"
 	@echo "make backup-test [OBJECTS=20000]  a cluster lost and restored, with daemons killed while it is"
 	@echo "make clients [ONLY=x]           programs of Debian at work on a keyring, beside SoftHSM; some while the leader dies"
 	@echo "make lint                       include rules, words, function length, clang-tidy, cppcheck"

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-plot`: runs bench/peers.sh, keeps its lines in docs/reference/bench.txt and draws
+# `make bench-plot`: runs bench/peers.sh, keeps its lines in bench/results.txt and draws
 # them as docs/reference/bench.svg. DRAW_ONLY=1: draws the lines that are there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ -z "${DRAW_ONLY:-}" ]; then
-    bench/peers.sh | tee docs/bench.new
-    grep -q '^bench etcd_put_leader ' docs/bench.new || { echo "error: the run was not whole; make bench-peers says why" >&2; exit 1; }
-    mv docs/bench.new docs/reference/bench.txt
+    bench/peers.sh | tee bench/results.new
+    grep -q '^bench etcd_put_leader ' bench/results.new || { echo "error: the run was not whole; make bench-peers says why" >&2; exit 1; }
+    mv bench/results.new bench/results.txt
 fi
 data=$(mktemp)
-trap 'rm -f "$data" docs/bench.new' EXIT
-python3 - docs/reference/bench.txt >"$data" <<'PY'
+trap 'rm -f "$data" bench/results.new' EXIT
+python3 - bench/results.txt >"$data" <<'PY'
 import re, sys
 rows = {}
 for l in open(sys.argv[1]):
@@ -27,6 +27,6 @@ for w in names:
     etcd = rows[best] if w == "create_p256" else none
     print('"%s"' % names[w], us[0], soft[0], etcd[0], us[2], us[1], soft[1], etcd[1])
 PY
-title=$(sed -n 's/^machine: //p' docs/reference/bench.txt)
+title=$(sed -n 's/^machine: //p' bench/results.txt)
 gnuplot -e "data='$data'; title='$title'; picture='docs/reference/bench.svg'" bench/plot.gp
 echo "docs/reference/bench.svg"

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libringkeep: keyrings of a Ringkeep cluster from C.
+/* libringkeep: the C API for the keyrings of a Ringkeep cluster. docs/reference/c-api.md has an
+ * overview and an example.
  *
- * One ringkeep_client is one registered client of one cluster, or of up to ten where the
- * configuration names several; a keyring's id says which.
- * Safe from many threads; starts none of its own. After fork the child must not
- * use the parent's client: ringkeep_forked() drops its sockets without writing.
+ * A ringkeep_client is one registered client of a cluster, or of up to ten clusters if the
+ * configuration names several; the keyring id selects the cluster. A client is thread-safe and
+ * starts no threads. After fork, the child must not use the parent's client except to call
+ * ringkeep_forked().
  *
- * Every call chooses the live member of the client's affinity group with the least
- * load, and goes once through all members, at most 20 s in all (LIMIT_CALL_MS), before
- * it fails. Uses of keys that are long unanswered are asked of a second member, too.
- * Writes carry a request id and are executed at most once. A login keeps a
- * ticket, never a password; another member is shown the ticket.
+ * Each call goes to the least loaded live member of the client's affinity group. On failure it
+ * tries every member once, for at most 20 s in total. If a key operation is slow, it is also sent
+ * to a second member. Writes carry a request id and execute at most once. A login keeps a ticket,
+ * never the password, and presents it to other members on failover.
  *
- * Passwords are wiped from the library's memory when the call ends; the caller's
- * copy is the caller's. Errors are enum err numbers (ringkeep_error_text). */
+ * The library wipes its copy of a password when the call returns; the caller must wipe its own.
+ * Functions return RINGKEEP_OK or an error number (see ringkeep_error_text). ERR_X in these
+ * comments is the error X of docs/reference/errors.md. */
 #ifndef RINGKEEP_H
 #define RINGKEEP_H
 
@@ -29,72 +30,74 @@ extern "C" {
 
 struct ringkeep_client;
 
-/* Errors that a program acts on; all others are for people (ringkeep_error_text). */
+/* Errors that an application can handle. Report all others with ringkeep_error_text. */
 #define RINGKEEP_OK 0
-#define RINGKEEP_ERR_NOTFOUND 8 /* or not this client's */
+#define RINGKEEP_ERR_NOTFOUND 8 /* or not accessible to this client */
 #define RINGKEEP_ERR_EXISTS 9
 #define RINGKEEP_ERR_TOO_LARGE 11
-#define RINGKEEP_ERR_NO_QUORUM 13       /* a write or login: no majority of the members answers */
-#define RINGKEEP_ERR_UNKNOWN_OUTCOME 14 /* a write: it may have been done; look it up */
-#define RINGKEEP_ERR_BUSY 16            /* of a queue: poll first */
+#define RINGKEEP_ERR_NO_QUORUM 13       /* a write or login found no majority */
+#define RINGKEEP_ERR_UNKNOWN_OUTCOME 14 /* the write may have succeeded; check its result */
+#define RINGKEEP_ERR_BUSY 16            /* from a queue: poll before submitting more */
 #define RINGKEEP_ERR_TIMEOUT 17
-#define RINGKEEP_ERR_UNREACHABLE 18 /* no member */
+#define RINGKEEP_ERR_UNREACHABLE 18 /* no member is reachable */
 #define RINGKEEP_ERR_LOGIN_REQUIRED 22
 #define RINGKEEP_ERR_PIN_INCORRECT 23
 #define RINGKEEP_ERR_PIN_LOCKED 24
 #define RINGKEEP_ERR_PIN_MUST_CHANGE 25
 #define RINGKEEP_ERR_SIGNATURE_INVALID 37
 
-/* Role numbers of a keyring. */
+/* Keyring roles: Keyring Security Officer, Keyring Crypto Officer, Limited Crypto Officer and
+ * Crypto User. */
 #define RINGKEEP_ROLE_KRSO 5u
 #define RINGKEEP_ROLE_KRCO 6u
 #define RINGKEEP_ROLE_LCO 7u
 #define RINGKEEP_ROLE_CU 8u
 
-/* flags of what sets a password: tickets of before end, those of all roles of the keyring. */
+/* Flag for functions that set a password: also end the existing logins of all the keyring's
+ * roles. */
 #define RINGKEEP_END_SESSIONS 1u
 
 struct ringkeep_role {
     unsigned role;
-    bool must_change;    /* its password, before anything else */
-    bool locked;         /* no try is taken until somebody sets it anew */
-    bool resettable;     /* and somebody can: KRSO for the KRCO, KRCO for LCO and CU */
-    bool tried;          /* a wrong password since the last right one */
-    unsigned tries_left; /* before the lock, or before pauses begin */
-    uint64_t wait_s;     /* until the next try is taken */
+    bool must_change;    /* the password must be changed before use */
+    bool locked;         /* logins are refused until the password is reset */
+    bool resettable;     /* the KRSO can reset the KRCO; the KRCO can reset LCO and CU */
+    bool tried;          /* a login has failed since the last successful one */
+    unsigned tries_left; /* attempts left before the lockout or the delays begin */
+    uint64_t wait_s;     /* seconds until the next attempt is accepted */
 };
 
 struct ringkeep_slot {
-    uint64_t slot; /* stable number of this keyring for this client: the cluster's number in the
-                      configuration times 10,000,000, and the order of assignment there */
+    uint64_t slot; /* stable for this client: the cluster's number in the configuration times
+                      10,000,000, plus the sequence number of the assignment */
     uint8_t keyring_id[16];
     char label[33];
-    bool active; /* its first password has been changed */
+    bool active; /* the initial password has been changed */
     bool strict;
 };
 
 struct ringkeep_object {
     uint8_t object_id[16];
-    uint64_t handle; /* stable, replicated; 0 for a session object */
+    uint64_t handle; /* stable and the same on all members; 0 for a session object */
     bool is_private;
-    const uint8_t *attributes; /* ringkeep_get reads them */
+    const uint8_t *attributes; /* read with ringkeep_get */
     size_t attributes_size;
-    const uint8_t *blob; /* session objects: sealed, hold it while you need the key */
+    const uint8_t *blob; /* a sealed session object; keep a copy to use the key */
     size_t blob_size;
 };
 
-/* A key for an operation: by id (blob NULL), or a session object's blob. */
+/* Identifies a key: a stored key by object_id (with blob NULL), or a session key by its blob. */
 struct ringkeep_key {
     const uint8_t *object_id; /* 16 bytes */
     const uint8_t *blob;
     size_t blob_size;
-    const uint8_t *authorization; /* 16 bytes of ringkeep_key_authorize or ringkeep_context_login,
-                                     for a key that wants one; NULL: none */
+    const uint8_t *authorization; /* 16 bytes from ringkeep_key_authorize or ringkeep_context_login
+                                     if the key requires it, otherwise NULL */
 };
 
-/* -- templates and parameters -----------------------------------------------------------
- * Bytes that these functions make grow as needed: begin with { 0 }, end with
- * ringkeep_data_free, which wipes them. Numbers are those of PKCS#11 (CKA_, CKM_, CKG_, CKD_). */
+/* Templates and mechanism parameters are built in a ringkeep_data, which grows as needed.
+ * Initialize it with { 0 } and release it with ringkeep_data_free, which wipes it. Constants are
+ * those of PKCS#11 (CKA_, CKM_, CKG_, CKD_). */
 struct ringkeep_data {
     uint8_t *data;
     size_t size;
@@ -102,7 +105,7 @@ struct ringkeep_data {
 };
 RINGKEEP_API void ringkeep_data_free(struct ringkeep_data *d);
 
-/* A template's attribute, set or replaced. */
+/* Each ringkeep_put function adds an attribute to a template, or replaces its value. */
 RINGKEEP_API int ringkeep_put(struct ringkeep_data *list,
                               uint32_t attribute,
                               const void *value,
@@ -111,13 +114,15 @@ RINGKEEP_API int ringkeep_put_number(struct ringkeep_data *list,
                                      uint32_t attribute,
                                      uint64_t value);
 RINGKEEP_API int ringkeep_put_flag(struct ringkeep_data *list, uint32_t attribute, bool value);
-/* One of an object's: numbers are 8 bytes, little-endian, flags one. ERR_NOTFOUND. */
+/* Reads an attribute of an object, or returns ERR_NOTFOUND. Numbers are 8 bytes, little-endian;
+ * flags are one byte. */
 RINGKEEP_API int ringkeep_get(const struct ringkeep_object *object,
                               uint32_t attribute,
                               const uint8_t **value,
                               size_t *size);
 
-/* Each replaces what *out held. iv_size 0: the core makes the IV, the ciphertext ends with it. */
+/* Each ringkeep_parameter function replaces the contents of *out. For GCM with iv_size 0, the core
+ * generates the IV and appends it to the ciphertext. */
 RINGKEEP_API int ringkeep_parameter_gcm(struct ringkeep_data *out,
                                         const void *iv,
                                         size_t iv_size,
@@ -145,7 +150,8 @@ RINGKEEP_API int ringkeep_parameter_hkdf(struct ringkeep_data *out,
                                          size_t salt_size,
                                          const void *info,
                                          size_t info_size);
-/* Of ML-DSA and SLH-DSA, which take none at all, too. hedge: CKH_; context: 255 bytes at most. */
+/* Builds the optional parameter of ML-DSA and SLH-DSA. hedge is a CKH_ constant, and context has at
+ * most 255 bytes. */
 RINGKEEP_API int ringkeep_parameter_signing(struct ringkeep_data *out,
                                             uint64_t hedge,
                                             const void *context,
@@ -153,9 +159,8 @@ RINGKEEP_API int ringkeep_parameter_signing(struct ringkeep_data *out,
 
 enum ringkeep_operation { RINGKEEP_SIGN, RINGKEEP_VERIFY, RINGKEEP_ENCRYPT, RINGKEEP_DECRYPT };
 
-/* -- many arguments ---------------------------------------------------------------------
- * A function of many arguments has a form NAME_with that takes them in one struct. The fields
- * have the arguments' names, and what is left out is zero. */
+/* A function with many arguments also has a form NAME_with that takes them in one of these structs.
+ * The fields are named after the arguments, and unused fields are zero. */
 struct ringkeep_use { /* ringkeep_operate */
     enum ringkeep_operation operation;
     struct ringkeep_key key;
@@ -210,16 +215,18 @@ struct ringkeep_derivation { /* ringkeep_derive, ringkeep_encapsulate */
     bool token;
 };
 
-/* path NULL: RINGKEEP_CONF, then ~/.config/ringkeep/client.conf, then
- * /etc/ringkeep/client.conf (the variable is ignored under AT_SECURE). Connects
- * nowhere yet. On failure *text (static, thread-local) says why. */
+/* Reads the configuration and creates a client, without connecting. If path is NULL, it uses
+ * RINGKEEP_CONF (ignored under AT_SECURE), then ~/.config/ringkeep/client.conf, then
+ * /etc/ringkeep/client.conf. On failure, *text points to the reason in static, thread-local
+ * storage. */
 RINGKEEP_API int ringkeep_open(const char *path, struct ringkeep_client **out, const char **text);
 RINGKEEP_API void ringkeep_close(struct ringkeep_client *c); /* ends sessions, wipes tickets */
 RINGKEEP_API void ringkeep_forked(
-    struct ringkeep_client *c); /* in the child: frees without a byte sent */
+    struct ringkeep_client *c); /* in a child process: frees c without sending anything */
 RINGKEEP_API const char *ringkeep_error_text(int error);
 
-/* Fills up to capacity, *count is the whole number. */
+/* Lists the keyrings assigned to this client. Fills up to capacity entries and sets *count to the
+ * total. */
 RINGKEEP_API int ringkeep_slots(struct ringkeep_client *c,
                                 struct ringkeep_slot *out,
                                 size_t capacity,
@@ -239,41 +246,43 @@ RINGKEEP_API int ringkeep_change_password(struct ringkeep_client *c,
                                           const void *new_password,
                                           size_t new_size,
                                           unsigned flags);
-/* By right of the login that is held: KRSO (dual identity) makes or resets the KRCO, KRCO
- * makes or resets LCO and CU. The new password must be changed at its first use (HSM
- * policy 21). ERR_REFUSED: the keyring allows no reset. */
+/* Creates a role or resets its password, authorized by the current login: the KRSO manages the KRCO
+ * (in dual identity), and the KRCO manages LCO and CU. The new password must be changed at first
+ * use (HSM policy 21, force_change). Returns ERR_REFUSED if the keyring does not allow resets. */
 RINGKEEP_API int ringkeep_set_role(struct ringkeep_client *c,
                                    const uint8_t keyring_id[16],
                                    unsigned role,
                                    const void *password,
                                    size_t size,
                                    unsigned flags);
-RINGKEEP_API int ringkeep_remove_role(struct ringkeep_client *c,
-                                      const uint8_t keyring_id[16],
-                                      unsigned role); /* LCO, CU; all sessions of the keyring end */
-/* Fills up to capacity, *count is the whole number. Without a login, too. */
+RINGKEEP_API int ringkeep_remove_role(
+    struct ringkeep_client *c,
+    const uint8_t keyring_id[16],
+    unsigned role); /* LCO or CU; ends all the keyring's sessions */
+/* Lists the keyring's roles; no login is required. Fills up to capacity entries and sets *count to
+ * the total. */
 RINGKEEP_API int ringkeep_roles(struct ringkeep_client *c,
                                 const uint8_t keyring_id[16],
                                 struct ringkeep_role *out,
                                 size_t capacity,
                                 size_t *count);
-/* As KRSO, whose password it takes once more, where keyring policy 51 lets it: destroys all
- * objects and roles but the KRSO. */
+/* Destroys all objects and all roles except the KRSO. Requires a KRSO login, the KRSO password and
+ * keyring policy 51 (token_functions). */
 RINGKEEP_API int ringkeep_init_token(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      const void *password,
                                      size_t size,
                                      const char *label);
-/* True while a ticket for the keyring is held that no member has refused. */
+/* Returns true while the client holds a ticket for the keyring that no member has refused. */
 RINGKEEP_API bool ringkeep_logged_in(struct ringkeep_client *c, const uint8_t keyring_id[16]);
 
-/* Calls cb for every object of the keyring that this client may see (public ones
- * without login); from a cache that gets what changed since. cb runs
- * without locks held and may call other functions; what it gets is valid during the
- * call. Return false to stop. */
+/* Receives one object, which is valid only during the call. It runs with no locks held and may call
+ * other library functions. Return false to stop. */
 typedef bool (*ringkeep_object_cb)(void *arg, const struct ringkeep_object *object);
-/* ..._linearizable: what anybody was told before this call is among them, whoever wrote
- * it where: a question to a majority, ERR_NO_QUORUM without one. */
+/* ringkeep_find calls cb for every object that this client may see (only public ones without a
+ * login), from a cache that it updates incrementally. ringkeep_find_linearizable also guarantees to
+ * reflect every write acknowledged before the call, to any client on any member. It requires a
+ * majority, and returns ERR_NO_QUORUM without one. */
 RINGKEEP_API int ringkeep_find_linearizable(struct ringkeep_client *c,
                                             const uint8_t keyring_id[16],
                                             ringkeep_object_cb cb,
@@ -282,31 +291,33 @@ RINGKEEP_API int ringkeep_find(struct ringkeep_client *c,
                                const uint8_t keyring_id[16],
                                ringkeep_object_cb cb,
                                void *arg);
-/* The same for the objects that have every attribute of the template (ringkeep_put). With a
- * CKA_LABEL or CKA_ID in it the member uses its index, and the cost does not depend on the size of
- * the keyring. A member without an index of the keyring is asked for all objects. */
+/* Like ringkeep_find, for the objects that have every attribute of the template (ringkeep_put). If
+ * the template has CKA_LABEL or CKA_ID, the member uses its index, so the cost does not depend on
+ * the keyring's size. If the member has not indexed the keyring, all objects are fetched. */
 RINGKEEP_API int ringkeep_find_matching(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
                                         const void *template_tlv,
                                         size_t template_size,
                                         ringkeep_object_cb cb,
                                         void *arg);
-/* The same for the object with this object id; cb is not called if there is none. */
+/* Like ringkeep_find, for one object id. cb is not called if the object does not exist. */
 RINGKEEP_API int ringkeep_find_object(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const uint8_t object_id[16],
                                       ringkeep_object_cb cb,
                                       void *arg);
-/* ringkeep_find without the cache, in constant memory: cb gets the objects by ascending handle as
- * they arrive, so it may have been called when an error is returned. */
+/* Like ringkeep_find, but without the cache and in constant memory. cb receives the objects in
+ * ascending handle order as they arrive, so it may have been called even if an error is
+ * returned. */
 RINGKEEP_API int ringkeep_list(struct ringkeep_client *c,
                                const uint8_t keyring_id[16],
                                bool linearizable,
                                ringkeep_object_cb cb,
                                void *arg);
 
-/* Templates are what ringkeep_put makes. token=false makes session objects: their blobs
- * come to cb. cb is called for each object made (the public one of a pair last). */
+/* Generates a key or key pair from templates built with ringkeep_put. cb is called for each new
+ * object, with the public key of a pair last. With token false, the keys are session objects and cb
+ * receives their blobs. */
 RINGKEEP_API int ringkeep_generate(struct ringkeep_client *c,
                                    const uint8_t keyring_id[16],
                                    uint64_t mechanism,
@@ -322,11 +333,14 @@ RINGKEEP_API int ringkeep_generate_with(struct ringkeep_client *c,
                                         const struct ringkeep_keygen_params *with,
                                         ringkeep_object_cb cb,
                                         void *arg);
-/* The template names class, type and curve; material is the key, numbers big-endian and
- * padded on the left. RSA of k bytes: n k, e 8, d k, then p q dp dq qi, half of k each. EC:
- * the private number, then the point as 04 X Y. Edwards and Montgomery curves: private, public.
- * ML-KEM, ML-DSA: the seed; SLH-DSA: the private key; behind it the public key, or nothing.
- * Secret keys: the bytes. Sealed to a core in this process: no daemon sees it. */
+/* Imports a key. The template gives its class, type and curve. The library seals the material to a
+ * core, so no daemon sees it. Numbers in the material are big-endian and padded on the left:
+ *   RSA of k bytes       n (k), e (8), d (k), then p, q, dp, dq, qi (k/2 each)
+ *   EC                   the private scalar, then the point as 04 X Y
+ *   Edwards, Montgomery  the private key, then the public key
+ *   ML-KEM, ML-DSA       the seed, optionally followed by the public key
+ *   SLH-DSA              the private key, optionally followed by the public key
+ *   secret keys          the key bytes */
 RINGKEEP_API int ringkeep_import(struct ringkeep_client *c,
                                  const uint8_t keyring_id[16],
                                  const void *template_tlv,
@@ -341,7 +355,7 @@ RINGKEEP_API int ringkeep_import_with(struct ringkeep_client *c,
                                       const struct ringkeep_material *with,
                                       ringkeep_object_cb cb,
                                       void *arg);
-/* Certificates, public keys, data: stored without secrecy. */
+/* Stores a certificate, public key or data object. It is not kept confidential. */
 RINGKEEP_API int ringkeep_create_public(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
                                         const void *template_tlv,
@@ -359,10 +373,10 @@ RINGKEEP_API int ringkeep_destroy(struct ringkeep_client *c,
                                   const uint8_t keyring_id[16],
                                   const uint8_t object_id[16]);
 
-/* parameter: what ringkeep_parameter_ gives for the mechanism; the IV itself for AES-CBC,
- * nothing for most others. out receives up to *out_size bytes; on
- * ERR_TOO_LARGE *out_size says how many are needed. VERIFY takes signature, gives
- * nothing back. */
+/* Signs, verifies, encrypts or decrypts. parameter is the result of the mechanism's
+ * ringkeep_parameter function, the IV for AES-CBC, and empty for most others. out receives up to
+ * *out_size bytes; on ERR_TOO_LARGE, *out_size is the size required. RINGKEEP_VERIFY reads
+ * signature and produces no output. */
 RINGKEEP_API int ringkeep_operate(struct ringkeep_client *c,
                                   const uint8_t keyring_id[16],
                                   enum ringkeep_operation operation,
@@ -381,27 +395,27 @@ RINGKEEP_API int ringkeep_operate_with(struct ringkeep_client *c,
                                        const struct ringkeep_use *with,
                                        void *out,
                                        size_t *out_size);
-/* A message of your own, of 1 to 256 bytes, for the audit log of the member that answers
- * (docs/operations/audit.md). Wants a login. Each client may write 32 a second: RINGKEEP_ERR_BUSY.
- */
+/* Writes a message of 1 to 256 bytes to the audit log of the responding member
+ * (docs/operations/audit.md). Requires a login. Returns RINGKEEP_ERR_BUSY above 32 messages per
+ * second and client. */
 RINGKEEP_API int ringkeep_audit_note(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      const void *text,
                                      size_t size);
 RINGKEEP_API int ringkeep_random(struct ringkeep_client *c, void *out, size_t size);
-/* This client's certificate anew, of the same key, by right of the one that it has: DER, *out_size
- * is the room in out first (4,096 bytes suffice). Write it where the old one lies. */
+/* Renews this client's certificate for the same key, authenticated by the current certificate. out
+ * receives it in DER; set *out_size to the capacity of out (4,096 bytes suffice). The caller must
+ * replace the certificate file. */
 RINGKEEP_API int ringkeep_renew(struct ringkeep_client *c, void *out, size_t *out_size);
 
-/* -- policies (docs/reference/policies.md) ------------------------------------------------------
- * Values by number. Whoever has a session sees them; the KRSO sets those of its
- * keyring. A dry run judges and changes nothing. What destroys the keyring's keys
- * wants the word that the dry run of the same changes gave. */
+/* Policies (docs/reference/policies.md) are indexed by number. Any session can read them, and the
+ * KRSO sets those of its keyring. A dry run evaluates the changes without applying them. A change
+ * that destroys keys requires the confirmation code (`word`) from a dry run of the same changes. */
 #define RINGKEEP_POLICIES 64u
 struct ringkeep_policies {
-    uint32_t core[RINGKEEP_POLICIES];      /* of the member asked */
-    uint32_t keyring[RINGKEEP_POLICIES];   /* as set */
-    uint32_t effective[RINGKEEP_POLICIES]; /* as that core bounds them */
+    uint32_t core[RINGKEEP_POLICIES];      /* HSM policies of the responding member */
+    uint32_t keyring[RINGKEEP_POLICIES];   /* as configured */
+    uint32_t effective[RINGKEEP_POLICIES]; /* as restricted by that core */
 };
 struct ringkeep_policy {
     unsigned number;
@@ -416,13 +430,13 @@ struct ringkeep_policy_verdict {
 struct ringkeep_policy_judgement {
     unsigned count;
     struct ringkeep_policy_verdict row[RINGKEEP_POLICIES];
-    char word[9];          /* "": nothing is destroyed */
-    uint64_t object_count; /* of the keyring */
+    char word[9];          /* confirmation code; empty if nothing is destroyed */
+    uint64_t object_count; /* objects in the keyring */
 };
 RINGKEEP_API int ringkeep_policies(struct ringkeep_client *c,
                                    const uint8_t keyring_id[16],
                                    struct ringkeep_policies *out);
-/* changes: each number once. word: NULL for none. */
+/* changes names each policy at most once. word is the confirmation code, or NULL. */
 RINGKEEP_API int ringkeep_set_policies(struct ringkeep_client *c,
                                        const uint8_t keyring_id[16],
                                        const struct ringkeep_policy *changes,
@@ -431,10 +445,9 @@ RINGKEEP_API int ringkeep_set_policies(struct ringkeep_client *c,
                                        bool dry_run,
                                        struct ringkeep_policy_judgement *out);
 
-/* -- many calls in flight ---------------------------------------------------------
- * A queue carries calls of one keyring, at most `depth` at a time. What is asked or answered
- * together travels together. It belongs to one thread at a time and has none of its own: all
- * happens inside ringkeep_queue_poll, callbacks too.
+/* A queue runs up to `depth` asynchronous calls on one keyring, and batches their requests and
+ * responses. It belongs to one thread at a time and starts none: all work, including callbacks,
+ * happens in ringkeep_queue_poll.
  *
  *   ringkeep_queue_open(c, keyring, 64, 0, &q);
  *   while (work is left or ringkeep_queue_pending(q) > 0) {
@@ -442,18 +455,17 @@ RINGKEEP_API int ringkeep_set_policies(struct ringkeep_client *c,
  *       ringkeep_queue_poll(q, 1000);
  *   }
  *
- * Calls mean and fail as the synchronous ones do. One that its first member cannot
- * answer (dead, silent, sealed, behind) goes on at another, a write with the same
- * request id. What the arguments point at must stay as it is until the call's callback.
+ * Calls have the same results and errors as their synchronous forms. If a member is down, silent,
+ * sealed or behind, the call fails over to another; a write keeps its request id. Memory that the
+ * arguments point to must not change until the call's callback runs.
  *
- * In an event loop of the program's own: wait for ringkeep_queue_fd to be readable, at
- * most 20 ms while calls are under way, then poll with a timeout of 0, which waits for
- * nothing but the name of a member's host. */
+ * In your own event loop, wait until ringkeep_queue_fd is readable, but at most 20 ms while calls
+ * are pending. Then poll with a timeout of 0, which blocks only to resolve a member's host name. */
 struct ringkeep_queue;
 
-/* Called once for each call that was taken, with the call's error. data: what came
- * out of an operation. objects: what was made, as ringkeep_generate shows it.
- * Valid during the callback, which may submit more but not poll or close. */
+/* Passed to the callback, which runs once for each accepted call. data is the output of an
+ * operation, and objects are the new objects as in ringkeep_generate. Both are valid only during
+ * the callback. The callback may submit more calls, but must not poll or close the queue. */
 struct ringkeep_result {
     int error;
     const uint8_t *data;
@@ -463,17 +475,17 @@ struct ringkeep_result {
 };
 typedef void (*ringkeep_done_cb)(void *arg, const struct ringkeep_result *result);
 
-/* depth: 1 to 1024. members: over how many the calls are spread, 0 for all. */
+/* depth is 1 to 1024. members is the number of members to spread calls over, or 0 for all. */
 RINGKEEP_API int ringkeep_queue_open(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      unsigned depth,
                                      unsigned members,
                                      struct ringkeep_queue **out);
-/* Calls under way end with ERR_CANCELLED (a write may have been done). Before
- * ringkeep_close; a forked child leaves its parent's queues alone. */
+/* Completes pending calls with ERR_CANCELLED; a canceled write may still have succeeded. Call this
+ * before ringkeep_close. A forked child must not touch its parent's queues. */
 RINGKEEP_API void ringkeep_queue_close(struct ringkeep_queue *q);
-/* ERR_BUSY: depth calls are under way, poll first. Other errors: as the synchronous
- * call, and no callback follows. */
+/* These functions submit a call. ERR_BUSY means that `depth` calls are pending, so poll first.
+ * Other errors are those of the synchronous form. No callback follows an error. */
 RINGKEEP_API int ringkeep_queue_operate(struct ringkeep_queue *q,
                                         const struct ringkeep_use *use,
                                         ringkeep_done_cb cb,
@@ -486,20 +498,20 @@ RINGKEEP_API int ringkeep_queue_derive(struct ringkeep_queue *q,
                                        const struct ringkeep_derivation *with,
                                        ringkeep_done_cb cb,
                                        void *arg);
-/* Sends what was submitted, waits up to timeout_ms for answers where calls are under
- * way, calls back. Gives the number of calls that ended. */
+/* Sends the submitted calls, waits up to timeout_ms for responses if any are pending, and runs the
+ * callbacks. Returns the number of completed calls. */
 RINGKEEP_API unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms);
 RINGKEEP_API unsigned ringkeep_queue_pending(const struct ringkeep_queue *q);
-/* The queue's own descriptor: to be waited for, not read, nor closed. */
+/* Returns a descriptor to wait on. Do not read or close it. */
 RINGKEEP_API int ringkeep_queue_fd(const struct ringkeep_queue *q);
 
-/* -- many uses in one call ----------------------------------------------------------
- * ringkeep_operate for each item, up to 256 under way at a time; waits for all. Each item
- * gets its own error; the call's is the first of them, or why none was made. */
+/* ringkeep_operate_many runs ringkeep_operate for each item, up to 256 at a time, and waits for all
+ * of them. Each item receives its own error. The function returns the first of these errors, or the
+ * reason that no item was started. */
 struct ringkeep_item {
     struct ringkeep_use use;
-    void *out;       /* of out_size bytes; may be NULL for VERIFY */
-    size_t out_size; /* in: the room; out: the size of what came, also of what did not fit */
+    void *out;       /* out_size bytes; may be NULL for RINGKEEP_VERIFY */
+    size_t out_size; /* in: capacity; out: size of the result, even if it did not fit */
     int error;
 };
 RINGKEEP_API int ringkeep_operate_many(struct ringkeep_client *c,
@@ -507,9 +519,10 @@ RINGKEEP_API int ringkeep_operate_many(struct ringkeep_client *c,
                                        struct ringkeep_item *items,
                                        size_t count);
 
-/* -- keys from keys (docs/reference/objects.md) ---------------------------------------------- */
+/* Wrapping, derivation and object changes. docs/reference/objects.md has the rules. */
 
-/* key->authorization is not looked at, that of `by` is. out, out_size as for operate. */
+/* Wraps key with the key `by`. It uses by->authorization and ignores key->authorization. out and
+ * out_size work as in ringkeep_operate. */
 RINGKEEP_API int ringkeep_wrap(struct ringkeep_client *c,
                                const uint8_t keyring_id[16],
                                const struct ringkeep_key *by,
@@ -558,9 +571,9 @@ RINGKEEP_API int ringkeep_derive_with(struct ringkeep_client *c,
                                       const struct ringkeep_derivation *with,
                                       ringkeep_object_cb cb,
                                       void *arg);
-/* A new secret key for two: for this client, and for whoever has the private key of the public
- * one (with->base), by ringkeep_decapsulate of what comes to out: 1,568 bytes at most. Needs
- * members with OpenSSL 3.5; ERR_ABILITY says that one has an older one. */
+/* Creates a shared secret key from the public key with->base. out receives the ciphertext (at most
+ * 1,568 bytes), from which the private key's holder gets the same secret with ringkeep_decapsulate.
+ * Returns ERR_ABILITY if a member's OpenSSL is older than 3.5. */
 RINGKEEP_API int ringkeep_encapsulate(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const struct ringkeep_derivation *with,
@@ -568,13 +581,14 @@ RINGKEEP_API int ringkeep_encapsulate(struct ringkeep_client *c,
                                       size_t *out_size,
                                       ringkeep_object_cb cb,
                                       void *arg);
-/* with->wrapped: what was sent. A wrong one gives another secret, no error. */
+/* with->wrapped is the ciphertext. A wrong ciphertext yields a different secret, not an error. */
 RINGKEEP_API int ringkeep_decapsulate(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const struct ringkeep_unwrapping *with,
                                       ringkeep_object_cb cb,
                                       void *arg);
-/* Of any object; the template says what is to be otherwise, and only towards less. */
+/* Copies any object. The template gives the attributes to change, and can only restrict the
+ * copy. */
 RINGKEEP_API int ringkeep_copy(struct ringkeep_client *c,
                                const uint8_t keyring_id[16],
                                const struct ringkeep_key *object,
@@ -583,7 +597,8 @@ RINGKEEP_API int ringkeep_copy(struct ringkeep_client *c,
                                bool token,
                                ringkeep_object_cb cb,
                                void *arg);
-/* Attributes of a stored object, or of a session object by its blob: its new blob comes to cb. */
+/* Changes attributes of a stored or session object. For a session object, cb receives the new
+ * blob. */
 RINGKEEP_API int ringkeep_change(struct ringkeep_client *c,
                                  const uint8_t keyring_id[16],
                                  const struct ringkeep_key *key,
@@ -594,28 +609,31 @@ RINGKEEP_API int ringkeep_change(struct ringkeep_client *c,
 RINGKEEP_API int ringkeep_destroy_key(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const struct ringkeep_key *key);
-/* CKA_VALUE of what may be told; sealed by the core for this login, no daemon sees it. */
+/* Returns the CKA_VALUE of a readable object. The core seals it to this login, so no daemon sees
+ * it. */
 RINGKEEP_API int ringkeep_reveal(struct ringkeep_client *c,
                                  const uint8_t keyring_id[16],
                                  const struct ringkeep_key *key,
                                  void *out,
                                  size_t *out_size);
-/* KRSO: whether the key may wrap what insists on a trusted one. */
+/* Sets whether the key may wrap keys that have CKA_WRAP_WITH_TRUSTED. Requires a KRSO login. */
 RINGKEEP_API int ringkeep_trust(struct ringkeep_client *c,
                                 const uint8_t keyring_id[16],
                                 const uint8_t object_id[16],
                                 bool trusted);
 
-/* -- keys that want more than a login ------------------------------------------------- */
+/* Keys that require authorization in addition to a login. */
 
-/* Gives a key data of its own, or its owner's new ones (key->authorization), or none. */
+/* Sets, replaces or (with empty data) removes a key's authorization data. Replacing or removing it
+ * requires key->authorization. */
 RINGKEEP_API int ringkeep_key_assign(struct ringkeep_client *c,
                                      const uint8_t keyring_id[16],
                                      const struct ringkeep_key *key,
                                      const void *data,
                                      size_t size);
-/* Wrong data are counted, cluster-wide. Good for an hour at the member that compared, for
- * one use where the key is also always-authenticate; ringkeep_key_release ends it. */
+/* Checks a key's authorization data; failures are counted cluster-wide. The authorization is valid
+ * on the member that checked it, for an hour or until ringkeep_key_release. For an
+ * always-authenticate key it is valid for one use. */
 RINGKEEP_API int ringkeep_key_authorize(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
                                         const uint8_t object_id[16],
@@ -625,7 +643,7 @@ RINGKEEP_API int ringkeep_key_authorize(struct ringkeep_client *c,
 RINGKEEP_API int ringkeep_key_release(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const uint8_t authorization[16]);
-/* The password of the login once more, for one use of an always-authenticate key. */
+/* Checks the login's password again, to authorize one use of an always-authenticate key. */
 RINGKEEP_API int ringkeep_context_login(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
                                         const uint8_t object_id[16],
@@ -633,22 +651,21 @@ RINGKEEP_API int ringkeep_context_login(struct ringkeep_client *c,
                                         size_t size,
                                         uint8_t authorization[16]);
 
-/* -- where requests go --------------------------------------------------------------
- * What this client knows of the members now; nobody is asked. */
+/* The client's current view of a member. Reading it sends no request. */
 struct ringkeep_member {
-    unsigned cluster; /* its number in the configuration */
-    char name[65];    /* "": only its address is known */
+    unsigned cluster; /* the cluster's number in the configuration */
+    char name[65];    /* empty if only the address is known */
     char address[64];
-    bool in_map;         /* the cluster named it */
-    bool authorized;     /* as the cluster last said */
-    bool preferred;      /* of the client's affinity group, or it has none */
-    bool standby;        /* of it, to serve when no other of it does */
-    bool down;           /* no request goes there while another member lives */
-    uint64_t requests;   /* uses of keys, random, finds that it answered */
-    uint64_t latency_us; /* the mean of the last ones */
+    bool in_map;         /* listed by the cluster */
+    bool authorized;     /* unsealed, as last reported by the cluster */
+    bool preferred;      /* in the client's affinity group, or there is no group */
+    bool standby;        /* serves only if no other member of the group does */
+    bool down;           /* gets no requests while another member is up */
+    uint64_t requests;   /* key operations, random requests and searches served */
+    uint64_t latency_us; /* mean of recent requests */
 };
-/* Fills up to capacity, *count is the whole number. affinity: at the first cluster; 65 bytes or
- * NULL; "": none. */
+/* Fills up to capacity entries and sets *count to the total. affinity, if not NULL, is a 65-byte
+ * buffer that receives the client's affinity group in the first cluster, or "". */
 RINGKEEP_API int ringkeep_members(struct ringkeep_client *c,
                                   struct ringkeep_member *out,
                                   size_t capacity,
@@ -657,8 +674,8 @@ RINGKEEP_API int ringkeep_members(struct ringkeep_client *c,
 
 struct ringkeep_counters {
     uint64_t calls, retries, failovers, connections;
-    uint64_t resumed; /* of the connections: without a whole TLS handshake */
-    uint64_t hedges;  /* second tries beside a first one that was long in answering */
+    uint64_t resumed; /* connections that resumed a TLS session */
+    uint64_t hedges;  /* slow requests that were also sent to a second member */
 };
 RINGKEEP_API void ringkeep_counters(struct ringkeep_client *c, struct ringkeep_counters *out);
 

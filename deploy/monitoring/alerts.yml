@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Made of appliance/monitoring/metric.def, by deploy/monitoring/make.py.
+# Generated from appliance/monitoring/metric.def by deploy/monitoring/make.py.
 # The members are scraped as the job "ringkeep".
 groups:
   - name: ringkeep
@@ -9,194 +9,194 @@ groups:
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: The member does not answer"
-          runbook: monitoring.md#ringkeepdown
+          summary: "{{ $labels.instance }}: The member does not respond"
+          runbook: troubleshooting.md#ringkeepdown
       - alert: RingkeepNoMajority
         expr: ringkeep_voters_spare < 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: No majority of the voters answers, so nothing can be written"
-          runbook: monitoring.md#ringkeepnomajority
+          summary: "{{ $labels.instance }}: Quorum is lost, so writes have stopped"
+          runbook: troubleshooting.md#ringkeepnomajority
       - alert: RingkeepNoLeader
         expr: ringkeep_raft_has_leader < 1
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: The member knows no leader"
-          runbook: monitoring.md#ringkeepnoleader
+          summary: "{{ $labels.instance }}: The member has no leader"
+          runbook: troubleshooting.md#ringkeepnoleader
       - alert: RingkeepSealed
         expr: ringkeep_authorized < 1
         for: 120s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: The member may not use the keys: it serves no client"
-          runbook: monitoring.md#ringkeepsealed
+          summary: "{{ $labels.instance }}: The member is sealed and serves no clients"
+          runbook: troubleshooting.md#ringkeepsealed
       - alert: RingkeepCoreSilent
         expr: ringkeep_core_answering < 1
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: The core does not answer"
-          runbook: monitoring.md#ringkeepcoresilent
+          summary: "{{ $labels.instance }}: The core does not respond"
+          runbook: troubleshooting.md#ringkeepcoresilent
       - alert: RingkeepCoreUnfit
         expr: ringkeep_core_fit < 1
         for: 90s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: The core failed its self-test"
-          runbook: monitoring.md#ringkeepcoreunfit
+          runbook: troubleshooting.md#ringkeepcoreunfit
       - alert: RingkeepDiskFull
         expr: ringkeep_disk_shortage > 1
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: The disk is full: the member takes no entries"
-          runbook: monitoring.md#ringkeepdiskfull
+          summary: "{{ $labels.instance }}: The disk is full and the member refuses log entries"
+          runbook: troubleshooting.md#ringkeepdiskfull
       - alert: RingkeepAuditFull
         expr: ringkeep_audit_full_percent > 90
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: The audit log is nearly full: changes will stop"
-          runbook: monitoring.md#ringkeepauditfull
+          summary: "{{ $labels.instance }}: The audit log is nearly full and will soon block changes"
+          runbook: troubleshooting.md#ringkeepauditfull
       - alert: RingkeepInDoubt
         expr: ringkeep_state_in_doubt > 0
         for: 60s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: States differ and no majority says which is right"
-          runbook: monitoring.md#ringkeepindoubt
+          summary: "{{ $labels.instance }}: Members have diverged and no majority agrees on one state"
+          runbook: troubleshooting.md#ringkeepindoubt
       - alert: RingkeepNotReady
         expr: ringkeep_ready < 1
         for: 300s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: The member serves no clients"
-          runbook: monitoring.md#ringkeepnotready
+          summary: "{{ $labels.instance }}: The member is not serving clients"
+          runbook: troubleshooting.md#ringkeepnotready
       - alert: RingkeepMemberSilent
         expr: ringkeep_members_silent > 0
         for: 300s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: A member does not answer the others"
-          runbook: monitoring.md#ringkeepmembersilent
+          summary: "{{ $labels.instance }}: Another member is unreachable"
+          runbook: troubleshooting.md#ringkeepmembersilent
       - alert: RingkeepNoSpare
         expr: ringkeep_voters_spare < 1
         for: 900s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: If one more voter fails, nothing can be written"
-          runbook: monitoring.md#ringkeepnospare
+          summary: "{{ $labels.instance }}: One more voter failure will stop writes"
+          runbook: troubleshooting.md#ringkeepnospare
       - alert: RingkeepDiskLow
         expr: ringkeep_disk_shortage > 0
         for: 300s
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: The disk is nearly full"
-          runbook: monitoring.md#ringkeepdisklow
+          runbook: troubleshooting.md#ringkeepdisklow
       - alert: RingkeepAuditFills
         expr: ringkeep_audit_full_percent > 75
         for: 60s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: The audit log fills: its files are not written"
-          runbook: monitoring.md#ringkeepauditfills
+          summary: "{{ $labels.instance }}: The audit log is filling up because it is not being exported"
+          runbook: troubleshooting.md#ringkeepauditfills
       - alert: RingkeepStateDamaged
         expr: ringkeep_state_damaged > 0
         for: 0s
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: The member's copy of the state is damaged"
-          runbook: monitoring.md#ringkeepstatedamaged
+          runbook: troubleshooting.md#ringkeepstatedamaged
       - alert: RingkeepStale
         expr: ringkeep_state_stale_seconds > 3600
         for: 60s
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: The member has been cut off from the majority for an hour"
-          runbook: monitoring.md#ringkeepstale
+          runbook: troubleshooting.md#ringkeepstale
       - alert: RingkeepBehind
         expr: ringkeep_raft_lag_entries > 10000
         for: 300s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: The member does not keep up with the others"
-          runbook: monitoring.md#ringkeepbehind
+          summary: "{{ $labels.instance }}: The member is lagging behind the others"
+          runbook: troubleshooting.md#ringkeepbehind
       - alert: RingkeepClockWrong
         expr: ringkeep_clock_ahead_seconds > 30
         for: 300s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: Clocks differ"
-          runbook: monitoring.md#ringkeepclockwrong
+          summary: "{{ $labels.instance }}: Cluster time is ahead of the host's clock"
+          runbook: troubleshooting.md#ringkeepclockwrong
       - alert: RingkeepWorkerDied
         expr: increase(ringkeep_core_worker_deaths_total[10m]) > 0
         for: 0s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: A worker of the core died"
-          runbook: monitoring.md#ringkeepworkerdied
+          summary: "{{ $labels.instance }}: A core worker died"
+          runbook: troubleshooting.md#ringkeepworkerdied
       - alert: RingkeepLoginsRefused
         expr: increase(ringkeep_logins_refused_total[10m]) > 20
         for: 0s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: Many logins are refused"
-          runbook: monitoring.md#ringkeeploginsrefused
+          summary: "{{ $labels.instance }}: Many logins are being refused"
+          runbook: troubleshooting.md#ringkeeploginsrefused
       - alert: RingkeepKeyringLocked
         expr: ringkeep_keyrings_locked > 0
         for: 60s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: A keyring has a role that takes no password"
-          runbook: monitoring.md#ringkeepkeyringlocked
+          summary: "{{ $labels.instance }}: A keyring role is locked out"
+          runbook: troubleshooting.md#ringkeepkeyringlocked
       - alert: RingkeepCertificateEnds
         expr: ringkeep_certificate_server_seconds < 172800
         for: 600s
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: The member's certificate was not renewed"
-          runbook: monitoring.md#ringkeepcertificateends
+          runbook: troubleshooting.md#ringkeepcertificateends
       - alert: RingkeepCaEnds
         expr: ringkeep_certificate_ca_seconds < 7776000
         for: 600s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: The certificate of the cluster's CA ends within 90 days"
-          runbook: monitoring.md#ringkeepcaends
+          summary: "{{ $labels.instance }}: The cluster CA certificate expires within 90 days"
+          runbook: troubleshooting.md#ringkeepcaends
       - alert: RingkeepClientCertificateEnds
         expr: ringkeep_client_certificates_ending > 0
         for: 3600s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: The certificate of a client ends within 30 days"
-          runbook: monitoring.md#ringkeepclientcertificateends
+          summary: "{{ $labels.instance }}: A client certificate expires within 30 days"
+          runbook: troubleshooting.md#ringkeepclientcertificateends
       - alert: RingkeepDrillFailed
         expr: ringkeep_backup_drill_well < 1
         for: 0s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: The last drill did not bring the backup back"
-          runbook: monitoring.md#ringkeepdrillfailed
+          summary: "{{ $labels.instance }}: The last restore drill failed"
+          runbook: troubleshooting.md#ringkeepdrillfailed
       - alert: RingkeepBackupOld
         expr: ringkeep_backup_age_seconds > 691200
         for: 3600s
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: The member has made no backup for eight days"
-          runbook: monitoring.md#ringkeepbackupold
+          runbook: troubleshooting.md#ringkeepbackupold
       - alert: RingkeepBackupMissing
         expr: ringkeep_backup_missing > 0
         for: 3600s
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: The cluster has a recovery key but no backup"
-          runbook: monitoring.md#ringkeepbackupmissing
+          runbook: troubleshooting.md#ringkeepbackupmissing
       - alert: RingkeepBackupScheduleFailing
         expr: ringkeep_backup_schedule_failing > 0
         for: 900s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: Scheduled backups fail"
-          runbook: monitoring.md#ringkeepbackupschedulefailing
+          summary: "{{ $labels.instance }}: Scheduled backups are failing"
+          runbook: troubleshooting.md#ringkeepbackupschedulefailing

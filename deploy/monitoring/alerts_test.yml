@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Made of appliance/monitoring/metric.def, by deploy/monitoring/make.py: promtool test rules alerts_test.yml
+# Generated from appliance/monitoring/metric.def by deploy/monitoring/make.py: promtool test rules alerts_test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -14,7 +14,7 @@ tests:
         alertname: RingkeepDown
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member does not answer", runbook: "monitoring.md#ringkeepdown" }
+            exp_annotations: { summary: "m1:9410: The member does not respond", runbook: "troubleshooting.md#ringkeepdown" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_voters_spare{job="ringkeep",instance="m1:9410"}'
@@ -26,7 +26,7 @@ tests:
         alertname: RingkeepNoMajority
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: No majority of the voters answers, so nothing can be written", runbook: "monitoring.md#ringkeepnomajority" }
+            exp_annotations: { summary: "m1:9410: Quorum is lost, so writes have stopped", runbook: "troubleshooting.md#ringkeepnomajority" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_raft_has_leader{job="ringkeep",instance="m1:9410"}'
@@ -38,7 +38,7 @@ tests:
         alertname: RingkeepNoLeader
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member knows no leader", runbook: "monitoring.md#ringkeepnoleader" }
+            exp_annotations: { summary: "m1:9410: The member has no leader", runbook: "troubleshooting.md#ringkeepnoleader" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_authorized{job="ringkeep",instance="m1:9410"}'
@@ -50,7 +50,7 @@ tests:
         alertname: RingkeepSealed
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member may not use the keys: it serves no client", runbook: "monitoring.md#ringkeepsealed" }
+            exp_annotations: { summary: "m1:9410: The member is sealed and serves no clients", runbook: "troubleshooting.md#ringkeepsealed" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_core_answering{job="ringkeep",instance="m1:9410"}'
@@ -62,7 +62,7 @@ tests:
         alertname: RingkeepCoreSilent
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The core does not answer", runbook: "monitoring.md#ringkeepcoresilent" }
+            exp_annotations: { summary: "m1:9410: The core does not respond", runbook: "troubleshooting.md#ringkeepcoresilent" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_core_fit{job="ringkeep",instance="m1:9410"}'
@@ -74,7 +74,7 @@ tests:
         alertname: RingkeepCoreUnfit
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The core failed its self-test", runbook: "monitoring.md#ringkeepcoreunfit" }
+            exp_annotations: { summary: "m1:9410: The core failed its self-test", runbook: "troubleshooting.md#ringkeepcoreunfit" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_disk_shortage{job="ringkeep",instance="m1:9410"}'
@@ -86,7 +86,7 @@ tests:
         alertname: RingkeepDiskFull
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The disk is full: the member takes no entries", runbook: "monitoring.md#ringkeepdiskfull" }
+            exp_annotations: { summary: "m1:9410: The disk is full and the member refuses log entries", runbook: "troubleshooting.md#ringkeepdiskfull" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_audit_full_percent{job="ringkeep",instance="m1:9410"}'
@@ -98,7 +98,7 @@ tests:
         alertname: RingkeepAuditFull
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The audit log is nearly full: changes will stop", runbook: "monitoring.md#ringkeepauditfull" }
+            exp_annotations: { summary: "m1:9410: The audit log is nearly full and will soon block changes", runbook: "troubleshooting.md#ringkeepauditfull" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_state_in_doubt{job="ringkeep",instance="m1:9410"}'
@@ -110,7 +110,7 @@ tests:
         alertname: RingkeepInDoubt
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: States differ and no majority says which is right", runbook: "monitoring.md#ringkeepindoubt" }
+            exp_annotations: { summary: "m1:9410: Members have diverged and no majority agrees on one state", runbook: "troubleshooting.md#ringkeepindoubt" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_ready{job="ringkeep",instance="m1:9410"}'
@@ -122,7 +122,7 @@ tests:
         alertname: RingkeepNotReady
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member serves no clients", runbook: "monitoring.md#ringkeepnotready" }
+            exp_annotations: { summary: "m1:9410: The member is not serving clients", runbook: "troubleshooting.md#ringkeepnotready" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_members_silent{job="ringkeep",instance="m1:9410"}'
@@ -134,7 +134,7 @@ tests:
         alertname: RingkeepMemberSilent
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: A member does not answer the others", runbook: "monitoring.md#ringkeepmembersilent" }
+            exp_annotations: { summary: "m1:9410: Another member is unreachable", runbook: "troubleshooting.md#ringkeepmembersilent" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_voters_spare{job="ringkeep",instance="m1:9410"}'
@@ -146,7 +146,7 @@ tests:
         alertname: RingkeepNoSpare
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: If one more voter fails, nothing can be written", runbook: "monitoring.md#ringkeepnospare" }
+            exp_annotations: { summary: "m1:9410: One more voter failure will stop writes", runbook: "troubleshooting.md#ringkeepnospare" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_disk_shortage{job="ringkeep",instance="m1:9410"}'
@@ -158,7 +158,7 @@ tests:
         alertname: RingkeepDiskLow
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The disk is nearly full", runbook: "monitoring.md#ringkeepdisklow" }
+            exp_annotations: { summary: "m1:9410: The disk is nearly full", runbook: "troubleshooting.md#ringkeepdisklow" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_audit_full_percent{job="ringkeep",instance="m1:9410"}'
@@ -170,7 +170,7 @@ tests:
         alertname: RingkeepAuditFills
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The audit log fills: its files are not written", runbook: "monitoring.md#ringkeepauditfills" }
+            exp_annotations: { summary: "m1:9410: The audit log is filling up because it is not being exported", runbook: "troubleshooting.md#ringkeepauditfills" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_state_damaged{job="ringkeep",instance="m1:9410"}'
@@ -181,7 +181,7 @@ tests:
         alertname: RingkeepStateDamaged
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member's copy of the state is damaged", runbook: "monitoring.md#ringkeepstatedamaged" }
+            exp_annotations: { summary: "m1:9410: The member's copy of the state is damaged", runbook: "troubleshooting.md#ringkeepstatedamaged" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_state_stale_seconds{job="ringkeep",instance="m1:9410"}'
@@ -193,7 +193,7 @@ tests:
         alertname: RingkeepStale
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member has been cut off from the majority for an hour", runbook: "monitoring.md#ringkeepstale" }
+            exp_annotations: { summary: "m1:9410: The member has been cut off from the majority for an hour", runbook: "troubleshooting.md#ringkeepstale" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_raft_lag_entries{job="ringkeep",instance="m1:9410"}'
@@ -205,7 +205,7 @@ tests:
         alertname: RingkeepBehind
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member does not keep up with the others", runbook: "monitoring.md#ringkeepbehind" }
+            exp_annotations: { summary: "m1:9410: The member is lagging behind the others", runbook: "troubleshooting.md#ringkeepbehind" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_clock_ahead_seconds{job="ringkeep",instance="m1:9410"}'
@@ -217,7 +217,7 @@ tests:
         alertname: RingkeepClockWrong
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: Clocks differ", runbook: "monitoring.md#ringkeepclockwrong" }
+            exp_annotations: { summary: "m1:9410: Cluster time is ahead of the host's clock", runbook: "troubleshooting.md#ringkeepclockwrong" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_core_worker_deaths_total{job="ringkeep",instance="m1:9410"}'
@@ -228,7 +228,7 @@ tests:
         alertname: RingkeepWorkerDied
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: A worker of the core died", runbook: "monitoring.md#ringkeepworkerdied" }
+            exp_annotations: { summary: "m1:9410: A core worker died", runbook: "troubleshooting.md#ringkeepworkerdied" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_logins_refused_total{job="ringkeep",instance="m1:9410"}'
@@ -239,7 +239,7 @@ tests:
         alertname: RingkeepLoginsRefused
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: Many logins are refused", runbook: "monitoring.md#ringkeeploginsrefused" }
+            exp_annotations: { summary: "m1:9410: Many logins are being refused", runbook: "troubleshooting.md#ringkeeploginsrefused" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_keyrings_locked{job="ringkeep",instance="m1:9410"}'
@@ -251,7 +251,7 @@ tests:
         alertname: RingkeepKeyringLocked
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: A keyring has a role that takes no password", runbook: "monitoring.md#ringkeepkeyringlocked" }
+            exp_annotations: { summary: "m1:9410: A keyring role is locked out", runbook: "troubleshooting.md#ringkeepkeyringlocked" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_certificate_server_seconds{job="ringkeep",instance="m1:9410"}'
@@ -263,7 +263,7 @@ tests:
         alertname: RingkeepCertificateEnds
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member's certificate was not renewed", runbook: "monitoring.md#ringkeepcertificateends" }
+            exp_annotations: { summary: "m1:9410: The member's certificate was not renewed", runbook: "troubleshooting.md#ringkeepcertificateends" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_certificate_ca_seconds{job="ringkeep",instance="m1:9410"}'
@@ -275,7 +275,7 @@ tests:
         alertname: RingkeepCaEnds
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The certificate of the cluster's CA ends within 90 days", runbook: "monitoring.md#ringkeepcaends" }
+            exp_annotations: { summary: "m1:9410: The cluster CA certificate expires within 90 days", runbook: "troubleshooting.md#ringkeepcaends" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_client_certificates_ending{job="ringkeep",instance="m1:9410"}'
@@ -287,7 +287,7 @@ tests:
         alertname: RingkeepClientCertificateEnds
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The certificate of a client ends within 30 days", runbook: "monitoring.md#ringkeepclientcertificateends" }
+            exp_annotations: { summary: "m1:9410: A client certificate expires within 30 days", runbook: "troubleshooting.md#ringkeepclientcertificateends" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_drill_well{job="ringkeep",instance="m1:9410"}'
@@ -298,7 +298,7 @@ tests:
         alertname: RingkeepDrillFailed
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The last drill did not bring the backup back", runbook: "monitoring.md#ringkeepdrillfailed" }
+            exp_annotations: { summary: "m1:9410: The last restore drill failed", runbook: "troubleshooting.md#ringkeepdrillfailed" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_age_seconds{job="ringkeep",instance="m1:9410"}'
@@ -310,7 +310,7 @@ tests:
         alertname: RingkeepBackupOld
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The member has made no backup for eight days", runbook: "monitoring.md#ringkeepbackupold" }
+            exp_annotations: { summary: "m1:9410: The member has made no backup for eight days", runbook: "troubleshooting.md#ringkeepbackupold" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_missing{job="ringkeep",instance="m1:9410"}'
@@ -322,7 +322,7 @@ tests:
         alertname: RingkeepBackupMissing
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: The cluster has a recovery key but no backup", runbook: "monitoring.md#ringkeepbackupmissing" }
+            exp_annotations: { summary: "m1:9410: The cluster has a recovery key but no backup", runbook: "troubleshooting.md#ringkeepbackupmissing" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_schedule_failing{job="ringkeep",instance="m1:9410"}'
@@ -334,4 +334,4 @@ tests:
         alertname: RingkeepBackupScheduleFailing
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: Scheduled backups fail", runbook: "monitoring.md#ringkeepbackupschedulefailing" }
+            exp_annotations: { summary: "m1:9410: Scheduled backups are failing", runbook: "troubleshooting.md#ringkeepbackupschedulefailing" }

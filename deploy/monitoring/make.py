@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What others read of appliance/monitoring/metric.def: alert rules and their test, a dashboard,
-a MIB, the list in docs/operations/monitoring.md.
+"""Generates the alert rules and their test, the dashboard, the MIB and the metric and alert references from
+appliance/monitoring/metric.def.
 
-make.py          writes them anew
-make.py --check  exits 1 where one is not as it would be written
+make.py            writes the files
+make.py --check    exits 1 if a file is out of date
+make.py --queries  prints the dashboard's queries as rules, for promtool
 """
 import json
 import re
@@ -13,14 +14,16 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 TABLE = HERE.parents[1] / "appliance/monitoring/metric.def"
-PAGE = HERE.parents[1] / "docs/operations/monitoring.md"
-MADE = "of appliance/monitoring/metric.def, by deploy/monitoring/make.py"
+METRICS_PAGE = HERE.parents[1] / "docs/reference/metrics.md"
+ALERTS_PAGE = HERE.parents[1] / "docs/reference/alerts.md"
+RUNBOOK = HERE.parents[1] / "docs/operations/troubleshooting.md"
+MADE = "from appliance/monitoring/metric.def by deploy/monitoring/make.py"
 RISES_MINUTES = 10
 SIGNS = {"ABOVE": ">", "BELOW": "<", "RISES": ">"}
 
 
 def arguments(text):
-    """The arguments of a row: commas in quotes or parentheses part nothing."""
+    """Splits a row into its arguments, ignoring commas inside quotes or parentheses."""
     parts, depth, quoted, part = [], 0, False, ""
     for i, c in enumerate(text):
         quoted ^= c == '"' and text[i - 1] != "\\"
@@ -62,11 +65,11 @@ def expression(alert):
 
 
 def runbook(alert):
-    return f"monitoring.md#{alert['name'].lower()}"
+    return f"{RUNBOOK.name}#{alert['name'].lower()}"
 
 
 def rules(alerts):
-    yield f"# SPDX-License-Identifier: Apache-2.0\n# Made {MADE}.\n# The members are scraped as the job \"ringkeep\".\n"
+    yield f"# SPDX-License-Identifier: Apache-2.0\n# Generated {MADE}.\n# The members are scraped as the job \"ringkeep\".\n"
     yield "groups:\n  - name: ringkeep\n    rules:\n"
     for a in alerts:
         yield f"      - alert: {a['name']}\n        expr: {expression(a)}\n        for: {a['seconds']}s\n"
@@ -78,7 +81,7 @@ GOOD_MINUTES = 20
 
 
 def course(alert):
-    """Values a minute: right at the bound, then past it."""
+    """A test series with one value per minute: first exactly at the threshold, then beyond it."""
     bound, hours = int(alert["bound"]), 200
     if alert["test"] == "RISES":
         return f"0x{GOOD_MINUTES} {bound + 1}+{bound + 1}x{hours}"
@@ -86,7 +89,7 @@ def course(alert):
 
 
 def rules_test(alerts):
-    yield f"# SPDX-License-Identifier: Apache-2.0\n# Made {MADE}: promtool test rules alerts_test.yml\n"
+    yield f"# SPDX-License-Identifier: Apache-2.0\n# Generated {MADE}: promtool test rules alerts_test.yml\n"
     yield "rule_files: [alerts.yml]\nevaluation_interval: 1m\ntests:\n"
     for a in alerts:
         begins, lasts = GOOD_MINUTES + 1, -(-int(a["seconds"]) // 60)
@@ -105,14 +108,14 @@ def rules_test(alerts):
 SOURCE = {"type": "prometheus", "uid": "${source}"}
 CHOSEN = 'instance=~"$member"'
 WIDTH, HEIGHT = 8, 7
-FIRST = [  # what somebody wants to see at once: title, unit, expression, legend
-    ("Members that serve", "short", f"sum(ringkeep_ready{{{CHOSEN}}})", "members"),
-    ("Voters that may still fail", "short", f"min(ringkeep_voters_spare{{{CHOSEN}}})", "voters"),
+FIRST = [  # the overview panels: title, unit, expression, legend
+    ("Members serving", "short", f"sum(ringkeep_ready{{{CHOSEN}}})", "members"),
+    ("Spare voters", "short", f"min(ringkeep_voters_spare{{{CHOSEN}}})", "voters"),
     ("Alerts", "short", 'sum by (alertname) (ALERTS{alertname=~"Ringkeep.*",alertstate="firing"})', "{{alertname}}"),
-    ("Requests a second", "reqps", f"sum by (kind) (rate(ringkeep_requests_total{{{CHOSEN}}}[$__rate_interval]))", "{{kind}}"),
-    ("Requests that failed, a second", "reqps",
+    ("Requests per second", "reqps", f"sum by (kind) (rate(ringkeep_requests_total{{{CHOSEN}}}[$__rate_interval]))", "{{kind}}"),
+    ("Failed requests per second", "reqps",
      f'sum by (kind, result) (rate(ringkeep_requests_total{{{CHOSEN},result!="ok"}}[$__rate_interval]))', "{{kind}} {{result}}"),
-    ("99 of 100 are answered within", "s",
+    ("Request latency, 99th percentile", "s",
      f"histogram_quantile(0.99, sum by (kind, le) (rate(ringkeep_request_duration_seconds_bucket{{{CHOSEN}}}[$__rate_interval])))", "{{kind}}"),
 ]
 
@@ -174,7 +177,7 @@ TYPES = {"GAUGE": "RingkeepGauge64", "COUNTER": "Counter64", "BALANCE": "Integer
 MIB_HEAD = """RINGKEEP-MIB DEFINITIONS ::= BEGIN
 
 -- SPDX-License-Identifier: Apache-2.0
--- Made {made}.
+-- Generated {made}.
 -- Debian ships net-snmp without the IETF modules. So this module imports only what every MIB
 -- parser has built in, spells out its own root, and defines its own textual conventions.
 
@@ -187,13 +190,13 @@ ringkeepMIB MODULE-IDENTITY
     LAST-UPDATED "202612280000Z"
     ORGANIZATION "Ringkeep"
     CONTACT-INFO "see README.md of Ringkeep"
-    DESCRIPTION "What can be watched of a member of a Ringkeep cluster. It lies below the playpen of net-snmp,
-        since the project has no number of its own."
+    DESCRIPTION "Metrics and alerts of a Ringkeep cluster member. The module is located in the net-snmp playpen
+        because the project has no enterprise number."
     REVISION "202612280000Z"
     DESCRIPTION "Rename the subtree of objects to ringkeepMIBObjects, define the textual conventions here,
         and add objects about backups. No object identifier changes."
     REVISION "202612210000Z"
-    DESCRIPTION "The first one."
+    DESCRIPTION "Initial version."
     ::= {{ iso org(3) dod(6) internet(1) private(4) enterprises(1) netSnmp(8072)
           netSnmpExperimental(9999) netSnmpPlaypen(9999) 1792 }}
 
@@ -220,15 +223,15 @@ ringkeepConformance   OBJECT IDENTIFIER ::= {{ ringkeepMIB 2 }}
 ringkeepValues        OBJECT IDENTIFIER ::= {{ ringkeepMIBObjects 1 }}
 """
 TABLES = [  # name, its number, index, columns: name, type, description
-    ("Member", 2, "The members of the cluster, as this one sees them.", [
+    ("Member", 2, "The cluster's members, as seen by this member.", [
         ("Name", "RingkeepText (SIZE (1..64))", "Name of the member."),
-        ("Alive", "RingkeepBoolean", "Whether this member hears that one."),
-        ("AppliedIndex", "RingkeepGauge64", "Newest entry that it had when it was last heard.")]),
-    ("Alert", 3, "What may be wrong. docs/operations/monitoring.md says what to do about each.", [
+        ("Alive", "RingkeepBoolean", "Whether this member hears from the named member."),
+        ("AppliedIndex", "RingkeepGauge64", "Applied index last reported by the named member.")]),
+    ("Alert", 3, "All alerts. docs/operations/troubleshooting.md says what to do about each.", [
         ("Name", "RingkeepText (SIZE (1..64))", "Name of the alert."),
-        ("Severity", "RingkeepText", "critical: somebody has to act at once; warning: soon."),
-        ("Text", "RingkeepText", "What is wrong while it is raised."),
-        ("Raised", "RingkeepBoolean", "Whether it is so now.")]),
+        ("Severity", "RingkeepText", "critical: act at once; warning: act soon."),
+        ("Text", "RingkeepText", "Description of the problem."),
+        ("Raised", "RingkeepBoolean", "Whether the alert is firing.")]),
 ]
 
 
@@ -261,7 +264,7 @@ def mib(groups):
         yield object_type(camel(m["name"]), TYPES[m["kind"]], "read-only", m["help"], f"ringkeepValues {m['object']}")
     for table in TABLES:
         yield from mib_table(*table)
-    traps = ("ringkeepAlertOn", "An alert was raised."), ("ringkeepAlertOff", "An alert has passed.")
+    traps = ("ringkeepAlertOn", "An alert started firing."), ("ringkeepAlertOff", "An alert was resolved.")
     for i, (name, text) in enumerate(traps):
         yield (f"\n{name} NOTIFICATION-TYPE\n    OBJECTS {{ ringkeepAlertSeverity, ringkeepAlertText }}\n    STATUS current\n"
                f"    DESCRIPTION \"{text}\"\n    ::= {{ ringkeepNotifications {i + 1} }}\n")
@@ -269,27 +272,39 @@ def mib(groups):
            "    DESCRIPTION \"All objects.\"\n    ::= { ringkeepConformance 1 }\n")
     yield ("\nringkeepTraps NOTIFICATION-GROUP\n    NOTIFICATIONS { ringkeepAlertOn, ringkeepAlertOff }\n    STATUS current\n"
            "    DESCRIPTION \"All traps.\"\n    ::= { ringkeepConformance 2 }\n")
-    yield ("\nringkeepCompliance MODULE-COMPLIANCE\n    STATUS current\n    DESCRIPTION \"All of it.\"\n    MODULE\n"
+    yield ("\nringkeepCompliance MODULE-COMPLIANCE\n    STATUS current\n    DESCRIPTION \"All objects and traps are mandatory.\"\n    MODULE\n"
            "        MANDATORY-GROUPS { ringkeepGroup, ringkeepTraps }\n    ::= { ringkeepConformance 3 }\n\nEND\n")
 
 
 # -- docs ------------------------------------------------------------------------------------
 
 
-def page(groups, alerts):
-    text = PAGE.read_text()
-    begin, end = text.index("## Metrics\n"), text.index("\n## ", text.index("## Metrics\n"))
-    lines = ["## Metrics", "What never happened has no line. The list is made " + MADE + ".", ""]
+def metrics_page(groups):
+    yield (f"# Metrics\n\n<!-- Generated {MADE}. -->\n\n"
+           "A member serves these metrics at `/metrics`; see [Monitoring](../operations/monitoring.md) and [Alerts](alerts.md).\n"
+           "Names that end in `_total` are counters, and the others are gauges unless noted. A metric is absent until it has a value.\n")
     for heading, metrics in groups:
-        lines += [f"| {heading} | |", "|---|---|"]
+        yield f"\n## {heading}\n\n|Metric|Meaning|\n|---|---|\n"
         for m in metrics:
-            labels = "{" + ", ".join(m["labels"]) + "}" if m["labels"] else ""
-            lines.append(f"| `{m['name']}{labels}` | {m['help']} |")
-        lines.append("")
+            labels = "{" + ",".join(m["labels"]) + "}" if m["labels"] else ""
+            yield f"|`{m['name']}{labels}`|{m['help']}{' Histogram.' if m['kind'] == 'HISTOGRAM' else ''}|\n"
+
+
+def duration(seconds):
+    return f"{seconds // 60}m" if seconds and seconds % 60 == 0 else f"{seconds}s"
+
+
+def alerts_page(alerts):
+    yield (f"# Alerts\n\n<!-- Generated {MADE}. -->\n\n"
+           "These are the Prometheus rules in `alerts.yml`, most urgent first. Each name links to what to do about it.\n"
+           "[Monitoring](../operations/monitoring.md) explains how to install them.\n\n"
+           "|Alert|Severity|Condition|For|Meaning|\n|---|---|---|---|---|\n")
+    advice = RUNBOOK.read_text()
     for a in alerts:
-        if f"\n### {a['name']}\n" not in text:
-            sys.exit(f"{PAGE.name} does not say what to do about {a['name']}")
-    yield text[:begin] + "\n".join(lines) + text[end:].lstrip("\n")
+        if f"\n### {a['name']}\n" not in advice:
+            sys.exit(f"{RUNBOOK.name} needs a section '### {a['name']}' that says what to do about the alert")
+        yield (f"|[{a['name']}](../operations/{runbook(a)})|{a['severity'].lower()}|`{expression(a)}`"
+               f"|{duration(int(a['seconds']))}|{a['text']}|\n")
 
 
 def main():
@@ -298,14 +313,15 @@ def main():
         print("".join(queries(groups)), end="")
         return 0
     made = {HERE / "alerts.yml": rules(alerts), HERE / "alerts_test.yml": rules_test(alerts),
-            HERE / "dashboard.json": dashboard(groups), HERE / "RINGKEEP-MIB.txt": mib(groups), PAGE: page(groups, alerts)}
+            HERE / "dashboard.json": dashboard(groups), HERE / "RINGKEEP-MIB.txt": mib(groups),
+            METRICS_PAGE: metrics_page(groups), ALERTS_PAGE: alerts_page(alerts)}
     differs = 0
     for path, parts in made.items():
         text = "".join(parts)
         if sys.argv[1:] != ["--check"]:
             path.write_text(text)
         elif not path.exists() or path.read_text() != text:
-            print(f"{path.relative_to(HERE.parents[1])} is not made {MADE}")
+            print(f"{path.relative_to(HERE.parents[1])} is out of date: run deploy/monitoring/make.py")
             differs = 1
     return differs
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]`: the long run behind the
-# figures of docs/soak.txt. WRITES acknowledged writes while the leader is killed every
+# figures of docs/reference/performance.md. WRITES acknowledged writes while the leader is killed every
 # five seconds, then RACES destroys against uses in strict keyrings, then SEEDS simulated
 # clusters, then how long calls wait where members fail. Fails where one write is lost, one use is
 # stale, one seed finds something, one wait is too long.

@@ -60,6 +60,8 @@ check functions tests/lint/functions.py
 check answers tests/lint/answers.py
 check fences tests/lint/workarounds.py
 check paths tests/lint/paths.py
+check policy-page tests/lint/policy_page.py
+check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check attacks tests/attacks/catalogue.py
 check shell scripts

@@ -103,41 +103,26 @@ Test(policy_coverage, no_policy_that_acts_is_without_a_test)
     }
 }
 
-static const char *way_text(unsigned way)
-{
-    static const char *const texts[] = { "never", "up", "down", "both ways" };
-    return texts[way & 3u];
-}
-
-/* "| 33 | `keyrings` | 3500 | 1..3500 | up | never | yes | most keyrings |" */
-static void line_of(const struct policy_row *row, char *out, size_t size)
-{
-    const char *name = row->scope == HSM ? row->name + 4 : row->name;
-    char lower[64], bounds[32];
-    size_t n = 0;
-    for (; name[n] != '\0' && n + 1 < sizeof lower; n++) {
-        lower[n] = (char)tolower((unsigned char)name[n]);
-    }
-    lower[n] = '\0';
-    (void)snprintf(bounds, sizeof bounds, "%u..%u", row->least, row->most);
-    (void)snprintf(out, size, "| %u | `%s` | %u | %s | %s | %s | %s | %s |\n", row->number, lower,
-                   policy_first(row), row->least == row->most ? "fixed" : bounds,
-                   way_text(row->looser), way_text(row->destructive), row->acts ? "yes" : "no",
-                   row->text);
-}
-
-Test(policy_coverage, the_document_says_what_the_table_says)
+/* The generator of the page parses policy.def itself, so compare its result with the compiled
+ * table, whose defaults come from policy_first. tests/lint/policy_page.py checks the rest. */
+Test(policy_coverage, the_reference_has_every_policy_with_its_default)
 {
     size_t count = 0, lines = 0;
     const struct policy_row *rows = policy_rows(&count);
     const char *text = read_all("docs/reference/policies.md");
     for (size_t i = 0; i < count; i++) {
-        char line[256];
-        line_of(&rows[i], line, sizeof line);
-        cr_expect_not_null(strstr(text, line), "docs/reference/policies.md lacks: %s", line);
+        const struct policy_row *row = &rows[i];
+        char line[256], range[32] = "";
+        if (row->least != row->most) {
+            (void)snprintf(range, sizeof range, "%u..%u|", row->least, row->most);
+        }
+        (void)snprintf(line, sizeof line, "\n|%u|`%s`|%u|%s", row->number,
+                       row->scope == HSM ? row->name + 4 : row->name, policy_first(row), range);
+        cr_expect_not_null(strcasestr(text, line),
+                           "run tests/lint/policy_page.py --write; missing: %s", line);
     }
-    for (const char *at = strstr(text, "\n| "); at != NULL; at = strstr(at + 1, "\n| ")) {
-        lines += isdigit((unsigned char)at[3]) != 0 ? 1 : 0;
+    for (const char *at = strstr(text, "\n|"); at != NULL; at = strstr(at + 1, "\n|")) {
+        lines += isdigit((unsigned char)at[2]) != 0 ? 1 : 0;
     }
-    cr_expect_eq(lines, count, "docs/reference/policies.md has rows that do not exist");
+    cr_expect_eq(lines, count, "docs/reference/policies.md has rows that policy.def lacks");
 }
