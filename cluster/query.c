@@ -11,7 +11,7 @@
 #define QUERY_FROM 5u /* the command version whose members know PeerQuery */
 
 struct query {
-    struct letter letter;
+    struct message mail;
     struct cluster *c;
     struct buf query, answer;
     enum err error;
@@ -46,7 +46,7 @@ static struct query *query_new(struct cluster *c, struct bytes query)
 
 /* -- answering -------------------------------------------------------------------------------- */
 
-static void send_answer(struct letter *l)
+static void send_answer(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;
     Ringkeep__PeerReply reply = RINGKEEP__PEER_REPLY__INIT;
@@ -61,18 +61,18 @@ static void send_answer(struct letter *l)
 }
 
 /* Runs on the callers' loop; after the stop there is no other. */
-static void serve(struct letter *l)
+static void serve(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;
     struct outside *outside = q->c->outside;
     const struct cluster_options *o = outside != NULL ? &outside->theirs : &q->c->o;
     q->error = o->on_query == NULL ? ERR_UNSUPPORTED
                                    : o->on_query(o->arg, buf_bytes(&q->query), &q->answer);
-    q->letter.open = send_answer;
+    q->mail.open = send_answer;
     if (outside != NULL && outside->running) {
-        mailbox_put(&outside->in, &q->letter);
+        mailbox_put(&outside->in, &q->mail);
     } else {
-        send_answer(&q->letter);
+        send_answer(&q->mail);
     }
 }
 
@@ -94,17 +94,17 @@ void query_frame(struct guest *g, const struct frame *f)
     guest_hold(g);
     q->guest = g;
     q->request = f->request;
-    q->letter.open = serve;
+    q->mail.open = serve;
     if (g->c->outside != NULL) {
-        outside_notify(g->c, &q->letter);
+        outside_notify(g->c, &q->mail);
     } else {
-        serve(&q->letter);
+        serve(&q->mail);
     }
 }
 
 /* -- asking ----------------------------------------------------------------------------------- */
 
-static void deliver(struct letter *l)
+static void deliver(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;
     q->cb(q->arg, q->error, buf_bytes(&q->answer));
@@ -114,11 +114,11 @@ static void deliver(struct letter *l)
 static void finish(struct query *q, enum err e)
 {
     q->error = e;
-    q->letter.open = deliver;
+    q->mail.open = deliver;
     if (q->from_outside) {
-        outside_notify(q->c, &q->letter);
+        outside_notify(q->c, &q->mail);
     } else {
-        deliver(&q->letter);
+        deliver(&q->mail);
     }
 }
 
@@ -144,7 +144,7 @@ static enum err send_query(struct query *q)
     return peer_call(q->c, q->raft_id, FRAME_PEER_QUERY, &m, q->timeout_ms, on_reply, q);
 }
 
-static void send_from_outside(struct letter *l)
+static void send_from_outside(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;
     const enum err e = send_query(q);
@@ -170,8 +170,8 @@ enum err cluster_query(struct cluster *c,
     q->arg = arg;
     q->from_outside = outside_asks(c);
     if (q->from_outside) {
-        q->letter.open = send_from_outside;
-        mailbox_put(&c->outside->in, &q->letter);
+        q->mail.open = send_from_outside;
+        mailbox_put(&c->outside->in, &q->mail);
         return ERR_OK;
     }
     const enum err e = send_query(q);

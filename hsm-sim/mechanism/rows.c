@@ -26,8 +26,10 @@ const struct mech_row *mech_find(uint64_t number)
 {
     switch (number) {
 #define MECHANISM(name, ...)                                                                       \
-    case name: return &rows[ROW_##name];                                                           \
-        #include "proto/table/mechanism.def"
+    case name: {                                                                                   \
+        return &rows[ROW_##name];                                                                  \
+    }
+#include "proto/table/mechanism.def"
         default: return NULL;
     }
 }

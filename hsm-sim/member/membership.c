@@ -7,16 +7,14 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/time.h"
+#include "proto/audit/classes.h"
 
-/* The cluster version at which no member has release 1 any more. */ #include
-    "proto/audit/classes.h"
-
+/* The cluster version at which no member has release 1 any more. */
 #define CLUSTER_2 2u
 
-    /* Every ten minutes: also the time at which the latest time seen goes to disk
-     * where no login did it. */
-    enum err
-    keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct keymgr_out *out)
+/* Every ten minutes: also the time at which the latest time seen goes to disk
+ * where no login did it. */
+enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     struct membership membership;

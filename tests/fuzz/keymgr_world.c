@@ -77,8 +77,9 @@ uint64_t world_handle(struct world *w, unsigned which)
     if (which == WORLD_PUBLIC) {
         *handle = open_public(w);
     } else if (which == WORLD_SESSION || which == WORLD_KRSO) {
-        (void)fixture_open(&w->core, &w->keyring, which == WORLD_KRSO ? w->krso_ticket : w->ticket,
-                           fixture_spki, handle);
+        (void)keymgr_fixture_open(&w->core, &w->keyring,
+                                  which == WORLD_KRSO ? w->krso_ticket : w->ticket, fixture_spki,
+                                  handle);
     } else {
         (void)fixture_login_core(&w->core, logins[which].role, logins[which].pin, handle);
     }

@@ -56,7 +56,7 @@ struct world_slots {
 struct world {
     struct fixture core, peer;
     struct world_slots core_slots, peer_slots;
-    struct fixture_keyring keyring; /* with a KRSO and a KRCO */
+    struct keymgr_fixture_keyring keyring; /* with a KRSO and a KRCO */
     struct fixture_invite invite;
     struct fixture_run run; /* an inheritance of the peer from the core */
     uint8_t ticket[264], krso_ticket[264], signed_heartbeat[128], challenge[16], envelope[593],

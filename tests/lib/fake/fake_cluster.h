@@ -105,6 +105,11 @@ struct fake_cluster {
 /* Starts `count` members; the client's configuration names the first `seeds`. */
 void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds);
 void fake_cluster_close(struct fake_cluster *c);
+/* Writes NAME.key and NAME.crt, signed by the CA of that name or, if it is NULL, by itself. */
+void fake_cluster_issue(struct fake_cluster *c,
+                        const char *name,
+                        const char *ca,
+                        const char *usage);
 void fake_cluster_stop(struct fake_cluster *c, unsigned member); /* as kill -9 */
 /* As a pulled cable: what arrives is dropped before it is acknowledged, no end is told. */
 void fake_cluster_cut(struct fake_cluster *c, unsigned member);

@@ -138,7 +138,7 @@ Test(clock, leases_and_invites_of_the_future_end, .timeout = 60)
     SAY(ERR_TOKEN);
 }
 
-static void apply_command(struct keyring_fixture *f, unsigned field, const void *op)
+static void apply_op(struct keyring_fixture *f, unsigned field, const void *op)
 {
     uint32_t version = 0;
     buf_clear(&f->command);
@@ -160,7 +160,7 @@ static size_t add_token(struct keyring_fixture *f, char *account, unsigned numbe
     key.end_s = f->sample.stamp_s + 86400;
     put.name = account;
     put.key = &key;
-    apply_command(f, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &put);
+    apply_op(f, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &put);
     STORE_VIEW_SCOPED *v = fixture_view(f);
     cr_assert_eq(query_account(v, account, &row), ERR_OK);
     return row->n_keys;
@@ -177,7 +177,7 @@ Test(clock, a_token_that_seems_expired_is_removed_only_to_make_room, .timeout = 
     account.name = name;
     account.role = role;
     account.create = 1;
-    apply_command(&f, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &account);
+    apply_op(&f, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &account);
     cr_expect_eq(add_token(&f, name, 1), 1);
     f.sample.stamp_s += JUMP;
     for (unsigned n = 2; n <= LIMIT_ACCOUNT_KEYS; n++) {

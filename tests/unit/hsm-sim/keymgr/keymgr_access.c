@@ -32,7 +32,7 @@ TestSuite(keymgr_access, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     struct worker *worker;
     uint64_t handle[ROLE_COUNT + 1];
     int log; /* what stderr became */

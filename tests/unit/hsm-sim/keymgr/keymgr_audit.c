@@ -99,7 +99,7 @@ static void make_world(struct fixture *c)
 {
     static const unsigned commands[] = { CORE_INVITE_CREATE, CORE_ZEROIZE, CORE_TRUST,
                                          CORE_MEMBER_REMOVE, CORE_ROLE_RESET };
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     struct fixture_reply r;
     fixture_must_found(c);
     fixture_must_keyring(c, KEYMGR_IDENTITY_SINGLE, "first-password", &kr);

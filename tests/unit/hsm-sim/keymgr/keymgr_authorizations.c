@@ -16,7 +16,7 @@ static const uint8_t key[16] = { 1, 2 }, other_key[16] = { 3 };
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint64_t krco, krso;
 };
 
@@ -90,7 +90,7 @@ Test(keymgr_authorizations, the_password_once_more_is_one_use_of_one_key)
 Test(keymgr_authorizations, context_is_of_the_handles_own_role_and_keyring)
 {
     struct world w;
-    struct fixture_keyring second;
+    struct keymgr_fixture_keyring second;
     uint64_t foreign = 0;
     uint8_t grant[16] = { 0 };
     open_world(&w);
@@ -178,14 +178,14 @@ Test(keymgr_authorizations, the_trusted_keys_are_listed_to_every_session)
 Test(keymgr_authorizations, row_10_only_the_krso_trusts_a_key)
 {
     struct world w;
-    struct fixture_keyring before;
+    struct keymgr_fixture_keyring before;
     open_world(&w);
     before = w.kr;
     cr_expect_eq(trusted(&w, bytes_of(w.kr.record, w.kr.size)), 0);
     cr_expect_neq(trust(&w, w.krco, 1), ERR_OK);
     cr_assert_eq(trust(&w, w.krso, 1), ERR_OK);
     cr_expect_eq(trusted(&w, bytes_of(w.kr.record, w.kr.size)), 1);
-    const struct fixture_keyring with = w.kr;
+    const struct keymgr_fixture_keyring with = w.kr;
     cr_assert_eq(trust(&w, w.krso, 0), ERR_OK);
     cr_expect_eq(trusted(&w, bytes_of(w.kr.record, w.kr.size)), 0);
     /* A record of before is not shown to this core any more once it saw the newer one. */

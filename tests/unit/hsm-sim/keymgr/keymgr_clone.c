@@ -37,7 +37,7 @@ static void must_begin(struct fixture *d,
 Test(keymgr_clone, a_joined_core_has_the_smk_and_keeps_it_sealed)
 {
     struct fixture d, j;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t ticket[264];
     uint64_t handle = 0;
     open_pair(&d, &j);
@@ -47,7 +47,7 @@ Test(keymgr_clone, a_joined_core_has_the_smk_and_keeps_it_sealed)
     fixture_must_keyring(&d, 0, "first-password", &kr);
     cr_assert_eq(fixture_password(&j, &kr, 6, "first-password", "second-password", 0), ERR_OK);
     cr_assert_eq(fixture_login(&d, &kr, 6, "second-password", ticket), ERR_OK);
-    cr_expect_eq(fixture_open(&j, &kr, ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&j, &kr, ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_restart(&j), ERR_OK);
     cr_expect_eq(j.status.state, (unsigned)CORE_MEMBER);
     cr_expect_eq(fixture_login_core(&j, 4, FIXTURE_CO, &handle), ERR_OK,
@@ -241,7 +241,7 @@ Test(keymgr_clone, an_invite_serves_once_also_after_a_restart)
     fixture_must_invite(&d, 3600, &v);
     must_begin(&d, &j, &v, &r);
     cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-    cr_assert_eq(fixture_check(&d, &r), ERR_OK);
+    cr_assert_eq(keymgr_fixture_check(&d, &r), ERR_OK);
     cr_assert_eq(fixture_join_begin(&d, &other, &v, FIXTURE_DOMAIN, &r), ERR_OK);
     cr_expect_eq(fixture_m1(&d, CLONE_JOIN, &v, none, &r), ERR_REFUSED, "in the donor's own list");
     cr_assert_eq(fixture_restart(&d), ERR_OK);
@@ -304,7 +304,7 @@ Test(keymgr_clone, five_wrong_guesses_void_an_invite)
         cr_assert_eq(fixture_join_begin(&d, &j, &v, "babad-babad-lusab-babad", &r), ERR_OK);
         cr_assert_eq(fixture_m1(&d, CLONE_JOIN, &v, none, &r), ERR_OK);
         cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-        cr_expect_eq(fixture_check(&d, &r), ERR_REFUSED);
+        cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED);
     }
     cr_assert_eq(fixture_join_begin(&d, &j, &v, FIXTURE_DOMAIN, &r), ERR_OK);
     cr_expect_eq(fixture_m1(&d, CLONE_JOIN, &v, none, &r), ERR_REFUSED);
@@ -326,7 +326,7 @@ Test(keymgr_clone, the_domain_secret_alone_does_not_join)
     v.secret[31] ^= 1;
     must_begin(&d, &j, &v, &r);
     cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-    cr_expect_eq(fixture_check(&d, &r), ERR_REFUSED);
+    cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED);
     fixture_drop(&j);
     fixture_drop(&d);
 }
@@ -409,9 +409,9 @@ Test(keymgr_clone, every_flip_of_m2_is_refused)
         broken = r;
         broken.m2[bit / 8] ^= (uint8_t)(1u << (bit % 8));
         /* The highest bit of an X25519 point is not read (RFC 7748), but th2 has it. */
-        cr_expect_eq(fixture_check(&d, &broken), ERR_REFUSED, "bit %u", bit);
+        cr_expect_eq(keymgr_fixture_check(&d, &broken), ERR_REFUSED, "bit %u", bit);
     }
-    cr_expect_eq(fixture_check(&d, &r), ERR_REFUSED, "the run is over");
+    cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED, "the run is over");
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_OK);
     fixture_drop(&j);
     fixture_drop(&d);
@@ -430,7 +430,7 @@ Test(keymgr_clone, sampled_flips_of_m3_are_refused_and_change_nothing)
         cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat, 128), &r),
                      ERR_OK);
         cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-        cr_assert_eq(fixture_check(&d, &r), ERR_OK);
+        cr_assert_eq(keymgr_fixture_check(&d, &r), ERR_OK);
         cr_assert_eq(fixture_m3(&d, &r), ERR_OK);
         broken = r;
         broken.m3[at] ^= (uint8_t)(1u << (at % 8));
@@ -457,7 +457,7 @@ Test(keymgr_clone, every_flip_of_m4_is_refused)
         cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat, 128), &r),
                      ERR_OK);
         cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-        cr_assert_eq(fixture_check(&d, &r), ERR_OK);
+        cr_assert_eq(keymgr_fixture_check(&d, &r), ERR_OK);
         cr_assert_eq(fixture_m3(&d, &r), ERR_OK);
         cr_assert_eq(fixture_m4(&j, &r), ERR_OK);
         r.m4[bit / 8] ^= (uint8_t)(1u << (bit % 8));
@@ -479,7 +479,7 @@ Test(keymgr_clone, messages_of_another_run_do_not_fit)
     cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat, 128), &first),
                  ERR_OK);
     cr_assert_eq(fixture_m2(&j, &first), ERR_OK);
-    cr_assert_eq(fixture_check(&d, &first), ERR_OK);
+    cr_assert_eq(keymgr_fixture_check(&d, &first), ERR_OK);
     cr_assert_eq(fixture_m3(&d, &first), ERR_OK);
     cr_assert_eq(fixture_peer_unseal_begin(&j, &second), ERR_OK);
     cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat, 128), &second),
@@ -488,7 +488,7 @@ Test(keymgr_clone, messages_of_another_run_do_not_fit)
     cr_expect_eq(fixture_m3(&d, &first), ERR_REFUSED, "a new run of the peer ended the old one");
     struct fixture_run mixed = second;
     memcpy(mixed.m2, first.m2, sizeof mixed.m2);
-    cr_expect_eq(fixture_check(&d, &mixed), ERR_REFUSED, "replayed M2");
+    cr_expect_eq(keymgr_fixture_check(&d, &mixed), ERR_REFUSED, "replayed M2");
     memcpy(mixed.m3, first.m3, sizeof mixed.m3);
     cr_expect_eq(fixture_m4(&j, &mixed), ERR_REFUSED, "replayed M3");
     fixture_drop(&j);
@@ -528,13 +528,13 @@ Test(keymgr_clone, steps_out_of_order_are_refused)
     cr_assert_eq(fixture_restart(&j), ERR_OK);
     memset(&r, 0, sizeof r);
     cr_expect_eq(fixture_m2(&j, &r), ERR_REFUSED, "nothing was begun");
-    cr_expect_eq(fixture_check(&d, &r), ERR_REFUSED);
+    cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED);
     cr_assert_eq(fixture_peer_unseal_begin(&j, &r), ERR_OK);
     cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat, 128), &r),
                  ERR_OK);
     cr_expect_eq(fixture_m3(&d, &r), ERR_REFUSED, "M3 before the proof");
     cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-    cr_expect_eq(fixture_check(&d, &r), ERR_REFUSED, "the run ended with that");
+    cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED, "the run ended with that");
     cr_expect_eq(fixture_m4(&j, &r), ERR_REFUSED, "M3 of zeros");
     fixture_drop(&j);
     fixture_drop(&d);
@@ -553,7 +553,7 @@ Test(keymgr_clone, a_run_ends_after_thirty_seconds)
                  ERR_OK);
     cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
     d.boot_ms += 30000;
-    cr_expect_eq(fixture_check(&d, &r), ERR_REFUSED);
+    cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED);
     cr_assert_eq(fixture_peer_unseal_begin(&j, &r), ERR_OK);
     cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat, 128), &r),
                  ERR_OK);
@@ -613,7 +613,7 @@ Test(keymgr_clone, a_join_begun_before_a_cluster_was_made_does_not_replace_it)
     fixture_must_invite(&d, 3600, &v);
     must_begin(&d, &j, &v, &r);
     cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
-    cr_assert_eq(fixture_check(&d, &r), ERR_OK);
+    cr_assert_eq(keymgr_fixture_check(&d, &r), ERR_OK);
     cr_assert_eq(fixture_m3(&d, &r), ERR_OK);
     fixture_must_create(&j);
     memcpy(own, j.status.cluster_id, 16);

@@ -20,7 +20,7 @@ static const uint8_t admin_socket[32];
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr, copy;
+    struct keymgr_fixture_keyring kr, copy;
     struct worker *worker;
     uint64_t co, application; /* handles: of the CO, and of the KRCO through a client */
     uint64_t source, target;  /* of the last log_in */
@@ -99,14 +99,15 @@ static enum err log_in(struct world *w, unsigned command, const char *pin, const
     const bool copy = command == CORE_KEYRING_COPY;
     fixture_ask(&w->c, command, copy ? w->co : 0, ROLE_KRCO, s, copy ? 7 : 6, &r);
     TRY(r.error);
-    cr_assert_eq(fixture_open(&w->c, &w->kr, r.section[0].data, spki, &w->source), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w->c, &w->kr, r.section[0].data, spki, &w->source), ERR_OK);
     if (copy) {
         struct blob_record_header h;
         cr_assert_eq(blob_record_parse(r.section[1], BLOB_RECORD, &h), ERR_OK);
         memcpy(w->copy.id, h.owner_id, ID_SIZE);
         memcpy(w->copy.record, r.section[1].data, r.section[1].size);
         w->copy.size = r.section[1].size;
-        cr_assert_eq(fixture_open(&w->c, &w->copy, r.section[3].data, spki, &w->target), ERR_OK);
+        cr_assert_eq(keymgr_fixture_open(&w->c, &w->copy, r.section[3].data, spki, &w->target),
+                     ERR_OK);
     }
     return ERR_OK;
 }

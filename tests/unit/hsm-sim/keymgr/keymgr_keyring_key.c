@@ -19,7 +19,7 @@ TestSuite(keymgr_keyring_key, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
 };
 
 static void open_core(struct world *w)
@@ -79,14 +79,15 @@ Test(keymgr_keyring_key, another_key_ends_the_logins_of_before)
     uint64_t handle = 0, other = 0;
     open_world(&w);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, before), ERR_OK);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, before, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, before, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, NEXT, KEYMGR_EMPTY), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &keys), ERR_OK,
                  "until the record is seen, hence stored");
-    cr_expect_eq(fixture_open(&w.c, &w.kr, before, fixture_spki, &other), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, before, fixture_spki, &other),
+                 ERR_TICKET_EXPIRED);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, NEXT, after), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, after, fixture_spki, &other), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, after, fixture_spki, &other), ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -182,7 +183,7 @@ Test(keymgr_keyring_key, a_saved_record_with_its_password_opens_no_later_key_on_
     static uint8_t made[LIMIT_RING_LARGE], shown[LIMIT_RING_LARGE];
     struct world w;
     struct fixture fresh;
-    struct fixture_keyring saved;
+    struct keymgr_fixture_keyring saved;
     struct bytes blob, attributes;
     uint8_t ticket[264];
     uint64_t handle = 0;
@@ -203,8 +204,8 @@ Test(keymgr_keyring_key, a_saved_record_with_its_password_opens_no_later_key_on_
     fixture_must_initialise(&fresh);
     fixture_must_join(&w.c, &fresh);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, NEXT, ticket), ERR_OK);
-    cr_expect_eq(fixture_open(&fresh, &saved, ticket, fixture_spki, &handle), ERR_TICKET_LATE,
-                 "a member that is behind sends the client on");
+    cr_expect_eq(keymgr_fixture_open(&fresh, &saved, ticket, fixture_spki, &handle),
+                 ERR_TICKET_LATE, "a member that is behind sends the client on");
     cr_assert_eq(fixture_handle(&fresh, &saved, 6, OWN, &handle), ERR_OK,
                  "nothing tells it better");
     q = (struct core_request){ .command = CORE_ATTRIBUTES, .handle = handle, .section = { blob } };

@@ -14,7 +14,7 @@ TestSuite(keymgr_login, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t ticket[264];
 };
 
@@ -64,11 +64,11 @@ Test(keymgr_login, the_krso_gets_no_blob_key)
     struct keymgr_keys keys;
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
     cr_expect_eq(keys.has_bk, 1u);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 5, OWN, w.ticket), ERR_OK);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
     cr_expect_eq(keys.has_bk, 0u);
     fixture_drop(&w.c);
@@ -80,11 +80,11 @@ Test(keymgr_login, the_key_stays_over_a_later_change)
     struct keymgr_keys before, after;
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &before), ERR_OK);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", 0), ERR_OK);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "another-password", w.ticket), ERR_OK);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &after), ERR_OK);
     cr_expect_arr_eq(before.bk, after.bk, 32);
     cr_expect_arr_eq(before.kk_id, after.kk_id, 16);
@@ -94,7 +94,7 @@ Test(keymgr_login, the_key_stays_over_a_later_change)
 Test(keymgr_login, the_first_record_and_password_open_no_key_later)
 {
     struct world w;
-    struct fixture_keyring first;
+    struct keymgr_fixture_keyring first;
     fixture_must_found(&w.c);
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
     first = w.kr;
@@ -439,17 +439,19 @@ Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
     const uint8_t thief[32] = { 9 };
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, thief, &handle), ERR_REFUSED);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, thief, &handle), ERR_REFUSED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     w.c.wall_s += LIMIT_TICKET_S - 1;
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
     w.c.wall_s += 1;
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_TICKET_EXPIRED);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     /* Putting the clock back does not bring it back. */
     w.c.wall_s -= 86400;
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_CLOCK);
     fixture_drop(&w.c);
 }
@@ -464,16 +466,17 @@ Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
     fixture_must_policy(&w.c, &w.kr, POLICY_TICKET_HOURS, 72);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
     w.c.wall_s += (uint64_t)72 * 3600 - 1;
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
     cr_assert_eq(r.error, ERR_OK);
     cr_assert_eq(r.section[0].size, sizeof w.ticket);
     memcpy(w.ticket, r.section[0].data, sizeof w.ticket);
     w.c.wall_s += (uint64_t)72 * 3600 - 1;
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK,
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK,
                  "the next one, too");
     w.c.wall_s += 1;
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     fixture_drop(&w.c);
 }
 
@@ -484,14 +487,15 @@ Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
     struct keymgr_keys keys;
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     w.c.wall_s -= 200;
     w.c.boot_ms += LIMIT_TICKET_S * UINT64_C(999);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_OK);
     cr_expect_gt(keys.now_s, w.c.wall_s + LIMIT_TICKET_S / 2, "workers hear the time");
     w.c.boot_ms += LIMIT_TICKET_S * UINT64_C(3);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_TICKET_EXPIRED);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     fixture_drop(&w.c);
 }
 
@@ -555,9 +559,10 @@ Test(keymgr_login, after_a_jump_old_tickets_expire_and_new_ones_open)
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
     w.c.wall_s -= month;
     cr_assert_eq(accept_clock(&w.c), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -587,14 +592,15 @@ Test(keymgr_login, a_ticket_renews_without_a_password)
     struct fixture_reply r;
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     w.c.wall_s += LIMIT_TICKET_S / 2;
     fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
     cr_assert_eq(r.error, ERR_OK);
     w.c.wall_s += LIMIT_TICKET_S - 1;
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     memcpy(w.ticket, r.section[0].data, 264);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     w.c.wall_s -= 400;
     fixture_ask(&w.c, CORE_REFRESH, handle, 0, NULL, 0, &r);
     cr_expect_eq(r.error, ERR_CLOCK);
@@ -604,14 +610,14 @@ Test(keymgr_login, a_ticket_renews_without_a_password)
 Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
 {
     struct world w;
-    struct fixture_keyring old;
+    struct keymgr_fixture_keyring old;
     struct fixture_reply r;
     struct keymgr_keys keys;
     uint8_t fresh[264];
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     old = w.kr;
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", KEYMGR_END_SESSIONS),
                  ERR_OK);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_OK, "not yet committed");
@@ -619,14 +625,15 @@ Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
     fixture_ask(&w.c, CORE_RECORD_SEEN, 0, 0, s, 1, &r);
     cr_expect_eq(r.error, ERR_OK);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
-    cr_expect_eq(fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
                  "below the floor");
     restart(&w);
-    cr_expect_eq(fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
+    cr_expect_eq(keymgr_fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
                  "also after a restart");
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "another-password", fresh), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -636,7 +643,7 @@ Test(keymgr_login, a_change_without_end_of_sessions_leaves_tickets)
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", 0), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -644,7 +651,7 @@ Test(keymgr_login, a_late_member_says_late)
 {
     struct fixture other;
     struct world w;
-    struct fixture_keyring old;
+    struct keymgr_fixture_keyring old;
     uint8_t fresh[264];
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
@@ -652,13 +659,13 @@ Test(keymgr_login, a_late_member_says_late)
     fixture_must_initialise(&other);
     fixture_must_join(&w.c, &other);
     old = w.kr;
-    cr_expect_eq(fixture_open(&other, &old, w.ticket, fixture_spki, &handle), ERR_OK,
+    cr_expect_eq(keymgr_fixture_open(&other, &old, w.ticket, fixture_spki, &handle), ERR_OK,
                  "any member's core");
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", KEYMGR_END_SESSIONS),
                  ERR_OK);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "another-password", fresh), ERR_OK);
-    cr_expect_eq(fixture_open(&other, &old, fresh, fixture_spki, &handle), ERR_TICKET_LATE);
-    cr_expect_eq(fixture_open(&other, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&other, &old, fresh, fixture_spki, &handle), ERR_TICKET_LATE);
+    cr_expect_eq(keymgr_fixture_open(&other, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
     fixture_drop(&other);
     fixture_drop(&w.c);
 }
@@ -670,7 +677,7 @@ Test(keymgr_login, every_flip_of_a_ticket_is_refused)
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     for (unsigned at = 0; at < 264; at++) {
         w.ticket[at] ^= (uint8_t)(1u << (at % 8));
-        const enum err e = fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle);
+        const enum err e = keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle);
         cr_expect(e == ERR_REFUSED || e == ERR_TICKET_EXPIRED, "byte %u: %d", at, (int)e);
         w.ticket[at] ^= (uint8_t)(1u << (at % 8));
     }
@@ -711,7 +718,7 @@ Test(keymgr_login, an_import_key_is_the_envelopes_and_serves_once)
     size_t size = 0;
     uint64_t handle = 0;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     fixture_ask(&w.c, CORE_LOGIN_KEY, 0, 0, NULL, 0, &r);
     cr_assert_eq(envelope_login_key_parse(r.section[0], &l), ERR_OK);
     fixture_challenge(&w.c, context.challenge);
@@ -747,10 +754,10 @@ Test(keymgr_login, the_smk_without_the_password_opens_nothing)
     cr_assert_eq(fixture_keys(&w.c, r.number, &keys), ERR_OK);
     cr_expect_eq(keys.has_bk, 0u);
     /* Nor does a ticket go together with another keyring's record. */
-    struct fixture_keyring other;
+    struct keymgr_fixture_keyring other;
     uint64_t handle = 0;
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &other);
-    cr_expect_eq(fixture_open(&w.c, &other, w.ticket, fixture_spki, &handle), ERR_REFUSED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &other, w.ticket, fixture_spki, &handle), ERR_REFUSED);
     fixture_drop(&w.c);
 }
 

@@ -119,7 +119,7 @@ Test(keymgr_members, a_member_inherits_no_other_membership_of_the_version_it_saw
     fixture_drop(&d);
 }
 
-static enum err show(struct fixture *c, const struct fixture_keyring *kr)
+static enum err show(struct fixture *c, const struct keymgr_fixture_keyring *kr)
 {
     struct fixture_reply r;
     const struct bytes s[] = { bytes_of(kr->record, kr->size) };
@@ -130,7 +130,7 @@ static enum err show(struct fixture *c, const struct fixture_keyring *kr)
 Test(keymgr_members, a_withdrawn_password_does_not_come_back_by_another_record_of_that_version)
 {
     struct fixture c;
-    struct fixture_keyring kr, never;
+    struct keymgr_fixture_keyring kr, never;
     uint8_t ticket[264];
     uint64_t co = 0, handle = 0;
     fixture_must_found(&c);
@@ -145,9 +145,9 @@ Test(keymgr_members, a_withdrawn_password_does_not_come_back_by_another_record_o
         const unsigned before = c.scrypts;
         cr_expect_eq(fixture_login(&c, &never, 6, OTHER, refused), ERR_REFUSED);
         cr_expect_eq(c.scrypts, before, "before anything is compared");
-        cr_expect_eq(fixture_open(&c, &never, ticket, fixture_spki, &handle), ERR_REFUSED);
+        cr_expect_eq(keymgr_fixture_open(&c, &never, ticket, fixture_spki, &handle), ERR_REFUSED);
         cr_expect_eq(show(&c, &never), ERR_REFUSED);
-        cr_expect_eq(fixture_open(&c, &kr, ticket, fixture_spki, &handle), ERR_OK);
+        cr_expect_eq(keymgr_fixture_open(&c, &kr, ticket, fixture_spki, &handle), ERR_OK);
         cr_assert_eq(fixture_restart(&c), ERR_OK);
         cr_assert_eq(fixture_login_core(&c, 4, FIXTURE_CO, &co), ERR_OK);
     }
@@ -248,7 +248,7 @@ Test(keymgr_members, a_second_one_removed_for_cause_does_not_hide_the_first)
 Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
 {
     struct fixture d, j, thief;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t before[264], after[264];
     uint64_t handle = 0, co = 0;
     fixture_must_found(&d);
@@ -268,13 +268,13 @@ Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
     cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
     fixture_status(&d);
     cr_expect_gt(d.status.lk_version, version, "also where the core was stopped in between");
-    cr_expect_eq(fixture_open(&d, &kr, before, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&d, &kr, before, fixture_spki, &handle), ERR_TICKET_EXPIRED);
     cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
     cr_assert_eq(peer_unseal_awake(&d, &j), ERR_OK);
     fixture_status(&j);
     cr_expect_eq(j.status.lk_version, d.status.lk_version);
     cr_assert_eq(fixture_login(&j, &kr, 6, OLD, after), ERR_OK);
-    cr_expect_eq(fixture_open(&d, &kr, after, fixture_spki, &handle), ERR_OK,
+    cr_expect_eq(keymgr_fixture_open(&d, &kr, after, fixture_spki, &handle), ERR_OK,
                  "one key in all cores again");
     cr_expect_eq(peer_unseal_awake(&d, &thief), ERR_REFUSED);
     cr_expect_eq(peer_unseal_awake(&thief, &j), ERR_REFUSED, "nor does anybody take its old ones");

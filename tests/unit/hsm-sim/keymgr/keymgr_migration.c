@@ -18,7 +18,7 @@ static const uint8_t rows_key[32] = "the daemon's key for the rows...";
 
 struct migration {
     struct fixture fixture[2], *here, *there;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t request[MIGRATION_REQUEST], front[LIMIT_BACKUP_FRONT], end[BACKUP_END];
     size_t front_size;
 };
@@ -115,7 +115,7 @@ static enum err open_at(struct fixture *c, const struct migration *h, uint64_t *
     return r.error;
 }
 
-static enum err take(struct fixture *c, uint64_t run, struct fixture_keyring *out)
+static enum err take(struct fixture *c, uint64_t run, struct keymgr_fixture_keyring *out)
 {
     struct fixture_reply r;
     fixture_ask(c, CORE_MIGRATION_TAKE, 0, run, NULL, 0, &r);
@@ -126,7 +126,7 @@ static enum err take(struct fixture *c, uint64_t run, struct fixture_keyring *ou
     return r.error;
 }
 
-static void move(struct migration *h, struct fixture_keyring *out)
+static void move(struct migration *h, struct keymgr_fixture_keyring *out)
 {
     uint64_t run = 0;
     cr_assert_eq(seal(h), ERR_OK);
@@ -158,7 +158,7 @@ static size_t ask_keys(struct fixture *c,
 Test(keymgr_migration, the_same_password_opens_the_same_keys_there)
 {
     MIGRATION_SCOPED h = { .front_size = 0 };
-    struct fixture_keyring moved;
+    struct keymgr_fixture_keyring moved;
     struct keymgr_keys before, after;
     struct blob_record_header old, new;
     uint8_t rollback[4 * KEYMGR_PREVIOUS_KEYS];
@@ -185,7 +185,7 @@ Test(keymgr_migration, the_same_password_opens_the_same_keys_there)
 Test(keymgr_migration, a_file_is_good_once_also_after_a_restart)
 {
     MIGRATION_SCOPED h = { .front_size = 0 };
-    struct fixture_keyring moved;
+    struct keymgr_fixture_keyring moved;
     uint64_t run = 0;
     begin(&h);
     cr_assert_eq(seal(&h), ERR_OK);
@@ -277,7 +277,7 @@ Test(keymgr_migration, both_policies_let_a_keyring_go)
 Test(keymgr_migration, a_keyring_comes_back)
 {
     MIGRATION_SCOPED h = { .front_size = 0 };
-    struct fixture_keyring moved, back;
+    struct keymgr_fixture_keyring moved, back;
     struct keymgr_keys first, there, again;
     uint8_t rollback[4 * KEYMGR_PREVIOUS_KEYS];
     uint64_t handle = 0;

@@ -15,7 +15,7 @@ TestSuite(keymgr_policies, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint64_t krso, krco; /* handles */
 };
 
@@ -38,7 +38,7 @@ static uint64_t log_in(struct world *w, unsigned role)
     uint8_t ticket[264];
     uint64_t handle = 0;
     cr_assert_eq(fixture_login(&w->c, &w->kr, role, OWN, ticket), ERR_OK);
-    cr_assert_eq(fixture_open(&w->c, &w->kr, ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w->c, &w->kr, ticket, fixture_spki, &handle), ERR_OK);
     return handle;
 }
 
@@ -247,13 +247,13 @@ Test(keymgr_policies, a_template_counts_from_the_initialisation_on)
 Test(keymgr_policies, no_keyring_is_made_past_the_number_of_policy_33)
 {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     fixture_must_found(&c);
     cr_assert_eq(set_core(&c, "33=2"), ERR_OK);
-    cr_expect_eq(fixture_keyring(&c, 0, FIRST, bytes_of(NULL, 0), 1, &kr), ERR_OK);
-    cr_expect_eq(fixture_keyring(&c, 0, FIRST, bytes_of(NULL, 0), 2, &kr), ERR_POLICY);
+    cr_expect_eq(keymgr_fixture_keyring(&c, 0, FIRST, bytes_of(NULL, 0), 1, &kr), ERR_OK);
+    cr_expect_eq(keymgr_fixture_keyring(&c, 0, FIRST, bytes_of(NULL, 0), 2, &kr), ERR_POLICY);
     cr_assert_eq(set_core(&c, "33=3"), ERR_OK);
-    cr_expect_eq(fixture_keyring(&c, 0, FIRST, bytes_of(NULL, 0), 2, &kr), ERR_OK);
+    cr_expect_eq(keymgr_fixture_keyring(&c, 0, FIRST, bytes_of(NULL, 0), 2, &kr), ERR_OK);
     fixture_drop(&c);
 }
 
@@ -331,7 +331,7 @@ Test(keymgr_policies, another_role_or_keyring_sets_nothing)
 {
     struct world w;
     struct fixture_reply r;
-    struct fixture_keyring own;
+    struct keymgr_fixture_keyring own;
     open_world(&w);
     ask_keyring(&w, w.krco, "28=0", 0, bytes_of(NULL, 0), &r);
     cr_expect_eq(r.error, ERR_ROLE);
@@ -375,11 +375,12 @@ Test(keymgr_policies, a_destructive_change_leaves_no_key_that_opens_what_was)
     take_record(&w, &r);
     show_record(&w);
     cr_expect_eq(fixture_keys(&w.c, w.krco, &after), ERR_LOGIN_REQUIRED, "open handles end");
-    cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, ticket), ERR_PIN_MUST_CHANGE);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "password-after", 0), ERR_OK);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, "password-after", ticket), ERR_OK);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &after), ERR_OK);
     cr_expect_neq(memcmp(before.bk, after.bk, 32), 0, "another KK");
     cr_expect(policy_on(after.policies, POLICY_RAW_RSA));
@@ -498,9 +499,10 @@ Test(keymgr_policies, a_keyring_begins_no_looser_than_the_core_that_makes_it)
     fixture_must_create(&w.c);
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
     cr_expect_eq(values_of(&w, 1).value[43], 0, "in the record, so at every member");
-    cr_expect_eq(fixture_keyring(&w.c, 0, FIRST, changes_of("43=1", encoded), 0, &w.kr),
+    cr_expect_eq(keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("43=1", encoded), 0, &w.kr),
                  ERR_POLICY);
-    cr_expect_eq(fixture_keyring(&w.c, 0, FIRST, changes_of("43=0", encoded), 0, &w.kr), ERR_OK);
+    cr_expect_eq(keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("43=0", encoded), 0, &w.kr),
+                 ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -509,10 +511,11 @@ Test(keymgr_policies, a_keyring_begins_with_its_template)
     struct world w = { 0 };
     uint8_t encoded[LIMIT_POLICY_CHANGES];
     fixture_must_found(&w.c);
-    cr_expect_eq(fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 3=1", encoded), 0, &w.kr),
+    cr_expect_eq(keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 3=1", encoded), 0, &w.kr),
                  ERR_POLICY);
-    cr_assert_eq(fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 20=4 25=12", encoded), 0, &w.kr),
-                 ERR_OK);
+    cr_assert_eq(
+        keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 20=4 25=12", encoded), 0, &w.kr),
+        ERR_OK);
     const struct policy_set set = values_of(&w, 1);
     cr_expect_eq(set.value[1], 1);
     cr_expect_eq(set.value[POLICY_DELAY_LOCKOUT], 1);
@@ -528,7 +531,8 @@ Test(keymgr_policies, a_keyring_may_begin_with_a_lock_and_one_that_says_nothing_
     uint8_t encoded[LIMIT_POLICY_CHANGES];
     struct policy_set set;
     open_world(&w);
-    cr_assert_eq(fixture_keyring(&w.c, 0, FIRST, changes_of("50=0", encoded), 0, &w.kr), ERR_OK);
+    cr_assert_eq(keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("50=0", encoded), 0, &w.kr),
+                 ERR_OK);
     set = values_of(&w, 1);
     cr_expect_eq(set.value[POLICY_DELAY_LOCKOUT], 0);
     policy_set_initial(POLICY_OF_KEYRING, &set); /* over which a record's are laid */
@@ -587,14 +591,14 @@ Test(keymgr_policies, without_policy_23_no_ticket_of_before_the_start_opens)
         open_world(&w);
         cr_assert_eq(set_keyring(&w, on == 1 ? "23=1" : "23=0"), ERR_OK);
         cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, ticket), ERR_OK);
-        cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
+        cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
         w.c.wall_s += 60;
         cr_assert_eq(fixture_restart(&w.c), ERR_OK);
         cr_assert_eq(fixture_login_core(&w.c, 4, FIXTURE_CO, &handle), ERR_OK);
-        cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle),
+        cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle),
                      on == 1 ? ERR_OK : ERR_TICKET_EXPIRED);
         cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, ticket), ERR_OK);
-        cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
+        cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
         fixture_drop(&w.c);
     }
 }

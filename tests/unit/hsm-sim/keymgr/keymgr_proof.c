@@ -16,7 +16,7 @@ TestSuite(keymgr_proof, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t ticket[264];
 };
 
@@ -46,7 +46,7 @@ Test(keymgr_proof, two_hundred_equal_logins_were_two_hundred_scrypts)
     for (unsigned i = 0; i < 199; i++) {
         cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
     }
-    cr_assert_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &last), ERR_OK);
     cr_expect_arr_eq(first.bk, last.bk, sizeof first.bk);
     cr_expect_eq(w.c.scrypts - before, 1);

@@ -18,7 +18,7 @@ TestSuite(keymgr_purpose, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint64_t so, co; /* handles */
 };
 

@@ -17,7 +17,7 @@ TestSuite(keymgr_records, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t ticket[264];
     uint64_t handle[ROLE_COUNT];
 };
@@ -37,7 +37,8 @@ static void open_world(struct world *w)
     cr_assert_eq(fixture_role_set(c, &w->kr, w->handle[ROLE_KRSO], ROLE_KRCO, FIRST, 0), ERR_OK);
     cr_assert_eq(fixture_password(c, &w->kr, ROLE_KRCO, FIRST, PIN, 0), ERR_OK);
     cr_assert_eq(fixture_login(c, &w->kr, ROLE_KRCO, PIN, w->ticket), ERR_OK);
-    cr_assert_eq(fixture_open(c, &w->kr, w->ticket, fixture_spki, &w->handle[ROLE_KRCO]), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(c, &w->kr, w->ticket, fixture_spki, &w->handle[ROLE_KRCO]),
+                 ERR_OK);
     cr_assert_eq(fixture_login_core(c, ROLE_PO, FIXTURE_PO, &w->handle[ROLE_PO]), ERR_OK);
     fixture_status(c);
 }
@@ -168,7 +169,7 @@ Test(keymgr_records, a_crafted_record_costs_no_scrypt_at_any_command)
 {
     struct world w;
     struct fixture other;
-    struct fixture_keyring alien;
+    struct keymgr_fixture_keyring alien;
     size_t count = 0;
     unsigned tried = 0;
     const struct core_command_row *rows = core_command_rows(&count);

@@ -130,7 +130,7 @@ Test(keymgr_recovery, any_two_shares_and_a_backup_make_another_core_the_cluster)
 {
     struct fixture old, c;
     struct saved b;
-    struct fixture_keyring demo;
+    struct keymgr_fixture_keyring demo;
     struct fixture_reply r;
     uint64_t handle = 0;
     found(&old, &b);

@@ -13,7 +13,7 @@ TestSuite(keymgr_renew, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint8_t ticket[264]; /* of before */
     uint64_t handle;     /* opened by it */
 };
@@ -24,7 +24,7 @@ static void open_world(struct world *w)
     fixture_must_keyring(&w->c, KEYMGR_IDENTITY_SINGLE, FIRST, &w->kr);
     cr_assert_eq(fixture_password(&w->c, &w->kr, 6, FIRST, OWN, 0), ERR_OK);
     cr_assert_eq(fixture_login(&w->c, &w->kr, 6, OWN, w->ticket), ERR_OK);
-    cr_assert_eq(fixture_open(&w->c, &w->kr, w->ticket, fixture_spki, &w->handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w->c, &w->kr, w->ticket, fixture_spki, &w->handle), ERR_OK);
     fixture_status(&w->c);
 }
 
@@ -34,9 +34,10 @@ static void expect_renewed(struct world *w)
     uint8_t fresh[264];
     uint64_t handle = 0;
     struct keymgr_keys keys;
-    cr_expect_eq(fixture_open(&w->c, &w->kr, w->ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w->c, &w->kr, w->ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     cr_assert_eq(fixture_login(&w->c, &w->kr, 6, OWN, fresh), ERR_OK);
-    cr_assert_eq(fixture_open(&w->c, &w->kr, fresh, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w->c, &w->kr, fresh, fixture_spki, &handle), ERR_OK);
     cr_expect_eq(fixture_keys(&w->c, handle, &keys), ERR_OK);
 }
 
@@ -55,7 +56,7 @@ Test(keymgr_renew, a_sealed_core_begins_under_a_new_key)
     cr_expect_eq(w.c.status.lk_version, version, "clients trust the login key that they know");
     expect_renewed(&w);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, fresh), ERR_OK);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, handle, &after), ERR_OK);
     cr_expect_arr_eq(before.bk, after.bk, 32, "blobs open as before");
     fixture_drop(&w.c);
@@ -68,7 +69,7 @@ Test(keymgr_renew, without_the_flag_tickets_live_over_a_restart)
     open_world(&w);
     cr_assert_eq(fixture_restart(&w.c), ERR_OK);
     cr_assert_eq(fixture_login_core(&w.c, 4, FIXTURE_CO, &handle), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -114,7 +115,7 @@ Test(keymgr_renew, only_the_officers_right_password_renews)
     cr_expect_eq(fixture_renew(&w.c, 3, FIXTURE_PO, &handle), ERR_MALFORMED);
     cr_expect_eq(fixture_renew(&w.c, 1, FIXTURE_SO, &handle), ERR_MALFORMED);
     cr_expect_eq(fixture_renew(&w.c, 4, "wrong-password", &handle), ERR_PIN_INCORRECT);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle), ERR_OK);
     fixture_drop(&w.c);
 }
 
@@ -129,9 +130,10 @@ Test(keymgr_renew, who_joins_gets_the_new_key)
     fixture_init(&j);
     fixture_must_initialise(&j);
     fixture_must_join(&w.c, &j);
-    cr_expect_eq(fixture_open(&j, &w.kr, w.ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&j, &w.kr, w.ticket, fixture_spki, &handle),
+                 ERR_TICKET_EXPIRED);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, fresh), ERR_OK);
-    cr_expect_eq(fixture_open(&j, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
+    cr_expect_eq(keymgr_fixture_open(&j, &w.kr, fresh, fixture_spki, &handle), ERR_OK);
     fixture_drop(&j);
     fixture_drop(&w.c);
 }
@@ -152,7 +154,7 @@ Test(keymgr_renew, a_clone_under_way_does_not_go_on)
     cr_assert_eq(fixture_m1(&w.c, CLONE_JOIN, &i, bytes_of(NULL, 0), &r), ERR_OK);
     cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
     cr_assert_eq(fixture_renew(&w.c, 4, FIXTURE_CO, &handle), ERR_OK);
-    cr_expect_neq(fixture_check(&w.c, &r), ERR_OK);
+    cr_expect_neq(keymgr_fixture_check(&w.c, &r), ERR_OK);
     fixture_drop(&j);
     fixture_drop(&w.c);
 }

@@ -18,7 +18,7 @@ TestSuite(keymgr_roles, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     uint64_t so, co; /* handles */
 };
 
@@ -96,7 +96,7 @@ Test(keymgr_roles, a_krso_without_a_wrap_resets_nobody_also_after_policy_15_is_t
     struct world w;
     struct core_role r;
     open_both(&w, false);
-    const struct fixture_keyring before = w.kr;
+    const struct keymgr_fixture_keyring before = w.kr;
     cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &r), ERR_OK);
     cr_expect_eq(r.flags & CORE_ROLE_RESETTABLE, 0);
     cr_expect_eq(fixture_role_set(&w.c, &w.kr, w.so, 6, "reset-password", 0), ERR_REFUSED);
@@ -228,18 +228,20 @@ Test(keymgr_roles, tickets_of_a_removed_role_stay_dead_when_it_is_made_again)
     cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, FIRST, 0), ERR_OK);
     cr_assert_eq(fixture_password(&w.c, &w.kr, 8, FIRST, "own-password", 0), ERR_OK);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 8, "own-password", ticket), ERR_OK);
-    cr_assert_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
+    cr_assert_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &handle), ERR_OK);
     cr_assert_eq(fixture_role_remove(&w.c, &w.kr, w.co, 8), ERR_OK);
     const struct bytes s[] = { bytes_of(w.kr.record, w.kr.size) };
     fixture_ask(&w.c, CORE_RECORD_SEEN, 0, 0, s, 1, &r);
     cr_expect_eq(r.error, ERR_OK);
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
     cr_expect_eq(login(&w, 8, "own-password"), ERR_NOTFOUND);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &again), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &again),
+                 ERR_TICKET_EXPIRED);
     cr_assert_eq(fixture_handle(&w.c, &w.kr, 6, CO, &w.co), ERR_OK);
     cr_expect_eq(fixture_role_remove(&w.c, &w.kr, w.co, 8), ERR_NOTFOUND);
     cr_assert_eq(fixture_role_set(&w.c, &w.kr, w.co, 8, FIRST, 0), ERR_OK);
-    cr_expect_eq(fixture_open(&w.c, &w.kr, ticket, fixture_spki, &again), ERR_TICKET_EXPIRED);
+    cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, ticket, fixture_spki, &again),
+                 ERR_TICKET_EXPIRED);
     fixture_drop(&w.c);
 }
 
@@ -249,7 +251,7 @@ Test(keymgr_roles, a_set_stands_only_by_its_own_login_keyring_role_and_record)
 {
     static const uint8_t strange[32] = "another login's secret of 32 byt";
     struct world w;
-    struct fixture_keyring other;
+    struct keymgr_fixture_keyring other;
     struct fixture_envelope e;
     struct fixture_reply r;
     open_both(&w, false);
@@ -262,7 +264,7 @@ Test(keymgr_roles, a_set_stands_only_by_its_own_login_keyring_role_and_record)
                                        .client_spki = i == 3 ? strange : fixture_spki,
                                        .new_pin = FIRST,
                                        .ts = i == 0 ? strange : fixture_ts };
-        const struct fixture_keyring *kr = i == 4 ? &other : &w.kr;
+        const struct keymgr_fixture_keyring *kr = i == 4 ? &other : &w.kr;
         fixture_seal(&w.c, &p, &e);
         const struct bytes s[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593),
                                    bytes_of(kr->record, kr->size) };

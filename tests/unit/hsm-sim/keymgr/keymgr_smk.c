@@ -82,7 +82,7 @@ static void fresh_core(struct fixture *c)
 Test(keymgr_smk, another_core_goes_on_with_the_data)
 {
     struct fixture old, c;
-    struct fixture_keyring demo;
+    struct keymgr_fixture_keyring demo;
     struct fixture_reply r;
     uint8_t file[SMK_BACKUP], ticket[264];
     uint64_t handle = 0;

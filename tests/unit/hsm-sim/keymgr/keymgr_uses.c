@@ -19,7 +19,7 @@ TestSuite(keymgr_uses, .timeout = 120);
 
 struct world {
     struct fixture c;
-    struct fixture_keyring kr;
+    struct keymgr_fixture_keyring kr;
     struct worker *worker[2];
     uint64_t handle, ns;
     uint8_t blob[2][4096];
