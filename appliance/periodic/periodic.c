@@ -465,7 +465,7 @@ static bool note_clock_step(struct periodic *d)
     d->clock_offset_s = offset_s;
     d->core_was_ahead = core_ahead;
     if (stepped) {
-        d->question[ASK_SIGNED_HEARTBEAT].due_ms = d->question[ASK_LOGIN_KEY].due_ms = 0;
+        d->question[ASK_SIGNED_HEARTBEAT].due_ms = 0;
     }
     return stepped;
 }
