@@ -51,44 +51,43 @@ include build.mk
 export MEMBERS DIR BUILD
 
 help:
-	@echo "make up [MEMBERS=3] [DIR=run]   install, build, start a cluster with a keyring"
-	@echo "make demo                       a CA and TLS servers on the keyring, the leader killed under load"
-	@echo "make status                     members, roles, indexes, digests, what to do next"
-	@echo "make down                       stop what make up started; the data stays"
-	@echo "make clean-run                  remove DIR (after make down)"
-	@echo "make compose-up [MEMBERS=3]     the same cluster in containers; compose-demo, compose-status, compose-down,"
-	@echo "                                compose-clean (its data too); exit 3 where no container engine answers"
-	@echo "make test                       every test;  make asan: the same under ASan and UBSan"
-	@echo "make test-busy [RUNS=1]         make test beside a loop that takes a processor, again and again"
-	@echo "make test-release RELEASE=13    every test in another release of Debian, 12 or 13, made once below RELEASE_ROOTS"
-	@echo "make conformance                the PKCS#11 module to the letter of the standard, and SoftHSM beside it"
-	@echo "make conformance32              the same, compiled for 32-bit programs, where Debian's i386 libraries are"
-	@echo "make tsan                       the programs with threads under TSan"
-	@echo "make attacks-broken [ROW=n]     that rows of it fail where the core lost a check"
-	@echo "make attacks [ROW=n]            the attack catalogue: PKCS#11 and raw frames, leader, follower, after a failover"
-	@echo "make oracles [SAMPLES=100000]   what times, answers and nonces tell, at full size: ten minutes on an idle machine"
-	@echo "make fuzz [SECONDS=60] [ONLY=x]  libFuzzer at every parser, seconds for each target"
-	@echo "make sim [SEEDS=n] [FIRST=s]    simulated clusters under faults;  make sim SEED=x [TRACE=1]: one of them again"
-	@echo "make record-log                 the golden log of the command version that is not released yet"
-	@echo "make mutants                    seeded bugs, each of which the simulator must find, and make workarounds"
-	@echo "make models                     Spin walks through the models of leases and logins, wider than in make test"
-	@echo "make workarounds [ONLY=NAME]         each fence around libraft taken out in turn: its unit tests must fail"
-	@echo "make chaos [SECONDS=60] [SEED=x]  real processes killed, paused, cut off, with bad disks and clocks"
-	@echo "make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  hours of it: docs/reference/performance.md"
-	@echo "make backup-test [OBJECTS=20000]  a cluster lost and restored, with daemons killed while it is"
-	@echo "make clients [ONLY=x]           programs of Debian at work on a keyring, beside SoftHSM; some while the leader dies"
-	@echo "make lint                       include rules, words, function length, clang-tidy, cppcheck"
-	@echo "make bench-quick                speed of a cluster of its own, as ratios to openssl and the disk"
-	@echo "make bench-audit                what the audit log costs of signatures a second"
-	@echo "make bench-index [OBJECTS=1000000]  a look-up among so many objects, and key list, as ratios to two objects"
-	@echo "make join-scale OBJECTS=896000   a fourth member joins so many objects while keys are made"
-	@echo "make backup-scale OBJECTS=896000  a backup of so many objects while keys are made, and the way back"
-	@echo "make compose-bench              clients in containers on clusters of one to four, a member killed half-way"
-	@echo "make bench-peers                the same beside SoftHSM and etcd;  make bench-plot: and its picture"
-	@echo "make install [PREFIX=/usr/local] [DESTDIR=]"
-	@echo "make deb [REVISION=1]           Debian packages of this release, in build/deb"
-	@echo "make admin-test                 a week of administration by command line, SSH and REST, each role with each verb; the page in a browser; a cluster by Ansible"
-	@echo "make service-test [RELEASE=13]  the packages on three bare machines with systemd, by the commands of docs/operations/install.md"
+	@grep '^##' Makefile | cut -c4-
+## Run
+##   make up [MEMBERS=3] [DIR=run]   install, build, and start a cluster with a keyring
+##   make status | down | clean-run  show it; stop it and keep its data; remove its data
+##   make demo                       a CA and TLS servers on the keyring; kills the leader under load
+##   make compose-up [MEMBERS=3]     the same in containers; also compose-demo, -status, -down, -clean
+##   make install [PREFIX=/usr/local] [DESTDIR=]
+##   make deb [REVISION=1]           Debian packages, in build/deb
+## Test
+##   make test [ONLY=a,b]            all tests, or only those whose names contain a or b
+##   make test-full                  the longer forms of the audit, DNS name and clock tests
+##   make lint                       formatting, terms, layering, generated pages, static analysis
+##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
+##   make test-busy [RUNS=1]         make test beside a busy loop
+##   make test-release RELEASE=13    make test in a root of Debian 12 or 13
+##   make conformance | conformance32  PKCS#11 conformance beside SoftHSM; for 32-bit applications
+##   make clients [ONLY=x]           real applications on a keyring, beside SoftHSM
+##   make attacks [ROW=n]            the attack tests; attacks-broken: each fails without its check
+##   make oracles [SAMPLES=100000]   timing and nonce analysis at full size (ten minutes)
+##   make fuzz [SECONDS=60] [ONLY=x]  libFuzzer on every parser
+##   make sim [SEEDS=n] [FIRST=s]    simulated clusters under faults; SEED=x [TRACE=1] repeats one
+##   make mutants                    seeded bugs that the simulator must find
+##   make workarounds [ONLY=NAME]    each libraft workaround's tests must fail without it
+##   make models                     the Spin models of leases and logins at full size
+##   make chaos [SECONDS=60] [SEED=x]  real processes under kills, partitions, bad disks and clocks
+##   make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  the same for hours
+##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
+##   make admin-test                 every role with every command; the status page; Ansible
+##   make service-test [RELEASE=13]  the packages on three machines with systemd
+##   make record-log                 record the golden log of the unreleased command version
+## Measure
+##   make bench-quick                throughput as ratios to openssl and the disk
+##   make bench-peers | bench-plot   the same beside SoftHSM and etcd; with the chart
+##   make bench-audit                the cost of the audit log
+##   make bench-index [OBJECTS=1000000]  finding a key and listing keys in a large keyring
+##   make join-scale | backup-scale [OBJECTS=896000]  a join or a backup of a large cluster
+##   make compose-bench              one to four members in containers, with a failover
 up:
 	@deploy/install.sh build run
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
@@ -120,11 +119,14 @@ clean-run: down
 test:
 	@deploy/install.sh build run test lint fuzz
 	@tests/run/run.sh
+test-full:
+	@deploy/install.sh build run test
+	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
 test-release:
 	@tests/run/release.sh $(RELEASE)
 test-busy:
 	@tests/run/busy.sh $(or $(RUNS),1)
-.PHONY: test-release test-busy
+.PHONY: test-full test-release test-busy
 sim:
 	@$(MAKE) -s $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every bound of the system, in one place: sizes in bytes, times with their
- * unit, counts without. A queue, size or wait that is not bounded here is a
- * mistake. */
+/* The limits that a user, a client or a peer can reach: sizes in bytes, times with their unit, and
+ * counts. Every new queue, size or timeout gets its limit here. Polling intervals, retry pauses and
+ * timeouts that concern a single source file are defined at the top of that file. */
 #ifndef RINGKEEP_BASE_LIMITS_H
 #define RINGKEEP_BASE_LIMITS_H
 

@@ -49,27 +49,33 @@ cpp_check() {
         --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem --suppress=unknownMacro -D_GNU_SOURCE -I. \
         --suppress=ctu{uninitvar,nullpointer,ArrayIndex,PointerArith}
 }
+formatted() {
+    git ls-files '*.c' '*.h' | xargs -P "$(nproc)" -n 200 clang-format --dry-run --Werror --ferror-limit=1 ||
+        { echo "run clang-format -i on these files"; return 1; }
+}
 scripts() { # those of tests/e2e are programs, too
     ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755' && tests/lint/outlines.py build/lint/outlines &&
         git ls-files '*.sh' .ci/run | sed "s|^|$PWD/|" | (cd build/lint/outlines && xargs shellcheck -x -S warning -e SC1091)
 }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
-check words tests/lint/banned_calls.sh
+check banned-calls tests/lint/banned_calls.sh
+check terms tests/lint/terms.py
 check functions tests/lint/functions.py
 check answers tests/lint/answers.py
-check fences tests/lint/workarounds.py
+check workarounds tests/lint/workarounds.py
 check paths tests/lint/paths.py
 check policy-page tests/lint/policy_page.py
 check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check attacks tests/attacks/catalogue.py
 check shell scripts
-# Each release's own have other false alarms, so one release's judge.
+# Each Debian release's tools format differently and have other false alarms.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
+    check format formatted
     check cppcheck unjudged cppcheck cpp_check
     check clang-tidy unjudged clang-tidy clang_tidy
 else
-    echo "skip lint cppcheck and clang-tidy: those of Debian 12 judge"
+    echo "skip lint format, cppcheck and clang-tidy: only the versions of Debian 12 count"
 fi
 exit $status
