@@ -21,6 +21,9 @@ from pathlib import Path
 
 DIR, BUILD = Path(os.environ["DIR"]), os.environ["BUILD"]
 SOCKET = str(DIR / "m1/ctl/admin.sock")
+# Arguments that a record leaves out or spells differently; and what REST needs instead of text.
+NOT_TEXT = ("token", "spki", "keyring_id", "to", "data", "file", "changes")
+TYPED = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "policy set": {"changes": {"33": 10}}}
 ERRORS = {int(line.split(",")[0][6:]): line.split(",")[1].strip()
           for line in (Path(__file__).parents[2] / "base/err.h").read_text().splitlines() if line.startswith("    X(")}
 
@@ -67,6 +70,7 @@ def over_rest(account):
     headers = {"Authorization": f"Bearer {(DIR / f'{account}.token').read_text().strip()}", "Content-Type": "application/json"}
 
     def ask(name, arguments):
+        arguments = arguments | TYPED.get(name, {})
         request = urllib.request.Request(f"{os.environ['URL']}/api/v1/{name.replace(' ', '/')}", json.dumps(arguments).encode(), headers)
         while True:
             try:
@@ -103,7 +107,7 @@ def check_records(ask, door, account):
     new, wrong = exported(f"after {door}")[start:], []
     for name, arguments, result in sent:
         found = [r for r in new if r["what"] == f"command: {name}" and "job=ended" not in r.get("note", "")]
-        named = [f"{k}={v}" for k, v in arguments.items() if k not in ("token", "spki")]
+        named = [f"{k}={v}" for k, v in arguments.items() if k not in NOT_TEXT]
         if [(r["result"], r.get("account")) for r in found] != [(result, account)] or \
                 not all(word in found[0].get("note", "").split() for word in named) or "token=" in found[0].get("note", ""):
             wrong.append(f"{name} {arguments} gave {result}, and its records are {found}")
