@@ -3,6 +3,7 @@
  * of ops.def and admin.def, with a core that would do whatever it is asked. */
 #include <criterion/criterion.h>
 
+#include "proto/answer.h"
 #include "tests/lib/fixture/appliance.h"
 
 #include "appliance/request/dispatch.h"
@@ -241,6 +242,21 @@ static const char *word_of(const char *command)
                                                     : "zeroize";
 }
 
+/* A command refuses arguments that it does not declare. */
+static void drop_undeclared(struct admin_ask *a)
+{
+    struct answer_command row;
+    struct answer_name name;
+    size_t kept = 0;
+    cr_assert(answer_find(a->m.command, ' ', &row));
+    for (size_t i = 0; i < a->m.n_arguments; i++) {
+        if (answer_takes(&row, a->arguments[i]->name, &name)) {
+            a->arguments[kept++] = a->arguments[i];
+        }
+    }
+    a->m.n_arguments = kept;
+}
+
 static void begin(struct admin_ask *a,
                   const char *command,
                   const char *logins,
@@ -277,6 +293,9 @@ static void begin(struct admin_ask *a,
         add_argument(a, "verbs", "status");
         add_argument(a, "id", "ab");
     }
+    if (strcmp(command, "audit classes") == 0) {
+        add_argument(a, "classes", "access");
+    }
     if (strcmp(command, "backup key") == 0) {
         add_argument(a, "needed", "1");
         add_argument(a, "holders", "alice");
@@ -284,6 +303,7 @@ static void begin(struct admin_ask *a,
     if (need->name != NULL) {
         add_argument(a, need->name, need->value != NULL ? need->value : sample_token());
     }
+    drop_undeclared(a);
 }
 
 static enum err ask_admin(struct appliance_fixture *k, struct admin_ask *a)
