@@ -43,6 +43,13 @@ void client_batches_forget(struct ringkeep_client *c)
     end_all(c, client_queue_forget);
 }
 
+void client_batches_close_descriptors(struct ringkeep_client *c)
+{
+    for (struct client_batch *b = c->batches; b != NULL; b = b->next) {
+        client_queue_close_descriptors(b->queue);
+    }
+}
+
 static struct client_batch *take_kept(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
 {
     client_lock(c);

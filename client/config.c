@@ -24,13 +24,37 @@ static enum err take_path(const char *path, char out[CLIENT_PATH], char *error, 
     return ERR_OK;
 }
 
+static bool readable_in(const char *directory, const char *name, char out[CLIENT_PATH])
+{
+    if (directory == NULL || directory[0] != '/') {
+        return false;
+    }
+    const int n = snprintf(out, CLIENT_PATH, "%s/%s", directory[1] == '\0' ? "" : directory, name);
+    return n > 0 && n < (int)CLIENT_PATH && access(out, R_OK) == 0;
+}
+
+/* Makes a relative path absolute, so that the files beside it are still found after chdir. `start`
+ * is tried if the working directory has no such file. A path that is readable only as given, below
+ * a directory that this user cannot enter, stays relative. */
+static const char *anchor(const char *path, const char *start, char out[CLIENT_PATH])
+{
+    char here[CLIENT_PATH];
+    if (path[0] == '/' || path[0] == '\0') {
+        return path;
+    }
+    const char *directory = access(path, F_OK) == 0 ? getcwd(here, sizeof(here)) : start;
+    return readable_in(directory, path, out) ? out : path;
+}
+
 enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error, size_t error_size)
 {
     const char *named = path != NULL ? path : secure_getenv("RINGKEEP_CONF");
     const char *home = secure_getenv("HOME");
     char candidate[CLIENT_PATH];
     if (named != NULL) {
-        return take_path(named, out, error, error_size);
+        /* chdir() leaves PWD as it was in the shell that set RINGKEEP_CONF. */
+        const char *start = path == NULL ? secure_getenv("PWD") : NULL;
+        return take_path(anchor(named, start, candidate), out, error, error_size);
     }
     if (home != NULL) {
         const int n = snprintf(candidate, sizeof(candidate), "%s/%s", home, user_path);

@@ -3,11 +3,15 @@
  * that the child finds their tables whole and can free them without a byte sent
  * on a socket it shares with its parent. Then they wait for those who call OpenSSL
  * without that lock. The list of open clients, OpenSSL's gate and the pool of
- * secrets are the only mutable state of the library besides its clients. */
+ * secrets are the only mutable state of the library besides its clients.
+ *
+ * The child's handler closes the inherited descriptors. By the time of ringkeep_forked a daemon
+ * has closed them itself, and their numbers belong to its own files. */
 #include "client/batch.h"
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/crypt/gate.h"
 
@@ -40,8 +44,31 @@ static void on_fork_end_in_parent(void)
     unlock_all();
 }
 
+void client_close_descriptor(int *fd)
+{
+    if (*fd >= 0) {
+        (void)close(*fd);
+    }
+    *fd = -1;
+}
+
+/* Only close(): shutdown() and epoll_ctl() would affect the parent, too. */
+static void close_inherited(struct ringkeep_client *c)
+{
+    for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
+        conn->broken = true;
+        conn->watched = 0;
+        client_close_descriptor(&conn->fd);
+    }
+    client_close_descriptor(&c->mux.epoll);
+    client_batches_close_descriptors(c);
+}
+
 static void on_fork_end_in_child(void)
 {
+    for (struct ringkeep_client *c = open_clients; c != NULL; c = c->next_open) {
+        close_inherited(c);
+    }
     crypt_gate_open_in_child();
     unlock_all();
 }

@@ -356,15 +356,16 @@ int ringkeep_queue_open(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+void client_queue_close_descriptors(struct ringkeep_queue *q)
+{
+    client_close_descriptor(&q->epoll);
+    client_close_descriptor(&q->event);
+}
+
 /* In a forked child connections are client/fork.c's, and no callback is called. */
 void client_queue_forget(struct ringkeep_queue *q)
 {
-    const int fds[] = { q->epoll, q->event };
-    for (unsigned i = 0; i < 2; i++) {
-        if (fds[i] >= 0) {
-            (void)close(fds[i]);
-        }
-    }
+    client_queue_close_descriptors(q);
     free(q->places);
     free(q);
 }

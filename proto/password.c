@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/text.h"
+
 struct writer {
     uint8_t *out;
     size_t size;
@@ -145,4 +147,24 @@ void password_forms(struct bytes given, struct password_forms *out)
 void password_forms_wipe(struct password_forms *f)
 {
     bytes_wipe(f, sizeof *f);
+}
+
+const char *password_oddity(struct bytes given)
+{
+    uint8_t text[LIMIT_PASSWORD] = { 0 };
+    const size_t size = password_text(given, text);
+    const size_t last = size == 0 ? 0 : size - 1;
+    const char *found = NULL;
+    if (memchr(text, '\n', size) != NULL) {
+        found = "has more than one line";
+    } else if (text_is_blank((char)text[last]) ||
+               (size > 1 && memcmp(text + size - 2, "\xc2\xa0", 2) == 0)) {
+        found = "ends with a blank";
+    } else if (text_is_blank((char)text[0])) {
+        found = "begins with a blank";
+    } else if (size > 1 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'')) {
+        found = "is enclosed in quotes";
+    }
+    bytes_wipe(text, sizeof(text));
+    return found;
 }

@@ -15,6 +15,10 @@ size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD]);
 /* For new ones: no control character, nothing that nobody sees. ERR_REFUSED. */
 enum err password_check(struct bytes text) MUST_USE;
 
+/* A likely mistake, as the end of a sentence ("ends with a blank"), or NULL. Blanks and quotes are
+ * valid in a password, so they are reported and never removed. */
+const char *password_oddity(struct bytes given);
+
 /* What a stored password may be where these bytes are given, the likeliest first: its text;
  * the bytes as they are; those without one line end, as files were once read. They differ in
  * what nobody sees, so that comparing all of them is one try. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "keyring/store/query.h"
+#include "proto/key/inline_key.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -22,6 +23,11 @@ void op_ref_drop(struct op_ref *ref)
 static enum err carried(const struct request *r, struct bytes blob, struct op_ref *out)
 {
     struct blob_header h;
+    if (inline_key_is(blob) &&
+        (r->type == FRAME_VERIFY || r->type == FRAME_ENCRYPT || r->type == FRAME_PART)) {
+        out->blob = blob;
+        return ERR_OK;
+    }
     TRY(blob_parse(blob, &h));
     if (!session_sees_private(&r->session)) {
         return r->session.login ? ERR_ROLE : ERR_LOGIN_REQUIRED;

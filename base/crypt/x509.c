@@ -25,6 +25,7 @@
 #include "base/crypt/fresh.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
+#include "base/crypt/x509_spki.h"
 #include "base/file.h"
 #include "base/syserr.h"
 
@@ -322,7 +323,7 @@ bool x509_cert_is_current(struct bytes der, uint64_t now_s)
            x509_cert_remaining_s(der, now_s, &left_s) == ERR_OK && left_s > 0;
 }
 
-enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH])
+enum err x509_cert_spki(struct bytes der, struct buf *out)
 {
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -330,9 +331,13 @@ enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH])
     DER_SCOPED *spki = NULL;
     TRY(parse_cert(der, &cert));
     const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(cert), &spki);
-    if (size <= 0) {
-        return ERR_CRYPTO;
-    }
-    x509_spki_hash(bytes_of(spki, (size_t)size), hash);
+    return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(spki, (size_t)size), FILE_LIMIT);
+}
+
+enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH])
+{
+    BUF_SCOPED spki = { 0 };
+    TRY(x509_cert_spki(der, &spki));
+    x509_spki_hash(buf_bytes(&spki), hash);
     return ERR_OK;
 }

@@ -36,27 +36,6 @@ const char *password_name(const struct command_login *login)
 
 /* -- likely mistakes in a file ---------------------------------------------------------- */
 
-/* Blanks and quotes are valid in a password, so they are reported and never removed. */
-static const char *find_oddity(struct bytes given)
-{
-    uint8_t text[LIMIT_PASSWORD] = { 0 };
-    const size_t size = password_text(given, text);
-    const size_t last = size == 0 ? 0 : size - 1;
-    const char *found = NULL;
-    if (memchr(text, '\n', size) != NULL) {
-        found = "has more than one line";
-    } else if (text_is_blank((char)text[last]) ||
-               (size > 1 && memcmp(text + size - 2, "\xc2\xa0", 2) == 0)) {
-        found = "ends with a blank";
-    } else if (text_is_blank((char)text[0])) {
-        found = "begins with a blank";
-    } else if (size > 1 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'')) {
-        found = "is enclosed in quotes";
-    }
-    bytes_wipe(text, sizeof(text));
-    return found;
-}
-
 static void report_oddity(struct cli *s, const char *name, const char *oddity)
 {
     if (oddity != NULL && !s->quiet) {
@@ -83,7 +62,7 @@ void password_warn_exact(struct cli *s, const char *path, const struct cli_passw
     const struct bytes given = bytes_of(p->data, p->size);
     const bool plain = password_text(given, text.data) == p->size;
     report_oddity(s, path,
-                  plain ? find_oddity(given) : "has a byte-order mark, a CR or an empty line");
+                  plain ? password_oddity(given) : "has a byte-order mark, a CR or an empty line");
 }
 
 /* -- files and descriptors ---------------------------------------------------------- */
@@ -132,7 +111,7 @@ static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_pass
         return cli_error(s, ERR_PIN_LENGTH, "%s: a password has 1 to %u bytes", name,
                          LIMIT_PASSWORD);
     }
-    const char *oddity = find_oddity(bytes_of(out->data, out->size));
+    const char *oddity = password_oddity(bytes_of(out->data, out->size));
     if (oddity != NULL) {
         (void)snprintf(suspect.name, sizeof(suspect.name), "%s", name);
         suspect.oddity = oddity;
@@ -292,7 +271,7 @@ enum err password_get(
     }
     TRY(is_new || domain ? take_text(s, what, out) : ERR_OK);
     if ((is_new || domain) && source != NULL && source->file != NULL) {
-        report_oddity(s, source->file, find_oddity(bytes_of(out->data, out->size)));
+        report_oddity(s, source->file, password_oddity(bytes_of(out->data, out->size)));
     }
     if (is_new && out->size < LIMIT_PASSWORD_MIN) {
         return cli_error(s, ERR_PIN_LENGTH, "a new %s has at least %u bytes", what,

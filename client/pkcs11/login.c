@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Roles through PKCS#11 2.40 (5.5, 5.6): CKU_SO is the KRSO, CKU_USER the KRCO, LCO
  * and CU log in under user types of this vendor. Every rule is the core's. */
-#include "client/pkcs11/p11.h"
+#include "client/pkcs11/refusal.h"
 
 #include <string.h>
 
@@ -280,7 +280,7 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
     const int e = ringkeep_change_password(p11_client(), s->slot->info.keyring_id, role,
                                            before.data, before.size, after.data, after.size, 0);
     switch (e) {
-        case ERR_REFUSED: return CKR_PIN_INVALID; /* the same as before */
+        case ERR_REFUSED: return p11_refuse(CKR_PIN_INVALID, "the new PIN equals the old one");
         case ERR_NOTFOUND: return CKR_USER_PIN_NOT_INITIALIZED;
         default: return rv_from_err(e);
     }

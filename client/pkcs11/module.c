@@ -10,7 +10,7 @@
     static CK_RV reported_##name parameters                                                        \
     {                                                                                              \
         const bool taken = p11_guard_take();                                                       \
-        p11_reason_set(0);                                                                         \
+        p11_reason_clear();                                                                        \
         const CK_RV rv = p11_##name arguments;                                                     \
         p11_guard_give(taken);                                                                     \
         return rv == CKR_OK ? rv                                                                   \

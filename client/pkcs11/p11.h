@@ -121,6 +121,7 @@ struct p11_digest {
     CK_MECHANISM_TYPE mechanism;
     bool parts; /* Update or DigestKey was called */
     bool unsaveable;
+    bool copied;                   /* its state was saved or restored */
     struct ringkeep_parts *sealed; /* with a key whose value stays in the core */
     struct buf seen;
 };
@@ -234,6 +235,8 @@ size_t p11_objects_first_local(const struct p11_slot *slot);
  * where the handle is not known. */
 CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_object *copy);
 void p11_object_copy_drop(struct p11_object *copy);
+/* Callback that puts a new object into the struct p11_object `arg`, and not into the table. */
+bool p11_on_copy(void *arg, const struct ringkeep_object *object);
 
 /* With the lock: what a change made of a session object, in its place. */
 CK_RV p11_object_refill(struct p11_slot *slot,
@@ -266,6 +269,10 @@ CK_RV p11_local_seal(struct p11_session *s,
                      const CK_ATTRIBUTE *list,
                      CK_ULONG count,
                      struct p11_made *m);
+/* Before a core uses the key: if it is a public key of this process, has it sealed for the current
+ * login, or without one makes it an inline key (proto/key/inline_key.h). `copy` is from
+ * p11_object_get, and is the only place that changes. */
+CK_RV p11_local_prepare(struct p11_session *s, struct p11_object *copy, bool needs_login);
 /* The object as libringkeep names it; borrows. */
 struct ringkeep_key p11_key_of(const struct p11_object *o);
 
@@ -332,6 +339,20 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle);
 /* Of a generation: it takes no parameter; what the template must name. */
 CK_RV p11_generation_check(const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list, CK_ULONG count);
 CK_RV p11_write_allowed(const struct p11_session *s, bool token);
+/* C_CreateObject within the session's call. */
+CK_RV p11_create(struct p11_session *s,
+                 const CK_ATTRIBUTE *attributes,
+                 CK_ULONG count,
+                 CK_OBJECT_HANDLE_PTR object);
+/* object/derived_data.c: C_DeriveKey with CKM_HKDF_DATA. */
+CK_RV p11_derive_data(struct p11_session *s,
+                      const CK_MECHANISM *mechanism,
+                      CK_OBJECT_HANDLE base_key,
+                      const CK_ATTRIBUTE *list,
+                      CK_ULONG count,
+                      CK_OBJECT_HANDLE *out);
+/* The template's number, or CK_UNAVAILABLE_INFORMATION. */
+CK_ULONG p11_ulong_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type);
 /* The template's boolean, or `other`. */
 bool p11_flag_of(const CK_ATTRIBUTE *attributes,
                  CK_ULONG count,

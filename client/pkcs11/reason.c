@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which rule an attribute of a refused template breaks, with its value where that is no
  * secret. The core decides; this says what it will have meant. No state. */
+#include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/object/rule.h"
 #include "client/pkcs11/refusal.h"
 
@@ -8,6 +9,8 @@
 #include <string.h>
 
 #include "client/base/text.h"
+#include "proto/key/curve.h"
+#include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define VALUE 200u
@@ -19,6 +22,7 @@ static const struct {
     const char *name;
 } names[] = {
 #include "proto/table/attribute.def"
+    { CKA_PUBLIC_KEY_INFO, "CKA_PUBLIC_KEY_INFO" },
 };
 #undef ATTRIBUTE
 
@@ -41,6 +45,7 @@ struct look {
     const CK_ATTRIBUTE *list;
     CK_ULONG count;
     unsigned class_bit; /* 0: not known */
+    CK_RV rv;
 };
 
 static const char *name_of(CK_ATTRIBUTE_TYPE type, char out[32])
@@ -87,11 +92,42 @@ static const char *wrong_usage(const struct look *l, CK_ATTRIBUTE_TYPE type)
     return NULL;
 }
 
+static bool derives(const CK_MECHANISM *m)
+{
+    const struct mechanism_row *row = m == NULL ? NULL : mechanism_find(m->mechanism);
+    return row != NULL && (row->flags & (CKF_DERIVE | CKF_DECAPSULATE)) != 0;
+}
+
+static const char *wrong_value(const struct look *l, const CK_ATTRIBUTE *a)
+{
+    const struct p11_key_template t = { l->list, l->count, l->asked->mechanism };
+    if ((l->class_bit & (P | S | K)) == 0) {
+        return NULL;
+    }
+    if (a->type == CKA_SENSITIVE && l->rv == CKR_TEMPLATE_INCONSISTENT && !is_on(l, a->type) &&
+        derives(l->asked->mechanism)) {
+        return "a key derived from a sensitive one is readable only as a session object, with "
+               "keyring policy readable_derived=1";
+    }
+    const char *rule = p11_key_check_one(&t, a).rule;
+    const struct curve_row *curve = a->type == CKA_EC_PARAMS && a->pValue != NULL
+                                        ? curve_of_params(bytes_of(a->pValue, a->ulValueLen))
+                                        : NULL;
+    if (rule == NULL && l->rv == CKR_ACTION_PROHIBITED && curve != NULL &&
+        curve->key_type != CKK_EC_EDWARDS && strncmp(curve->name, "P-", 2) != 0) {
+        return "FIPS mode allows only P-256, P-384, P-521, Ed25519 and Ed448";
+    }
+    return rule;
+}
+
 static const char *wrong(const struct look *l, const CK_ATTRIBUTE *a)
 {
     const struct p11_rule *rule = p11_rule_find(a->type);
     if (p11_attr_find(l->list, l->count, a->type) != a) {
         return "it is named twice";
+    }
+    if ((l->class_bit & (S | K)) != 0 && p11_material_attribute(a->type)) {
+        return wrong_value(l, a);
     }
     if (rule == NULL) {
         return p11_material_attribute(a->type) ? NULL : "no object here has it";
@@ -106,7 +142,8 @@ static const char *wrong(const struct look *l, const CK_ATTRIBUTE *a)
         return "no template gives it";
     }
     const char *form = wrong_form(rule, a);
-    return form != NULL ? form : wrong_usage(l, a->type);
+    const char *usage = form != NULL ? form : wrong_usage(l, a->type);
+    return usage != NULL ? usage : wrong_value(l, a);
 }
 
 /* -- values -------------------------------------------------------------------------------- */
@@ -164,6 +201,10 @@ static void report_list(const char *function, const struct look *l)
 
 static unsigned class_of(const struct p11_asked *asked)
 {
+    const bool data = asked->mechanism != NULL && asked->mechanism->mechanism == CKM_HKDF_DATA;
+    if (data) {
+        return 0; /* a data object, with the CKA_VALUE_LEN of a key */
+    }
     CK_OBJECT_CLASS number = asked->class_of;
     const CK_ATTRIBUTE *a = asked->list == NULL || asked->fills
                                 ? NULL
@@ -175,8 +216,8 @@ static unsigned class_of(const struct p11_asked *asked)
     return number == 0 ? 0 : 1u << number;
 }
 
-void p11_why(const char *function, const struct p11_asked *asked)
+void p11_why(const char *function, CK_RV rv, const struct p11_asked *asked)
 {
-    report_list(function, &(struct look){ asked, asked->list, asked->count, class_of(asked) });
-    report_list(function, &(struct look){ asked, asked->second, asked->second_count, S });
+    report_list(function, &(struct look){ asked, asked->list, asked->count, class_of(asked), rv });
+    report_list(function, &(struct look){ asked, asked->second, asked->second_count, S, rv });
 }

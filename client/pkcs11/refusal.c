@@ -9,10 +9,13 @@
 
 #include "client/base/text.h"
 #include "proto/key/mechanism.h"
+#include "proto/password.h"
 
 #define LINE 1536u
+#define PIN_FILE_MAX 31u /* characters that libp11 and pkcs11-provider read of a PIN file */
 
 static _Thread_local int reason;
+static _Thread_local const char *broken_rule;
 
 #define CODE(name) { CKR_##name, "CKR_" #name },
 static const struct {
@@ -54,6 +57,18 @@ void p11_complain(const char *text)
 
 /* -- refusals ---------------------------------------------------------------------------- */
 
+void p11_reason_clear(void)
+{
+    reason = 0;
+    broken_rule = NULL;
+}
+
+CK_RV p11_refuse(CK_RV rv, const char *rule)
+{
+    broken_rule = rule;
+    return rv;
+}
+
 void p11_reason_set(int error)
 {
     reason = error;
@@ -71,7 +86,7 @@ static const char *name_of(CK_RV rv)
 
 static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM *m)
 {
-    const struct mechanism_row *row = mechanism_find(m->mechanism);
+    const struct mechanism_row *row = mechanism_find(p11_mechanism_own(m->mechanism));
     if (row == NULL) {
         client_debug("%s: mechanism 0x%lx, which is none of those for keys", function,
                      m->mechanism);
@@ -87,6 +102,19 @@ static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM 
                  m->ulParameterLen, (unsigned)row->minimum, (unsigned)row->maximum, rule);
 }
 
+static void report_pin(const char *function, struct bytes pin)
+{
+    const char *oddity = pin.size <= LIMIT_PASSWORD ? password_oddity(pin) : NULL;
+    if (oddity != NULL) {
+        client_debug("%s: the PIN %s, which counts as part of it", function, oddity);
+    }
+    if (pin.size == PIN_FILE_MAX) {
+        client_debug("%s: the PIN may be truncated: libp11 and pkcs11-provider read at most %u "
+                     "characters of a PIN file",
+                     function, PIN_FILE_MAX);
+    }
+}
+
 CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked)
 {
     if (!client_debugs()) {
@@ -95,9 +123,15 @@ CK_RV p11_reported(const char *function, CK_RV rv, const struct p11_asked *asked
     const char *text = reason == 0 ? "" : ringkeep_last_text();
     client_debug("%s: %s (0x%lx)%s%s%s%s", function, name_of(rv), rv, reason == 0 ? "" : ": ",
                  reason == 0 ? "" : ringkeep_error_text(reason), text[0] == '\0' ? "" : ": ", text);
+    if (broken_rule != NULL) {
+        client_debug("%s: %s", function, broken_rule);
+    }
+    if (rv == CKR_PIN_INCORRECT && asked->pin.data != NULL) {
+        report_pin(function, asked->pin);
+    }
     if (asked->mechanism != NULL) {
         report_mechanism(function, rv, asked->mechanism);
     }
-    p11_why(function, asked);
+    p11_why(function, rv, asked);
     return rv;
 }

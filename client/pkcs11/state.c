@@ -5,12 +5,15 @@
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "base/process.h"
+#include "client/link/state.h"
 
 static struct {
     pthread_mutex_t lock;
@@ -141,6 +144,21 @@ static void forget_parent(void)
     state.owner = 0;
 }
 
+/* A relative RINGKEEP_CONF keeps naming the file that it named first: daemons change directory
+ * between one C_Initialize and the next. */
+static int open_client(const char **text)
+{
+    static char name[CLIENT_PATH], file[CLIENT_PATH];
+    const char *given = secure_getenv("RINGKEEP_CONF");
+    const bool known = given != NULL && strcmp(given, name) == 0 && access(file, R_OK) == 0;
+    const int error = ringkeep_open(known ? file : NULL, &state.client, text);
+    if (error == 0 && given != NULL && !known) {
+        (void)snprintf(name, sizeof(name), "%s", given);
+        (void)snprintf(file, sizeof(file), "%s", state.client->config.path);
+    }
+    return error;
+}
+
 static CK_RV start(void)
 {
     static bool registered;
@@ -151,7 +169,7 @@ static CK_RV start(void)
     if (state.owner != 0) {
         forget_parent();
     }
-    if (ringkeep_open(NULL, &state.client, &text) != 0) {
+    if (open_client(&text) != 0) {
         p11_complain(text);
         return CKR_DEVICE_ERROR;
     }

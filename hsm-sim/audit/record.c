@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/key/inline_key.h"
 #include "proto/role.h"
 
 #define BLOB_OBJECT_AT 56u /* docs/internals/formats.md 2 */
@@ -34,6 +35,8 @@ void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])
 {
     if (section.size == ID_SIZE) {
         memcpy(out, section.data, ID_SIZE);
+    } else if (inline_key_is(section)) {
+        memset(out, 0, ID_SIZE); /* it is no object of the keyring */
     } else if (section.size >= BLOB_OBJECT_AT + ID_SIZE) {
         memcpy(out, section.data + BLOB_OBJECT_AT, ID_SIZE);
     }

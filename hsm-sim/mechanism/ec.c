@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ECDSA over the named curves of fastkey.h, signatures are r||s as in PKCS#11; and
- * EdDSA, pure. */
+ * EdDSA in the five forms of RFC 8032. */
 #include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/mechanism/internal.h"
+#include "proto/key/parameter.h"
 
 #define RAW_MAX 128u /* more than any digest; only the leftmost bits count */
 
@@ -59,21 +60,27 @@ enum err mech_ec_verify(struct mech *m, struct mech_call *c)
     return fastkey_ec_verify(m->ec, c->key->bits, public_of(c->key), digest, c->signature);
 }
 
+static enum err ed_message(const struct mech_call *c, struct fastkey_ed_message *out)
+{
+    struct mechanism_eddsa p = { 0 };
+    TRY(c->parameter.size == 0 ? ERR_OK : mechanism_eddsa_parse(c->parameter, &p));
+    *out = (struct fastkey_ed_message){ c->data, p.context, p.prehash };
+    return ERR_OK;
+}
+
 enum err mech_ed_sign(struct mech *m, struct mech_call *c)
 {
-    if (c->parameter.size != 0) {
-        return ERR_MECHANISM_PARAM;
-    }
+    struct fastkey_ed_message message;
+    TRY(ed_message(c, &message));
     if (c->capacity < FASTKEY_ED_SIGNATURE) {
         return ERR_TOO_LARGE;
     }
-    return fastkey_ecx_sign(m->ecx, c->key->bits, c->key->material, c->data, c->out, &c->size);
+    return fastkey_ecx_sign(m->ecx, c->key->bits, c->key->material, &message, c->out, &c->size);
 }
 
 enum err mech_ed_verify(struct mech *m, struct mech_call *c)
 {
-    if (c->parameter.size != 0) {
-        return ERR_MECHANISM_PARAM;
-    }
-    return fastkey_ecx_verify(m->ecx, c->key->bits, public_of(c->key), c->data, c->signature);
+    struct fastkey_ed_message message;
+    TRY(ed_message(c, &message));
+    return fastkey_ecx_verify(m->ecx, c->key->bits, public_of(c->key), &message, c->signature);
 }

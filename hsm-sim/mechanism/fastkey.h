@@ -170,19 +170,25 @@ enum err fastkey_ecx_public(struct fastkey_ecx *f,
 enum err fastkey_ecx_check_point(struct fastkey_ecx *f,
                                  unsigned curve,
                                  struct bytes point) MUST_USE;
+/* With a context or prehash, signing and verifying fail with ERR_MECHANISM_PARAM where OpenSSL
+ * is older than 3.2. */
+struct fastkey_ed_message {
+    struct bytes data, context;
+    bool prehash; /* Ed25519ph, Ed448ph; data is still the message itself */
+};
 /* material as above. The signature is checked before it is given out: these are
  * deterministic, a fault in one would reveal the key. ERR_FAULT. */
 enum err fastkey_ecx_sign(struct fastkey_ecx *f,
                           unsigned curve,
                           struct bytes material,
-                          struct bytes data,
+                          const struct fastkey_ed_message *message,
                           uint8_t *out,
                           size_t *size) MUST_USE;
 /* ERR_SIGNATURE_LENGTH, ERR_SIGNATURE_INVALID. */
 enum err fastkey_ecx_verify(struct fastkey_ecx *f,
                             unsigned curve,
                             struct bytes public,
-                            struct bytes data,
+                            const struct fastkey_ed_message *message,
                             struct bytes signature) MUST_USE;
 /* ERR_ATTRIBUTE: a point of small order, or of another size. */
 enum err fastkey_ecx_derive(struct fastkey_ecx *f,

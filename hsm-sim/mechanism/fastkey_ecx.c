@@ -179,35 +179,63 @@ enum err fastkey_ecx_check_point(struct fastkey_ecx *f, unsigned curve, struct b
     return key_from(f, k, bytes_of(NULL, 0), point, &key);
 }
 
+/* OpenSSL before 3.2 ignores the parameters and would compute pure EdDSA, so its support is
+ * checked each time. Its headers lack the names, too. */
+static enum err begin(
+    EVP_MD_CTX *md, EVP_PKEY *key, enum kind k, const struct fastkey_ed_message *m, bool sign)
+{
+    static const char *const instances[2][2] = {
+        [ED25519] = { "Ed25519ctx", "Ed25519ph" }, [ED448] = { "Ed448", "Ed448ph" }
+    };
+    const bool pure = !m->prehash && m->context.size == 0;
+    OSSL_PARAM params[3] = { OSSL_PARAM_END, OSSL_PARAM_END, OSSL_PARAM_END };
+    EVP_PKEY_CTX *ctx = NULL; /* belongs to md */
+    if (!pure) {
+        const char *instance = instances[k == ED448][m->prehash];
+        params[0] = OSSL_PARAM_construct_utf8_string("instance", (char *)(uintptr_t)instance, 0);
+    }
+    if (m->context.size > 0) {
+        params[1] = OSSL_PARAM_construct_octet_string(
+            "context-string", (void *)(uintptr_t)m->context.data, m->context.size);
+    }
+    if ((sign ? EVP_DigestSignInit_ex : EVP_DigestVerifyInit_ex)(md, &ctx, NULL, NULL, NULL, key,
+                                                                 pure ? NULL : params) != 1) {
+        return pure ? ERR_CRYPTO : ERR_MECHANISM_PARAM;
+    }
+    return pure || OSSL_PARAM_locate_const(EVP_PKEY_CTX_settable_params(ctx), "instance") != NULL
+               ? ERR_OK
+               : ERR_MECHANISM_PARAM;
+}
+
 static enum err verify_with(struct fastkey_ecx *f,
                             EVP_PKEY *key,
-                            struct bytes data,
+                            enum kind k,
+                            const struct fastkey_ed_message *m,
                             struct bytes sig)
 {
     MD_USED_SCOPED *md = f->md;
-    if (EVP_DigestVerifyInit_ex(md, NULL, NULL, NULL, NULL, key, NULL) != 1) {
-        return ERR_CRYPTO;
-    }
-    return EVP_DigestVerify(md, sig.data, sig.size, data.data, data.size) == 1
+    TRY(begin(md, key, k, m, false));
+    return EVP_DigestVerify(md, sig.data, sig.size, m->data.data, m->data.size) == 1
                ? ERR_OK
                : ERR_SIGNATURE_INVALID;
 }
 
-static enum err sign_with(
-    struct fastkey_ecx *f, EVP_PKEY *key, struct bytes data, uint8_t *out, size_t *size)
+static enum err sign_with(struct fastkey_ecx *f,
+                          EVP_PKEY *key,
+                          enum kind k,
+                          const struct fastkey_ed_message *m,
+                          uint8_t *out,
+                          size_t *size)
 {
     MD_USED_SCOPED *md = f->md;
-    if (EVP_DigestSignInit_ex(md, NULL, NULL, NULL, NULL, key, NULL) != 1 ||
-        EVP_DigestSign(md, out, size, data.data, data.size) != 1) {
-        return ERR_CRYPTO;
-    }
-    return ERR_OK;
+    TRY(begin(md, key, k, m, true));
+    return EVP_DigestSign(md, out, size, m->data.data, m->data.size) == 1 ? ERR_OK : ERR_CRYPTO;
 }
 
 enum err fastkey_ecx_sign(struct fastkey_ecx *f,
                           unsigned curve,
                           struct bytes material,
-                          struct bytes data,
+                          const struct fastkey_ed_message *message,
                           uint8_t *out,
                           size_t *size)
 {
@@ -219,10 +247,10 @@ enum err fastkey_ecx_sign(struct fastkey_ecx *f,
     }
     made = kinds[k].signature_size;
     TRY(pair_from(f, k, material, &key));
-    TRY(sign_with(f, key, data, out, &made));
+    TRY(sign_with(f, key, k, message, out, &made));
     fastkey_fault(out, made);
     if (made != kinds[k].signature_size ||
-        verify_with(f, key, data, bytes_of(out, made)) != ERR_OK) {
+        verify_with(f, key, k, message, bytes_of(out, made)) != ERR_OK) {
         bytes_wipe(out, kinds[k].signature_size);
         return ERR_FAULT;
     }
@@ -233,7 +261,7 @@ enum err fastkey_ecx_sign(struct fastkey_ecx *f,
 enum err fastkey_ecx_verify(struct fastkey_ecx *f,
                             unsigned curve,
                             struct bytes public,
-                            struct bytes data,
+                            const struct fastkey_ed_message *message,
                             struct bytes signature)
 {
     enum kind k = find(curve);
@@ -245,7 +273,7 @@ enum err fastkey_ecx_verify(struct fastkey_ecx *f,
         return ERR_SIGNATURE_LENGTH;
     }
     TRY(key_from(f, k, bytes_of(NULL, 0), public, &key));
-    return verify_with(f, key, data, signature);
+    return verify_with(f, key, k, message, signature);
 }
 
 enum err fastkey_ecx_derive(

@@ -281,13 +281,22 @@ static bool short_digest(const struct mech_row *row,
            (row->op[MECH_SIGN] == mech_pqc_shake128_sign && set->strength > 128);
 }
 
+/* FIPS 186-5, 7, has Ed25519 and Ed25519ph, but not Ed25519ctx. */
+static bool is_ed25519ctx(const struct key_info *key, struct bytes parameter)
+{
+    struct mechanism_eddsa p;
+    return key->type == SEAL_KEY_EDWARDS && key->bits == SEAL_CURVE_ED25519 &&
+           mechanism_eddsa_parse(parameter, &p) == ERR_OK && !p.prehash && p.context.size > 0;
+}
+
 bool mech_approved_use(const struct mech_row *row,
                        enum mech_op op,
                        const struct key_info *key,
                        struct bytes parameter)
 {
     return mech_approved(row->number, op_flag[op], key->type, key->bits) &&
-           !long_salt(row, parameter) && !short_digest(row, key, parameter);
+           !long_salt(row, parameter) && !short_digest(row, key, parameter) &&
+           !is_ed25519ctx(key, parameter);
 }
 
 bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter)

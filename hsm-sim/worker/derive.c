@@ -88,6 +88,7 @@ static enum err run_derive(struct key_use *use,
 
 static enum err begin_derived(struct key_use *use,
                               const struct core_request *r,
+                              enum mech_op op,
                               struct bytes template,
                               struct object *o)
 {
@@ -103,6 +104,9 @@ static enum err begin_derived(struct key_use *use,
     /* A public key says nothing of secrets: they are as if of a sensitive one. */
     o->base_flags =
         use->info->class == SEAL_CLASS_PUBLIC ? (uint32_t)SEAL_SENSITIVE : use->info->flags;
+    if (op == MECH_DECAPSULATE) { /* the sender knows the secret, too */
+        o->base_flags &= ~(uint32_t)(SEAL_ALWAYS_SENSITIVE | SEAL_NEVER_EXTRACTABLE);
+    }
     o->readable = o->kind == BLOB_SESSION &&
                   policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
     return object_begin(o, r->section[3]);
@@ -133,7 +137,7 @@ static enum err derive(struct worker *w,
     TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
     TRY(worker_may_make(use.keys));
     TRY(derived_template(&use, op, r->section[1], &template));
-    TRY(begin_derived(&use, r, buf_bytes(&template), &o));
+    TRY(begin_derived(&use, r, op, buf_bytes(&template), &o));
     object_info(&o, 0, &made);
     TRY(key_use_check(&use, &act));
     TRY(run_derive(&use, &act, r->section[5], &o, &sent, &size));

@@ -118,6 +118,12 @@ enum err key_use_open(struct key_use *u,
                       uint64_t handle,
                       struct bytes blob,
                       unsigned sections) MUST_USE;
+/* The same for one operation. Verification and encryption also take an inline public key
+ * (proto/key/inline_key.h). */
+enum err key_use_open_for(struct key_use *u,
+                          struct worker *w,
+                          const struct core_request *r,
+                          enum mech_op op) MUST_USE;
 void key_use_end(struct key_use *u);
 /* mech_run on an opened key: one whose result fails its check (ERR_FAULT) is set aside. */
 enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c) MUST_USE;
@@ -210,6 +216,11 @@ enum err worker_make_from(struct worker *w,
                           struct object *o,
                           size_t size,
                           struct answer *a) MUST_USE;
+/* Validates o->template as that of a public object and completes its attributes. Seals nothing. */
+enum err worker_make_public(struct worker *w,
+                            const struct session_keys *keys,
+                            struct bytes id,
+                            struct object *o) MUST_USE;
 enum err worker_finish(struct session_keys *keys,
                        const struct object *o,
                        unsigned bits,

@@ -200,7 +200,7 @@ static enum err exponent_of(struct bytes template, uint64_t *e)
     }
     *e = 0;
     for (size_t i = 0; i < given.size; i++) {
-        if (*e > UINT32_MAX >> 8) {
+        if (*e > UINT64_MAX >> 8) {
             return ERR_ATTRIBUTE;
         }
         *e = *e << 8 | given.data[i];
@@ -740,30 +740,37 @@ static const struct {
 };
 #define CREATES (sizeof creates / sizeof creates[0])
 
-enum err worker_create_public(struct worker *w, const struct core_request *r, struct answer *a)
+enum err worker_make_public(struct worker *w,
+                            const struct session_keys *keys,
+                            struct bytes id,
+                            struct object *o)
 {
-    OBJECT_SCOPED o = { .kind = BLOB_PUBLIC,
-                        .origin = OBJECT_CREATED,
-                        .mechanism = OBJECT_NO_MECHANISM };
-    struct session_keys *keys;
     uint64_t class = 0, type = 0;
     unsigned row = 0;
-    TRY(worker_keys_get(w, r->handle, &keys));
-    TRY(worker_may_make(keys));
-    TRY(kind_asked(r->section[0], &class, &type));
+    TRY(kind_asked(o->template, &class, &type));
     while (row < CREATES && (creates[row].class != class || creates[row].type != type)) {
         row++;
     }
     if (row == CREATES) {
         return ERR_TEMPLATE;
     }
-    o.class = (uint8_t) class;
-    o.type = (uint16_t)type;
-    o.template = r->section[0];
-    TRY(object_begin(&o, r->section[1]));
-    TRY(o.private ? ERR_TEMPLATE : ERR_OK); /* its value comes in an envelope: IMPORT */
-    TRY(may_make(w, keys, &o));
-    TRY(creates[row].create(w, &o));
+    o->origin = OBJECT_CREATED;
+    o->mechanism = OBJECT_NO_MECHANISM;
+    o->class = (uint8_t) class;
+    o->type = (uint16_t)type;
+    TRY(object_begin(o, id));
+    TRY(o->private ? ERR_TEMPLATE : ERR_OK); /* its value comes in an envelope: IMPORT */
+    TRY(may_make(w, keys, o));
+    return creates[row].create(w, o);
+}
+
+enum err worker_create_public(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    OBJECT_SCOPED o = { .kind = BLOB_PUBLIC, .template = r->section[0] };
+    struct session_keys *keys;
+    TRY(worker_keys_get(w, r->handle, &keys));
+    TRY(worker_may_make(keys));
+    TRY(worker_make_public(w, keys, r->section[1], &o));
     TRY(worker_seal(&keys->ring, &o, keys->session_info.family, NULL, a));
     return answer_copy(a, buf_bytes(&o.a));
 }

@@ -112,7 +112,7 @@ static enum err begin(struct worker *w,
     if (row->op[act.op] == NULL) {
         return ERR_MECHANISM;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(key_use_open_for(&use, w, r, act.op));
     TRY(key_use_rules(&use, &act));
     memcpy(out->object_id, use.opened.header.object_id, ID_SIZE);
     return mech_begin(&w->mech, row, use.info);

@@ -9,6 +9,7 @@
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/key/curve.h"
+#include "proto/key/inline_key.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
 
@@ -177,6 +178,33 @@ enum err key_use_open(
     return header.kind == BLOB_PUBLIC ? public_info(u) : ERR_OK;
 }
 
+static enum err open_inline(struct key_use *u, struct worker *w, const struct core_request *r)
+{
+    static const uint8_t id[ID_SIZE] = { 1 }; /* of all inline keys; nothing is stored under it */
+    OBJECT_SCOPED o = { .kind = BLOB_SESSION, .template = inline_key_template(r->section[0]) };
+    TRY(worker_keys_get(w, r->handle, &u->keys));
+    TRY(worker_make_public(w, u->keys, bytes_of(id, ID_SIZE), &o));
+    if (o.a.size > w->plain.size) {
+        return ERR_TOO_LARGE;
+    }
+    memcpy(w->plain.data, o.a.data, o.a.size);
+    memcpy(u->opened.header.object_id, id, ID_SIZE);
+    u->opened.a = bytes_of(w->plain.data, o.a.size);
+    u->worker = w;
+    u->size = o.a.size;
+    return public_info(u);
+}
+
+enum err key_use_open_for(struct key_use *u,
+                          struct worker *w,
+                          const struct core_request *r,
+                          enum mech_op op)
+{
+    return (op == MECH_VERIFY || op == MECH_ENCRYPT) && inline_key_is(r->section[0])
+               ? open_inline(u, w, r)
+               : key_use_open(u, w, r->handle, r->section[0], SEAL_K);
+}
+
 /* -- one operation --------------------------------------------------------------------- */
 
 bool key_use_takes(const struct key_info *k, uint64_t mechanism)
@@ -274,7 +302,7 @@ static enum err operate(struct worker *w,
         r->section[3].size + r->section[5].size > 0) {
         return worker_gcm_stream(w, r, op, a);
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(key_use_open_for(&use, w, r, op));
     const bool reports = mech_reports_padding(act.row, act.op);
     TRY(reports ? worker_guess_may(&use) : ERR_OK);
     key_use_call(&use, &act, &call);

@@ -113,6 +113,9 @@ mutual() { ssl s_client -connect "127.0.0.1:$PORT" -CAfile ca.pem -verify_return
 t "s_server asks s_client for a certificate, TLS 1.3 with P-384" mutual
 t "s_server, ten handshakes, TLS 1.2 with RSA" ten "$((PORT + 1))" rsa
 t "s_server, ten handshakes, TLS 1.3 with Ed25519" ten "$((PORT + 2))" ed
+# The provider takes over the key schedule, too, by CKM_HKDF_DATA.
+serve "$((PORT + 3))" ca ca -tls1_3 -propquery '?provider=pkcs11'
+t "s_server prefers the provider for everything, TLS 1.3" ten "$((PORT + 3))" ca
 forks() { cc -o forks "$HERE/forks.c" -lcrypto && ssl version && within env OPENSSL_CONF="$WORK/openssl.cnf" ./forks "$(uri "$1")"; }
 if command -v cc >/dev/null; then
     for key in rsa ca ed; do t "children sign after a fork, and so does their parent, $key" forks "$key"; done

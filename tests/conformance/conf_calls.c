@@ -80,7 +80,6 @@ static const struct call calls_three_two[] = {
 #undef PLAIN
 #undef SLOT
 #undef SESSION
-#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 static void each(
     const struct call *list, size_t count, enum takes takes, CK_RV wanted, const char *name)

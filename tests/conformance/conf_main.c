@@ -46,6 +46,13 @@ static const struct {
     { "oasis", conf_oasis, false },
     { "finalize", conf_end, false },
     { "digest-key", conf_digest_key, true },
+    { "public-keys", conf_public_keys, true },
+    { "key-info", conf_key_info, true },
+    { "parameters", conf_parameters, true },
+    { "hkdf-data", conf_hkdf_data, true },
+    { "hkdf-data-refused", conf_hkdf_data_refused, true },
+    { "reasons", conf_reasons, true },
+    { "daemon", conf_daemon, true },
     { "list", conf_list, true },
     { "keep", conf_keep, true },
 };
@@ -147,6 +154,12 @@ CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type)
     CK_ULONG value = 0;
     CK_ATTRIBUTE a = { type, &value, sizeof(value) };
     return f->C_GetAttributeValue(session, object, &a, 1) == CKR_OK ? value : ~0ul;
+}
+
+CK_ULONG conf_bytes(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, void *out, CK_ULONG size)
+{
+    CK_ATTRIBUTE a = { type, out, size };
+    return f->C_GetAttributeValue(session, object, &a, 1) == CKR_OK ? a.ulValueLen : 0;
 }
 
 int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type)

@@ -131,6 +131,11 @@ static void shares(CK_ULONG set, CK_ULONG expected)
          "C_EncapsulateKey");
     want(CKR_OK, f32->C_DecapsulateKey(session, &m, private_key, list, 4, sent, size, &there),
          "C_DecapsulateKey");
+    check(conf_flag(there, CKA_ALWAYS_SENSITIVE) == 0 &&
+              conf_flag(there, CKA_NEVER_EXTRACTABLE) == 0,
+          "the sender knows a decapsulated secret");
+    check(conf_flag(here, CKA_ALWAYS_SENSITIVE) == 0 && conf_flag(here, CKA_NEVER_EXTRACTABLE) == 0,
+          "the receiver knows an encapsulated secret");
     want(CKR_OK, mac(here, a), "the one secret signs");
     want(CKR_OK, mac(there, b), "and the other");
     check(memcmp(a, b, sizeof(a)) == 0, "they are the same");
@@ -208,6 +213,8 @@ void conf_pqc(void)
     if (f32 == NULL) {
         return;
     }
+    want(CKR_PARAMETER_SET_NOT_SUPPORTED, pair(CKM_ML_DSA_KEY_PAIR_GEN, 99, &a, &b),
+         "an unknown parameter set");
     if (f->C_GetMechanismInfo(slot, CKM_ML_KEM, &info) != CKR_OK) {
         CK_MECHANISM m = { CKM_ML_KEM, NULL, 0 };
         CK_BYTE sent[LIMIT_ENCAPSULATED];

@@ -5,20 +5,6 @@
 
 #include "tests/conformance/conformance.h"
 
-#define YES(type)                                                                                  \
-    {                                                                                              \
-        type, &yes, 1                                                                              \
-    }
-#define NO(type)                                                                                   \
-    {                                                                                              \
-        type, &no, 1                                                                               \
-    }
-#define OF(type, value)                                                                            \
-    {                                                                                              \
-        type, &(value), sizeof(value)                                                              \
-    }
-#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
-
 static CK_OBJECT_CLASS class_data = CKO_DATA, class_certificate = CKO_CERTIFICATE,
                        class_private = CKO_PRIVATE_KEY, class_secret = CKO_SECRET_KEY;
 static CK_KEY_TYPE type_rsa = CKK_RSA, type_aes = CKK_AES, type_generic = CKK_GENERIC_SECRET;

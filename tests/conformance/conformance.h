@@ -16,6 +16,19 @@
     {                                                                                              \
         CKA_LABEL, (void *)(unsigned long)(text), sizeof(text) - 1                                 \
     }
+#define YES(type)                                                                                  \
+    {                                                                                              \
+        type, &yes, 1                                                                              \
+    }
+#define NO(type)                                                                                   \
+    {                                                                                              \
+        type, &no, 1                                                                               \
+    }
+#define OF(type, value)                                                                            \
+    {                                                                                              \
+        type, &(value), sizeof(value)                                                              \
+    }
+#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 extern CK_FUNCTION_LIST_PTR f;              /* 2.40 */
 extern struct p11_functions_three *f3;      /* 3.x, or NULL: the module ends at 2.40 */
@@ -50,7 +63,9 @@ CK_RV conf_token_pair(const char *label,
 /* The number of objects that the template finds, at most 64; `first` may be NULL. */
 CK_ULONG conf_count(CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *first);
 CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* or ~0 */
-int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);        /* 0, 1, or -1 */
+/* Of the attribute, 0 on failure. */
+CK_ULONG conf_bytes(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, void *out, CK_ULONG size);
+int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* 0, 1, or -1 */
 
 void conf_before(void); /* not initialised */
 void conf_lists(void);
@@ -71,10 +86,18 @@ void conf_oasis(void); /* last, too: it begins anew */
 void conf_stress(void);
 void conf_fork(void);
 void conf_digest_key(void); /* where keyring policy 9 is on */
-void conf_list(void);       /* slot, handles and labels of the token's objects, for a script */
-void conf_keep(void);       /* a pair and a certificate of the token, to be listed */
-void conf_attacks(void);    /* rows 54 and 76 */
-void conf_end(void);        /* C_Finalize while threads call */
-void conf_logins(void);     /* last: the set-up's keys end with it */
+/* Groups of tests/e2e/pkcs11_applications.sh. */
+void conf_public_keys(void); /* logs out: run it alone */
+void conf_key_info(void);    /* prints CKA_PUBLIC_KEY_INFO of the token's objects */
+void conf_parameters(void);
+void conf_hkdf_data(void);         /* where keyring policy 48 is on */
+void conf_hkdf_data_refused(void); /* where it is off */
+void conf_reasons(void);           /* refusals whose debug lines the script checks */
+void conf_daemon(void);
+void conf_list(void);    /* slot, handles and labels of the token's objects, for a script */
+void conf_keep(void);    /* a pair and a certificate of the token, to be listed */
+void conf_attacks(void); /* rows 54 and 76 */
+void conf_end(void);     /* C_Finalize while threads call */
+void conf_logins(void);  /* last: the set-up's keys end with it */
 
 #endif

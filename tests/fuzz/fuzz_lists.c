@@ -53,7 +53,11 @@ static void parameters(struct fuzz_input *in)
     struct mechanism_pss pss;
     struct mechanism_oaep oaep;
     struct mechanism_gcm gcm;
+    struct mechanism_eddsa eddsa;
     (void)mechanism_pss_parse(b, &pss);
+    if (mechanism_eddsa_parse(b, &eddsa) == ERR_OK) {
+        fuzz_must(eddsa.context.size <= b.size, "a context is inside its parameter");
+    }
     if (mechanism_oaep_parse(b, &oaep) == ERR_OK) {
         fuzz_must(oaep.label.size <= b.size, "a label lies in its parameter");
     }

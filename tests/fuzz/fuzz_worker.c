@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/envelope.h"
+#include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
@@ -48,6 +49,7 @@ enum {
     ITEM_CONTINUATION,
     ITEM_KEY_ENVELOPE, /* new authorization data for ITEM_OPEN */
     ITEM_RECORD,
+    ITEM_INLINE,
     ITEMS
 };
 
@@ -70,6 +72,19 @@ static void make_ecdh(struct bytes public_attributes)
     DONE(mechanism_ecdh_append(&pool[ITEM_ECDH], &p));
 }
 
+static void make_inline(struct bytes public_attributes)
+{
+    static const uint32_t types[] = { CKA_CLASS, CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT };
+    BUF_SCOPED t = { 0 };
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        struct bytes value = { 0 };
+        DONE(template_get(public_attributes, types[i], &value));
+        DONE(template_put(&t, types[i], value));
+    }
+    put(ITEM_INLINE, bytes_of_text(INLINE_KEY_PREFIX));
+    put(ITEM_INLINE, buf_bytes(&t));
+}
+
 static void make_keys(void)
 {
     struct buf blob[2] = { { 0 }, { 0 } }, a[2] = { { 0 }, { 0 } };
@@ -83,6 +98,7 @@ static void make_keys(void)
     worker_fixture_rsa_pair(&fixture, blob, a);
     put(ITEM_RSA_PUBLIC, buf_bytes(&blob[0]));
     put(ITEM_RSA, buf_bytes(&blob[1]));
+    make_inline(buf_bytes(&a[0]));
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -360,6 +376,12 @@ static void seed_keys_of_keys(void)
           0,
           3,
           { ITEM(ITEM_OPEN), ITEM(ITEM_CHALLENGE), ITEM(ITEM_KEY_ENVELOPE) } },
+        { CORE_ENCRYPT,
+          FIXTURE_PUBLIC,
+          0,
+          row_of(CKM_RSA_PKCS_OAEP),
+          3,
+          { ITEM(ITEM_INLINE), ITEM(ITEM_OAEP), ITEM(ITEM_DIGEST) } },
         { CORE_PART,
           FIXTURE_USER,
           CONTINUATION_SIGN,

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "client/pkcs11/object/public_key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -115,7 +116,9 @@ CK_RV p11_attr_to_tlv(const CK_ATTRIBUTE *attributes,
         return CKR_TEMPLATE_INCONSISTENT;
     }
     for (CK_ULONG i = 0; i < count; i++) {
-        if (skip != NULL && skip(attributes[i].type)) {
+        /* CKA_PUBLIC_KEY_INFO follows from the key and is never stored. */
+        if (attributes[i].type == CKA_PUBLIC_KEY_INFO ||
+            (skip != NULL && skip(attributes[i].type))) {
             continue;
         }
         CK_RV rv = put_one(&attributes[i], out);
@@ -204,16 +207,32 @@ static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
     return rv;
 }
 
+/* Stored, default or computed; a computed value is held by `computed`. */
+static enum err value_of(struct bytes tlv,
+                         CK_ATTRIBUTE_TYPE type,
+                         struct buf *computed,
+                         struct bytes *out)
+{
+    TRY(p11_rule_value(tlv, type, out));
+    if (type == CKA_PUBLIC_KEY_INFO) {
+        TRY(p11_public_key_info(tlv, computed));
+        *out = buf_bytes(computed);
+    }
+    return ERR_OK;
+}
+
 CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *a)
 {
+    BUF_SCOPED computed = { 0 };
     struct bytes value = { 0 };
     if (is_key && p11_rule_secret(tlv, a->type)) {
         a->ulValueLen = CK_UNAVAILABLE_INFORMATION;
         return CKR_ATTRIBUTE_SENSITIVE;
     }
-    if (p11_rule_value(tlv, a->type, &value) != ERR_OK) {
+    const enum err e = value_of(tlv, a->type, &computed, &value);
+    if (e != ERR_OK) {
         a->ulValueLen = CK_UNAVAILABLE_INFORMATION;
-        return CKR_ATTRIBUTE_TYPE_INVALID;
+        return e == ERR_NOMEM ? CKR_HOST_MEMORY : CKR_ATTRIBUTE_TYPE_INVALID;
     }
     const enum p11_form form = form_of(a->type);
     return form == P11_LIST ? give_list(value, a) : give(form, value, a);
@@ -242,12 +261,13 @@ bool p11_attr_takes(struct bytes tlv, CK_MECHANISM_TYPE mechanism)
 bool p11_attr_match(struct bytes tlv, const CK_ATTRIBUTE *a)
 {
     BUF_SCOPED wanted = { 0 };
+    BUF_SCOPED computed = { 0 };
     struct bytes value = { 0 };
     struct bytes want = { 0 };
     if (a->type > UINT32_MAX || put_one(a, &wanted) != CKR_OK) {
         return false; /* an attribute nobody can have matches nothing */
     }
-    return p11_rule_value(tlv, a->type, &value) == ERR_OK &&
+    return value_of(tlv, a->type, &computed, &value) == ERR_OK &&
            template_get(buf_bytes(&wanted), (uint32_t)a->type, &want) == ERR_OK &&
            bytes_equal(value, want);
 }

@@ -43,7 +43,8 @@ static CK_RV get_key(struct p11_session *s,
     if (!p11_attr_takes(a, p->mechanism->mechanism)) {
         return CKR_MECHANISM_INVALID;
     }
-    return p11_attr_says(a, p->usage, false) ? CKR_OK : CKR_KEY_FUNCTION_NOT_PERMITTED;
+    return p11_attr_says(a, p->usage, false) ? p11_local_prepare(s, o, true)
+                                             : CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
 /* `data`: what was sent. out, out_size: what is to be. */

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "client/pkcs11/object/key_check.h"
+#include "client/pkcs11/refusal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -31,7 +33,12 @@ CK_RV p11_generation_check(const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *li
     if (row == NULL) {
         return CKR_MECHANISM_INVALID;
     }
-    return p11_attr_find(list, count, row->needed) != NULL ? CKR_OK : CKR_TEMPLATE_INCOMPLETE;
+    if (p11_attr_find(list, count, row->needed) == NULL) {
+        return p11_refuse(CKR_TEMPLATE_INCOMPLETE,
+                          "the template must give the size: CKA_VALUE_LEN, or for a public key "
+                          "CKA_MODULUS_BITS, CKA_EC_PARAMS or CKA_PARAMETER_SET");
+    }
+    return p11_key_check(&(struct p11_key_template){ list, count, mechanism }, CKA_PARAMETER_SET);
 }
 
 /* -- keys ------------------------------------------------------------------------------ */

@@ -15,7 +15,10 @@ static CK_RV get_key(struct p11_session *s,
                      struct p11_object *o)
 {
     const CK_RV rv = p11_object_get(s, handle, o);
-    return rv == CKR_OBJECT_HANDLE_INVALID ? none : rv;
+    if (rv != CKR_OK) {
+        return rv == CKR_OBJECT_HANDLE_INVALID ? none : rv;
+    }
+    return p11_local_prepare(s, o, true);
 }
 
 /* -- copy ------------------------------------------------------------------------------ */
@@ -61,7 +64,10 @@ static CK_RV copy_object(struct p11_session *s,
         return CKR_ACTION_PROHIBITED;
     }
     const bool again = is_sealed_again(o, attributes, count, m.token);
-    if (p11_object_is_local(o) && !again) {
+    const bool stays_public = !o->is_private && !p11_flag_of(attributes, count, CKA_PRIVATE, false);
+    const bool without_login =
+        !s->slot->logged_in && !m.token && stays_public && p11_object_is_open_key(o);
+    if ((p11_object_is_local(o) && !again) || without_login) {
         return p11_local_copy(s, o, attributes, count, out);
     }
     CK_RV rv = p11_write_allowed(s, m.token);
@@ -284,8 +290,11 @@ CK_RV p11_DeriveKey(CK_SESSION_HANDLE session,
 {
     const struct from_key f = { mechanism, base_key, bytes_of(NULL, 0), false, attributes, count };
     P11_ENTER(s, session);
-    return mechanism == NULL || key == NULL || (attributes == NULL && count > 0)
-               ? CKR_ARGUMENTS_BAD
+    if (mechanism == NULL || key == NULL || (attributes == NULL && count > 0)) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return mechanism->mechanism == CKM_HKDF_DATA
+               ? p11_derive_data(s, mechanism, base_key, attributes, count, key)
                : make_from(s, &f, key);
 }
 

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Objects that live in this process alone: public data and certificates of a session, which
- * ask for no core and no login, and the profile objects of each slot (PKCS#11 Profiles 3.1). */
+/* Objects that live in this process alone: public data and certificates of a session, public keys
+ * of a session that were created without a login, and the profile objects of each slot (PKCS#11
+ * Profiles 3.1). */
 #include <string.h>
 
 #include "base/random.h"
+#include "client/pkcs11/object/public_key.h"
 #include "client/pkcs11/object/rule.h"
+#include "client/pkcs11/refusal.h"
+#include "proto/key/inline_key.h"
 #include "proto/key/template.h"
 
 /* -- profiles --------------------------------------------------------------------------- */
@@ -76,6 +80,14 @@ bool p11_object_is_local(const struct p11_object *o)
     return o->session != 0 && o->blob.size == 0;
 }
 
+/* Nothing vouches for such a key: it counts as imported. */
+static enum err put_origin(struct buf *tlv)
+{
+    TRY(template_put_bool(tlv, CKA_LOCAL, false));
+    TRY(template_put_bool(tlv, CKA_TRUSTED, false));
+    return template_put_u64(tlv, CKA_KEY_GEN_MECHANISM, UINT64_MAX);
+}
+
 static CK_RV keep(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDLE *out)
 {
     struct ringkeep_object o = { 0 };
@@ -83,6 +95,7 @@ static CK_RV keep(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDLE *out)
     uint64_t class_number = CKO_DATA;
     random_fill(random_system(), o.object_id, ID_SIZE);
     enum err e = template_get_u64(buf_bytes(tlv), CKA_CLASS, &class_number);
+    e = e == ERR_OK && class_number == CKO_PUBLIC_KEY ? put_origin(tlv) : e;
     if (e == ERR_OK) {
         e = put_all(tlv, class_number, false, true,
                     hex_from(bytes_of(o.object_id, ID_SIZE), unique));
@@ -119,7 +132,10 @@ CK_RV p11_local_create(struct p11_session *s,
     if (p11_flag_of(list, count, CKA_TRUSTED, false)) {
         return CKR_ATTRIBUTE_READ_ONLY; /* a power that no template gives */
     }
-    const CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv);
+    CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv);
+    if (rv == CKR_OK && class_number == CKO_PUBLIC_KEY) {
+        rv = p11_public_key_complete(list, count, &tlv);
+    }
     return rv == CKR_OK ? keep(s, &tlv, out) : rv;
 }
 
@@ -152,9 +168,12 @@ CK_RV p11_local_change(struct p11_session *s,
     if (!p11_attr_says(buf_bytes(&o->attributes), CKA_MODIFIABLE, true)) {
         return CKR_ACTION_PROHIBITED;
     }
-    if (p11_flag_of(list, count, CKA_COPYABLE, false) &&
-        !p11_attr_says(buf_bytes(&o->attributes), CKA_COPYABLE, true)) {
-        return CKR_ATTRIBUTE_READ_ONLY;
+    for (CK_ULONG i = 0; i < count; i++) { /* CKA_COPYABLE and usages can only be turned off */
+        const struct p11_rule *rule = p11_rule_find(list[i].type);
+        if (rule != NULL && rule->form == P11_BOOL && p11_flag_of(list, count, rule->type, false) &&
+            !p11_attr_says(buf_bytes(&o->attributes), rule->type, false)) {
+            return CKR_ATTRIBUTE_READ_ONLY;
+        }
     }
     CK_RV rv = merge(o, list, count, &tlv);
     if (rv != CKR_OK) {
@@ -167,31 +186,6 @@ CK_RV p11_local_change(struct p11_session *s,
     rv = p11_object_refill(s->slot, o->handle, &next);
     p11_unlock();
     return rv;
-}
-
-/* To a token: what the module computed stays behind, the core computes its own. */
-static CK_RV copy_to_token(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDLE *out)
-{
-    struct p11_made m = { .session = s, .token = true };
-    CK_RV rv = p11_write_allowed(s, true);
-    rv = rv == CKR_OK ? rv_from_err((int)template_remove(tlv, CKA_UNIQUE_ID)) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)template_put_bool(tlv, CKA_TOKEN, true)) : rv;
-    if (rv == CKR_OK) {
-        rv = p11_made_result(&m,
-                             ringkeep_create_public(p11_client(), s->slot->info.keyring_id,
-                                                    tlv->data, tlv->size, p11_on_made, &m),
-                             1);
-    }
-    *out = m.handles[0];
-    return rv;
-}
-
-bool p11_object_is_open_key(const struct p11_object *o)
-{
-    uint64_t class_number = 0;
-    return !o->is_private &&
-           template_get_u64(buf_bytes(&o->attributes), CKA_CLASS, &class_number) == ERR_OK &&
-           class_number == CKO_PUBLIC_KEY;
 }
 
 /* What the template of an import may name; the size of a modulus is seen. */
@@ -210,6 +204,32 @@ static enum err take_given(struct bytes from, struct buf *out)
         e = is_given(entry.type) ? template_put(out, entry.type, entry.value) : ERR_OK;
     }
     return e;
+}
+
+/* To a token: what the module computed stays behind, the core computes its own. */
+static CK_RV copy_to_token(struct p11_session *s, struct bytes all, CK_OBJECT_HANDLE *out)
+{
+    BUF_SCOPED tlv = { 0 };
+    struct p11_made m = { .session = s, .token = true };
+    CK_RV rv = p11_write_allowed(s, true);
+    rv = rv == CKR_OK ? rv_from_err((int)take_given(all, &tlv)) : rv;
+    rv = rv == CKR_OK ? rv_from_err((int)template_put_bool(&tlv, CKA_TOKEN, true)) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_made_result(&m,
+                             ringkeep_create_public(p11_client(), s->slot->info.keyring_id,
+                                                    tlv.data, tlv.size, p11_on_made, &m),
+                             1);
+    }
+    *out = m.handles[0];
+    return rv;
+}
+
+bool p11_object_is_open_key(const struct p11_object *o)
+{
+    uint64_t class_number = 0;
+    return !o->is_private &&
+           template_get_u64(buf_bytes(&o->attributes), CKA_CLASS, &class_number) == ERR_OK &&
+           class_number == CKO_PUBLIC_KEY;
 }
 
 /* All but the value, which goes in an envelope; that of a public key stays. */
@@ -247,6 +267,33 @@ CK_RV p11_local_seal(struct p11_session *s,
                            1);
 }
 
+static enum err make_inline(struct p11_object *copy)
+{
+    BUF_SCOPED tlv = { 0 };
+    TRY(take_given(buf_bytes(&copy->attributes), &tlv));
+    TRY(buf_append(&copy->blob, bytes_of_text(INLINE_KEY_PREFIX), LIMIT_BLOB));
+    return buf_append(&copy->blob, buf_bytes(&tlv), LIMIT_BLOB);
+}
+
+CK_RV p11_local_prepare(struct p11_session *s, struct p11_object *copy, bool needs_login)
+{
+    BUF_SCOPED tlv = { 0 };
+    if (!p11_object_is_local(copy) || !p11_object_is_open_key(copy)) {
+        return CKR_OK;
+    }
+    if (!s->slot->logged_in) {
+        return needs_login ? p11_refuse(CKR_USER_NOT_LOGGED_IN,
+                                        "no login: without one a key only verifies and encrypts")
+                           : rv_from_err((int)make_inline(copy));
+    }
+    int error = (int)sealed_list(buf_bytes(&copy->attributes), true, false, &tlv);
+    if (error == 0) {
+        error = ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data, tlv.size, NULL, 0,
+                                false, p11_on_copy, copy);
+    }
+    return error == 0 && copy->blob.size == 0 ? CKR_DEVICE_ERROR : p11_session_rv(s, error);
+}
+
 CK_RV p11_local_copy(struct p11_session *s,
                      const struct p11_object *o,
                      const CK_ATTRIBUTE *list,
@@ -259,6 +306,6 @@ CK_RV p11_local_copy(struct p11_session *s,
     if (rv != CKR_OK) {
         return rv;
     }
-    return p11_flag_of(list, count, CKA_TOKEN, false) ? copy_to_token(s, &tlv, out)
+    return p11_flag_of(list, count, CKA_TOKEN, false) ? copy_to_token(s, buf_bytes(&tlv), out)
                                                       : keep(s, &tlv, out);
 }

@@ -4,7 +4,11 @@
 #include <string.h>
 
 #include "client/link/catalogue.h"
+#include "client/pkcs11/object/key_check.h"
+#include "client/pkcs11/object/public_key.h"
 #include "client/pkcs11/object/rule.h"
+#include "client/pkcs11/refusal.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 
@@ -17,22 +21,32 @@ bool p11_flag_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TY
                                                                 : *(const CK_BBOOL *)a->pValue != 0;
 }
 
+CK_ULONG p11_ulong_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type)
+{
+    CK_ULONG number = CK_UNAVAILABLE_INFORMATION;
+    const CK_ATTRIBUTE *a = p11_attr_find(attributes, count, type);
+    if (a != NULL && a->pValue != NULL && a->ulValueLen == sizeof(number)) {
+        memcpy(&number, a->pValue, sizeof(number));
+    }
+    return number;
+}
+
 static CK_ULONG class_of(const CK_ATTRIBUTE *attributes, CK_ULONG count)
 {
-    CK_ULONG class_number = CK_UNAVAILABLE_INFORMATION;
-    const CK_ATTRIBUTE *a = p11_attr_find(attributes, count, CKA_CLASS);
-    if (a != NULL && a->pValue != NULL && a->ulValueLen == sizeof(class_number)) {
-        memcpy(&class_number, a->pValue, sizeof(class_number));
-    }
-    return class_number;
+    return p11_ulong_of(attributes, count, CKA_CLASS);
 }
 
 CK_RV p11_write_allowed(const struct p11_session *s, bool token)
 {
     if (!s->slot->logged_in) {
-        return CKR_USER_NOT_LOGGED_IN;
+        return p11_refuse(CKR_USER_NOT_LOGGED_IN,
+                          "no login: call C_Login first. Only public session objects can be "
+                          "created or changed without one");
     }
-    return token && (s->flags & CKF_RW_SESSION) == 0 ? CKR_SESSION_READ_ONLY : CKR_OK;
+    if (token && (s->flags & CKF_RW_SESSION) == 0) {
+        return p11_refuse(CKR_SESSION_READ_ONLY, "a token object needs a read-write session");
+    }
+    return CKR_OK;
 }
 
 bool p11_on_made(void *arg, const struct ringkeep_object *object)
@@ -134,10 +148,18 @@ static CK_RV import_key(struct p11_session *s,
                            1);
 }
 
-static CK_RV create(struct p11_session *s,
-                    const CK_ATTRIBUTE *attributes,
-                    CK_ULONG count,
-                    CK_OBJECT_HANDLE_PTR object)
+static CK_RV check_template(const CK_ATTRIBUTE *attributes, CK_ULONG count)
+{
+    const struct p11_key_template t = { attributes, count, NULL };
+    CK_RV rv = p11_rule_create(class_of(attributes, count), attributes, count);
+    rv = rv == CKR_OK ? p11_key_check(&t, CKA_PARAMETER_SET) : rv;
+    return rv == CKR_OK ? p11_public_key_info_check(attributes, count) : rv;
+}
+
+CK_RV p11_create(struct p11_session *s,
+                 const CK_ATTRIBUTE *attributes,
+                 CK_ULONG count,
+                 CK_OBJECT_HANDLE_PTR object)
 {
     struct p11_made m = { .session = s, .token = p11_flag_of(attributes, count, CKA_TOKEN, false) };
     const bool wraps = p11_rule_wraps(attributes, count);
@@ -145,11 +167,13 @@ static CK_RV create(struct p11_session *s,
     if (p11_attr_find(attributes, count, CKA_CLASS) == NULL) {
         return CKR_TEMPLATE_INCOMPLETE;
     }
-    const bool local = (class_number == CKO_DATA || class_number == CKO_CERTIFICATE) && !m.token &&
-                       !p11_flag_of(attributes, count, CKA_PRIVATE, false);
+    const bool needs_no_core = class_number == CKO_DATA || class_number == CKO_CERTIFICATE ||
+                               (class_number == CKO_PUBLIC_KEY && !s->slot->logged_in);
+    const bool local =
+        needs_no_core && !m.token && !p11_flag_of(attributes, count, CKA_PRIVATE, false);
     CK_RV rv = local ? CKR_OK : p11_write_allowed(s, m.token);
     if (rv == CKR_OK && class_number <= CKO_SECRET_KEY) {
-        rv = p11_rule_create(class_number, attributes, count);
+        rv = check_template(attributes, count);
     }
     if (rv != CKR_OK || local) {
         return rv != CKR_OK ? rv : p11_local_create(s, class_number, attributes, count, object);
@@ -180,7 +204,7 @@ CK_RV p11_CreateObject(CK_SESSION_HANDLE session,
     P11_ENTER(s, session);
     return object == NULL || (attributes == NULL && count > 0)
                ? CKR_ARGUMENTS_BAD
-               : create(s, attributes, count, object);
+               : p11_create(s, attributes, count, object);
 }
 
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)

@@ -32,6 +32,7 @@ enum { CHANGE_FIXED = 1, CHANGE_FREE = 0, CHANGE_ONLY_DOWN = 0, CHANGE_ONLY_UP =
       (classes) | ((ALL & ~(classes)) == 0 ? PROFILE : 0) },
 static const struct p11_rule rules[] = {
 #include "proto/table/attribute.def"
+    { CKA_PUBLIC_KEY_INFO, P11_RAW, true, true, true, C | P | S }, /* public_key.c computes it */
     { CKA_PROFILE_ID, P11_U64, true, false, false, PROFILE },
 };
 #undef ATTRIBUTE
@@ -197,6 +198,15 @@ enum err p11_rule_narrow(struct buf *tlv)
     }
     TRY(take_off(CKA_WRAP, tlv));
     return take_off(CKA_UNWRAP, tlv);
+}
+
+bool p11_rule_has_usage(struct bytes tlv)
+{
+    bool any = p11_attr_says(tlv, CKA_WRAP, false) || p11_attr_says(tlv, CKA_UNWRAP, false);
+    for (size_t i = 0; i < OTHERS; i++) {
+        any |= p11_attr_says(tlv, others[i], false);
+    }
+    return any;
 }
 
 bool p11_rule_wraps(const CK_ATTRIBUTE *list, CK_ULONG count)

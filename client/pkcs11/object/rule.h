@@ -33,6 +33,8 @@ CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count);
 /* A key that wraps does nothing else (docs/reference/objects.md), and programs name every usage:
  * where a template has another one, WRAP and UNWRAP go off. The object's attributes say so. */
 enum err p11_rule_narrow(struct buf *tlv) MUST_USE;
+/* Whether the attributes turn any usage on. */
+bool p11_rule_has_usage(struct bytes tlv);
 /* What p11_rule_narrow leaves of CKA_WRAP. */
 bool p11_rule_wraps(const CK_ATTRIBUTE *list, CK_ULONG count);
 /* operation/mechanism.c: whether there is such a mechanism at all: asked before template, login and

@@ -418,6 +418,11 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     return copy_object(s->slot, handle, true, copy) ? CKR_OK : CKR_OBJECT_HANDLE_INVALID;
 }
 
+bool p11_on_copy(void *arg, const struct ringkeep_object *object)
+{
+    return fill_object(arg, object) == CKR_OK;
+}
+
 void p11_object_copy_drop(struct p11_object *copy)
 {
     clear_object(copy);

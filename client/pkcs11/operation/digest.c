@@ -64,15 +64,15 @@ static CK_RV init(struct p11_session *s, const CK_MECHANISM *mechanism)
         p11_digest_reset(&s->digest);
         return active ? CKR_OK : CKR_ARGUMENTS_BAD;
     }
-    if (s->digest.run != NULL) {
+    /* OpenSSL's pkcs11 provider 1.0 abandons the digests that it copied for a TLS handshake, and
+     * reuses their sessions. */
+    if (s->digest.run != NULL && !s->digest.copied) {
         return CKR_OPERATION_ACTIVE;
     }
     if (!p11_mechanism_digest(mechanism->mechanism, &kind)) {
         return CKR_MECHANISM_INVALID;
     }
-    if (mechanism->pParameter != NULL && mechanism->ulParameterLen != 0) {
-        return CKR_MECHANISM_PARAM_INVALID;
-    }
+    /* A parameter is ignored, as for every mechanism that takes none. PowerDNS passes one. */
     begin(&s->digest, mechanism->mechanism, kind);
     return CKR_OK;
 }
@@ -234,11 +234,12 @@ CK_RV p11_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE_PTR state, CK_ULO
     P11_ENTER(s, session);
     CK_RV rv = size == NULL ? CKR_ARGUMENTS_BAD : saveable(s);
     if (rv == CKR_OK) {
-        const struct p11_digest *d = &s->digest;
+        struct p11_digest *d = &s->digest;
         const size_t whole = STATE_HEAD + d->seen.size;
         rv = state != NULL && *size < whole ? CKR_BUFFER_TOO_SMALL : CKR_OK;
         *size = whole;
         if (state != NULL && rv == CKR_OK) {
+            d->copied = true;
             memset(state, 0, STATE_HEAD);
             put_u32(state, STATE_MAGIC);
             put_u64(state + 8, d->mechanism);
@@ -262,6 +263,7 @@ static CK_RV set_state(struct p11_session *s, struct bytes state)
     begin(&s->digest, get_u64(state.data + 8), kind);
     add(&s->digest, bytes_of(state.data + STATE_HEAD, state.size - STATE_HEAD));
     s->digest.parts = state.size > STATE_HEAD;
+    s->digest.copied = true;
     return CKR_OK;
 }
 

@@ -36,6 +36,7 @@ static const struct {
     CK_MECHANISM_TYPE type, own;
 } aliases[] = {
     { CKM_AES_KEY_WRAP_PAD, CKM_AES_KEY_WRAP_KWP }, /* RFC 5649, as SoftHSM calls it */
+    { CKM_HKDF_DATA, CKM_HKDF_DERIVE },             /* object/derived_data.c */
 };
 #define ALIASES (sizeof(aliases) / sizeof(aliases[0]))
 

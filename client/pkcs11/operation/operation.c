@@ -3,13 +3,14 @@
  * all four: Init takes the key, Update collects, the last call sends one request.
  * A length query and CKR_BUFFER_TOO_SMALL keep the operation; any other outcome
  * ends it. Nothing of a decryption is given before the core has checked the tag. */
-#include "client/pkcs11/p11.h"
+#include "client/pkcs11/refusal.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "proto/key/curve.h"
+#include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -97,6 +98,7 @@ static CK_RV begin(struct p11_session *s,
     rv = p11_attr_takes(buf_bytes(&o.attributes), mechanism->mechanism)
              ? p11_param_encode(mechanism, &w->parameter)
              : CKR_MECHANISM_INVALID;
+    rv = rv == CKR_OK && kind != P11_VERIFY_RECOVER ? p11_local_prepare(s, &o, false) : rv;
     if (rv == CKR_OK) {
         w->kind = kind;
         w->number = ++s->begun;
@@ -147,8 +149,18 @@ static size_t output_bound(const struct p11_work *w, size_t size)
 /* What the error says of the operation. */
 static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 {
+    if (error == (int)ERR_MALFORMED && inline_key_is(buf_bytes(&w->blob))) {
+        return p11_refuse(CKR_USER_NOT_LOGGED_IN,
+                          "no login: the member's release uses session keys only after C_Login");
+    }
     switch (error) {
         case (int)ERR_NOTFOUND: return CKR_KEY_HANDLE_INVALID;
+        case (int)ERR_MECHANISM_PARAM:
+            return p11_refuse(p11_session_rv(s, error),
+                              w->mechanism != CKM_EDDSA
+                                  ? NULL
+                                  : "EdDSA with a context or prehash needs OpenSSL 3.2 or later "
+                                    "at the member (Debian 13)");
         case (int)ERR_TOO_LARGE: return CKR_DEVICE_ERROR; /* more than can come of it */
         case (int)ERR_DATA_INVALID:
             return w->kind == P11_DECRYPT ? CKR_ENCRYPTED_DATA_INVALID : CKR_DATA_INVALID;

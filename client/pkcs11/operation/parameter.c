@@ -150,16 +150,17 @@ static enum err encode_ccm(const CK_MECHANISM *m, struct buf *out)
     return append_gcm(&same, out);
 }
 
-/* Pure EdDSA: no context, no prehash. */
+/* An empty context without prehash is pure EdDSA: applications pass that for Ed25519, too. */
 static enum err encode_eddsa(const CK_MECHANISM *m, struct buf *out)
 {
     struct ck_eddsa_params given;
-    (void)out;
     if (m->pParameter == NULL || m->ulParameterLen == 0) {
         return ERR_OK;
     }
     TRY(take(m, &given, sizeof(given)));
-    return given.phFlag == CK_FALSE && given.ulContextDataLen == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
+    struct mechanism_eddsa p = { .prehash = given.phFlag != CK_FALSE };
+    TRY(take_bytes(given.pContextData, given.ulContextDataLen, 255, &p.context));
+    return p.prehash || p.context.size > 0 ? mechanism_eddsa_append(out, &p) : ERR_OK;
 }
 
 /* The salt as bytes or none; another key as salt is not offered. */

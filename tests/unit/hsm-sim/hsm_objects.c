@@ -5,7 +5,9 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "hsm-sim/audit/record.h"
 #include "proto/core.h"
+#include "proto/key/inline_key.h"
 #include "proto/key/search.h"
 #include "hsm-sim/object/rules.h"
 #include "tests/lib/fixture/worker.h"
@@ -221,6 +223,46 @@ Test(hsm_objects, private_key_is_never_public)
     cr_expect_eq(worker_fixture_answer(&fixture), ERR_TEMPLATE);
 }
 
+Test(hsm_objects, an_inline_key_only_verifies_and_encrypts)
+{
+    static const uint32_t types[] = { CKA_CLASS, CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT };
+    static const unsigned others[] = { CORE_SIGN, CORE_DECRYPT, CORE_ATTRIBUTES, CORE_OPEN_CHECK };
+    const struct bytes text = bytes_of_text("text");
+    uint8_t audited[ID_SIZE] = { 1 };
+    BUF_SCOPED t = { 0 };
+    BUF_SCOPED key = { 0 };
+    worker_fixture_rsa_pair(&fixture, blob, a);
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        struct bytes value;
+        cr_assert_eq(template_get(buf_bytes(&a[0]), types[i], &value), ERR_OK);
+        cr_assert_eq(template_put(&t, types[i], value), ERR_OK);
+    }
+    cr_assert_eq(buf_append(&key, bytes_of_text(INLINE_KEY_PREFIX), LIMIT_BLOB), ERR_OK);
+    cr_assert_eq(buf_append(&key, buf_bytes(&t), LIMIT_BLOB), ERR_OK);
+    cr_assert_eq(
+        worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_PKCS, &blob[1], none, text, none),
+        ERR_OK);
+    BUF_SCOPED signature = worker_fixture_take(&fixture, 0);
+    cr_expect_eq(worker_fixture_operate(&fixture, CORE_VERIFY, CKM_RSA_PKCS, &key, none, text,
+                                        buf_bytes(&signature)),
+                 ERR_OK);
+    cr_expect_eq(
+        worker_fixture_operate(&fixture, CORE_ENCRYPT, CKM_RSA_PKCS, &key, none, text, none),
+        ERR_OK);
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        worker_fixture_request(&fixture, others[i], FIXTURE_USER);
+        fixture.request.mechanism = CKM_RSA_PKCS;
+        fixture.request.section[0] = buf_bytes(&key);
+        cr_expect_eq(worker_fixture_answer(&fixture), ERR_REFUSED, "verb %u", others[i]);
+    }
+    audit_object_of(buf_bytes(&key), audited);
+    cr_expect(bytes_all_zero(bytes_of(audited, ID_SIZE)), "the audit log names no object");
+    worker_fixture_policy(&fixture, POLICY_RSA_PKCS, 0);
+    cr_expect_eq(
+        worker_fixture_operate(&fixture, CORE_ENCRYPT, CKM_RSA_PKCS, &key, none, text, none),
+        ERR_POLICY);
+}
+
 Test(hsm_objects, pair_sizes_and_exponents)
 {
     static const struct {
@@ -233,7 +275,9 @@ Test(hsm_objects, pair_sizes_and_exponents)
                  { 9216, "", 0, ERR_KEY_SIZE },
                  { 2048, "\x03", 1, ERR_ATTRIBUTE },
                  { 2048, "\x01\x00\x02", 3, ERR_ATTRIBUTE },
-                 { 2048, "\x01\x00\x00\x00\x00\x01", 6, ERR_ATTRIBUTE },
+                 { 2048, "\xff\xff", 2, ERR_ATTRIBUTE },
+                 { 2048, "\x01\x00\x00\x00\x00\x00\x01\x00\x01", 9, ERR_ATTRIBUTE },
+                 { 2048, "\x01\x00\x00\x00\x00\x01", 6, ERR_OK },
                  { 2048, "\x00\x01\x00\x01", 4, ERR_OK } };
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         BUF_SCOPED t = { 0 };

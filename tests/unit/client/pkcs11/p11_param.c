@@ -108,15 +108,21 @@ Test(p11_param, plain_structures)
     cr_expect_eq(encode(CKM_AES_CMAC, NULL, 0), CKR_OK);
 }
 
-Test(p11_param, eddsa_is_pure)
+Test(p11_param, eddsa_is_pure_unless_it_has_a_context_or_prehash)
 {
     struct ck_eddsa_params p = { CK_FALSE, 0, NULL };
     cr_expect_eq(encode(CKM_EDDSA, NULL, 0), CKR_OK);
     cr_expect_eq(encode(CKM_EDDSA, &p, sizeof p), CKR_OK);
     cr_expect_eq(out.size, 0);
     p.phFlag = CK_TRUE;
+    cr_expect_eq(encode(CKM_EDDSA, &p, sizeof p), CKR_OK);
+    cr_expect(bytes_equal(buf_bytes(&out), bytes_of("\1\0\0\0\0", 5)));
+    p = (struct ck_eddsa_params){ CK_FALSE, 3, (CK_BYTE[256]){ "foo" } };
+    cr_expect_eq(encode(CKM_EDDSA, &p, sizeof p), CKR_OK);
+    cr_expect(bytes_equal(buf_bytes(&out), bytes_of("\0\3\0\0\0foo", 8)));
+    p.ulContextDataLen = 256;
     cr_expect_eq(encode(CKM_EDDSA, &p, sizeof p), CKR_MECHANISM_PARAM_INVALID);
-    p.phFlag = CK_FALSE;
+    p.pContextData = NULL;
     p.ulContextDataLen = 1;
     cr_expect_eq(encode(CKM_EDDSA, &p, sizeof p), CKR_MECHANISM_PARAM_INVALID);
     cr_expect_eq(encode(CKM_EDDSA, &p, 3), CKR_MECHANISM_PARAM_INVALID);

@@ -70,7 +70,7 @@ Test(p11_reported, a_configuration_that_cannot_be_used_was_never_named)
                "[cluster]\nid = 00000000000000000000000000000001\nmembre = 127.0.0.1:9\n");
     try("nowhere.conf", "No such file");
     try("typo.conf", "membre");
-    try("no-files.conf", "'client.crt' cannot be read");
+    try("no-files.conf", "/client.crt' cannot be read");
     cr_assert(unlink("no-files.conf") == 0 && unlink("typo.conf") == 0 && rmdir(directory) == 0);
 }
 

@@ -621,7 +621,7 @@ Test(kat_ec, x_points_of_small_order_are_refused)
     }
 }
 
-Test(kat_ec, eddsa_takes_no_parameter)
+Test(kat_ec, eddsa_refuses_a_malformed_parameter)
 {
     struct buf blob[2] = { { 0 } }, a[2] = { { 0 } };
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_ED25519, blob, a);
