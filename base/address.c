@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Syntax of network addresses; see address.h. */
+/* Splits and validates "host:port" addresses. Only the syntax is checked; no name is resolved. */
 #include "base/address.h"
 
 #include <arpa/inet.h>

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 
-/* Splits "host:port" and removes the brackets of the host. ERR_CONFIG. */
+/* Splits "host:port" and removes the brackets around the host. ERR_CONFIG if it is malformed. */
 enum err address_split(const char *text, char *host, size_t host_size, unsigned *port) MUST_USE;
 /* An IPv4 address, or an IPv6 address without brackets and with an optional "%zone". */
 bool address_is_ip(const char *host);

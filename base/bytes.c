@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bytes, owned buffers and secrets.
+/* Borrowed byte ranges, owned buffers and secrets.
  *
- * Secrets come from a pool of pages of our own: blocks of powers of two, cut
- * from chunks that are locked where RLIMIT_MEMLOCK allows (else they stay
- * unlocked: the core locks its whole process anyway) and left out of core
- * dumps. A block is wiped when it is dropped and goes back to its list; chunks
- * are kept for the life of the process, so what they hold is bounded by the
- * peak of use. Larger secrets are mappings of their own. Each block begins
- * with a head that says its class, so an owner may shorten secret.size.
+ * Secrets come from a private pool: blocks whose sizes are powers of two, cut from chunks that are
+ * excluded from core dumps and locked if RLIMIT_MEMLOCK allows. (Otherwise they stay unlocked; the
+ * core locks its whole process anyway.) A dropped block is wiped and returned to its free list.
+ * Chunks are kept until the process exits, so the pool is bounded by peak use. Larger secrets get
+ * their own mappings. Each block starts with a header that records its size class, so the owner may
+ * reduce secret.size.
  *
- * Under AddressSanitizer every secret is a malloc of its own, so that an
- * overrun or a leak of one is seen. Any thread; one lock guards the lists. */
+ * Under AddressSanitizer each secret is a separate malloc, so that overruns and leaks are detected.
+ * Thread-safe: one lock guards the free lists. */
 #include "base/bytes.h"
 
 #include <assert.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bytes: three types, no fourth.
+/* The three types that hold bytes:
  *
- * struct bytes  is always borrowed; it never outlives what it points into.
- * struct buf    is always owned, grows up to a bound given at each append.
- * struct secret is always owned, lies in locked memory where the process may
- *               lock, is never copied by assignment and is wiped when dropped.
- * No thread may share a buf or secret without its own lock.
- */
+ *   struct bytes   Borrowed. It must not outlive the memory that it points to.
+ *   struct buf     Owned. It grows up to the limit given with each append.
+ *   struct secret  Owned. It is kept in locked memory if the process may lock, is never copied
+ *                  by assignment, and is wiped when dropped.
+ *
+ * Threads that share a buf or a secret need their own lock. */
 #ifndef RINGKEEP_BASE_BYTES_H
 #define RINGKEEP_BASE_BYTES_H
 
@@ -34,7 +34,7 @@ struct secret {
 
 #define BUF_SCOPED __attribute__((cleanup(buf_drop))) struct buf
 #define SECRET_SCOPED __attribute__((cleanup(secret_drop))) struct secret
-/* For arrays on the stack that hold secrets: WIPE_SCOPED(name, size); */
+/* The size of an id, in bytes. */
 #define ID_SIZE 16u
 
 static inline struct bytes bytes_of(const void *data, size_t size)
@@ -53,38 +53,38 @@ static inline struct bytes secret_bytes(const struct secret *s)
     return out;
 }
 struct bytes bytes_of_text(const char *text);
-/* Ordinary comparison: never on secrets, see secret_equal. */
+/* Not constant-time: use secret_equal for secrets. */
 bool bytes_equal(struct bytes a, struct bytes b);
 bool bytes_all_zero(struct bytes b);
 
 /* Appends; ERR_TOO_LARGE past limit, ERR_NOMEM; unchanged on failure. */
 enum err buf_append(struct buf *b, struct bytes more, size_t limit) MUST_USE;
-/* Makes room for `more` bytes at the end and returns where; size not changed. */
+/* Reserves `more` bytes at the end and returns their address. b->size does not change. */
 enum err buf_reserve(struct buf *b, size_t more, size_t limit, uint8_t **out) MUST_USE;
 /* Drops the first `count` bytes. */
 void buf_consume(struct buf *b, size_t count);
 void buf_clear(struct buf *b); /* keeps the memory */
-/* Appends all that a descriptor has until its end. ERR_TOO_LARGE, ERR_NOMEM; ERR_IO: errno. */
+/* Appends everything from fd until end of file. ERR_TOO_LARGE, ERR_NOMEM; ERR_IO sets errno. */
 enum err buf_read(struct buf *b, int fd, size_t limit) MUST_USE;
 void buf_drop(struct buf *b); /* wipes and frees; leaves {0} */
 
-/* Zeroed. s must be {0}. */
+/* Allocates a zeroed secret. s must be {0}. */
 enum err secret_alloc(struct secret *s, size_t size) MUST_USE;
 enum err secret_copy(struct secret *s, struct bytes from) MUST_USE;
 struct secret secret_take(struct secret *s); /* moves, leaves {0} */
 void secret_drop(struct secret *s);
-/* For a program whose threads have secrets while it forks, and whose child goes on without exec:
- * called just before and after, in both processes, so that no other thread is in the middle of
- * taking or dropping one. Between them no secret can be taken or dropped. client/fork.c does it
- * for all programs with a client. */
+/* For a process that forks without exec while other threads use secrets. Call begin just before the
+ * fork, and end after it in both processes, so that no thread is halfway through allocating or
+ * dropping a secret. Both operations block between the two calls. client/fork.c does this for every
+ * application that uses the client library. */
 void secret_fork_begin(void);
 void secret_fork_end(void);
-/* Constant time in content; sizes may be public. */
+/* Compares contents in constant time. The sizes are not protected. */
 bool secret_equal(struct bytes a, struct bytes b);
-/* Overwrites memory in a way the compiler keeps. */
+/* Overwrites memory in a way that the compiler cannot optimize away. */
 void bytes_wipe(void *data, size_t size);
 
-/* Little-endian, fixed width, as all integers of the sealed formats. */
+/* Little-endian fixed-width integers, as used in all sealed formats. */
 static inline void put_u16(uint8_t *at, uint16_t v)
 {
     at[0] = (uint8_t)v;
@@ -115,7 +115,7 @@ static inline uint64_t get_u64(const uint8_t *at)
 
 /* Lower-case hex; out needs 2 * size + 1. Returns out. */
 char *hex_from(struct bytes b, char *out);
-/* Exactly size bytes from 2 * size digits, text ends there. */
+/* Decodes exactly `size` bytes. The text must consist of 2 * size hex digits. */
 enum err hex_to(const char *text, uint8_t *out, size_t size) MUST_USE;
 
 #endif

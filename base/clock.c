@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The machine's clocks. No state; any thread. */
+/* Implements struct clock with the system's clocks. Stateless and thread-safe. */
 #include "base/clock.h"
 
 #include <assert.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Time, as one value per member: the simulator gives each member its own.
- * No other file calls clock_gettime, time or uv_now for a decision. */
+/* The clock interface. It is injected so that the simulator can give each member its own time. No
+ * other file may base a decision on clock_gettime, time or uv_now. */
 #ifndef RINGKEEP_BASE_CLOCK_H
 #define RINGKEEP_BASE_CLOCK_H
 
 #include <stdint.h>
 
 struct clock {
-    uint64_t (*mono_ns)(void *impl); /* CLOCK_MONOTONIC: time-outs */
+    uint64_t (*mono_ns)(void *impl); /* CLOCK_MONOTONIC: timeouts */
     uint64_t (*boot_ns)(void *impl); /* CLOCK_BOOTTIME: leases, ticket ages */
     uint64_t (*wall_s)(void *impl);  /* Unix seconds, UTC: dates */
     void *impl;
@@ -26,7 +26,7 @@ static inline uint64_t clock_wall_s(const struct clock *c)
     return c->wall_s(c->impl);
 }
 
-/* The machine's own clocks. Safe from any thread. */
+/* Returns the system's clocks. Thread-safe. */
 const struct clock *clock_system(void);
 
 #endif

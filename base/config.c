@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The configuration parser: line by line, every rule broken is an error that
- * names file and line. No state; the result goes to the reader's targets. */
+/* Parses configuration files line by line into the caller's variables. Every error names the file
+ * and the line. Stateless. */
 #include "base/config.h"
 
 #include <assert.h>

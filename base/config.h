@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `key = value` under `[section]`, `#` and `;` comments (at the start of a line or after
- * a blank): one parser for the daemon and the client. The letters of keys and sections
- * may have any case, a value may stand in quotes, and the file may be saved in any
- * way that base/text.h knows. The reader names the keys
- * it knows; any other key, a key twice or a line that is no such line is an
- * error with its line number. */
+/* The configuration file parser, shared by the daemon and the client.
+ *
+ * A file has `key = value` lines under `[section]` headers. `#` and `;` start a comment at the
+ * beginning of a line or after a blank. Keys and sections are case-insensitive, values may be
+ * quoted, and any encoding that base/text.h supports is accepted. The caller lists the keys that it
+ * knows. An unknown key, a duplicate key or a malformed line is an error with its line number. */
 #ifndef RINGKEEP_BASE_CONFIG_H
 #define RINGKEEP_BASE_CONFIG_H
 
@@ -15,9 +15,11 @@
 
 enum config_kind { CONFIG_TEXT, CONFIG_NUMBER, CONFIG_BOOL, CONFIG_LIST };
 
-/* One row of what a program reads. TEXT: char * to `size` bytes. NUMBER:
- * uint64_t *, with minimum and maximum. BOOL: bool *. LIST (a key that may
- * stand many times): a char[size][LIMIT_ADDRESS] array with *count. */
+/* Describes one setting. The type of `target` depends on `kind`:
+ *   TEXT    char[size]
+ *   NUMBER  uint64_t, between `minimum` and `maximum`
+ *   BOOL    bool
+ *   LIST    char[size][LIMIT_ADDRESS], with the length in *count; the key may be repeated */
 struct config_key {
     const char *section, *key;
     enum config_kind kind;
@@ -27,10 +29,10 @@ struct config_key {
     size_t *count;
 };
 
-/* Reads the file into the targets. On failure writes one sentence with file
- * and line into error[error_size] and returns ERR_CONFIG, or ERR_NOTFOUND where
- * there is no such file; targets may be half filled. The values of a LIST in
- * the file replace what the target held before. BOOL: true, yes, false, no. */
+/* Reads the file into the targets. On failure, writes a message with the file and line to
+ * error[error_size] and returns ERR_CONFIG, or ERR_NOTFOUND if the file does not exist; the targets
+ * may then be partly filled. A LIST in the file replaces the target's previous values. A BOOL is
+ * true, yes, false or no. */
 enum err config_read(const char *path,
                      const struct config_key *keys,
                      size_t count,

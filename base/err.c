@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The error table's texts, names and classes. No state; any thread. */
+/* Looks up an error's text, name and class. Stateless and thread-safe. */
 #include "base/err.h"
 
 #include <stddef.h>

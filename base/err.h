@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The one error type of Ringkeep.
+/* Ringkeep's error codes.
  *
- * Every function that can fail for a reason outside our own code returns
- * enum err; our own mistakes are asserts. The numbers cross the wire
- * (proto/table/client.proto, Reply.error) and are never reused: add rows at the end.
+ * Every function that can fail for an external reason returns enum err; programming errors are
+ * asserts. The numbers are sent on the wire (Reply.error in proto/table/client.proto) and are never
+ * reused, so add new rows at the end.
  *
- * Class: CALLER = tell the caller, nothing will change by trying again;
- *        RETRY  = the same request may succeed elsewhere or later;
- *        LOGIN  = the caller must log in (again);
- *        FATAL  = this process is unfit and must stop.
+ * Each error has a class:
+ *   CALLER  Report it to the caller. A retry will not help.
+ *   RETRY   The same request may succeed later or at another member.
+ *   LOGIN   The caller must log in (again).
+ *   FATAL   This process cannot continue and must stop.
  *
- * No row may be named STATE: OpenSSL has a type ERR_STATE.
- */
+ * No row may be named STATE, because OpenSSL has a type ERR_STATE. */
 #ifndef RINGKEEP_BASE_ERR_H
 #define RINGKEEP_BASE_ERR_H
 
@@ -114,7 +114,7 @@ enum err {
 #define X(number, name, class_name, text) ERR_##name = (number),
     ERR_TABLE(X)
 #undef X
-        ERR_COUNT = 96 /* every number is below; those without a row are nobody's yet */
+        ERR_COUNT = 96 /* above every code; numbers without a row are unassigned */
 };
 
 enum err_class { ERR_CLASS_CALLER, ERR_CLASS_RETRY, ERR_CLASS_LOGIN, ERR_CLASS_FATAL };
@@ -134,14 +134,14 @@ const char *err_text(enum err e);
 /* Name without the prefix, e.g. "NOTFOUND". Static storage. */
 const char *err_name(enum err e);
 enum err_class err_class_of(enum err e);
-/* The caller was told no, for good or until a login: what a security log says. Not a
- * signature that does not match, which is what a verification wants to know. */
+/* Whether the request was refused, permanently or until a login. Refusals go to the security log.
+ * An invalid signature is not one: it is a normal result of a verification. */
 bool err_is_refusal(enum err e);
-/* A number from the wire; a number not in the table becomes ERR_PROTOCOL. */
+/* Converts a number from the wire. An unknown number becomes ERR_PROTOCOL. */
 enum err err_from_wire(unsigned number);
 
-/* The only macro with control flow besides the *_SCOPED cleanups: leaves the
- * function with the error of `expression`. */
+/* Returns from the function if `expression` fails. Apart from the *_SCOPED cleanups, this is the
+ * only macro that affects control flow. */
 #define TRY(expression)                                                                            \
     do {                                                                                           \
         enum err try_err = (expression);                                                           \

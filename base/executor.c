@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The executors. The daemon's: jobs go to one thread through a bounded queue,
- * completions come back to the loop thread through a mailbox.
+/* The threaded and the inline executor. In the threaded one, jobs reach a single thread through a
+ * bounded queue, and completions return to the loop thread through a mailbox.
  *
- * post is called on the loop thread or inside a job, complete inside a job
- * only. A job's own node carries its completion, so that a finished job never
- * needs memory. The lock is held for list work alone, never around a callback. */
+ * post may be called on the loop thread or inside a job, and complete only inside a job. A job's
+ * node also carries its completion, so finishing a job never allocates. The lock covers only list
+ * operations, never a callback. */
 #include "base/executor_thread.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Work off the loop thread, as a seam: post a job, get its completion back on
- * the thread that posted. The daemon uses one thread (executor_thread.h) per
- * queue; the simulator runs jobs at times of its own; unit tests run inline.
+/* An injectable interface for running work off the event loop: post a job, and its completion runs
+ * on the posting thread. The daemon uses one thread per queue (executor_thread.h), the simulator
+ * schedules jobs itself, and unit tests run them inline.
  *
  * Jobs posted to one executor run one at a time, in order. */
 #ifndef RINGKEEP_BASE_EXECUTOR_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The executor of the daemon: one thread, completions through a uv_async_t. */
+/* The daemon's executor: one thread, whose completions wake the loop through a uv_async_t. */
 #ifndef RINGKEEP_BASE_EXECUTOR_THREAD_H
 #define RINGKEEP_BASE_EXECUTOR_THREAD_H
 
@@ -8,7 +8,7 @@
 
 #include "base/executor.h"
 
-/* As pthread_create; the thread takes no signals: they belong to the first one's loop. */
+/* Like pthread_create, but the thread blocks all signals, which the main thread's loop handles. */
 int thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
 
 struct executor_thread;

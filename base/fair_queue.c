@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fair queueing by cost: each client has the sum of what it was served, and the least sum is
- * next. Who comes back after a pause begins near the others' sums, with a small credit, so
- * that nobody saves up time. A heap for each kind of call, over the clients that have one
- * waiting. */
+/* Fair queuing by cost. Each client accumulates the cost of its calls, and the client with the
+ * lowest total goes next. A client that was idle restarts near the others' totals with a small
+ * credit, so it cannot save up time. Each kind of call has a heap of the clients that have such a
+ * call waiting. */
 #include "base/fair_queue.h"
 
 #include <assert.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whose work is done next (docs/internals/load-balancing.md 6). Clients take turns by the time that
- * their calls cost, not by their number: one may cost as much as 200 others. A client is one place
- * here, however many connections and calls it has. What the member asks for itself and for its
- * administrators goes before all of them.
+/* Fair scheduling: decides whose call runs next (docs/internals/load-balancing.md 6). Clients share
+ * processing time rather than a number of calls, since one call may cost as much as 200 others. A
+ * client gets one share, however many connections and calls it has. Calls of the member itself and
+ * of its administrators go before all clients.
  *
- * No I/O and no clock: costs are told by the caller. One thread. */
+ * The queue does no I/O and reads no clock: the caller reports costs. Single-threaded. */
 #ifndef RINGKEEP_BASE_FAIR_QUEUE_H
 #define RINGKEEP_BASE_FAIR_QUEUE_H
 
@@ -13,9 +13,10 @@
 
 #include "base/err.h"
 
-/* Calls that may find no room while others do. MIDDLE: longer than a client takes from an answer
- * to its next call. HEAVY: they keep whoever does them for long. SLOW: done beside other work,
- * one at a time, each client once in its turn whatever it costs. */
+/* Kinds of calls. Capacity may be available for one kind while another has to wait.
+ *   MIDDLE  Takes longer than a client needs between a reply and its next call.
+ *   HEAVY   Occupies a worker for a long time.
+ *   SLOW    Runs alongside other work, one at a time. Clients alternate regardless of cost. */
 enum fair_queue_kind {
     FAIR_QUEUE_SMALL,
     FAIR_QUEUE_LARGE,
@@ -27,7 +28,7 @@ enum fair_queue_kind {
 #define FAIR_QUEUE_OWN 0u /* the share of the member itself */
 
 struct fair_queue_client;
-/* The part of a call that is known here: from fair_queue_put until fair_queue_end. */
+/* The scheduler's part of a call. In use from fair_queue_put until fair_queue_end. */
 struct fair_queue_call {
     struct fair_queue_call *next;
     struct fair_queue_client *client;
@@ -37,30 +38,31 @@ struct fair_queue_call {
 };
 
 struct fair_queue;
-/* Calls that one client alone may have waiting; each of n that wait an n-th. */
+/* How many calls a single client may have waiting. If n clients wait, each gets 1/n of that. */
 struct fair_queue_bounds {
     unsigned waiting, slow;
 };
 enum err fair_queue_open(const struct fair_queue_bounds *bounds, struct fair_queue **out) MUST_USE;
-void fair_queue_close(struct fair_queue *t); /* no call is known any more; NULL is fine */
+void fair_queue_close(struct fair_queue *t); /* no calls may remain; NULL is fine */
 
-/* The call waits; its kind, cost and deadline are filled in. ERR_BUSY: as many wait as this
- * client may have among those that wait now. */
+/* Queues a call whose kind, cost and deadline are set. ERR_BUSY: the client already has its share
+ * of waiting calls. */
 enum err fair_queue_put(struct fair_queue *t, uint64_t share, struct fair_queue_call *c) MUST_USE;
-/* Who is next among these kinds (a set of bits), and still waits; NULL: none. */
+/* Returns the next call among `kinds` (a bit set) without dequeuing it, or NULL. */
 struct fair_queue_call *fair_queue_next(const struct fair_queue *t, unsigned kinds);
-/* The call that fair_queue_next gave is begun, for what it is expected to cost. */
+/* Starts the call that fair_queue_next returned, and charges its expected cost. */
 void fair_queue_take(struct fair_queue *t, struct fair_queue_call *c);
-/* It is done, and cost so much. */
+/* Finishes a call and records its actual cost. */
 void fair_queue_end(struct fair_queue *t, struct fair_queue_call *c, uint32_t cost_ns);
-/* A list of what waited for longer than it may, no longer known here. UINT64_MAX: of all. */
+/* Removes the waiting calls whose deadline has passed and returns them as a list. UINT64_MAX
+ * removes all of them. */
 struct fair_queue_call *fair_queue_expire(struct fair_queue *t, uint64_t now_ms);
 
 unsigned fair_queue_waiting(const struct fair_queue *t);
-/* More than one client has had something to do lately. */
+/* Whether more than one client has been active recently. */
 bool fair_queue_shared(const struct fair_queue *t);
-/* Forgets clients without calls whose past no longer matters; now and then. all: of nobody
- * does it matter, since no call is known. */
+/* Call periodically to free idle clients whose history no longer affects scheduling. `all` frees
+ * every client, and requires that no calls remain. */
 void fair_queue_sweep(struct fair_queue *t, bool all);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* File helpers: complete reads and writes, atomic replacement and directory syncs. */
 #include "base/file.h"
 
 #include <errno.h>

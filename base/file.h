@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files: read and written to the end where a call was cut short, and names that outlive a
- * crash. After ERR_IO errno says why, and base/syserr.h has the cause. Any thread. */
+/* File helpers that retry short reads and writes and make directory changes durable. After ERR_IO,
+ * errno is set and base/syserr.h has the cause. Thread-safe. */
 #ifndef RINGKEEP_BASE_FILE_H
 #define RINGKEEP_BASE_FILE_H
 
@@ -9,11 +9,11 @@
 
 #include "base/bytes.h"
 
-/* Closes the descriptor, if it is one, where the variable ends; errno stays. */
+/* Closes a valid descriptor at the end of the variable's scope, and preserves errno. */
 #define FD_SCOPED __attribute__((cleanup(file_close))) int
 void file_close(const int *fd);
 
-/* As many bytes as there are, up to size: fewer at the end only. */
+/* Reads `size` bytes, or fewer at end of file. */
 enum err file_read(int fd, void *out, size_t size, size_t *got) MUST_USE;
 enum err file_write(int fd, struct bytes data) MUST_USE;
 
@@ -21,14 +21,14 @@ enum err file_write(int fd, struct bytes data) MUST_USE;
  * may also read it, which is how container platforms mount secrets. */
 bool file_is_private(const struct stat *st);
 
-/* Puts a file where one may be: after a crash it is the old or the new one, whole, and the new
- * one once this has returned. Not for two writers of one path at a time: both write PATH.new.
- * ERR_TOO_LARGE: the path. */
+/* Creates or replaces a file atomically. After a crash the file is either the old or the new
+ * version, and always the new one once this has returned. Concurrent writers of one path are not
+ * supported, since both would write PATH.new. ERR_TOO_LARGE: the path is too long. */
 enum err file_replace(const char *path, struct bytes data, mode_t mode) MUST_USE;
 
-/* What was made, renamed or removed in a folder is so after a crash. */
+/* Makes creations, renames and removals in a directory durable. */
 enum err file_sync_directory(const char *directory) MUST_USE;
-/* The same for the folder that a file lies in. */
+/* The same for the directory that contains `path`. */
 enum err file_sync_name(const char *path) MUST_USE;
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One log line, put together on the stack and written by one write(2), so that
- * lines of several threads do not mix. What log_init sets is read by any
- * thread, and of it only the level changes afterwards. A line that cannot be written is lost:
- * nothing may fail or wait because of its log. */
+/* Formats each log line on the stack and emits it with one write(2), so that lines from different
+ * threads do not interleave. Any thread reads the settings of log_init, of which only the level
+ * changes later. A line that cannot be written is dropped, because logging must never make the
+ * caller fail or wait. */
 #include "base/log.h"
 
 #include <errno.h>

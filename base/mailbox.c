@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Letters in a list under a lock, and a uv_async_t; see mailbox.h. The lock is held
- * for list work alone, never around a letter's opening. */
+/* Passes messages to an event loop through a locked list and a uv_async_t. The lock covers only
+ * list operations, never a message's callback. */
 #include "base/mailbox.h"
 
 #include <stdbool.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From other threads to a loop: letters that are opened there, in order, with one
- * wake-up for all that come before the loop gets to them.
+/* Delivers messages from other threads to an event loop, in order. Messages that arrive before the
+ * loop runs share one wakeup.
  *
- * A letter is a part of what it is about and costs no memory of its own. How many
- * may be under way is the senders' to bound. */
+ * A message is embedded in the sender's structure, so sending never allocates. Senders must limit
+ * how many are in flight. */
 #ifndef RINGKEEP_BASE_MAILBOX_H
 #define RINGKEEP_BASE_MAILBOX_H
 
@@ -14,7 +14,7 @@
 
 struct message {
     struct message *next;
-    void (*open)(struct message *l); /* on the loop; the sender may use the letter again */
+    void (*open)(struct message *l); /* runs on the loop; the message may then be reused */
 };
 
 struct mailbox {
@@ -28,11 +28,11 @@ struct mailbox {
 
 enum err mailbox_open(struct mailbox *m, uv_loop_t *loop) MUST_USE;
 void mailbox_put(struct mailbox *m, struct message *l); /* any thread */
-/* On the loop's thread, or when it has ended: opens what is there, at once. A letter may
- * close the mailbox: what comes after it is opened all the same. */
+/* Delivers all pending messages now. Call it on the loop's thread, or after the loop has ended. If
+ * a message closes the mailbox, the remaining ones are still delivered. */
 void mailbox_empty(struct mailbox *m);
-/* On the loop's thread, once nobody puts anything in any more. closed (may be NULL) comes
- * from the loop: m's memory is free then. */
+/* Call on the loop's thread after all senders have stopped. The loop then calls `closed` (which may
+ * be NULL), at which point m may be freed. */
 void mailbox_close(struct mailbox *m, void (*closed)(void *arg), void *arg);
 
 #endif

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Seeded bugs. The simulator compiles the files that name one once more (build.mk: SEEDED)
- * with tests/sim/mutants.h in front, where these are functions of the bug that is
- * switched on (make mutants). In the product both are the constant false and their
- * argument is not even a word. */
+/* Seeded bugs for mutation testing (make mutants). The simulator recompiles the files that use
+ * these macros (SEEDED in build.mk) with tests/sim/mutants.h, where they depend on the enabled bug.
+ * In the product they are constants, and their arguments are discarded. */
 #ifndef RINGKEEP_BASE_MUTANT_H
 #define RINGKEEP_BASE_MUTANT_H
 

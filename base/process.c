@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Caches the process id in a page that the kernel zeroes in a forked child. */
 #include "base/process.h"
 
 #include <pthread.h>
@@ -7,7 +8,7 @@
 #include <unistd.h>
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-static _Atomic pid_t *known; /* in a page that a forked child finds empty; NULL: there is none */
+static _Atomic pid_t *known; /* in a page that fork zeroes in the child; NULL if unavailable */
 
 static void make_page(void)
 {

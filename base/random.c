@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chance from the kernel, for ids, jitter and raft; keys use base/crypt/crypt.h.
- * No state; any thread. */
+/* Randomness from the kernel for ids, jitter and Raft. Keys use base/crypt/crypt.h instead.
+ * Stateless and thread-safe. */
 #include "base/random.h"
 
 #include <errno.h>

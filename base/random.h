@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The one source of chance, as a value so that the simulator can seed it.
- * Key material is drawn in the core by OpenSSL's private DRBG (base/crypt/crypt.h),
- * never here: this serves ids, jitter and raft. */
+/* The source of randomness for ids, jitter and Raft. It is injected so that the simulator can seed
+ * it. Never use it for key material, which the core generates with OpenSSL's private DRBG
+ * (base/crypt/crypt.h). */
 #ifndef RINGKEEP_BASE_RANDOM_H
 #define RINGKEEP_BASE_RANDOM_H
 

@@ -4,7 +4,8 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-/* One place, there from the beginning: it must not need memory when there is none. */
+/* Accepts and closes connections that a listener cannot serve. The single handle for this is
+ * preallocated, because it is needed when memory has run out. */
 struct turn_away {
     uv_stream_t *listener; /* NULL: closed */
     bool closing, another; /* another: came while the place was taken */

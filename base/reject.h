@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Closes connections that a listener brings and nothing can be made for, as when memory is short.
- * libuv brings no other one before somebody has accepted the last. Loop thread. */
+/* Accepts and closes connections that a listener cannot serve, for example when memory is short.
+ * This is necessary because libuv reports no further connection until the pending one is accepted.
+ * Loop thread only. */
 #ifndef RINGKEEP_BASE_REJECT_H
 #define RINGKEEP_BASE_REJECT_H
 
@@ -10,12 +11,12 @@
 
 struct turn_away;
 
-/* Of one listener, TCP or local; it may be opened later. */
+/* Creates the rejecter for one TCP or local listener, which may be opened later. */
 enum err turn_away_open(uv_stream_t *listener, struct turn_away **out) MUST_USE;
-/* From the listener's connection callback. Where the connection was accepted already, nothing
- * happens. */
+/* Call from the listener's connection callback. Does nothing if the connection was already
+ * accepted. */
 void turn_away(struct turn_away *t);
-/* Before the listener's memory goes. NULL is fine. */
+/* Call before the listener is freed. NULL is fine. */
 void turn_away_close(struct turn_away *t);
 
 #endif

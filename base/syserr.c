@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each thread's last failed system call; see syserr.h. */
+/* Records each thread's last failed system call, so that an ERR_IO can be reported with its
+ * cause. */
 #include "base/syserr.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From what editors write to UTF-8 with \n. No state. */
+/* Normalizes text files to UTF-8 with \n line endings, and trims lines. Stateless. */
 #include "base/text.h"
 
 #include <string.h>

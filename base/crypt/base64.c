@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Base64 by OpenSSL, which skips blanks: here they are refused before. */
+/* Base64 encoding and decoding with OpenSSL. OpenSSL skips whitespace, so the decoder rejects it
+ * beforehand. */
 #include "base/crypt/base64.h"
 
 #include <limits.h>

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Base64 with padding (RFC 4648, section 4), for what is not secret. Any thread. */
+/* Base64 with padding (RFC 4648, section 4). Not for secrets. Thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_BASE64_H
 #define RINGKEEP_BASE_CRYPT_BASE64_H
 
 #include "base/bytes.h"
 
-#define BASE64_SIZE(size) (((size) + 2) / 3 * 4 + 1) /* characters, with the zero */
+#define BASE64_SIZE(size) (((size) + 2) / 3 * 4 + 1) /* characters, including the NUL */
 
-/* out has BASE64_SIZE(b.size). Returns out. */
+/* out must hold BASE64_SIZE(b.size) bytes. Returns out. */
 char *base64_from(struct bytes b, char *out);
-/* Appends what `size` characters stand for. ERR_MALFORMED: anything else among them, or an end in
- * the wrong place. */
+/* Decodes `size` characters and appends the result. ERR_MALFORMED: an invalid character, or the
+ * text ends in the wrong place. */
 enum err base64_to(const char *text, size_t size, struct buf *out, size_t limit) MUST_USE;
 
 #endif

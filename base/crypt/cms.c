@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* CMS AuthEnvelopedData by OpenSSL (cms.h). Like the key files, it uses the default library
- * context. */
+/* Encrypts and decrypts files as CMS AuthEnvelopedData. Like the key file reader, it uses OpenSSL's
+ * default library context. */
 #include "base/crypt/cms.h"
 
 #include <limits.h>

@@ -10,7 +10,8 @@
 #include "base/crypt/x509_keyfile.h"
 
 /* Loads a private key, or a certificate or public key to encrypt to. ERR_DATA_INVALID: the file
- * has none; ERR_ALGORITHM: it is neither RSA of 2048 bits or more nor EC; ERR_PIN_INCORRECT. */
+ * contains none; ERR_ALGORITHM: it is neither EC nor RSA of at least 2048 bits;
+ * ERR_PIN_INCORRECT. */
 enum err cms_key_load(struct bytes file,
                       bool is_private,
                       keyfile_password_cb ask,
@@ -24,14 +25,14 @@ enum err cms_writer_open(const struct keyfile_objects *to,
                          FILE *file,
                          struct cms_writer **out) MUST_USE;
 enum err cms_writer_put(struct cms_writer *w, struct bytes plain) MUST_USE;
-/* Writes the authentication tag; without it nobody can open the file. */
+/* Writes the authentication tag, without which the file cannot be decrypted. */
 enum err cms_writer_finish(struct cms_writer *w) MUST_USE;
 void cms_writer_close(struct cms_writer *w); /* NULL is fine */
 
-/* Do these first bytes of a file announce such a message? */
+/* Whether a file that starts with these bytes is such a CMS message. */
 bool cms_is_encrypted(struct bytes start);
-/* Gives cb the plaintext only after all of it is authenticated. Drops `message` on the way, to
- * halve the memory needed. ERR_BAD_TAG: the key is wrong or the message is damaged. */
+/* Passes the plaintext to cb only after all of it is authenticated. Drops `message` early, which
+ * halves the memory needed. ERR_BAD_TAG: the key is wrong or the message is damaged. */
 enum err cms_decrypt(const struct keyfile_objects *key,
                      struct buf *message,
                      enum err (*cb)(void *arg, struct bytes plain),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Suite 1 over OpenSSL 3.0. What is fetched lies in one table that is written
- * once, under a lock, and read by every thread; contexts belong to their
+/* Implements the primitives of cipher suite 1 with OpenSSL 3.0. Fetched algorithms are kept in one
+ * table, which is written once under a lock and read by all threads. Contexts belong to the
  * caller. */
 #include "base/crypt/crypt.h"
 

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The primitives of suite 1 (docs/internals/formats.md) over OpenSSL, in one place: HKDF,
- * XAES-256-GCM, plain GCM with a once-used key, X25519, Ed25519, scrypt, and the two sources of
- * chance for keys and nonces.
+/* The primitives of cipher suite 1 (docs/internals/formats.md): HKDF, XAES-256-GCM, plain GCM with
+ * a single-use key, X25519, Ed25519, scrypt, and randomness for keys and for nonces.
  *
- * Algorithms are fetched once (crypt_init); contexts belong to one thread. XAES-256-GCM (C2SP)
- * is made here from OpenSSL's AES, since OpenSSL 3.0 lacks it: its long nonces need no counter
- * that all members share. */
+ * crypt_init fetches the algorithms once. Each context belongs to one thread. OpenSSL 3.0 lacks
+ * XAES-256-GCM (C2SP), so it is built here from OpenSSL's AES. Its long nonces can be random, so
+ * members need no shared counter. */
 #ifndef RINGKEEP_BASE_CRYPT_CRYPT_H
 #define RINGKEEP_BASE_CRYPT_CRYPT_H
 
@@ -15,17 +14,17 @@
 #define CRYPT_TAG 16u
 #define CRYPT_NONCE 24u
 
-/* Fetches algorithms; no configuration file is read (OPENSSL_INIT_NO_LOAD_CONFIG)
- * when this is the first use of OpenSSL. Idempotent; call before any thread. */
+/* Fetches the algorithms. If this is the first use of OpenSSL, no configuration file is read
+ * (OPENSSL_INIT_NO_LOAD_CONFIG). Idempotent; call it before starting any thread. */
 enum err crypt_init(void) MUST_USE;
-/* The same inside a program that is not ours (client library, module): leaves
- * that program's OpenSSL as it is, so it may still load its own configuration.
- * Both use a library context of our own; the first of the two calls counts. */
+/* Like crypt_init, for the client library and the PKCS#11 module. It leaves the application's
+ * OpenSSL state alone, so the application can still load its own configuration. Both functions use
+ * a private library context, and only the first call of either takes effect. */
 enum err crypt_init_guest(void) MUST_USE;
 
-/* HK(key, salt, label, ctx, n) of crypto-spec: HKDF-SHA-256 (RFC 5869) with
- * info = "ringkeep/1/" || label || 0x00 || ctx. salt of size 0 = 32 zeros. n <= 8160.
- * ERR_TOO_LARGE: the info is over 1024 bytes. */
+/* HK(key, salt, label, ctx, n) of docs/internals/formats.md: HKDF-SHA-256 (RFC 5869) with
+ *   info = "ringkeep/1/" || label || 0x00 || ctx
+ * An empty salt means 32 zero bytes. n <= 8160. ERR_TOO_LARGE: info exceeds 1024 bytes. */
 enum err crypt_hk(struct bytes key,
                   struct bytes salt,
                   const char *label,
@@ -40,13 +39,13 @@ enum err crypt_hkdf_expand(const uint8_t prk[32],
                            size_t n) MUST_USE;
 enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32]) MUST_USE;
 
-/* XAES-256-GCM. One struct per key and thread: keeps the AES schedule for the
- * subkeys and K1. */
+/* XAES-256-GCM. Use one struct per key and thread. It caches K1 and the AES key schedule that
+ * derives the subkeys. */
 struct xaes;
 enum err xaes_open(const uint8_t key[CRYPT_KEY], struct xaes **out) MUST_USE;
 void xaes_close(struct xaes *x); /* wipes; NULL is fine */
-/* Derives Kx for this nonce; seal and open calls follow with the sections of
- * one seal, each with its own AAD, and a 12-byte GCM iv = nonce[12:24]. */
+/* The subkey Kx and the 12-byte GCM IV, nonce[12:24], that xaes_derive computes for a nonce. They
+ * encrypt or decrypt the sections of one sealed object, each with its own AAD. */
 struct xaes_seal_key {
     uint8_t kx[CRYPT_KEY];
     uint8_t iv[12];
@@ -54,8 +53,8 @@ struct xaes_seal_key {
 enum err xaes_derive(struct xaes *x,
                      const uint8_t nonce[CRYPT_NONCE],
                      struct xaes_seal_key *out) MUST_USE;
-/* One section under a derived key; x lends its context. The sections of one seal
- * differ in the last byte of k->iv. As below: ERR_BAD_TAG wipes out. */
+/* Seals or unseals one section under a derived key, using the cipher context of x. The sections of
+ * one object differ in the last byte of k->iv. On ERR_BAD_TAG, out is wiped. */
 enum err xaes_section_seal(struct xaes *x,
                            const struct xaes_seal_key *k,
                            struct bytes aad,
@@ -68,8 +67,8 @@ enum err xaes_section_unseal(struct xaes *x,
                              struct bytes sealed,
                              const uint8_t tag[CRYPT_TAG],
                              uint8_t *out) MUST_USE;
-/* Convenience: derive and seal / open in one. out: plain.size bytes, tag apart.
- * open: ERR_BAD_TAG, then out is wiped. out may not overlap input. */
+/* Derives the subkey and seals or unseals in one call. out receives as many bytes as the input and
+ * must not overlap it; the tag is separate. On ERR_BAD_TAG, out is wiped. */
 enum err xaes_seal(struct xaes *x,
                    const uint8_t nonce[CRYPT_NONCE],
                    struct bytes aad,
@@ -82,7 +81,7 @@ enum err xaes_unseal(struct xaes *x,
                      struct bytes sealed,
                      const uint8_t tag[CRYPT_TAG],
                      uint8_t *out) MUST_USE;
-/* The same with a key used once: sets up and wipes. */
+/* The same for a single-use key: creates a context and wipes it afterward. */
 enum err xaes_seal_once(const uint8_t key[CRYPT_KEY],
                         const uint8_t nonce[CRYPT_NONCE],
                         struct bytes aad,
@@ -119,17 +118,18 @@ enum err ed25519_sign(const uint8_t priv[32], struct bytes message, uint8_t sig[
 enum err ed25519_verify(const uint8_t pub[32],
                         struct bytes message,
                         const uint8_t sig[64]) MUST_USE;
-/* RFC 7914, r=8, p=1; memory limit is given so that log_n up to 20 works;
- * ERR_UNSUPPORTED outside 1..20. */
+/* scrypt (RFC 7914) with r=8 and p=1. ERR_UNSUPPORTED unless log_n is in 1..20; the memory limit is
+ * set high enough for 20. */
 enum err crypt_scrypt(
     struct bytes password, struct bytes salt, unsigned log_n, uint8_t *out, size_t n) MUST_USE;
 
-/* OpenSSL's private generator with fresh bytes of the kernel in each draw (base/crypt/fresh.h). */
+/* Random bytes from OpenSSL's private generator. Each call mixes in fresh kernel randomness
+ * (base/crypt/fresh.h). */
 enum err crypt_random(void *out, size_t size) MUST_USE;
-/* A nonce of a seal: crypt_random with the first 8 bytes XORed with CLOCK_REALTIME in ns
- * (docs/internals/formats.md, "Notation"). size is 23 or 24. */
+/* Generates a nonce for sealing: crypt_random, with the first 8 bytes XORed with CLOCK_REALTIME in
+ * ns (docs/internals/formats.md, "Notation"). size is 23 or 24. */
 enum err crypt_nonce(uint8_t *out, size_t size) MUST_USE;
-/* The mixing step alone, for the known answer. */
+/* Only the mixing step of crypt_nonce, for the known-answer test. */
 void crypt_nonce_mix(uint8_t *nonce, uint64_t realtime_ns);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests by OpenSSL and the sum of hashes; see digest.h. Only memory can run out, which no
- * caller could answer. The sum is a little-endian number. */
+/* Hash functions from OpenSSL, and the incremental sum of hashes, which is a little-endian number.
+ * The only possible failure is running out of memory, which no caller could handle. */
 #include "base/crypt/digest.h"
 
 #include <assert.h>

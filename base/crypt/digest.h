@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests that nobody keeps secret: SHA-256, the others by name, and the sum over replicated
- * state. Memory that runs out ends the process. One digest belongs to one thread at a time. */
+/* Hashing of non-secret data: SHA-256, the other hash functions by kind, and the incremental digest
+ * of the replicated state. Running out of memory aborts the process. A context belongs to one
+ * thread at a time. */
 #ifndef RINGKEEP_BASE_CRYPT_DIGEST_H
 #define RINGKEEP_BASE_CRYPT_DIGEST_H
 
@@ -8,9 +9,9 @@
 
 #define DIGEST_SIZE 32u
 
-/* SHA-256 (FIPS 180-4) over the pieces one after the other. */
+/* SHA-256 (FIPS 180-4) of the concatenated chunks. */
 void digest_sha256(const struct bytes *chunks, size_t count, uint8_t out[DIGEST_SIZE]);
-/* The same bit by bit. digest_end and digest_drop free it; NULL is fine for drop. */
+/* Incremental SHA-256. digest_end and digest_drop free the context; digest_drop accepts NULL. */
 struct digest;
 struct digest *digest_begin(void);
 void digest_add(struct digest *d, struct bytes chunk);
@@ -18,7 +19,7 @@ void digest_end(struct digest *d, uint8_t out[DIGEST_SIZE]);
 void digest_drop(struct digest *d);
 
 /* SHA-1, SHA-2 (FIPS 180-4) and SHA-3 (FIPS 202) by name. */
-#define DIGEST_KIND_SIZE 64u /* bytes of the longest */
+#define DIGEST_KIND_SIZE 64u /* largest output, in bytes */
 
 enum digest_kind {
 #define DIGEST(name, ...) DIGEST_##name,
@@ -28,10 +29,10 @@ enum digest_kind {
 };
 
 struct digest_run;
-size_t digest_kind_size(enum digest_kind kind); /* bytes of its result */
+size_t digest_kind_size(enum digest_kind kind); /* output size in bytes */
 struct digest_run *digest_run_begin(enum digest_kind kind);
 void digest_run_add(struct digest_run *d, struct bytes chunk);
-/* Writes digest_kind_size bytes and frees; drop frees, too, and takes NULL. */
+/* Writes digest_kind_size bytes and frees d. digest_run_drop only frees it, and accepts NULL. */
 void digest_run_end(struct digest_run *d, uint8_t *out);
 void digest_run_drop(struct digest_run *d);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The thread's queue of OpenSSL errors belongs to the program around us. libssl empties it
- * at each step and takes what it finds in it for its own failure, so it is set aside whole,
- * with its marks. OpenSSL 3.0 has no other call for that than the deprecated one; 3.2 has. */
+/* Saves and restores the thread's OpenSSL error queue, which belongs to the application. libssl
+ * clears the queue at each step and treats any entry as its own failure, so the entire queue is set
+ * aside, including its marks. OpenSSL 3.0 has only a deprecated call for this; 3.2 has a
+ * replacement. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 #include "base/crypt/ossl.h"

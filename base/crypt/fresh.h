@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A machine that was copied or put back goes on with the state of OpenSSL's generators, and
- * would draw the same keys and IVs again. crypt_random (base/crypt/crypt.h) takes in fresh bytes of
- * the kernel and the time with each draw; this does it for what OpenSSL draws by itself. */
+/* Protects against repeated randomness. A machine that is cloned or restored from a snapshot
+ * resumes with the same OpenSSL generator state, and would generate the same keys and IVs again.
+ * crypt_random (base/crypt/crypt.h) mixes in kernel randomness and the time on each call.
+ * crypt_stir does the same for the randomness that OpenSSL generates internally. */
 #ifndef RINGKEEP_BASE_CRYPT_FRESH_H
 #define RINGKEEP_BASE_CRYPT_FRESH_H
 
 #include "base/crypt/crypt.h"
 
 struct ossl_lib_ctx_st;
-/* OpenSSL has a generator for secrets and one for what others may see, paddings too. */
+/* OpenSSL has one generator for secrets and one for public values, which include padding. */
 enum crypt_use { CRYPT_FOR_KEYS, CRYPT_FOR_PADDING };
-/* In this library context (NULL: the process's), before OpenSSL makes a pair of keys or a
- * padding. ECDSA needs none: its nonce hangs on key and data too. Any thread. */
+/* Call before OpenSSL generates a key pair or padding in this library context (NULL: the default
+ * one). ECDSA does not need it, since its nonce also depends on the key and data. Thread-safe. */
 enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use) MUST_USE;
 
-/* An IV for AES-GCM, made as crypt_nonce makes those of seals. */
+/* Generates an AES-GCM IV in the same way as crypt_nonce generates a nonce. */
 #define CRYPT_IV 12u
 enum err crypt_iv(uint8_t out[CRYPT_IV]) MUST_USE;
 

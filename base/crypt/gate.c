@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A count of the threads inside, and a mutex at which others wait during a fork. A read-write lock
- * would not do: it knows its writer by the thread's id, which is another in the child. */
+/* Delays fork until no thread is inside OpenSSL. It counts the threads inside, and blocks new ones
+ * on a mutex during the fork. A read-write lock would not work: it identifies its writer by thread
+ * id, which differs in the child. */
 #include "base/crypt/gate.h"
 
 #include <pthread.h>

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps a fork and our calls of OpenSSL apart. OpenSSL has locks and does not watch forks: a lock
- * that another thread held at that moment stays taken in the child for ever. Any thread. */
+/* Keeps fork from overlapping with our OpenSSL calls. OpenSSL's locks are not fork-safe: one that
+ * another thread holds during the fork stays locked in the child forever. Thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_GATE_H
 #define RINGKEEP_BASE_CRYPT_GATE_H
 
-/* From now on threads are counted. Only the client library asks for it. */
+/* Starts counting threads. Only the client library needs this. */
 void crypt_gate_watch(void);
 
-/* Around calls of OpenSSL; they nest. crypt_ossl_mark and its end do it. */
+/* Bracket OpenSSL calls, and may be nested. crypt_ossl_mark and crypt_ossl_unmark call them. */
 void crypt_gate_enter(void);
 void crypt_gate_leave(void);
 
-/* For pthread_atfork. Closing keeps other threads out, and waits until they have left, at most
- * LIMIT_FORK_WAIT_MS. It comes after the locks that callers of OpenSSL hold, and before
+/* pthread_atfork handlers. Closing blocks new entries and waits up to LIMIT_FORK_WAIT_MS for the
+ * threads inside to leave. Lock order: after the locks that callers of OpenSSL hold, and before
  * secret_fork_begin. */
 void crypt_gate_close(void);
 void crypt_gate_open(void);

@@ -1,21 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What crypt.c, digest.c, x509.c and tls.c share about OpenSSL, and nobody
- * else: one library context of our own (a host program's providers and default
- * properties do not reach it) and the care for the thread's error queue. No
- * OpenSSL header is needed to read this. */
+/* Internal to base/crypt: the private OpenSSL library context, which an application's providers and
+ * default properties do not affect, and the handling of the thread's error queue. This header needs
+ * no OpenSSL header. */
 #ifndef RINGKEEP_BASE_CRYPT_OSSL_H
 #define RINGKEEP_BASE_CRYPT_OSSL_H
 
 struct ossl_lib_ctx_st;
 struct evp_md_st;
 
-/* After crypt_init. Never freed. */
+/* Valid after crypt_init. Never freed. */
 struct ossl_lib_ctx_st *crypt_ossl_library(void);
 const struct evp_md_st *crypt_ossl_sha256(void);
 
-/* Between the two the thread's error queue is ours and empty at first; then it is again what the
- * host program left in it. A fork waits for the second (gate.h).
- * CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark(); */
+/* crypt_ossl_mark gives the thread an empty error queue, and crypt_ossl_unmark restores the
+ * application's. A fork waits for crypt_ossl_unmark (gate.h). Usage:
+ *   CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark(); */
 void *crypt_ossl_mark(void);
 void crypt_ossl_unmark(void **mark);
 #define CRYPT_ERRORS_SCOPED __attribute__((cleanup(crypt_ossl_unmark))) __attribute__((unused)) void

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chance for keys and nonces (base/crypt/fresh.h). OpenSSL's generators live in memory: a machine
- * that was copied or put back to an older image goes on with the same state, and would draw the
- * same keys and IVs. So each draw takes in fresh bytes of the kernel, and, since that may have
- * been copied too, the time. No state of our own; any thread. */
+/* Randomness for keys and nonces. OpenSSL keeps its generator state in memory, so a machine that is
+ * cloned or restored from a snapshot would generate the same keys and IVs again. Each request
+ * therefore mixes in kernel randomness and, since the kernel's state may have been cloned too, the
+ * time. Stateless and thread-safe. */
 #include <assert.h>
 #include <time.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* OpenSSL's objects that are freed at the end of their scope: MD_SCOPED *ctx = EVP_MD_CTX_new(); */
+/* Frees OpenSSL objects automatically at the end of their scope:
+ *   MD_SCOPED *ctx = EVP_MD_CTX_new(); */
 #ifndef RINGKEEP_BASE_CRYPT_SCOPED_H
 #define RINGKEEP_BASE_CRYPT_SCOPED_H
 

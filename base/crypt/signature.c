@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Signatures by OpenSSL's own encoder and its numbers; see signature.h. */
+/* Converts ECDSA signatures and performs the RSA public operation, using OpenSSL's DER encoder and
+ * big numbers. */
 #include "base/crypt/signature.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS 1.3 through memory BIOs. A connection holds its own reference to the
- * context's SSL_CTX, so the context may be closed first.
+/* TLS 1.3 through memory BIOs. A connection holds its own reference to the context's SSL_CTX, so
+ * the context may be closed first.
  *
- * After a failure a connection is broken for good: every call answers ERR_TLS
- * and only the alert that is pending may still be sent. */
+ * A failure is permanent: every later call on the connection returns ERR_TLS, and only the pending
+ * alert may still be sent. */
 #include "base/crypt/tls.h"
 
 #include <assert.h>

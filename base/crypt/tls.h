@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS 1.3 over memory: no sockets, no loop. The owner feeds what it read and
- * sends what is pending; the same code serves libuv doors, raft links and the
- * blocking client. One thread per connection at a time.
+/* TLS 1.3 on memory buffers, without sockets or an event loop. The owner feeds in what it received
+ * and sends what is pending, so the same code serves libuv listeners, Raft links and the blocking
+ * client. Only one thread may use a connection at a time.
  *
- * Two kinds of trust: pinned (any certificate that proves possession of its
- * key; the owner looks the SPKI hash up after the handshake) and CA (chain to
- * one CA file; the owner may still look at the hash). TLS 1.3 only, no early
- * data, no renegotiation.
+ * There are two kinds of trust. With pinning, any certificate is accepted if the peer proves
+ * possession of its key, and the owner checks the SPKI hash after the handshake. With a CA, the
+ * chain must end at one CA file, and the owner may also check the hash. Older TLS versions, early
+ * data and renegotiation are disabled.
  *
- * The key exchange is X25519 with ML-KEM-768 where both libraries have it (OpenSSL 3.5),
- * X25519 or P-256 otherwise.
+ * The key exchange is X25519 with ML-KEM-768 if both libraries support it (OpenSSL 3.5), and
+ * otherwise X25519 or P-256.
  *
- * Resumption, where both sides want it: the peer's certificate comes back with the
- * session, so the owner looks its hash up at every handshake, resumed or not, and a
- * revoked key is refused all the same; its dates are checked anew. Always with a fresh
- * key exchange. A server's key for it is of its process, and lives LIMIT_RESUME_S. */
+ * Sessions are resumed if both sides enable it, always with a fresh key exchange. A resumed session
+ * restores the peer's certificate, and its dates are checked again. The owner checks the hash after
+ * every handshake, so resumption cannot admit a revoked key. A server's resumption key is per
+ * process and expires after LIMIT_RESUME_S. */
 #ifndef RINGKEEP_BASE_CRYPT_TLS_H
 #define RINGKEEP_BASE_CRYPT_TLS_H
 
@@ -23,12 +23,12 @@
 
 struct tls_context;
 struct tls_conn;
-struct tls_session; /* what a client goes on with */
+struct tls_session; /* a client's state for resumption */
 
 enum tls_trust {
-    TLS_TRUST_PINNED, /* peer must show a certificate; caller judges its key hash */
-    TLS_TRUST_CA,     /* peer's chain must end at ca_path and fit its purpose */
-    TLS_TRUST_NONE    /* peer need not show a certificate (join door's server side) */
+    TLS_TRUST_PINNED, /* peer needs a certificate; the caller checks its key hash */
+    TLS_TRUST_CA,     /* peer's chain must end at ca_path and match its purpose */
+    TLS_TRUST_NONE    /* peer needs no certificate (server side of the join listener) */
 };
 
 struct tls_options {
@@ -37,46 +37,46 @@ struct tls_options {
     const char *cert_path, *key_path; /* NULL for a client without identity */
     const char *ca_path;              /* TLS_TRUST_CA only */
     bool resumption;
-    bool classical; /* as a library without ML-KEM */
+    bool classical; /* behave like a library without ML-KEM */
 };
 
 enum err tls_context_open(const struct tls_options *options, struct tls_context **out) MUST_USE;
 void tls_context_close(struct tls_context *c);
 
 enum err tls_conn_open(struct tls_context *context, struct tls_conn **out) MUST_USE;
-/* Replaces *c by a new connection of the same context; on failure *c stays. */
+/* Replaces *c with a new connection of the same context. On failure *c is unchanged. */
 enum err tls_conn_restart(struct tls_conn **c) MUST_USE;
 void tls_conn_close(struct tls_conn *c); /* NULL is fine; never writes to a socket */
 
-/* A client: before the handshake. s stays the caller's; a server that does not know it
- * makes a whole handshake. */
+/* Client only, before the handshake: offers a session for resumption. The caller still owns s. A
+ * server that does not know the session performs a full handshake. */
 void tls_conn_resume(struct tls_conn *c, const struct tls_session *s);
-/* The newest that the server gave, once: the caller's. NULL: none. It comes after the
- * handshake, with what is read. */
+/* Takes the newest session that the server issued, or returns NULL. The caller owns it. Sessions
+ * arrive after the handshake, during reads. */
 struct tls_session *tls_conn_session(struct tls_conn *c);
 void tls_session_drop(struct tls_session *s); /* NULL is fine */
 bool tls_conn_resumed(struct tls_conn *c);
 
-/* Gives ciphertext from the network. */
+/* Supplies ciphertext received from the network. */
 enum err tls_feed(struct tls_conn *c, struct bytes cipher) MUST_USE;
-/* Moves the handshake on. *done: handshake complete. ERR_TLS: broken. */
+/* Advances the handshake and sets *done when it is complete. ERR_TLS: the connection failed. */
 enum err tls_handshake(struct tls_conn *c, bool *done) MUST_USE;
-/* Decrypts what is there, up to size; *got 0 when more input is needed.
- * ERR_TLS on a fatal alert, *closed on an orderly close. */
+/* Decrypts up to `size` bytes. *got is 0 if more input is needed. A fatal alert returns ERR_TLS,
+ * and an orderly shutdown sets *closed. */
 enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool *closed) MUST_USE;
-/* Has a record begun that is not whole yet? After tls_read found nothing more. */
+/* Whether a partial record is buffered. Call it after tls_read has returned no more data. */
 bool tls_has_part(const struct tls_conn *c);
 /* Encrypts all of data into the pending output. */
 enum err tls_write(struct tls_conn *c, struct bytes data) MUST_USE;
-/* Ciphertext to send: borrowed until the next call on c; then tls_sent(). */
+/* Returns the ciphertext to send, valid until the next call on c. Call tls_sent afterward. */
 struct bytes tls_pending(struct tls_conn *c);
 void tls_sent(struct tls_conn *c, size_t size);
 /* Queues close_notify. */
 void tls_shutdown(struct tls_conn *c);
 
-/* After the handshake. ERR_IDENTITY where the peer showed no certificate. */
+/* Call after the handshake. ERR_IDENTITY if the peer presented no certificate. */
 enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
-/* The group of the key exchange, by its number at IANA; 0: none yet. */
+/* Returns the IANA number of the key exchange group, or 0 if none is negotiated yet. */
 unsigned tls_group(struct tls_conn *c);
 const char *tls_group_name(unsigned number); /* "unknown" for 0 and others that we never offer */
 /* Why the last call failed, for logs: static or owned by c. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Certificates and TLS keys on disk. Files are replaced whole: written beside,
- * synced, renamed. Key text passes through secrets. No state; any thread. */
+/* Reads and writes certificates and TLS keys. Files are replaced atomically (write, sync, rename),
+ * and private key text is held only in secrets. Stateless and thread-safe. */
 #include "base/crypt/x509.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files of others by OpenSSL's own readers. They take the ciphers of old PKCS#12 files from the
- * process's own library context, so the legacy provider is loaded there for as long as a file
- * is read, where it is installed. For the command line, not for programs of others. */
+/* Reads external key and certificate files with OpenSSL's decoders. These fetch the ciphers of old
+ * PKCS#12 files from the default library context, so the legacy provider, if installed, is loaded
+ * there while a file is read. For the CLI only: it must not run inside applications. */
 #include "base/crypt/x509_keyfile.h"
 
 #include <assert.h>

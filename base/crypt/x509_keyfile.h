@@ -1,30 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys and certificates in the files that people have: PEM (several blocks, encrypted in
- * the old way or as PKCS#8), DER, PKCS#12, OpenSSH's own. What a private key is made of
- * lies in secrets; what OpenSSL needs meanwhile, see x509_keyfile_guard. One thread. */
+/* Reads keys and certificates in common file formats: PEM (several blocks, with legacy or PKCS#8
+ * encryption), DER, PKCS#12 and OpenSSH. Private key material is held in secrets, and
+ * x509_keyfile_guard protects OpenSSL's temporary copies. Single-threaded. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_KEYFILE_H
 #define RINGKEEP_BASE_CRYPT_X509_KEYFILE_H
 
 #include "base/bytes.h"
 
-#define KEYFILE_ITEMS 32u /* of one file */
+#define KEYFILE_ITEMS 32u /* per file */
 #define KEYFILE_ID 20u
 #define KEYFILE_NAME 65u
 
 enum keyfile_kind { KEYFILE_PRIVATE, KEYFILE_PUBLIC, KEYFILE_CERTIFICATE };
 
-/* Numbers are big-endian and have no zeros before them. */
+/* Numbers are big-endian, without leading zeros. */
 struct keyfile_public {
-    struct buf modulus, exponent; /* RSA, or */
-    struct buf params, point;     /* the curve's OID in DER, and the point as that curve has it; or
-                                   * that of ML-KEM, ML-DSA, SLH-DSA, and the public key */
+    struct buf modulus, exponent; /* RSA */
+    struct buf params, point; /* otherwise: the DER OID of the curve or post-quantum algorithm, and
+                                 the point or public key */
 };
 struct keyfile_item {
     enum keyfile_kind kind;
-    uint8_t
-        id[KEYFILE_ID]; /* SHA-1 of the public key as certificates count it (RFC 5280, 4.2.1.2) */
+    uint8_t id[KEYFILE_ID]; /* SHA-1 of the public key (RFC 5280, 4.2.1.2) */
     struct keyfile_public pub;
-    /* RSA: n, e (8 bytes), d, p, q, dp, dq, qi, each as long as n or half of it. Curves: the
+    /* RSA: n, e (8 bytes), d, p, q, dp, dq, qi, each as long as n or half as long. Curves: the
      * private value and the point. ML-KEM, ML-DSA, SLH-DSA: the seed or key, and the public key. */
     struct secret material;
     struct buf der, subject, issuer, serial; /* of a certificate */
@@ -33,20 +32,20 @@ struct keyfile_item {
 struct keyfile {
     struct keyfile_item item[KEYFILE_ITEMS];
     size_t count;
-    char why[256]; /* of a failure, for people: a sentence's end */
+    char why[256]; /* reason for a failure, as the end of a sentence */
 };
 void x509_keyfile_drop(struct keyfile *f);
 void x509_keyfile_drop_public(struct keyfile_public *p);
 #define KEYFILE_SCOPED __attribute__((cleanup(x509_keyfile_drop))) struct keyfile
 
-/* Asked for the file's password where it has one; gives its size in *size. */
+/* Called if the file needs a password. Stores the password's length in *size. */
 typedef enum err (*keyfile_password_cb)(void *arg, uint8_t *out, size_t capacity, size_t *size);
 
-/* Where nothing of OpenSSL was used yet in this process: all its memory is locked where that
- * is allowed, stays out of dumps and is wiped. Else its secure heap alone. */
+/* If the process has not used OpenSSL yet, all of OpenSSL's memory is locked (if permitted),
+ * excluded from core dumps and wiped. Otherwise only its secure heap is protected. */
 void x509_keyfile_guard(void);
-/* ERR_DATA_INVALID: nothing of use is in it; ERR_PIN_INCORRECT; ERR_TOO_LARGE; f->why says more.
- * What the callback fails with comes back. */
+/* ERR_DATA_INVALID: the file contains nothing usable; ERR_PIN_INCORRECT; ERR_TOO_LARGE. f->why has
+ * the details. An error from the callback is returned unchanged. */
 enum err x509_keyfile_read(struct bytes file,
                            keyfile_password_cb ask,
                            void *arg,
@@ -64,9 +63,9 @@ enum err x509_keyfile_objects(struct bytes file,
                               keyfile_password_cb ask,
                               void *arg,
                               struct keyfile_objects *out) MUST_USE;
-/* A key of ML-KEM, ML-DSA or SLH-DSA by what it is made from; name: OpenSSL's, as ML-DSA-65. */
+/* Builds an ML-KEM, ML-DSA or SLH-DSA key from its seed. name is OpenSSL's, such as ML-DSA-65. */
 enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *f) MUST_USE;
-/* The key as "BEGIN PUBLIC KEY". ERR_CURVE, ERR_CRYPTO. */
+/* Encodes the key as PEM ("BEGIN PUBLIC KEY"). ERR_CURVE, ERR_CRYPTO. */
 enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *out) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Between OpenSSL's keys and the numbers that they are made of. Any thread. */
+/* Converts between OpenSSL key objects and their numeric components. Thread-safe. */
 #include "base/crypt/x509_keyparts.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What x509_keyfile.c and x509_keyparts.c share. */
+/* Extracts the components of keys and certificates. Internal to x509_keyfile.c. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_KEYPARTS_H
 #define RINGKEEP_BASE_CRYPT_X509_KEYPARTS_H
 
@@ -8,14 +8,13 @@
 struct evp_pkey_st;
 struct x509_st;
 
-/* ERR_KEY_TYPE, ERR_CURVE: not a key that Ringkeep has. ERR_DATA_INVALID: parts of it are missing.
- */
+/* ERR_KEY_TYPE, ERR_CURVE: the key is not supported. ERR_DATA_INVALID: components are missing. */
 enum err keyparts_key(struct evp_pkey_st *key, bool private, struct keyfile_item *out) MUST_USE;
 enum err keyparts_certificate(struct x509_st *cert, struct keyfile_item *out) MUST_USE;
-/* Of ML-KEM and ML-DSA by the seed, of SLH-DSA by the whole key. name: OpenSSL's. ERR_ALGORITHM:
- * this OpenSSL does not have it, or the seed is no key. */
+/* Builds an ML-KEM or ML-DSA key from its seed, or an SLH-DSA key from the complete key. name is
+ * OpenSSL's. ERR_ALGORITHM: this OpenSSL lacks the algorithm, or the seed is invalid. */
 enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_item *out) MUST_USE;
-/* The one key of an "OPENSSH PRIVATE KEY" in a PEM text. */
+/* Parses the single key in an "OPENSSH PRIVATE KEY" PEM block. */
 enum err keyparts_openssh(struct bytes text, struct keyfile *f) MUST_USE;
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* OpenSSL reads and writes certificates of algorithms that it does not have, too. Its getters
- * give parts that are const; what they point at is the certificate's own. */
+/* Replaces a certificate's signature with one that was computed elsewhere. OpenSSL can parse and
+ * encode certificates even for algorithms that it lacks. Its getters return const pointers, but
+ * these point into the certificate itself. */
 #include "base/crypt/x509_sign.h"
 
 #include <openssl/pem.h>

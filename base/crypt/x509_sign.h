@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A certificate whose signature is made elsewhere: by a key that OpenSSL does not have. */
+/* Signs a certificate in two steps, for a signing key that OpenSSL cannot access. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_SIGN_H
 #define RINGKEEP_BASE_CRYPT_X509_SIGN_H
 
 #include "base/bytes.h"
 
-#define X509_SIGN_FILE 131072u /* the largest signature is of 49,856 bytes */
+#define X509_SIGN_FILE 131072u /* the largest signature has 49,856 bytes */
 
-/* file: a certificate that anybody signed, in PEM or DER. algorithm: the AlgorithmIdentifier of
- * the signature to come, in DER. draft: the certificate with it; body: the bytes to be signed.
- * ERR_DATA_INVALID: no certificate. */
+/* file is a PEM or DER certificate with any signature, and algorithm is the DER AlgorithmIdentifier
+ * of the new signature. draft receives the certificate with that algorithm, and body the bytes to
+ * sign. ERR_DATA_INVALID: file is not a certificate. */
 enum err x509_sign_begin(struct bytes file,
                          struct bytes algorithm,
                          struct buf *draft,
                          struct buf *body) MUST_USE;
-/* The draft with this signature, in PEM. */
+/* Adds the signature to the draft and encodes it as PEM. */
 enum err x509_sign_end(struct bytes draft, struct bytes signature, struct buf *pem) MUST_USE;
 
 #endif
