@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The strict check of attribute lists that are sealed in section A. Pure
- * functions, any thread. */
+/* Validates the attribute lists that are sealed in section A of an object's blob. Pure functions;
+ * thread-safe. */
 #include "sks/attributes.h"
 
 #include <string.h>

@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Section A as a list of attributes, strictly checked (docs/internals/formats.md 2, "A"): TLV
- * u32 type, u32 len, value; ascending, each once, at most 64 per list; CK_ULONG is u64,
- * CK_BBOOL one byte 0 or 1, dates 8 digits; the three templates are such lists without
- * templates in them; never a private component.
+/* Validates and reads section A of a blob, its attribute list (docs/internals/formats.md 2, "A").
  *
- * proto/key/template.h builds and edits lists; this file decides what may be sealed.
- * Nothing here allocates; results borrow from the list. Any thread. */
+ * Each entry is u32 type, u32 length, value. Types are ascending and unique, with at most 64 per
+ * list. A CK_ULONG is a u64, a CK_BBOOL is one byte (0 or 1), and a date is 8 digits. Template
+ * attributes contain such lists, but no further templates. Private key components never appear.
+ *
+ * proto/key/template.h builds and edits lists; this file decides what may be sealed. Nothing
+ * allocates, and results borrow from the list. Thread-safe. */
 #ifndef RINGKEEP_SKS_ATTRIBUTES_H
 #define RINGKEEP_SKS_ATTRIBUTES_H
 
 #include "base/bytes.h"
 
-/* PKCS#11's CKA_ numbers that the rules name. */
+/* The PKCS#11 CKA_ numbers that the rules refer to. */
 enum attributes_type {
     ATTRIBUTES_CLASS = 0x000,
     ATTRIBUTES_TOKEN = 0x001,
     ATTRIBUTES_PRIVATE = 0x002,
     ATTRIBUTES_VALUE = 0x011,
     ATTRIBUTES_KEY_TYPE = 0x100,
-    ATTRIBUTES_ENCRYPT = 0x104, /* the first usage; the others: attributes_usage_type */
+    ATTRIBUTES_ENCRYPT = 0x104, /* the first usage; attributes_usage_type gives the others */
     ATTRIBUTES_START_DATE = 0x110,
     ATTRIBUTES_END_DATE = 0x111,
     ATTRIBUTES_PRIVATE_FIRST = 0x123, /* PRIVATE_EXPONENT .. COEFFICIENT */
@@ -32,10 +33,11 @@ enum attributes_type {
     ATTRIBUTES_DERIVE_TEMPLATE = 0x40000213,
     ATTRIBUTES_ALLOWED_MECHANISMS = 0x40000600
 };
-/* Ringkeep's own: the key has authorization data of its own (CK_BBOOL). */
+/* A vendor attribute (CK_BBOOL): the key has its own authorization data. */
 #define ATTRIBUTES_ASSIGNED 0xd24b0001u
 
-/* The attribute of usage bit i of K, and back; ATTRIBUTES_USAGES: no usage. */
+/* Map a usage bit of section K to its attribute and back. attributes_usage_bit returns
+ * ATTRIBUTES_USAGES for an attribute that is not a usage. */
 #define ATTRIBUTES_USAGES 11u
 uint32_t attributes_usage_type(unsigned bit);
 unsigned attributes_usage_bit(uint32_t type);
@@ -44,12 +46,13 @@ struct attributes_entry {
     uint32_t type;
     struct bytes value; /* borrowed */
 };
-/* Iteration from *at = 0: false at the end or where the rest is no entry. */
+/* Iterates over a list, starting with *at = 0. Returns false at the end or at a malformed entry. */
 bool attributes_next(struct bytes list, size_t *at, struct attributes_entry *out);
-/* Syntax, order, count, value forms, nested lists, forbidden components.
- * value_allowed: CKA_VALUE may stand (kind 4, and public keys). ERR_BAD_CONTENT. */
+/* Checks syntax, order, count, value formats, nested lists and forbidden components. value_allowed
+ * permits CKA_VALUE (blob kind 4, and public keys). ERR_BAD_CONTENT. */
 enum err attributes_check(struct bytes list, bool value_allowed) MUST_USE;
-/* Of a list that attributes_check accepted; false when absent. */
+/* Look up an attribute in a list that attributes_check accepted. They return false if it is
+ * absent. */
 bool attributes_find(struct bytes list, uint32_t type, struct bytes *out);
 bool attributes_find_u64(struct bytes list, uint32_t type, uint64_t *out);
 bool attributes_find_bool(struct bytes list, uint32_t type, bool *out);

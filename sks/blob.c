@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clear headers of the sealed formats: layout and validation, no keys. Pure
- * functions, any thread. */
+/* Parses, validates and writes the cleartext headers of the sealed formats. No keys are involved.
+ * Pure functions; thread-safe. */
 #include "sks/blob.h"
 
 #include <string.h>

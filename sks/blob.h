@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clear headers of the sealed formats (docs/internals/formats.md): layout, parsing and
- * validation without any key. The only header of sks/ that keyring/ may include, so it depends
- * on base/ alone.
+/* The cleartext headers of the sealed formats (docs/internals/formats.md), which are parsed and
+ * validated without any key. This is the only header of sks/ that keyring/ may include, so it
+ * depends only on base/.
  *
- * Integers are little-endian, times are Unix seconds, ids are 16 random bytes.
- * A parser copies out what it found: nothing in the results borrows from the
- * input except where `struct bytes` says so. No I/O, no clock, no allocation;
- * every function may be called from any thread.
+ * Integers are little-endian, times are Unix seconds, and ids are 16 random bytes. Parsers copy
+ * their results; only a `struct bytes` borrows from the input. No I/O, clock or allocation.
+ * Thread-safe.
  *
- * Errors, the first that applies: ERR_MALFORMED (total length, magic),
- * ERR_UNSUPPORTED (format, suite, kind), ERR_MALFORMED (zero bytes, lengths,
- * clear fields). What a parser accepts is authentic only once a core opened it. */
+ * Errors, in the order of the checks: ERR_MALFORMED (total length, magic), ERR_UNSUPPORTED (format,
+ * suite, kind), ERR_MALFORMED (zero bytes, lengths, cleartext fields). A parsed header is not
+ * authenticated until a core has opened the sealed data. */
 #ifndef RINGKEEP_SKS_BLOB_H
 #define RINGKEEP_SKS_BLOB_H
 
@@ -34,8 +33,8 @@ enum blob_kind {
     BLOB_STATE = 19,
     BLOB_INVITE = 20,
     BLOB_CLUSTER_RECORD = 21,
-    BLOB_CONTINUATION = 22, /* ours: sks/continuation.h */
-    BLOB_DELEGATION = 24    /* ours: sks/delegation.h */
+    BLOB_CONTINUATION = 22, /* see sks/continuation.h */
+    BLOB_DELEGATION = 24    /* see sks/delegation.h */
 };
 
 #define BLOB_HEADER 128u
@@ -44,7 +43,7 @@ enum blob_kind {
 #define BLOB_NONCE 23u
 #define BLOB_K_MIN 48u
 
-/* The clear header of an object's blob. */
+/* The cleartext header of an object's blob. */
 struct blob_header {
     uint8_t kind; /* BLOB_TOKEN..BLOB_SYSTEM */
     uint8_t smk_id[ID_SIZE];
@@ -59,14 +58,14 @@ struct blob_header {
 enum err blob_parse(struct bytes blob, struct blob_header *out) MUST_USE;
 /* Writes the 128 bytes. The header must be one that blob_parse would accept. */
 void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER]);
-/* Checks a header that this program is about to write: ERR_MALFORMED. */
+/* Validates a header before it is written. ERR_MALFORMED. */
 enum err blob_header_check(const struct blob_header *h) MUST_USE;
 
 /* Keyring record (kind BLOB_RECORD) and cluster record (BLOB_CLUSTER_RECORD),
  * section 3: header 96 || sealed len || tag 16, at most LIMIT_RECORD. */
 #define BLOB_RECORD_HEADER 96u
 struct blob_record_header {
-    uint8_t kind; /* as asked for */
+    uint8_t kind; /* the kind that the caller requested */
     uint8_t smk_id[ID_SIZE];
     uint8_t owner_id[ID_SIZE]; /* keyring id; cluster id for the cluster record */
     uint64_t version;          /* from 1 */
@@ -78,7 +77,8 @@ enum err blob_record_parse(struct bytes record,
                            unsigned kind,
                            struct blob_record_header *out) MUST_USE;
 void blob_record_header_write(const struct blob_record_header *h, uint8_t out[BLOB_RECORD_HEADER]);
-/* Apply's rule: version == stored + 1 and epoch >= stored (0, 0: none stored). */
+/* Whether apply may replace a stored record: version == stored_version + 1 and epoch >=
+ * stored_epoch. Pass 0, 0 if no record is stored. */
 bool blob_record_accepts(uint64_t stored_version,
                          uint64_t stored_epoch,
                          uint64_t version,
@@ -95,7 +95,7 @@ struct blob_ticket_header {
 };
 enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out) MUST_USE;
 
-/* Roster, section 5: all clear, nonce and tag at the end. */
+/* Membership list, section 5: all cleartext, with the nonce and tag at the end. */
 #define BLOB_MEMBERSHIP_HEADER 56u
 #define BLOB_MEMBERSHIP_ROW 120u
 enum blob_membership_state { BLOB_MEMBERSHIP_ACTIVE = 1, BLOB_MEMBERSHIP_REMOVED = 2 };
@@ -104,7 +104,7 @@ struct blob_membership_header {
     uint8_t cluster_id[ID_SIZE];
     uint64_t version;
     uint32_t peer_unseal_window_s;
-    uint8_t count; /* 1..LIMIT_ROSTER_ROWS */
+    uint8_t count; /* 1..LIMIT_MEMBERSHIP_ROWS */
 };
 struct blob_membership_row {
     uint8_t member_id[ID_SIZE];
@@ -112,12 +112,12 @@ struct blob_membership_row {
     uint8_t ak_pub[32];
     uint8_t spki_hash[32]; /* of the member's peer TLS key */
     uint8_t state;         /* enum blob_membership_state */
-    uint8_t suite;         /* highest that the member opens */
+    uint8_t suite;         /* highest suite that the member can open */
 };
-/* Checks every row too (state, zero bytes, ascending, once each). */
+/* Also checks every row: its state, its zero bytes, and that ids are ascending and unique. */
 enum err blob_membership_parse(struct bytes membership,
                                struct blob_membership_header *out) MUST_USE;
-/* Row i < count of a roster that blob_membership_parse accepted. */
+/* Reads row i < count of a list that blob_membership_parse accepted. */
 void blob_membership_row(struct bytes membership, unsigned i, struct blob_membership_row *out);
 void blob_membership_row_write(const struct blob_membership_row *row,
                                uint8_t out[BLOB_MEMBERSHIP_ROW]);
@@ -134,13 +134,12 @@ struct blob_invite_header {
 };
 enum err blob_invite_parse(struct bytes invite, struct blob_invite_header *out) MUST_USE;
 
-/* Order of two ids (public), byte by byte: below, equal to or above zero. Lists
- * of ids are ascending, each once. */
+/* Compares two ids like memcmp; ids are public. Lists of ids are ascending and unique. */
 int blob_id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE]);
 
-/* For the decoders of sks/: the prefix of any format. ERR_MALFORMED when shorter
- * than min, longer than max or of other magic; ERR_UNSUPPORTED; ERR_MALFORMED
- * when bytes 5..7 are not zero. */
+/* Checks the prefix of any format, for the decoders in sks/. In order: ERR_MALFORMED if the size is
+ * outside min..max or the magic is wrong; ERR_UNSUPPORTED; ERR_MALFORMED if bytes 5..7 are not
+ * zero. */
 enum err blob_prefix_check(struct bytes input, size_t min, size_t max, unsigned kind) MUST_USE;
 void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX]);
 

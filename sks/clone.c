@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SMK clone: the run of a donor and of a joiner (sks/clone.h; the forms of P and
- * of the clear request are in clone_form.c). One thread per run. Whatever fails
- * wipes the run: the public functions wrap a static step and end the run when
- * the step fails. */
+/* The donor's and the joiner's side of the handshake that clones the SMK to another core.
+ * clone_form.c encodes its parameters and request. One thread per run. Each public function wraps a
+ * static step, and wipes the run if that step fails. */
 #include "sks/clone.h"
 
 #include <assert.h>

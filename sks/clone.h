@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SMK clone, core to core, in four messages (docs/internals/formats.md 6): join, inherit,
- * push. Daemons only carry them.
+/* The four-message handshake (M1 to M4) that clones the SMK from one core, the donor (D), to
+ * another, the joiner (J); see docs/internals/formats.md 6. Its purpose is a join, an unseal from a
+ * peer, or a push. Daemons only relay the messages.
  *
- * A run is one struct on each side: clone_donor begins with M1, clone_joiner
- * answers. Every function that fails wipes its run: it cannot go on. A finished
- * run is wiped too, and *_drop wipes one that its owner gives up (one run per
- * peer at a time, LIMIT_CLONE_S from begin to end: the owner's to enforce, there
- * is no clock here). Calls out of order: ERR_WRONG_STATE.
+ * Each side keeps a run in one struct: clone_donor starts with M1, and clone_joiner responds. A
+ * function that fails wipes the run, which then cannot continue. A finished run is wiped too, and
+ * *_drop wipes an abandoned one. There is no clock here, so the owner must enforce one run per peer
+ * and the time limit LIMIT_CLONE_S. A call out of order returns ERR_WRONG_STATE.
  *
- * Errors tell the true cause for the alarm record: ERR_MALFORMED, ERR_REFUSED,
- * ERR_BAD_TAG (signature, MAC, tag), ERR_BAD_CONTENT. The other side gets one
- * error for all. Messages that come in lie in private memory. A run belongs to one thread at a
- * time. Times are Unix seconds. */
+ * Errors give the real cause for the alarm record: ERR_MALFORMED, ERR_REFUSED, ERR_BAD_TAG
+ * (signature, MAC or tag), ERR_BAD_CONTENT. The other side must get one error for all of them.
+ * Incoming messages must be in private memory. A run belongs to one thread at a time. Times are
+ * Unix seconds. */
 #ifndef RINGKEEP_SKS_CLONE_H
 #define RINGKEEP_SKS_CLONE_H
 
@@ -27,9 +27,10 @@
 #define CLONE_M3_PLAIN 8192u
 #define CLONE_M3 (64u + 32u + CLONE_M3_PLAIN + CRYPT_TAG)
 #define CLONE_M4 32u
-#define CLONE_FINGERPRINT 36u /* six words with their zero */
+#define CLONE_FINGERPRINT 36u /* six words, including the NUL */
 
-/* J's request, in clear: laid out as proto/core.h says. invite_id: zero unless join. */
+/* The joiner's cleartext request, whose layout is in proto/core.h. invite_id is zero except in a
+ * join. */
 struct clone_request {
     uint8_t cluster_id[ID_SIZE];
     uint8_t invite_id[ID_SIZE];
@@ -40,7 +41,7 @@ struct clone_request {
     uint8_t suite;
 };
 void clone_request_encode(const struct clone_request *r, uint8_t out[CLONE_REQUEST]);
-/* ERR_MALFORMED: size; cluster_id, joiner_id or a key is zero. */
+/* ERR_MALFORMED: the size is wrong, or cluster_id, joiner_id or a key is zero. */
 enum err clone_request_decode(struct bytes in, struct clone_request *out) MUST_USE;
 
 /* P, the parameters that both sides sign. */
@@ -57,7 +58,7 @@ void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P]);
 /* ERR_MALFORMED. */
 enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out) MUST_USE;
 
-/* The chance of one run on one side; tests give it, clone_randomness_generate draws it. */
+/* One side's randomness for a run. It comes from clone_randomness_generate, or from a test. */
 struct clone_randomness {
     uint8_t ephemeral[32]; /* X25519 private */
     uint8_t nonce[32];
@@ -66,15 +67,15 @@ enum err clone_randomness_generate(struct clone_randomness *out) MUST_USE;
 void clone_randomness_wipe(struct clone_randomness *c);
 
 enum clone_step {
-    CLONE_IDLE,    /* nothing begun, failed, or ended */
+    CLONE_IDLE,    /* not started, failed or finished */
     CLONE_BEGUN,   /* D: M1 sent */
-    CLONE_PROVEN,  /* D: M2 is right; J: M2 sent */
-    CLONE_ALLOWED, /* D: the rules hold */
+    CLONE_PROVEN,  /* D: M2 verified; J: M2 sent */
+    CLONE_ALLOWED, /* D: the rules are satisfied */
     CLONE_SENT,    /* D: M3 made */
-    CLONE_TAKEN    /* J: M3 is right */
+    CLONE_TAKEN    /* J: M3 verified */
 };
 
-/* What either side keeps of a run. Secret: {0} at rest, see clone_*_drop. */
+/* The state of a run on either side. It is secret, and {0} when idle; see clone_*_drop. */
 struct clone_run {
     enum clone_step step;
     struct clone_params params;
@@ -88,8 +89,8 @@ struct clone_run {
 struct clone_donor {
     struct clone_run run;
 };
-/* Makes M1. ERR_REFUSED for a reflection (donor_id == joiner_id or equal IDs) or
- * a purpose whose invite_id does not fit. id_private: D's Ed25519 seed. */
+/* Builds M1. id_private is D's Ed25519 seed. ERR_REFUSED for a reflection (donor_id == joiner_id,
+ * or equal ID keys), or if invite_id does not match the purpose. */
 enum err clone_donor_begin(struct clone_donor *d,
                            const struct clone_params *params,
                            const uint8_t id_private[32],
@@ -101,15 +102,15 @@ enum err clone_donor_check_m2(struct clone_donor *d,
                               struct bytes m2,
                               const uint8_t dk[CRYPT_KEY],
                               const uint8_t *invite_secret) MUST_USE;
-/* The rules on what D knows, after clone_donor_check_m2. inherit, push: the
- * joiner is active with that ID in the roster at P's version, its last beacon
- * (0: none known) within the window. join: the roster has no such member. The
- * invite's own rules are invite_open's and invite_spend_check's. ERR_REFUSED. */
+/* Checks that J may receive the keys; call it after clone_donor_check_m2. For an unseal from a peer
+ * or a push, J must be active with this ID key in the membership list of P's version, and its last
+ * signed heartbeat (0: none known) must be within the window. For a join, the list must not contain
+ * J; invite_open and invite_spend_check check the invite itself. ERR_REFUSED. */
 enum err clone_donor_check_rules(struct clone_donor *d,
                                  const struct membership *membership,
                                  uint64_t last_signed_heartbeat,
                                  uint64_t now) MUST_USE;
-/* Six words of SHA-256(th3), to compare with the joiner's, before M3. */
+/* Returns the fingerprint, six words from SHA-256(th3), to compare with the joiner's before M3. */
 enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FINGERPRINT]) MUST_USE;
 /* What M3 carries. */
 struct clone_key_set {
@@ -117,13 +118,13 @@ struct clone_key_set {
     const struct smk_set *set;
     struct bytes membership, cluster_record; /* both sealed */
 };
-/* Makes M3. The caller calls it only once the rules hold and, for a join, the
- * invite is spent on disk and by a committed command. ERR_TOO_LARGE. */
+/* Builds M3. Call it only after the rules are satisfied and, for a join, the invite is marked as
+ * spent both on disk and by a committed command. ERR_TOO_LARGE. */
 enum err clone_donor_make_m3(struct clone_donor *d,
                              const uint8_t id_private[32],
                              const struct clone_key_set *key_set,
                              uint8_t m3[CLONE_M3]) MUST_USE;
-/* Checks M4 and ends the run: J has it on disk. */
+/* Checks M4, which confirms that J has the keys on disk, and ends the run. */
 enum err clone_donor_check_m4(struct clone_donor *d, struct bytes m4) MUST_USE;
 void clone_donor_drop(struct clone_donor *d);
 
@@ -131,9 +132,9 @@ void clone_donor_drop(struct clone_donor *d);
 struct clone_joiner {
     struct clone_run run;
 };
-/* What J knows of itself and asked for; J refuses a P in which these differ. */
+/* J's own identity and request. J refuses a P that differs from them. */
 struct clone_own {
-    uint8_t purpose; /* that J asked for */
+    uint8_t purpose; /* the purpose that J requested */
     struct clone_request request;
     uint8_t domain_id[ID_SIZE];
 };
@@ -143,9 +144,9 @@ struct clone_proof {
     const uint8_t *dk;            /* 32, domain key */
     const uint8_t *invite_secret; /* 32; NULL unless join */
 };
-/* M1 alone, as J judges it before it answers: form, own fields, reflection, for
- * inherit and push donor active in J's copy of the roster (NULL: it has none),
- * signature. */
+/* Checks M1 without answering it: its format, J's own fields, reflection and the signature. For an
+ * unseal from a peer or a push, the donor must also be active in J's membership list (NULL if J has
+ * none). */
 enum err clone_joiner_check_m1(struct bytes m1,
                                const struct clone_own *own,
                                const struct membership *membership,
@@ -160,7 +161,7 @@ enum err clone_joiner_begin(struct clone_joiner *j,
                             uint8_t m2[CLONE_M2]) MUST_USE;
 enum err clone_joiner_fingerprint(const struct clone_joiner *j,
                                   char out[CLONE_FINGERPRINT]) MUST_USE;
-/* What J got. Holds CUK and SMK set: clone_taken_wipe it. */
+/* What J received. It holds the CUK and the SMK set, so wipe it with clone_taken_wipe. */
 struct clone_taken {
     uint8_t cuk[CRYPT_KEY];
     struct smk_set set;
@@ -168,13 +169,13 @@ struct clone_taken {
     uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed: open under the set's SMK */
     uint8_t cluster_record[LIMIT_RECORD];
 };
-/* own: the set that J holds (NULL: none); for inherit and push smk_set_accept
- * must let the new one. */
+/* Verifies and decrypts M3. `own` is J's current SMK set, or NULL. For an unseal from a peer or a
+ * push, smk_set_accept must allow the new set. */
 enum err clone_joiner_take_m3(struct clone_joiner *j,
                               struct bytes m3,
                               const struct smk_set *own,
                               struct clone_taken *out) MUST_USE;
-/* Makes M4 and ends the run: only after the state slot is on disk. */
+/* Builds M4 and ends the run. Call it only after the state slot is on disk. */
 enum err clone_joiner_make_m4(struct clone_joiner *j, uint8_t m4[CLONE_M4]) MUST_USE;
 void clone_joiner_drop(struct clone_joiner *j);
 void clone_taken_wipe(struct clone_taken *t);

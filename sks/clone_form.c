@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Forms of the clone handshake that carry no secret: J's clear request and P
- * (sks/clone.h). Pure functions, any thread. */
+/* Encodes and decodes the non-secret parts of the SMK clone handshake: the joiner's request and the
+ * signed parameters P. Pure functions; thread-safe. */
 #include <string.h>
 
 #include "sks/clone.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sealed states of multi-part operations (sks/continuation.h). Pure but for the nonce. */
+/* Seals and opens the state of multi-part operations. Pure functions, except for generating the
+ * nonce. */
 #include "sks/continuation.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lent powers (sks/delegation.h). Pure functions over base/crypt; any thread. */
+/* Seals and opens delegation tokens. Pure functions on top of base/crypt; thread-safe. */
 #include "sks/delegation.h"
 
 #include <string.h>

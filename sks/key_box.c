@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See key_box.h. */
+/* Encrypts data to an X25519 public key, using an ephemeral key, and decrypts it. */
 #include "sks/key_box.h"
 
 #include <string.h>

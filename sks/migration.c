@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See migration.h. */
+/* Seals and opens the keys and record that a keyring migration carries to another cluster's
+ * core. */
 #include "sks/migration.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyring and cluster records: body encoder and decoder, sealing, editing
- * (sks/record.h; role rows and passwords are in record_row.c). Any thread. */
+/* Encodes, decodes, seals and edits keyring and cluster records. record_row.c handles their role
+ * rows and passwords. Thread-safe. */
 #include "sks/record.h"
 
 #include <assert.h>

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyring record and cluster record (docs/internals/formats.md 3), and the role rows in them
- * (HSM SO and Auditor rows lie in the core's own state).
+/* Keyring records, the cluster record, and their role rows (docs/internals/formats.md 3). The rows
+ * of the HSM SO and the Auditor are stored in the core's own state instead.
  *
- * A record is a plain struct of fixed size that holds shares (key material):
- * record_wipe it. Passwords are borrowed and never kept. Decoders copy their
- * input first. Times are Unix seconds. scrypt takes 0.12 s and 32 MiB (logN 15)
- * to 0.44 s and 128 MiB (17): record_derive belongs on a scrypt thread; all else
- * is quick and may run on any thread. No I/O, no clock. */
+ * A record is a fixed-size struct that holds shares (key material), so wipe it with record_wipe.
+ * Passwords are borrowed and never kept. Decoders copy their input first. Times are Unix seconds.
+ * No I/O or clock.
+ *
+ * scrypt takes from 0.12 s and 32 MiB (logN 15) to 0.44 s and 128 MiB (logN 17), so run
+ * record_derive on a scrypt thread. Everything else is fast and may run on any thread. */
 #ifndef RINGKEEP_SKS_RECORD_H
 #define RINGKEEP_SKS_RECORD_H
 
@@ -52,8 +53,8 @@ struct record_share {
     uint8_t pub[CRYPT_KEY];
     uint64_t retired; /* time of the rollover */
 };
-/* Body and the header's own fields. policy, trusted and row ascending, once
- * each; share newest first, never smk_id. */
+/* A record's header fields and body. policy, trusted and row are ascending and unique. share is
+ * ordered newest first and never includes smk_id. */
 struct record {
     uint8_t kind; /* BLOB_RECORD or BLOB_CLUSTER_RECORD */
     uint8_t smk_id[ID_SIZE];
@@ -81,19 +82,19 @@ enum err record_seal_with(struct record *r,
                           const uint8_t nonce[CRYPT_NONCE],
                           uint8_t out[LIMIT_RECORD],
                           size_t *size) MUST_USE;
-/* kind and owner_id: what the caller expects (other owner: ERR_WRONG_KEY). The
- * floor {version, epoch} is the caller's to check, before it trusts *out. */
+/* kind and owner_id are what the caller expects; another owner is ERR_WRONG_KEY. The caller must
+ * check the floor {version, epoch} before it trusts *out. */
 enum err record_open(struct bytes sealed,
                      unsigned kind,
                      const uint8_t owner_id[ID_SIZE],
                      const struct smk_opener *opener,
                      struct record *out) MUST_USE;
-/* Own failures aside: version and epoch not below the floor. ERR_REFUSED. */
+/* ERR_REFUSED if the record's version or epoch is below the floor. */
 enum err record_floor_check(const struct record *r,
                             uint64_t floor_version,
                             uint64_t floor_epoch) MUST_USE;
 
-/* Editing; all keep the order. */
+/* Editing functions. All of them preserve the order. */
 struct record_row *record_row_find(struct record *r, unsigned role); /* NULL: absent */
 const struct record_row *record_row_of(const struct record *r, unsigned role);
 enum err record_row_put(struct record *r,
@@ -106,24 +107,25 @@ enum err record_policy_put(struct record *r,
 bool record_trusted_has(const struct record *r, const uint8_t object_id[ID_SIZE]);
 enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE]) MUST_USE;
 void record_trusted_remove(struct record *r, const uint8_t object_id[ID_SIZE]);
-/* Rollover: puts the old SMK's share first (retired is raised to the newest
- * there); a fifth drops the oldest, which smk_rollover_allowed must have let. */
+/* For a rollover: inserts the old SMK's share at the front, raising `retired` to the newest
+ * existing value if needed. A fifth share evicts the oldest, which smk_rollover_allowed must have
+ * permitted. */
 enum err record_share_push(struct record *r,
                            const uint8_t old_smk[CRYPT_KEY],
                            uint64_t retired) MUST_USE;
-/* The same with a share that is there already. */
+/* The same for a share that has already been derived. */
 void record_share_put(struct record *r, const struct record_share *share);
 void record_share_remove(struct record *r, unsigned i);
 
-/* One row, 112 bytes. owner: which roles may stand and whether kk_id is zero is
- * checked by record_open; here flags, scrypt cost, wrap against NO_WRAP.
- * ERR_BAD_CONTENT. */
+/* Encode and decode one 112-byte row. Decoding checks the flags, the scrypt cost, and that wrap
+ * agrees with RECORD_NO_WRAP (ERR_BAD_CONTENT). record_open checks which roles are allowed and
+ * whether kk_id is zero. */
 void record_row_encode(const struct record_row *row, uint8_t out[RECORD_ROW]);
 enum err record_row_decode(const uint8_t in[RECORD_ROW], struct record_row *out) MUST_USE;
 
-/* dk = scrypt(password, salt||owner_id||role, 2^logN, 8, 1, 64). ERR_PIN_LENGTH
- * unless 1..255 bytes of which the last is not 0. owner_id: kr_id, cluster_id (PO, CO), core_id
- * (HSM SO, Auditor). The caller wipes dk. */
+/* dk = scrypt(password, salt||owner_id||role, 2^logN, 8, 1, 64). ERR_PIN_LENGTH unless the password
+ * has 1..255 bytes and does not end in a zero byte. owner_id is the keyring id, the cluster id (PO,
+ * CO) or the core id (HSM SO, Auditor). The caller wipes dk. */
 #define RECORD_DK 64u
 enum err record_derive(const struct record_row *row,
                        const uint8_t owner_id[ID_SIZE],
@@ -133,22 +135,22 @@ enum err record_derive(const struct record_row *row,
 enum err record_row_compare(const struct record_row *row,
                             const uint8_t owner_id[ID_SIZE],
                             const uint8_t dk[RECORD_DK]) MUST_USE;
-/* KK (CUK) of a row that compared well; checked against kk_id. ERR_WRONG_STATE where
- * the row has no wrap, ERR_BAD_TAG, ERR_BAD_CONTENT. */
+/* Unwraps KK (or the CUK) after record_row_compare has succeeded, and checks it against kk_id.
+ * ERR_WRONG_STATE if the row has no wrapped key, ERR_BAD_TAG, ERR_BAD_CONTENT. */
 enum err record_row_unwrap(const struct record_row *row,
                            const uint8_t owner_id[ID_SIZE],
                            const uint8_t kk_id[ID_SIZE],
                            const uint8_t dk[RECORD_DK],
                            uint8_t kk[CRYPT_KEY]) MUST_USE;
-/* All three: derive, compare, and where kk is not NULL and the row has a wrap,
- * unwrap (else kk is zeroed). */
+/* Derives, compares and unwraps in one call. kk may be NULL, and is zeroed if the row has no
+ * wrapped key. */
 enum err record_row_login(const struct record_row *row,
                           const uint8_t owner_id[ID_SIZE],
                           const uint8_t kk_id[ID_SIZE],
                           struct bytes password,
                           uint8_t kk[CRYPT_KEY]) MUST_USE;
-/* Makes check and wrap under a new salt. row gives role, flags, log_n, max_fail,
- * changed_at; kk NULL exactly with RECORD_NO_WRAP. Takes scrypt's time.
+/* Sets a password: computes check and wrap under a new salt, which runs scrypt. The caller fills in
+ * role, flags, log_n, max_fail and changed_at. kk is NULL if and only if RECORD_NO_WRAP is set.
  * ERR_PIN_LENGTH, ERR_BAD_CONTENT. */
 enum err record_row_set(struct record_row *row,
                         const uint8_t owner_id[ID_SIZE],
@@ -161,14 +163,13 @@ enum err record_row_set_with(struct record_row *row,
                              struct bytes password,
                              const uint8_t *kk,
                              const uint8_t salt[32]) MUST_USE;
-/* Every verb but change (2), and a new set (3) of the row by its SO, is
- * ERR_REFUSED on a row with MUST_CHANGE, before RESERVE. Callers turn it into
- * ERR_PIN_MUST_CHANGE for the user. */
+/* Called before RESERVE. A row with RECORD_MUST_CHANGE permits only a password change (2) or a new
+ * password set by its SO (3); any other command is ERR_REFUSED. Callers report that to the user as
+ * ERR_PIN_MUST_CHANGE. */
 enum err record_row_command_check(const struct record_row *row, unsigned command) MUST_USE;
 
-/* For tests only: lets scrypt costs below logN 15 through (process-wide; no
- * other rule changes). No program calls it; a build with RINGKEEP_TEST_HOOKS
- * begins with it on. */
+/* For tests only: accepts scrypt costs below logN 15, process-wide, and changes no other rule. The
+ * product never calls it. It is on by default in builds with RINGKEEP_TEST_HOOKS. */
 void record_allow_test_scrypt(bool allowed);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Role rows: encoding, scrypt, check, wrap (sks/record.h). record_derive takes
- * scrypt's time and memory; all else is quick. Any thread. */
+/* The role rows of a record: their encoding, the password check and key wrapping. record_derive
+ * runs scrypt, which is slow and needs much memory; everything else is fast. Thread-safe. */
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See recovery.h. */
+/* Derives the recovery key, records it in the membership list, and seals and opens the cluster keys
+ * in a backup. */
 #include "sks/recovery.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See shamir.h. */
+/* Shamir's secret sharing over GF(2^8), in constant time. */
 #include "sks/shamir.h"
 
 #include <assert.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shamir's sharing of 32 bytes over GF(2^8) with x^8 + x^4 + x^3 + x + 1: any `needed` of the
- * shares give the secret, fewer tell nothing of it. Constant time in secret and shares. OpenSSL has
- * none (docs/internals/decisions/0117-sharing.md). Pure functions, any thread. */
+/* Shamir's secret sharing of 32 bytes over GF(2^8), with the polynomial x^8 + x^4 + x^3 + x + 1.
+ * Any `needed` shares recover the secret, and fewer reveal nothing about it. Constant-time in the
+ * secret and the shares. It is implemented here because OpenSSL lacks it
+ * (docs/internals/decisions/0117-sharing.md). Pure functions; thread-safe. */
 #ifndef RINGKEEP_SKS_SHAMIR_H
 #define RINGKEEP_SKS_SHAMIR_H
 
@@ -18,14 +19,14 @@ enum err shamir_split(const uint8_t secret[SHAMIR_SECRET],
                       unsigned needed,
                       unsigned count,
                       struct shamir_share *out) MUST_USE;
-/* chance: needed - 1 coefficients of 32 bytes, for known answers. */
+/* For known-answer tests: `randomness` supplies needed - 1 coefficients of 32 bytes. */
 void shamir_split_with(const uint8_t secret[SHAMIR_SECRET],
                        const uint8_t (*randomness)[SHAMIR_SECRET],
                        unsigned needed,
                        unsigned count,
                        struct shamir_share *out);
-/* Of exactly as many shares as are needed; another number gives another secret. ERR_MALFORMED:
- * two have the same x, or one has none. */
+/* Recovers the secret. Pass exactly as many shares as are needed; another number yields a different
+ * secret. ERR_MALFORMED: an x is zero or occurs twice. */
 enum err shamir_join(const struct shamir_share *share,
                      unsigned count,
                      uint8_t secret[SHAMIR_SECRET]) MUST_USE;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys on the stack that wipe themselves, however the function is left. Inside
- * sks/ only; structs with secrets have their own *_wipe. */
+/* Stack buffers for keys, which are wiped on every exit from their scope. Internal to sks/. Structs
+ * that hold secrets have their own *_wipe functions. */
 #ifndef RINGKEEP_SKS_WIPE_H
 #define RINGKEEP_SKS_WIPE_H
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Accounts: who may come to the admin doors, in which role, and what proves it. Which verbs there
- * are is each release's own, so here they are only text. Runs inside apply. */
+/* Applies the commands for accounts: who may use the admin listeners, in which role, and with which
+ * credentials. The set of admin commands depends on the release, so their names are stored as
+ * opaque text. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Affinity groups: which members a client prefers. Hints for steering: no right hangs
- * on them, every member serves every client. The cluster's row counts their changes, so
- * that a map is known to be old. Runs inside apply. */
+/* Applies the commands for affinity groups, the members that a client prefers. Groups only steer
+ * traffic and grant no rights: every member serves every client. The cluster's row counts their
+ * changes, so that an outdated map can be detected. */
 #include "keyring/apply/internal.h"
 
 #include <assert.h>

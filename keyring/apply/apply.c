@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One command after the other, on the applier's thread: version and verb, at most once
- * (docs/internals/replication.md 7), the incarnation, the verb's own rules, the outcome.
+/* Applies commands one at a time on the applier's thread. For each, it checks the version and type,
+ * deduplicates by request id (docs/internals/replication.md 7), checks the recovery epoch, runs the
+ * command's handler and records the outcome.
  *
- * Why the order of outcomes and bases is safe: the outcome made at index i is
- * dropped only by a command n > i + W; its request has base <= i, so from n on
- * the base rule refuses it for ever. */
+ * Expiring outcomes is safe: an outcome from index i is dropped only by a command at n > i + W,
+ * where W is the outcome window. Its request has a base index <= i, so from n on the base index
+ * check always refuses it. */
 #include "keyring/apply/internal.h"
 
 #include <assert.h>

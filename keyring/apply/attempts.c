@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tries at a key's own authorization data, counted in the key's row: reserved before a core
- * compares, resolved before its answer leaves, so that no wrong try goes uncounted. One at a
- * time per key, so that the count which the core is shown is exact; a reservation that expired
- * was a failure. The limit lies sealed in the key: the core applies it. Runs inside apply. */
+/* Counts attempts at a key's own authorization data in the key's row. An attempt is reserved before
+ * a core compares the data and resolved before the reply is sent, so no failure goes uncounted. An
+ * expired reservation counts as a failure. Each key has one attempt at a time, so the core sees an
+ * exact count. The core enforces the limit, which is sealed in the key. Runs inside apply. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The heads of the members' audit logs. Each member keeps those of all others, and takes a new one
- * only where the log goes on from the old: so a core whose disk was put back, or that somebody has
- * taken, cannot tell another past. Whose signature a head has is for its readers to check: here
- * every member must come to the same result. Runs inside apply. */
+/* Stores the heads of the members' audit logs. Every member keeps the heads of all others, and
+ * accepts a new head only if the log extends the previous one. A core that was rolled back or
+ * compromised therefore cannot present a different history. Readers verify the heads' signatures,
+ * because apply must give the same result on every member. */
 #include <string.h>
 
 #include "keyring/apply/internal.h"

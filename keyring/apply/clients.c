@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients and their assignments. A client is its key (SPKI hash); its name is free
- * for another key once it is revoked, its slot numbers are never used again. Runs
- * inside apply. */
+/* Applies the commands for clients and their keyring assignments. A client is identified by its
+ * key's SPKI hash. Once it is revoked, its name may be reused for another key, but its PKCS#11 slot
+ * numbers are never reused. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>

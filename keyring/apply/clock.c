@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The way back from a clock that had stood in the future (docs/internals/replication.md 15): the
- * stamp that only rises binds all members until their clocks have come there. Every time that
- * was stored by it and lies ahead is brought to where the same act would have put it at the new
- * stamp, so a wait is never shortened below its full length. Tries at keys are judged where
- * they are read (keyring/apply/attempts.c): there may be a million rows. Runs inside apply. */
+/* Recovers from a clock that was set to the future (docs/internals/replication.md 15). The
+ * replicated timestamp normally only increases, so it would bind all members until their clocks
+ * caught up. This command sets it back, and moves each stored future time to where the same action
+ * would have put it at the new timestamp, so no wait becomes shorter than its full length. Attempts
+ * at keys are corrected when read instead (keyring/apply/attempts.c), since there may be a million
+ * rows. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster's one row: its beginning, its record, its version. Runs inside apply. */
+/* Applies the commands for the cluster's single row: initialization, the cluster record, recovery
+ * and the cluster version. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"

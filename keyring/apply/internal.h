@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the apply files share: the command under way, and checks of fields.
+/* Shared by the command handlers: the context of the current command, and field checks.
  *
- * A handler returns ERR_OK or a refusal, which becomes a committed outcome, or a
- * local failure (apply_is_local), which ends the member. It writes nothing unless
- * every check has passed; apply.c asserts that. */
+ * A handler returns ERR_OK, a refusal, which becomes a committed outcome, or a local failure
+ * (apply_is_local), which stops the member. It must write nothing until all checks have passed,
+ * which apply.c asserts. */
 #ifndef RINGKEEP_KEYRING_APPLY_INTERNAL_H
 #define RINGKEEP_KEYRING_APPLY_INTERNAL_H
 
@@ -25,25 +25,25 @@ struct apply {
     struct outcome *out;
 };
 
-/* One for each verb of Command (proto/table/command.proto). */
+/* One handler for each type of Command (proto/table/command.proto). */
 #define OP(name, handler)                                                                          \
     enum err handler(struct apply *a, const struct Ringkeep__Command *c) MUST_USE;
 #include "command_ops.def"
 #undef OP
 
-/* A member that is no more leaves all groups. */
+/* Takes a removed member out of all affinity groups. */
 enum err apply_affinity_forget(struct apply *a, struct bytes member_id) MUST_USE;
 /* Moves the audit heads of a member that is being removed into the cluster's row. */
 enum err apply_audit_keep_removed(struct apply *a, const struct Ringkeep__MemberRow *m) MUST_USE;
-/* ERR_NOTFOUND: there is no such group. 0 is none, and there. */
+/* ERR_NOTFOUND if the group does not exist. 0 means no group, and is always valid. */
 enum err apply_affinity_known(struct apply *a, uint64_t affinity) MUST_USE;
 
-/* How long a deleted keyring of this row can be taken back. */
+/* Returns the keyring's grace period, during which it can be recovered after deletion. */
 struct Ringkeep__KeyringRow;
 uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row);
-/* May a keyring come under this label? ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
+/* Checks that a keyring may be added with this label. ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
 enum err apply_keyrings_admit(const struct apply *a, const char *label) MUST_USE;
-/* The keyring is gone but for its objects, which the sweep takes away. */
+/* Removes a keyring, and leaves its objects to apply_keyrings_sweep. */
 enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots) MUST_USE;
 /* Remembers the slot in which this client has the keyring, or that it has none. */
 enum err apply_clients_remember(struct apply *a,
@@ -51,27 +51,28 @@ enum err apply_clients_remember(struct apply *a,
                                 struct bytes keyring_id) MUST_USE;
 /* Turns the remembered slots of a keyring into assignments; the outcome's number counts them. */
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* Wrong passwords of all its roles are forgotten. */
+/* Resets the failed login counts of all of a keyring's roles. */
 enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* An object is destroyed, or (zero id) all that a keyring held: remembered where there are
- * backups that could bring it back. */
+/* Writes a tombstone for a destroyed object, or with a zero id for all of a keyring's objects, if
+ * backups exist that could restore it. */
 enum err apply_restore_note(struct apply *a,
                             struct bytes keyring_id,
                             struct bytes object_id) MUST_USE;
-/* Of a row in STORE_PURGING: objects that wait for their keyring's row (KeyringStage). */
+/* Whether a STORE_PURGING row stands for staged objects that await their keyring's row
+ * (KeyringStage). */
 bool apply_restore_waits(const struct apply *a, struct bytes purging);
 
 /* Deletes a few rows of deleted keyrings; bounded work after each command. */
 enum err apply_keyrings_sweep(struct apply *a) MUST_USE;
-/* What a cluster begins with, and every later MemberRow: checked against a roster
- * that blob_membership_parse accepted, then put beside what the old row knew. */
+/* Validate and write a MemberRow, both in ClusterInit and later. The row is checked against a
+ * membership list that blob_membership_parse accepted, and then merged with the existing row. */
 struct Ringkeep__MemberRow;
 enum err apply_members_check(struct apply *a,
                              const struct Ringkeep__MemberRow *m,
                              struct bytes membership) MUST_USE;
 enum err apply_members_write(struct apply *a, const struct Ringkeep__MemberRow *m) MUST_USE;
 
-/* This member's own trouble, never an outcome. */
+/* Whether an error is a failure of this member, which must never become an outcome. */
 static inline bool apply_is_local(enum err e)
 {
     return e == ERR_NOMEM || err_class_of(e) == ERR_CLASS_FATAL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Invites: put by a core with the cluster SO logged in, spent once, gone after
- * their expiry by the replicated stamp. Runs inside apply. */
+/* Applies the commands for invites. A core creates an invite while the PO is logged in. It can be
+ * spent once, and is removed when the replicated timestamp passes its expiry. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings: creation, new records, deletion. A deleted keyring is dead at once;
- * its objects (up to a million) are taken away a few at each later command, under
- * a row in STORE_PURGING. Runs inside apply. */
+/* Applies the commands that create, update and delete keyrings. A deleted keyring becomes unusable
+ * at once. Its objects, up to a million, are purged a few per later command, tracked by a row in
+ * STORE_PURGING. */
 #include "keyring/apply/internal.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases of state transfers: while one lives, no member cuts its log
- * (docs/internals/replication.md 21). Bounded in time by its expiry and in size by its last index,
- * which a renewal does not move: a transfer that is too slow ends, writes go on. Runs inside
- * apply. */
+/* Applies the leases of state transfers. While a lease is valid, no member truncates its log
+ * (docs/internals/replication.md 21). A lease is limited in time by its expiry, and in size by its
+ * last index, which a renewal does not extend. A transfer that is too slow therefore fails, and
+ * writes continue. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins in three steps (docs/internals/replication.md 3): a reservation counts as a failure until
- * it is resolved. It expires by the replicated stamp, whether or not a command has yet written
- * that down; an expired attempt clears nothing, and when it was bad it counts again. Runs
- * inside apply. */
+/* Applies the commands of the three-step login (docs/internals/replication.md 3). A reservation
+ * counts as a failure until it is resolved. It expires by the replicated timestamp, whether or not
+ * a command has recorded that yet. An attempt that is resolved after its expiry clears no failures,
+ * and counts again if its password was wrong. */
 #include "keyring/apply/internal.h"
 
 #include "base/mutant.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members: their rows, and the roster that says who may have one. What a member
- * row claims must stand in an active row of the roster's clear part; a member that
- * the roster drops loses its row. Runs inside apply. */
+/* Applies the commands for member rows and the membership list. A member's row must match an active
+ * row in the list's cleartext, and is deleted when the list drops the member. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Objects: sealed blobs under keyring || object id, with a handle that is never
- * given twice in a keyring. Only clear headers are looked at. Runs inside apply. */
+/* Applies the commands for objects. Each is a sealed blob stored under keyring id || object id,
+ * with a handle that is never reused in its keyring. Only the cleartext headers are examined. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>

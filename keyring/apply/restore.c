@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows out of a backup: all of a cluster that begins anew, or the objects of one keyring, which
- * nobody sees before its row comes. And what was destroyed, so that no backup brings it back. Runs
- * inside apply. */
+/* Applies rows from a backup: all rows of a restored cluster, or the objects of one keyring, which
+ * stay invisible until the keyring's row arrives. Also writes the tombstones that keep a restore
+ * from reviving destroyed objects. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>

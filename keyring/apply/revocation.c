@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See revocation.h. */
+/* Identifies the commands that revoke a key, attribute or right, and whether they affect a keyring
+ * whose keys are used under leases. */
 #include "keyring/apply/revocation.h"
 
 #include <string.h>

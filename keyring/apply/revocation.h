@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which commands take something away from a keyring: a key, an attribute, a right. Where
- * its keys are used under leases (policy strict=lease), such a command is acknowledged only
- * when no member uses any more what it took (cluster_settle). */
+/* Identifies the commands that revoke something in a keyring: a key, an attribute or a right. If
+ * the keyring's keys are used under leases (policy strict=lease), such a command is acknowledged
+ * only when no member can still use what it revoked (cluster_settle). */
 #ifndef RINGKEEP_KEYRING_APPLY_REVOCATION_H
 #define RINGKEEP_KEYRING_APPLY_REVOCATION_H
 
@@ -10,16 +10,16 @@
 enum takes { TAKES_NOTHING, TAKES_FROM_ONE, TAKES_FROM_ANY };
 struct taking {
     enum takes takes;
-    uint8_t keyring_id[ID_SIZE]; /* from one: it */
+    uint8_t keyring_id[ID_SIZE]; /* only for TAKES_FROM_ONE */
 };
 
-/* field: of Command.verb. */
+/* `field` is a field number in Command's oneof. */
 bool revocation_is_any(unsigned field);
 struct taking revocation_note(unsigned field, const void *op_message);
-/* As this view has the keyrings: is one with leases concerned? True also where they cannot
- * be read. absent: what a keyring that is not there counts as. */
+/* Whether the revocation affects a keyring with leases in this view. Also true if the keyrings
+ * cannot be read. `absent` is the result for a keyring that does not exist. */
 bool revocation_concerns_leases(const struct store_view *v, const struct taking *t, bool absent);
-/* Both, before the command is proposed. */
+/* Combines revocation_note and revocation_concerns_leases, before a command is proposed. */
 bool revocation_is_leased(const struct store_view *v, unsigned field, const void *op_message);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The shelf: keyrings that were deleted, for as long as they can be taken back. Such a keyring has
- * no row in STORE_KEYRINGS, so nothing finds it. Its objects and assignments stay where they were.
- * Its time is over by the replicated stamp, hence on all members at once. Runs inside apply. */
+/* Applies the commands for soft-deleted keyrings, which can be recovered during their grace period.
+ * Such a keyring has no row in STORE_KEYRINGS, so lookups do not find it, but its objects and
+ * assignments stay in place. The grace period ends by the replicated timestamp, and thus on all
+ * members at once. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"

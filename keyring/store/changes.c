@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows of STORE_CHANGES: keyring || index || handle, both big-endian: object id, generation,
- * private. A keyring's first row, of index and handle 0, is its head: from which index on all
- * is there, and how many rows. Under the id of no keyring lie those that are deleted. */
+/* Records recent object changes per keyring in STORE_CHANGES. The key is keyring id || index ||
+ * handle, with both numbers big-endian, and the value is the object id, generation and private
+ * flag. A keyring's first row, with index and handle 0, gives the index from which its history is
+ * complete and the number of rows. Deleted keyrings are listed under an id that no keyring has. */
 #include "keyring/store/changes.h"
 
 #include <string.h>

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What was made, changed and destroyed in each keyring lately, by index, so that a search that
- * has seen a state of it reads only what is newer (docs/internals/load-balancing.md 8).
+/* The recent history of objects created, changed and destroyed in each keyring, ordered by log
+ * index. A search that has seen an earlier state reads only the newer changes
+ * (docs/internals/load-balancing.md 8).
  *
- * Derived from the commands, and no part of the digest: members may remember differently much.
- * The last LIMIT_CHANGES of a keyring are kept; a store that an older release wrote to begins
- * anew, and so does a keyring whose objects all went at once. */
+ * The history is derived from the commands and is not part of the state digest, so members may keep
+ * different amounts. Each keyring keeps its last LIMIT_CHANGES. The history restarts after an older
+ * release has written to the store, and for a keyring whose objects were all removed at once. */
 #ifndef RINGKEEP_KEYRING_STORE_CHANGES_H
 #define RINGKEEP_KEYRING_STORE_CHANGES_H
 
@@ -13,7 +14,7 @@
 struct change {
     uint64_t index, handle;
     uint8_t object_id[ID_SIZE];
-    uint64_t generation; /* that it made; 0: destroyed */
+    uint64_t generation; /* after the change; 0: destroyed */
     bool is_private;
 };
 
@@ -21,15 +22,15 @@ struct change {
 enum err changes_note(struct store_txn *t,
                       struct bytes keyring_id,
                       const struct change *c) MUST_USE;
-/* Nothing is known of the keyring up to this index. */
+/* Marks the keyring's history up to this index as unknown. */
 enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index) MUST_USE;
-/* The keyring is deleted: its rows go with the next commands, a few with each. */
+/* For a deleted keyring: later commands remove its rows, a few at a time. */
 enum err changes_purge(struct store_txn *t, struct bytes keyring_id) MUST_USE;
 enum err changes_sweep(struct store_txn *t) MUST_USE;
 
 /* -- readers ------------------------------------------------------------------------------ */
-/* Those after this index, by index; an object that was changed again comes again. ERR_TOO_OLD: not
- * all of them are remembered. cb: ERR_NOTFOUND to stop early without error. */
+/* Visits the changes after this index in order; an object appears once per change. ERR_TOO_OLD:
+ * some are no longer recorded. cb returns ERR_NOTFOUND to stop early without an error. */
 typedef enum err (*changes_cb)(void *arg, const struct change *c);
 enum err changes_each(const struct store_view *v,
                       const uint8_t keyring_id[ID_SIZE],

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The full walk (docs/internals/replication.md 22): what apply keeps true by construction is
- * counted again from the rows, and the digest from their bytes. One snapshot; any thread. O(n):
- * at the end of a simulation, at start in debug, on request. */
+/* The full consistency check of a store (docs/internals/replication.md 22). It verifies the
+ * invariants that apply maintains, and recomputes the digest from the rows. It reads one snapshot,
+ * on any thread. It is O(n), so it runs on request, at startup in debug mode, and at the end of a
+ * simulation. */
 #include "keyring/store/internal.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Packs commands, and stamps them on the leader. No state; any thread. */
+/* Packs Raft log commands, and timestamps them on the leader. Stateless and thread-safe. */
 #include "keyring/store/command.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies of a store, and the change from one's own state to another member's; see
- * store.h. Making a copy and checking one take as long as the state is large and
- * belong to threads of their own; adopting is short and the writer's. */
+/* Copies a store for state transfer, and replaces the local state with another member's copy.
+ * Making and verifying a copy take time in proportion to the state's size, so they run on their own
+ * threads. Adopting a copy is quick and runs on the writer's thread. */
 #include "keyring/store/internal.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows and cursors of the store. A put or delete of a replicated table changes the digest in
- * the same transaction (docs/internals/replication.md 22). Reads on any thread with a view of its
- * own; writes on the applier's. */
+/* Reads, writes and iterates over the store's rows. A put or delete in a replicated table updates
+ * the digest in the same transaction (docs/internals/replication.md 22). Any thread may read
+ * through its own view; only the applier's thread writes. */
 #include "keyring/store/internal.h"
 
 #include <assert.h>

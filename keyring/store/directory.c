@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The folders of a store; see keyring/store/directory.h. No state; the store's owner calls. */
+/* Creates, selects, marks and removes a store's numbered directories. Stateless; called by the
+ * store's owner. */
 #include "keyring/store/directory.h"
 
 #include <dirent.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The folders of a store: store/<n>, of which store/CURRENT names one. A crash at any step
- * leaves one whole store with a name (docs/internals/replication.md 10). ERR_IO unless said
- * otherwise. */
+/* Manages a store's directories, store/<n>, of which store/CURRENT names the active one. A crash at
+ * any step leaves CURRENT naming a complete store (docs/internals/replication.md 10). Failures are
+ * ERR_IO unless stated otherwise. */
 #ifndef RINGKEEP_KEYRING_STORE_DIRECTORY_H
 #define RINGKEEP_KEYRING_STORE_DIRECTORY_H
 
@@ -12,29 +12,29 @@ enum err store_directory_path(const char *dir,
                               unsigned number,
                               const char *name,
                               char *out) MUST_USE;
-/* The folder that CURRENT names; ERR_NOTFOUND. Changes nothing. */
+/* Reads the number of the directory that CURRENT names, and changes nothing. ERR_NOTFOUND. */
 enum err store_directory_current(const char *dir, unsigned *number) MUST_USE;
-/* The named folder; else a fresh one is made (named: false). A store of the first
- * layout (dir/data.mdb) is moved into dir/1. ERR_CORRUPT. */
+/* Returns the current directory, or creates a new one and sets *named to false. A store in the
+ * original layout (dir/data.mdb) is moved into dir/1. ERR_CORRUPT. */
 enum err store_directory_begin(const char *dir, unsigned *number, bool *named) MUST_USE;
-/* Makes an empty folder, after what an earlier attempt left in it. */
+/* Creates an empty directory, removing anything that an earlier attempt left in it. */
 enum err store_directory_make(const char *dir, unsigned number) MUST_USE;
-/* CURRENT names number from now on; its content is synced before. */
+/* Syncs the directory's contents, and then points CURRENT at it. */
 enum err store_directory_name(const char *dir, unsigned number) MUST_USE;
-/* The folder's state is damaged, durably, for this reason, since now_s. */
+/* Durably marks the directory's state as damaged, with the reason and time. */
 enum err store_directory_mark(const char *dir,
                               unsigned number,
                               uint64_t now_s,
                               const char *why) MUST_USE;
 bool store_directory_is_marked(const char *dir, unsigned number);
-/* When a folder of this store was marked last; 0: never. */
+/* Returns when a directory of this store was last marked as damaged, or 0 if never. */
 uint64_t store_directory_marked_s(const char *dir);
-/* Removes the files of a folder that nobody opens any more, and the folder. */
+/* Removes a directory that is no longer in use, including its files. */
 void store_directory_remove(const char *dir, unsigned number);
-/* Removes the store of a member that nobody has open: its folders and its name. Again after a
- * crash: no harm. */
+/* Removes all directories of a store that is not open, and CURRENT. Safe to repeat after a
+ * crash. */
 enum err store_directory_clear(const char *dir) MUST_USE;
-/* Removes every folder but this one, and copies that were left behind. */
+/* Removes every directory except `keep`, and any leftover copies. */
 enum err store_directory_sweep(const char *dir, unsigned keep) MUST_USE;
 /* ERR_FULL unless size bytes fit on the disk with LIMIT_DISK_FLOOR to spare. */
 enum err store_directory_free_space(const char *dir, uint64_t size) MUST_USE;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See export.h. What only the running cluster knows (indexes, logins under way, members) is left
- * out of the rows. Any thread with a view of its own. */
+/* Exports the replicated state as backup rows. Data that matters only to the running cluster (log
+ * indexes, logins in progress, members) is omitted. Any thread may export through its own view. */
 #include "keyring/store/export.h"
 
 #include <string.h>

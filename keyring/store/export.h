@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replicated state as rows of a backup (docs/internals/formats.md 10): all that a cluster would
- * miss, each thing once, and the same rows again after a restore. */
+/* Exports the replicated state as the rows of a backup (docs/internals/formats.md 10). The export
+ * contains everything that a restored cluster needs, without duplicates, and yields the same rows
+ * again after a restore. */
 #ifndef RINGKEEP_KEYRING_STORE_EXPORT_H
 #define RINGKEEP_KEYRING_STORE_EXPORT_H
 
@@ -25,10 +26,10 @@ struct export_kind {
 /* NULL: no table has this number. */
 const struct export_kind *export_kind_of(unsigned number);
 
-/* Another result than ERR_OK ends it and is given back. key and value are borrowed. */
+/* A result other than ERR_OK stops the export and is returned. key and value are borrowed. */
 typedef enum err (*export_cb)(void *arg, unsigned table, struct bytes key, struct bytes value);
 enum err export_rows(const struct store_view *v, export_cb cb, void *arg) MUST_USE;
-/* One keyring for another cluster: its row, then its objects. ERR_NOTFOUND. */
+/* Exports one keyring for migration: its row, then its objects. ERR_NOTFOUND. */
 enum err export_keyring(const struct store_view *v,
                         const uint8_t keyring_id[ID_SIZE],
                         export_cb cb,

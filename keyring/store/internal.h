@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the store's own files share. Not for others: it includes <lmdb.h>. */
+/* Shared by the store's source files. It includes <lmdb.h>, so no other code may use it. */
 #ifndef RINGKEEP_KEYRING_STORE_INTERNAL_H
 #define RINGKEEP_KEYRING_STORE_INTERNAL_H
 
@@ -10,21 +10,21 @@
 #include "keyring/store/store.h"
 #include "keyring/store/directory.h"
 
-/* One store/<n>, open. Closed by whoever uses it last. */
+/* An open store/<n> directory. Its last user closes it. */
 struct store_env {
     struct store *store; /* borrowed */
     MDB_env *env;
     MDB_dbi tables[STORE_TABLES];
     unsigned number;
     bool damaged;              /* under the store's lock */
-    bool absent[STORE_TABLES]; /* read only, written by an older release: empty */
-    uint64_t changes_since;    /* index from which on STORE_CHANGES knows all */
-    uint64_t copied;           /* index as which it came from another member; 0: never */
+    bool absent[STORE_TABLES]; /* missing in an older read-only store; treated as empty */
+    uint64_t changes_since;    /* index from which STORE_CHANGES is complete */
+    uint64_t copied;           /* index at which it was copied from a member; 0: never */
     unsigned uses;             /* under the store's lock: the store's own, views, the writer */
 };
 
 struct store {
-    pthread_mutex_t lock; /* over env and the counts of uses, held for moments */
+    pthread_mutex_t lock; /* guards env and the use counts; held briefly */
     struct store_env *env;
     char dir[STORE_DIR];
     struct store_test options;
@@ -34,18 +34,18 @@ struct store {
     uint32_t knows;     /* highest command version */
     struct scrub scrub; /* the writer's */
     unsigned fail_in;   /* test: puts until one fails */
-    unsigned crash_at;  /* test: the step of store_adopt that ends the process */
+    unsigned crash_at;  /* test: the step at which store_adopt exits */
 };
 
 enum err store_env_open_file(struct store_env *v, const char *path, bool all) MUST_USE;
 enum err store_env_open(struct store *s, unsigned number, struct store_env **out) MUST_USE;
-struct store_env *store_env_use(struct store *s); /* the present one */
+struct store_env *store_env_use(struct store *s); /* the current environment */
 void store_env_release(struct store_env *v);
-/* v's use becomes the store's own. */
+/* Makes v the current environment. The store takes over the caller's reference. */
 void store_env_publish(struct store *s, struct store_env *v);
-/* Takes over a use of v, in any case. */
+/* Takes over the caller's reference to v, even on failure. */
 enum err store_env_view(struct store_env *v, struct store_view **out) MUST_USE;
-/* The full walk of store_check over a view. */
+/* Runs store_check on a view. */
 enum err store_check_view(const struct store_view *v, char *text, size_t text_size) MUST_USE;
 extern const char store_copied_key[]; /* keyring/store/copy.c */
 
@@ -62,16 +62,16 @@ struct store_txn {
     struct store_view view;
     unsigned writes; /* puts and deletes of replicated rows since store_begin */
     bool dirty;      /* the state row must be written */
-    bool broken;     /* a put failed: only store_abort is left */
+    bool broken;     /* a put failed; only store_abort is allowed */
 };
 
 /* The one place that turns LMDB's codes into ours. */
 enum err store_err(int code);
-/* LMDB refuses empty keys: the one row of STORE_CLUSTER lies under one zero byte. */
+/* LMDB refuses empty keys, so the single row of STORE_CLUSTER is stored under one zero byte. */
 MDB_val store_key_in(struct bytes key);
 struct bytes store_key_out(enum store_table table, MDB_val key);
-/* scrub.c: a replicated row is taken out of the digest, or put in; the state was
- * replaced, or a transaction dropped. */
+/* Notify the scrub (scrub.c). Call store_scrub_note when a row enters or leaves the digest, and
+ * store_scrub_forget when the state is replaced or a transaction is aborted. */
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value);
 void store_scrub_forget(struct store *s);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests at indexes that all members pass (docs/internals/replication.md 22): the state after
- * every command up to a multiple of LIMIT_MARK_EVERY, the newest LIMIT_MARKS of them, in one
- * row that the command behind it writes in its own transaction. A multiple that is a barrier's
- * index has the digest of the command before it. */
+/* Records the state digest at fixed log indexes, so that members can compare their states
+ * (docs/internals/replication.md 22). A mark is the digest after all commands up to a multiple of
+ * LIMIT_MARK_EVERY. The newest LIMIT_MARKS are kept in one row, which the next command writes in
+ * its own transaction. If the multiple is a barrier's index, the mark has the digest after the
+ * preceding command. */
 #include "keyring/store/internal.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Typed reads of a snapshot. Any thread, each with its own view. */
+/* Typed queries on a snapshot of the replicated state. Any thread may query through its own
+ * view. */
 #include "keyring/store/query.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads of the replicated state as typed rows (rows.h). Each row that is given out belongs
- * to the caller: ROW_SCOPED, or rows_drop where a struct holds it. */
+/* Queries that return typed rows (rows.h) of the replicated state. The caller owns each returned
+ * row: declare it ROW_SCOPED, or call rows_drop if a struct holds it. */
 #ifndef RINGKEEP_KEYRING_STORE_QUERY_H
 #define RINGKEEP_KEYRING_STORE_QUERY_H
 
@@ -8,22 +8,23 @@
 
 /* Each sets *out to a heap message or fails with ERR_NOTFOUND. */
 enum err query_cluster(const struct store_view *v, struct Ringkeep__ClusterRow **out) MUST_USE;
-/* Commands above it are not proposed. 1 before there is a cluster. */
+/* Returns the cluster version, or 1 before a cluster exists. Commands of a higher version are not
+ * proposed. */
 enum err query_version(const struct store_view *v, uint32_t *out) MUST_USE;
 enum err query_member(const struct store_view *v,
                       const uint8_t member_id[ID_SIZE],
                       struct Ringkeep__MemberRow **out) MUST_USE;
-/* What the cores of all members can do (proto/key/pqc.h). */
+/* Returns the algorithms that the cores of all members support (proto/key/pqc.h). */
 enum err query_abilities(const struct store_view *v, unsigned *out) MUST_USE;
 enum err query_keyring(const struct store_view *v,
                        const uint8_t keyring_id[ID_SIZE],
                        struct Ringkeep__KeyringRow **out) MUST_USE;
-/* What bounds the uses of a keyring's keys by a member that may be late, read without
- * unpacking its row: asked for at every use. */
+/* The keyring policies that apply to each use of a key, such as those that restrict a lagging
+ * member. They are read on every use, so query_uses does not unpack the row. */
 struct query_uses {
-    uint32_t strict;      /* policy 52 */
-    uint32_t max_stale_h; /* policy 53; LIMIT_STALE_FOR_EVER: no bound */
-    bool counts;          /* policy 63 */
+    uint32_t strict;      /* strict mode (policy 52) */
+    uint32_t max_stale_h; /* maximum staleness (policy 53); LIMIT_STALE_FOR_EVER: none */
+    bool counts;          /* count key uses (policy 63) */
 };
 enum err query_uses(const struct store_view *v,
                     const uint8_t keyring_id[ID_SIZE],
@@ -52,8 +53,8 @@ enum err query_login(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      unsigned role,
                      struct Ringkeep__LoginRow **out) MUST_USE;
-/* Is there a transfer for which the log must be kept, at this wall clock and with
- * `next_index` as the next entry? */
+/* Whether a state transfer's lease requires the log to be kept, at this wall time and with
+ * `next_index` as the next entry. */
 enum err query_leased(const struct store_view *v,
                       uint64_t now_s,
                       uint64_t next_index,
@@ -70,7 +71,7 @@ enum err query_affinity_by_name(const struct store_view *v,
                                 const char *name,
                                 uint64_t *out) MUST_USE;
 
-/* Accounts and the roles that were made for them, by name. ERR_NOTFOUND. */
+/* Look up accounts and custom account roles by name. ERR_NOTFOUND. */
 enum err query_account(const struct store_view *v,
                        const char *name,
                        struct Ringkeep__AccountRow **out) MUST_USE;
@@ -78,9 +79,9 @@ enum err query_account_role(const struct store_view *v,
                             const char *name,
                             struct Ringkeep__AccountRoleRow **out) MUST_USE;
 
-/* query_each_keyring and so on: calls cb for each row of the table whose key begins with
- * prefix. With a keyring's prefix the objects of a deleted keyring are left out; without one
- * they may appear for a while. cb returns ERR_OK to go on, ERR_NOTFOUND to stop early without
+/* query_each_keyring and its siblings call cb for each row whose key begins with `prefix`. With a
+ * keyring id as the prefix, a deleted keyring's objects are skipped; without one, they may appear
+ * until they are purged. cb returns ERR_OK to continue, or ERR_NOTFOUND to stop without an
  * error. */
 #define RECORDS(id, name, backup, word, type)                                                      \
     typedef enum err (*query_each_##word##_cb)(void *arg, struct bytes key,                        \

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The messages of the store's tables, and keys of two parts. No state. */
+/* Packs and unpacks the protobuf rows of the store's tables, and builds two-part keys.
+ * Stateless. */
 #include "keyring/store/rows.h"
 
 #include <assert.h>

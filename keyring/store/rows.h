@@ -13,7 +13,7 @@ bool rows_are_messages(enum store_table table);
 /* For pointers to row messages: ROW_SCOPED Ringkeep__KeyringRow *row = NULL; */
 #define ROW_SCOPED __attribute__((cleanup(rows_scope)))
 void rows_scope(void *pointer);
-void rows_drop(void *message); /* NULL is fine; wipes nothing: sealed data */
+void rows_drop(void *message); /* NULL is fine; no wiping, since the data is sealed */
 
 /* `out` is the address of a pointer to the table's message (void *, so that no
  * caller casts); set on success to a heap message. */

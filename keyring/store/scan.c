@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A store at rest; see keyring/store/scan.h. */
+/* Checks an offline store without modifying it. */
 #include "keyring/store/scan.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A store at rest, checked without being changed: `ringkeepd --check`. */
+/* Checks an offline store without modifying it, for `ringkeepd --check`. */
 #ifndef RINGKEEP_KEYRING_STORE_SCAN_H
 #define RINGKEEP_KEYRING_STORE_SCAN_H
 
@@ -11,10 +11,10 @@ struct store_scan {
     uint64_t index, objects, keyrings;
     uint8_t digest[DIGEST_SIZE];
     struct scrub found;
-    char relations[192]; /* what store_check says; empty: nothing */
+    char relations[192]; /* the problem that store_check found, or empty */
 };
-/* The store under dir. ERR_NOTFOUND: there is none; ERR_CORRUPT, ERR_IO, ERR_VERSION: it
- * cannot be opened. A file whose pages lead nowhere can end the process. */
+/* Scans the store under dir. ERR_NOTFOUND: there is none; ERR_CORRUPT, ERR_IO, ERR_VERSION: it
+ * cannot be opened. A file with corrupt page references can crash the process. */
 enum err store_scan(const char *dir, struct store_scan *out) MUST_USE;
 
 #endif

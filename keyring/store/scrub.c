@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The walk over a store in use; see scrub.h. The writer's part (keyring/store/cursor.c) calls
- * store_scrub_note for each row that it takes out of the digest or puts in. */
+/* Scrubs a live store: rereads its rows incrementally and verifies them against the digest. The
+ * writer (keyring/store/cursor.c) calls store_scrub_note for each row that enters or leaves the
+ * digest. */
 #include "keyring/store/scrub.h"
 
 #include <assert.h>

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The store's environment and transactions: opening and its format check, the
- * writer's open transaction and the readers' snapshots. Folders are in
- * keyring/store/directory.c, rows in keyring/store/cursor.c, the full walk in
- * keyring/store/check.c, copies and their adoption in keyring/store/copy.c.
+/* Opens the store, checks its format, and manages the writer's transaction and the readers'
+ * snapshots. directory.c handles the directories, cursor.c the rows, check.c the full check, and
+ * copy.c the copies for state transfer.
  *
- * store_open and store_close belong to the main thread, store_begin to store_commit and
- * store_adopt to the applier's, views to any. The present environment is one pointer under a
- * lock and a count of its users: whoever lets go of it last closes it, so that none is closed
- * under a reader (docs/internals/replication.md 10). */
+ * store_open and store_close run on the main thread; write transactions and store_adopt on the
+ * applier's thread; views on any thread. The current LMDB environment is a reference-counted
+ * pointer under a lock. Its last user closes it, so it is never closed under a reader
+ * (docs/internals/replication.md 10). */
 #include "keyring/store/internal.h"
 
 #include <assert.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The member's copy of the replicated state, in LMDB (store/<n>/data.mdb, named
- * by store/CURRENT).
+/* The member's copy of the replicated state, kept in LMDB (store/<n>/data.mdb, selected by
+ * store/CURRENT).
  *
- * Holds sealed blobs and records only: nothing here can open one. Written by apply.c alone,
- * inside one open transaction at a time (struct store_txn, on the applier's thread); read from
- * any thread through struct store_view, one LMDB read transaction whose index is read with the
- * data. The map is 1 TiB of address space and is never resized (docs/internals/replication.md 10).
- * Sync flags are LMDB's defaults. Only keyring/ includes <lmdb.h>. */
+ * Blobs and records are stored sealed, and nothing here can open them. Only apply.c writes, in one
+ * transaction at a time (struct store_txn, on the applier's thread). Any thread may read through a
+ * struct store_view, an LMDB read transaction together with the log index that it reflects. The map
+ * reserves 1 TiB of address space and is never resized (docs/internals/replication.md 10). The sync
+ * flags are LMDB's defaults. Only keyring/ includes <lmdb.h>. */
 #ifndef RINGKEEP_KEYRING_STORE_STORE_H
 #define RINGKEEP_KEYRING_STORE_STORE_H
 
@@ -20,18 +20,17 @@ struct store_view; /* a reader's snapshot */
 
 #define STORE_FORMAT 1u
 /* The highest version of commands that this build knows (proto/table/command.proto). */
-#ifndef COMMAND_VERSION /* tests build a next release */
+#ifndef COMMAND_VERSION /* tests override it to build a future release */
 #define COMMAND_VERSION 5u
 #endif
 
-/* Opens or makes the store under `dir` (a folder that exists). ERR_VERSION: a
- * newer format, or of a cluster whose version is above COMMAND_VERSION; ERR_CORRUPT:
- * unreadable. */
+/* Opens or creates the store in the existing directory `dir`. ERR_VERSION: the format is newer, or
+ * the cluster version is above COMMAND_VERSION. ERR_CORRUPT: the store is unreadable. */
 enum err store_open(const char *dir, struct store **out) MUST_USE;
 const char *store_dir(const struct store *s); /* as it was opened */
 void store_close(struct store *s);            /* no view or txn is open; NULL is fine */
-/* Tests and the simulator: a small map, no sync, another W for the table of
- * outcomes (the same on every member). 0: as store_open. */
+/* Options for tests and the simulator: a small map, no sync, or a different outcome window, which
+ * must be the same on every member. A zero field keeps the default of store_open. */
 struct store_test {
     size_t map_size;
     uint64_t window;
@@ -46,29 +45,29 @@ enum err store_open_test(const char *dir,
 /* The n-th put or delete from now fails as a full map does (1: the next; 0: none). */
 void store_test_fail(struct store *s, unsigned n);
 
-/* COMMAND_VERSION of whoever opened it: what may be applied to it. Any thread. */
+/* Returns the highest command version that may be applied to this store. Any thread. */
 uint32_t store_knows(const struct store *s);
 
-/* Bytes of the file that were ever used, and how many may be before a leader takes
- * no more commands that grow it (three quarters of the map). Any thread. */
+/* Returns the file's high-water mark in bytes. *quota is the size above which a leader refuses
+ * commands that grow the store: three quarters of the map. Any thread. */
 size_t store_size(struct store *s, size_t *quota);
 
 /* -- damage ----------------------------------------------------------------------- */
-/* From now on, and after every start, this state is known to be damaged: it takes
- * the place of no other, and one that has come as far takes its place (store_adopt).
- * `why` is for people. The mark goes with the folder. */
+/* Durably marks the state as damaged. A damaged state never replaces another member's, and is
+ * itself replaced by one that has reached the same index (store_adopt). `why` is human-readable.
+ * The mark is removed with the directory. */
 enum err store_mark_damaged(struct store *s, uint64_t now_s, const char *why) MUST_USE;
 bool store_is_damaged(struct store *s);
-/* When the state was marked last (wall clock, s), also one that was replaced since;
- * 0: never. */
+/* Returns when a state was last marked as damaged (Unix seconds), even if it has been replaced
+ * since, or 0 if never. */
 uint64_t store_damaged_s(struct store *s);
 
-/* -- moving the state to another member: keyring/store/copy.c ---------------------------- */
+/* -- state transfer: keyring/store/copy.c --------------------------------------------- */
 #define STORE_DIR 512u
 #define STORE_PATH (STORE_DIR + 64u)
-/* A compact copy of the committed state in a file of the store's folder, made at
- * full speed by one reader, which is closed before it returns. ERR_FULL: the disk
- * has no room for it above LIMIT_DISK_FLOOR. Any thread. */
+/* Writes a compacted copy of the committed state to a file in the store's directory. It runs at
+ * full speed in one read transaction, which ends before it returns. ERR_FULL: the copy would leave
+ * less than LIMIT_DISK_FLOOR free. Any thread. */
 struct store_copy {
     char path[STORE_PATH];
     uint64_t index, size;
@@ -76,21 +75,21 @@ struct store_copy {
 };
 enum err store_copy_make(struct store *s, struct store_copy *out) MUST_USE;
 void store_copy_drop(struct store_copy *c); /* removes the file */
-/* A folder store/<n> of nobody's name for such a copy from elsewhere. The caller
- * fills the (empty) file at its path, then has it checked: synced, opened, walked
- * in full, digests compared. One thread at a time, any. */
+/* A staging directory store/<n>, not named by CURRENT, that receives another member's copy. The
+ * caller fills the empty file at store_stage_path. store_stage_check then syncs and opens it, runs
+ * the full check and compares the digests. Any thread, but one at a time. */
 struct store_staged;
 enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged **out) MUST_USE;
 const char *store_stage_path(const struct store_staged *g);
 enum err store_stage_check(struct store_staged *g, char *text, size_t text_size) MUST_USE;
 uint64_t store_stage_index(const struct store_staged *g); /* once checked */
 void store_stage_drop(struct store_staged *g);            /* NULL is fine */
-/* The staged state, with this member's own local facts, becomes the store's; views
- * that are open go on with the old one. On the writer's thread with no transaction
- * open. Consumes *g. ERR_REFUSED: it is not ahead of what is here (of a damaged
- * state: not as far). A crash leaves the one or the other, whole. */
+/* Replaces the store's state with the staged one, keeping this member's local values. Open views
+ * continue on the old state. Call it on the writer's thread with no transaction open. Consumes *g.
+ * ERR_REFUSED: the staged state is not ahead of the current one or, if that is damaged, is behind
+ * it. A crash leaves one of the two states complete. */
 enum err store_adopt(struct store *s, struct store_staged **g) MUST_USE;
-/* Tests: the process ends at this step (1..STORE_ADOPT_STEPS) of store_adopt. */
+/* For tests: the process exits at this step (1..STORE_ADOPT_STEPS) of store_adopt. */
 #define STORE_ADOPT_STEPS 5u
 void store_test_crash(struct store *s, unsigned step);
 
@@ -113,8 +112,8 @@ uint64_t store_view_logged(const struct store_view *v);
 uint64_t store_view_stamp(const struct store_view *v);
 void store_view_digest(const struct store_view *v, uint8_t out[DIGEST_SIZE]);
 
-/* The digest at the last multiples of LIMIT_MARK_EVERY that were passed, oldest first: what
- * members compare (docs/internals/replication.md 22). Returns how many. */
+/* Fills in the digests at the most recent multiples of LIMIT_MARK_EVERY, oldest first, and returns
+ * their number. Members compare these (docs/internals/replication.md 22). */
 struct store_mark {
     uint64_t index;
     uint8_t digest[DIGEST_SIZE];
@@ -141,10 +140,10 @@ enum err store_seek(const struct store_view *v,
                     struct bytes from,
                     struct bytes *key,
                     struct bytes *value) MUST_USE;
-/* All rows with key >= from that begin with prefix, in order; ERR_NOTFOUND at the
- * end. from may be empty: from the first. prefix and from are copied (at most
- * STORE_KEY_MAX). The cursor is closed before its view. A txn's cursor goes on
- * correctly when the row it stands on is deleted. */
+/* Iterates in order over the rows with key >= from that begin with prefix, and returns ERR_NOTFOUND
+ * at the end. An empty `from` starts at the first row. prefix and from are copied (at most
+ * STORE_KEY_MAX bytes). Close the cursor before its view. In a write transaction, the current row
+ * may safely be deleted. */
 #define STORE_KEY_MAX 64u
 struct store_cursor;
 #define STORE_CURSOR_SCOPED __attribute__((cleanup(store_cursor_scope))) struct store_cursor
@@ -160,7 +159,7 @@ void store_cursor_close(struct store_cursor *c);
 uint64_t store_count(const struct store_view *v, enum store_table table);
 const char *store_table_name(enum store_table table);
 
-/* Writes inside apply. They keep the digest of the tables that tables.def marks for it. */
+/* Row access for apply. Writes update the digest if tables.def includes the table in it. */
 enum err store_txn_get(const struct store_txn *t,
                        enum store_table table,
                        struct bytes key,
@@ -172,22 +171,23 @@ enum err store_txn_put(struct store_txn *t,
 enum err store_txn_delete(struct store_txn *t, enum store_table table, struct bytes key) MUST_USE;
 /* A view of the writer's own open transaction, for cursors in apply. */
 const struct store_view *store_txn_view(const struct store_txn *t);
-/* Index never goes back; the stamp becomes max(stamp_s, last), so 0 leaves it. For
- * raft's own entries (barriers), which no command carries, too. */
+/* Records an applied index, which never decreases. The timestamp becomes max(stamp_s, previous), so
+ * 0 leaves it unchanged. Also called for Raft's own entries (barriers), which carry no command. */
 void store_txn_note_index(struct store_txn *t, uint64_t index, uint64_t stamp_s);
 uint64_t store_txn_stamp(const struct store_txn *t);
-/* The one way back: an officer has said that the clocks were wrong (keyring/apply/clock.c). */
+/* The only way to lower the timestamp, used when an officer declares that the clocks were wrong
+ * (keyring/apply/clock.c). */
 void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s);
-/* Before command `next`: the digest of a multiple that it passes is kept. */
+/* Call before command `next`: records the digest if the index passes a multiple of
+ * LIMIT_MARK_EVERY. */
 enum err store_txn_mark(struct store_txn *t, uint64_t next) MUST_USE;
 
-/* Full walk: every object's keyring exists, counts agree, labels and handles are
- * one to one, the digest recomputed equals the kept one. ERR_CORRUPT with a
- * sentence in text. */
+/* The full check: every object's keyring exists, counts agree, labels and handles are one-to-one,
+ * and the recomputed digest equals the stored one. On ERR_CORRUPT, `text` describes the problem. */
 enum err store_check(struct store *s, char *text, size_t text_size) MUST_USE;
 
-/* Member-local facts outside the digest (STORE_META), e.g. data uuid. Names of at
- * most 58 bytes. */
+/* Member-local values outside the digest (STORE_META), such as the data uuid. Names have at most 58
+ * bytes. */
 enum err store_local_get(const struct store_view *v, const char *name, struct bytes *out) MUST_USE;
 enum err store_txn_local_put(struct store_txn *t, const char *name, struct bytes value) MUST_USE;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The search index (tags.h). Writes on the applier's thread, reads from any view. */
+/* Maintains and queries the search index, which maps attribute tags to a keyring's objects. The
+ * applier's thread writes it, and any view can read it. */
 #include "keyring/store/tags.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sealed invites (sks/membership/invite.h). Pure functions over base/crypt; any thread. */
+/* Generates, seals and opens invites. Pure functions on top of base/crypt; thread-safe. */
 #include "sks/membership/invite.h"
 
 #include <string.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sealed invites (docs/internals/formats.md 6): H(20), ids, nonce (80) || XA(INV) of {secret
- * 32, expiry u64}. The token that the operator carries is in proto/envelope.h.
+/* Sealed invites, which admit a new member (docs/internals/formats.md 6):
+ *   H(20), ids, nonce (80) || XA(INV) of {secret 32, expiry u64}
+ * The token that the operator carries is defined in proto/envelope.h.
  *
- * struct invite holds the secret: invite_wipe it. Times are Unix seconds. Any
- * thread. */
+ * struct invite holds the secret, so wipe it with invite_wipe. Times are Unix seconds.
+ * Thread-safe. */
 #ifndef RINGKEEP_SKS_MEMBERSHIP_INVITE_H
 #define RINGKEEP_SKS_MEMBERSHIP_INVITE_H
 
@@ -18,9 +19,9 @@ struct invite {
 };
 void invite_wipe(struct invite *i);
 
-/* Draws id and secret. */
+/* Generates a random id and secret. */
 enum err invite_generate(uint64_t expiry, struct invite *out) MUST_USE;
-/* Under opener->key[0] (SMK_INVITE). */
+/* Seals under opener->key[0] (SMK_INVITE). */
 enum err invite_seal(const struct invite *i,
                      const uint8_t cluster_id[ID_SIZE],
                      const struct smk_opener *opener,
@@ -37,9 +38,8 @@ enum err invite_open(struct bytes sealed,
                      const struct smk_opener *opener,
                      uint64_t now,
                      struct invite *out) MUST_USE;
-/* May M3 leave: neither the donor's own list nor the replicated row had it as
- * spent when the run began, and the command that spends it is committed.
- * ERR_REFUSED. */
+/* Checks that M3 may be sent: when the run began, neither the donor's own list nor the replicated
+ * row showed the invite as spent, and the command that spends it is now committed. ERR_REFUSED. */
 enum err invite_spend_check(bool in_own_list, bool row_spent, bool command_committed) MUST_USE;
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roster, beacon, statement of a new TLS key (sks/membership/membership.h). Pure functions over
- * base/crypt; any thread. */
+/* Seals, opens and edits the membership list, and signs and verifies heartbeats and statements of a
+ * new TLS key. Pure functions on top of base/crypt; thread-safe. */
 #include "sks/membership/membership.h"
 
 #include <assert.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The roster (who is a core of this cluster), the beacon and the statement of a new TLS key
- * (docs/internals/formats.md 5). Rows and clear parsing: sks/blob.h.
+/* The membership list, which says which cores belong to the cluster; the signed heartbeat; and the
+ * statement of a new TLS key (docs/internals/formats.md 5). sks/blob.h defines the rows and parses
+ * the cleartext.
  *
- * No secrets in these structs. Decoders copy first. Times are Unix seconds.
- * Any thread. */
+ * These structs hold no secrets. Decoders copy their input first. Times are Unix seconds.
+ * Thread-safe. */
 #ifndef RINGKEEP_SKS_MEMBERSHIP_MEMBERSHIP_H
 #define RINGKEEP_SKS_MEMBERSHIP_MEMBERSHIP_H
 
@@ -38,36 +39,37 @@ enum err membership_open(struct bytes sealed,
                          const struct smk_opener *opener,
                          struct membership *out) MUST_USE;
 
-/* The same members, keys and window under the same version, whoever sealed them. */
+/* Whether version, members, keys and window are equal, regardless of who sealed the lists. */
 bool membership_same(const struct membership *a, const struct membership *b);
-/* NULL: absent (find), absent or removed (find_active). Borrowed from r. */
+/* Return a row borrowed from r, or NULL if it is absent (for find_active: absent or removed). */
 struct blob_membership_row *membership_find(struct membership *r, const uint8_t member_id[ID_SIZE]);
 const struct blob_membership_row *membership_find_active(const struct membership *r,
                                                          const uint8_t member_id[ID_SIZE]);
 /* Inserts or replaces, keeping order. ERR_FULL. */
 enum err membership_put(struct membership *r, const struct blob_membership_row *row) MUST_USE;
 
-/* An id is used once. A member, or one that was removed, also where its row went since: a
- * row that makes room leaves a mark, twelve of them in a row, and the oldest dozen goes
- * where all rows are active members and marks. */
+/* Whether this id belongs to a current or removed member; ids are never reused. When a removed
+ * member's row is reclaimed, it leaves a tombstone. One row holds twelve tombstones, and the oldest
+ * twelve are dropped once the list contains only active members and tombstones. */
 bool membership_knows(const struct membership *r, const uint8_t member_id[ID_SIZE]);
-/* Fewer than LIMIT_MEMBERSHIP_ROWS are active: those that were removed take nobody's place. */
+/* Whether fewer than LIMIT_MEMBERSHIP_ROWS rows are active. Removed members do not count. */
 bool membership_has_space(const struct membership *r);
-/* For one more row. ERR_FULL. */
+/* Makes space for one more row. ERR_FULL. */
 enum err membership_make_space(struct membership *r) MUST_USE;
-/* The recovery key (crypto-spec 10): a row that is no member's. To a core of an older release it is
- * a removed member like others. NULL: there is none. */
+/* Returns the recovery key's row (docs/internals/formats.md 10), or NULL. It belongs to no member,
+ * and a core of an older release treats it as a removed member. */
 const struct blob_membership_row *membership_recovery(const struct membership *r);
-/* In place of the one before. The roster's version is raised. ERR_FULL. */
+/* Adds or replaces the recovery key's row, and raises the list's version. ERR_FULL. */
 struct recovery_key;
 enum err membership_put_recovery(struct membership *r,
                                  const struct recovery_key *key,
                                  const uint8_t share_manifest_hash[32]) MUST_USE;
-/* I of section 3: the active rows, and the recovery key. ERR_NOTFOUND where none is active. */
+/* Builds the identity list, I of section 3, from the active rows and the recovery key. ERR_NOTFOUND
+ * if no row is active. */
 enum err membership_identities(const struct membership *r,
                                struct envelope_identities *out) MUST_USE;
 
-/* b = {member_id, time, roster version, audit head} || Ed25519 signature. */
+/* Signed heartbeat: b = {member_id, time, membership version, audit head} || Ed25519 signature. */
 #define MEMBERSHIP_SIGNED_HEARTBEAT 128u
 struct membership_signed_heartbeat {
     uint8_t member_id[ID_SIZE];
@@ -79,7 +81,8 @@ enum err membership_signed_heartbeat_sign(const struct membership_signed_heartbe
                                           const uint8_t cluster_id[ID_SIZE],
                                           const uint8_t id_private[32],
                                           uint8_t out[MEMBERSHIP_SIGNED_HEARTBEAT]) MUST_USE;
-/* The member_id in clear, to look up its ID; nothing is checked but the size. */
+/* Reads the cleartext, so that the caller can look up the member's ID key. Only the size is
+ * checked. */
 enum err membership_signed_heartbeat_parse(struct bytes signed_heartbeat,
                                            struct membership_signed_heartbeat *out) MUST_USE;
 /* ERR_MALFORMED, ERR_BAD_TAG. */
@@ -87,13 +90,14 @@ enum err membership_signed_heartbeat_verify(struct bytes signed_heartbeat,
                                             const uint8_t cluster_id[ID_SIZE],
                                             const uint8_t id_pub[32],
                                             struct membership_signed_heartbeat *out) MUST_USE;
-/* Inheritance: last beacon not older than the window, nor more than
- * 300 s ahead of now. ERR_REFUSED. */
+/* For an unseal from a peer: checks that the last signed heartbeat is neither older than the window
+ * nor more than 300 s in the future. ERR_REFUSED. */
 enum err membership_signed_heartbeat_fresh(uint64_t signed_heartbeat_time,
                                            uint32_t peer_unseal_window_s,
                                            uint64_t now) MUST_USE;
 
-/* s = {member_id, roster version it was made on, new SPKI hash} || signature. */
+/* Statement of a new TLS key:
+ *   s = {member_id, membership version that it is based on, new SPKI hash} || signature */
 #define MEMBERSHIP_STATEMENT 120u
 struct membership_statement {
     uint8_t member_id[ID_SIZE];
@@ -110,8 +114,8 @@ enum err membership_statement_verify(struct bytes statement,
                                      const uint8_t cluster_id[ID_SIZE],
                                      const uint8_t id_pub[32],
                                      struct membership_statement *out) MUST_USE;
-/* Applies a verified statement to the roster that it was made on: ERR_REFUSED
- * where the version is another or the member is not active. Version + 1. */
+/* Applies a verified statement and increments the list's version. ERR_REFUSED if the statement is
+ * based on another version or the member is not active. */
 enum err membership_statement_apply(struct membership *r,
                                     const struct membership_statement *s) MUST_USE;
 

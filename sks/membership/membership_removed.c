@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Removed members whose rows made room for new ones (sks/membership/membership.h). A grave row is
- * one in state removed with an id that no core draws, 8 bytes ff and a number; where a member has
- * its keys it holds the marks of members that were removed. To a core of release 1 it is a
- * removed member like others, which it keeps. Pure functions; any thread. */
+/* Remembers removed members whose rows in the membership list were reclaimed for new ones. A
+ * tombstone row has the state "removed" and an id that no core generates: eight 0xff bytes and a
+ * number. Its key fields hold the tombstones of removed members. A core of release 1 treats it as
+ * an ordinary removed member and preserves it. Pure functions; thread-safe. */
 #include <string.h>
 
 #include "base/crypt/digest.h"

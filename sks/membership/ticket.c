@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tickets (sks/membership/ticket.h). Pure functions over base/crypt; any thread. */
+/* Seals, opens, checks and refreshes login tickets. Pure functions on top of base/crypt;
+ * thread-safe. */
 #include "sks/membership/ticket.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tickets: a keyring login, sealed by a core under TK, that any member's core can open
- * (docs/internals/formats.md 4): header 64 || sealed 184 || tag 16.
+/* A ticket is a keyring login that a core has sealed under TK, so that any member's core can open
+ * it (docs/internals/formats.md 4): header 64 || sealed 184 || tag 16.
  *
- * struct ticket holds KK and ts: ticket_wipe it. Decoders copy their input
- * first. Times are Unix seconds; `now` is a parameter. Any thread. */
+ * struct ticket holds KK and ts, so wipe it with ticket_wipe. Decoders copy their input first.
+ * Times are Unix seconds, and the caller supplies `now`. Thread-safe. */
 #ifndef RINGKEEP_SKS_MEMBERSHIP_TICKET_H
 #define RINGKEEP_SKS_MEMBERSHIP_TICKET_H
 
@@ -34,31 +34,29 @@ enum err ticket_seal_with(const struct ticket *t,
                           const uint8_t tk[CRYPT_KEY],
                           const uint8_t nonce[CRYPT_NONCE],
                           uint8_t out[BLOB_TICKET_SIZE]) MUST_USE;
-/* keyring_id: of the keyring that the request names. ERR_WRONG_KEY for another
- * tk_id or keyring, ERR_BAD_TAG, ERR_BAD_CONTENT. The rules are still to be
- * checked. */
+/* keyring_id is the keyring that the request names. ERR_WRONG_KEY for another tk_id or keyring,
+ * ERR_BAD_TAG, ERR_BAD_CONTENT. The caller must still check the rules with ticket_check. */
 enum err ticket_open(struct bytes sealed,
                      const uint8_t tk[CRYPT_KEY],
                      const uint8_t keyring_id[ID_SIZE],
                      struct ticket *out) MUST_USE;
 
-/* What OPEN knows of the keyring and the connection. */
+/* The state of the keyring and the connection against which OPEN checks a ticket. */
 struct ticket_rules {
     uint64_t now;
     uint64_t record_epoch, floor_epoch;
-    uint8_t client_spki[32]; /* as the daemon says */
+    uint8_t client_spki[32]; /* as reported by the daemon */
     uint8_t record_kk_id[ID_SIZE];
 };
-/* spki equal, epoch == record's >= floor, issued <= now + 300 s, now < expires,
- * kk_id == record's (not with TICKET_NO_KK). ERR_REFUSED. */
+/* ERR_REFUSED unless the SPKI hash matches, epoch == record_epoch >= floor_epoch, issued <= now +
+ * 300 s, now < expires, and (without TICKET_NO_KK) kk_id matches the record's. */
 enum err ticket_check(const struct ticket *t, const struct ticket_rules *rules) MUST_USE;
-/* The same, telling the user-visible reason apart: ERR_OK, ERR_TICKET_LATE (epoch
- * above the record's: this member lags, retry), ERR_TICKET_EXPIRED (expired, or
- * epoch or kk_id were left behind), ERR_CLOCK (issued ahead of now),
- * ERR_REFUSED (another client's). */
+/* Like ticket_check, but returns the reason to show the user: ERR_TICKET_LATE (the epoch is above
+ * the record's, so this member lags; retry), ERR_TICKET_EXPIRED (expired, or the epoch or kk_id is
+ * outdated), ERR_CLOCK (issued in the future), or ERR_REFUSED (issued to another client). */
 enum err ticket_reason(const struct ticket *t, const struct ticket_rules *rules) MUST_USE;
-/* REFRESH: same family and hard_expiry, new times; expires = now + life_s, at
- * most hard_expiry. ERR_TICKET_EXPIRED where hard_expiry is reached. */
+/* Renews a ticket for REFRESH. The family and hard_expiry stay, and expires becomes now + life_s,
+ * capped at hard_expiry. ERR_TICKET_EXPIRED once hard_expiry is reached. */
 enum err ticket_refresh(struct ticket *t, uint64_t now, uint64_t life_s) MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See box.h. */
+/* Seals and opens the two encryption layers of an SMK backup, and records the backup's successor
+ * key in the membership list. */
 #include "sks/smk/box.h"
 
 #include <string.h>

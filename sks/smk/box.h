@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a core seals into a backup of the SMK (docs/internals/formats.md 11). Two locks: the domain
- * secret opens the outer one, the Crypto Officer's password the inner one, as it does after a cold
- * start. Structs here hold keys: wipe them. Any thread, no I/O. */
+/* The sealed part of an SMK backup (docs/internals/formats.md 11). It has two layers: the domain
+ * secret opens the outer one, and the CO password opens the inner one, as it does after a cold
+ * start. These structs hold keys, so wipe them. No I/O; thread-safe. */
 #ifndef RINGKEEP_SKS_SMK_BOX_H
 #define RINGKEEP_SKS_SMK_BOX_H
 
@@ -11,19 +11,19 @@
 #include "sks/smk/smk.h"
 
 #define SMK_BOX_INNER (SMK_SET_SIZE + 32u + CRYPT_TAG)
-/* Behind the outer lock: the officer's row, which holds CUK, and what CUK opens. */
+/* Inside the outer layer: the CO's row, which wraps the CUK, and the data sealed under the CUK. */
 struct smk_box {
     struct record_row co;
     uint8_t cuk_id[ID_SIZE];
     uint8_t inner[SMK_BOX_INNER];
 };
-/* Behind the inner one. The set's TK and LK are zero: none of before comes back. */
+/* Inside the inner layer. The set's TK and LK are zero, so a restore revives neither. */
 struct smk_box_keys {
     struct smk_set set;
-    uint8_t successor[32]; /* Ed25519: names the core that is the first after the restore */
+    uint8_t successor[32]; /* Ed25519: vouches for the first core after a restore */
 };
 
-/* head: SMK_BACKUP_HEAD bytes, which say the cluster, the SMK and the backup's id. */
+/* `head` is the backup's header of SMK_BACKUP_HEAD bytes, with the cluster, SMK and backup ids. */
 enum err smk_box_lock(const struct smk_box_keys *keys,
                       const uint8_t cuk[CRYPT_KEY],
                       const uint8_t *head,
@@ -32,7 +32,7 @@ enum err smk_box_seal(const struct smk_box *box,
                       const uint8_t dk[CRYPT_KEY],
                       const uint8_t *head,
                       uint8_t out[SMK_BACKUP_BOX]) MUST_USE;
-/* ERR_BAD_TAG: another domain secret. */
+/* ERR_BAD_TAG: the domain secret is wrong. */
 enum err smk_box_open(const uint8_t *sealed,
                       const uint8_t dk[CRYPT_KEY],
                       const uint8_t *head,
@@ -42,8 +42,9 @@ enum err smk_box_unlock(const struct smk_box *box,
                         const uint8_t *head,
                         struct smk_box_keys *out) MUST_USE;
 
-/* The heir's row in the roster, in place of the one before: clients know its public key from then
- * on, and status when the newest backup was made. The roster's version is raised. ERR_FULL. */
+/* Adds or replaces the successor key's row in the membership list, and raises the list's version.
+ * From this row clients learn the public key, and `status` the time of the newest backup.
+ * ERR_FULL. */
 enum err membership_put_successor(struct membership *r,
                                   const uint8_t id_pub[32],
                                   uint64_t time,

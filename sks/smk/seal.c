@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Object blobs: the key ring, the source rules, opening, sealing, re-sealing
- * (sks/smk/seal.h; section K is in seal_k.c). A ring belongs to one thread. */
+/* Seals, opens and reseals object blobs, checks where a blob may come from, and manages the ring of
+ * sealing keys. seal_k.c handles section K. A ring belongs to one thread. */
 #include "sks/smk/seal.h"
 
 #include <assert.h>

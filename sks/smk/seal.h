@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Object blobs: header 128 || A || tagA || K || tagK (docs/internals/formats.md 2).
+/* Seals, opens, checks and reseals object blobs (docs/internals/formats.md 2):
+ *   header 128 || A || tagA || K || tagK
+ * Section A holds the attributes, and section K the key material and its usage rules.
  *
- * Opens, checks, seals and re-seals. All inputs and outputs are private memory: a blob in
- * shared memory must be copied as a whole before it comes here, since GCM reads its input twice
- * and it could change in between. Plaintext goes into the caller's buffer, which the caller
- * wipes; on failure it is wiped here. No allocation, no I/O, no clock: `now` is a parameter
- * (Unix seconds). A struct xaes belongs to one thread, hence so does a struct seal_ring.
+ * All inputs and outputs must be in private memory. Copy a blob out of shared memory first, because
+ * GCM reads its input twice and it could change in between. Plaintext goes into the caller's
+ * buffer, which the caller wipes after use; on failure it is wiped here. No allocation, I/O or
+ * clock: the caller supplies `now` in Unix seconds. A struct xaes belongs to one thread, and so
+ * does a struct seal_ring.
  *
- * Verdicts, the first that applies: ERR_MALFORMED, ERR_UNSUPPORTED,
- * ERR_MALFORMED, ERR_WRONG_KEY, ERR_REFUSED (source rules), ERR_BAD_TAG,
- * ERR_BAD_CONTENT. On the wire they are one error. */
+ * Errors, in the order of the checks: ERR_MALFORMED, ERR_UNSUPPORTED, ERR_MALFORMED, ERR_WRONG_KEY,
+ * ERR_REFUSED (source rules), ERR_BAD_TAG, ERR_BAD_CONTENT. Clients see one error for all of
+ * them. */
 #ifndef RINGKEEP_SKS_SMK_SEAL_H
 #define RINGKEEP_SKS_SMK_SEAL_H
 
@@ -42,7 +44,7 @@ enum seal_curve {
 #include "proto/table/curve.def"
 #undef CURVE
 };
-/* Which attribute a bit stands for: attributes_usage_type. */
+/* attributes_usage_type maps each bit to its attribute. */
 enum seal_usage {
     SEAL_ENCRYPT = 1 << 0,
     SEAL_DECRYPT = 1 << 1,
@@ -87,33 +89,39 @@ struct key_info {
     uint32_t flags;                 /* enum seal_flag */
     uint64_t not_before, not_after; /* inclusive, Unix seconds, 0 = none */
     uint64_t pka_fail_limit;
-    uint32_t mech[SEAL_MECHANISMS]; /* CKM_, ascending, once each; none = all */
-    uint8_t pka[SEAL_PKA];          /* where SEAL_PKA_ASSIGNED */
+    uint32_t mech[SEAL_MECHANISMS]; /* CKM_, ascending and unique; empty allows all */
+    uint8_t pka[SEAL_PKA];          /* only with SEAL_PKA_ASSIGNED */
     struct bytes material;          /* borrowed; layouts: seal_material_size */
 };
 
 /* Sizes of the raw material of a curve; 0 for an unknown curve. */
 size_t seal_curve_private_size(unsigned curve);
 size_t seal_curve_public_size(unsigned curve);
-/* What key material must measure for class, type and bits: RSA private n k, e 8,
- * d k, p q dp dq qi h each (k = ceil(bits/8), h = ceil(bits/16)), RSA public n k,
- * e 8; EC, Ed, X private: private, public (EC: 04||X||Y); public alone; ML-KEM, ML-DSA,
- * SLH-DSA: as proto/table/pqc.def says, private alone, public alone; secret bits/8. ERR_BAD_CONTENT
- * for a combination that may not be. Data and certificate: any size; *any is set. */
+/* Computes the required size of the key material for a class, type and bit length. With k =
+ * ceil(bits/8) and h = ceil(bits/16), the layouts are:
+ *   RSA private        n k, e 8, d k, then p, q, dp, dq, qi of h each
+ *   RSA public         n k, e 8
+ *   EC, Ed, X private  private value, then public value (EC: 04||X||Y)
+ *   EC, Ed, X public   public value
+ *   post-quantum       only the private or only the public key, as in proto/table/pqc.def
+ *   secret key         bits/8
+ * Data objects and certificates may have any size, which sets *any. ERR_BAD_CONTENT for an invalid
+ * combination. */
 enum err seal_material_size(const struct key_info *k, size_t *size, bool *any) MUST_USE;
 
-/* K plaintext. decode: borrows material from plain. ERR_BAD_CONTENT.
- * encode: same checks first, then ERR_TOO_LARGE past capacity. */
+/* Decode and encode the plaintext of section K. Decoding borrows the material from `plain`. Both
+ * validate it (ERR_BAD_CONTENT); encoding then returns ERR_TOO_LARGE if it exceeds `capacity`. */
 enum err seal_k_decode(struct bytes plain, struct key_info *out) MUST_USE;
 size_t seal_k_size(const struct key_info *k);
 enum err seal_k_encode(const struct key_info *k,
                        uint8_t *out,
                        size_t capacity,
                        size_t *size) MUST_USE;
-/* All rules on the plain sections of this kind: A alone (k NULL: not opened, or
- * kind 4), and that A says the same as K. ERR_BAD_CONTENT. */
+/* Validates section A for this kind of blob, and checks that it agrees with K. k is NULL if K was
+ * not opened, and for kind 4. ERR_BAD_CONTENT. */
 enum err seal_a_check(unsigned kind, struct bytes a, const struct key_info *k) MUST_USE;
-/* Verifier of a per-key authorization value. check: ERR_PIN_INCORRECT. */
+/* Create and check the verifier of a key's own authorization data. A mismatch is
+ * ERR_PIN_INCORRECT. */
 enum err seal_pka_make(struct bytes auth_data,
                        const uint8_t salt[16],
                        uint8_t out[SEAL_PKA]) MUST_USE;
@@ -128,8 +136,8 @@ struct seal_key {
     struct xaes *xaes; /* owned by the ring */
     uint8_t index_key[CRYPT_KEY]; /* derived from the key, for seal_tag */
 };
-/* The keys of one keyring (or of the cluster's SYS objects). Of one role the
- * first row with retired 0 seals; all open. */
+/* The sealing keys of one keyring, or of the cluster's SYS objects. For each role, the first key
+ * with retired == 0 seals, and every key can open. */
 #define SEAL_RING_KEYS 12u
 struct seal_ring {
     uint8_t owner_id[ID_SIZE]; /* keyring id; cluster id for SYS */
@@ -159,10 +167,10 @@ enum err seal_tag(const struct seal_key *key,
                   struct bytes value,
                   uint8_t out[SEAL_TAG]) MUST_USE;
 
-/* Where the blob came from: kinds 1, 4, 5 only from the store; kind 2 from a
- * client whose ticket has family == bind, under a share only until 12 h after
- * the rollover; kind 3 from a client where the policy allows it and no tombstone
- * is known. */
+/* Where a blob came from. Kinds 1, 4 and 5 are accepted only from the store. Kind 2 is accepted
+ * from a client whose ticket has family == bind and, if it is sealed under an old SMK's share, only
+ * until 12 h after the rollover. Kind 3 is accepted from a client if the policy allows it and no
+ * tombstone is known. */
 struct seal_source {
     bool from_client;
     bool offboard_allowed;
@@ -177,9 +185,9 @@ enum err seal_source_check(const struct blob_header *h,
 enum seal_section { SEAL_A = 1, SEAL_K = 2 };
 struct seal_opened {
     struct blob_header header;
-    const struct seal_key *key; /* borrowed from the ring; key->retired != 0: give back re-sealed */
+    const struct seal_key *key; /* borrowed; if retired, return the blob resealed */
     struct bytes a;             /* in the caller's buffer; empty if not opened */
-    struct key_info info;       /* of K; info.material lies in the buffer. Zero for kind 4 */
+    struct key_info info;       /* section K, with material in the buffer; zero for kind 4 */
     bool has_info;
 };
 /* `sections`: SEAL_A, SEAL_K or both. SEAL_K alone also opens A where K has
@@ -203,17 +211,15 @@ struct seal_draft {
     struct bytes a;
     const struct key_info *info; /* NULL exactly for kind 4 */
 };
-/* Seals under the ring's primary key of the draft's role; the nonce is drawn for
- * this seal. out gets *size bytes. ERR_BAD_CONTENT where A or K break a rule,
- * ERR_TOO_LARGE past capacity or LIMIT_BLOB, ERR_WRONG_KEY where the ring has no
- * key to seal this kind. */
+/* Seals the draft with a fresh nonce under the ring's primary key for its role, and writes *size
+ * bytes to out. ERR_BAD_CONTENT if A or K is invalid; ERR_TOO_LARGE beyond `capacity` or
+ * LIMIT_BLOB; ERR_WRONG_KEY if the ring has no sealing key for this kind. */
 enum err seal_make(const struct seal_ring *ring,
                    const struct seal_draft *draft,
                    uint8_t *out,
                    size_t capacity,
                    size_t *size) MUST_USE;
-/* The same with a given nonce, for known answers and seal_make. A nonce is never
- * used twice. */
+/* The same with a given nonce, for seal_make and known-answer tests. Never reuse a nonce. */
 enum err seal_make_with(const struct seal_ring *ring,
                         const struct seal_draft *draft,
                         const uint8_t nonce[BLOB_NONCE],

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Section K: encode, decode, the sizes of key material, and the rule that A says
- * the same as K (sks/smk/seal.h). Pure functions but for the pka verifier; any
- * thread. */
+/* Section K of an object's blob: encoding, decoding, the sizes of key material, and the check that
+ * section A agrees with it. Pure functions, except for the per-key authorization verifier.
+ * Thread-safe. */
 #include <string.h>
 
 #include "proto/key/curve.h"

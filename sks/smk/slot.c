@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* State slots of the core (docs/internals/formats.md 1, sks/smk/smk.h): sealed under STK, two
- * files in turn. No I/O here; any thread. */
+/* Seals and opens the core's state under STK (docs/internals/formats.md 1). The state alternates
+ * between two files, called slots. No I/O; thread-safe. */
 #include <assert.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Key hierarchy: derivations, ids, the SMK set, rollover rules (sks/smk/smk.h; state
- * slots are in slot.c). Pure functions over base/crypt; any thread. */
+/* The key hierarchy: key and id derivations, the SMK set and the rollover rules. slot.c seals the
+ * core's state. Pure functions on top of base/crypt; thread-safe. */
 #include "sks/smk/smk.h"
 
 #include <assert.h>

@@ -12,7 +12,7 @@
 #include "base/crypt/crypt.h"
 #include "sks/blob.h"
 
-/* Ids: what a header says is compared with what the key itself gives. */
+/* Derive a key's id, for comparison with the id in a header. */
 enum err smk_id(const uint8_t smk[CRYPT_KEY], uint8_t out[ID_SIZE]) MUST_USE;
 enum err smk_tk_id(const uint8_t tk[CRYPT_KEY], uint8_t out[ID_SIZE]) MUST_USE;
 /* kk_id (owner: keyring id) and cuk_id (owner: cluster id). */
@@ -34,7 +34,7 @@ enum err smk_blob_key(const uint8_t kk[CRYPT_KEY],
                       const uint8_t kk_id[ID_SIZE],
                       uint8_t out[CRYPT_KEY]) MUST_USE;
 
-/* REC, ROS, INV, SYS and the cluster record's key, of one cluster. */
+/* Derives a cluster-wide key: REC, ROS (membership list), INV, SYS or the cluster record's key. */
 enum smk_use { SMK_RECORD, SMK_MEMBERSHIP, SMK_INVITE, SMK_SYSTEM, SMK_CLUSTER_RECORD, SMK_USES };
 enum err smk_cluster_key(const uint8_t smk[CRYPT_KEY],
                          enum smk_use use,
@@ -54,8 +54,8 @@ struct smk_set {
 void smk_set_encode(const struct smk_set *s, uint8_t out[SMK_SET_SIZE]);
 /* ERR_BAD_CONTENT; also for another size (the set is always sealed content). */
 enum err smk_set_decode(struct bytes plain, struct smk_set *out) MUST_USE;
-/* At rest under the cluster partition key. open: ERR_MALFORMED, ERR_BAD_TAG,
- * ERR_BAD_CONTENT. */
+/* Seal and open the set under the cluster partition key (CUK), for storage. Opening can fail with
+ * ERR_MALFORMED, ERR_BAD_TAG or ERR_BAD_CONTENT. */
 enum err smk_set_seal(const struct smk_set *s,
                       const uint8_t cuk[CRYPT_KEY],
                       const uint8_t cluster_id[ID_SIZE],
@@ -70,14 +70,14 @@ enum err smk_set_open(struct bytes sealed,
                       const uint8_t cluster_id[ID_SIZE],
                       struct smk_set *out) MUST_USE;
 void smk_set_wipe(struct smk_set *s);
-/* May a core that holds `own` (NULL: none) take `next` by inherit or push:
- * ERR_REFUSED where lk_version is lower, or equal with another LK. */
+/* Checks whether a core that holds `own` (NULL: no set) may accept `next` in an unseal from a peer
+ * or a push. ERR_REFUSED if lk_version is lower, or equal with a different LK. */
 enum err smk_set_accept(const struct smk_set *own, const struct smk_set *next) MUST_USE;
 /* max(old + 1, now) */
 uint64_t smk_lk_version_next(uint64_t old, uint64_t now);
 
-/* The keys of one use under primary and rollover SMK, as decoders want them:
- * key[0] seals, all open, smk_id says which. */
+/* The keys for one use, derived from the primary and the rollover SMK. key[0] seals; any key opens,
+ * selected by smk_id. */
 #define SMK_OPENERS 2u
 struct smk_opener {
     unsigned count;
@@ -96,12 +96,13 @@ enum err smk_opener_find(const struct smk_opener *o,
                          const uint8_t **out) MUST_USE;
 void smk_opener_wipe(struct smk_opener *o);
 
-/* Rollover. A share is needed while a stored blob is under it, while off-board
- * keys are allowed, and until retired + 12 h. */
+/* Whether a keyring still needs its share of an old SMK after a rollover. It does while a stored
+ * blob is sealed under it, while off-board keys are allowed, and until retired + 12 h. */
 #define SMK_SHARE_S 43200u /* 12 h */
 #define SMK_SHARES 4u
 bool smk_share_needed(bool stored_under_it, bool offboard_allowed, uint64_t retired, uint64_t now);
-/* False: four needed shares and not confirmed. True with four: drop the oldest. */
+/* Returns false if four shares are still needed and the rollover is not confirmed. If it returns
+ * true with four, the caller drops the oldest. */
 bool smk_rollover_allowed(unsigned needed_shares, bool confirmed);
 
 /* State slot: H(19) core_id 16, sequence u64, len u32, 4 zero, nonce 24 ||
@@ -124,9 +125,9 @@ enum err smk_slot_seal_with(const uint8_t stk[CRYPT_KEY],
                             struct bytes body,
                             const uint8_t nonce[CRYPT_NONCE],
                             struct buf *out) MUST_USE;
-/* The core_id of a slot, before STK can be derived. Verdicts up to MALFORMED. */
+/* Reads a slot's core_id, which is needed to derive STK. Performs only the format checks. */
 enum err smk_slot_core_id(struct bytes slot, uint8_t out[ID_SIZE]) MUST_USE;
-/* ERR_WRONG_KEY for another core's. body is allocated and owned by the caller. */
+/* ERR_WRONG_KEY for another core's slot. Allocates `body`, which the caller owns. */
 enum err smk_slot_open(struct bytes slot,
                        const uint8_t stk[CRYPT_KEY],
                        const uint8_t core_id[ID_SIZE],
