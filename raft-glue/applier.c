@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From committed entries to the store. The loop thread owns the queue; a job owns
- * its list from post until its outcomes are posted back; the executor's thread
- * owns the transaction. They share nothing else, so there is no lock. */
+/* Applies committed log entries to the store. The loop thread owns the queue. A job owns its list
+ * of entries from when it is posted until its outcomes are posted back. The executor's thread owns
+ * the transaction. Nothing else is shared, so there is no lock. */
 #include "raft-glue/applier.h"
 
 #include <assert.h>

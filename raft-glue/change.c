@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Membership changes; see change.h. A server is added as spare, which takes no
- * part, and then made standby, which replicates; voter is a step of its own. What
- * was asked for is compared with the configuration afterwards (B12 in
- * docs/internals/libraft-workarounds.md). */
+/* Changes the Raft configuration. A server is added as a spare, which takes no part, and then made
+ * a standby, which replicates. Promotion to voter is a separate step. Afterward the configuration
+ * is compared with the request (B12 in docs/internals/libraft-workarounds.md). */
 #include "raft-glue/change.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Membership changes, one at a time. libraft may keep a pointer to a request after
- * an error, so there is one request, never freed, and its callback is ignored when
- * nothing is under way. Loop thread. */
+/* Raft membership changes, one at a time. libraft may keep a pointer to a request after an error,
+ * so a single request is reused and never freed, and its callback is ignored while no change is in
+ * progress. Loop thread. */
 #ifndef RINGKEEP_RAFT_GLUE_CHANGE_H
 #define RINGKEEP_RAFT_GLUE_CHANGE_H
 
@@ -18,18 +18,18 @@ struct change {
     int status;
     enum change_kind kind;
     raft_id id;
-    int role; /* wanted at the end */
+    int role; /* the final role */
     char address[LIMIT_ADDRESS];
     replica_index_cb cb;
     void *arg;
 };
 
 void change_init(struct change *c);
-/* Checks and begins; c->cb follows from change_step. */
+/* Validates and starts the change. change_step later calls c->cb. */
 enum err change_begin(struct change *c, struct raft *raft) MUST_USE;
-/* What libraft has answered since; true: c->cb was called. */
+/* Processes libraft's result, if there is one. Returns true if it called c->cb. */
 bool change_step(struct change *c, struct raft *raft);
-/* No change of any kind is under way. */
+/* Whether no change of any kind is in progress. */
 bool change_is_free(const struct change *c, const struct raft *raft);
 
 #endif

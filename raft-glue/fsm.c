@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libraft's state machine: hands copies to the applier. Loop thread, inside
- * libraft, so it calls nobody back.
+/* The state machine that libraft calls, which passes copies of committed commands to the applier.
+ * It runs on the loop thread inside libraft, so it invokes no callbacks.
  *
- * apply never returns non-zero: libraft would stop the whole cluster over it. The
- * index is last_applied + 1 (libraft gives none) and is checked against the one in
- * the payload. Snapshots are manifests (snapshots.h). */
+ * apply always returns zero, because an error would make libraft stop the whole cluster. libraft
+ * does not pass the index, so it is computed as last_applied + 1 and checked against the one in the
+ * payload. Snapshots are only manifests (snapshots.h). */
 #include <stdio.h>
 
 #include "base/mutant.h"

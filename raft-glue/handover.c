@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handing over leadership; see handover.h. */
+/* Transfers Raft leadership to another voter once that voter's log has caught up. */
 #include "raft-glue/handover.h"
 
 #include "base/log.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leadership given to another voter (docs/internals/replication.md 20): the intake is shut, what
- * is in flight comes to its end, and a target whose log is the leader's own is told to
- * campaign, once. libraft keeps a pointer to the request beyond the leadership, so there is
- * one, never freed. Loop thread. */
+/* Transfers leadership to another voter (docs/internals/replication.md 20). The leader stops
+ * accepting proposals, lets those in flight finish, and then tells a target whose log matches its
+ * own to campaign, once. libraft keeps a pointer to the request after the leadership ends, so a
+ * single request is reused and never freed. Loop thread. */
 #ifndef RINGKEEP_RAFT_GLUE_HANDOVER_H
 #define RINGKEEP_RAFT_GLUE_HANDOVER_H
 
@@ -12,10 +12,10 @@
 
 struct handover {
     struct raft_transfer req;
-    bool busy;  /* the intake is shut */
-    bool asked; /* libraft has it */
+    bool busy;  /* no proposals are accepted */
+    bool asked; /* the request was passed to libraft */
     uint64_t term, deadline_ms;
-    uint64_t target[LIMIT_MEMBERS]; /* the first that is level is taken */
+    uint64_t target[LIMIT_MEMBERS]; /* the first that has caught up is chosen */
     unsigned targets;
     replica_index_cb cb;
     void *arg;
@@ -28,7 +28,7 @@ enum err handover_begin(struct handover *h,
                         const uint64_t *ids,
                         unsigned count,
                         uint64_t deadline_ms) MUST_USE;
-/* After each event; idle: nothing of this leader's is in flight. */
+/* Call after each event. `idle` means that this leader has nothing in flight. */
 void handover_step(struct handover *h, struct raft *raft, bool idle, uint64_t now_ms);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A replica from inside: its parts, wired in replica.c, fed by fsm.c. Never freed
- * once started, since libraft, its loop handles and the executor point into it. */
+/* The internals of a replica, which replica.c wires together and fsm.c feeds. A started replica is
+ * never freed, since libraft, its loop handles and the executor point into it. */
 #ifndef RINGKEEP_RAFT_GLUE_INTERNAL_H
 #define RINGKEEP_RAFT_GLUE_INTERNAL_H
 
@@ -18,8 +18,8 @@
 #include "raft-glue/transport.h"
 #include "raft-glue/waiters.h"
 
-/* Where a replica's log, votes and messages live, and its chance: raft_uv and the
- * kernel's, or a simulator's. `open` fills the table; it is not closed. */
+/* A replica's storage, network and randomness: raft_uv and the kernel, or a simulator. `open` fills
+ * in the raft_io, which is never closed. */
 struct replica_io {
     enum err (*open)(void *impl, struct raft_io *io);
     void *impl;
@@ -41,11 +41,11 @@ struct replica {
     struct change change;
     struct handover handover;
     struct snapshots snapshots;
-    uv_timer_t turn;          /* zero: what gathered in this turn of the loop */
+    uv_timer_t turn;          /* zero delay: submits what this loop iteration queued */
     uv_timer_t alarm;         /* the readers' next deadline */
-    uint32_t version;         /* the cluster's, at least: it never goes down */
+    uint32_t version;         /* lower bound of the cluster version; never decreases */
     uint64_t reported_commit; /* the last commit index for which heartbeats were sent */
-    uint64_t rollback_ms;     /* the past is kept again then at the earliest */
+    uint64_t rollback_ms;     /* earliest next save of the rollback detection state */
     uint64_t role_term;
     enum replica_role role;
     bool ready;
@@ -56,7 +56,8 @@ struct replica {
 };
 
 _Noreturn void replica_die(struct replica *r, const char *reason);
-/* replica_rollback.c: from replica_open, from the fences, and after each event. */
+/* Load, save and update the rollback detection state (replica_rollback.c). Called from
+ * replica_open, from the libraft workarounds, and after each event, respectively. */
 void replica_load_rollback(struct replica *r);
 void replica_keep_rollback(void *replica);
 void replica_step_rollback(struct replica *r);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A raft log at rest; see log_check.h. */
+/* Checks the files of an offline Raft log for damage, without modifying them. */
 #include "raft-glue/log_check.h"
 
 #include <dirent.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What libraft does with the files of its log, in less time (log_files.h). */
+/* Faster replacements for three libraft functions that handle log files: preallocation, CRC-32 and
+ * destroying an AIO context. The linker substitutes them for the originals. */
 #include "raft-glue/log_files.h"
 
 #include <errno.h>

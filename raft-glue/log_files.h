@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The linker sends libraft's calls of three of its own functions to __wrap_NAME (LIBRAFT in the
- * Makefile); __real_NAME is libraft's. Results are the same, and so are the files. Any thread. */
+/* Faster replacements for three internal libraft functions. The linker redirects libraft's calls to
+ * __wrap_NAME (LIBRAFT in the Makefile), and __real_NAME is the original. The results and the files
+ * are the same. Any thread. */
 #ifndef RINGKEEP_RAFT_GLUE_LOG_FILES_H
 #define RINGKEEP_RAFT_GLUE_LOG_FILES_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The names of the files in the log directory; see log_names.h. */
+/* Recognizes Ringkeep's own files in the Raft log directory by their names. */
 #include "raft-glue/log_names.h"
 
 #include <dirent.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Proposals in flight; see proposals.h. libraft's own callback fires once for the
- * first entry of a batch and knows no outcome: it only frees the request. */
+/* Tracks proposals from submission until their outcome. libraft's own callback fires once, for the
+ * first entry of a batch, and carries no outcome, so it only frees the request. */
 #include "raft-glue/proposals.h"
 
 #include <assert.h>

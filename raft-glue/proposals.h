@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Proposals from replica_propose until their outcome: a ring in the order of the
- * log. First those handed to the applier, then those in the log, then those that
- * wait to be appended. An entry is recognised by (index, term), which names one
- * entry in the whole history of a cluster. Loop thread. */
+/* Tracks proposals from replica_propose until their outcome, in a ring in log order: first those
+ * handed to the applier, then those in the log, then those waiting to be appended. An entry is
+ * identified by (index, term), which is unique in a cluster's history. Loop thread. */
 #ifndef RINGKEEP_RAFT_GLUE_PROPOSALS_H
 #define RINGKEEP_RAFT_GLUE_PROPOSALS_H
 
@@ -22,7 +21,7 @@ struct proposals {
     struct proposal *ring; /* LIMIT_PROPOSALS */
     unsigned first, handed, logged, waiting;
     unsigned batches;     /* appended, not yet committed */
-    uint64_t appended_ms; /* the last of them */
+    uint64_t appended_ms; /* when the last batch was appended */
     size_t bytes;
 };
 
@@ -33,18 +32,18 @@ enum err proposals_add(struct proposals *p,
                        struct bytes command,
                        replica_outcome_cb cb,
                        void *arg) MUST_USE;
-/* True: proposals_submit would append something. */
+/* Whether proposals_submit would append anything. */
 bool proposals_ready(const struct proposals *p, uint64_t now_ms);
-/* One raft_apply for what waits, or few where it exceeds a batch. ERR_IO: libraft
- * failed in a way that is fatal. */
+/* Appends the waiting proposals with one raft_apply, or several if they exceed a batch. ERR_IO: a
+ * fatal libraft failure. */
 enum err proposals_submit(struct proposals *p, struct raft *raft, uint64_t now_ms) MUST_USE;
-/* The entry (index, term) is committed. True: it is one of these. */
+/* Notes that the entry (index, term) is committed. Returns true if it is one of our proposals. */
 bool proposals_hand(struct proposals *p, uint64_t index, uint64_t term);
 void proposals_outcome(struct proposals *p, uint64_t index, const struct outcome *outcome);
-/* Leadership is lost: what is in the log has an unknown outcome, what waits was
- * never proposed. */
+/* Fails the pending proposals after leadership is lost. Those in the log have an unknown outcome,
+ * and those still waiting were never proposed. */
 void proposals_fail(struct proposals *p);
-/* The same for those handed to the applier, too: it gives no outcomes any more. */
+/* The same, including those handed to the applier, for when it reports no more outcomes. */
 void proposals_lose(struct proposals *p);
 
 #endif

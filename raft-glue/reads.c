@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Read indexes; see reads.h. */
+/* Obtains read indexes for linearizable reads, by confirming leadership with a majority or by
+ * committing a barrier. */
 #include "raft-glue/reads.h"
 
 #include <assert.h>

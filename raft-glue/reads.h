@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Read indexes (docs/internals/replication.md 1), by rounds of questions without a write to the log
- * (Raft's dissertation, 6.4), or by barriers in it. Loop thread. */
+/* Read indexes for linearizable reads (docs/internals/replication.md 1). The leader obtains one
+ * from a round of term queries, which writes nothing to the log (Raft dissertation, 6.4), or from a
+ * barrier in the log. Loop thread. */
 #ifndef RINGKEEP_RAFT_GLUE_READS_H
 #define RINGKEEP_RAFT_GLUE_READS_H
 
@@ -10,10 +11,10 @@
 
 /* -- rounds ----------------------------------------------------------------------------- */
 
-/* A round is a question for its term to every voter, sent after those who share the
- * round had asked; once a majority has said the leader's own term, nobody else can have
- * committed anything before the round began that the leader's commit index of that
- * moment does not cover. Who asks while a round is under way waits for the next one. */
+/* In a round, the leader asks every voter for its term, after all readers that share the round have
+ * made their requests. Once a majority confirms the leader's term, the leader's commit index at the
+ * start of the round covers everything that was committed before then. A reader that arrives during
+ * a round waits for the next one. */
 struct reads {
     struct waiters asking, flying; /* for the next round; in this one */
     uint64_t round;                /* number of the newest */
@@ -27,20 +28,20 @@ struct reads {
 void reads_init(struct reads *r);
 /* ERR_BUSY past LIMIT_INDEX_WAITERS. */
 enum err reads_ask(struct reads *r, replica_index_cb cb, void *arg) MUST_USE;
-/* Begins a round where one is wanted and none is under way, at a leader that is ready:
- * true, and the questions are the caller's to send, to all of r->voter but itself. */
+/* Starts a round on a ready leader if readers are waiting and none is in progress. If it returns
+ * true, the caller sends the query to every other voter in r->voter. */
 bool reads_begin(struct reads *r, const struct raft *raft, uint64_t deadline_ms);
-/* A voter's answer to this round's question; those to earlier rounds are nothing. */
+/* Records a voter's answer. Answers to earlier rounds are ignored. */
 void reads_reported(struct reads *r, raft_id voter, uint64_t round, uint64_t term);
-/* Tells those of the round how it ended, if it did. leads: ready and not handing over;
- * settled: no change of membership is under way. */
+/* Notifies the round's readers if it has ended. `leads`: this member is a ready leader and is not
+ * transferring leadership. `settled`: no membership change is in progress. */
 void reads_step(
     struct reads *r, const struct raft *raft, bool leads, bool settled, uint64_t now_ms);
 
 /* -- barriers --------------------------------------------------------------------------- */
 
-/* One raft barrier for all that asked in one loop turn. libraft's callback only notes the
- * result; the readers are called by barriers_deliver, outside libraft. */
+/* All readers of one loop iteration share one Raft barrier. libraft's callback only records the
+ * result, and barriers_deliver calls the readers outside libraft. */
 struct barriers_shared;
 
 struct barriers {
@@ -52,7 +53,7 @@ struct barriers {
 void barriers_init(struct barriers *b);
 /* ERR_BUSY past LIMIT_INDEX_WAITERS. */
 enum err barriers_ask(struct barriers *b, replica_index_cb cb, void *arg) MUST_USE;
-/* ERR_IO: libraft failed in a way that is fatal. */
+/* ERR_IO: a fatal libraft failure. */
 enum err barriers_submit(struct barriers *b, struct raft *raft) MUST_USE;
 void barriers_deliver(struct barriers *b);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See recover.h. */
+/* Recovers from quorum loss: inspects a stopped member's Raft log, and appends a configuration in
+ * which that member is the only voter. */
 #include "raft-glue/recover.h"
 
 #include <raft.h>

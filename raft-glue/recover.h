@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log of a member that does not run: what it holds, and a new configuration with this
- * member alone at its end (docs/internals/replication.md 9). For a process that ends next: libraft
- * is not closed. No libraft type here. */
+/* Recovery from quorum loss (docs/internals/replication.md 9): inspects a stopped member's log, and
+ * appends a configuration that contains only this member. libraft is not closed, so the process
+ * must exit afterward. This header exposes no libraft type. */
 #ifndef RINGKEEP_RAFT_GLUE_RECOVER_H
 #define RINGKEEP_RAFT_GLUE_RECOVER_H
 
 #include "raft-glue/workarounds/rollback.h"
 
-/* last: of the log, the snapshot's where it holds no entry. logged: the store has applied
- * so much of it; a log that ends below is ERR_CORRUPT with a sentence in text. */
+/* Sets *last to the log's last entry, or to the snapshot's if the log is empty. `logged` is the
+ * last index that the store applied from this log. A log that ends below it is ERR_CORRUPT, with a
+ * message in `text`. */
 enum err recover_check(const char *raft_dir,
                        uint64_t logged,
                        struct rollback_point *last,
                        char *text,
                        size_t text_size) MUST_USE;
-/* Of two members that are left: has the one whose log ends at `a` more of what was
- * acknowledged? The later term first: what is long in an old one was never committed. */
+/* Compares two surviving members: whether the log that ends at `a` holds more acknowledged entries.
+ * The term is compared first, since a longer tail in an older term was never committed. */
 bool recover_has_more(struct rollback_point a, struct rollback_point b);
 enum err recover_alone(const char *raft_dir,
                        uint64_t raft_id,

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One member's raft: the face, and the wiring of its parts. Loop thread.
+/* One member's Raft instance: implements the public interface and wires its parts together. Loop
+ * thread.
  *
- * libraft's callbacks only note what happened. `step` runs after each event,
- * outside libraft, and tells everyone. `turn` runs once at the end of a loop turn
- * in which something was asked for: one raft_apply for all proposals, one barrier
- * for all readers. Neither runs when nothing happens. */
+ * libraft's callbacks only record what happened. `step` runs after each event, outside libraft, and
+ * delivers the notifications. `turn` runs once at the end of a loop iteration that queued requests,
+ * and issues one raft_apply for all proposals and one barrier for all readers. Neither runs while
+ * the replica is idle. */
 #include "raft-glue/replica.h"
 
 #include <assert.h>

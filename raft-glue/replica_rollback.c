@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The replica's face to what members are known to have had (rollback.h,
- * raft-glue/workarounds/quarantine.c), and how that is kept. Loop thread. */
+/* The replica's interface to rollback detection (raft-glue/workarounds/rollback.h and
+ * quarantine.c), and the saving and loading of its state. Loop thread. */
 #include "base/log.h"
 #include "raft-glue/internal.h"
 

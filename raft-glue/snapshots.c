@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Snapshots of this replica, and state that is fetched for another's; see
- * snapshots.h. */
+/* Decides when this replica takes a snapshot, and fetches another member's state before it accepts
+ * the leader's snapshot. */
 #include "raft-glue/snapshots.h"
 
 #include <stdio.h>

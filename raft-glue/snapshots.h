@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When this member takes a snapshot, and whether it accepts another's. Loop thread.
+/* Decides when this member takes a snapshot, and whether it accepts another member's. Loop thread.
  *
- * libraft asks for a snapshot only right after it applied something, when the applier cannot be
- * done with it. So once one is due the replica takes no more (a leader holds its proposals, a
- * follower its entries and its commit index), the applier commits, and then libraft is made to
- * ask: a leader by a barrier, a follower by applying its last entry once more
- * (docs/internals/replication.md 5; workarounds.c). */
+ * libraft requests a snapshot only right after it has applied an entry, when the applier cannot
+ * have finished with it. So when a snapshot is due, the replica pauses: a leader holds its
+ * proposals, and a follower accepts no entries and no higher commit index. The applier commits, and
+ * then libraft is prompted to make its request: on a leader by a barrier, and on a follower by
+ * applying the last entry again (docs/internals/replication.md 5; workarounds.c). */
 #ifndef RINGKEEP_RAFT_GLUE_SNAPSHOTS_H
 #define RINGKEEP_RAFT_GLUE_SNAPSHOTS_H
 
@@ -23,10 +23,10 @@ struct log_size {
 
 struct snapshots {
     unsigned threshold, trailing; /* entries */
-    size_t log_bytes;             /* the bound of what the log holds */
+    size_t log_bytes;             /* limit on the log's size */
     struct log_size size;
-    uint64_t retry_ms;       /* after libraft did not take one */
-    uint64_t lease_check_ms; /* after a lease was seen */
+    uint64_t retry_ms;       /* next attempt after libraft took no snapshot */
+    uint64_t lease_check_ms; /* next check after a transfer lease was found */
     raft_term asked;         /* the leader's barrier is in the log; its term */
     bool answered;           /* it was applied in this event */
     bool held;               /* a leader's proposals wait */
@@ -36,18 +36,19 @@ struct snapshots {
 };
 
 void snapshots_init(struct replica *r);
-/* Counts what was appended to the log since, or all where it was cut at either end. */
+/* Updates the log's size: adds the new entries, or recounts all if it was truncated at either
+ * end. */
 void snapshots_measure(struct replica *r);
-/* workarounds.h: due. */
+/* The `due` callback of struct workarounds. */
 enum workarounds_due snapshots_due(void *arg);
 /* After each event: what a due snapshot needs next. */
 void snapshots_step(struct replica *r);
-/* At its bound: a leader answers ERR_BUSY, a follower drops entries, until a snapshot
- * has cut it. */
+/* Whether the log has reached its size limit. Until a snapshot truncates it, a leader returns
+ * ERR_BUSY and a follower drops entries. */
 bool snapshots_log_is_full(const struct replica *r);
-/* raft_fsm's. RAFT_BUSY, RAFT_NOMEM. */
+/* The snapshot callback of raft_fsm. RAFT_BUSY, RAFT_NOMEM. */
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count);
-/* workarounds.h: admits, fits. */
+/* The `admits` and `fits` callbacks of struct workarounds. */
 bool snapshots_admit(void *arg, const struct raft_install_snapshot *s, raft_id from);
 bool snapshots_fit(void *arg, const struct raft_buffer *manifest, char *text, size_t text_size);
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* raft_uv's transport over replica_transport; see transport.h. The identity of an
- * accepted stream is what the owner of the streams has verified, never what the
- * peer claims. */
+/* Adapts replica_transport to raft_uv's transport interface. An accepted stream has the identity
+ * that the provider of the streams verified, never the one that the peer claims. */
 #include "raft-glue/transport.h"
 
 #include <stdlib.h>

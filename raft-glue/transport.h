@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* raft_uv's transport over replica_transport: descriptors become uv_pipe handles,
- * which raft_uv closes and frees with raft's heap. Loop thread. */
+/* Adapts replica_transport to raft_uv's transport interface. Descriptors become uv_pipe handles,
+ * which raft_uv closes and frees with libraft's allocator. Loop thread. */
 #ifndef RINGKEEP_RAFT_GLUE_TRANSPORT_H
 #define RINGKEEP_RAFT_GLUE_TRANSPORT_H
 
@@ -16,8 +16,8 @@ struct transport {
     raft_uv_accept_cb accept;
 };
 
-/* raft_uv's io over t, in raft_dir: no auto-recovery (B5: it drops acknowledged
- * entries), no compression. ERR_IO is logged. */
+/* Initializes raft_uv's I/O over t in raft_dir, without compression and without auto-recovery,
+ * which drops acknowledged entries (B5). An ERR_IO is logged. */
 enum err transport_open_io(struct transport *t,
                            const char *raft_dir,
                            unsigned retry_ms,

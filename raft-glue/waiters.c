@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists of readers that wait. A callback may add to the list it came from, so what
- * is due is taken off first. */
+/* Lists of waiting readers. A callback may add to the list that it came from, so due waiters are
+ * unlinked before they are called. */
 #include "raft-glue/waiters.h"
 
 #include <stdlib.h>

@@ -30,9 +30,9 @@ uint64_t waiters_lowest(const struct waiters *w);        /* 0: none */
 uint64_t waiters_next_deadline(const struct waiters *w); /* UINT64_MAX: none */
 /* Calls those whose index is reached. */
 void waiters_wake(struct waiters *w, uint64_t visible);
-/* Calls those whose time is up, with ERR_TIMEOUT. */
+/* Calls those whose deadline has passed, with ERR_TIMEOUT. */
 void waiters_expire(struct waiters *w, uint64_t now_ms);
-/* What waits in one goes to the other, which is empty. */
+/* Moves all waiters to `to`, which must be empty. */
 void waiters_move(struct waiters *from, struct waiters *to);
 /* Calls all, in order. */
 void waiters_finish(struct waiters *w, enum err e, uint64_t index);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fence around an only voter (B22). Loop thread.
+/* The libraft workaround for a sole voter (B22). Loop thread.
  *
- * libraft lets it lead without an election, in the term that it, or somebody else, led
- * before: after a restart, or when the other voters are gone. A standby may still hold
- * entries of that leadership that this log has lost. New ones at their indexes would be
- * taken for the same, since index and term agree, and the two logs differ for good. So it
- * takes what an election would have given it: a new term, and its own vote in it. */
+ * After a restart, or when the other voters are gone, libraft lets a sole voter lead without an
+ * election, in a term that already had a leader. A standby may still hold entries from that term
+ * which this log has lost. New entries at the same indexes would have the same index and term, so
+ * the two logs would diverge permanently without detection. The voter therefore does what an
+ * election would do: it starts a new term and votes for itself. */
 #include "raft-glue/workarounds/internal.h"
 
 static unsigned voters_of(const struct raft *r)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* B19: libraft writes the first configuration to disk by itself, with up to seven bytes of
- * unwritten heap behind its end. So it gets zeroed memory for that long; all that it takes
- * meanwhile it gives back meanwhile. */
+/* The libraft workaround for bootstrapping a log (B19). libraft writes the first configuration to
+ * disk itself, followed by up to seven bytes of uninitialized heap. It is therefore given a zeroing
+ * allocator for that call, and frees everything that it allocates before returning. */
 #include "raft-glue/workarounds/bootstrap.h"
 
 #include <stdlib.h>

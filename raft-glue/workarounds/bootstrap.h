@@ -5,8 +5,8 @@
 #include <raft.h>
 #include <stdbool.h>
 
-/* A log that begins with one voter, this one. `clean`: without bytes of this process's heap
- * in it (B19), after which libraft has its default heap, in the whole process. */
+/* Starts a Raft log with this member as the only voter. With `clean`, no heap bytes leak into the
+ * log (B19), and libraft's allocator is reset to its default for the whole process. */
 int bootstrap_alone(struct raft *raft, raft_id id, const char *address, bool clean);
 
 #endif

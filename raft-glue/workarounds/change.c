@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences around configurations (B12). Loop thread.
+/* The libraft workarounds for configuration changes (B12). Loop thread.
  *
- * libraft undoes an uncommitted configuration by decoding the entry of the one
- * before. It does not know after a start which is uncommitted, and the entry may
- * have been cut from the log: it would read a null pointer. So the newest committed
- * one is kept here. */
+ * libraft undoes an uncommitted configuration by decoding the entry of the previous one. But after
+ * a restart it does not know which configuration is uncommitted, and if that entry was truncated
+ * from the log, it would dereference a null pointer. The newest committed configuration is
+ * therefore kept here. */
 #include <stdlib.h>
 
 #include "base/mutant.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences between libraft and its disk: what is loaded, terms and votes, appends,
- * truncations (B4 to B7, B19). Loop thread. */
+/* The libraft workarounds for disk I/O: loading, terms and votes, appends and truncations (B4 to
+ * B7, B19). Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

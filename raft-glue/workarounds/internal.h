@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of the fences have of each other; their owner includes workarounds.h alone. */
+/* Functions shared by the libraft workarounds' source files. Other code includes only
+ * workarounds.h. */
 #ifndef RINGKEEP_RAFT_GLUE_WORKAROUNDS_INTERNAL_H
 #define RINGKEEP_RAFT_GLUE_WORKAROUNDS_INTERNAL_H
 
@@ -7,15 +8,15 @@
 
 /* workarounds.c */
 _Noreturn void workarounds_die(struct workarounds *f, const char *reason);
-/* The same, with what libraft says about the failed write. */
+/* The same, with libraft's description of the failed write. */
 _Noreturn void workarounds_die_of_disk(struct workarounds *f, const char *what, int status);
-/* What follows each event. */
+/* Runs after each event. */
 void workarounds_finish(struct workarounds *f);
 uint64_t workarounds_now_ms(const struct workarounds *f);
 /* B6, B19: commands and barriers carry their index. */
 bool workarounds_index_is_right(const struct raft_entry *e, raft_index index);
 
-/* raft-glue/workarounds/disk.c, for the table. */
+/* raft-glue/workarounds/disk.c: the raft_io methods */
 int workarounds_load(struct raft_io *io,
                      raft_term *term,
                      raft_id *voted_for,
@@ -32,15 +33,15 @@ int workarounds_append(struct raft_io *io,
                        raft_io_append_cb cb);
 int workarounds_truncate(struct raft_io *io, raft_index index);
 void workarounds_watch_disk(struct workarounds *f);
-/* The oldest write is so late that others should lead. */
+/* Whether the oldest pending write is so late that another member should lead. */
 bool workarounds_disk_is_late(const struct workarounds *f);
-uint64_t workarounds_awake_ms(const struct workarounds *f); /* by which writes are timed */
+uint64_t workarounds_awake_ms(const struct workarounds *f); /* the clock that times writes */
 
 /* raft-glue/workarounds/alone.c: at the start of a leadership, before anything is appended. */
 void workarounds_elect_alone(struct workarounds *f);
 
-/* raft-glue/workarounds/leader.c: who has no vote has no election timer either, and would refuse
- * for ever. */
+/* raft-glue/workarounds/leader.c: forgets a silent leader. A non-voter has no election timer, and
+ * would otherwise reject candidates forever. */
 void workarounds_forget_silent(struct workarounds *f);
 
 /* raft-glue/workarounds/send.c: io->send for AppendEntries. */
@@ -51,9 +52,9 @@ int workarounds_send_entries(struct workarounds *f,
 
 /* raft-glue/workarounds/recv.c */
 void workarounds_receive(struct raft_io *io, struct raft_message *m);
-/* True: no vote and no campaign now, a snapshot is being installed. */
+/* Returns true while a snapshot is being installed, when this server must not vote or campaign. */
 bool workarounds_hold_installing(struct workarounds *f);
-void workarounds_strip(struct raft_append_entries *a); /* a heartbeat is left */
+void workarounds_strip(struct raft_append_entries *a); /* leaves only a heartbeat */
 
 /* raft-glue/workarounds/snapshot.c */
 int workarounds_put_snapshot(struct raft_io *io,
@@ -68,10 +69,10 @@ bool workarounds_admit_snapshot(struct workarounds *f,
                                 struct raft_install_snapshot *s,
                                 raft_id from);
 void workarounds_drop_snapshot(struct raft_install_snapshot *s);
-/* What a loaded snapshot must hold; false: f->text says why not. */
+/* Validates a loaded snapshot. If it returns false, f->text has the reason. */
 bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapshot *s);
 void workarounds_free_snapshot(struct raft_snapshot *s);
-/* A follower that owes a snapshot: before and after libraft gets a message. */
+/* For a follower whose snapshot is due: called before and after libraft receives a message. */
 void workarounds_gather(struct workarounds *f, struct raft_append_entries *a);
 void workarounds_prime(struct workarounds *f, struct raft_append_entries *a);
 void workarounds_unprime(struct workarounds *f);
@@ -86,17 +87,17 @@ bool workarounds_copy_configuration(const struct raft_configuration *from,
                                     struct raft_configuration *to);
 
 /* raft-glue/workarounds/quarantine.c */
-/* After load: compares with what was kept. */
+/* After loading, compares the disk's contents with the saved rollback detection state. */
 void workarounds_remember(struct workarounds *f);
 /* May this server vote in this term, or be voted for? */
 bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term);
-/* B23: libraft goes to whatever term it is told of, and from the last one nowhere: one member
- * that lies, or one edited disk, would end all elections for good. */
+/* B23: libraft adopts any term that it receives, and cannot go past the maximum. One compromised
+ * member or one edited disk could otherwise prevent all future elections. */
 void workarounds_evaluate_term(struct workarounds *f, struct raft_message *m);
 void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v);
 bool workarounds_counts_vote(struct workarounds *f, const struct raft_message *m);
 bool workarounds_asks_for_vote(struct workarounds *f, const struct raft_message *m);
-/* True: this member, who went back in time, must not campaign now. */
+/* Returns true if this member was rolled back and must not campaign yet. */
 bool workarounds_hold_campaign(struct workarounds *f);
 void workarounds_note_sender(struct workarounds *f, const struct raft_message *m);
 void workarounds_note_cut(struct workarounds *f, raft_index from);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A follower whose leader is gone. Loop thread.
+/* The libraft workarounds for a follower whose leader is gone. Loop thread.
  *
- * libraft refuses every candidate while it has a leader, and gives its leader up only when
- * its own election timer runs out. So an election waits for the slowest timer of a majority,
- * and a server without a vote, which has no timer, refuses for ever. */
+ * libraft rejects every candidate while it has a leader, and forgets the leader only when its own
+ * election timer expires. An election would thus wait for the slowest timer of a majority, and a
+ * non-voter, which has no timer, would reject candidates forever. */
 #include "raft-glue/workarounds/internal.h"
 
 static void forget(struct raft *r)

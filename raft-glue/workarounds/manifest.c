@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bytes of a snapshot; see manifest.h. Pure, any thread. */
+/* Encodes and decodes the manifest that serves as libraft's snapshot. Pure functions; any
+ * thread. */
 #include "raft-glue/workarounds/manifest.h"
 
 #include <string.h>

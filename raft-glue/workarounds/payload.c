@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bytes of one command in the log; see payload.h. Pure, any thread. */
+/* Encodes and decodes the payload of a command's log entry. Pure functions; any thread. */
 #include "raft-glue/workarounds/payload.h"
 
 #include <string.h>

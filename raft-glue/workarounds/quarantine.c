@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences around members that went back in time (docs/internals/replication.md 12): rollback.c
- * decides, here it is made to hold. Loop thread. */
+/* Enforces the quarantine of members whose disk was rolled back (docs/internals/replication.md 12).
+ * rollback.c makes the decisions, and this file applies them to libraft. Loop thread. */
 #include "raft-glue/workarounds/internal.h"
 
 /* -- this member ---------------------------------------------------------------------- */

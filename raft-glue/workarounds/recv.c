@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences in front of libraft's receive function: each message is let through,
- * changed or dropped. Loop thread. */
+/* The libraft workarounds for incoming messages. Each message is passed on, modified or dropped
+ * before libraft sees it. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

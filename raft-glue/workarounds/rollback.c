@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who went back in time; see rollback.h. */
+/* Rollback detection: compares what each member claims to have on disk with what it is known to
+ * have had, and decides who may vote. */
 #include "raft-glue/workarounds/rollback.h"
 
 bool rollback_before(struct rollback_point a, struct rollback_point b)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What members are known to have had, and who of them went back in time
- * (docs/internals/replication.md 12): a disk that was restored from an old image, or that lost the
- * end of its log, has forgotten votes and acknowledged entries. Pure: no clock, no I/O; the
- * replica keeps one of these, the fences and a simulator ask it. One thread.
+/* Rollback detection (docs/internals/replication.md 12). A disk that was restored from an old
+ * image, or that lost the end of its log, has forgotten votes and acknowledged entries. This table
+ * records what each member is known to have had. The replica owns it, and the libraft workarounds
+ * and the simulator query it. No clock or I/O; single-threaded.
  *
- * A member that went back is in quarantine: it gets entries, but its votes are neither
- * asked, given nor counted until it has stored what it is known to have had, and then
- * only in terms above the one in which it came back. It judges itself by what the others
- * tell it, and they judge it by what it says of itself. */
+ * A rolled-back member is quarantined. It receives entries, but its vote is not requested, granted
+ * or counted until it has stored what it is known to have had, and then only in terms after the one
+ * in which it returned. A member checks itself against what the others report, and they check it
+ * against its own claims. */
 #ifndef RINGKEEP_RAFT_GLUE_WORKAROUNDS_ROLLBACK_H
 #define RINGKEEP_RAFT_GLUE_WORKAROUNDS_ROLLBACK_H
 
@@ -19,58 +19,59 @@ struct rollback_point {
     uint64_t term, index;
 };
 
-/* What a member says of itself, from its disk. In one process all of it only grows, but
- * for a cut of `stored`, which `cut` tells of. */
+/* What a member reports about its own disk. Within one process every field only grows, except when
+ * a truncation lowers `stored`, which `cut` records. */
 struct rollback_claim {
-    uint64_t run;                 /* drawn anew by each process */
-    uint64_t term, vote;          /* present term; whom it voted for in it, 0: nobody */
+    uint64_t run;                 /* differs in each process */
+    uint64_t term, vote;          /* current term, and its vote in that term (0: none) */
     struct rollback_point stored; /* its last entry that is on disk */
-    struct rollback_point cut;    /* the newest cut: by a leader of that term, from that index on */
+    struct rollback_point cut;    /* last truncation: the leader's term and the first index */
 };
 
 struct rollback_row {
     uint64_t raft_id;
-    struct rollback_claim
-        most; /* the highest known of each; run: the process it was last heard of */
-    struct rollback_claim last; /* what it said last; not kept over a restart */
-    bool back;                  /* it went back in time */
+    struct rollback_claim most; /* highest known values; run is the last process seen */
+    struct rollback_claim last; /* its latest claim; not saved across restarts */
+    bool back;                  /* it was rolled back */
     struct rollback_point until;
-    uint64_t back_term; /* the term it came back in */
+    uint64_t back_term; /* the term in which it returned */
 };
 
 struct rollback {
     struct rollback_row row[LIMIT_MEMBERS];
     unsigned count;
-    bool dirty; /* not kept yet */
+    bool dirty; /* has unsaved changes */
 };
 
 enum rollback_news { ROLLBACK_NOTHING, ROLLBACK_WENT_BACK, ROLLBACK_OVER };
 
 bool rollback_before(struct rollback_point a, struct rollback_point b);
-/* NULL: nothing is known of it. */
+/* Returns NULL if nothing is known about the member. */
 struct rollback_row *rollback_find(struct rollback *p, uint64_t raft_id);
-/* Makes the row where there is none; NULL: the table is full. */
+/* Finds or creates the member's row. Returns NULL if the table is full. */
 struct rollback_row *rollback_row(struct rollback *p, uint64_t raft_id);
 
-/* Who had `most` and now claims this has forgotten something. */
+/* Whether a member that once had `most` and now makes this claim has lost state. */
 bool rollback_went_back(const struct rollback_claim *most, const struct rollback_claim *claim);
-/* It has stored what it is known to have had. */
+/* Whether the member has stored what it is known to have had. */
 bool rollback_is_level(const struct rollback_row *row);
-/* The decision: may it vote in this term, or be voted for? row may be NULL. */
+/* Whether the member may vote or be elected in this term. row may be NULL. */
 bool rollback_may_vote(const struct rollback_row *row, uint64_t term);
 
-/* Another member's claim, heard in our present term. */
+/* Processes another member's claim. now_term is our current term. */
 enum rollback_news rollback_hear(struct rollback *p,
                                  struct rollback_row *row,
                                  const struct rollback_claim *claim,
                                  uint64_t now_term);
-/* Something that is known of another member: it only raises. */
+/* Merges knowledge about another member into its row. Values only increase. */
 void rollback_note(struct rollback *p,
                    struct rollback_row *row,
                    const struct rollback_claim *known);
-/* Ends a quarantine: it is level and in a later term. rollback_hear does it, too. */
+/* Ends the quarantine if the member has caught up and is in a later term. rollback_hear also does
+ * this. */
 bool rollback_let_go(struct rollback *p, struct rollback_row *row);
-/* Own row: what we are now, after what others, or our own file, know of us. */
+/* Update this member's own row: rollback_see_self with its current state, and rollback_reported
+ * with what other members or its saved file know about it. */
 void rollback_see_self(struct rollback *p,
                        struct rollback_row *self,
                        const struct rollback_claim *now);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences of a leader's AppendEntries: bounded messages, a bounded amount on
- * the way to each server (B15). One AppendEntries of libraft is a flight of one or
- * more parts; libraft's callback comes once all parts are sent, so the entries
- * stay referenced until then. Loop thread. */
+/* The libraft workarounds for a leader's AppendEntries: they limit the size of each message and the
+ * bytes in flight to each server (B15). One AppendEntries of libraft is sent as a "flight" of one
+ * or more parts. libraft's callback runs once all parts are sent, so the entries stay referenced
+ * until then. Loop thread. */
 #include <stdlib.h>
 
 #include "raft-glue/workarounds/internal.h"

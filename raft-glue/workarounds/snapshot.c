@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences around snapshots (B9, B10, docs/internals/replication.md 5). Loop thread. */
+/* The libraft workarounds for snapshots (B9, B10; docs/internals/replication.md 5). Loop thread. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The wrapped raft_io: its table, acknowledgements, ticks, the barrier of a new leader.
- * Loop thread; owned by the replica.
+/* Wraps libraft's raft_io, and holds the workarounds for acknowledgments, ticks and a new leader's
+ * barrier. Loop thread; owned by the replica.
  *
- * Each fence is one small function whose comment names the fault it closes: B1 to B23 and C5 to
- * C25 are listed in docs/internals/libraft-workarounds.md. The order in which messages, appends and
- * sends pass through is libraft's; the fences add no queue of their own but the list of sends that
- * were accepted and dropped, which is emptied at the end of the same event.
+ * Each workaround is a small function whose comment names the fault that it prevents;
+ * docs/internals/libraft-workarounds.md lists B1 to B23 and C5 to C25. Messages, appends and sends
+ * keep libraft's order. The only added queue holds sends that were accepted and then dropped, and
+ * is drained at the end of the same event.
  *
- * raft-glue/workarounds/disk.c: log and votes; raft-glue/workarounds/recv.c: what comes;
- * raft-glue/workarounds/send.c: what a leader sends; raft-glue/workarounds/snapshot.c;
- * raft-glue/workarounds/change.c: configurations; raft-glue/workarounds/leader.c: a leader that is
- * gone; raft-glue/workarounds/quarantine.c: members that went back in time. */
+ * The other workarounds are in:
+ *   disk.c        log and votes
+ *   recv.c        incoming messages
+ *   send.c        a leader's messages
+ *   snapshot.c    snapshots
+ *   change.c      configurations
+ *   leader.c      a leader that is gone
+ *   quarantine.c  rolled-back members */
 #include "raft-glue/workarounds/internal.h"
 
 #include <assert.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences around libraft 0.15: a wrapped raft_io table and the checks that the packaged
- * engine lacks (docs/internals/libraft-workarounds.md lists them by fault).
+/* The workarounds for libraft 0.15: a wrapped raft_io that adds the checks that the packaged
+ * library lacks. docs/internals/libraft-workarounds.md lists them by fault.
  *
- * The owner puts a raft_io into `io` (raft_uv_init, or a simulator's), sets the
- * fields below it, calls workarounds_wrap, then raft_init with &io. Loop thread only.
- * Whatever cannot be survived ends in `fatal`, which does not return. */
+ * The owner initializes `io` (with raft_uv_init or a simulator), sets the fields that follow it,
+ * calls workarounds_wrap, and then calls raft_init with &io. Loop thread only. An unrecoverable
+ * error calls `fatal`, which does not return. */
 #ifndef RINGKEEP_RAFT_GLUE_WORKAROUNDS_WORKAROUNDS_H
 #define RINGKEEP_RAFT_GLUE_WORKAROUNDS_WORKAROUNDS_H
 
@@ -25,41 +25,41 @@ enum workaround {
 struct workarounds_append;  /* an append in flight */
 struct workarounds_settled; /* a send that was accepted and dropped */
 
-/* What is on its way to one server: bounded by LIMIT_PEER_SEND_QUEUE. */
+/* The data in flight to one server, limited by LIMIT_PEER_SEND_QUEUE. */
 struct workarounds_peer {
     raft_id id;
     size_t bytes;
     unsigned flights; /* 0: the slot is free */
 };
 
-/* A snapshot: not now; once the applier is done with what it has; now. */
+/* Whether a snapshot is not due, due once the applier has finished its queue, or due now. */
 enum workarounds_due { WORKAROUNDS_NOT_DUE, WORKAROUNDS_GATHER, WORKAROUNDS_READY };
 
 struct workarounds {
-    struct raft_io io; /* first: the wrappers get it back from raft_io */
+    struct raft_io io; /* must be first: the wrappers cast from raft_io */
 
     /* Set by the owner. */
     struct raft *raft;
     const struct clock *clock;
     uint64_t store_index;          /* the log may not end below it (store_view_logged) */
-    bool abstains;                 /* no candidate: its store is damaged, its log is not */
+    bool abstains;                 /* do not campaign: the store is damaged, but not the log */
     void (*step)(void *arg);       /* after each event, outside libraft */
     bool (*overloaded)(void *arg); /* take no entries now */
     enum workarounds_due (*due)(void *arg);
-    /* The store is at or past this snapshot; else it is fetched, and the leader offers
-     * it again. */
+    /* Whether the store has reached this snapshot. If not, the state is fetched, and the leader
+     * offers the snapshot again. */
     bool (*admits)(void *arg, const struct raft_install_snapshot *s, raft_id from);
-    /* The snapshot found at start and the store fit together. */
+    /* Whether the snapshot found at startup is consistent with the store. */
     bool (*fits)(void *arg, const struct raft_buffer *data, char *text, size_t text_size);
-    /* The log on disk ends below index, but for what is being written; NULL: it is
-     * always as it was told to be. */
+    /* Whether the log on disk ends below `index`, not counting writes in progress. If NULL, the
+     * disk is assumed to do as it was told. */
     bool (*is_cut)(void *arg, uint64_t index);
-    /* Writes `past` before anything else happens; may be NULL. */
+    /* Saves `rollback` before anything else happens. May be NULL. */
     void (*keep_rollback)(void *arg);
     void (*fatal)(void *arg, const char *reason);
     void *arg;
-    struct rollback rollback; /* as it was kept */
-    uint64_t run;             /* past_claim.run of this process */
+    struct rollback rollback; /* as loaded from disk */
+    uint64_t run;             /* rollback_claim.run of this process */
 
     /* For the owner to read. */
     char text[256];                   /* why load failed */
@@ -68,15 +68,15 @@ struct workarounds {
     bool leader_ready;                /* own barrier of this term is applied */
     uint64_t fired[WORKAROUND_COUNT]; /* how often each has acted */
 
-    /* Own. */
-    struct raft_io inner; /* the table before */
+    /* Private. */
+    struct raft_io inner; /* the original raft_io */
     raft_io_tick_cb tick;
     raft_io_recv_cb recv;
     raft_index next_index; /* of the next append, counted as raft_uv does */
     raft_term vote_term;
     raft_id voted_for;
     struct workarounds_append *appends, **appends_end; /* in order of submission */
-    uint64_t awake_ms, tick_ms; /* the disk's time at the last tick, and the clock's */
+    uint64_t awake_ms, tick_ms; /* disk-timing clock and real clock at the last tick */
     struct workarounds_settled *settled;
     struct workarounds_peer peers[LIMIT_MEMBERS];
     raft_term alone_term;       /* begun by workarounds_elect_alone */
@@ -90,38 +90,38 @@ struct workarounds {
     struct raft_io_snapshot_put *put_original;
     raft_io_snapshot_put_cb put_cb;
     uint64_t put_since_ms;
-    bool truncating;              /* on disk, under way */
-    raft_index cut;               /* where, until something is appended behind it; else 0 */
+    bool truncating;              /* a truncation on disk is in progress */
+    raft_index cut;               /* truncation point until the next append; else 0 */
     raft_index primed;            /* the entry that is applied once more */
     struct rollback_point stored; /* the last entry on disk */
-    raft_term rise_to;            /* told by rise_from, not done yet; 0: none */
+    raft_term rise_to;            /* pending term reported by rise_from; 0: none */
     raft_id rise_from;
     bool in_append, in_recv; /* which bound holds for an acknowledgement */
     raft_term bound_term;
     raft_index bound;
 };
 
-/* Takes the table in f->io and puts the wrappers in its place. */
+/* Saves the raft_io in f->io and replaces its methods with the wrappers. */
 void workarounds_wrap(struct workarounds *f);
 /* After raft_start, once. */
 void workarounds_started(struct workarounds *f);
-/* A leader's heartbeats to all, now: they carry its commit index. Outside libraft. */
+/* Sends a leader's heartbeats immediately, to spread its commit index. Call it outside libraft. */
 void workarounds_beat(struct workarounds *f);
-/* The process of this member has ended, as far as its connection shows: if it led, the next
- * election begins soon. Wrong news costs one pre-vote, which the others refuse. Outside libraft. */
+/* Reports that a member's connection suggests that its process died. If it was the leader, an
+ * election starts soon. A false report costs one pre-vote, which the others reject. Call it outside
+ * libraft. */
 void workarounds_lost(struct workarounds *f, raft_id id);
-/* A fence is about to act: counts it. Always true, but for the one that a test has
- * taken out. */
+/* Counts a workaround that is about to act. Returns true unless a test has disabled it. */
 bool workarounds_act(struct workarounds *f, enum workaround which);
 /* The entry at index in the log in memory, or NULL. */
 const struct raft_entry *workarounds_entry(const struct raft *r, raft_index index);
-/* What this member can say of itself, from its disk. */
+/* Returns this member's claim about what is on its disk. */
 void workarounds_claim(struct workarounds *f, struct rollback_claim *out);
-/* What another member knows of us. Outside libraft. */
+/* Processes what another member knows about this one. Call it outside libraft. */
 enum rollback_news workarounds_reported(struct workarounds *f,
                                         const struct rollback_claim *most,
                                         raft_id from);
 bool workarounds_takes_term(struct workarounds *f,
-                            raft_term term); /* B23: what a claim says, too */
+                            raft_term term); /* B23; also for a claim's term */
 
 #endif
