@@ -32,6 +32,12 @@ enum err password_get(struct cli *s,
 /* The rules for a file: regular, nobody but its owner may read it, and the owner
  * is the caller or root. One trailing newline is dropped. */
 enum err password_read_file(struct cli *s, const char *path, struct cli_password *out) MUST_USE;
+/* Opens a file under the same rules. The caller closes *fd unless it is -1, also after an error. */
+enum err password_open_file(struct cli *s, const char *path, int *fd) MUST_USE;
+/* Generates 128 random bits as eight words, followed by a zero that out->size does not count. */
+enum err password_generate(struct cli *s, const char *what, struct cli_password *out) MUST_USE;
+/* Whether an option or the secrets file supplies this password, so that no prompt is needed. */
+enum err password_is_given(struct cli *s, const char *purpose, bool *given) MUST_USE;
 /* At the end of a command: after a wrong password, names a likely mistake in its file. */
 void password_hint(struct cli *s, enum err e);
 /* For a secret that is used byte for byte: warns of anything in its file that nobody would type. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Passwords: from a file, a descriptor or the terminal, never from an argument or
- * the environment. Kept in one struct that is wiped on every way out. */
+/* Reads passwords from a file, a descriptor, the secrets file or the terminal, never from an
+ * argument or the environment. A password stays in one struct that is wiped on every return. */
 #include <bsd/readpassphrase.h>
 #include <ctype.h>
 #include <errno.h>
@@ -10,9 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
+#include "client/cli/secrets_file.h"
 #include "proto/envelope.h"
 #include "proto/password.h"
 
@@ -26,8 +28,8 @@ const char *password_name(const struct command_login *login)
     switch (login->role) {
         case 0: return "domain secret";
         case 1: return "HSM SO password";
-        case 2: return "auditor password";
-        case 3: return "PO (cluster SO) password";
+        case 2: return "Auditor password";
+        case 3: return "PO password";
         case 4: return "CO password";
         case 5: return "KRSO password";
         default: return "keyring password";
@@ -48,12 +50,18 @@ static void report_oddity(struct cli *s, const char *name, const char *oddity)
 static struct {
     char name[256];
     const char *oddity;
+    bool from_secrets; /* a password came from the secrets file */
 } suspect;
 
 void password_hint(struct cli *s, enum err e)
 {
     report_oddity(s, suspect.name, e == ERR_PIN_INCORRECT ? suspect.oddity : NULL);
+    if (e == ERR_PIN_INCORRECT && suspect.from_secrets && !s->quiet) {
+        (void)fprintf(s->err, "ringkeep: note: if a password has changed, update its line in the "
+                              "secrets file before you try again\n");
+    }
     suspect.oddity = NULL;
+    suspect.from_secrets = false;
 }
 
 void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p)
@@ -87,7 +95,8 @@ static enum err read_all(struct cli *s, int fd, const char *name, struct raw *ou
         if (n > 0) {
             out->size += (size_t)n;
         } else if (errno != EINTR) {
-            return cli_error(s, ERR_USAGE, "%s: %s", name, strerror(errno));
+            return cli_error(s, ERR_USAGE, "cannot read a password from %s: %s", name,
+                             strerror(errno));
         }
     }
     return ERR_OK;
@@ -108,7 +117,7 @@ static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_pass
         memcpy(out->data, raw.data, out->size);
     }
     if (out->size == 0) {
-        return cli_error(s, ERR_PIN_LENGTH, "%s: a password has 1 to %u bytes", name,
+        return cli_error(s, ERR_PIN_LENGTH, "%s: a password must have 1 to %u bytes", name,
                          LIMIT_PASSWORD);
     }
     const char *oddity = password_oddity(bytes_of(out->data, out->size));
@@ -124,33 +133,38 @@ static enum err check_file(struct cli *s, int fd, const char *path)
     struct stat info;
     if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         return cli_error(s, ERR_USAGE,
-                         "%s: not a regular file: a pipe or terminal is given by --..pin-fd N",
+                         "password file %s is not a regular file; pass a pipe or terminal by "
+                         "descriptor, as in --pin-fd N",
                          path);
     }
     if (!file_is_private(&info)) {
         return cli_error(s, ERR_USAGE,
-                         "%s: others may read it; chmod 0600 it (a file of root may be 0640)",
+                         "cannot use password file %s: others may read it; chmod 0600 it (0640 is "
+                         "allowed if root owns it)",
                          path);
     }
     if (info.st_uid != geteuid() && info.st_uid != 0) {
-        return cli_error(s, ERR_USAGE,
-                         "%s: belongs neither to you nor to root: copy it, or chown it", path);
+        return cli_error(
+            s, ERR_USAGE,
+            "password file %s belongs neither to you nor to root; copy it or change its owner",
+            path);
     }
     return ERR_OK;
 }
 
+enum err password_open_file(struct cli *s, const char *path, int *fd)
+{
+    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    return *fd < 0
+               ? cli_error(s, ERR_USAGE, "cannot open password file %s: %s", path, strerror(errno))
+               : check_file(s, *fd, path);
+}
+
 enum err password_read_file(struct cli *s, const char *path, struct cli_password *out)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    if (fd < 0) {
-        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
-    }
-    enum err e = check_file(s, fd, path);
-    if (e == ERR_OK) {
-        e = read_fd(s, fd, path, out);
-    }
-    (void)close(fd);
-    return e;
+    FD_SCOPED fd = -1;
+    TRY(password_open_file(s, path, &fd));
+    return read_fd(s, fd, path, out);
 }
 
 /* -- the terminal ---------------------------------------------------------------------- */
@@ -172,11 +186,13 @@ static enum err ask(struct cli *s,
     }
     bytes_wipe(line, sizeof(line));
     if (!read) {
-        return cli_error(s, ERR_USAGE, "no terminal to ask at: give --%s%spin-file FILE", purpose,
-                         dash);
+        return cli_error(s, ERR_USAGE,
+                         "cannot prompt for a password without a terminal; use --%s%spin-file FILE",
+                         purpose, dash);
     }
     return good ? ERR_OK
-                : cli_error(s, ERR_PIN_LENGTH, "a password has 1 to %u bytes", LIMIT_PASSWORD);
+                : cli_error(s, ERR_PIN_LENGTH, "the password must have 1 to %u bytes",
+                            LIMIT_PASSWORD);
 }
 
 static enum err ask_new(struct cli *s,
@@ -193,7 +209,7 @@ static enum err ask_new(struct cli *s,
     const struct bytes a = bytes_of(out->data, out->size), b = bytes_of(again.data, again.size);
     return secret_equal(a, b)
                ? ERR_OK
-               : cli_error(s, ERR_USAGE, "the two passwords do not match: type them again");
+               : cli_error(s, ERR_USAGE, "the two passwords do not match; run the command again");
 }
 
 /* What is stored, or must be the same at every member, is the text alone. */
@@ -203,10 +219,10 @@ static enum err take_text(struct cli *s, const char *what, struct cli_password *
     p->size = password_text(bytes_of(given.data, given.size), p->data);
     return password_check(bytes_of(p->data, p->size)) == ERR_OK
                ? ERR_OK
-               : cli_error(
-                     s, ERR_REFUSED,
-                     "the %s has a control character or another one that nobody sees: type it anew",
-                     what);
+               : cli_error(s, ERR_REFUSED,
+                           "the %s has a control character or an invisible character; retype it "
+                           "instead of pasting it",
+                           what);
 }
 
 /* A generated domain secret is words that people copy by hand. If the text is such words, in any
@@ -241,29 +257,65 @@ static void normalize_domain(struct cli_password *p)
     bytes_wipe(value, sizeof(value));
 }
 
+enum err password_generate(struct cli *s, const char *what, struct cli_password *out)
+{
+    _Static_assert(sizeof(out->data) >= ENVELOPE_DOMAIN_TEXT, "the words fit a password");
+    enum err e = crypt_init();
+    if (e == ERR_OK) {
+        e = envelope_domain_secret((char *)out->data);
+    }
+    if (e != ERR_OK) {
+        return cli_error(s, e, "cannot generate the %s: %s", what, err_text(e));
+    }
+    out->size = strlen((const char *)out->data);
+    return ERR_OK;
+}
+
+enum err password_is_given(struct cli *s, const char *purpose, bool *given)
+{
+    PASSWORD_SCOPED p = { .size = 0 };
+    *given = options_source(&s->options, purpose) != NULL;
+    TRY(*given ? ERR_OK : secrets_file_get(s, purpose, &p));
+    *given = *given || p.size > 0;
+    return ERR_OK;
+}
+
+/* The password's own option comes first, then the secrets file, then the terminal. */
+static enum err obtain(
+    struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
+{
+    const struct cli_source *source = options_source(&s->options, purpose);
+    char text[96];
+    if (source != NULL && source->file != NULL) {
+        return password_read_file(s, source->file, out);
+    }
+    if (source != NULL) {
+        (void)snprintf(text, sizeof(text), "descriptor %d", source->fd);
+        return read_fd(s, source->fd, text, out);
+    }
+    /* A reset must not silently reinstate the password that it is meant to replace. */
+    const bool resets =
+        is_new && s->options.secrets != NULL && strcmp(s->command->name, "co reset") == 0;
+    out->size = 0;
+    TRY(resets ? ERR_OK : secrets_file_get(s, purpose, out));
+    if (out->size > 0) {
+        suspect.from_secrets = true;
+        return ERR_OK;
+    }
+    (void)snprintf(text, sizeof(text), "%s: ", what);
+    return is_new ? ask_new(s, purpose, what, out) : ask(s, purpose, text, out);
+}
+
 enum err password_get(
     struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
 {
     const struct cli_source *source = options_source(&s->options, purpose);
-    char prompt[96];
-    enum err e = ERR_OK;
-    if (source != NULL && source->file != NULL) {
-        e = password_read_file(s, source->file, out);
-    } else if (source != NULL) {
-        char name[32];
-        (void)snprintf(name, sizeof(name), "descriptor %d", source->fd);
-        e = read_fd(s, source->fd, name, out);
-    } else if (is_new) {
-        e = ask_new(s, purpose, what, out);
-    } else {
-        (void)snprintf(prompt, sizeof(prompt), "%s: ", what);
-        e = ask(s, purpose, prompt, out);
-    }
-    TRY(e);
+    TRY(obtain(s, purpose, what, is_new, out));
     if (memchr(out->data, 0, out->size) != NULL) {
-        return cli_error(
-            s, ERR_USAGE,
-            "the %s holds zero bytes: is its file UTF-16 without a mark? Save it as UTF-8", what);
+        return cli_error(s, ERR_USAGE,
+                         "the %s contains zero bytes; if its file is UTF-16 without a byte-order "
+                         "mark, save it as UTF-8",
+                         what);
     }
     const bool domain = strcmp(purpose, "domain") == 0;
     if (domain) {
@@ -274,7 +326,7 @@ enum err password_get(
         report_oddity(s, source->file, password_oddity(bytes_of(out->data, out->size)));
     }
     if (is_new && out->size < LIMIT_PASSWORD_MIN) {
-        return cli_error(s, ERR_PIN_LENGTH, "a new %s has at least %u bytes", what,
+        return cli_error(s, ERR_PIN_LENGTH, "the new %s must have at least %u bytes", what,
                          LIMIT_PASSWORD_MIN);
     }
     return ERR_OK;

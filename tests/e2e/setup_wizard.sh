@@ -71,9 +71,9 @@ if [ "$(id -u)" -eq 0 ]; then
     service=("${machine[@]}" "$BUILD/ringkeep" setup --address 192.0.2.1 --cluster x --mtk /var/lib/medium/mtk --policy "15=1" --invites 0)
     core=$DIR/machine/lib/ringkeep/core medium=$DIR/machine/lib/medium
     echo data >"$core/state.0"
-    t "data whose key is elsewhere get no other" refused_text 6 "the core has data, and /var/lib/medium/mtk" "${service[@]}" m1
+    t "data whose key is elsewhere get no other" refused_text 6 "the core has data, but its MTK file /var/lib/medium/mtk" "${service[@]}" m1
     echo key >"$core/mtk"
-    t "nor those with the key beside them" refused_text 6 "the core has its key already" "${service[@]}" m1
+    t "nor those with the key beside them" refused_text 6 "the core already has an MTK" "${service[@]}" m1
     mv "$core/mtk" "$medium/mtk"
     moved() {
         : >"$DIR/advice"

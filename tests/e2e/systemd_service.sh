@@ -71,7 +71,7 @@ level() { # "Overall exposure level for ringkeep.service: 2.4 OK"
 t "it is sandboxed" level
 goes_on() { is "$(on m1 systemctl show -P OOMPolicy ringkeep)" continue; }
 t "and does not end with a process that memory was short for" goes_on
-t "setup is root's" refused_text 1 "the service is root's to set up: run this as root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
+t "setup is root's" refused_text 1 "installing the service requires root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
 
 # -- the page's commands --------------------------------------------------------------------
 page "ringkeep setup m1" >"$DIR/commands"
@@ -106,7 +106,7 @@ all_well() { on "$1" ringkeep status --check; }
 for m in m1 m2 m3; do t "$m is well" wait_ok 30 "$m" all_well "$m"; done
 again() { refused_text 6 "belongs to a cluster already" type_line m1 "ringkeep setup m1 --address 192.0.2.1"; }
 t "setup does not set up twice" again
-stays() { grep "is there and stays as it is" "$DIR/typed"; }
+stays() { grep "keeping the existing configuration" "$DIR/typed"; }
 t "and leaves the configuration" stays
 
 # -- people, only in make service-test --------------------------------------------------------
@@ -277,10 +277,10 @@ if [ -n "${WHOLE:-}" ]; then
     purged() { on m1 apt-get purge ringkeep && ! on m1 id bob && ! on m1 systemctl is-active ringkeep-people.path; }
     t "until the packages are purged" purged
 fi
-t "a broken configuration is told" refused_text 3 "the service does not start: " on m3 sh -c '
+t "a broken configuration is told" refused_text 3 "the service failed to start; see " on m3 sh -c '
     systemctl stop ringkeep; echo nonsense >>/var/lib/ringkeep/ringkeepd.conf; ringkeep setup m1 --address 127.0.0.1:5792 --cluster x </dev/null'
 has_key() {
-    refused_text 6 "the core has its key already: stop the member" on m3 ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk
+    refused_text 6 "the core already has an MTK; stop the member" on m3 ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk
 }
 t "a core that has its key gets no other" has_key
 e2e_finish

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `ringkeep setup`: from a machine with the programs to a member of a cluster. Each step is a
- * verb of its own, given here in order; what an earlier run has done is left out. */
+/* `ringkeep setup`: turns an installed machine into a cluster member. It runs the ordinary commands
+ * in order, and skips the steps that an earlier run has completed. */
 #include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,6 +13,7 @@
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/setup.h"
 #include "client/cli/format.h"
+#include "client/cli/secrets_file.h"
 
 #define WAIT_MS 30000u
 #define SILENT "core does not answer" /* a state of status */
@@ -60,8 +61,8 @@ static enum err wait_state(struct cli *s, const char *wanted, bool leaves, char 
     while ((strcmp(state, wanted) == 0) == leaves) {
         if (clock_mono_ms(clock_system()) >= end) {
             return cli_error(s, ERR_TIMEOUT,
-                             "the member says of itself: %s. 'ringkeep status' and its log say "
-                             "more; then give this command again",
+                             "setup: timed out while the member is in state '%s'; check 'ringkeep "
+                             "status' and the member's log, then run setup again",
                              state);
         }
         (void)poll(NULL, 0, POLL_MS);
@@ -80,10 +81,12 @@ static enum err invite(struct cli *s, json_t *tokens)
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "token");
     if (f == NULL || f->text == NULL) {
-        return cli_error(s, ERR_PROTOCOL, "the member's answer lacks a token");
+        return cli_error(s, ERR_PROTOCOL,
+                         "setup: the member's reply to 'member invite' contains no token");
     }
     if (!s->options.json) {
-        (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s\n", f->text);
+        (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s%s\n", f->text,
+                      s->options.secrets != NULL ? " --secrets FILE" : "");
     }
     return json_array_append_new(tokens, json_string(f->text)) == 0 ? ERR_OK : ERR_NOMEM;
 }
@@ -111,6 +114,9 @@ static enum err report(struct setup *x)
                       fingerprint);
     }
     const enum err e = invite_all(x, tokens);
+    if (!x->s->options.json) {
+        setup_passwords_list(x);
+    }
     if (e != ERR_OK || !x->s->options.json) {
         json_decref(tokens);
         return e;
@@ -127,19 +133,6 @@ static enum err report(struct setup *x)
 
 /* -- in order -----------------------------------------------------------------------------------
  */
-
-static enum err take_passwords(struct setup *x, bool new_core)
-{
-    TRY(setup_password(x->s, "so", "HSM SO password", new_core));
-    if (x->token != NULL) {
-        return setup_password(x->s, "domain", "domain secret", false);
-    }
-    const bool is_new = x->s->options.restore == NULL; /* a backup has its officers' passwords */
-    if (is_new || x->invites > 0) {
-        TRY(setup_password(x->s, "po", "PO (cluster SO) password", is_new));
-    }
-    return setup_password(x->s, "co", "CO password", is_new);
-}
 
 static enum err enter_cluster(struct setup *x)
 {
@@ -162,9 +155,9 @@ static enum err check_restore(struct cli *s)
         return ERR_OK;
     }
     if (s->argument_count > 1 || o->cluster != NULL || o->keyring != NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "--restore brings back a whole cluster: omit the token, --cluster and "
-                         "--keyring");
+        return cli_error(
+            s, ERR_USAGE,
+            "setup: --restore restores an entire cluster; omit the token, --cluster and --keyring");
     }
     if (strcmp(o->restore, "-") == 0 || (stat(o->restore, &st) == 0 && S_ISFIFO(st.st_mode))) {
         return ERR_OK; /* a stream can be read only once */
@@ -180,13 +173,13 @@ static enum err make_member(struct setup *x)
     TRY(wait_state(s, SILENT, true, state));
     const bool new_core = strcmp(state, "uninitialised") == 0;
     if (!new_core && strcmp(state, "initialised") != 0) {
-        return cli_error(
-            s, ERR_EXISTS,
-            "this machine's member belongs to a cluster already and is %s: see 'ringkeep status'",
-            state);
+        return cli_error(s, ERR_EXISTS,
+                         "setup: this machine's member belongs to a cluster already (state: %s); "
+                         "see 'ringkeep status'",
+                         state);
     }
     TRY(setup_fits(x));
-    TRY(take_passwords(x, new_core));
+    TRY(setup_passwords_take(x, new_core));
     TRY(new_core ? run_command(s, "init", NULL, x->name) : ERR_OK);
     TRY(enter_cluster(x));
     TRY(wait_state(s, "authorized", false, state));
@@ -208,13 +201,37 @@ static enum err check_options(const struct setup *x)
     return ERR_OK;
 }
 
+/* Runs before any question, so that a wrong file costs the user no answers. */
+static enum err check_secrets(struct cli *s)
+{
+    PASSWORD_SCOPED p = { .size = 0 };
+    const struct cli_options *o = &s->options;
+    struct stat st;
+    if (o->secrets_out == NULL) {
+        return secrets_file_get(s, "so", &p);
+    }
+    if (s->argument_count > 1 || o->restore != NULL || o->secrets != NULL ||
+        o->domain_out != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "setup: --secrets-out generates the secrets of a new cluster; it cannot "
+                         "be combined with an invite token, --restore, --secrets or --domain-out");
+    }
+    return lstat(o->secrets_out, &st) != 0
+               ? ERR_OK
+               : cli_error(s, ERR_EXISTS,
+                           "setup: %s already exists and is never overwritten; to use its secrets, "
+                           "replace --secrets-out with --secrets",
+                           o->secrets_out);
+}
+
 enum err cli_setup(struct cli *s)
 {
     struct setup x = { .s = s };
-    TRY(s->options.via == NULL
-            ? ERR_OK
-            : cli_error(s, ERR_USAGE,
-                        "setup writes files of this machine: run it there, without --via"));
+    TRY(s->options.via == NULL ? ERR_OK
+                               : cli_error(s, ERR_USAGE,
+                                           "setup writes local files; run it on the member's "
+                                           "machine, without --via or --member"));
+    TRY(check_secrets(s));
     TRY(check_restore(s));
     TRY(setup_ask(&x));
     TRY(check_options(&x));
@@ -222,5 +239,11 @@ enum err cli_setup(struct cli *s)
     TRY(setup_install(&x));
     const enum err e = make_member(&x);
     setup_passwords_wipe(s);
+    if (e != ERR_OK && s->options.secrets_out != NULL && s->options.secrets != NULL) {
+        (void)fprintf(s->err,
+                      "ringkeep: keep %s, because its secrets may be in use already; to resume, "
+                      "run setup with --secrets in place of --secrets-out\n",
+                      s->options.secrets);
+    }
     return e;
 }

@@ -28,8 +28,10 @@ enum err setup_install(struct setup *x) MUST_USE;
  * itself would not take, a malformed address or a long name of the member, is not compared. */
 enum err setup_fits(struct setup *x) MUST_USE;
 
-/* One typing serves all verbs: as a descriptor in place of the option's file or the terminal. */
-enum err setup_password(struct cli *s, const char *purpose, const char *what, bool is_new) MUST_USE;
+/* Generates the secrets of --secrets-out, then reads each password once for all steps. */
+enum err setup_passwords_take(struct setup *x, bool new_core) MUST_USE;
+/* Prints the secrets that the user must keep. */
+void setup_passwords_list(const struct setup *x);
 void setup_passwords_rewind(const struct cli *s);
 void setup_passwords_wipe(struct cli *s);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What `ringkeep setup` wants to know: an option's value, or an answer at the terminal, where
- * Return takes what stands in brackets. Without a terminal that is taken by itself, but never
- * an address: only a person knows which one others reach. */
+/* The questions of `ringkeep setup`. An option answers its question; otherwise the terminal does,
+ * where Return accepts the default in brackets. Without a terminal the default applies, except for
+ * the address: only the user knows which one other machines can reach. */
 #include <arpa/inet.h>
 #include <bsd/readpassphrase.h>
 #include <ifaddrs.h>
@@ -17,6 +17,7 @@
 
 #define PORT 1792u
 #define PORTS 4u
+#define MTK_DEFAULT "beside the data"
 
 struct question {
     const char *option; /* names it where there is no terminal; NULL: its proposal will do */
@@ -32,13 +33,14 @@ static enum err ask(struct cli *s, const struct question *q, char *out, size_t s
         (void)snprintf(prompt, sizeof(prompt), "%s [%s]: ", q->prompt, q->proposal);
         if (readpassphrase(prompt, line, sizeof(line), RPP_ECHO_ON | RPP_REQUIRE_TTY) == NULL &&
             q->option != NULL) {
-            return cli_error(s, ERR_USAGE, "no terminal to ask at: give %s", q->option);
+            return cli_error(s, ERR_USAGE, "setup: cannot prompt without a terminal; use %s",
+                             q->option);
         }
     }
     const char *answer = q->value != NULL ? q->value : line[0] != '\0' ? line : q->proposal;
     if (strlen(answer) >= size) {
-        return cli_error(s, ERR_USAGE, "too long, %zu characters are the most: %.80s", size - 1,
-                         answer);
+        return cli_error(s, ERR_USAGE, "setup: value is longer than %zu characters: %.80s",
+                         size - 1, answer);
     }
     memcpy(out, answer, strlen(answer) + 1);
     return ERR_OK;
@@ -51,9 +53,10 @@ static enum err check_text(struct cli *s, const char *what, const char *text)
     for (const char *at = text; *at != '\0' && good; at++) {
         good = (unsigned char)*at >= ' ' && *at != 0x7f && *at != '"';
     }
-    return good ? ERR_OK
-                : cli_error(s, ERR_USAGE, "the %s is empty or has a quote or control character",
-                            what);
+    return good
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE,
+                           "setup: the %s is empty or contains a quote or control character", what);
 }
 
 /* -- the address ---------------------------------------------------------------------------- */
@@ -91,8 +94,8 @@ static enum err take_address(struct setup *x, const char *text)
         (has_port && (colon[1] < '0' || colon[1] > '9' || *end != '\0')) ||
         !address_is_valid(last)) {
         return cli_error(x->s, ERR_USAGE,
-                         "'%.80s' is no address: give IP or IP:PORT, or a DNS name in place of "
-                         "the IP, as others reach this machine; at most 63 characters in all",
+                         "setup: '%.80s' is not a valid address; use HOST or HOST:PORT, where HOST "
+                         "is an IP address or DNS name (63 characters at most)",
                          text);
     }
     x->port = (unsigned)port;
@@ -115,16 +118,18 @@ static enum err ask_token(struct setup *x)
 {
     static char token[ENVELOPE_TOKEN_TEXT];
     const struct question q = { NULL, x->s->argument_count > 1 ? x->s->argument[1] : NULL,
-                                "Token of an invite, to join its cluster", "none: a new cluster" };
-    if (x->s->options.cluster != NULL && x->s->argument_count < 2) {
+                                "Invite token, to join an existing cluster",
+                                "none: a new cluster" };
+    const bool creates = x->s->options.cluster != NULL || x->s->options.secrets_out != NULL;
+    if (creates && x->s->argument_count < 2) {
         return ERR_OK;
     }
     TRY(ask(x->s, &q, token, sizeof(token)));
     x->token = strcmp(token, q.proposal) == 0 ? NULL : token;
     return x->token != NULL && x->s->options.cluster != NULL
-               ? cli_error(
-                     x->s, ERR_USAGE,
-                     "--cluster names a new cluster, and the token is of another: give one of them")
+               ? cli_error(x->s, ERR_USAGE,
+                           "setup: --cluster creates a cluster and a token joins one; use only one "
+                           "of them")
                : ERR_OK;
 }
 
@@ -135,9 +140,9 @@ static enum err ask_policy(struct setup *x)
     char answer[64];
     const struct question q = {
         NULL, NULL,
-        x->token == NULL
-            ? "May officers replace forgotten passwords (HSM policy 15)? It cannot be changed later"
-            : "Does this cluster let officers replace forgotten passwords (HSM policy 15)?",
+        x->token == NULL ? "Allow resets of forgotten CO and KRCO passwords (HSM policy 15, "
+                           "so_reset)? This is permanent"
+                         : "Does the cluster allow password resets (HSM policy 15, so_reset)?",
         "no"
     };
     if (o->policy_count > 0 || o->policy_template != NULL) {
@@ -182,8 +187,8 @@ static enum err adopt_policies(struct cli *s, const struct policy_set *cluster)
     TRY(apply_given_policies(s, &own));
     if (invite_policies_compare(&own, cluster, text)) {
         return cli_error(s, ERR_POLICY,
-                         "the given policies contradict the cluster's (%s): leave them out, and "
-                         "setup takes them from the token",
+                         "setup: the given policies contradict the cluster's (%s); omit them to "
+                         "use the policies in the token",
                          text);
     }
     policy_set_initial(POLICY_OF_HSM, &initial);
@@ -200,8 +205,9 @@ enum err setup_join_policies(struct setup *x)
     __attribute__((cleanup(envelope_token_wipe))) struct envelope_token token = { .count = 0 };
     struct policy_set cluster;
     if (envelope_token_decode(x->token, &token) != ERR_OK) {
-        return cli_error(x->s, ERR_TOKEN,
-                         "the token is incomplete or mistyped: copy all of it, from rk1- on");
+        return cli_error(
+            x->s, ERR_TOKEN,
+            "setup: the token is incomplete or mistyped; copy all of it, starting with rk1-");
     }
     return invite_policies_get(&token, &cluster) ? adopt_policies(x->s, &cluster) : ask_policy(x);
 }
@@ -210,14 +216,14 @@ static enum err ask_invites(struct setup *x)
 {
     char text[16];
     const struct question q = { NULL, x->s->options.invites,
-                                "How many members will join soon? Each gets an invite", "0" };
+                                "Number of additional members to invite", "0" };
     char *end = NULL;
     TRY(ask(x->s, &q, text, sizeof(text)));
     x->invites = (unsigned)strtoul(text, &end, 10);
     return text[0] >= '0' && text[0] <= '9' && *end == '\0' && x->invites < LIMIT_MEMBERS
                ? ERR_OK
-               : cli_error(x->s, ERR_USAGE, "'%s' is no number from 0 to %u", text,
-                           LIMIT_MEMBERS - 1);
+               : cli_error(x->s, ERR_USAGE, "setup: invalid number of invites '%s'; use 0 to %u",
+                           text, LIMIT_MEMBERS - 1);
 }
 
 /* It stands in a unit's command line, and the service sees no home and no /tmp of others. */
@@ -226,18 +232,21 @@ static enum err check_mtk(struct setup *x)
     static const char *const hidden[] = { "/home/",    "/root/",     "/tmp/",
                                           "/var/tmp/", "/run/user/", "/dev/" };
     const char *path = x->mtk;
-    if (strcmp(path, "beside the data") == 0) {
+    if (strcmp(path, MTK_DEFAULT) == 0) {
         x->mtk[0] = '\0';
         return ERR_OK;
     }
     if (path[0] != '/' || strpbrk(path, " \t\"'\\$%#") != NULL) {
-        return cli_error(x->s, ERR_USAGE,
-                         "--mtk: give a whole path without blanks, quotes, \\, $, %% and #");
+        return cli_error(
+            x->s, ERR_USAGE,
+            "setup: --mtk requires an absolute path without spaces, quotes, \\, $, %% or #");
     }
     for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++) {
         if (x->s->options.dir == NULL && strncmp(path, hidden[i], strlen(hidden[i])) == 0) {
-            return cli_error(x->s, ERR_USAGE,
-                             "--mtk: the service does not see %s: choose another place", hidden[i]);
+            return cli_error(
+                x->s, ERR_USAGE,
+                "setup: the service cannot access %s; choose another directory for --mtk",
+                hidden[i]);
         }
     }
     return ERR_OK;
@@ -252,15 +261,23 @@ enum err setup_ask(struct setup *x)
                                    "Name of this member", host };
     const struct question cluster = { NULL, s->options.cluster, "Name of the new cluster",
                                       "ringkeep" };
-    const struct question mtk = { NULL, s->options.mtk,
-                                  "File for the key that seals the core's state; on another "
-                                  "medium, a stolen disk opens nothing",
-                                  "beside the data" };
+    /* A secrets file selects the short dialog, which leaves the MTK to its option. */
+    const bool brief = s->options.secrets != NULL || s->options.secrets_out != NULL;
+    const struct question mtk = { NULL,
+                                  brief && s->options.mtk == NULL ? MTK_DEFAULT : s->options.mtk,
+                                  "File for the MTK, which seals the core's state (a separate "
+                                  "medium protects against disk theft)",
+                                  MTK_DEFAULT };
     TRY(ask(s, &name, x->name, sizeof(x->name)));
     TRY(check_text(s, "name", x->name));
     TRY(ask_address(x));
     TRY(s->options.restore == NULL ? ask_token(x) : ERR_OK);
     if (x->token == NULL && s->options.restore == NULL) {
+        if (!brief && options_source(&s->options, "po") == NULL && isatty(fileno(s->err)) == 1) {
+            (void)fputs("You will choose three passwords. To have them generated into one file "
+                        "instead,\npress Ctrl-C and run setup with --secrets-out FILE.\n",
+                        s->err);
+        }
         TRY(ask(s, &cluster, x->cluster, sizeof(x->cluster)));
         TRY(check_text(s, "cluster's name", x->cluster));
     }

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Daemon verbs that need something around them: init pins the new core, cluster
- * create makes the domain secret, member join and
- * remove take a flag along, keyring create draws the keyring's id (its
- * first password is sealed for that id). */
+/* Admin commands that need work in the CLI: init pins the new core, cluster create generates the
+ * domain secret, member join and remove pass a flag, and keyring create generates the keyring's id,
+ * because the initial password is sealed for that id. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "admin.pb-c.h"
-#include "base/crypt/crypt.h"
 #include "base/random.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
@@ -56,8 +54,10 @@ static void report_service(const struct cli *s, const struct known_core *core)
         return;
     }
     if (known_cores_replace(&service, core) != ERR_OK) {
-        (void)fprintf(s->err, "ringkeep: ringkeep-authorize knows the core of before: remove %s\n",
-                      file);
+        (void)fprintf(
+            s->err,
+            "ringkeep: warning: ringkeep-authorize still trusts the previous core; remove %s\n",
+            file);
     }
 }
 
@@ -74,8 +74,9 @@ enum err cli_init(struct cli *s)
     TRY(admin_command_ask(s, &ask, &r));
     TRY(challenge_get(s, &after));
     if (memcmp(before.core.ak_pub, after.core.ak_pub, 32) != 0) {
-        return cli_error(s, ERR_IDENTITY,
-                         "the core's key changed while it was initialised: trust nothing here");
+        return cli_error(
+            s, ERR_IDENTITY,
+            "init: the core's key changed during initialization; do not trust this member");
     }
     TRY(known_cores_replace(s, &after.core));
     report_service(s, &after.core);
@@ -88,7 +89,7 @@ enum err cli_init(struct cli *s)
 static void show_domain(struct cli *s, const struct cli_password *domain)
 {
     (void)fprintf(s->err,
-                  "Domain secret, shown this once; every further member needs it:\n\n    %.*s\n\n",
+                  "Domain secret (shown only once; every new member needs it):\n\n    %.*s\n\n",
                   (int)domain->size, (const char *)domain->data);
 }
 
@@ -113,43 +114,29 @@ static void keep_domain(struct cli *s, const struct cli_password *domain, bool u
     }
     if (unsure) {
         (void)fprintf(s->err,
-                      "ringkeep: the cluster may exist all the same: 'ringkeep status' tells; if "
-                      "it does, keep its domain "
-                      "secret%s%s; if not, throw that away and create it again\n",
+                      "ringkeep: the cluster may have been created; check with 'ringkeep status'. "
+                      "If it exists, keep its domain secret%s%s. Otherwise discard the secret and "
+                      "create the cluster again\n",
                       file != NULL ? " in " : "", file != NULL ? file : "");
     }
 }
 
-static enum err make_domain(struct cli *s, struct cli_password *out)
-{
-    char words[ENVELOPE_DOMAIN_TEXT];
-    enum err e = crypt_init();
-    if (e == ERR_OK) {
-        e = envelope_domain_secret(words);
-    }
-    if (e != ERR_OK) {
-        return cli_error(s, e, "no domain secret can be made: %s", err_text(e));
-    }
-    out->size = strlen(words);
-    memcpy(out->data, words, out->size);
-    bytes_wipe(words, sizeof(words));
-    return ERR_OK;
-}
-
 static enum err get_domain(struct cli *s, struct cli_password *out, bool *made)
 {
-    *made = options_source(&s->options, "domain") == NULL;
+    bool given = false;
+    TRY(password_is_given(s, "domain", &given));
+    *made = !given;
     if (*made) {
-        return make_domain(s, out);
+        return password_generate(s, "domain secret", out);
     }
     if (s->options.domain_out != NULL) {
-        return cli_error(
-            s, ERR_USAGE,
-            "--domain-out is for a secret that is made here: leave it or --domain-pin-file away");
+        return cli_error(s, ERR_USAGE,
+                         "--domain-out saves a generated domain secret, but one was supplied; omit "
+                         "--domain-out");
     }
     TRY(password_get(s, "domain", "domain secret", false, out));
     if (envelope_domain_secret_check(bytes_of(out->data, out->size)) != ERR_OK) {
-        return cli_error(s, ERR_PIN_LENGTH, "a domain secret has at least %u bytes",
+        return cli_error(s, ERR_PIN_LENGTH, "the domain secret must have at least %u bytes",
                          ENVELOPE_DOMAIN_SECRET_MIN);
     }
     return ERR_OK;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member's place on this machine: its configuration, its key on another medium, its service. */
+/* Installs a member on this machine: its configuration, its MTK file and its service. */
 #include <errno.h>
 #include <libgen.h>
 #include <poll.h>
@@ -62,7 +62,7 @@ static enum err place_config(struct setup *x)
     }
     TRY(make_directory(x->s, directory(x), 0711));
     if (access(path, F_OK) == 0) {
-        (void)fprintf(x->s->err, "ringkeep: %s is there and stays as it is\n", path);
+        (void)fprintf(x->s->err, "ringkeep: keeping the existing configuration %s\n", path);
         return ERR_OK;
     }
     if (!service) {
@@ -108,12 +108,11 @@ enum err setup_fits(struct setup *x)
         (!is_comparable(x, client) || strcmp(client, wanted) == 0)) {
         return ERR_OK;
     }
-    return cli_error(
-        x->s, ERR_EXISTS,
-        "%s says that this member is '%s' at %s, not '%s' at %s: give this command what "
-        "stands there; or correct the lines of [member], restart the member (systemctl "
-        "restart ringkeep), and give this command again",
-        path, name, client, x->name, wanted);
+    return cli_error(x->s, ERR_EXISTS,
+                     "setup: %s says that this member is '%s' at %s, not '%s' at %s. Use the "
+                     "configured values, or correct the [member] section, restart the member "
+                     "(systemctl restart ringkeep) and run setup again",
+                     path, name, client, x->name, wanted);
 }
 
 /* -- the key on another medium ------------------------------------------------------------------
@@ -158,14 +157,14 @@ static enum err place_key(struct setup *x)
     }
     if (core_has(x, "mtk")) {
         return cli_error(x->s, ERR_EXISTS,
-                         "the core has its key already: stop the member and move %s/core/mtk to "
-                         "%s, then give this again",
+                         "setup: the core already has an MTK; stop the member, move %s/core/mtk to "
+                         "%s and run setup again",
                          directory(x), x->mtk);
     }
     if (!is_there && (core_has(x, "state.0") || core_has(x, "state.1"))) {
         return cli_error(x->s, ERR_EXISTS,
-                         "the core has data, and %s, which is to have their key, is not there: "
-                         "bring it back, then give this again",
+                         "setup: the core has data, but its MTK file %s is missing; restore that "
+                         "file and run setup again",
                          x->mtk);
     }
     TRY(x->s->options.dir == NULL ? write_drop_in(x) : ERR_OK);
@@ -234,8 +233,8 @@ static enum err print_start_command(struct setup *x)
     char launcher[PATH_MAX], dir[PATH_MAX];
     FILE *out = x->s->err;
     TRY(cli_find_program(x->s, "ringkeep-run", launcher));
-    (void)fprintf(out, "ringkeep: no service manager starts this member. Run this in another "
-                       "terminal, or from your init system; waiting ..\n");
+    (void)fprintf(out, "ringkeep: no service manager starts this member. Run the following command "
+                       "in another terminal or from your init system; setup waits for it.\n");
     put_word(out, "  ", launcher);
     put_word(out, " --dir ", realpath(directory(x), dir) != NULL ? dir : directory(x));
     put_word(out, " --bin ", dirname(launcher));
@@ -254,7 +253,7 @@ static enum err start_by_hand(struct setup *x)
     for (choose_socket(x); !answers(x->s); choose_socket(x)) {
         if (clock_mono_ms(clock_system()) >= end) {
             return cli_error(x->s, ERR_UNREACHABLE,
-                             "no member answers at %s: start it, and give this command again",
+                             "setup: no member answers at %s; start the member and run setup again",
                              admin_socket_path(x->s));
         }
         (void)poll(NULL, 0, POLL_MS);
@@ -268,8 +267,8 @@ enum err setup_install(struct setup *x)
     const bool service = s->options.dir == NULL;
     if (service && geteuid() != 0) {
         return cli_error(s, ERR_REFUSED,
-                         "the service is root's to set up: run this as root, or give --dir for a "
-                         "member of your own");
+                         "setup: installing the service requires root; run as root, or use --dir "
+                         "to run a member as your own user");
     }
     TRY(place_config(x));
     TRY(place_key(x));
@@ -285,6 +284,6 @@ enum err setup_install(struct setup *x)
     return run("enable", "--now", "ringkeep.service")
                ? ERR_OK
                : cli_error(s, ERR_UNREACHABLE,
-                           "the service does not start: 'journalctl -u ringkeep' says why. Then "
-                           "give this command again");
+                           "setup: the service failed to start; see 'journalctl -u ringkeep', then "
+                           "run setup again");
 }

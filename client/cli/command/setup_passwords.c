@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Passwords that were typed once, in memory files that each verb reads as --..pin-fd. */
+/* The secrets of `ringkeep setup`: generates them or explains and prompts for them, and lists them
+ * at the end. Each is read once and kept in a memory file, which the steps read as a descriptor. */
 #include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "client/cli/command/setup.h"
+#include "client/cli/secrets_file.h"
 
 static struct cli_source *find(struct cli *s, const char *purpose)
 {
@@ -18,19 +20,98 @@ static struct cli_source *find(struct cli *s, const char *purpose)
                                                  : NULL;
 }
 
-enum err setup_password(struct cli *s, const char *purpose, const char *what, bool is_new)
+static void describe(FILE *out, const char *purpose)
+{
+    const struct secret_kind *kind = secret_kind_of(purpose);
+    (void)fprintf(out, "  %s\n    %s\n    %s\n", kind->name, kind->use, kind->replacement);
+}
+
+static enum err take(struct cli *s, const char *purpose, bool is_new)
 {
     PASSWORD_SCOPED p = { .size = 0 };
+    const char *what = secret_kind_of(purpose)->name;
+    bool given = false;
+    TRY(password_is_given(s, purpose, &given));
+    if (!given && isatty(fileno(s->err)) == 1) {
+        (void)fputc('\n', s->err);
+        describe(s->err, purpose);
+    }
     TRY(password_get(s, purpose, what, is_new, &p));
     struct cli_source *source = find(s, purpose);
     const int fd = memfd_create("password", MFD_CLOEXEC);
     if (source == NULL || fd < 0 || write(fd, p.data, p.size) != (ssize_t)p.size) {
-        return cli_error(s, ERR_NOMEM, "no memory for the %s", what);
+        return cli_error(s, ERR_NOMEM, "setup: out of memory for the %s", what);
     }
     (void)snprintf(source->purpose, sizeof(source->purpose), "%s", purpose);
     source->file = NULL;
     source->fd = fd;
     return ERR_OK;
+}
+
+/* A secret that has its own option is left out, and so is the password of an initialized core. */
+static enum err generate(struct setup *x, bool new_core)
+{
+    static const char *const all[] = { "so", "po", "co", "domain" };
+    const char *purposes[sizeof(all) / sizeof(all[0])];
+    struct cli_options *o = &x->s->options;
+    size_t count = 0;
+    for (size_t i = new_core ? 0 : 1; i < sizeof(all) / sizeof(all[0]); i++) {
+        if (options_source(o, all[i]) == NULL) {
+            purposes[count++] = all[i];
+        }
+    }
+    TRY(secrets_file_create(x->s, o->secrets_out, x->cluster, purposes, count));
+    o->secrets = o->secrets_out;
+    return ERR_OK;
+}
+
+enum err setup_passwords_take(struct setup *x, bool new_core)
+{
+    struct cli *s = x->s;
+    TRY(s->options.secrets_out != NULL ? generate(x, new_core) : ERR_OK);
+    TRY(take(s, "so", new_core));
+    if (x->token != NULL) {
+        return take(s, "domain", false);
+    }
+    const bool is_new = s->options.restore == NULL; /* a backup has its officers' passwords */
+    if (is_new || x->invites > 0) {
+        TRY(take(s, "po", is_new));
+    }
+    return take(s, "co", is_new);
+}
+
+void setup_passwords_list(const struct setup *x)
+{
+    const struct cli_options *o = &x->s->options;
+    FILE *out = x->s->out;
+    (void)fputs("\nSecrets to keep:\n", out);
+    describe(out, "so");
+    if (x->token == NULL) {
+        describe(out, "po");
+        describe(out, "co");
+        describe(out, "domain");
+    }
+    if (x->mtk[0] != '\0') {
+        (void)fprintf(
+            out,
+            "  MTK file %s\n    It seals this core's state, which cannot be opened without it.\n",
+            x->mtk);
+    } else if (o->secrets != NULL && o->mtk == NULL) {
+        (void)fputs("\nThe MTK, which seals the core's state, is on the same disk as that state.\n"
+                    "To separate them, see --mtk in 'ringkeep help setup'.\n",
+                    out);
+    }
+    if (o->domain_out != NULL) {
+        (void)fprintf(out, "\nThe domain secret is in %s.\n", o->domain_out);
+    }
+    if (o->secrets_out != NULL) {
+        (void)fprintf(out,
+                      "\nThe generated secrets are in %s.\nCopy that file to each joining member. "
+                      "Afterwards keep it offline, and\ndelete it from the members.\n",
+                      o->secrets_out);
+    } else if (o->secrets != NULL) {
+        (void)fprintf(out, "\nKeep %s offline, and delete it from this machine.\n", o->secrets);
+    }
 }
 
 void setup_passwords_rewind(const struct cli *s)

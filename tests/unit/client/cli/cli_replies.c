@@ -667,7 +667,8 @@ static void expect_remote(const char *line, int code, const char *words, const c
     cr_expect_str_eq(listener.asked, asked, "%s asked: %s", line, listener.asked);
 }
 
-#define NO_TERMINAL "ringkeep: no terminal to ask at: give --po-pin-file FILE\n"
+#define NO_TERMINAL                                                                                \
+    "ringkeep: cannot prompt for a password without a terminal; use --po-pin-file FILE\n"
 #define NOT_HIS "the role that is logged in may not do this; your role is helpdesk"
 
 Test(replies, who_may_not_hears_it_before_a_password_is_asked_for)
@@ -714,7 +715,7 @@ Test(replies, nobody_is_asked_what_he_may_for_nothing)
 {
     begin_errors();
     open_member(knows_a_helpdesk);
-    expect_error("account delete x", 2, "no terminal to ask at"); /* root at the local socket */
+    expect_error("account delete x", 2, "without a terminal"); /* root at the local socket */
     cr_expect_str_eq(listener.asked, "");
     expect_error("account delete x --po-pin-file @/pin", 70, "lacks 'challenge'");
     cr_expect_str_eq(listener.asked, "challenge");

@@ -256,11 +256,11 @@ Test(secrets, the_domain_secret_outlives_an_answer_that_is_lost)
     begin();
     for (does = HANGS_UP; does <= DOUBTS; does++) {
         cr_expect_eq(ask(CREATE " --domain-out @/domain"), 3, "%s", err_said);
-        cr_expect_not_null(strstr(err_said, "the cluster may exist all the same"), "%s", err_said);
+        cr_expect_not_null(strstr(err_said, "the cluster may have been created"), "%s", err_said);
         cr_expect_gt(strlen(content("domain")), 40);
         (void)unlink(in_directory("domain"));
         cr_expect_eq(ask(CREATE), 3);
-        cr_expect_not_null(strstr(err_said, "Domain secret, shown this once"), "%s", err_said);
+        cr_expect_not_null(strstr(err_said, "Domain secret (shown only once"), "%s", err_said);
     }
     end();
 }
@@ -271,7 +271,7 @@ Test(secrets, a_request_that_is_sealed_for_rest_needs_its_domain_secret)
     cr_expect_eq(ask("seal " CREATE " --domain-out @/domain"), 0, "%s", err_said);
     cr_expect_gt(strlen(content("domain")), 40);
     cr_expect_eq(ask("seal " CREATE), 0);
-    cr_expect_not_null(strstr(err_said, "Domain secret, shown this once"), "%s", err_said);
+    cr_expect_not_null(strstr(err_said, "Domain secret (shown only once"), "%s", err_said);
     cr_expect_eq(made, 0);
     end();
 }
@@ -284,7 +284,7 @@ Test(secrets, without_a_cluster_there_is_no_domain_secret)
     cr_expect(!is_there("domain"), "refused");
     cr_expect_eq(ask(CREATE " --domain-out @/domain --socket @/nobody"), 3);
     cr_expect(!is_there("domain"), "never asked");
-    cr_expect_null(strstr(err_said, "may exist"), "%s", err_said);
+    cr_expect_null(strstr(err_said, "may have been created"), "%s", err_said);
     cr_expect_eq(ask(CREATE), 4);
     cr_expect_null(strstr(err_said, "Domain secret"), "%s", err_said);
     end();

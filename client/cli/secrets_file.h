@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The secrets file, which `setup --secrets-out` writes and `--secrets` reads. It is text with one
+ * "name = value" line for each secret; docs/reference/configuration.md defines the format. */
+#ifndef RINGKEEP_CLIENT_CLI_SECRETS_FILE_H
+#define RINGKEEP_CLIENT_CLI_SECRETS_FILE_H
+
+#include "client/cli/internal.h"
+
+struct secret_kind {
+    const char *purpose;     /* its name in the file, and in --PURPOSE-pin-file */
+    const char *name;        /* for people */
+    const char *use;         /* one line: what it is for */
+    const char *replacement; /* one line: whether it can be changed or reset */
+};
+/* NULL if a secrets file cannot hold this purpose. */
+const struct secret_kind *secret_kind_of(const char *purpose);
+
+/* Reads one secret from the file of --secrets. out->size is 0 if that option is not given or the
+ * file has no such line. Errors are reported, and never quote the file's content. */
+enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_password *out) MUST_USE;
+/* Generates a secret for each purpose into a new file of mode 0600. ERR_EXISTS: the path exists. */
+enum err secrets_file_create(struct cli *s,
+                             const char *path,
+                             const char *cluster,
+                             const char *const *purposes,
+                             size_t count) MUST_USE;
+
+#endif
