@@ -17,6 +17,7 @@
 #define LIMIT_WRAPPED 16384u /* the largest PKCS#8 key plus the mechanism's overhead */
 #define LIMIT_PASSWORD 255u
 #define LIMIT_PASSWORD_MIN 8u
+#define LIMIT_PROGRESS_MS 200u       /* between two redraws of the CLI's progress line */
 #define LIMIT_SECRETS_FILE 65536u    /* bytes in the file of `ringkeep --secrets` */
 #define LIMIT_DATA 65536u            /* one chunk of data to sign or encrypt */
 #define LIMIT_DATA_STREAM 67108864u  /* one AES-GCM operation, sent in such chunks */

@@ -208,6 +208,8 @@ void output_json(struct cli *s, struct json_t *object);
 /* Prints the array's rows ahead of the answer, as its member "rows", and empties the array. The
  * next output_json, of a success or a failure, completes the object. */
 void output_json_rows(struct cli *s, struct json_t *rows);
+/* Whether standard output is a terminal. Lists keep their released layout where it is not. */
+bool output_is_terminal(const struct cli *s);
 /* A table: cells row by row, NULL for none; the first row is the head. */
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows);
 /* Control characters replaced; in place. */

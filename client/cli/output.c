@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the command shows: aligned text for people, or one JSON object. Text from
- * a member is shown with its control characters replaced. */
+/* Prints replies as aligned text or as one JSON object, and replaces control characters in text
+ * from a member. On a terminal, lists are sorted by name and get readable headers; piped lists keep
+ * their released layout, because scripts parse it. */
 #include <assert.h>
+#include <ctype.h>
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "admin.pb-c.h"
 #include "client/base/pb.h"
@@ -78,6 +81,11 @@ enum err output_preview(struct cli *s, const char *format, ...)
 }
 
 /* -- tables ---------------------------------------------------------------------------- */
+
+bool output_is_terminal(const struct cli *s)
+{
+    return isatty(fileno(s->out)) == 1;
+}
 
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows)
 {
@@ -208,6 +216,71 @@ static void fill_cell(const Ringkeep__AdminReply *reply,
     }
 }
 
+/* -- lists on a terminal ------------------------------------------------------------------ */
+
+/* Fields whose names on the wire would make a poor header. */
+static const char *const headers[][2] = {
+    { "tries_left", "attempts left" }, { "wait_s", "wait (s)" },
+    { "certificate_ends", "expires" }, { "ends", "expires" },
+    { "trouble", "problem" },          { "may", "commands" },
+};
+/* A list whose first column is one of these is sorted. Others, such as roles, have a fixed order.
+ */
+static const char *const sorted_by[] = { "name", "label", "account", "group", "member", "kind" };
+
+static void make_header(char cell[CELL], size_t column)
+{
+    if (column > 0 && (strcmp(cell, "keyring") == 0 || strcmp(cell, "client") == 0)) {
+        (void)snprintf(cell + strlen(cell), CELL - strlen(cell), " id");
+    }
+    for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+        if (strcmp(cell, headers[i][0]) == 0) {
+            (void)snprintf(cell, CELL, "%s", headers[i][1]);
+        }
+    }
+    for (char *at = cell; *at != '\0'; at++) {
+        *at = (char)(*at == '_' ? ' ' : toupper((unsigned char)*at));
+    }
+}
+
+/* Natural order, so that web-2 precedes web-10; later columns break ties. */
+static int compare_rows(const void *a, const void *b, void *columns)
+{
+    const char *const *one = a, *const *two = b;
+    int order = 0;
+    for (size_t c = 0; order == 0 && c < *(const size_t *)columns; c++) {
+        order = strverscmp(one[c], two[c]);
+    }
+    return order;
+}
+
+static void arrange(char (*text)[CELL], const char **cells, size_t columns, size_t rows)
+{
+    for (size_t i = columns; i < rows * columns; i++) {
+        const bool vote = strcmp(text[i % columns], "vote") == 0;
+        cells[i] = text[i][0] == '\0'                       ? "-"
+                   : vote && strcmp(text[i], "reader") == 0 ? "non-voting"
+                                                            : text[i];
+    }
+    for (size_t i = 0; i < sizeof(sorted_by) / sizeof(sorted_by[0]); i++) {
+        if (strcmp(text[0], sorted_by[i]) == 0) {
+            qsort_r(cells + columns, rows - 1, columns * sizeof(*cells), compare_rows, &columns);
+        }
+    }
+    for (size_t c = 0; c < columns; c++) {
+        /* In `member list`, the field `client` is an address and follows the id. */
+        const bool address = c > 0 && strcmp(text[c - 1], "ID") == 0;
+        make_header(text[c], address ? 0 : c);
+    }
+}
+
+static bool is_empty_list(const struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    struct answer_command v;
+    return reply->n_rows == 0 && answer_find(answer_wire_name(s->command->name), ' ', &v) &&
+           v.read_only && v.rows[0] != '\0' && s->command->run != cli_status;
+}
+
 static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
 {
     const Ringkeep__AdminRow *head = head_of(reply);
@@ -219,6 +292,9 @@ static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
     for (size_t i = 0; e == ERR_OK && i < rows * columns; i++) {
         fill_cell(reply, head->fields[i % columns]->name, i / columns, text[i]);
         cells[i] = text[i];
+    }
+    if (e == ERR_OK && columns > 0 && output_is_terminal(s)) {
+        arrange(text, cells, columns, rows);
     }
     if (e == ERR_OK) {
         output_table(s, cells, columns, rows);
@@ -247,7 +323,9 @@ enum err output_reply(struct cli *s, const struct cli_reply *r)
         output_clean(reply->text);
         (void)fprintf(s->out, "%s\n", reply->text);
     }
-    if (reply->n_fields == 0 && reply->n_rows == 0 && reply->text == NULL) {
+    if (output_is_terminal(s) && is_empty_list(s, reply)) {
+        (void)fputs("(no entries)\n", s->out);
+    } else if (reply->n_fields == 0 && reply->n_rows == 0 && reply->text == NULL) {
         (void)fprintf(s->out, "ok\n");
     }
     return ERR_OK;

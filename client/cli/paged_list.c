@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists that the daemon answers in pages, each after the key of the last row before;
- * people and scripts want one list. */
+/* Collects a list that the daemon returns in pages, each of which starts after the key of the
+ * previous page's last row, and prints it as one list. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

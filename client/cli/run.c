@@ -6,6 +6,7 @@
 
 #include "base/syserr.h"
 #include "client/cli/internal.h"
+#include "client/cli/progress.h"
 
 static char said[1024];
 
@@ -20,6 +21,7 @@ enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     (void)vsnprintf(said, sizeof(said), format, arguments);
     va_end(arguments);
     output_clean(said);
+    progress_clear();
     (void)fprintf(s->err, "ringkeep: %s\n", said);
     return e;
 }

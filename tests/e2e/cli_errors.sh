@@ -137,8 +137,8 @@ cases <<'EOF'
 5|no object 'nothing' in this keyring|key destroy demo nothing --pin-file $(pin demo)
 2|'twin' names several keys|key export-public demo twin --pin-file $(pin demo)
 2|'twin' names several keys|sign demo twin --in $DIR/new.pin --pin-file $(pin demo)
-1|is no public key|key export-public demo $certificate --pin-file $(pin demo)
-6|the keyring has it already, with the id|key import demo $DIR/key.pem --pin-file $(pin demo)
+1|is not a public key|key export-public demo $certificate --pin-file $(pin demo)
+6|the keyring already contains this object, with CKA_ID|key import demo $DIR/key.pem --pin-file $(pin demo)
 1|has certificates, but no key|key import demo $DIR/client/client.crt --pin-file $(pin demo)
 1|has no certificate|cert import demo $DIR/key.pem --pin-file $(pin demo)
 1|HSM policy 57 = 0: |policy set --policy 57=0 --so-pin-file $(pin so-m1)
@@ -147,8 +147,8 @@ cases <<'EOF'
 0|is ready .* give the client a keyring|client register fifth --out $DIR/fifth --po-pin-file $(pin po)
 1|the new password must be another one|po password --po-pin-file $(pin po) --new-pin-file $(pin po)
 1|HSM policy 15 was off when the cluster was made|co reset --po-pin-file $(pin po) --co-pin-file $DIR/new.pin
-1|the new one must be another one than the present|keyring passwd demo --pin-file $(pin demo) --new-pin-file $(pin demo)
-0|keys made before this change stay at risk|keyring passwd demo --pin-file $(pin demo) --new-pin-file $DIR/new.pin
+1|the new password must differ from the current one|keyring passwd demo --pin-file $(pin demo) --new-pin-file $(pin demo)
+0|existing keys stay at risk|keyring passwd demo --pin-file $(pin demo) --new-pin-file $DIR/new.pin
 EOF
 last_try() {
     for _ in $(seq 1 20); do

@@ -66,7 +66,7 @@ id=$(awk '/private key/ { print $1 }' "$DIR/out")
 use() { client sign demo counted --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 uses() { client key list demo --verbose --pin-file "$(pin demo)" 2>&1 | grep "$1"; }
 use
-t "uses are not counted unless the keyring asks" uses 'its policy 63 is off'
+t "uses are not counted unless the keyring asks" uses 'does not count key uses'
 t "policy 63 is set" krso --policy 63=1
 use && use && use
 t "then they are, and users of the keyring see it" uses "^$id .* uses=3 last=20"

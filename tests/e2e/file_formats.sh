@@ -56,7 +56,7 @@ ed25519() {
         openssl pkey -in ed.pem -pubout -out pub && openssl pkeyutl -verify -rawin -pubin -inkey pub -in small -sigfile sig >/dev/null
 }
 t "an Ed25519 key" ed25519
-t "what takes its data in one piece says so" refused_text 1 'in one piece' use sign ed --in big --mechanism EDDSA
+t "what limit of a single-part mechanism says so" refused_text 1 'in one piece' use sign ed --in big --mechanism EDDSA
 changed() { use sign ec --in big --out sig >/dev/null && printf x >>big && refused_text 1 'does not match' use verify ec --in big --signature sig; }
 t "a large file that was changed" changed
 
@@ -99,7 +99,7 @@ meet() {
         is "$(ids web)" "(1, ['certificate', 'private key', 'public key'])" && is "$(ids authority)" "(1, ['certificate'])"
 }
 t "a key and its certificate meet by their id; a chain comes with it" meet
-t "the same again is refused" refused_text 6 'has it already' import web.key
+t "the same again is refused" refused_text 6 'already contains this object' import web.key
 pkcs12() { # NAME OPTIONS..
     fresh_ec p.key && openssl req -x509 -key p.key -subj "/CN=$1" -days 9 -out p.crt 2>/dev/null &&
         openssl pkcs12 -export -inkey p.key -in p.crt -passout file:pass -out "$1.p12" "${@:2}" &&

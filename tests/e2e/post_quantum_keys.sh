@@ -27,7 +27,7 @@ draft() { # SUBJECT PUBLIC OUT
 public() { key export-public "$1" --out "$1.pub"; }
 by_ec() { public old && draft old old.pub old.draft && cert old --in old.draft --out old.crt && openssl verify -CAfile old.crt old.crt; }
 t "openssl verifies it" by_ec
-t "what is no certificate" refused_text 1 'is no certificate: ' cert old --in small
+t "what is no certificate" refused_text 1 'is not a certificate; ' cert old --in small
 t "a secret key signs none" make aes:256 secret
 none() { refused_text 5 "no object 'secret'" cert secret --in old.draft; }
 t "it is not even looked at" none
@@ -66,7 +66,7 @@ leaf() {
         cert ca --in leaf.draft --out leaf.crt && openssl verify -CAfile ca.crt leaf.crt && openssl x509 -in leaf.crt -noout -text | grep -q 'Signature Algorithm: ML-DSA-65'
 }
 t "plain openssl verifies what it signed" leaf
-t "ML-KEM signs nothing" refused_text 1 'is no key that signs certificates' cert kem --in ca.draft
+t "ML-KEM signs nothing" refused_text 1 'cannot sign certificates' cert kem --in ca.draft
 
 # -- keys from files --------------------------------------------------------------------------------
 imported() { # ALGORITHM LABEL

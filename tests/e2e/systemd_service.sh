@@ -80,7 +80,7 @@ t "the page has ten commands" ten
 type_line() { # type_line m1 LINE: answers are the same for all officers, and differ for keyrings
     local fresh="second password"
     [[ $2 != *"keyring create"* ]] || fresh="first password"
-    "$here/tests/lib/typist.py" '\]: $=' "domain secret=$(cat "$DIR/domain" 2>/dev/null)" "present keyring=first password" "New keyring=$fresh" \
+    "$here/tests/lib/typist.py" '\]: $=' "domain secret=$(cat "$DIR/domain" 2>/dev/null)" "Current keyring=first password" "New keyring=$fresh" \
         "keyring password=second password" "[Pp]assword=officers' password" "yes/no=yes" "alice@m1> =exit" -- \
         nsenter --target "$(machine_lead "$1")" --all --wdns=/root \
         env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb DEBIAN_FRONTEND=noninteractive sh -c "$exports $2" | tee -a "$DIR/typed"

@@ -14,6 +14,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/progress.h"
 
 /* -- create ----------------------------------------------------------------------------------- */
 
@@ -25,6 +26,7 @@ static enum err write_all(struct cli *s, int file, struct bytes data)
 
 enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
 {
+    PROGRESS_SCOPED progress = { .s = s, .what = "Downloading" };
     uint64_t offset = 0;
     for (;;) {
         REPLY_SCOPED r = { 0 };
@@ -41,6 +43,7 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
         }
         TRY(write_all(s, file, client_pb_bytes(f->data)));
         offset += f->data.len;
+        (void)progress_show(&progress, offset);
     }
 }
 

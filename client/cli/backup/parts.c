@@ -11,6 +11,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/progress.h"
 
 #define POLL_MS 100
 
@@ -140,18 +141,10 @@ uint64_t backup_number(const struct cli_reply *r, const char *name)
     return f == NULL ? 0 : f->number;
 }
 
-static void report(struct cli *s, const struct cli_reply *r, bool over)
-{
-    if (isatty(fileno(s->err)) == 1 && backup_number(r, "total") > 0) {
-        (void)fprintf(s->err, "\r%llu of %llu rows%s", (unsigned long long)backup_number(r, "done"),
-                      (unsigned long long)backup_number(r, "total"), over ? "\n" : "");
-        (void)fflush(s->err);
-    }
-}
-
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
 {
     struct backup_line l;
+    PROGRESS_SCOPED progress = { .s = s, .what = s->command->name, .unit = "rows" };
     char id[64];
     (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
     TRY(backup_line_begin(s, &l, "backup progress"));
@@ -159,7 +152,8 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
         const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
-        report(s, r, over);
+        progress.total = backup_number(r, "total");
+        (void)progress_show(&progress, backup_number(r, "done"));
         if (over) {
             const enum err e = err_from_wire((unsigned)backup_number(r, "error"));
             return e == ERR_OK ? e : cli_error(s, e, "%s", backup_field(r, "text"));
@@ -171,14 +165,20 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
 /* -- a file
  * --------------------------------------------------------------------------------------------- */
 
-static enum err check_at(int fd, struct backup_looked *out, const char **why)
+static enum err check_at(struct cli *s, int fd, struct backup_looked *out, const char **why)
 {
+    PROGRESS_SCOPED progress = { .s = s,
+                                 .what = "Checking the file",
+                                 .total = progress_file_size(fd) };
+    uint64_t done = 0;
     struct backup_reader *file = NULL;
     struct bytes chunk;
     bool last = false;
     enum err e = backup_reader_open(fd, &file, why);
     while (e == ERR_OK) {
+        (void)progress_show(&progress, done);
         e = backup_reader_next(file, &chunk, &last, why);
+        done += e == ERR_OK ? chunk.size : 0;
     }
     if (e == ERR_NOTFOUND) {
         out->head = *backup_reader_head(file);
@@ -194,7 +194,7 @@ static enum err look(struct cli *s, const struct backup_input *in, struct backup
 {
     const char *why = NULL;
     enum err e = lseek(in->fd, 0, SEEK_SET) == 0 ? crypt_init() : ERR_IO;
-    e = e == ERR_OK ? check_at(in->fd, out, &why) : e;
+    e = e == ERR_OK ? check_at(s, in->fd, out, &why) : e;
     why = e == ERR_IO ? strerror(errno) : why != NULL ? why : err_text(e);
     return e == ERR_OK ? e : cli_error(s, e, "%s: %s", in->name, why);
 }
@@ -225,6 +225,7 @@ enum err backup_inspect_migration(struct cli *s,
 enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
 {
     static uint8_t chunk[LIMIT_BACKUP_READ];
+    PROGRESS_SCOPED progress = { .s = s, .what = "Uploading", .total = progress_file_size(in->fd) };
     uint64_t offset = 0;
     ssize_t n = 0;
     while ((n = pread(in->fd, chunk, sizeof(chunk), (off_t)offset)) > 0) {
@@ -237,6 +238,7 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
         backup_line_data(&l, "data", bytes_of(chunk, (size_t)n));
         TRY(admin_socket_ask_at(s, fd, &l.m, &r));
         offset += (uint64_t)n;
+        (void)progress_show(&progress, offset);
     }
     return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "the backup cannot be read: %s", strerror(errno));
 }

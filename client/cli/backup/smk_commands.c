@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* smk backup, restore, list and delete; and what destroys an SMK. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -86,6 +87,11 @@ static void add_json(json_t *rows, const struct shown *x)
                         "cluster_id", x->cluster_id));
 }
 
+static int by_slot(const void *a, const void *b)
+{
+    return strverscmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 static void show(struct cli *s, const struct buf *all)
 {
     static struct shown shown[LIMIT_SMK_SLOTS];
@@ -104,9 +110,14 @@ static void show(struct cli *s, const struct buf *all)
         row[3] = x->time;
         row[4] = x->whole ? "whole" : "CHANGED since it was made, or of another release";
     }
+    if (output_is_terminal(s)) {
+        static const char *const head[COLUMNS] = { "SLOT", "LABEL", "CLUSTER", "TIME", "STATE" };
+        memcpy(cells, head, sizeof(head));
+        qsort(cells + COLUMNS, n, sizeof(head), by_slot);
+    }
     if (s->options.json) {
         output_json(s, json_pack("{s:b,s:O}", "ok", 1, "rows", rows));
-    } else if (n > 0) {
+    } else if (n > 0 || output_is_terminal(s)) {
         output_table(s, cells, COLUMNS, n + 1);
     }
     json_decref(rows);

@@ -7,8 +7,10 @@
 #include "base/syserr.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_source.h"
+#include "client/cli/progress.h"
 
 struct exporting {
+    struct progress progress; /* unused unless the output goes to a file */
     struct audit_source *from;
     FILE *out;
     struct cms_writer *cms; /* NULL: in the clear */
@@ -23,6 +25,9 @@ static enum err write_chunk(void *arg, struct bytes chunk)
         return ERR_OK;
     }
     x->size += chunk.size;
+    if (x->progress.s != NULL) {
+        (void)progress_show(&x->progress, x->size);
+    }
     x->in_line = chunk.data[chunk.size - 1] != '\n';
     if (x->cms == NULL) {
         return fwrite(chunk.data, 1, chunk.size, x->out) == chunk.size ? ERR_OK : ERR_IO;
@@ -48,7 +53,9 @@ static enum err write_all(struct exporting *x, const struct keyfile_objects *to,
 {
     const struct cli_options *o = &x->from->s->options;
     TRY(o->encrypt_to != NULL ? cms_writer_open(to, x->out, &x->cms) : ERR_OK);
+    x->progress = (struct progress){ .s = o->out != NULL ? x->from->s : NULL, .what = "Exporting" };
     enum err e = o->all_members ? audit_source_members(x->from, copy_member, x) : copy_member(x);
+    progress_end(&x->progress);
     *usable = e == ERR_OK || (o->all_members && x->from->unread && x->size > 0);
     if (*usable && x->cms != NULL && cms_writer_finish(x->cms) != ERR_OK) {
         *usable = false;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring create --count N: LABEL-1 .. LABEL-N behind one password of the CO, with one first
- * password for all or a file with a line for each. Asked in parts, each of which the daemon
- * does behind one login; what exists is left as it is, so the same line goes on where an
- * earlier one ended. */
+/* keyring create --count N: creates LABEL-1 to LABEL-N with one entry of the CO password, and with
+ * one initial password for all or a file with one per line. Each request creates a chunk under one
+ * login. Existing keyrings are skipped, so repeating the command resumes it. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -16,6 +15,7 @@
 #include "client/base/pb.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
+#include "client/cli/progress.h"
 #include "proto/role.h"
 
 #define PART 32u /* keyrings of one request */
@@ -33,6 +33,7 @@ struct batch {
     unsigned count, first; /* of this part, from 1 */
     unsigned made, there;
     bool dual;
+    struct progress progress;
     struct command_login co, set;
     struct cli_password co_password, password;
     struct secret lines; /* of --passwords; each ends with a zero */
@@ -62,13 +63,14 @@ static enum err take_count(struct batch *b)
     const unsigned long n = strtoul(s->options.count, &end, 10);
     if (s->options.count[0] < '1' || s->options.count[0] > '9' || *end != '\0' ||
         n > LIMIT_KEYRINGS) {
-        return cli_error(s, ERR_USAGE, "--count: '%s' is no number from 1 to %u", s->options.count,
-                         LIMIT_KEYRINGS);
+        return cli_error(s, ERR_USAGE, "keyring create: invalid --count '%s'; use 1 to %u",
+                         s->options.count, LIMIT_KEYRINGS);
     }
     b->count = (unsigned)n;
     if ((unsigned)snprintf(b->label[0], sizeof(b->label[0]), "%s-%u", s->argument[0], b->count) >
         LIMIT_LABEL) {
-        return cli_error(s, ERR_USAGE, "'%s-%u' is too long: a label has at most %u bytes",
+        return cli_error(s, ERR_USAGE,
+                         "keyring create: label '%s-%u' is too long: a label has at most %u bytes",
                          s->argument[0], b->count, LIMIT_LABEL);
     }
     return ERR_OK;
@@ -89,10 +91,11 @@ static enum err take_lines(struct batch *b, struct bytes text)
         lines += ends || i + 1 == text.size ? 1 : 0;
     }
     b->line = (const char *)b->lines.data;
-    return lines == b->count
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "%s has %u lines, not one for each of %u keyrings",
-                           s->options.passwords, lines, b->count);
+    return lines == b->count ? ERR_OK
+                             : cli_error(s, ERR_USAGE,
+                                         "keyring create: %s has %u lines, but needs one password "
+                                         "for each of %u keyrings",
+                                         s->options.passwords, lines, b->count);
 }
 
 static enum err read_lines(struct batch *b)
@@ -101,7 +104,8 @@ static enum err read_lines(struct batch *b)
     struct stat info;
     const char *path = b->s->options.passwords;
     if (stat(path, &info) == 0 && !file_is_private(&info)) {
-        return cli_error(b->s, ERR_USAGE, "%s: others may read it; chmod 0600 it", path);
+        return cli_error(b->s, ERR_USAGE,
+                         "cannot use password file %s: others may read it; chmod 0600 it", path);
     }
     enum err e = cli_file_text(b->s, path, FILE_LIMIT, &text);
     if (e == ERR_OK) {
@@ -122,7 +126,8 @@ static enum err next_password(struct batch *b)
     b->line += size + 1;
     size -= size > 0 && line[size - 1] == '\r' ? 1 : 0;
     if (size < LIMIT_PASSWORD_MIN || size > LIMIT_PASSWORD) {
-        return cli_error(b->s, ERR_PIN_LENGTH, "%s: a new password has %u to %u bytes",
+        return cli_error(b->s, ERR_PIN_LENGTH,
+                         "keyring create: every password in %s must have %u to %u bytes",
                          b->s->options.passwords, LIMIT_PASSWORD_MIN, LIMIT_PASSWORD);
     }
     memcpy(b->password.data, line, size);
@@ -196,14 +201,16 @@ static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned c
     const unsigned made = (unsigned)number_of(r, "made");
     b->made += made;
     if (problem != NULL) {
-        return cli_error(
-            b->s, err_from_wire((unsigned)number_of(r, "error")),
-            "%u keyrings are made, whole; then: %s: %s. The same command goes on from there",
-            b->made, err_text(err_from_wire((unsigned)number_of(r, "error"))),
-            problem->text == NULL ? "" : problem->text);
+        return cli_error(b->s, err_from_wire((unsigned)number_of(r, "error")),
+                         "keyring create stopped after creating %u keyrings: %s: %s. Run the same "
+                         "command again to resume",
+                         b->made, err_text(err_from_wire((unsigned)number_of(r, "error"))),
+                         problem->text == NULL ? "" : problem->text);
     }
     b->there += count - made;
-    (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->there, b->count);
+    if (!progress_show(&b->progress, b->made + b->there)) {
+        (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->there, b->count);
+    }
     return ERR_OK;
 }
 
@@ -238,9 +245,9 @@ static enum err ask_part(struct batch *b, unsigned count)
     request.envelopes = b->envelope_at;
     const enum err e = admin_socket_ask(b->s, &request, &r);
     if (e == ERR_UNSUPPORTED) {
-        return cli_error(
-            b->s, e,
-            "this member's release makes one keyring at a time: update it, or leave --count away");
+        return cli_error(b->s, e,
+                         "keyring create: this member's release does not support --count; upgrade "
+                         "it, or omit --count");
     }
     TRY(e);
     return take_part(b, &r, count);
@@ -288,10 +295,14 @@ static void show(const struct batch *b)
 static enum err make_all(struct batch *b)
 {
     TRY(prepare(b));
+    b->progress =
+        (struct progress){ .s = b->s, .what = "Creating", .unit = "keyrings", .total = b->count };
+    (void)progress_show(&b->progress, 0);
     for (b->first = 1; b->first <= b->count; b->first += PART) {
         const unsigned left = b->count - b->first + 1;
         TRY(ask_part(b, left < PART ? left : PART));
     }
+    progress_end(&b->progress);
     show(b);
     return ERR_OK;
 }

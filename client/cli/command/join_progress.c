@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What comes after a join: the cluster's state moves to the new member, which takes as
- * long as there is much of it. Shown on standard error meanwhile. */
+/* Follows the state transfer to a member that has joined, which takes longer the more the cluster
+ * stores, and reports its progress on standard error. */
 #include <poll.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "admin.pb-c.h"
 #include "base/clock.h"
 #include "client/cli/internal.h"
+#include "client/cli/progress.h"
 
 #define POLL_MS 300
 #define REPORT_MS 10000u /* where standard error is no terminal: a line each */
 #define STANDSTILL_MS 120000u
 
 struct arrival {
+    struct progress progress;
     uint64_t bytes, size;
     uint64_t moved_ms, reported_ms; /* when the bytes last changed, and when they were last shown */
 };
@@ -26,14 +27,13 @@ static uint64_t number_of(const struct cli_reply *r, const char *name)
 
 static void report(struct cli *s, struct arrival *a, uint64_t now_ms)
 {
-    const bool terminal = isatty(fileno(s->err)) == 1;
-    if (!terminal && now_ms - a->reported_ms < REPORT_MS) {
+    a->progress.total = a->size;
+    if (progress_show(&a->progress, a->bytes) || now_ms - a->reported_ms < REPORT_MS) {
         return;
     }
     a->reported_ms = now_ms;
-    (void)fprintf(s->err, "%sjoined; its state is on its way: %llu of %llu MiB%s",
-                  terminal ? "\r" : "", (unsigned long long)(a->bytes >> 20),
-                  (unsigned long long)(a->size >> 20), terminal ? "" : "\n");
+    (void)fprintf(s->err, "joined; receiving the cluster's state: %llu of %llu MiB\n",
+                  (unsigned long long)(a->bytes >> 20), (unsigned long long)(a->size >> 20));
     (void)fflush(s->err);
 }
 
@@ -58,27 +58,30 @@ static enum err look(struct cli *s, const struct cli_reply *r, struct arrival *a
     if (now_ms - a->moved_ms > STANDSTILL_MS) {
         const Ringkeep__AdminField *why = admin_socket_field(r, "trouble");
         return cli_error(s, ERR_LAGGING,
-                         "joined, but nothing of its state has come for two minutes; it is tried "
-                         "on: see ringkeep status%s%s",
-                         why != NULL && why->text[0] != '\0' ? "; the last trouble: " : "",
+                         "the member joined, but its state transfer has stalled for two minutes; "
+                         "it keeps retrying, see 'ringkeep status'%s%s",
+                         why != NULL && why->text[0] != '\0' ? "; the last problem: " : "",
                          why != NULL ? why->text : "");
     }
     report(s, a, now_ms);
     return ERR_OK;
 }
 
-enum err arrival_follow(struct cli *s, struct cli_reply *r)
+static enum err follow(struct cli *s, struct cli_reply *r, struct arrival *a)
 {
-    struct arrival a = { .reported_ms = clock_mono_ms(clock_system()) };
-    bool waited = false;
     while (admin_socket_field(r, "arrived_bytes") != NULL) {
-        TRY(look(s, r, &a));
+        TRY(look(s, r, a));
         (void)poll(NULL, 0, POLL_MS);
         TRY(ask(s, r));
-        waited = true;
-    }
-    if (waited && isatty(fileno(s->err)) == 1) {
-        (void)fputc('\n', s->err);
     }
     return ERR_OK;
+}
+
+enum err arrival_follow(struct cli *s, struct cli_reply *r)
+{
+    struct arrival a = { .progress = { .s = s, .what = "Receiving the cluster's state" },
+                         .reported_ms = clock_mono_ms(clock_system()) };
+    const enum err e = follow(s, r, &a);
+    progress_end(&a.progress);
+    return e;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles of a keyring through libringkeep: passwords changed, roles made, reset,
- * removed, listed. */
+/* Commands for a keyring's roles: change a password, and create, reset, remove or list roles. */
+#include <stdlib.h>
 #include <string.h>
 
 #include <jansson.h>
@@ -17,6 +17,39 @@ static unsigned flags_of(const struct cli *s)
     return s->options.end_sessions ? RINGKEEP_END_SESSIONS : 0;
 }
 
+/* A keyring accepts no keys until its initial password has been changed. */
+static bool is_unused(struct ringkeep_client *c, const uint8_t id[ID_SIZE])
+{
+    struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
+    size_t count = 0;
+    bool unused = false;
+    if (slots != NULL && ringkeep_slots(c, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count) == ERR_OK) {
+        for (size_t i = 0; i < count && i < LIMIT_ASSIGNMENTS_PER_CLIENT; i++) {
+            unused = unused || (memcmp(slots[i].keyring_id, id, ID_SIZE) == 0 && !slots[i].active);
+        }
+    }
+    free(slots);
+    return unused;
+}
+
+static bool note_object(void *arg, const struct ringkeep_object *o)
+{
+    (void)o;
+    *(bool *)arg = true;
+    return false;
+}
+
+/* False if that is uncertain, as for the KRSO, who does not see private objects. */
+static bool is_empty(struct ringkeep_client *c,
+                     const uint8_t id[ID_SIZE],
+                     unsigned role,
+                     const struct cli_password *p)
+{
+    bool found = false;
+    return role != ROLE_KRSO && ringkeep_login(c, id, role, p->data, p->size) == ERR_OK &&
+           ringkeep_list(c, id, false, note_object, &found) == ERR_OK && !found;
+}
+
 enum err cli_keyring_passwd(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -27,20 +60,25 @@ enum err cli_keyring_passwd(struct cli *s)
     TRY(client_use_role(s, ROLE_KRCO, &role));
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[0], id));
-    TRY(password_get(s, "", "present keyring password", false, &before));
+    TRY(password_get(s, "", "Current keyring password", false, &before));
     TRY(password_get(s, "new", "keyring password", true, &after));
+    const bool unused = is_unused(c, id);
     const enum err e = (enum err)ringkeep_change_password(c, id, role, before.data, before.size,
                                                           after.data, after.size, flags_of(s));
     if (e == ERR_REFUSED) {
-        return cli_error(s, e, "password: %s; the new one must be another one than the present",
-                         err_text(e));
+        return cli_error(s, e,
+                         "cannot change the password of keyring %s: the new password must differ "
+                         "from the current one",
+                         s->argument[0]);
     }
     if (e != ERR_OK) {
         return attempts_fail(s, c, id, role, e, "password");
     }
-    (void)fprintf(s->err, "ringkeep: keys made before this change stay at risk where others knew "
-                          "the old password and have a "
-                          "copy of the cluster's data; only a new keyring cures that\n");
+    if (!unused && !is_empty(c, id, role, &after)) {
+        (void)fprintf(s->err, "ringkeep: note: existing keys stay at risk from anyone who has both "
+                              "the old password and a copy of the cluster's data; if that password "
+                              "was compromised, create a new keyring\n");
+    }
     client_use_ok(s);
     return ERR_OK;
 }
@@ -63,7 +101,7 @@ static enum err take_role(struct cli *s, unsigned least, unsigned *role)
     *role = role_find(s->argument[1]);
     return *role >= least && *role <= ROLE_CU
                ? ERR_OK
-               : cli_error(s, ERR_USAGE, "'%s': give %slco or cu", s->argument[1],
+               : cli_error(s, ERR_USAGE, "invalid role '%s'; use %slco or cu", s->argument[1],
                            least == ROLE_KRCO ? "krco, " : "");
 }
 
@@ -77,7 +115,7 @@ enum err cli_role_set(struct cli *s)
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[0], id));
     TRY(login_above(s, c, id, role));
-    TRY(password_get(s, "new", "first password of the role", true, &fresh));
+    TRY(password_get(s, "new", "initial password of the role", true, &fresh));
     const enum err e =
         (enum err)ringkeep_set_role(c, id, role, fresh.data, fresh.size, flags_of(s));
     if (e != ERR_OK) {
@@ -139,6 +177,18 @@ static void show_text(struct cli *s, const struct ringkeep_role *r)
                   r->resettable ? "" : "  no reset");
 }
 
+#define ROLE_COLUMNS "%-4s  %-24s  %-13s  %-8s  %s\n"
+
+static void show_on_terminal(struct cli *s, const struct ringkeep_role *r)
+{
+    char attempts[16], wait[24];
+    (void)snprintf(attempts, sizeof(attempts), "%u", r->tries_left);
+    (void)snprintf(wait, sizeof(wait), "%llu", (unsigned long long)r->wait_s);
+    (void)fprintf(s->out, ROLE_COLUMNS, role_name(r->role),
+                  !r->locked && r->wait_s > 0 ? "delayed" : state_of(r), attempts, wait,
+                  r->resettable ? "possible" : "no reset");
+}
+
 static json_t *row_json(const struct ringkeep_role *r)
 {
     return json_pack("{ss ss sb sb sb si sI}", "role", role_name(r->role), "state", state_of(r),
@@ -159,10 +209,16 @@ enum err cli_role_list(struct cli *s)
     if (e != ERR_OK) {
         return client_use_fail(s, e, "role list");
     }
+    const bool terminal = !s->options.json && output_is_terminal(s);
+    if (terminal) {
+        (void)fprintf(s->out, ROLE_COLUMNS, "ROLE", "STATE", "ATTEMPTS LEFT", "WAIT (S)", "RESET");
+    }
     json_t *rows = json_array();
     for (size_t i = 0; i < count && i < ROLE_ROWS; i++) {
         (void)json_array_append_new(rows, row_json(&row[i]));
-        if (!s->options.json) {
+        if (terminal) {
+            show_on_terminal(s, &row[i]);
+        } else if (!s->options.json) {
             show_text(s, &row[i]);
         }
     }

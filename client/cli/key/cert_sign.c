@@ -119,17 +119,22 @@ enum err cli_cert_sign(struct cli *s)
     uint8_t keyring_id[ID_SIZE];
     struct way way;
     if (s->options.in == NULL) {
-        return cli_error(s, ERR_USAGE, "--in FILE is the certificate that OpenSSL drafted");
+        return cli_error(s, ERR_USAGE,
+                         "cert sign requires --in FILE, a draft certificate from OpenSSL");
     }
     TRY(cli_file_read(s, s->options.in, X509_SIGN_FILE, &file));
     TRY(key_use_keyring(s, &c, keyring_id));
     TRY(key_match_one(s, c, keyring_id, &m));
     if (!find_way(buf_bytes(&m.attributes), &way)) {
-        return cli_error(s, ERR_KEY_TYPE, "'%s' is no key that signs certificates", s->argument[1]);
+        return cli_error(s, ERR_KEY_TYPE,
+                         "cert sign: the type of key '%s' cannot sign certificates",
+                         s->argument[1]);
     }
     if (x509_sign_begin(buf_bytes(&file), bytes_of(way.der, way.size), &draft, &body) != ERR_OK) {
-        return cli_error(s, ERR_DATA_INVALID,
-                         "%s: is no certificate: 'openssl x509 -new' drafts one", s->options.in);
+        return cli_error(
+            s, ERR_DATA_INVALID,
+            "cert sign: %s is not a certificate; create a draft with 'openssl x509 -new'",
+            s->options.in);
     }
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));

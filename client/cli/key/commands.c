@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings and their keys through libringkeep. */
+/* The commands `slots`, `key list` and `key destroy`. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +8,6 @@
 
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
-#include "client/cli/key/template.h"
 
 /* -- slots and passwords ------------------------------------------------------------------ */
 
@@ -43,6 +42,31 @@ static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t 
     }
 }
 
+static int by_label(const void *a, const void *b)
+{
+    const struct ringkeep_slot *one = a, *two = b;
+    const int order = strverscmp(one->label, two->label);
+    return order != 0 ? order : (one->slot > two->slot) - (one->slot < two->slot);
+}
+
+static void show_slots_on_terminal(struct cli *s, struct ringkeep_slot *slots, size_t count)
+{
+    char hex[2 * ID_SIZE + 1];
+    int width = (int)strlen("LABEL");
+    qsort(slots, count, sizeof(*slots), by_label);
+    for (size_t i = 0; i < count; i++) {
+        output_clean(slots[i].label);
+        width = (int)strlen(slots[i].label) > width ? (int)strlen(slots[i].label) : width;
+    }
+    (void)fprintf(s->out, "%-*s  %-8s  %-32s  STATE\n", width, "LABEL", "SLOT", "KEYRING ID");
+    for (size_t i = 0; i < count; i++) {
+        (void)fprintf(s->out, "%-*s  %-8llu  %s  %s\n", width, slots[i].label,
+                      (unsigned long long)slots[i].slot,
+                      hex_from(bytes_of(slots[i].keyring_id, ID_SIZE), hex),
+                      slots[i].active ? "active" : "initial password not changed");
+    }
+}
+
 enum err cli_slots(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -53,9 +77,11 @@ enum err cli_slots(struct cli *s)
         return ERR_NOMEM;
     }
     const enum err e = (enum err)ringkeep_slots(c, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count);
-    if (e == ERR_OK) {
-        show_slots(s, slots,
-                   count < LIMIT_ASSIGNMENTS_PER_CLIENT ? count : LIMIT_ASSIGNMENTS_PER_CLIENT);
+    count = count < LIMIT_ASSIGNMENTS_PER_CLIENT ? count : LIMIT_ASSIGNMENTS_PER_CLIENT;
+    if (e == ERR_OK && !s->options.json && output_is_terminal(s)) {
+        show_slots_on_terminal(s, slots, count);
+    } else if (e == ERR_OK) {
+        show_slots(s, slots, count);
     }
     free(slots);
     return e == ERR_OK ? e : client_use_fail(s, e, "slots");
@@ -76,24 +102,6 @@ enum err cli_key_list(struct cli *s)
         (enum err)ringkeep_list(c, id, s->options.linearizable, key_listing_object, &l);
     key_listing_end(&l, e == ERR_OK);
     return e == ERR_OK ? e : client_use_fail(s, e, "key list");
-}
-
-enum err cli_key_generate(struct cli *s)
-{
-    CLIENT_SCOPED *c = NULL;
-    BUF_SCOPED private = { 0 };
-    BUF_SCOPED public = { 0 };
-    uint8_t id[ID_SIZE];
-    uint64_t mechanism = 0;
-    struct key_listing l = { .s = s };
-    TRY(key_template_make(s, &mechanism, &private, &public));
-    TRY(key_use_keyring(s, &c, id));
-    l.rows = s->options.json ? json_array() : NULL;
-    const enum err e =
-        (enum err)ringkeep_generate(c, id, mechanism, private.data, private.size, public.data,
-                                    public.size, true, key_listing_object, &l);
-    key_listing_end(&l, e == ERR_OK);
-    return e == ERR_OK ? e : client_use_fail(s, e, "key generate");
 }
 
 /* -- one object by name --------------------------------------------------------------------------
@@ -135,10 +143,10 @@ static bool is_one_key(const json_t *rows)
 static enum err say_several(struct cli *s, const json_t *rows)
 {
     char list[KEY_NAMES];
-    return cli_error(
-        s, ERR_USAGE,
-        "'%s' stands for several keys, and nothing was destroyed: give the object id of one: %s",
-        s->argument[1], key_match_names(rows, list));
+    return cli_error(s, ERR_USAGE,
+                     "key destroy: '%s' matches several keys, so nothing was destroyed; select one "
+                     "by its object id: %s",
+                     s->argument[1], key_match_names(rows, list));
 }
 
 static enum err destroy_one(struct cli *s,

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/template.h"
+#include "client/cli/key/type.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -68,8 +69,8 @@ enum err key_file_read(struct cli *s, const char *path, struct secret *out)
     }
     return out->size <= KEY_FILE_MAX
                ? ERR_OK
-               : cli_error(s, ERR_TOO_LARGE, "%s: larger than %u bytes: no file of keys", path,
-                           KEY_FILE_MAX);
+               : cli_error(s, ERR_TOO_LARGE, "cannot import %s: a key file has at most %u bytes",
+                           path, KEY_FILE_MAX);
 }
 
 enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
@@ -242,9 +243,10 @@ static enum err plan_content(struct import *im, bool keys)
     const struct keyfile *f = &im->content;
     const struct keyfile_item *first = find_lead(f, keys);
     if (first == NULL) {
-        return cli_error(im->s, ERR_DATA_INVALID, "%s: %s", im->s->argument[1],
-                         keys ? "has certificates, but no key: 'ringkeep cert import' takes them"
-                              : "has no certificate: 'ringkeep key import' takes keys");
+        return cli_error(
+            im->s, ERR_DATA_INVALID, "%s: %s", im->s->argument[1],
+            keys ? "the file has certificates, but no key; use 'ringkeep cert import'"
+                 : "the file has no certificate; to import keys, use 'ringkeep key import'");
     }
     for (size_t i = 0; i < f->count; i++) {
         TRY(plan_item(im, &f->item[i], keys, memcmp(f->item[i].id, first->id, KEYFILE_ID) == 0));
@@ -281,7 +283,7 @@ static enum err read_sized(struct import *im, size_t size)
     TRY(key_file_read(s, s->argument[1], &im->file));
     if (im->file.size != size && !from_hex(&im->file, size)) {
         return cli_error(s, ERR_DATA_INVALID,
-                         "%s: has neither %zu bytes nor as many in hex, as --type says",
+                         "cannot import %s: --type requires exactly %zu bytes, raw or in hex",
                          s->argument[1], size);
     }
     return ERR_OK;
@@ -370,8 +372,10 @@ static enum err check_present(struct import *im,
         if ((p->there && p->class != CKO_PUBLIC_KEY && p->class != CKO_CERTIFICATE) ||
             (i + 1 == im->count && fresh == 0)) {
             (void)!template_get(buf_bytes(&p->list), CKA_ID, &id);
-            return cli_error(im->s, ERR_EXISTS, "the keyring has it already, with the id %s",
-                             id.size <= 64 ? hex_from(id, hex) : "");
+            return cli_error(
+                im->s, ERR_EXISTS,
+                "cannot import: the keyring already contains this object, with CKA_ID %s",
+                id.size <= 64 ? hex_from(id, hex) : "");
         }
     }
     return ERR_OK;
@@ -419,7 +423,7 @@ enum err cli_key_import(struct cli *s)
 {
     IMPORT_SCOPED im = { .s = s };
     x509_keyfile_guard();
-    const struct pqc_row *set = s->options.type == NULL ? NULL : key_template_set(s->options.type);
+    const struct pqc_row *set = s->options.type == NULL ? NULL : key_type_pqc(s->options.type);
     if (set != NULL) {
         TRY(plan_seed(&im, set));
     } else if (s->options.type != NULL) {
@@ -501,7 +505,8 @@ enum err cli_key_public(struct cli *s)
     TRY(key_match_one(s, c, keyring_id, &m));
     const enum err e = public_pem(buf_bytes(&m.attributes), &pem);
     if (e != ERR_OK) {
-        return cli_error(s, e, "'%s' is no public key: 'ringkeep key list' shows which are",
+        return cli_error(s, e,
+                         "key export-public: '%s' is not a public key; see 'ringkeep key list'",
                          s->argument[1]);
     }
     if (s->options.out != NULL) {

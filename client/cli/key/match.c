@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Objects of a keyring by name, and as lines (match.h). */
+/* Finds a keyring's objects by name, and prints them. */
 #include "client/cli/key/match.h"
 
 #include <string.h>
@@ -8,6 +8,8 @@
 #include <jansson.h>
 #include <p11-kit/pkcs11.h>
 
+#include "client/cli/format.h"
+#include "client/cli/key/type.h"
 #include "proto/key/template.h"
 
 static const char *class_name(uint64_t class)
@@ -53,10 +55,15 @@ static void last_use(const struct ringkeep_use_count *use, char out[32])
     }
 }
 
+static bool counts_uses(const struct key_listing *l)
+{
+    return l->uses != NULL && l->uses->counted;
+}
+
 static void show_uses(const struct key_listing *l, const struct ringkeep_object *o, json_t *row)
 {
     char last[32];
-    if (l->uses == NULL || !l->uses->counted) {
+    if (!counts_uses(l)) {
         return;
     }
     const struct ringkeep_use_count use = key_uses_of(l->uses, o->object_id);
@@ -67,6 +74,50 @@ static void show_uses(const struct key_listing *l, const struct ringkeep_object 
     }
     (void)json_object_set_new(row, "uses", json_integer((json_int_t)use.count));
     (void)json_object_set_new(row, "last_use", use.count == 0 ? json_null() : json_string(last));
+}
+
+/* The widths are fixed so that rows can be printed as they arrive, in constant memory. */
+#define KEY_COLUMNS "%-20s  %-11s  %-18s  %4s  %-32s  "
+#define USE_COLUMNS "%8s  %-23s  "
+
+/* Before the first row: chooses the layout, and prints the header on a terminal. */
+static void begin_layout(struct key_listing *l)
+{
+    if (l->layout != KEY_LAYOUT_UNKNOWN) {
+        return;
+    }
+    l->layout = output_is_terminal(l->s) ? KEY_LAYOUT_TERMINAL : KEY_LAYOUT_PIPE;
+    if (l->layout == KEY_LAYOUT_TERMINAL) {
+        (void)fprintf(l->s->out, KEY_COLUMNS, "LABEL", "CLASS", "TYPE", "BITS", "OBJECT ID");
+        if (counts_uses(l)) {
+            (void)fprintf(l->s->out, USE_COLUMNS, "USES", "LAST USE");
+        }
+        (void)fputs("CKA_ID\n", l->s->out);
+    }
+}
+
+static void show_on_terminal(const struct key_listing *l,
+                             const struct ringkeep_object *o,
+                             const char *class,
+                             const char *label,
+                             const char *id)
+{
+    char object_id[2 * ID_SIZE + 1], number[24] = "-", last[FORMAT_TIME_SIZE] = "never";
+    const struct key_type type = key_type_of(bytes_of(o->attributes, o->attributes_size));
+    if (type.bits > 0) {
+        (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)type.bits);
+    }
+    (void)fprintf(l->s->out, KEY_COLUMNS, label[0] == '\0' ? "-" : label, class, type.name, number,
+                  hex_from(bytes_of(o->object_id, ID_SIZE), object_id));
+    if (counts_uses(l)) {
+        const struct ringkeep_use_count use = key_uses_of(l->uses, o->object_id);
+        if (use.count > 0) {
+            format_time(use.last_s, last);
+        }
+        (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)use.count);
+        (void)fprintf(l->s->out, USE_COLUMNS, number, last);
+    }
+    (void)fputs(id[0] == '\0' ? "-" : id, l->s->out);
 }
 
 bool key_listing_object(void *arg, const struct ringkeep_object *o)
@@ -80,8 +131,14 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     text_attribute(list, CKA_LABEL, label);
     hex_attribute(list, CKA_ID, id);
     if (l->rows == NULL) {
-        (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, class_name(class), label, id);
-        show_uses(l, o, NULL);
+        begin_layout(l);
+        if (l->layout == KEY_LAYOUT_TERMINAL) {
+            show_on_terminal(l, o, class_name(class), label, id);
+        } else {
+            (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, class_name(class), label,
+                          id);
+            show_uses(l, o, NULL);
+        }
         (void)fputc('\n', l->s->out);
         return !l->streams || ferror(l->s->out) == 0;
     }
@@ -104,6 +161,9 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
 void key_listing_end(struct key_listing *l, bool good)
 {
     if (l->rows == NULL) {
+        if (good && l->streams) {
+            begin_layout(l); /* an empty keyring still gets the header */
+        }
         return;
     }
     json_t *object = json_object();
@@ -244,8 +304,8 @@ static bool take_unlisted(struct key_match *m)
 
 enum err key_match_none(struct cli *s, const char *name)
 {
-    return cli_error(s, ERR_NOTFOUND,
-                     "no object '%s' in this keyring: 'ringkeep key list' shows them", name);
+    return cli_error(s, ERR_NOTFOUND, "no object '%s' in this keyring; see 'ringkeep key list'",
+                     name);
 }
 
 enum err key_match_find(struct cli *s,
@@ -292,8 +352,8 @@ enum err key_match_one(struct cli *s,
     m->rows = json_array();
     enum err e = m->rows == NULL ? ERR_NOMEM : key_match_find(s, c, id, m);
     if (e == ERR_OK && m->count > 1) {
-        e = cli_error(s, ERR_USAGE, "'%s' names several keys: give an object id: %s", m->name,
-                      key_match_names(m->rows, names));
+        e = cli_error(s, ERR_USAGE, "'%s' names several keys; select one by its object id: %s",
+                      m->name, key_match_names(m->rows, names));
     }
     json_decref(m->rows);
     m->rows = NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the verbs of keys share: a keyring opened with its login, objects found by what
- * people call them, and shown. */
+/* Shared by the key commands: opens a keyring and logs in, finds objects by label or id, and prints
+ * them. */
 #ifndef RINGKEEP_CLIENT_CLI_KEY_MATCH_H
 #define RINGKEEP_CLIENT_CLI_KEY_MATCH_H
 
@@ -52,6 +52,11 @@ struct key_listing {
     json_t *rows;                /* --json */
     const struct key_uses *uses; /* NULL: not shown */
     bool streams;                /* --json: rows are printed as they come once there are many */
+    enum {
+        KEY_LAYOUT_UNKNOWN,
+        KEY_LAYOUT_PIPE,
+        KEY_LAYOUT_TERMINAL
+    } layout; /* set by the first row */
 };
 /* ringkeep_object_cb */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);

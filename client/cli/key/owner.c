@@ -79,14 +79,14 @@ enum err cli_key_assign(struct cli *s)
         fresh.size = password_text(bytes_of(given.data, given.size), fresh.data);
         if (fresh.size == 0) { /* which would take the key's data away */
             return cli_error(s, ERR_PIN_LENGTH,
-                             "%s: holds line ends and no secret: write the key's new data into it",
+                             "key assign: %s contains only line endings; write the new "
+                             "authorization data into it",
                              s->options.new_key_secret_file);
         }
     } else if (s->options.key_secret_file == NULL) {
-        return cli_error(
-            s, ERR_USAGE,
-            "--new-key-secret-file FILE holds the key's new data; with --key-secret-file "
-            "alone the key goes back to the pool");
+        return cli_error(s, ERR_USAGE,
+                         "key assign requires --new-key-secret-file FILE to set authorization "
+                         "data, or --key-secret-file FILE alone to remove it");
     }
     TRY(begin(s, CKO_PRIVATE_KEY, &c, keyring_id, object_id));
     TRY(key_owner_authorize(s, c, keyring_id, &k));
@@ -102,7 +102,9 @@ enum err cli_key_authorize(struct cli *s)
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
     struct key_owned k = { .key = { .object_id = object_id } };
     if (s->options.key_secret_file == NULL) {
-        return cli_error(s, ERR_USAGE, "--key-secret-file FILE holds the key's data");
+        return cli_error(
+            s, ERR_USAGE,
+            "key authorize requires --key-secret-file FILE with the key's authorization data");
     }
     TRY(begin(s, CKO_PRIVATE_KEY, &c, keyring_id, object_id));
     TRY(key_owner_authorize(s, c, keyring_id, &k));

@@ -19,9 +19,8 @@ static enum err secret_template(struct cli *s, struct buf *list)
     }
     return size == 32
                ? key_template_begin(s, list, CKO_SECRET_KEY, type)
-               : cli_error(
-                     s, ERR_USAGE,
-                     "--type takes aes:256 or hmac:256 here: ML-KEM makes secrets of 256 bits");
+               : cli_error(s, ERR_USAGE,
+                           "ML-KEM produces 256-bit secrets; use --type aes:256 or hmac:256");
 }
 
 static enum err find_one(struct cli *s,
@@ -98,7 +97,7 @@ enum err cli_key_encapsulate(struct cli *s)
     BUF_SCOPED list = { 0 };
     uint8_t keyring_id[ID_SIZE];
     if (s->options.out == NULL) {
-        return cli_error(s, ERR_USAGE, "--out FILE takes what the other side needs");
+        return cli_error(s, ERR_USAGE, "key encapsulate requires --out FILE for the ciphertext");
     }
     TRY(secret_template(s, &list));
     TRY(find_one(s, &c, keyring_id, &m));
@@ -118,8 +117,9 @@ enum err cli_key_decapsulate(struct cli *s)
     uint8_t keyring_id[ID_SIZE];
     struct key_listing l = { .s = s };
     if (s->options.in == NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "--in FILE is what 'ringkeep key encapsulate' made at the other side");
+        return cli_error(
+            s, ERR_USAGE,
+            "key decapsulate requires --in FILE, the ciphertext from 'ringkeep key encapsulate'");
     }
     TRY(secret_template(s, &list));
     TRY(cli_file_read(s, s->options.in, LIMIT_ENCAPSULATED, &sent));

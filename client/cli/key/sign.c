@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files signed and verified. What fits one request is sent whole; of a larger file the
- * digest, where the mechanism makes one, or for a MAC all of it in parts. */
+/* Signs and verifies files. A file that fits one request is sent complete. For a larger one the CLI
+ * sends the digest if the mechanism hashes, or the file in chunks for a MAC. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -15,12 +15,15 @@
 #include "client/cli/key/hash.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/progress.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
 struct use {
+    struct progress progress; /* of a file that is larger than one request */
+    uint64_t done;
     uint8_t keyring_id[ID_SIZE];
     struct key_match match;
     uint64_t mechanism;
@@ -77,8 +80,8 @@ static enum err find_mechanism(struct cli *s, uint64_t *out)
             return ERR_OK;
         }
     }
-    return cli_error(s, ERR_MECHANISM,
-                     "unknown mechanism '%s': docs/reference/mechanisms.md names them", name);
+    return cli_error(s, ERR_MECHANISM, "unknown mechanism '%s'; see docs/reference/mechanisms.md",
+                     name);
 }
 
 /* -- the file ---------------------------------------------------------------------------- */
@@ -94,7 +97,10 @@ static enum err hash_rest(const struct key_hash *h, struct use *u)
     while (e == ERR_OK && size == sizeof(chunk)) {
         e = file_read(u->file, chunk, sizeof(chunk), &size);
         digest_run_add(run, bytes_of(chunk, e == ERR_OK ? size : 0));
+        u->done += size;
+        (void)progress_show(&u->progress, u->done);
     }
+    progress_end(&u->progress);
     digest_run_end(run, digest);
     buf_clear(&u->data);
     u->mechanism = h->raw;
@@ -116,17 +122,19 @@ static enum err read_data(struct cli *s, struct use *u)
     if (size <= LIMIT_DATA) {
         return ERR_OK;
     }
+    u->progress =
+        (struct progress){ .s = s, .what = "Reading", .total = progress_file_size(u->file) };
+    u->done = size;
     if (!hashes && ringkeep_continues(u->mechanism)) {
         u->more = true;
         return ERR_OK;
     }
     if (!hashes) {
-        return cli_error(
-            s, ERR_TOO_LARGE,
-            "%s: larger than %u bytes, and this mechanism takes its data in one piece: "
-            "use one that hashes (ECDSA_SHA256, SHA256_RSA_PKCS, HASH_ML_DSA_SHA512), or sign a "
-            "digest of the file",
-            s->options.in, LIMIT_DATA);
+        return cli_error(s, ERR_TOO_LARGE,
+                         "%s is larger than %u bytes, the limit of a single-part mechanism; use a "
+                         "mechanism that hashes (ECDSA_SHA256, SHA256_RSA_PKCS, "
+                         "HASH_ML_DSA_SHA512), or sign a digest of the file",
+                         s->options.in, LIMIT_DATA);
     }
     return hash_rest(&h, u);
 }
@@ -134,7 +142,8 @@ static enum err read_data(struct cli *s, struct use *u)
 static enum err open_input(struct cli *s, struct use *u)
 {
     if (s->options.in == NULL) {
-        return cli_error(s, ERR_USAGE, "--in FILE says what (- is standard input)");
+        return cli_error(s, ERR_USAGE,
+                         "the input file is missing; use --in FILE, or --in - for standard input");
     }
     u->file =
         strcmp(s->options.in, "-") == 0 ? STDIN_FILENO : open(s->options.in, O_RDONLY | O_CLOEXEC);
@@ -182,7 +191,10 @@ static enum err send_parts(struct ringkeep_client *c,
                                     size, state));
         TRY(file_read(u->file, u->data.data, LIMIT_DATA, &size));
         u->data.size = size;
+        u->done += size;
+        (void)progress_show(&u->progress, u->done);
     }
+    progress_end(&u->progress);
     return ERR_OK;
 }
 
@@ -284,7 +296,8 @@ enum err cli_verify(struct cli *s)
     BUF_SCOPED signature = { 0 };
     USE_SCOPED u = { .file = -1, .match = { .class = { CKO_PUBLIC_KEY, CKO_SECRET_KEY } } };
     if (s->options.signature == NULL) {
-        return cli_error(s, ERR_USAGE, "--signature FILE is needed: what 'ringkeep sign' made");
+        return cli_error(s, ERR_USAGE,
+                         "verify requires --signature FILE, as written by 'ringkeep sign'");
     }
     TRY(cli_file_read(s, s->options.signature, LIMIT_SIGNATURE, &signature));
     TRY(begin_use(s, &c, &u));

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a new key may do and is called. Usage follows the type: RSA and EC keys
- * sign, RSA keys also decrypt, AES keys encrypt. */
+/* Builds the templates of new keys. The permitted uses follow from the type: RSA and EC keys sign,
+ * RSA keys also decrypt, and AES keys encrypt. */
 #include "client/cli/key/template.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "client/cli/internal.h"
+#include "client/cli/key/type.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -24,7 +24,8 @@ enum err key_template_names(struct cli *s, struct buf *list)
     if (s->options.id != NULL) {
         const size_t size = strlen(s->options.id) / 2;
         if (size == 0 || size > sizeof(id) || hex_to(s->options.id, id, size) != ERR_OK) {
-            return cli_error(s, ERR_USAGE, "--id takes 2 to 128 hex digits");
+            return cli_error(s, ERR_USAGE,
+                             "invalid --id: use an even number of hex digits, from 2 to 128");
         }
         TRY(template_put(list, CKA_ID, bytes_of(id, size)));
     }
@@ -94,53 +95,17 @@ static enum err make_rsa(
     return template_put(pub, CKA_PUBLIC_EXPONENT, bytes_of(exponent, sizeof(exponent)));
 }
 
-static const struct curve_row *find_curve(const char *name)
-{
-    size_t count = 0;
-    const struct curve_row *rows = curve_rows(&count);
-    for (size_t i = 0; i < count; i++) {
-        if (strcasecmp(rows[i].name, name) == 0) {
-            return &rows[i];
-        }
-    }
-    return NULL;
-}
-
-static enum err make_ec(
-    struct cli *s, const char *name, uint64_t *mechanism, struct buf *own, struct buf *pub)
+static enum err make_ec(struct cli *s,
+                        const struct curve_row *curve,
+                        uint64_t *mechanism,
+                        struct buf *own,
+                        struct buf *pub)
 {
     uint8_t params[CURVE_PARAMS_MAX];
-    const struct curve_row *curve = find_curve(name);
-    if (curve == NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "--type ec: takes P-256, P-384, P-521, secp256k1, brainpoolP256r1, "
-                         "brainpoolP384r1, brainpoolP512r1, Ed25519, Ed448, X25519 or X448");
-    }
     *mechanism = mechanism_generator(curve->key_type)->number;
     TRY(key_template_begin(s, own, CKO_PRIVATE_KEY, curve->key_type));
     TRY(key_template_begin(s, pub, CKO_PUBLIC_KEY, curve->key_type));
     return template_put(pub, CKA_EC_PARAMS, bytes_of(params, curve_params(curve, params)));
-}
-
-/* OpenSSL's name, with ':' where it has its second '-': ML-DSA-65 is ml-dsa:65. */
-static bool is_called(const char *name, const char *type)
-{
-    const char *second = strchr(strchr(name, '-') + 1, '-');
-    const size_t head = (size_t)(second - name);
-    return strncasecmp(name, type, head) == 0 && type[head] == ':' &&
-           strcasecmp(second + 1, type + head + 1) == 0;
-}
-
-const struct pqc_row *key_template_set(const char *type)
-{
-    size_t count = 0;
-    const struct pqc_row *rows = pqc_rows(&count);
-    for (size_t i = 0; i < count; i++) {
-        if (is_called(rows[i].name, type)) {
-            return &rows[i];
-        }
-    }
-    return NULL;
 }
 
 static enum err make_pqc(
@@ -159,47 +124,50 @@ static enum err make_aes(struct cli *s, unsigned long bits, uint64_t *mechanism,
     return template_put_u64(own, CKA_VALUE_LEN, bits / 8);
 }
 
-static unsigned long number_of(const char *text)
-{
-    char *end = NULL;
-    const unsigned long n = strtoul(text, &end, 10);
-    return *text == '\0' || *end != '\0' || n > 65536 ? 0 : n;
-}
-
 enum err key_template_make(struct cli *s,
                            uint64_t *mechanism,
                            struct buf *own,
                            struct buf *public_part)
 {
     const char *type = s->options.type == NULL ? "ec:P-256" : s->options.type;
-    if (strncmp(type, "ec:", 3) == 0) {
-        return make_ec(s, type + 3, mechanism, own, public_part);
+    const struct curve_row *curve = key_type_curve(type);
+    const struct pqc_row *set = key_type_pqc(type);
+    const unsigned long rsa = key_type_bits(type, "rsa"), aes = key_type_bits(type, "aes");
+    if (curve != NULL) {
+        return make_ec(s, curve, mechanism, own, public_part);
     }
-    const struct pqc_row *set = key_template_set(type);
     if (set != NULL) {
         return make_pqc(s, set, mechanism, own, public_part);
     }
-    const bool rsa = strncmp(type, "rsa:", 4) == 0, aes = strncmp(type, "aes:", 4) == 0;
-    const unsigned long bits = rsa || aes ? number_of(type + 4) : 0;
-    if (bits == 0 || bits % 8 != 0) {
-        return cli_error(s, ERR_USAGE,
-                         "--type takes rsa:BITS, ec:CURVE (P-256), aes:BITS, ml-dsa:44|65|87, "
-                         "ml-kem:512|768|1024 or "
-                         "slh-dsa:sha2-128s (shake, 192, 256, f)");
+    if (rsa > 0 || aes > 0) {
+        return rsa > 0 ? make_rsa(s, rsa, mechanism, own, public_part)
+                       : make_aes(s, aes, mechanism, own);
     }
-    return rsa ? make_rsa(s, bits, mechanism, own, public_part) : make_aes(s, bits, mechanism, own);
+    if (strncasecmp(type, "ec", 2) == 0) {
+        return cli_error(
+            s, ERR_USAGE,
+            "unknown curve in --type '%.64s'; use ec: with P-256, P-384, P-521, secp256k1, "
+            "brainpoolP256r1, brainpoolP384r1, brainpoolP512r1, Ed25519, Ed448, X25519 or X448",
+            type);
+    }
+    return cli_error(s, ERR_USAGE,
+                     "unknown key type '%.64s'; use rsa:BITS, ec:CURVE, ed25519, aes:BITS, "
+                     "ml-dsa:44|65|87, ml-kem:512|768|1024 or slh-dsa:sha2|shake-128|192|256 with "
+                     "s or f, as in slh-dsa:sha2-128s",
+                     type);
 }
 
 enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size)
 {
     const char *text = s->options.type;
-    const bool aes = strncmp(text, "aes:", 4) == 0, hmac = strncmp(text, "hmac:", 5) == 0;
-    const unsigned long bits = aes || hmac ? number_of(strchr(text, ':') + 1) : 0;
-    *type = aes ? CKK_AES : CKK_GENERIC_SECRET;
-    *size = bits / 8;
-    return bits > 0 && bits % 8 == 0
+    const unsigned long aes = key_type_bits(text, "aes");
+    *type = aes > 0 ? CKK_AES : CKK_GENERIC_SECRET;
+    *size = (aes > 0 ? aes : key_type_bits(text, "hmac")) / 8;
+    return *size > 0
                ? ERR_OK
-               : cli_error(s, ERR_USAGE,
-                           "--type takes aes:BITS or hmac:BITS for the bytes of a secret key, "
-                           "ml-dsa:65 and such for a seed; all other files say what they are");
+               : cli_error(
+                     s, ERR_USAGE,
+                     "invalid --type '%.64s'; use aes:BITS or hmac:BITS for a raw secret key, or a "
+                     "parameter set such as ml-dsa:65 for a seed. Other key files need no --type",
+                     text);
 }

@@ -18,9 +18,6 @@ enum err key_template_begin(struct cli *s,
                             uint64_t type) MUST_USE;
 /* --label and --id, where given. */
 enum err key_template_names(struct cli *s, struct buf *list) MUST_USE;
-/* --type of ML-KEM, ML-DSA or SLH-DSA, such as ml-dsa:65; NULL: none of them. */
-struct pqc_row;
-const struct pqc_row *key_template_set(const char *type);
 /* --type of a secret key that comes from a file. */
 enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size) MUST_USE;
 

@@ -58,16 +58,16 @@ enum err key_uses_ask(struct cli *s,
     unsigned silent = 0;
     const enum err e = (enum err)ringkeep_uses(c, keyring_id, add, out, &silent);
     if (e == ERR_POLICY) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: uses of this keyring's keys are not counted: its policy 63 is off\n");
+        (void)fprintf(s->err, "ringkeep: this keyring does not count key uses: keyring policy 63 "
+                              "(count_uses) is off\n");
         return ERR_OK;
     }
     TRY(e == ERR_OK ? e : client_use_fail(s, e, "use counts"));
     out->counted = true;
     if (silent > 0) {
         (void)fprintf(s->err,
-                      "ringkeep: %u of the members did not say how often they used these keys\n",
+                      "ringkeep: warning: the use counts are incomplete, because %u of the members "
+                      "did not answer\n",
                       silent);
     }
     merge(out);

@@ -689,7 +689,7 @@ Test(shell_key,
         strstr(err_text_said, "private key a3000000000000000000000000000000 'db', private key a4"),
         "%s", err_text_said);
     cr_expect_eq(run_key("destroy signing 03"), 2, "%s", err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "stands for several keys, and nothing was destroyed"),
+    cr_expect_not_null(strstr(err_text_said, "matches several keys, so nothing was destroyed"),
                        "%s", err_text_said);
     cr_expect_eq(f.object_count, OBJECTS, "a secret key and a private one are no pair");
     cr_assert_eq(run_key("destroy signing 01"), 0, "%s", err_text_said);

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key generate`. It first looks for a key with the same label, to warn or, with --if-absent, to
+ * return that key. The check is not atomic: two commands that run at once may both generate. */
+#include <string.h>
+
+#include <p11-kit/pkcs11.h>
+
+#include "client/cli/key/match.h"
+#include "client/cli/key/template.h"
+#include "client/cli/key/type.h"
+#include "proto/key/template.h"
+
+struct label_check {
+    struct cli *s;
+    struct bytes wanted; /* the template that has the type and size */
+    bool taken;          /* by any key */
+    bool usable;         /* by a private or secret key that agrees with --type and --id */
+    bool differs;        /* by one that does not */
+    struct key_listing listing;
+};
+
+static uint64_t class_of(const struct ringkeep_object *o)
+{
+    uint64_t class = UINT64_MAX;
+    (void)!template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class);
+    return class;
+}
+
+static bool is_key(const struct ringkeep_object *o)
+{
+    const uint64_t class = class_of(o);
+    return class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY || class == CKO_SECRET_KEY;
+}
+
+static bool agrees(const struct label_check *x, const struct ringkeep_object *o)
+{
+    const struct bytes list = bytes_of(o->attributes, o->attributes_size);
+    const struct key_type has = key_type_of(list), wanted = key_type_of(x->wanted);
+    struct bytes id = { NULL, 0 }, wanted_id = { NULL, 0 };
+    if (template_get(x->wanted, CKA_ID, &wanted_id) == ERR_OK &&
+        (template_get(list, CKA_ID, &id) != ERR_OK || !bytes_equal(id, wanted_id))) {
+        return false;
+    }
+    return x->s->options.type == NULL ||
+           (strcmp(has.name, wanted.name) == 0 && has.bits == wanted.bits);
+}
+
+static bool note_object(void *arg, const struct ringkeep_object *o)
+{
+    struct label_check *x = arg;
+    x->taken = x->taken || is_key(o);
+    if (is_key(o) && class_of(o) != CKO_PUBLIC_KEY) {
+        *(agrees(x, o) ? &x->usable : &x->differs) = true;
+    }
+    return true;
+}
+
+static bool list_object(void *arg, const struct ringkeep_object *o)
+{
+    struct label_check *x = arg;
+    return !is_key(o) || !agrees(x, o) || key_listing_object(&x->listing, o);
+}
+
+static bool stop(void *arg, const struct ringkeep_object *o)
+{
+    (void)arg;
+    (void)o;
+    return false;
+}
+
+static enum err each_with_label(struct ringkeep_client *c,
+                                const uint8_t id[ID_SIZE],
+                                ringkeep_object_cb cb,
+                                struct label_check *x)
+{
+    BUF_SCOPED list = { 0 };
+    TRY(template_put(&list, CKA_LABEL, bytes_of_text(x->s->options.label)));
+    return (enum err)ringkeep_find_matching(c, id, list.data, list.size, cb, x);
+}
+
+static enum err check_label(struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            struct label_check *x)
+{
+    struct cli *s = x->s;
+    const char *label = s->options.label;
+    const bool if_absent = s->options.if_absent;
+    /* After a linearizable read, no member answers from a state that lacks an earlier run's key. */
+    enum err e = if_absent ? (enum err)ringkeep_list(c, id, true, stop, NULL) : ERR_OK;
+    e = e == ERR_OK ? each_with_label(c, id, note_object, x) : e;
+    if (e != ERR_OK) { /* a warning is no reason to fail */
+        return if_absent ? client_use_fail(s, e, "key generate") : ERR_OK;
+    }
+    if (if_absent && x->differs && !x->usable) {
+        return cli_error(s, ERR_EXISTS,
+                         "key generate: key '%s' exists with a different type, size or CKA_ID; see "
+                         "'ringkeep key list %s', or choose another label",
+                         label, s->argument[0]);
+    }
+    if (if_absent && x->usable) {
+        (void)fprintf(s->err, "ringkeep: key '%s' already exists; no key was generated\n", label);
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_generate(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    BUF_SCOPED private = { 0 };
+    BUF_SCOPED public = { 0 };
+    uint8_t id[ID_SIZE];
+    uint64_t mechanism = 0;
+    struct label_check x = { .s = s, .listing = { .s = s } };
+    TRY(key_template_make(s, &mechanism, &private, &public));
+    TRY(key_use_keyring(s, &c, id));
+    x.wanted = buf_bytes(public.size > 0 ? &public : &private);
+    TRY(s->options.label != NULL ? check_label(c, id, &x) : ERR_OK);
+    x.listing.rows = s->options.json ? json_array() : NULL;
+    const bool reuses = s->options.if_absent && x.usable;
+    const enum err e = reuses ? each_with_label(c, id, list_object, &x)
+                              : (enum err)ringkeep_generate(c, id, mechanism, private.data,
+                                                            private.size, public.data, public.size,
+                                                            true, key_listing_object, &x.listing);
+    key_listing_end(&x.listing, e == ERR_OK);
+    if (e == ERR_OK && x.taken && !reuses) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: another key already has the label '%s'; select them by "
+                      "object id. --if-absent avoids duplicates\n",
+                      s->options.label);
+    }
+    return e == ERR_OK ? e : client_use_fail(s, e, "key generate");
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Parses and prints key types with the tables of curves and post-quantum parameter sets. */
+#include "client/cli/key/type.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+#define SEPARATORS ":-_"
+
+/* Returns what follows `word` at the start of `text`, or NULL. Ignores case and separators. */
+static const char *after(const char *text, const char *word)
+{
+    for (;; text++, word++) {
+        word += strspn(word, SEPARATORS);
+        if (*word == '\0') {
+            return text;
+        }
+        text += strspn(text, SEPARATORS);
+        if (tolower((unsigned char)*text) != tolower((unsigned char)*word)) {
+            return NULL;
+        }
+    }
+}
+
+static bool spells(const char *text, const char *word)
+{
+    const char *rest = after(text, word);
+    return rest != NULL && *rest == '\0';
+}
+
+static const struct curve_row *curve_named(const char *text)
+{
+    /* The names of X9.62, SEC 2, OpenSSH and RFC 8032. */
+    static const char *const aliases[][2] = {
+        { "prime256v1", "P-256" }, { "secp256r1", "P-256" },  { "nistp256", "P-256" },
+        { "secp384r1", "P-384" },  { "nistp384", "P-384" },   { "secp521r1", "P-521" },
+        { "nistp521", "P-521" },   { "edwards448", "Ed448" }, { "edwards25519", "Ed25519" },
+    };
+    size_t count = 0;
+    const struct curve_row *rows = curve_rows(&count);
+    for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++) {
+        text = spells(text, aliases[i][0]) ? aliases[i][1] : text;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (spells(text, rows[i].name)) {
+            return &rows[i];
+        }
+    }
+    return NULL;
+}
+
+const struct curve_row *key_type_curve(const char *text)
+{
+    static const char *const prefixes[] = { "", "ec", "ecc", "ecdsa" };
+    const struct curve_row *curve = NULL;
+    for (size_t i = 0; curve == NULL && i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+        const char *rest = after(text, prefixes[i]);
+        curve = rest == NULL ? NULL : curve_named(rest);
+    }
+    return curve;
+}
+
+const struct pqc_row *key_type_pqc(const char *text)
+{
+    size_t count = 0;
+    const struct pqc_row *rows = pqc_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (spells(text, rows[i].name)) {
+            return &rows[i];
+        }
+    }
+    return NULL;
+}
+
+unsigned long key_type_bits(const char *text, const char *family)
+{
+    char *end = NULL;
+    const char *rest = after(text, family);
+    if (rest == NULL || *rest == '\0') {
+        return 0;
+    }
+    const unsigned long bits = strtoul(rest + (strchr(SEPARATORS, *rest) != NULL), &end, 10);
+    return *end != '\0' || bits > 65536 || bits % 8 != 0 ? 0 : bits;
+}
+
+static uint64_t number_of(struct bytes attributes, uint32_t attribute)
+{
+    uint64_t value = 0;
+    return template_get_u64(attributes, attribute, &value) == ERR_OK ? value : 0;
+}
+
+struct key_type key_type_of(struct bytes attributes)
+{
+    struct key_type t = { "-", 0 };
+    struct bytes params = { NULL, 0 };
+    uint64_t type = 0;
+    if (template_get_u64(attributes, CKA_KEY_TYPE, &type) != ERR_OK) {
+        return t;
+    }
+    const struct pqc_row *set = pqc_find(type, number_of(attributes, CKA_PARAMETER_SET));
+    const struct curve_row *curve =
+        template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
+    const char *name = curve != NULL                ? curve->name
+                       : set != NULL                ? set->name
+                       : type == CKK_RSA            ? "RSA"
+                       : type == CKK_AES            ? "AES"
+                       : type == CKK_GENERIC_SECRET ? "generic"
+                                                    : NULL;
+    if (name != NULL) {
+        (void)snprintf(t.name, sizeof(t.name), "%s", name);
+    } else {
+        (void)snprintf(t.name, sizeof(t.name), "CKK 0x%llx", (unsigned long long)type);
+    }
+    t.bits = curve != NULL     ? curve->bits
+             : type == CKK_RSA ? number_of(attributes, CKA_MODULUS_BITS)
+                               : 8 * number_of(attributes, CKA_VALUE_LEN);
+    return t;
+}

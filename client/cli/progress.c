@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Draws the progress line with carriage returns and spaces only, so that any terminal shows it. */
+#include "client/cli/progress.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+
+#define MIB 1048576.0
+
+static struct {
+    FILE *terminal; /* NULL: no line is visible */
+    int width;
+} visible;
+
+static void draw(const struct progress *p, uint64_t done)
+{
+    char amount[64], share[16] = "", line[128];
+    const double scale = p->unit == NULL ? MIB : 1;
+    const int digits = p->unit == NULL ? 1 : 0;
+    if (p->total > 0 && done <= p->total) {
+        (void)snprintf(amount, sizeof(amount), "%.*f of %.*f", digits, (double)done / scale, digits,
+                       (double)p->total / scale);
+        (void)snprintf(share, sizeof(share), " (%d%%)",
+                       (int)(100 * (double)done / (double)p->total));
+    } else {
+        (void)snprintf(amount, sizeof(amount), "%.*f", digits, (double)done / scale);
+    }
+    (void)snprintf(line, sizeof(line), "%.32s: %s %.12s%s", p->what, amount,
+                   p->unit == NULL ? "MiB" : p->unit, share);
+    visible.terminal = p->s->err;
+    visible.width = fprintf(visible.terminal, "\r%-*s", visible.width, line) - 1;
+    (void)fflush(visible.terminal);
+}
+
+bool progress_show(struct progress *p, uint64_t done)
+{
+    const int saved = errno; /* the caller may be about to report it */
+    const bool shows = !p->s->quiet && (visible.terminal != NULL || isatty(fileno(p->s->err)) == 1);
+    const uint64_t now_ms = shows ? clock_mono_ms(clock_system()) : 0;
+    if (shows && (p->drawn_ms == 0 || now_ms - p->drawn_ms >= LIMIT_PROGRESS_MS)) {
+        p->drawn_ms = now_ms;
+        draw(p, done);
+    }
+    errno = saved;
+    return shows;
+}
+
+void progress_clear(void)
+{
+    if (visible.terminal == NULL) {
+        return;
+    }
+    const int saved = errno;
+    (void)fprintf(visible.terminal, "\r%*s\r", visible.width, "");
+    (void)fflush(visible.terminal);
+    visible.terminal = NULL;
+    visible.width = 0;
+    errno = saved;
+}
+
+void progress_end(struct progress *p)
+{
+    (void)p;
+    progress_clear();
+}
+
+uint64_t progress_file_size(int fd)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+}

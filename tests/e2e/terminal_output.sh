@@ -1,0 +1,77 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Lists and progress on a terminal and in a pipe, the spellings of --type, and duplicate labels.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+MEMBERS=1
+t "a cluster of one is up" up
+user=(--pin-file "$(pin demo)")
+terminal() { # terminal ARGUMENTS..: the output is also in $DIR/screen
+    "$here/tests/lib/typist.py" -- "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" "$@" >"$DIR/screen"
+    local code=$?
+    cat "$DIR/screen"
+    return "$code"
+}
+on_screen() { grep -E -- "$1" "$DIR/screen"; }
+shows() { terminal "${@:2}" && on_screen "$1"; } # shows PATTERN ARGUMENTS..
+silent() { local said; said=$("$@" 2>&1 >/dev/null) && is "$said" ""; }
+
+# -- key types ------------------------------------------------------------------------------------
+while read -r type shown; do
+    t "--type $type" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key generate demo --type "$type" --label "as-$type" "${user[@]}"
+done <<'EOF'
+ed25519 ED25519 +255
+EC:p256 P-256 +256
+prime256v1 P-256 +256
+secp384r1 P-384 +384
+RSA-2048 RSA +2048
+aes256 AES +256
+EOF
+for type in rsa aes-255 rsa--2048 p25 ed25519x; do
+    t "--type $type is refused" refused_text 2 "unknown key type '$type'" client key generate demo --type "$type" "${user[@]}"
+done
+
+# -- labels ---------------------------------------------------------------------------------------
+once() { client key generate demo --label once "${user[@]}" "$@"; }
+objects() { once --type p256 --if-absent --json | json 'sorted(r["object"] for r in d["rows"])'; }
+twice() { local first; first=$(objects) && [ "${#first}" -gt 64 ] && is "$(objects)" "$first"; }
+t "--if-absent returns the same pair twice" twice
+t "and says so" refused_text 0 "no key was generated" once --if-absent
+t "another type is an error" refused_text 6 "exists with a different type" once --if-absent --type p384
+t "and so is another CKA_ID" refused_text 6 "exists with a different type" once --if-absent --id 77
+t "it requires a label" refused_text 2 "requires --label" client key generate demo --if-absent "${user[@]}"
+t "without it, a label that is taken gets a warning" refused_text 0 "another key already has the label 'once'" once
+t "and a new label gets none" silent make_key fresh
+
+# -- progress -------------------------------------------------------------------------------------
+truncate -s 8M "$DIR/large"
+sign=(sign demo fresh --in "$DIR/large" --out "$DIR/signature" "${user[@]}")
+t "signing a large file shows progress" shows 'Reading: [0-9.]+ of 8.0 MiB' "${sign[@]}"
+t "but not in a pipe" silent client "${sign[@]}"
+t "so does keyring create --count" shows 'Creating: 0 of 10 keyrings' keyring create k --count 10 --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
+
+# -- lists ----------------------------------------------------------------------------------------
+t "keyring list has a header" shows '^LABEL +KEYRING ID +OBJECTS' keyring list
+in_order() { is "$(grep -oE '^k-[0-9]+' "$DIR/screen" | xargs)" "$(echo k-{1..10})"; }
+t "and is sorted by label" in_order
+t "member list" shows '^NAME +ID +CLIENT +PEER' member list
+t "client list" shows '^NAME +CLIENT ID .* EXPIRES' client list
+t "an empty list says so" shows '^\(no entries\)' affinity list
+t "smk list" shows '^SLOT +LABEL +CLUSTER +TIME' smk list "$DIR/client"
+t "slots" shows '^LABEL +SLOT +KEYRING ID +STATE' slots
+t "role list" shows '^ROLE +STATE +ATTEMPTS LEFT' role list demo
+t "key list" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo "${user[@]}"
+t "with type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
+piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
+t "a piped key list keeps its columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +$' client key list demo "${user[@]}"
+t "and so do slots" piped '^ *[0-9]+  [0-9a-f]{32}  demo +active$' client slots
+t "and keyring list" piped '^label +keyring +objects' admin m1 keyring list
+
+# -- the warning of a password change ---------------------------------------------------------------
+install -m 600 <(echo "another password") "$DIR/new.pin"
+t "a new keyring is assigned" admin m1 keyring assign k-1 demo-client --po-pin-file "$(pin po)"
+t "its first password change does not warn" silent client keyring passwd k-1 "${user[@]}" --new-pin-file "$DIR/new.pin"
+t "nor does another while it is empty" silent client keyring passwd k-1 --pin-file "$DIR/new.pin" --new-pin-file "$(pin demo)"
+t "a keyring with keys does" refused_text 0 "existing keys stay at risk" client keyring passwd demo "${user[@]}" --new-pin-file "$DIR/new.pin"
+e2e_finish
