@@ -56,7 +56,7 @@ ed25519() {
         openssl pkey -in ed.pem -pubout -out pub && openssl pkeyutl -verify -rawin -pubin -inkey pub -in small -sigfile sig >/dev/null
 }
 t "an Ed25519 key" ed25519
-t "what limit of a single-part mechanism says so" refused_text 1 'in one piece' use sign ed --in big --mechanism EDDSA
+t "a single-part mechanism names its limit" refused_text 1 'limit of a single-part mechanism' use sign ed --in big --mechanism EDDSA
 changed() { use sign ec --in big --out sig >/dev/null && printf x >>big && refused_text 1 'does not match' use verify ec --in big --signature sig; }
 t "a large file that was changed" changed
 

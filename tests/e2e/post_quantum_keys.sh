@@ -51,7 +51,7 @@ signs() { # LABEL FILE
 }
 t "openssl verifies ML-DSA" signs ca small
 t "openssl verifies SLH-DSA" signs hash small
-t "a large file must be hashed" refused_text 1 'in one piece' use sign ca --in big
+t "a large file must be hashed" refused_text 1 'limit of a single-part mechanism' use sign ca --in big
 hashed() { use sign ca --in big --mechanism HASH_ML_DSA_SHA512 --out sig && use verify ca --in big --mechanism HASH_ML_DSA_SHA512 --signature sig; }
 t "and is then signed" hashed
 t "a small one in the same way" eval 'use sign ca --in small --mechanism HASH_ML_DSA_SHA512 --out sig && use verify ca --in small --mechanism HASH_ML_DSA_SHA512 --signature sig'

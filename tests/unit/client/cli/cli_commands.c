@@ -726,7 +726,7 @@ Test(shell_key,
                  err_text_said);
     cr_expect_not_null(
         strstr(err_text_said,
-               "no object 'f1000000000000000000000000000000' in this keyring: 'ringkeep key list'"),
+               "no object 'f1000000000000000000000000000000' in this keyring; see 'ringkeep key list'"),
         "%s", err_text_said);
 }
 
