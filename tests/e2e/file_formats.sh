@@ -126,7 +126,7 @@ head -c 32 /dev/urandom >bytes && hex <bytes >hex
 t "the bytes of a secret key" hmac bytes mac1
 t "the same in hex" hmac hex mac2
 t "an HMAC of a large file" hmac_of mac1 big
-t "as many as --type says" refused_text 1 'neither 16 bytes' import bytes --type aes:128
+t "as many as --type says" refused_text 1 'requires exactly 16 bytes' import bytes --type aes:128
 
 # -- what is no such file ------------------------------------------------------------------------
 printf wrong >no

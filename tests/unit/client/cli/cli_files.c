@@ -130,7 +130,7 @@ Test(cli_files, a_wrong_file_is_reported_why)
         { "cert import", "-----BEGIN CERTIFICATE REQUEST-----\n", NULL, NULL, "certificate request",
           1 },
         { "cert import", ssh_key, NULL, NULL, "key import", 1 },
-        { "key import", "00 11", "--type", "aes:128", "neither 16 bytes", 1 },
+        { "key import", "00 11", "--type", "aes:128", "requires exactly 16 bytes", 1 },
         { "key import", "00 11", "--type", "rsa:2048", "aes:BITS", 2 },
         { "key import", ssh_key, "--id", "xyz", "hex digits", 2 },
     };
