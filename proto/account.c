@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names, roles and keys of accounts; see account.h. */
+/* Validates account names, looks up built-in roles, and parses and formats accounts' SSH keys. */
 #include "proto/account.h"
 
 #include <stdio.h>

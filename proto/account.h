@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What accounts are made of: names, built-in roles, and the keys by which people prove who they
- * are. The replicated state, the admin doors and `ringkeep-people`, which makes them users of a
- * machine, all keep to it. No state; any thread. */
+/* The rules for accounts: names, built-in roles and credentials. They are shared by the replicated
+ * state, the admin listeners and `ringkeep-people`, which creates an SSH user for each account.
+ * Stateless and thread-safe. */
 #ifndef RINGKEEP_PROTO_ACCOUNT_H
 #define RINGKEEP_PROTO_ACCOUNT_H
 
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* Their names lie in the replicated state: never changed. */
+/* The built-in roles. Their names are stored in the replicated state and must never change. */
 enum account_role {
     ACCOUNT_ADMIN,
     ACCOUNT_OPERATOR,
@@ -17,41 +17,41 @@ enum account_role {
     ACCOUNT_ROLES
 };
 const char *account_role_name(enum account_role role);
-/* ACCOUNT_ROLES: none of them. */
+/* Returns ACCOUNT_ROLES if the name is not a built-in role. */
 enum account_role account_role_find(const char *name);
 
-/* Of accounts and of roles: a lower-case letter, then letters, digits, - and _; LIMIT_ACCOUNT
- * characters at most. "root" is nobody's. */
+/* An account or role name is a lower-case letter followed by letters, digits, - and _, with at most
+ * LIMIT_ACCOUNT characters. "root" is reserved. */
 bool account_name_valid(const char *name);
 
-/* The user of a machine that account `number` is. systemd and Debian give out nothing from 65536 to
- * 99999. */
+/* The base from which account numbers map to Unix user ids. systemd and Debian assign no ids from
+ * 65536 to 99999. */
 #define ACCOUNT_UID_FIRST 80000u
 
 /* Accounts created at this cluster version or later have a random instance id of this size. */
 #define ACCOUNT_INSTANCE_SINCE 5u
 #define ACCOUNT_INSTANCE 16u
 
-/* What proves an account: the numbers of AccountKey.kind (proto/table/command.proto). */
+/* The kinds of credential, as stored in AccountKey.kind (proto/table/command.proto). */
 enum account_proof {
-    ACCOUNT_SSH = 1,         /* id: SHA-256 of the public key, which ssh-keygen shows, too */
+    ACCOUNT_SSH = 1,         /* id: SHA-256 of the public key, as ssh-keygen shows it */
     ACCOUNT_CERTIFICATE = 2, /* id: SHA-256 of the certificate's public key (SPKI) */
     ACCOUNT_TOKEN = 3        /* id: SHA-256 of the token's text */
 };
 #define ACCOUNT_KEY_ID 32u
 
-/* A line of an .pub file or of authorized_keys. */
+/* A line of a .pub or authorized_keys file. */
 struct account_ssh_key {
     char text[LIMIT_ACCOUNT_KEY + 1]; /* type and base64 */
-    char note[LIMIT_NAME + 1];        /* the comment behind it, cut */
+    char note[LIMIT_NAME + 1];        /* the trailing comment, truncated */
     uint8_t id[ACCOUNT_KEY_ID];
 };
-/* ERR_DATA_INVALID with *why, a sentence's end: "has options in front: .." */
+/* On ERR_DATA_INVALID, *why is the end of a sentence that describes the problem. */
 enum err account_ssh_key_parse(const char *line,
                                struct account_ssh_key *out,
                                const char **why) MUST_USE;
 
-/* As people see an id: "SHA256:.." as ssh-keygen has it, of the other kinds in hex. */
+/* Formats a credential's id: "SHA256:.." as in ssh-keygen for an SSH key, otherwise hex. */
 #define ACCOUNT_KEY_TEXT (2u * ACCOUNT_KEY_ID + 1u)
 char *account_key_text(enum account_proof kind,
                        const uint8_t id[ACCOUNT_KEY_ID],

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Looks up admin commands, their arguments and their reply fields in the tables generated from
+ * admin.def. */
 #include "proto/answer.h"
 
 #include <stdio.h>
@@ -32,7 +34,7 @@ static const struct {
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
-/* -- verbs ------------------------------------------------------------------------------ */
+/* -- commands -------------------------------------------------------------------------- */
 
 bool answer_command(size_t n, struct answer_command *out)
 {

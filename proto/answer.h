@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the administrative verbs of admin.def take and answer: for the REST door, the command line,
- * and the pages that are made of them. Any thread. */
+/* Describes the arguments and reply fields of the admin commands in admin.def, for the REST API,
+ * the CLI and the generated documentation. Thread-safe. */
 #ifndef RINGKEEP_PROTO_ANSWER_H
 #define RINGKEEP_PROTO_ANSWER_H
 
@@ -25,12 +25,12 @@ enum answer_type {
     ANSWER_KEYRINGS
 };
 
-/* A name, and what it means where it stands. */
+/* An argument or reply field, with its meaning in this command. */
 struct answer_name {
     char name[LIMIT_NAME];
     enum answer_type type;
-    const char *text;     /* for people; "": the verb's help says it */
-    bool needed, repeats; /* "[client ..]": as often as one likes */
+    const char *text;     /* description; "" if the command's help covers it */
+    bool needed, repeats; /* repeats: any number of times, as in "[client ..]" */
 };
 
 /* The column `does` of admin.def. */
@@ -41,13 +41,13 @@ enum answer_effect { ANSWER_READS, ANSWER_ACTS, ANSWER_DESTROYS };
 
 struct answer_command {
     const char *command, *logins, *help, *arguments; /* as in admin.def */
-    bool read_only;                                  /* and changes nothing */
+    bool read_only;                                  /* the command changes nothing */
     const char *takes, *gives, *rows;
 };
 
-/* Number n, in the order of admin.def; false past the end. */
+/* Returns command n in the order of admin.def, or false past the end. */
 bool answer_command(size_t n, struct answer_command *out);
-/* By its words, with this between them. */
+/* Finds a command by its name, whose words are separated by `between`. */
 bool answer_find(const char *words, char between, struct answer_command *out);
 
 /* A renamed command keeps its first name in admin.def, and so on the wire, in REST routes, in
@@ -56,17 +56,17 @@ bool answer_find(const char *words, char between, struct answer_command *out);
 const char *answer_public_name(const char *wire_name);
 const char *answer_wire_name(const char *public_name);
 
-/* The next of a list of names; *list moves on, from its begin to its end. */
+/* Reads the next name of a list and advances *list. */
 bool answer_next(const char **list, struct answer_name *out);
-/* Likewise, of the column `arguments`. ERR_MALFORMED: it is broken;
- * ERR_NOTFOUND: there are no more. */
+/* The same for the column `arguments`. ERR_MALFORMED: bad syntax; ERR_NOTFOUND: no more
+ * arguments. */
 enum err answer_argument(const char **list, struct answer_name *out) MUST_USE;
-/* What the verb takes by this name, as a positional or a named argument. */
+/* Looks up a command's positional or named argument by name. */
 bool answer_takes(const struct answer_command *v, const char *name, struct answer_name *out);
-/* Fields that come several times stand in a list, too: its name, or NULL. */
+/* A field that may repeat is also collected in a list. Returns the list's name, or NULL. */
 const char *answer_list(const char *name);
 
-/* Purpose of the next password in `logins`; false: there are no more. */
+/* Reads the purpose of the next password in `logins`. Returns false if there are no more. */
 bool answer_purpose(const char **logins, char out[LIMIT_NAME]);
 
 #endif

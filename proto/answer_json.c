@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Converts admin requests, replies and errors to JSON, for `ringkeep --json` and the REST API. */
 #include "proto/answer_json.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers of the admin doors as JSON: what `ringkeep --json` prints and what REST sends. */
+/* Converts admin replies to JSON, as `ringkeep --json` prints and the REST API returns them. */
 #ifndef RINGKEEP_PROTO_ANSWER_JSON_H
 #define RINGKEEP_PROTO_ANSWER_JSON_H
 
@@ -10,14 +10,15 @@
 struct Ringkeep__AdminReply;
 struct Ringkeep__AdminRequest;
 
-/* {"ok": true, ..} with the fields, typed as the verb's names say, and "rows" where there may be
- * some. NULL: no memory. */
+/* Builds {"ok": true, ..} with the fields typed as admin.def declares, and "rows" if the command
+ * can return rows. Returns NULL if out of memory. */
 json_t *answer_json(const char *command, const struct Ringkeep__AdminReply *reply);
-/* {"ok": false, "error": "NOTFOUND", "code": 8, "text": ..}. text NULL or "": the error's own. */
+/* Builds {"ok": false, "error": "NOTFOUND", "code": 8, "text": ..}. If text is NULL or empty, the
+ * error's own text is used. */
 json_t *answer_json_failure(enum err e, const char *text);
-/* The body by which REST takes this request. NULL: no memory. */
+/* Builds the REST body for this request. Returns NULL if out of memory. */
 json_t *answer_json_request(const struct Ringkeep__AdminRequest *request);
-/* An error and what the member says about it, as one sentence. advice may be NULL. */
+/* Combines an error and the member's advice, which may be NULL, into one sentence. */
 void answer_sentence(enum err e, const char *advice, char *out, size_t size);
 
 #endif

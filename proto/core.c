@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encoder and decoder of what daemon, worker and keeper say to each other, and
- * the verb table made from proto/table/core.def. Any thread; no state. */
+/* Encodes and decodes the messages between daemon, worker and key manager, and holds the table of
+ * core operations generated from proto/table/core.def. Stateless and thread-safe. */
 #include "proto/core.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lent powers as text; see delegation.h. */
+/* Converts delegation tokens to and from text, and derives the secret of a delegated login. */
 #include "proto/delegation.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* PIN and import envelopes, and values revealed to a client
- * (proto/envelope.h; login keys are in envelope_login.c, texts in
- * envelope_text.c). Pure functions over base/crypt; any thread. */
+/* Seals and opens PIN envelopes, import envelopes and values revealed to a client. envelope_login.c
+ * handles login keys, and envelope_text.c the text forms. Pure functions on top of base/crypt;
+ * thread-safe. */
 #include "proto/envelope_purpose.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Login-key statements L, identity lists I, the client's rules about them, and
- * the login reply (proto/envelope.h). Pure functions over base/crypt; any
- * thread. */
+/* Signs and verifies login key statements (L) and identity lists (I), applies the client's rules
+ * for accepting them, and seals and opens the login reply. Pure functions on top of base/crypt;
+ * thread-safe. */
 #include <assert.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Texts that people carry: invite tokens, words, domain secrets
- * (proto/envelope.h). Pure functions; any thread. */
+/* The text forms that operators copy or type: invite tokens, words and domain secrets. Pure
+ * functions; thread-safe. */
 #include <assert.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Framing and the only place that unpacks protobuf: into an arena that is locked
- * where the process may lock, and wiped when the request ends. */
+/* Message framing, and the only place that unpacks protobuf. Messages are unpacked into an arena
+ * that is locked in memory if the process may lock, and wiped when the request ends. */
 #include "proto/frame.h"
 
 #include <assert.h>

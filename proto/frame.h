@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Framing: u32 length (of all that follows it), u16 type, u16 flags, u64
- * request id, payload; little-endian. Length before content,
- * bound before allocation. Flags are zero and checked. */
+/* Message framing. A frame is: u32 length of the rest, u16 type, u16 flags, u64 request id,
+ * payload; all little-endian. The length is checked against a limit before anything is allocated.
+ * The flags must be zero. */
 #ifndef RINGKEEP_PROTO_FRAME_H
 #define RINGKEEP_PROTO_FRAME_H
 
@@ -10,9 +10,9 @@
 #define FRAME_HEAD 16u /* with the length */
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
-/* What a member's hello says that it takes. 1: Find.changes_after; 2: Encapsulate, Decapsulate;
- * 3: the filters of Find.
- * And a client's: 2: ERR_ALGORITHM, ERR_ABILITY. */
+/* The minor version in a hello says what the sender accepts.
+ *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find
+ *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
 #define PROTOCOL_MINOR 3u
 
 enum frame_type {
@@ -27,38 +27,38 @@ struct frame {
     struct bytes payload; /* borrowed from the input */
 };
 
-/* Looks at the input. *used 0: incomplete, read more. ERR_TOO_LARGE when the
- * announced length passes limit, ERR_MALFORMED when it is shorter than a head or
- * flags are set: close the connection. */
+/* Parses the first frame. *used is 0 if it is incomplete. ERR_TOO_LARGE if the announced length
+ * exceeds `limit`; ERR_MALFORMED if it is shorter than a header or has flags set. Close the
+ * connection on either error. */
 enum err frame_parse(struct bytes input, size_t limit, struct frame *out, size_t *used) MUST_USE;
 /* Appends a frame with this payload. */
 enum err frame_append(
     struct buf *out, unsigned type, uint64_t request, struct bytes payload, size_t limit) MUST_USE;
 const char *frame_name(unsigned type); /* for logs; "unknown" */
 
-/* protobuf-c in one place. pack: appends a framed message. unpack: into an arena
- * that is wiped and freed by message_drop, so that client bytes never stay on the
- * heap. `descriptor` is e.g. &ringkeep__hello__descriptor. Declared with void *
- * so that no header includes *.pb-c.h. */
+/* Wrappers around protobuf-c. message_append appends a framed message. Unpacking uses an arena that
+ * message_drop wipes and frees, so client data never lingers on the heap. `descriptor` is, for
+ * example, &ringkeep__hello__descriptor. The types are void * so that no header includes a .pb-c.h
+ * file. */
 enum err message_append(
     struct buf *out, unsigned type, uint64_t request, const void *message, size_t limit) MUST_USE;
 enum err message_pack(struct buf *out, const void *message, size_t limit) MUST_USE;
 
 struct message_arena;
-/* What asks for something, or is a command: ERR_MALFORMED also for unknown fields, since
- * without them something else would be done. *out is the unpacked message. */
+/* Unpacks a request or command into *out. Unknown fields are ERR_MALFORMED, since ignoring them
+ * would change what is done. */
 enum err message_unpack(const void *descriptor,
                         struct bytes payload,
                         struct message_arena **arena,
                         void **out) MUST_USE;
-/* What tells: hellos, replies, status. What a newer release tells besides is left out, so that
- * the next release may add to it. */
+/* Unpacks an informational message: a hello, reply or status. Unknown fields are ignored, so that a
+ * newer release can add some. */
 enum err message_hear(const void *descriptor,
                       struct bytes payload,
                       struct message_arena **arena,
                       void **out) MUST_USE;
 void message_drop(struct message_arena **arena); /* wipes; NULL is fine */
-/* The highest number of a field that is set, in the message or in one that it holds. */
+/* Returns the highest field number that is set in the message or in a nested one. */
 unsigned message_top_field(const void *message);
 #define MESSAGE_SCOPED                                                                             \
     __attribute__((cleanup(message_drop))) struct message_arena /* *name = NULL */

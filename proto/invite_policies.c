@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies of invite tokens; see invite_policies.h. */
+/* Stores HSM policies in an invite token, and compares them with those of a joining core. */
 #include "proto/invite_policies.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Generates the REST API's OpenAPI document from the table of admin commands. */
 #include "proto/openapi.h"
 
 #include <stdio.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The OpenAPI document (3.0) of the REST door, made from the tables of verbs. */
+/* Generates the REST API's OpenAPI 3.0 document from the table of admin commands. */
 #ifndef RINGKEEP_PROTO_OPENAPI_H
 #define RINGKEEP_PROTO_OPENAPI_H
 
 #include <jansson.h>
 
-#define OPENAPI_ROOT "/api/v1" /* before a verb's words */
+#define OPENAPI_ROOT "/api/v1" /* precedes the command's name in a route */
 
-/* NULL: no memory. */
+/* Returns NULL if out of memory. */
 json_t *openapi_document(void);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Texts of passwords (proto/password.h). */
+/* Normalizes and checks passwords, removing what files and editors add to their text. */
 #include "proto/password.h"
 
 #include <string.h>

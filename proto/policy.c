@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The policy table and its arithmetic (policy.h). */
+/* Looks up, validates and combines HSM and keyring policies, and evaluates and encodes policy
+ * changes. */
 #include "proto/policy.h"
 
 #include <string.h>

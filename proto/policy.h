@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The policies of proto/table/policy.def as a table, how a keyring's policies and
- * its core's combine, and changes of them. Values are u32; a policy that is on or off has 0 or 1.
- * Pure; any thread; nothing is allocated. */
+/* The policies of proto/table/policy.def: their lookup, how a keyring's policies combine with its
+ * core's, and policy changes. Values are u32, and an on/off policy is 1 or 0. Pure functions that
+ * do not allocate; thread-safe. */
 #ifndef RINGKEEP_PROTO_POLICY_H
 #define RINGKEEP_PROTO_POLICY_H
 
@@ -19,22 +19,22 @@ enum policy_scope { POLICY_OF_HSM, POLICY_OF_KEYRING };
 /* A direction of change, and a set of them. */
 enum policy_way { POLICY_NEVER = 0, POLICY_UP = 1, POLICY_DOWN = 2, POLICY_BOTH = 3 };
 
-/* Values of policy 52. */
+/* The values of the keyring policy `strict` (52). */
 enum policy_strict { POLICY_STRICT_NONE = 0, POLICY_STRICT_LEASE = 1, POLICY_STRICT_CONFIRM = 2 };
 
 struct policy_row {
     enum policy_scope scope;
     uint8_t number;
     const char *name, *text;
-    uint32_t initial, least, most; /* initial: also what a record means that says nothing */
+    uint32_t initial, least, most; /* initial also applies if a record omits the policy */
     uint8_t looser, destructive;   /* enum policy_way */
     bool acts;                     /* false: cannot be set here */
 };
 const struct policy_row *policy_rows(size_t *count);
 const struct policy_row *policy_find(enum policy_scope scope, unsigned number); /* NULL: none */
 
-/* What a new keyring's record says from its making on: `initial`, but where that changed and
- * the records of before keep what they mean. */
+/* Returns the value that a new keyring's record gets. This is `initial`, except for a policy whose
+ * default has changed, where `initial` preserves the meaning of older records. */
 uint32_t policy_first(const struct policy_row *row);
 
 /* All values of one scope, by number. */
@@ -49,15 +49,15 @@ enum err policy_check(enum policy_scope scope,
                       unsigned number,
                       uint32_t value,
                       const struct policy_set *hsm) MUST_USE;
-/* The change from `from` to `to` destroys what it would weaken. */
+/* Whether changing from `from` to `to` is destructive: it erases the keys that it would weaken. */
 bool policy_destroys(const struct policy_row *row, uint32_t from, uint32_t to);
 
-/* What a value means on this core: as strict as the stricter of both. */
+/* Returns the value in effect on this core: the stricter of the keyring's and the core's. */
 uint32_t policy_effective(const struct policy_row *row,
                           uint32_t value,
                           const struct policy_set *hsm);
-/* Bit n: KEYRING policy n is not 0; and the same word on a core with these policies.
- * Workers get the bound word with the keys. */
+/* policy_bits sets bit n if keyring policy n is not 0. policy_bound restricts such bits by a core's
+ * policies. Workers receive the restricted bits with the keys. */
 uint64_t policy_bits(const struct policy_set *keyring);
 uint64_t policy_bound(uint64_t bits, const struct policy_set *hsm);
 static inline bool policy_on(uint64_t bits, enum policy policy)
@@ -66,8 +66,8 @@ static inline bool policy_on(uint64_t bits, enum policy policy)
 }
 
 /* -- changes ----------------------------------------------------------------------------- */
-/* As bytes, for the ring, the doors and the client; and what a core says about each. Ascending by
- * number, each once, at most POLICY_NUMBERS. */
+/* The wire format of changes, and of a core's verdict on each, for the ring, the listeners and the
+ * client. Entries are ascending by number and unique, at most POLICY_NUMBERS. */
 #define POLICY_CHANGE ((size_t)5) /* u8 number, u32 value */
 #define POLICY_VERDICT                                                                             \
     ((size_t)16) /* u8 number, u8 destructive, u16 zero, u32 error, u32 from, u32 to */
@@ -89,10 +89,10 @@ size_t policy_change_encode(const struct policy_changes *c,
 /* ERR_MALFORMED. */
 enum err policy_change_decode(struct bytes b, struct policy_changes *out) MUST_USE;
 
-/* One change as a core judges it. */
+/* A core's verdict on one change. */
 struct policy_verdict {
     uint8_t number;
-    bool destructive; /* this change destroys what it would weaken */
+    bool destructive; /* the change erases the keys that it would weaken */
     enum err error;   /* ERR_OK, or why it is not possible */
     uint32_t from, to;
 };
@@ -100,8 +100,8 @@ struct policy_verdicts {
     unsigned count;
     struct policy_verdict row[POLICY_NUMBERS];
 };
-/* All changes against the values of now; `after` gets the values that result. The
- * first error, also in the rows. hsm: NULL for scope HSM. */
+/* Evaluates all changes against the current values, and writes the resulting values to `after`.
+ * Each row gets its own error, and the first is returned. hsm is NULL for scope HSM. */
 enum err policy_change_evaluate(enum policy_scope scope,
                                 const struct policy_changes *c,
                                 const struct policy_set *now,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names of roles, from proto/table/role.def; the arithmetic of lockouts. */
+/* Looks up role names (proto/table/role.def), and computes lockouts and delays after failed
+ * logins. */
 #include "proto/role.h"
 
 #include <stddef.h>

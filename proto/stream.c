@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whole frames out of pieces; see stream.h. */
+/* Reassembles complete frames from a byte stream that arrives in chunks. */
 #include "proto/stream.h"
 
 #include <assert.h>

@@ -1,49 +1,52 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whole frames out of bytes that come in pieces. It knows no socket and no TLS, so that every
- * door, link and client reads frames by the same rules. Bytes come in one of two ways:
+/* Reassembles complete frames from a byte stream. It knows nothing of sockets or TLS, so that all
+ * listeners, links and clients read frames by the same rules. Input arrives in one of two ways:
  *
- *   lent    frames_delegate, frames_next .. until there is none, frames_settle: frames are read
- * where the piece lies, and only what is no whole frame yet is copied. read    frames_reserve and
- * frames_came, then frames_next ..: for frames of many pieces.
+ *   Borrowed  Call frames_delegate, frames_next until no frame is left, then frames_settle.
+ *             Frames are parsed in place, and only an incomplete one is copied.
+ *   Buffered  Call frames_reserve, frames_came, then frames_next. This suits frames that span
+ *             many chunks.
  *
- * What was given out is wiped. One thread. */
+ * Consumed bytes are wiped. Single-threaded. */
 #ifndef RINGKEEP_PROTO_STREAM_H
 #define RINGKEEP_PROTO_STREAM_H
 
 #include "proto/frame.h"
 
-#define FRAMES_AHEAD ((size_t)128 * 1024) /* that may wait behind the first frame */
+#define FRAMES_AHEAD ((size_t)128 * 1024) /* bytes that may be buffered after the first frame */
 
-/* Begins with {0} and a limit. */
+/* Initialize with {0} and a limit. */
 struct frames {
     size_t limit; /* of a frame; may change between two frames */
-    size_t idle;  /* memory that it may keep while nothing waits */
+    size_t idle;  /* memory that it may keep while empty */
     struct buf kept;
-    struct bytes delegation; /* .data NULL: nothing */
-    size_t at;               /* of `kept` or `lent`: given out before that */
-    size_t last;             /* of it in the last frame */
+    struct bytes delegation; /* the borrowed chunk; .data is NULL if there is none */
+    size_t at;               /* bytes consumed of `kept` or of the borrowed chunk */
+    size_t last;             /* of those, the size of the last frame */
 };
 
-/* Until frames_settle no other piece, and the piece stays as it is. ERR_TOO_LARGE when more waits
- * than a frame and FRAMES_AHEAD. */
+/* Borrows a chunk, which must stay unchanged, and be the only one, until frames_settle.
+ * ERR_TOO_LARGE if more than one frame plus FRAMES_AHEAD is pending. */
 enum err frames_delegate(struct frames *f, struct bytes chunk) MUST_USE;
-/* Room for `size` bytes, of which frames_came tells how many there are. Nothing may be lent. */
+/* Reserves space for `size` bytes; frames_came then reports how many arrived. No chunk may be
+ * borrowed at the time. */
 enum err frames_reserve(struct frames *f, size_t size, uint8_t **out) MUST_USE;
 void frames_came(struct frames *f, size_t size);
 
-/* The next whole frame, which lies there until frames_settle or frames_reserve. ERR_NOTFOUND: there
- * is none yet. Errors of frame_parse: the connection is to be closed. */
+/* Returns the next complete frame, valid until frames_settle or frames_reserve. ERR_NOTFOUND: there
+ * is none yet. After an error from frame_parse, close the connection. */
 enum err frames_next(struct frames *f, struct frame *out) MUST_USE;
-/* The last frame was not taken: it is the next one again. */
+/* Puts the last frame back, so that frames_next returns it again. */
 void frames_undo(struct frames *f);
-/* Bytes without which nothing more can be told of the next frame; 0: it is whole, or bad. */
+/* Returns how many more bytes are needed to make progress on the next frame, or 0 if it is complete
+ * or invalid. */
 size_t frames_missing(const struct frames *f);
 
-/* What was not given out: where frames end and raw bytes begin. */
+/* Returns the unconsumed bytes, for a stream that switches from frames to raw data. */
 struct bytes frames_rest(const struct frames *f);
 void frames_skip(struct frames *f, size_t size);
 
-/* Keeps what was not given out, and forgets what was. */
+/* Keeps the unconsumed bytes and discards the consumed ones. */
 enum err frames_settle(struct frames *f) MUST_USE;
 void frames_drop(struct frames *f); /* wipes and frees; the limits stay */
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit log as text (docs/internals/audit-format.md): lines of records, each batch of them
- * closed by the line of a seal; a Merkle tree over the records; and a reader that finds where a log
- * was edited, cut, reordered or forked. The core writes it, everybody may check it. Pure but for
- * struct audit_check, which belongs to one thread. */
+/* The text format of the audit log (docs/internals/audit-format.md). Each line is a record, and
+ * each batch of records ends with a signed line, the seal. A Merkle tree covers all records, and a
+ * verifier finds where a log was edited, truncated, reordered or forked. The core writes the log,
+ * and anyone can verify it. Pure functions, except that a struct audit_check belongs to one
+ * thread. */
 #ifndef RINGKEEP_PROTO_AUDIT_AUDIT_H
 #define RINGKEEP_PROTO_AUDIT_AUDIT_H
 
@@ -10,9 +11,9 @@
 #include "base/limits.h"
 
 #define AUDIT_HASH 32u
-#define AUDIT_SHORT 4u /* bytes of a record's hash that its seal names */
+#define AUDIT_SHORT 4u /* bytes of each record's hash that its seal lists */
 
-/* -- classes and results that the Auditor chooses, one word of bits ---------------------- */
+/* -- classes and results that the Auditor selects, as a bit mask ----------------------- */
 enum audit_class {
 #define CLASS(bit, name, word, text) AUDIT_##name = 1 << (bit),
 #define ACT(command, class, role, owner, client, object, note, text)
@@ -35,15 +36,16 @@ struct audit_word {
     const char *word, *text;
 };
 const struct audit_word *audit_words(size_t *count);
-/* "access,manage" to bits and back. ERR_USAGE: *bad is the word that is none. */
+/* Convert between text such as "access,manage" and bits. ERR_USAGE: `bad` has the unknown name. */
 enum err audit_choice_read(const char *text, unsigned *out, char bad[LIMIT_NAME]) MUST_USE;
 #define AUDIT_CHOICE_TEXT 128u
 void audit_choice_text(unsigned choice, char out[AUDIT_CHOICE_TEXT]);
 
 /* -- the tree (RFC 9162, 2.1.1) ------------------------------------------------------------ */
-/* Hashes of whole subtrees over the leaves from `from` to `count`, from left to right. With
- * from = 0 these are the peaks, from which the root follows; else what was added since. */
-#define AUDIT_COUNT (UINT64_C(1) << 40) /* a log has fewer records */
+/* The hashes of the complete subtrees that cover the leaves from `from` to `count`, left to right.
+ * With from = 0 these are the peaks, which determine the root. Otherwise they cover the leaves
+ * added since `from`. */
+#define AUDIT_COUNT (UINT64_C(1) << 40) /* upper bound on a log's records */
 #define AUDIT_PEAKS 40u
 #define AUDIT_NODES 80u
 struct audit_tree {
@@ -54,38 +56,41 @@ struct audit_tree {
 };
 void audit_leaf(struct bytes record, uint8_t out[AUDIT_HASH]);
 void audit_tree_begin(struct audit_tree *t, uint64_t from);
-/* A subtree of 2^level leaves. ERR_MALFORMED: it does not fit there. */
+/* Appends a subtree of 2^level leaves. ERR_MALFORMED: it does not fit at this position. */
 enum err audit_tree_add(struct audit_tree *t, unsigned level, const uint8_t hash[AUDIT_HASH]);
 /* from must be 0. */
 void audit_tree_root(const struct audit_tree *t, uint8_t out[AUDIT_HASH]);
 /* The tree of `count` leaves with these peaks. ERR_MALFORMED. */
 enum err audit_tree_of_peaks(uint64_t count, struct bytes peaks, struct audit_tree *out) MUST_USE;
-/* Adds the subtrees that lead to `count`, as a tree from there has them. ERR_MALFORMED. */
+/* Extends the tree to `count` leaves with the nodes of a tree that starts where this one ends.
+ * ERR_MALFORMED. */
 enum err audit_tree_extend(struct audit_tree *t, uint64_t count, struct bytes nodes) MUST_USE;
-/* H(count, root) of the beacon. */
+/* Computes H(count, root), the audit head in a signed heartbeat. */
 void audit_head_hash(uint64_t count, const uint8_t root[AUDIT_HASH], uint8_t out[AUDIT_HASH]);
 
 /* -- seals --------------------------------------------------------------------------------- */
 struct audit_seal {
-    uint64_t number, count; /* of records up to here */
+    uint64_t number, count; /* count: records up to this seal */
     char time[24];          /* 2026-12-21T10:15:02Z */
     uint8_t core[ID_SIZE], log[ID_SIZE];
     uint8_t root[AUDIT_HASH], next[32]; /* next: the key that signs the seal after this one */
-    bool mark;       /* it has no records and names the peaks: reading can begin here */
-    unsigned shorts; /* of its records' hashes; of a mark, peaks */
+    bool mark;       /* a mark has no records and lists the peaks; reading can start here */
+    unsigned shorts; /* number of record hashes, or of peaks in a mark */
     uint8_t short_hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
     uint8_t peak[AUDIT_PEAKS][AUDIT_HASH];
     uint8_t by_core[64], by_chain[64];
 };
-/* The line up to the first signature, and each signature behind it. Returns the new size. */
+/* audit_seal_body formats the line up to its first signature, and audit_seal_sign appends the
+ * signatures. Both return the line's new size. */
 size_t audit_seal_body(const struct audit_seal *s, char out[LIMIT_AUDIT_LINE]);
 size_t audit_seal_sign(const uint8_t key[32],
                        const uint8_t chain[32],
                        char line[LIMIT_AUDIT_LINE],
                        size_t size);
-/* ERR_MALFORMED. What the two signatures are over begins where the line begins. */
+/* Parses a seal. Both signatures cover the line from its first byte. ERR_MALFORMED. */
 enum err audit_seal_read(struct bytes line, struct audit_seal *out) MUST_USE;
-/* ERR_BAD_TAG. By the core's identity; by the key that the seal before names. */
+/* Verify the signature by the core's identity key, and the one by the key that the previous seal
+ * names. ERR_BAD_TAG. */
 enum err audit_seal_by_core(struct bytes line,
                             const struct audit_seal *s,
                             const uint8_t id[32]) MUST_USE;
@@ -106,36 +111,38 @@ struct audit_kept {
 _Static_assert(sizeof(struct audit_kept) == 188, "a stored format");
 
 /* -- checking -------------------------------------------------------------------------------- */
-/* The identity key of a core; false: nobody knows that core. */
+/* Looks up a core's identity key. Returns false for an unknown core. */
 typedef bool (*audit_identity_cb)(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32]);
 struct audit_check {
     audit_identity_cb identity;
     void *arg;
     bool begun;
     struct audit_tree tree;
-    struct audit_seal last; /* the newest one, and its line */
+    struct audit_seal last; /* the newest seal, and its line */
     uint8_t line[LIMIT_AUDIT_LINE];
     size_t line_size;
-    uint64_t records, logs;                       /* seen in all */
-    unsigned waiting;                             /* records behind that seal */
-    uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT]; /* theirs */
-    bool proof; /* a record by itself, with its way up, instead of a log */
+    uint64_t records, logs;                       /* totals so far */
+    unsigned waiting;                             /* records after that seal */
+    uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT]; /* their short hashes */
+    bool proof; /* the input is one record with its inclusion path, not a log */
     uint8_t climbed[AUDIT_HASH];
-    uint64_t at;    /* the record at which something is wrong; 0: none */
-    char said[256]; /* what is wrong, a sentence without its end */
+    uint64_t at;    /* the record at which verification failed; 0: none */
+    char said[256]; /* the problem, as a sentence without a period */
 };
 /* Without an identity callback, the cores' own signatures are not checked. */
 void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *arg);
-/* The next line, without its end. ERR_CORRUPT with `at` and `said`. Not to be called after that. */
+/* Verifies the next line, given without its newline. ERR_CORRUPT sets `at` and `said`; do not call
+ * it again after that. */
 enum err audit_check_line(struct audit_check *c, struct bytes line) MUST_USE;
-/* All was read: nothing may be left without a seal, and the last seal must be the core's. */
+/* Call at the end of the input. Every record must be sealed, and the last seal must be the
+ * core's. */
 enum err audit_check_end(struct audit_check *c) MUST_USE;
-/* The number of a record's line; 0: it is none. */
+/* Returns the record number of a line, or 0 if it is not a record. */
 uint64_t audit_record_number(struct bytes line);
 
-/* -- what a core says of its log, 96 bytes ------------------------------------------------- */
+/* -- the status of a core's log, 96 bytes ---------------------------------------------- */
 struct audit_status {
-    uint32_t choice, full;   /* full: 1, only logins and the log's own records go in */
+    uint32_t choice, full;   /* full: 1 if only logins and the log's own events are recorded */
     uint64_t size, from, to; /* bytes; the text from `from` to `to` is kept */
     uint64_t records, lost;
     uint8_t log[ID_SIZE];
@@ -145,7 +152,8 @@ void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS]
 enum err audit_status_decode(struct bytes b, struct audit_status *out) MUST_USE;
 
 /* -- proofs ------------------------------------------------------------------------------------ */
-/* A record's way up to the root: its neighbours, each on its left or right side. */
+/* An inclusion proof: the siblings on the path from a record to the root, each marked as left or
+ * right. */
 struct audit_path {
     struct audit_tree tree;
     unsigned at; /* the subtree that holds the record; used: none yet */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads an audit log from a mark on and finds the record where it is not what the core wrote; or
- * reads a record alone, with its way up to the root of a seal (audit.h). */
+/* Verifies an audit log from a mark onward, and finds the first record that differs from what the
+ * core wrote. Also verifies a single record against a seal's root, using its inclusion path. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

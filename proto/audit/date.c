@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the dates that auditors type (audit_time_read in audit.h). */
+/* Parses the ISO 8601 dates that auditors type into the audit log's time format. */
 #include <string.h>
 #include <time.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes consistency proofs and reads proof files (proof.h). */
+/* Writes audit log consistency proofs, and reads and verifies proof files. */
 #include "proto/audit/proof.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Seals of an audit log: their lines written, signed and read; and the words of its classes. */
+/* Writes, signs and parses the seal lines of an audit log. Also converts audit class names and the
+ * log's status. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tree over an audit log's records, from the hashes of whole subtrees alone (audit.h), and a
- * record's way up in it. */
+/* Maintains the Merkle tree over an audit log's records, storing only the hashes of complete
+ * subtrees, and computes paths from a record to the root. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts of a backup's file; see backup.h. */
+/* Encodes and decodes the parts of a backup file: header, share manifest, encrypted chunks and
+ * signed trailer. */
 #include "proto/backup/backup.h"
 
 #include <assert.h>

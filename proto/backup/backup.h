@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file of a backup (docs/internals/formats.md 10): its front, the rows in sealed pieces, its
- * end. What can be read of it without a secret, and the pieces for who has their key.
+/* The backup file format (docs/internals/formats.md 10): a front part, the rows in encrypted
+ * chunks, and a signed trailer (the "end"). Everything except the box and the chunks can be read
+ * without a secret. The chunks can be opened here, given their key.
  *
- * Pure functions, any thread; a reader reads its descriptor. */
+ * Pure functions, except that a reader reads from its descriptor. Any thread. */
 #ifndef RINGKEEP_PROTO_BACKUP_BACKUP_H
 #define RINGKEEP_PROTO_BACKUP_BACKUP_H
 
@@ -11,14 +12,13 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 
-/* -- the front: head, sheet, box ------------------------------------------------------- */
+/* -- the front: header, share manifest, box -------------------------------------------- */
 
 #define BACKUP_HEAD 200u
 struct backup_head {
-    bool migration; /* one keyring for another cluster (proto/backup/migration.h): recovery_pub is
-                       of the core there */
+    bool migration; /* a keyring migration file; recovery_pub is the destination core's key */
     uint8_t cluster_id[ID_SIZE], smk_id[ID_SIZE], backup_id[ID_SIZE];
-    uint8_t core_id[ID_SIZE], id_pub[32]; /* whose signature is at the end */
+    uint8_t core_id[ID_SIZE], id_pub[32]; /* the core that signed the trailer */
     uint64_t recovery_version;            /* of the recovery key */
     uint8_t recovery_pub[32];
     uint64_t time, index;
@@ -26,7 +26,8 @@ struct backup_head {
     uint32_t share_manifest_size, box_size;
 };
 void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD]);
-/* ERR_MALFORMED: no backup, nor a keyring; ERR_UNSUPPORTED: of another release's format. */
+/* ERR_MALFORMED: neither a backup nor a migration file; ERR_UNSUPPORTED: another release's
+ * format. */
 enum err backup_head_parse(struct bytes in, struct backup_head *out) MUST_USE;
 /* A backup made without a majority may hold a state that is older than its time. The mark is part
  * of the backup id, so it is signed and older releases still read the file. */
@@ -35,7 +36,8 @@ bool backup_is_unconfirmed(const struct backup_head *h);
 #define BACKUP_UNCONFIRMED                                                                         \
     "this backup was made without a majority of the members: its data may be older than its time"
 
-/* Who holds the shares of a recovery key, how many of them open it, and by what each is known. */
+/* The share manifest: who holds the recovery key's shares, how many are needed, and a commitment
+ * that identifies each. */
 #define BACKUP_COMMIT 16u
 struct backup_share_manifest {
     uint8_t needed, count;
@@ -49,18 +51,18 @@ size_t backup_share_manifest_write(const struct backup_share_manifest *s,
                                    uint8_t out[LIMIT_BACKUP_SHARE_MANIFEST]);
 enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manifest *out) MUST_USE;
 
-/* -- the pieces ---------------------------------------------------------------------------- */
+/* -- the chunks ------------------------------------------------------------------------ */
 
-/* u32 size, its highest bit in the last piece || ciphertext || tag */
+/* u32 size (highest bit set in the last chunk) || ciphertext || tag */
 #define BACKUP_CHUNK_OVERHEAD (4u + CRYPT_TAG)
-/* number: from 0. out: plain.size + BACKUP_CHUNK_OVERHEAD. */
+/* Chunks are numbered from 0. out receives plain.size + BACKUP_CHUNK_OVERHEAD bytes. */
 enum err backup_chunk_seal(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
                            bool last,
                            struct bytes plain,
                            uint8_t *out) MUST_USE;
-/* sealed: without the size. out: sealed.size - CRYPT_TAG. ERR_BAD_TAG. */
+/* `sealed` excludes the size field. out receives sealed.size - CRYPT_TAG bytes. ERR_BAD_TAG. */
 enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
                            const uint8_t backup_id[ID_SIZE],
                            uint64_t number,
@@ -68,50 +70,50 @@ enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
                            struct bytes sealed,
                            uint8_t *out) MUST_USE;
 
-/* A row in a piece: u8 table, u8 key size, u32 value size, key, value. */
+/* A row in a chunk: u8 table, u8 key size, u32 value size, key, value. */
 #define BACKUP_ROW_HEAD 6u
 
-/* -- the end --------------------------------------------------------------------------------- */
+/* -- the trailer ----------------------------------------------------------------------- */
 
 #define BACKUP_END_SAID 88u
 #define BACKUP_END (BACKUP_END_SAID + 64u)
 struct backup_end {
     uint64_t chunks, rows, objects;
-    uint8_t digest[DIGEST_SIZE]; /* of all rows behind the first */
-    uint8_t hash[DIGEST_SIZE];   /* of the file before this end */
+    uint8_t digest[DIGEST_SIZE]; /* of all rows after the first */
+    uint8_t hash[DIGEST_SIZE];   /* of the file up to the trailer */
 };
 void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID]);
-/* The text that a core signs: label || cluster id || backup id || said. */
+/* The text that a core signs: label || cluster id || backup id || trailer fields (`said`). */
 #define BACKUP_SIGNED (17u + 2u * ID_SIZE + BACKUP_END_SAID)
 void backup_signed_text(const uint8_t cluster_id[ID_SIZE],
                         const uint8_t backup_id[ID_SIZE],
                         const uint8_t said[BACKUP_END_SAID],
                         uint8_t out[BACKUP_SIGNED]);
-/* Signed by the core that the head names. ERR_MALFORMED, ERR_BAD_TAG. */
+/* Verifies that the core named in the header signed the trailer. ERR_MALFORMED, ERR_BAD_TAG. */
 enum err backup_end_verify(const struct backup_head *h,
                            struct bytes end,
                            struct backup_end *out) MUST_USE;
 
-/* -- a whole file ---------------------------------------------------------------------------- */
+/* -- reading a file -------------------------------------------------------------------- */
 
 struct backup_reader;
-/* fd: borrowed, at its beginning. Errors of a reader have a sentence for people in *why: what is
+/* fd is borrowed and must be at the start of the file. On any reader error, *why describes what is
  * wrong with the file. */
 enum err backup_reader_open(int fd, struct backup_reader **out, const char **why) MUST_USE;
 void backup_reader_close(struct backup_reader *r); /* NULL is fine */
 const struct backup_head *backup_reader_head(const struct backup_reader *r);
-/* Empty where the head says `house`: a request stands there. */
+/* Empty for a migration file, which has a migration request in its place. */
 const struct backup_share_manifest *backup_reader_share_manifest(const struct backup_reader *r);
-struct bytes backup_reader_front(const struct backup_reader *r); /* head, sheet and box */
-/* The next piece as backup_chunk_open takes it, borrowed until the next call. ERR_NOTFOUND after
- * the last: then the end was read, and count, hash and signature were right. */
+struct bytes backup_reader_front(const struct backup_reader *r); /* header, manifest and box */
+/* Returns the next chunk for backup_chunk_open, borrowed until the next call. ERR_NOTFOUND after
+ * the last one means that the trailer's count, hash and signature were verified. */
 enum err backup_reader_next(struct backup_reader *r,
                             struct bytes *sealed,
                             bool *last,
                             const char **why) MUST_USE;
-/* After ERR_NOTFOUND. */
+/* Valid after backup_reader_next has returned ERR_NOTFOUND. */
 const struct backup_end *backup_reader_end(const struct backup_reader *r);
-/* The end of a file, without what lies before it. */
+/* Reads only a file's trailer. */
 enum err backup_read_end(int fd, uint8_t out[BACKUP_END]) MUST_USE;
 
 #endif

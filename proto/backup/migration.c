@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See migration.h. */
+/* Signs and verifies keyring migration requests, and computes the proof of an officer's
+ * approval. */
 #include "proto/backup/migration.h"
 
 #include <string.h>

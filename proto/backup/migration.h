@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A keyring moves to another cluster (docs/internals/formats.md 12): the request by which a core
- * there names itself, and what binds an officer's word to it. The keyring's file is one of
- * proto/backup/backup.h with this request in the place of the sheet. Pure functions, any thread. */
+/* Keyring migration to another cluster (docs/internals/formats.md 12): the request in which a
+ * destination core identifies itself, and the proof that binds an officer's approval to it. A
+ * migration file has the format of proto/backup/backup.h, with this request in place of the share
+ * manifest. Pure functions; thread-safe. */
 #ifndef RINGKEEP_PROTO_BACKUP_MIGRATION_H
 #define RINGKEEP_PROTO_BACKUP_MIGRATION_H
 
@@ -21,12 +22,13 @@ struct migration_request {
 enum err migration_request_write(const struct migration_request *q,
                                  const uint8_t id_private[32],
                                  uint8_t out[MIGRATION_REQUEST]) MUST_USE;
-/* ERR_MALFORMED: no request; ERR_UNSUPPORTED: of another release's format; ERR_BAD_TAG: changed
- * since the core that it names has signed it. */
+/* ERR_MALFORMED: not a request; ERR_UNSUPPORTED: another release's format; ERR_BAD_TAG: modified
+ * after the core that it names signed it. */
 enum err migration_request_read(struct bytes in, struct migration_request *out) MUST_USE;
 
-/* The officer's program has seen whom it is about, and says so to his core by the secret of his
- * login, so that no daemon puts another in the place. said: the request, or the end of the file. */
+/* Proves to an officer's core, with the login's secret ts, which request or file the officer's
+ * client saw, so that a daemon cannot substitute another. `said` is the request or the file's
+ * trailer. */
 #define MIGRATION_PROOF 32u
 enum err migration_proof(const uint8_t ts[32],
                          struct bytes said,

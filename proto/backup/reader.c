@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A backup's file from its first byte to its last (backup.h): whatever was cut off, added, moved or
- * changed is found at the end at the latest, without any key. */
+/* Reads a backup file sequentially and verifies it without any secret key. Truncated, added, moved
+ * or modified data is detected by the end of the file at the latest. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

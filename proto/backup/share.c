@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shares of recovery keys as words; see share.h. */
+/* Converts recovery key shares to and from words, and protects them with a PIN. */
 #include "proto/backup/share.h"
 
 #include <ctype.h>

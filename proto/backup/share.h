@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A share of a recovery key as its holder keeps it: 22 words with a checksum, on paper or in a
- * file, and under a PIN where he wants one (docs/internals/formats.md 10). Holds a secret: wipe
- * it. Pure functions, any thread. */
+/* A share of the recovery key as its holder keeps it, on paper or in a file: 22 words with a
+ * checksum, optionally protected by a PIN (docs/internals/formats.md 10). The struct holds a
+ * secret, so wipe it. Pure functions; thread-safe. */
 #ifndef RINGKEEP_PROTO_BACKUP_SHARE_H
 #define RINGKEEP_PROTO_BACKUP_SHARE_H
 
 #include "base/bytes.h"
 
 #define BACKUP_SHARE 44u                           /* bytes */
-#define BACKUP_SHARE_TEXT (BACKUP_SHARE / 2u * 6u) /* its words, with the zero */
+#define BACKUP_SHARE_TEXT (BACKUP_SHARE / 2u * 6u) /* as words, including the NUL */
 #define BACKUP_SHARE_SENT 33u                      /* x, y: what goes to a core */
 
 struct backup_share {
     uint8_t x, needed;
-    bool pin;       /* y lies under a PIN */
+    bool pin;       /* y is protected by a PIN */
     uint8_t tag[4]; /* the same in all shares of a key */
     uint8_t y[32];
 };
@@ -21,12 +21,12 @@ void backup_share_wipe(struct backup_share *s);
 #define BACKUP_SHARE_SCOPED __attribute__((cleanup(backup_share_wipe))) struct backup_share
 
 void backup_share_write(const struct backup_share *s, char out[BACKUP_SHARE_TEXT]);
-/* As people type or save it: in any letter case, with whatever between the words; lines that begin
- * with # are no part of it. ERR_MALFORMED: not 22 words; ERR_DATA_INVALID: the checksum says that
- * a word is wrong. */
+/* Parses a share as typed or saved. Case and separators do not matter, and lines that begin with #
+ * are ignored. ERR_MALFORMED: not 22 words; ERR_DATA_INVALID: the checksum shows that a word is
+ * wrong. */
 enum err backup_share_read(const char *text, struct backup_share *out) MUST_USE;
-/* Puts y under the PIN or takes it out: with a wrong PIN it becomes another y. Takes scrypt's
- * time. */
+/* Applies or removes the PIN protection of y, which runs scrypt. A wrong PIN is not detected: it
+ * yields a different y. */
 enum err backup_share_turn(struct backup_share *s, struct bytes pin) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See smk.h. */
+/* Writes, signs and verifies the cleartext parts of an SMK backup file. */
 #include "proto/backup/smk.h"
 
 #include <string.h>

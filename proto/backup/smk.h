@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file in which a Backup HSM keeps an SMK (docs/internals/formats.md 11): what can be read of
- * it without a secret. Pure functions, any thread. */
+/* The parts of an SMK backup file, as a Backup HSM stores it, that can be read without a secret
+ * (docs/internals/formats.md 11). Pure functions; thread-safe. */
 #ifndef RINGKEEP_PROTO_BACKUP_SMK_H
 #define RINGKEEP_PROTO_BACKUP_SMK_H
 
@@ -14,17 +14,17 @@
 
 struct smk_backup {
     uint8_t cluster_id[ID_SIZE], smk_id[ID_SIZE], backup_id[ID_SIZE];
-    uint8_t core_id[ID_SIZE], id_pub[32]; /* that made and signed it */
+    uint8_t core_id[ID_SIZE], id_pub[32]; /* the core that created and signed it */
     uint8_t domain_id[ID_SIZE];
     uint64_t time;
     char cluster[LIMIT_LABEL + 1]; /* its label */
-    char label[LIMIT_LABEL + 1];   /* what people call this backup */
+    char label[LIMIT_LABEL + 1];   /* the backup's own label */
 };
 void smk_backup_head_write(const struct smk_backup *h, uint8_t out[SMK_BACKUP_HEAD]);
-/* The last step: said is what lies before the signature. */
+/* The last step: signs the first SMK_BACKUP_SAID bytes and appends the signature. */
 enum err smk_backup_sign(const uint8_t id_private[32], uint8_t file[SMK_BACKUP]) MUST_USE;
-/* A whole file as the core that it names has signed it. ERR_MALFORMED: no such file, or cut off;
- * ERR_UNSUPPORTED: of another release's format; ERR_BAD_TAG: changed since. */
+/* Parses a file and verifies the signature of the core that it names. ERR_MALFORMED: not an SMK
+ * backup, or truncated; ERR_UNSUPPORTED: another release's format; ERR_BAD_TAG: modified. */
 enum err smk_backup_read(struct bytes file, struct smk_backup *out) MUST_USE;
 /* 1 to LIMIT_LABEL bytes, none of them a control character. */
 bool smk_backup_is_label(struct bytes text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The named curves (curve.h). */
+/* Looks up named elliptic curves by number or CKA_EC_PARAMS, and encodes their parameters. */
 #include "proto/key/curve.h"
 
 #include <string.h>

@@ -18,11 +18,11 @@ struct curve_row {
 };
 const struct curve_row *curve_rows(size_t *count);
 const struct curve_row *curve_find(unsigned number); /* NULL: none */
-/* CKA_EC_PARAMS: the curve's OID in DER; for the four of RFC 8410 also the names that
- * PKCS#11 3.0 has as a PrintableString, and for 25519 the OIDs that GnuPG and OpenSC
- * use. NULL: none of them; no explicit parameters. */
+/* Finds the curve for a CKA_EC_PARAMS value, which is its OID in DER. The four curves of RFC 8410
+ * may also be given by their PKCS#11 3.0 names as a PrintableString, and 25519 by the OIDs that
+ * GnuPG and OpenSC use. Returns NULL for anything else, including explicit parameters. */
 const struct curve_row *curve_of_params(struct bytes params);
-/* The OID in DER; bytes written. */
+/* Writes the OID in DER and returns its size. */
 size_t curve_params(const struct curve_row *row, uint8_t out[CURVE_PARAMS_MAX]);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tables of mechanism.h. */
+/* Looks up PKCS#11 mechanisms and their hashes in the tables generated from mechanism.def and
+ * digest.def. */
 #include "proto/key/mechanism.h"
 
 #include "base/limits.h"

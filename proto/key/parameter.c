@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and writes the layouts of proto/table/parameter.def, one field after the other. Pure. */
+/* Encodes and decodes mechanism parameters field by field, following the layouts in
+ * proto/table/parameter.def. Pure functions. */
 #include "proto/key/parameter.h"
 
 #include "base/limits.h"

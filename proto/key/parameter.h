@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parameters of mechanisms on the wire: for each layout of proto/table/parameter.def
+/* The wire format of mechanism parameters. Each layout in proto/table/parameter.def generates:
  *
  *   struct mechanism_<form>
  *   enum err mechanism_<form>_parse(struct bytes wire, struct mechanism_<form> *out)
  *   enum err mechanism_<form>_append(struct buf *out, const struct mechanism_<form> *p)
  *
- * parse looks at no byte past what it was given; what it returns borrows from that. It says
+ * The parser never reads past its input, and its result borrows from that input. It fails with
  * ERR_MECHANISM_PARAM. */
 #ifndef RINGKEEP_PROTO_KEY_PARAMETER_H
 #define RINGKEEP_PROTO_KEY_PARAMETER_H
@@ -38,14 +38,14 @@ enum mechanism_parameter {
 #define STRUCTURE(form)
 #include "proto/table/parameter.def"
 
-/* Of SP 800-108, one after the other behind struct mechanism_kbkdf. */
+/* The data parameters of SP 800-108, which follow struct mechanism_kbkdf in sequence. */
 enum mechanism_chunk_kind {
     MECHANISM_CHUNK_COUNTER = 1, /* `bits` wide, big-endian; no bytes */
     MECHANISM_CHUNK_BYTES = 2,
     MECHANISM_CHUNK_LENGTH = 3,    /* of the derived key in bits, `bits` wide, big-endian */
     MECHANISM_CHUNK_ITERATION = 4, /* feedback: the last result */
 };
-/* From *at = 0; ERR_NOTFOUND at the end. */
+/* Iterates, starting with *at = 0. ERR_NOTFOUND at the end. */
 enum err mechanism_chunk_next(struct bytes chunks,
                               size_t *at,
                               struct mechanism_chunk *out) MUST_USE;

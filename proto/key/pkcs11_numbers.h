@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* PKCS#11 with what p11-kit's header lacks of 3.0 and 3.2: numbers, and structures of parameters.
- * Names and layouts are the standard's. Numbers of mechanisms and attributes stand in their tables.
- */
+/* The constants and parameter structures of PKCS#11 3.0 and 3.2 that p11-kit's header lacks, with
+ * the standard's names and layouts. Mechanism and attribute numbers are in their own tables. */
 #ifndef RINGKEEP_PROTO_KEY_PKCS11_NUMBERS_H
 #define RINGKEEP_PROTO_KEY_PKCS11_NUMBERS_H
 
@@ -10,7 +9,7 @@
 #include "proto/table/attribute.def"
 #include "proto/table/mechanism.def"
 
-/* Of the hashes SHA-1 alone has another spelling in some names: tables are made by one. */
+/* Only SHA-1 is spelled differently in some names. These aliases let tables use one spelling. */
 #define CKM_SHA1 CKM_SHA_1
 #define CKM_SHA1_HMAC CKM_SHA_1_HMAC
 #define CKM_SHA1_HMAC_GENERAL CKM_SHA_1_HMAC_GENERAL
@@ -29,7 +28,7 @@
 #define CKK_ML_DSA 0x4aUL
 #define CKK_SLH_DSA 0x4bUL
 
-/* CKP_ML_KEM_512 and so on: what CKA_PARAMETER_SET says. */
+/* The values of CKA_PARAMETER_SET, such as CKP_ML_KEM_512. */
 enum {
 #define PQC(name, type, number, ...) CKP_##name = (number),
 #include "proto/table/pqc.def"

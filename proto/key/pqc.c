@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of pqc.h. */
+/* Looks up post-quantum parameter sets in the table generated from proto/table/pqc.def. */
 #include "proto/key/pqc.h"
 
 #include "proto/key/pkcs11_numbers.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The attributes of the search index (search.h). */
+/* Extracts the attributes that the search index covers (class, label and id) from attribute
+ * lists. */
 #include "proto/key/search.h"
 
 #include <assert.h>

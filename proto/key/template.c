@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attribute lists (template.h). */
+/* Validates, reads and edits attribute lists (templates) in their wire format. */
 #include "proto/key/template.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attribute lists as docs/internals/formats.md 2 has them under "A": TLV u32 type, u32 len,
- * value; types ascending, each once, at most 64. The same bytes travel in templates from the
- * client, lie in section A of a blob and come back from FIND. CK_ULONG is u64 here, CK_BBOOL
- * one byte. */
+/* Attribute lists in the format of docs/internals/formats.md 2, "A". Each entry is u32 type, u32
+ * length, value. Types are ascending and unique, with at most 64 per list. The same format is used
+ * for a client's templates, section A of a blob and FIND replies. A CK_ULONG is a u64, and a
+ * CK_BBOOL is one byte. */
 #ifndef RINGKEEP_PROTO_KEY_TEMPLATE_H
 #define RINGKEEP_PROTO_KEY_TEMPLATE_H
 
@@ -14,7 +14,7 @@ struct template_entry {
 };
 /* Iteration; start with *at = 0. ERR_NOTFOUND at the end, ERR_MALFORMED. */
 enum err template_next(struct bytes list, size_t *at, struct template_entry *out) MUST_USE;
-/* Whole check: ascending, once each, bounds, count. */
+/* Validates a list: order, uniqueness, bounds and count. */
 enum err template_check(struct bytes list) MUST_USE;
 /* ERR_NOTFOUND when absent. */
 enum err template_get(struct bytes list, uint32_t type, struct bytes *out) MUST_USE;
