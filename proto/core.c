@@ -12,29 +12,49 @@
 _Static_assert(REQUEST_ACCOUNT + LIMIT_ACCOUNT == CORE_REQUEST_HEAD, "the account ends the head");
 #define REPLY_SIZES 24u
 
-#define SIZES(...)                                                                                 \
-    {                                                                                              \
-        __VA_ARGS__                                                                                \
-    }
 #define STATE_ANY CORE_UNINITIALISED
 #define STATE_INITIALISED CORE_INITIALISED
 #define STATE_AUTHORIZED CORE_AUTHORIZED
 
 enum row_position {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, sections) ROW_##name,
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply) ROW_##name,
 #include "proto/table/core.def"
 #undef COMMAND
     ROW_COUNT
 };
 
+#define IN(name, size) size,
+#define NONE 0
 static const struct core_command_row rows[ROW_COUNT] = {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
     [ROW_##name] = { number,        #name,         CORE_RUNS_##runs,                               \
                      STATE_##state, ROLES_##roles, CORE_LEAVES_##leaves,                           \
-                     sections },
+                     { request } },
 #include "proto/table/core.def"
 #undef COMMAND
 };
+#undef IN
+#undef NONE
+
+/* Code that serves several operations names the sections by one of them. */
+#define SAME(a, b, name) _Static_assert(CORE_IN(a, name) == CORE_IN(b, name), #a ", " #b ": " #name)
+#define SAME_USE(a, b)                                                                             \
+    SAME(a, b, blob);                                                                              \
+    SAME(a, b, parameter);                                                                         \
+    SAME(a, b, authorization)
+SAME_USE(SIGN, VERIFY);
+SAME_USE(ENCRYPT, VERIFY);
+SAME_USE(DECRYPT, VERIFY);
+SAME_USE(DERIVE, DECAPSULATE);
+SAME(ENCAPSULATE, DECAPSULATE, object_id);
+SAME(UNWRAP, DERIVE, template);
+SAME(COPY, DERIVE, template);
+SAME(PASSWORD, LOGIN, reserved_at);
+SAME(CONTEXT, LOGIN, reserved_at);
+SAME(KEYRING_COPY, LOGIN, reserved_at);
+SAME(ROLE_PASSWORD, LOGIN_CORE, cluster_record);
+SAME(ROLE_RESET, LOGIN_CORE, cluster_record);
+SAME(DELEGATION_LOGIN, LOGIN_CORE, cluster_record);
 
 void core_role_encode(const struct core_role *r, uint8_t out[CORE_ROLE_SIZE])
 {
@@ -61,7 +81,7 @@ enum err core_role_decode(struct bytes b, struct core_role *out)
 
 /* Position + 1 by verb number; 0: no such verb. */
 static const uint8_t row_of[CORE_COMMAND_NUMBERS] = {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
     [number] = ROW_##name + 1,
 #include "proto/table/core.def"
 #undef COMMAND

@@ -27,11 +27,34 @@
 #define CORE_FRAME_INTERNAL 1u /* flag: the worker's own request */
 
 enum core_command {
-#define COMMAND(number, name, runs, handler, state, roles, leaves, sections) CORE_##name = (number),
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
+    CORE_##name = (number),
 #include "proto/table/core.def"
 #undef COMMAND
 };
 #define CORE_COMMAND_NUMBERS 192u /* above every operation number */
+
+/* The index of a named section in an operation's request or reply: CORE_IN(SIGN, authorization).
+ * These structures exist only for their offsets. */
+#define CORE_IN(command, name) offsetof(struct core_in_##command, name)
+#define CORE_OUT(command, name) offsetof(struct core_out_##command, name)
+/* The reply section of any operation that has just one. */
+#define CORE_RESULT 0u
+#define IN(name, size) char name;
+#define OUT(name) char name;
+#define NONE char none;
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
+    struct core_in_##name {                                                                        \
+        request                                                                                    \
+    };                                                                                             \
+    struct core_out_##name {                                                                       \
+        reply                                                                                      \
+    };
+#include "proto/table/core.def"
+#undef COMMAND
+#undef IN
+#undef OUT
+#undef NONE
 
 /* States of a core. */
 enum core_state {

@@ -40,14 +40,14 @@ static void on_delegation(struct admin_request *r, const struct core_reply *core
     char text[DELEGATION_TEXT], end[32] = "";
     const time_t when = (time_t)core->number;
     struct tm tm;
-    if (core->section[0].size != DELEGATION_SIZE) {
+    if (core->section[CORE_OUT(DELEGATE, token)].size != DELEGATION_SIZE) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
     if (gmtime_r(&when, &tm) != NULL) {
         (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
     }
-    admin_text(r, "power", delegation_text(core->section[0].data, text));
+    admin_text(r, "power", delegation_text(core->section[CORE_OUT(DELEGATE, token)].data, text));
     admin_text(r, "ends", end);
     bytes_wipe(text, sizeof text);
     admin_done(r);

@@ -51,7 +51,7 @@ static const char *role_warning(const struct core_role *r)
 
 static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
 {
-    const struct bytes rows = core->section[0];
+    const struct bytes rows = core->section[CORE_OUT(ROLE_STATUS, roles)];
     for (size_t at = 0; at + CORE_ROLE_SIZE <= rows.size; at += CORE_ROLE_SIZE) {
         struct core_role role;
         if (core_role_decode(bytes_of(rows.data + at, CORE_ROLE_SIZE), &role) != ERR_OK) {
@@ -121,7 +121,7 @@ static void on_keyring_roles(struct admin_request *r, const struct core_reply *c
     admin_hex(r, "keyring", bytes_of(id, ID_SIZE));
     admin_text(r, "identity", mode == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     admin_text(r, "full_counter", (core->number & KEYMGR_ROLES_DELAY) != 0 ? "delays" : "locks");
-    const enum err e = show_facts(r, id, core->section[0]);
+    const enum err e = show_facts(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
         return;
@@ -200,11 +200,12 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
 {
     Ringkeep__ClusterRecordPut m = RINGKEEP__CLUSTER_RECORD_PUT__INIT;
     struct blob_record_header h;
-    if (blob_record_parse(core->section[0], BLOB_CLUSTER_RECORD, &h) != ERR_OK) {
+    if (blob_record_parse(core->section[CORE_OUT(ROLE_PASSWORD, cluster_record)],
+                          BLOB_CLUSTER_RECORD, &h) != ERR_OK) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
-    m.record = wire_data(core->section[0]);
+    m.record = wire_data(core->section[CORE_OUT(ROLE_PASSWORD, cluster_record)]);
     m.version = h.version;
     admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "the new cluster record",
                   on_committed);
@@ -212,7 +213,8 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
 
 static bool take_envelope(struct admin_request *r, const char *purpose, struct core_request *q)
 {
-    if (admin_envelope(r, purpose, &q->section[0], &q->section[1]) == ERR_OK) {
+    if (admin_envelope(r, purpose, &q->section[CORE_IN(ROLE_PASSWORD, challenge)],
+                       &q->section[CORE_IN(ROLE_PASSWORD, envelope)]) == ERR_OK) {
         return true;
     }
     admin_fail(r, ERR_USAGE, "the password's envelope is missing or has the wrong size");
@@ -295,13 +297,14 @@ void admin_auditor_init(struct admin_request *r)
 
 static void on_log_status(struct admin_request *r, const struct core_reply *core)
 {
-    if (core->section[0].size != 8 || core->section[1].size != 8) {
+    if (core->section[CORE_OUT(LOG_STATUS, refusals)].size != 8 ||
+        core->section[CORE_OUT(LOG_STATUS, since)].size != 8) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
     admin_number(r, "records", core->number);
-    admin_number(r, "refusals", get_u64(core->section[0].data));
-    admin_number(r, "since", get_u64(core->section[1].data));
+    admin_number(r, "refusals", get_u64(core->section[CORE_OUT(LOG_STATUS, refusals)].data));
+    admin_number(r, "since", get_u64(core->section[CORE_OUT(LOG_STATUS, since)].data));
     admin_done(r);
 }
 
@@ -337,7 +340,8 @@ static void zeroize(struct admin_request *r, unsigned how)
 {
     const char *word = admin_argument(r, "word");
     struct core_request q = { .command = CORE_ZEROIZE, .handle = r->handle, .number = how };
-    q.section[0] = word == NULL ? bytes_of(NULL, 0) : bytes_of_text(word);
+    q.section[CORE_IN(ZEROIZE, confirmation)] =
+        word == NULL ? bytes_of(NULL, 0) : bytes_of_text(word);
     admin_core(r, &q, how == KEYMGR_FACTORY_RESET ? "the factory reset" : "zeroize", on_zeroized);
 }
 

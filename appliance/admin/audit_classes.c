@@ -136,11 +136,12 @@ static void on_issued(struct admin_request *r, const struct core_reply *core)
 {
     struct classes *c = r->state;
     Ringkeep__AuditClasses m = RINGKEEP__AUDIT_CLASSES__INIT;
-    if (core->section[0].size != sizeof c->setting) {
+    if (core->section[CORE_OUT(AUDIT_CLASSES_ISSUE, setting)].size != sizeof c->setting) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
-    memcpy(c->setting, core->section[0].data, sizeof c->setting);
+    memcpy(c->setting, core->section[CORE_OUT(AUDIT_CLASSES_ISSUE, setting)].data,
+           sizeof c->setting);
     m.setting = wire_array(c->setting, sizeof c->setting);
     admin_propose(r, RINGKEEP__COMMAND__OP_AUDIT_CLASSES, &m,
                   "this member has the classes, but setting them on the others", on_committed);

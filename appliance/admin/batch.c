@@ -128,11 +128,11 @@ static enum err begin(struct item *i)
                               .handle = i->r->handle,
                               .number = b->identity };
     put_u64(there_are, b->keyrings + (uint64_t)(i - b->item));
-    q.section[0] = bytes_of(i->id, ID_SIZE);
-    q.section[1] = wire_bytes(i->envelope->challenge);
-    q.section[2] = wire_bytes(i->envelope->envelope);
-    (void)admin_argument_data(i->r, "policies", &q.section[3]);
-    q.section[4] = bytes_of(there_are, sizeof there_are);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(i->id, ID_SIZE);
+    q.section[CORE_IN(KEYRING_CREATE, challenge)] = wire_bytes(i->envelope->challenge);
+    q.section[CORE_IN(KEYRING_CREATE, envelope)] = wire_bytes(i->envelope->envelope);
+    (void)admin_argument_data(i->r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(there_are, sizeof there_are);
     return task_ask(&i->r->task, &q, on_record, i);
 }
 

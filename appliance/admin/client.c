@@ -84,12 +84,15 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
 {
     struct registration *g = r->state;
     Ringkeep__ClientPut m = RINGKEEP__CLIENT_PUT__INIT;
-    if (core->section[1].size == 0 || core->section[2].size == 0) {
+    if (core->section[CORE_OUT(CHALLENGE, login_key)].size == 0 ||
+        core->section[CORE_OUT(CHALLENGE, identities)].size == 0) {
         admin_fail(r, ERR_SEALED, NULL);
         return;
     }
-    if (buf_append(&g->login_key, core->section[1], LIMIT_BLOB) != ERR_OK ||
-        buf_append(&g->identities, core->section[2], LIMIT_BLOB) != ERR_OK) {
+    if (buf_append(&g->login_key, core->section[CORE_OUT(CHALLENGE, login_key)], LIMIT_BLOB) !=
+            ERR_OK ||
+        buf_append(&g->identities, core->section[CORE_OUT(CHALLENGE, identities)], LIMIT_BLOB) !=
+            ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }
@@ -105,7 +108,8 @@ static void on_issued(struct admin_request *r, const struct core_reply *core)
 {
     struct registration *g = r->state;
     const struct core_request q = { .command = CORE_CHALLENGE }; /* for L and I */
-    if (buf_append(&g->certificate, core->section[0], LIMIT_BLOB) != ERR_OK) {
+    if (buf_append(&g->certificate, core->section[CORE_OUT(ISSUE, certificate)], LIMIT_BLOB) !=
+        ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }

@@ -53,15 +53,15 @@ static bool label_of(const struct admin_request *r, size_t max, const char **out
 static void on_challenge(struct admin_request *r, const struct core_reply *core)
 {
     const struct core_status *s = core_port_status(r->a->port);
-    admin_data(r, "challenge", core->section[0]);
+    admin_data(r, "challenge", core->section[CORE_OUT(CHALLENGE, challenge)]);
     admin_data(r, "ak", bytes_of(s->ak_pub, sizeof s->ak_pub));
     admin_data(r, "id", bytes_of(s->id_pub, sizeof s->id_pub));
     admin_data(r, "core", bytes_of(s->core_id, sizeof s->core_id));
     admin_data(r, "cluster", bytes_of(s->cluster_id, sizeof s->cluster_id));
     admin_number(r, "state", s->state);
-    if (core->section[1].size > 0) {
-        admin_data(r, "login_key", core->section[1]);
-        admin_data(r, "identities", core->section[2]);
+    if (core->section[CORE_OUT(CHALLENGE, login_key)].size > 0) {
+        admin_data(r, "login_key", core->section[CORE_OUT(CHALLENGE, login_key)]);
+        admin_data(r, "identities", core->section[CORE_OUT(CHALLENGE, identities)]);
     }
     admin_done(r);
 }
@@ -123,12 +123,13 @@ void admin_init(struct admin_request *r)
         admin_fail(r, ERR_USAGE, "give a label of 1 to 32 characters");
         return;
     }
-    if (admin_envelope(r, "so", &q.section[0], &q.section[1]) != ERR_OK) {
+    if (admin_envelope(r, "so", &q.section[CORE_IN(INIT, challenge)],
+                       &q.section[CORE_IN(INIT, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the Security Officer's password is missing");
         return;
     }
-    q.section[2] = bytes_of_text(label);
-    (void)admin_argument_data(r, "policies", &q.section[3]);
+    q.section[CORE_IN(INIT, label)] = bytes_of_text(label);
+    (void)admin_argument_data(r, "policies", &q.section[CORE_IN(INIT, policies)]);
     admin_core(r, &q, "initialising the core", on_init);
 }
 
@@ -224,8 +225,8 @@ static void on_ca(struct admin_request *r, const struct core_reply *core)
     m.membership = wire_data(buf_bytes(&c->membership));
     m.cluster_record = wire_data(buf_bytes(&c->record));
     m.member = &c->member;
-    m.ca_blob = wire_data(core->section[0]);
-    m.ca_cert = wire_data(core->section[1]);
+    m.ca_blob = wire_data(core->section[CORE_OUT(CA_CREATE, blob)]);
+    m.ca_cert = wire_data(core->section[CORE_OUT(CA_CREATE, certificate)]);
     m.label = wire_text(admin_argument(r, "label"));
     r->doing = "writing the cluster";
     const enum err e = cluster_create(r->a->cluster, c->member_id, &m, on_created, r);
@@ -237,14 +238,17 @@ static void on_ca(struct admin_request *r, const struct core_reply *core)
 static void on_cluster(struct admin_request *r, const struct core_reply *core)
 {
     struct create *c = r->state;
-    if (core->section[0].size != ID_SIZE || core->section[1].size != ID_SIZE) {
+    if (core->section[CORE_OUT(CLUSTER_CREATE, cluster_id)].size != ID_SIZE ||
+        core->section[CORE_OUT(CLUSTER_CREATE, domain_id)].size != ID_SIZE) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
-    memcpy(c->cluster_id, core->section[0].data, ID_SIZE);
-    memcpy(c->domain_id, core->section[1].data, ID_SIZE);
-    if (buf_append(&c->membership, core->section[2], LIMIT_MEMBERSHIP) != ERR_OK ||
-        buf_append(&c->record, core->section[3], LIMIT_RECORD) != ERR_OK) {
+    memcpy(c->cluster_id, core->section[CORE_OUT(CLUSTER_CREATE, cluster_id)].data, ID_SIZE);
+    memcpy(c->domain_id, core->section[CORE_OUT(CLUSTER_CREATE, domain_id)].data, ID_SIZE);
+    if (buf_append(&c->membership, core->section[CORE_OUT(CLUSTER_CREATE, membership)],
+                   LIMIT_MEMBERSHIP) != ERR_OK ||
+        buf_append(&c->record, core->section[CORE_OUT(CLUSTER_CREATE, cluster_record)],
+                   LIMIT_RECORD) != ERR_OK) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
@@ -266,8 +270,8 @@ static void create_logged_in(struct admin_request *r)
         admin_fail(r, e, e == ERR_USAGE ? "a password's envelope is missing" : NULL);
         return;
     }
-    q.section[6] = bytes_of(hash, sizeof hash);
-    q.section[7] = bytes_of_text(admin_argument(r, "label"));
+    q.section[CORE_IN(CLUSTER_CREATE, spki_hash)] = bytes_of(hash, sizeof hash);
+    q.section[CORE_IN(CLUSTER_CREATE, label)] = bytes_of_text(admin_argument(r, "label"));
     admin_core(r, &q, "making the cluster in the core", on_cluster);
 }
 

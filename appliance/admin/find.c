@@ -149,6 +149,6 @@ void admin_find_rows(struct admin_request *r, admin_walk walk)
 bool admin_find_resets(const struct core_reply *policies)
 {
     struct policy_set set;
-    return policy_change_decode_set(policies->section[0], &set) == ERR_OK &&
+    return policy_change_decode_set(policies->section[CORE_OUT(POLICIES, core)], &set) == ERR_OK &&
            set.value[POLICY_HSM_SO_RESET] != 0;
 }

@@ -135,10 +135,11 @@ static void make_record(struct admin_request *r)
     if (!count_keyrings(r, there_are)) {
         return;
     }
-    q.section[0] = bytes_of(c->keyring_id, ID_SIZE);
-    q.section[4] = bytes_of(there_are, sizeof there_are);
-    (void)admin_argument_data(r, "policies", &q.section[3]);
-    if (admin_envelope(r, "password", &q.section[1], &q.section[2]) != ERR_OK) {
+    q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(c->keyring_id, ID_SIZE);
+    q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(there_are, sizeof there_are);
+    (void)admin_argument_data(r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
+    if (admin_envelope(r, "password", &q.section[CORE_IN(KEYRING_CREATE, challenge)],
+                       &q.section[CORE_IN(KEYRING_CREATE, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the keyring's first password is missing");
         return;
     }

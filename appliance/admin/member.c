@@ -85,13 +85,16 @@ static enum err fill_token(const struct admin_request *r,
     struct cluster_member members[LIMIT_MEMBERS];
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (core->section[0].size != ID_SIZE || core->section[2].size != sizeof i->token.secret) {
+    if (core->section[CORE_OUT(INVITE_CREATE, invite_id)].size != ID_SIZE ||
+        core->section[CORE_OUT(INVITE_CREATE, secret)].size != sizeof i->token.secret) {
         return ERR_PROTOCOL;
     }
-    memcpy(i->token.invite_id, core->section[0].data, ID_SIZE);
-    memcpy(i->token.secret, core->section[2].data, sizeof i->token.secret);
+    memcpy(i->token.invite_id, core->section[CORE_OUT(INVITE_CREATE, invite_id)].data, ID_SIZE);
+    memcpy(i->token.secret, core->section[CORE_OUT(INVITE_CREATE, secret)].data,
+           sizeof i->token.secret);
     i->expiry = core->number;
-    TRY(buf_append(&i->sealed, core->section[1], LIMIT_RECORD));
+    TRY(buf_append(&i->sealed, core->section[CORE_OUT(INVITE_CREATE, sealed_invite)],
+                   LIMIT_RECORD));
     TRY(store_view_open(r->a->store, &view));
     TRY(query_cluster(view, &row));
     TRY(wire_copy(row->cluster_id, i->token.cluster_id, ID_SIZE));
@@ -133,7 +136,7 @@ static void on_invite_policies(struct admin_request *r, const struct core_reply 
 {
     struct invite_state *i = r->state;
     struct policy_set policies;
-    if (policy_change_decode_set(core->section[0], &policies) != ERR_OK) {
+    if (policy_change_decode_set(core->section[CORE_OUT(POLICIES, core)], &policies) != ERR_OK) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
@@ -236,7 +239,8 @@ static void on_request(struct admin_request *r, const struct core_reply *core)
 {
     const struct join_state *j = r->state;
     r->doing = "joining the cluster";
-    const struct cluster_joining joining = { .request = core->section[0],
+    const struct cluster_joining joining = { .request =
+                                                 core->section[CORE_OUT(JOIN_BEGIN, request)],
                                              .member_id = j->member_id,
                                              .addresses = j->token.address,
                                              .count = j->token.count,
@@ -255,7 +259,8 @@ static void join_logged_in(struct admin_request *r)
     uint8_t ids[TOKEN_IDS], hash[X509_SPKI_HASH];
     enum err e = admin_find_own_spki(r, hash);
     if (e == ERR_OK) {
-        e = admin_envelope(r, "domain", &q.section[0], &q.section[1]);
+        e = admin_envelope(r, "domain", &q.section[CORE_IN(JOIN_BEGIN, challenge)],
+                           &q.section[CORE_IN(JOIN_BEGIN, envelope)]);
     }
     if (e != ERR_OK) {
         admin_fail(r, e, e == ERR_USAGE ? "the domain secret's envelope is missing" : NULL);
@@ -265,8 +270,8 @@ static void join_logged_in(struct admin_request *r)
     memcpy(ids + 16, j->token.domain_id, ID_SIZE);
     memcpy(ids + 32, j->token.invite_id, ID_SIZE);
     memcpy(ids + 48, j->token.secret, sizeof j->token.secret);
-    q.section[2] = bytes_of(ids, sizeof ids);
-    q.section[3] = bytes_of(hash, sizeof hash);
+    q.section[CORE_IN(JOIN_BEGIN, invite)] = bytes_of(ids, sizeof ids);
+    q.section[CORE_IN(JOIN_BEGIN, spki_hash)] = bytes_of(hash, sizeof hash);
     admin_core(r, &q, "beginning the join in the core", on_request);
     bytes_wipe(ids, sizeof ids);
 }
@@ -277,7 +282,7 @@ static void on_join_policies(struct admin_request *r, const struct core_reply *c
     const struct join_state *j = r->state;
     struct policy_set own, cluster;
     char wanted[INVITE_POLICIES_TEXT], text[INVITE_POLICIES_TEXT + 256];
-    if (policy_change_decode_set(core->section[0], &own) != ERR_OK ||
+    if (policy_change_decode_set(core->section[CORE_OUT(POLICIES, core)], &own) != ERR_OK ||
         !invite_policies_get(&j->token, &cluster)) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;

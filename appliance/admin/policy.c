@@ -17,10 +17,10 @@
 
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
-    admin_data(r, "core", core->section[0]);
-    if (core->section[1].size > 0) {
-        admin_data(r, "keyring", core->section[1]);
-        admin_data(r, "effective", core->section[2]);
+    admin_data(r, "core", core->section[CORE_OUT(POLICIES, core)]);
+    if (core->section[CORE_OUT(POLICIES, keyring)].size > 0) {
+        admin_data(r, "keyring", core->section[CORE_OUT(POLICIES, keyring)]);
+        admin_data(r, "effective", core->section[CORE_OUT(POLICIES, effective)]);
         admin_number(r, "version", core->number);
     }
     admin_done(r);
@@ -42,7 +42,7 @@ static void list_policies(struct admin_request *r)
             admin_fail(r, e, NULL);
             return;
         }
-        q.section[0] = wire_bytes(row->record);
+        q.section[CORE_IN(POLICIES, record)] = wire_bytes(row->record);
     }
     admin_core(r, &q, "reading the policies in the core", on_policies);
 }
@@ -72,8 +72,8 @@ static void put_loss(struct admin_request *r)
 
 static void put_verdicts(struct admin_request *r, const struct core_reply *core, bool done)
 {
-    admin_data(r, "verdicts", core->section[0]);
-    admin_data(r, "word", core->section[1]);
+    admin_data(r, "verdicts", core->section[CORE_OUT(POLICY_CORE, verdicts)]);
+    admin_data(r, "word", core->section[CORE_OUT(POLICY_CORE, confirmation)]);
     admin_number(r, "done", done ? 1 : 0);
     if ((core->number & CORE_DESTROYS) != 0) {
         put_loss(r);
@@ -89,9 +89,9 @@ static void on_set(struct admin_request *r, const struct core_reply *core)
 static void ask_core(struct admin_request *r, unsigned flags, admin_core_cb cb)
 {
     struct core_request q = { .command = CORE_POLICY_CORE, .handle = r->handle, .number = flags };
-    (void)admin_argument_data(r, "changes", &q.section[0]);
+    (void)admin_argument_data(r, "changes", &q.section[CORE_IN(POLICY_CORE, changes)]);
     if (admin_argument(r, "word") != NULL) {
-        q.section[1] = bytes_of_text(admin_argument(r, "word"));
+        q.section[CORE_IN(POLICY_CORE, confirmation)] = bytes_of_text(admin_argument(r, "word"));
     }
     admin_core(r, &q, "setting policies of the core", cb);
 }
@@ -99,7 +99,8 @@ static void ask_core(struct admin_request *r, unsigned flags, admin_core_cb cb)
 static bool is_possible(const struct core_reply *core)
 {
     struct policy_verdicts v;
-    bool possible = policy_change_decode_verdicts(core->section[0], &v) == ERR_OK;
+    bool possible =
+        policy_change_decode_verdicts(core->section[CORE_OUT(POLICY_CORE, verdicts)], &v) == ERR_OK;
     for (unsigned i = 0; possible && i < v.count; i++) {
         possible = v.row[i].error == ERR_OK;
     }

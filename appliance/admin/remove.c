@@ -124,7 +124,8 @@ static void on_membership(struct admin_request *r, const struct core_reply *core
 {
     struct removal *m = r->state;
     m->version = core->number;
-    enum err e = buf_append(&m->membership, core->section[0], LIMIT_MEMBERSHIP);
+    enum err e = buf_append(&m->membership, core->section[CORE_OUT(MEMBER_REMOVE, membership)],
+                            LIMIT_MEMBERSHIP);
     if (e == ERR_OK && m->orderly) {
         r->doing = "asking the member to leave";
         e = cluster_retire(r->a->cluster, m->member.raft_id, buf_bytes(&m->membership), on_retired,

@@ -472,7 +472,7 @@ bool admin_cluster_record(struct admin_request *r,
         admin_fail(r, e, "this member has no cluster record yet: wait until it has caught up");
         return false;
     }
-    q->section[2] = wire_bytes((*row)->cluster_record);
+    q->section[CORE_IN(LOGIN_CORE, cluster_record)] = wire_bytes((*row)->cluster_record);
     return true;
 }
 
@@ -521,7 +521,7 @@ static void login_by_delegation(struct admin_request *r, unsigned role, struct b
     } else if (access_holder(r->a->store, r->who, holder) != ERR_OK) {
         admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the request began */
     } else if (admin_cluster_record(r, &q, &row)) {
-        q.section[3] = purpose_of(r, what);
+        q.section[CORE_IN(DELEGATION_LOGIN, purpose)] = purpose_of(r, what);
         admin_core(r, &q, "the login by lent power", on_login);
     }
 }
@@ -542,14 +542,15 @@ void admin_login(struct admin_request *r, const char *purpose, unsigned role, ad
     if (role == ROLE_CO && core_port_holds(r->a->port)) {
         q.number |= KEYMGR_RENEW;
     }
-    if (admin_envelope(r, purpose, &q.section[0], &q.section[1]) != ERR_OK) {
+    if (admin_envelope(r, purpose, &q.section[CORE_IN(LOGIN_CORE, challenge)],
+                       &q.section[CORE_IN(LOGIN_CORE, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the password's envelope is missing or has the wrong size");
         return;
     }
     if (role >= ROLE_PO && !admin_cluster_record(r, &q, &row)) {
         return;
     }
-    q.section[3] = purpose_of(r, what);
+    q.section[CORE_IN(LOGIN_CORE, purpose)] = purpose_of(r, what);
     admin_core(r, &q, "the login", on_login);
 }
 

@@ -76,14 +76,15 @@ static void on_key(struct admin_request *r, const struct core_reply *core)
 {
     struct key_state *k = r->state;
     Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
-    if (buf_append(&k->sealed, core->section[2], LIMIT_KEYMGR_FRAME) != ERR_OK) {
+    if (buf_append(&k->sealed, core->section[CORE_OUT(RECOVERY_KEY, shares)], LIMIT_KEYMGR_FRAME) !=
+        ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }
-    put.membership = wire_data(core->section[0]);
+    put.membership = wire_data(core->section[CORE_OUT(RECOVERY_KEY, membership)]);
     put.version = core->number;
     put.has_recovery = 1;
-    put.recovery = wire_data(core->section[1]);
+    put.recovery = wire_data(core->section[CORE_OUT(RECOVERY_KEY, share_manifest)]);
     admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "writing the recovery key",
                   on_committed);
 }

@@ -118,16 +118,17 @@ static enum err take_copy(struct restore *x, const struct core_reply *core)
 {
     Ringkeep__KeyringRow *row = NULL;
     uint64_t keyrings = 0;
-    TRY(core->section[2].size == ID_SIZE ? ERR_OK : ERR_PROTOCOL);
+    TRY(core->section[CORE_OUT(KEYRING_COPY, kk_id)].size == ID_SIZE ? ERR_OK : ERR_PROTOCOL);
     TRY(read_live(x, &row, &keyrings));
     row->next_handle = x->keyring->next_handle;
     rows_drop(x->keyring);
     x->keyring = row;
     if (row->has_kk_id && row->kk_id.len == ID_SIZE) {
-        memcpy(row->kk_id.data, core->section[2].data, ID_SIZE);
+        memcpy(row->kk_id.data, core->section[CORE_OUT(KEYRING_COPY, kk_id)].data, ID_SIZE);
     }
-    TRY(restore_take_record(x, core->section[1]));
-    return buf_append(&x->consent.ticket[1], core->section[3], BLOB_TICKET_SIZE);
+    TRY(restore_take_record(x, core->section[CORE_OUT(KEYRING_COPY, record)]));
+    return buf_append(&x->consent.ticket[1], core->section[CORE_OUT(KEYRING_COPY, copy_ticket)],
+                      BLOB_TICKET_SIZE);
 }
 
 static void on_compared(void *arg, enum err e, const struct core_reply *core)
@@ -138,7 +139,7 @@ static void on_compared(void *arg, enum err e, const struct core_reply *core)
     c->right = e == ERR_OK;
     c->not_compared = !r->task.asked || (core != NULL && e != ERR_OK && e != ERR_PIN_INCORRECT);
     if (e == ERR_OK && core != NULL) {
-        e = buf_append(&c->ticket[0], core->section[0], BLOB_TICKET_SIZE);
+        e = buf_append(&c->ticket[0], core->section[CORE_OUT(LOGIN, ticket)], BLOB_TICKET_SIZE);
         e = e == ERR_OK && x->kind == RESTORE_COPY ? take_copy(x, core) : e;
     }
     resolve(x, e);
@@ -154,7 +155,9 @@ static void compare(void *arg, enum err e, uint64_t index)
     uint64_t keyrings = 0;
     (void)index;
     e = e == ERR_OK ? read_live(x, &live, &keyrings) : e;
-    e = e == ERR_OK ? admin_envelope(r, "password", &q.section[0], &q.section[1]) : e;
+    e = e == ERR_OK ? admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
+                                     &q.section[CORE_IN(LOGIN, envelope)])
+                    : e;
     if (e != ERR_OK) {
         x->consent.not_compared = true;
         resolve(x, e);
@@ -162,14 +165,14 @@ static void compare(void *arg, enum err e, uint64_t index)
     }
     put_u64(start, x->consent.start_ms);
     put_u64(count, keyrings);
-    q.section[2] = wire_bytes(live->record);
-    q.section[3] = bytes_of(no_client, sizeof no_client);
-    q.section[4] = bytes_of(x->consent.attempt_id, ID_SIZE);
-    q.section[5] = bytes_of(start, sizeof start);
+    q.section[CORE_IN(LOGIN, record)] = wire_bytes(live->record);
+    q.section[CORE_IN(LOGIN, client)] = bytes_of(no_client, sizeof no_client);
+    q.section[CORE_IN(LOGIN, request_id)] = bytes_of(x->consent.attempt_id, ID_SIZE);
+    q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
     if (x->kind == RESTORE_COPY) {
         q.command = CORE_KEYRING_COPY;
         q.handle = r->handle;
-        q.section[6] = bytes_of(count, sizeof count);
+        q.section[CORE_IN(KEYRING_COPY, keyring_count)] = bytes_of(count, sizeof count);
     }
     task_extend(&r->task, 1000u * LIMIT_LOGIN_AGE_S + LIMIT_CALL_MS);
     task_core(&r->task, &q, on_compared);

@@ -105,7 +105,8 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     struct trial *t = arg;
     struct bytes label = { NULL, 0 };
     if (e == ERR_OK && reply != NULL &&
-        template_get(reply->section[0], CKA_LABEL, &label) != ERR_OK) {
+        template_get(reply->section[CORE_OUT(ATTRIBUTES, attributes)], CKA_LABEL, &label) !=
+            ERR_OK) {
         label.size = 0;
     }
     note_closed(t, (const char *)label.data, label.size > 64 ? 64 : (int)label.size);
@@ -340,7 +341,8 @@ static void on_login(struct admin_request *r, const struct core_reply *core)
         return;
     }
     const struct core_request q = { .command = CORE_OPEN,
-                                    .section = { core->section[0], wire_bytes(row->record),
+                                    .section = { core->section[CORE_OUT(LOGIN, ticket)],
+                                                 wire_bytes(row->record),
                                                  bytes_of(no_client, sizeof no_client) } };
     admin_core(r, &q, "opening the keyring", on_open);
 }
@@ -353,16 +355,17 @@ static void log_in(struct admin_request *r)
     if (!find_record(r, &row)) {
         return;
     }
-    if (admin_envelope(r, "password", &q.section[0], &q.section[1]) != ERR_OK) {
+    if (admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
+                       &q.section[CORE_IN(LOGIN, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "a password's envelope is missing");
         return;
     }
     put_u64(now, clock_boot_ms(r->a->clock));
     random_fill(r->a->random, id, sizeof id);
-    q.section[2] = wire_bytes(row->record);
-    q.section[3] = bytes_of(no_client, sizeof no_client);
-    q.section[4] = bytes_of(id, sizeof id);
-    q.section[5] = bytes_of(now, sizeof now);
+    q.section[CORE_IN(LOGIN, record)] = wire_bytes(row->record);
+    q.section[CORE_IN(LOGIN, client)] = bytes_of(no_client, sizeof no_client);
+    q.section[CORE_IN(LOGIN, request_id)] = bytes_of(id, sizeof id);
+    q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(now, sizeof now);
     admin_core(r, &q, "the login to the keyring", on_login);
 }
 

@@ -95,7 +95,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     admin_text(r, "warning",
                "the keyring has the passwords, roles and policies of the backup: old passwords "
                "work again and removed roles are back. Review them: ringkeep keyring roles");
-    enum err e = restore_take_record(x, core->section[0]);
+    enum err e = restore_take_record(x, core->section[CORE_OUT(KEYRING_RESTORE, record)]);
     e = e == ERR_OK ? restore_feed(x, label_of(x)) : e;
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);

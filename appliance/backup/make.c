@@ -241,11 +241,13 @@ static void on_complete(void *arg)
 static void on_signed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct make *m = arg;
-    if (e == ERR_OK && reply->section[0].size != BACKUP_END - BACKUP_END_SAID) {
+    if (e == ERR_OK &&
+        reply->section[CORE_OUT(BACKUP_SIGN, signature)].size != BACKUP_END - BACKUP_END_SAID) {
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        memcpy(m->last + BACKUP_END_SAID, reply->section[0].data, BACKUP_END - BACKUP_END_SAID);
+        memcpy(m->last + BACKUP_END_SAID, reply->section[CORE_OUT(BACKUP_SIGN, signature)].data,
+               BACKUP_END - BACKUP_END_SAID);
         e = backup_job_post(m->b, run_complete, on_complete, m);
     }
     if (e != ERR_OK) {
@@ -278,7 +280,7 @@ static enum err begin_writing(struct make *m, struct bytes front)
 static void on_front(void *arg, enum err e, const struct core_reply *reply)
 {
     struct make *m = arg;
-    e = e == ERR_OK ? begin_writing(m, reply->section[0]) : e;
+    e = e == ERR_OK ? begin_writing(m, reply->section[CORE_OUT(BACKUP_BEGIN, front)]) : e;
     if (e != ERR_OK) {
         finish(m, e,
                e == ERR_POLICY ? "HSM policies 7 and 16 keep the SMK in this core"

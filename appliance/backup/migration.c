@@ -22,7 +22,7 @@
 
 static void on_request(struct admin_request *r, const struct core_reply *core)
 {
-    admin_data(r, "request", core->section[0]);
+    admin_data(r, "request", core->section[CORE_OUT(MIGRATION_REQUEST, request)]);
     admin_number(r, "until", core->number);
     admin_done(r);
 }
@@ -61,8 +61,10 @@ static void on_sealed(struct admin_request *r, const struct core_reply *core)
 {
     struct backups *b = r->a->backups; /* NULL: the daemon stops */
     struct export *x = r->state;
-    const enum err e =
-        b == NULL ? ERR_CANCELLED : backup_make_migration(b, &x->migration, core->section[0]);
+    const enum err e = b == NULL
+                           ? ERR_CANCELLED
+                           : backup_make_migration(b, &x->migration,
+                                                   core->section[CORE_OUT(MIGRATION_SEAL, front)]);
     if (e != ERR_OK) {
         admin_fail(r, e,
                    e == ERR_BUSY ? "a backup or restore is under way: ringkeep backup list" : NULL);
@@ -95,17 +97,17 @@ static void seal_keyring(struct admin_request *r)
         return;
     }
     h->objects = row->object_count;
-    if (!admin_argument_data(r, "to", &q.section[0]) ||
-        !admin_argument_data(r, "proof", &q.section[1])) {
+    if (!admin_argument_data(r, "to", &q.section[CORE_IN(MIGRATION_SEAL, request)]) ||
+        !admin_argument_data(r, "proof", &q.section[CORE_IN(MIGRATION_SEAL, proof)])) {
         admin_fail(r, ERR_USAGE,
                    "give the request of the other cluster: --to FILE, which 'ringkeep keyring "
                    "request' makes there");
         return;
     }
     q.number = store_view_index(h->view);
-    q.section[2] = wire_bytes(row->record);
-    q.section[3] = secret_bytes(&h->key);
-    q.section[4] = bytes_of_text(cluster->label);
+    q.section[CORE_IN(MIGRATION_SEAL, record)] = wire_bytes(row->record);
+    q.section[CORE_IN(MIGRATION_SEAL, rows_key)] = secret_bytes(&h->key);
+    q.section[CORE_IN(MIGRATION_SEAL, cluster_label)] = bytes_of_text(cluster->label);
     admin_core(r, &q, "sealing the keyring", on_sealed);
 }
 
@@ -194,13 +196,15 @@ static const char *open_text(enum err e)
 static void on_open(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = restore_of(arg);
-    e = e == ERR_OK && reply->section[0].size != CRYPT_KEY ? ERR_PROTOCOL : e;
+    e = e == ERR_OK && reply->section[CORE_OUT(MIGRATION_OPEN, rows_key)].size != CRYPT_KEY
+            ? ERR_PROTOCOL
+            : e;
     if (e != ERR_OK) {
         restore_fail(x, e, open_text(e));
         return;
     }
     x->run = reply->number;
-    e = secret_copy(&x->key, reply->section[0]);
+    e = secret_copy(&x->key, reply->section[CORE_OUT(MIGRATION_OPEN, rows_key)]);
     e = e == ERR_OK ? restore_scan(x) : e;
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);
@@ -214,7 +218,7 @@ static void open_keyring(struct admin_request *r)
                               .handle = r->handle,
                               .section = { bytes_of(x->front, x->front_size),
                                            bytes_of(x->end, BACKUP_END) } };
-    if (!admin_argument_data(r, "proof", &q.section[2])) {
+    if (!admin_argument_data(r, "proof", &q.section[CORE_IN(MIGRATION_OPEN, proof)])) {
         admin_fail(r, ERR_USAGE, NULL);
         return;
     }
@@ -285,7 +289,7 @@ void restore_migration_begin(struct restore *x)
 static void on_taken(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? restore_take_record(x, reply->section[0]) : e;
+    e = e == ERR_OK ? restore_take_record(x, reply->section[CORE_OUT(MIGRATION_TAKE, record)]) : e;
     if (e != ERR_OK) {
         restore_end(x, e, "the core did not take the keyring: see its log, and make a new request");
         return;

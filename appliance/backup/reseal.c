@@ -96,7 +96,8 @@ static enum err replace_current(struct restore *x, struct bytes blob)
 
 static void on_copied(void *arg, enum err e, const struct core_reply *reply)
 {
-    step(arg, e == ERR_OK ? replace_current(arg, reply->section[0]) : e);
+    step(arg,
+         e == ERR_OK ? replace_current(arg, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]) : e);
 }
 
 /* -- destroyed keys ---------------------------------------------------------------------------- */
@@ -145,7 +146,9 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
     buf_clear(&x->reseal.blob);
-    e = e == ERR_OK ? buf_append(&x->reseal.blob, reply->section[0], LIMIT_BLOB) : e;
+    e = e == ERR_OK ? buf_append(&x->reseal.blob, reply->section[CORE_OUT(RESTORE_OBJECT, blob)],
+                                 LIMIT_BLOB)
+                    : e;
     if (e != ERR_OK) {
         fail(x, e);
         return;
@@ -194,7 +197,8 @@ static bool is_chosen(struct restore *x, struct bytes attributes)
 static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    const bool chosen = is_chosen(x, e == ERR_OK ? reply->section[0] : bytes_of(NULL, 0));
+    const bool chosen = is_chosen(x, e == ERR_OK ? reply->section[CORE_OUT(ATTRIBUTES, attributes)]
+                                                 : bytes_of(NULL, 0));
     if (e == ERR_OK && chosen && x->reseal.writing) {
         ask(x, CORE_RESTORE_OBJECT, on_resealed);
     } else {

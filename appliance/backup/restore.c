@@ -228,8 +228,9 @@ static void on_open(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     x->run = reply->number;
-    e = reply->section[0].size == CRYPT_KEY ? secret_copy(&x->key, reply->section[0])
-                                            : ERR_PROTOCOL;
+    e = reply->section[CORE_OUT(RESTORE_OPEN, rows_key)].size == CRYPT_KEY
+            ? secret_copy(&x->key, reply->section[CORE_OUT(RESTORE_OPEN, rows_key)])
+            : ERR_PROTOCOL;
     for (unsigned i = 0; i < RESTORE_PARTS && e == ERR_OK; i++) {
         e = buf_append(&x->part[i], reply->section[i + 1], LIMIT_KEYMGR_FRAME);
     }
@@ -249,7 +250,8 @@ static void logged_in(struct admin_request *r)
                               .section = { [2] = bytes_of(x->front, x->front_size),
                                            [3] = bytes_of(x->end, BACKUP_END),
                                            [4] = bytes_of(spki, sizeof spki) } };
-    enum err e = admin_envelope(r, "shares", &q.section[0], &q.section[1]);
+    enum err e = admin_envelope(r, "shares", &q.section[CORE_IN(RESTORE_OPEN, challenge)],
+                                &q.section[CORE_IN(RESTORE_OPEN, envelope)]);
     e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);

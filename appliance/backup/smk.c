@@ -46,11 +46,11 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
 static void on_file(struct admin_request *r, const struct core_reply *core)
 {
     Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
-    if (buf_append(r->state, core->section[1], SMK_BACKUP) != ERR_OK) {
+    if (buf_append(r->state, core->section[CORE_OUT(SMK_BACKUP, file)], SMK_BACKUP) != ERR_OK) {
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }
-    put.membership = wire_data(core->section[0]);
+    put.membership = wire_data(core->section[CORE_OUT(SMK_BACKUP, membership)]);
     put.version = core->number;
     admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "writing the new roster",
                   on_committed);
@@ -215,17 +215,17 @@ static void on_open(struct admin_request *r, const struct core_reply *core)
     Ringkeep__SmkRestored put = RINGKEEP__SMK_RESTORED__INIT;
     Ringkeep__MemberRow member = RINGKEEP__MEMBER_ROW__INIT;
     struct blob_membership_header h;
-    if (blob_membership_parse(core->section[0], &h) != ERR_OK) {
+    if (blob_membership_parse(core->section[CORE_OUT(SMK_OPEN, membership)], &h) != ERR_OK) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
     x->run = core->number;
     memcpy(x->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);
     cluster_self_row(r->a->cluster, x->member_id, &member);
-    put.membership = wire_data(core->section[0]);
+    put.membership = wire_data(core->section[CORE_OUT(SMK_OPEN, membership)]);
     put.version = h.version;
     put.member = &member;
-    put.successors = wire_data(core->section[1]);
+    put.successors = wire_data(core->section[CORE_OUT(SMK_OPEN, successors)]);
     admin_propose(r, RINGKEEP__COMMAND__OP_SMK_RESTORED, &put, "beginning the cluster anew",
                   on_data_ready);
 }
@@ -239,17 +239,20 @@ static void open_file(struct admin_request *r)
     if (!admin_view(r, &view, &row)) {
         return;
     }
-    enum err e = admin_envelope(r, "domain", &q.section[0], &q.section[1]);
-    e = e == ERR_OK ? admin_envelope(r, "co", &q.section[2], &q.section[3]) : e;
+    enum err e = admin_envelope(r, "domain", &q.section[CORE_IN(SMK_OPEN, domain_challenge)],
+                                &q.section[CORE_IN(SMK_OPEN, domain_envelope)]);
+    e = e == ERR_OK ? admin_envelope(r, "co", &q.section[CORE_IN(SMK_OPEN, co_challenge)],
+                                     &q.section[CORE_IN(SMK_OPEN, co_envelope)])
+                    : e;
     e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
-    if (e != ERR_OK || !admin_argument_data(r, "file", &q.section[4])) {
+    if (e != ERR_OK || !admin_argument_data(r, "file", &q.section[CORE_IN(SMK_OPEN, file)])) {
         admin_fail(r, e != ERR_OK ? e : ERR_USAGE,
                    e == ERR_USAGE ? "a password's envelope is missing" : NULL);
         return;
     }
-    q.section[5] = bytes_of(spki, sizeof spki);
-    q.section[6] = wire_bytes(row->membership);
-    q.section[7] = wire_bytes(row->cluster_record);
+    q.section[CORE_IN(SMK_OPEN, spki_hash)] = bytes_of(spki, sizeof spki);
+    q.section[CORE_IN(SMK_OPEN, membership)] = wire_bytes(row->membership);
+    q.section[CORE_IN(SMK_OPEN, cluster_record)] = wire_bytes(row->cluster_record);
     admin_core(r, &q, "opening the backup of the SMK", on_open);
 }
 

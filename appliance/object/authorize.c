@@ -85,8 +85,8 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     struct authorize_op *op = r->state;
     op->right = e == ERR_OK;
     op->not_compared = request_not_compared(r, e, core);
-    if (e == ERR_OK && core != NULL && core->section[0].size == ID_SIZE) {
-        memcpy(op->authorization, core->section[0].data, ID_SIZE);
+    if (e == ERR_OK && core != NULL && core->section[CORE_OUT(KEY_AUTH, result)].size == ID_SIZE) {
+        memcpy(op->authorization, core->section[CORE_OUT(KEY_AUTH, result)].data, ID_SIZE);
     } else if (e == ERR_OK) {
         e = ERR_PROTOCOL;
     }

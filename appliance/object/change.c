@@ -54,7 +54,7 @@ static void reseal(struct request *r, struct core_request *q)
         return;
     }
     q->handle = r->session.handle;
-    q->section[0] = key.blob;
+    q->section[CORE_IN(SET_ATTRIBUTES, blob)] = key.blob;
     request_core(r, q, on_resealed);
 }
 
@@ -89,7 +89,7 @@ static void change_carried(struct request *r, struct create_op *op, struct core_
     memcpy(op->object[0].object_id, h.object_id, ID_SIZE);
     op->count = 1;
     q->handle = r->session.handle;
-    q->section[0] = key.blob;
+    q->section[CORE_IN(SET_ATTRIBUTES, blob)] = key.blob;
     request_core(r, q, op_create_carried);
 }
 
@@ -101,9 +101,9 @@ void op_set_attributes(struct request *r)
     if (op == NULL) {
         return;
     }
-    q.section[1] = wire_bytes(m->template_);
+    q.section[CORE_IN(SET_ATTRIBUTES, template)] = wire_bytes(m->template_);
     if (m->has_authorization) {
-        q.section[2] = wire_bytes(m->authorization);
+        q.section[CORE_IN(SET_ATTRIBUTES, authorization)] = wire_bytes(m->authorization);
     }
     if (m->has_blob) {
         change_carried(r, op, &q);
@@ -138,10 +138,10 @@ void op_key_assign(struct request *r)
     if (op == NULL) {
         return;
     }
-    q.section[1] = wire_bytes(m->challenge);
-    q.section[2] = wire_bytes(m->envelope);
+    q.section[CORE_IN(KEY_AUTH, challenge)] = wire_bytes(m->challenge);
+    q.section[CORE_IN(KEY_AUTH, envelope)] = wire_bytes(m->envelope);
     if (m->has_authorization) {
-        q.section[3] = wire_bytes(m->authorization);
+        q.section[CORE_IN(KEY_AUTH, authorization)] = wire_bytes(m->authorization);
     }
     const enum err e = parse_assign(r, op);
     if (e != ERR_OK) {
@@ -233,7 +233,7 @@ void op_destroy(struct request *r)
                               .handle = r->session.handle,
                               .section = { wire_bytes(row->blob) } };
     if (m->has_authorization) {
-        q.section[1] = wire_bytes(m->authorization);
+        q.section[CORE_IN(DESTROY_CHECK, authorization)] = wire_bytes(m->authorization);
     }
     request_core(r, &q, on_checked);
 }

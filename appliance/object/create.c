@@ -137,7 +137,8 @@ void op_create_carried(struct request *r, enum err e, const struct core_reply *c
     e = e == ERR_OK ? op_create_take(op, core) : e;
     e = e == ERR_OK ? op_create_able(r, op->needs) : e;
     if (e == ERR_OK && r->type == FRAME_ENCAPSULATE) {
-        e = buf_append(&op->sent, core->section[2], LIMIT_ENCAPSULATED);
+        e = buf_append(&op->sent, core->section[CORE_OUT(ENCAPSULATE, ciphertext)],
+                       LIMIT_ENCAPSULATED);
     }
     if (e != ERR_OK) {
         request_fail(r, e);
@@ -155,7 +156,7 @@ static void on_attributes(struct request *r, enum err e, const struct core_reply
     struct create_op *op = r->state;
     struct create_object *o = &op->object[op->next];
     if (e == ERR_OK) {
-        e = buf_append(&o->attributes, core->section[0], LIMIT_BLOB);
+        e = buf_append(&o->attributes, core->section[CORE_OUT(ATTRIBUTES, attributes)], LIMIT_BLOB);
     }
     if (e != ERR_OK) {
         request_fail(r, e);

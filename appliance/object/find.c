@@ -243,7 +243,7 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     free(arg);
     op->in_flight--;
     if (e == ERR_OK && reply != NULL) {
-        e = keep(at.r, row, reply->section[0]);
+        e = keep(at.r, row, reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
     } else if (e == ERR_REFUSED) {
         /* One object that cannot be opened must not hide the others; of a blob's
          * faults the core tells no more. */
@@ -564,7 +564,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
         return;
     }
     if (e == ERR_OK) {
-        e = buf_append(&op->trusted, core->section[0], LIMIT_RECORD);
+        e = buf_append(&op->trusted, core->section[CORE_OUT(TRUSTED_LIST, ids)], LIMIT_RECORD);
     }
     if (e != ERR_OK) {
         request_fail(r, e);

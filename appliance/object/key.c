@@ -50,9 +50,8 @@ static unsigned needs_of(const struct core_request *q)
     if (q->command == CORE_GENERATE_PAIR) {
         return mechanism_needs(q->mechanism);
     }
-    return template_get_u64(q->section[bare ? 0 : 1], CKA_KEY_TYPE, &type) == ERR_OK
-               ? pqc_needs(type)
-               : 0;
+    const size_t at = bare ? CORE_IN(GENERATE_KEY, template) : CORE_IN(DERIVE, template);
+    return template_get_u64(q->section[at], CKA_KEY_TYPE, &type) == ERR_OK ? pqc_needs(type) : 0;
 }
 
 /* Asks the core, unless the store knows the answer to this request id. */
@@ -110,7 +109,7 @@ static enum err parse_generate(struct request *r, struct create_op *op)
 /* Long RSA keys are made one at a time: those before it count, too. */
 static void wait_longer(struct request *r, const struct core_request *q)
 {
-    if (mechanism_is_long(q->mechanism, q->section[0])) {
+    if (mechanism_is_long(q->mechanism, q->section[CORE_IN(GENERATE_PAIR, public_template)])) {
         task_extend(&r->task, LIMIT_KEYGEN_CALL_MS);
     }
 }
@@ -134,14 +133,15 @@ void op_generate(struct request *r)
                               .number = m->token ? BLOB_TOKEN : BLOB_SESSION };
     if (op->count == 2) {
         q.command = CORE_GENERATE_PAIR;
-        q.section[0] = m->has_public_template ? wire_bytes(m->public_template) : nothing;
-        q.section[1] = template;
-        q.section[2] = wire_bytes(m->public_object_id);
-        q.section[3] = wire_bytes(m->object_id);
+        q.section[CORE_IN(GENERATE_PAIR, public_template)] =
+            m->has_public_template ? wire_bytes(m->public_template) : nothing;
+        q.section[CORE_IN(GENERATE_PAIR, private_template)] = template;
+        q.section[CORE_IN(GENERATE_PAIR, public_id)] = wire_bytes(m->public_object_id);
+        q.section[CORE_IN(GENERATE_PAIR, private_id)] = wire_bytes(m->object_id);
         wait_longer(r, &q);
     } else {
-        q.section[0] = template;
-        q.section[1] = wire_bytes(m->object_id);
+        q.section[CORE_IN(GENERATE_KEY, template)] = template;
+        q.section[CORE_IN(GENERATE_KEY, object_id)] = wire_bytes(m->object_id);
     }
     make(r, &q, m->token);
 }
@@ -277,8 +277,8 @@ static void make_from(struct request *r, const struct from_key *f, struct core_r
     q->handle = r->session.handle;
     q->mechanism = f->mechanism;
     q->number = f->token ? BLOB_TOKEN : BLOB_SESSION;
-    q->section[0] = key.blob;
-    q->section[1] = f->template_list;
+    q->section[CORE_IN(DERIVE, blob)] = key.blob;
+    q->section[CORE_IN(DERIVE, template)] = f->template_list;
     make(r, q, f->token);
 }
 
@@ -294,10 +294,11 @@ void op_unwrap(struct request *r)
                           .write = m->write };
     struct core_request q = { .command = CORE_UNWRAP };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
-    q.section[2] = f.parameter;
-    q.section[3] = f.wrapped;
-    q.section[4] = f.object_id;
-    q.section[5] = m->has_authorization ? wire_bytes(m->authorization) : nothing;
+    q.section[CORE_IN(UNWRAP, parameter)] = f.parameter;
+    q.section[CORE_IN(UNWRAP, wrapped)] = f.wrapped;
+    q.section[CORE_IN(UNWRAP, object_id)] = f.object_id;
+    q.section[CORE_IN(UNWRAP, authorization)] =
+        m->has_authorization ? wire_bytes(m->authorization) : nothing;
     make_from(r, &f, &q);
 }
 
@@ -312,9 +313,10 @@ void op_derive(struct request *r)
                           .write = m->write };
     struct core_request q = { .command = CORE_DERIVE };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
-    q.section[2] = f.parameter;
-    q.section[3] = f.object_id;
-    q.section[4] = m->has_authorization ? wire_bytes(m->authorization) : nothing;
+    q.section[CORE_IN(DERIVE, parameter)] = f.parameter;
+    q.section[CORE_IN(DERIVE, object_id)] = f.object_id;
+    q.section[CORE_IN(DERIVE, authorization)] =
+        m->has_authorization ? wire_bytes(m->authorization) : nothing;
     make_from(r, &f, &q);
 }
 
@@ -327,8 +329,8 @@ void op_encapsulate(struct request *r)
                           .mechanism = m->mechanism };
     struct core_request q = { .command = CORE_ENCAPSULATE };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
-    q.section[2] = f.parameter;
-    q.section[3] = f.object_id;
+    q.section[CORE_IN(ENCAPSULATE, parameter)] = f.parameter;
+    q.section[CORE_IN(ENCAPSULATE, object_id)] = f.object_id;
     make_from(r, &f, &q);
 }
 
@@ -344,10 +346,11 @@ void op_decapsulate(struct request *r)
                           .write = m->write };
     struct core_request q = { .command = CORE_DECAPSULATE };
     f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
-    q.section[2] = f.parameter;
-    q.section[3] = f.object_id;
-    q.section[4] = m->has_authorization ? wire_bytes(m->authorization) : nothing;
-    q.section[5] = f.wrapped;
+    q.section[CORE_IN(DECAPSULATE, parameter)] = f.parameter;
+    q.section[CORE_IN(DECAPSULATE, object_id)] = f.object_id;
+    q.section[CORE_IN(DECAPSULATE, authorization)] =
+        m->has_authorization ? wire_bytes(m->authorization) : nothing;
+    q.section[CORE_IN(DECAPSULATE, ciphertext)] = f.wrapped;
     make_from(r, &f, &q);
 }
 
@@ -360,6 +363,6 @@ void op_copy(struct request *r)
                                 .token = m->token,
                                 .write = m->write };
     struct core_request q = { .command = CORE_COPY };
-    q.section[2] = f.object_id;
+    q.section[CORE_IN(COPY, object_id)] = f.object_id;
     make_from(r, &f, &q);
 }

@@ -34,7 +34,7 @@ static void on_result(struct request *r, enum err e, const struct core_reply *co
     }
     if (!operations[r->type].verify) {
         reply.has_data = 1;
-        reply.data = wire_data(core->section[0]);
+        reply.data = wire_data(core->section[CORE_RESULT]);
     }
     request_reply(r, &reply);
 }
@@ -47,16 +47,16 @@ static void ask_core(struct request *r, struct bytes blob)
                               .mechanism = m->mechanism,
                               .section = { blob, { 0 }, wire_bytes(m->data) } };
     if (m->has_parameter) {
-        q.section[1] = wire_bytes(m->parameter);
+        q.section[CORE_IN(VERIFY, parameter)] = wire_bytes(m->parameter);
     }
     if (m->has_signature) {
-        q.section[3] = wire_bytes(m->signature);
+        q.section[CORE_IN(VERIFY, signature)] = wire_bytes(m->signature);
     }
     if (m->has_authorization) {
-        q.section[4] = wire_bytes(m->authorization);
+        q.section[CORE_IN(VERIFY, authorization)] = wire_bytes(m->authorization);
     }
     if (m->has_continuation) {
-        q.section[5] = wire_bytes(m->continuation);
+        q.section[CORE_IN(VERIFY, continuation)] = wire_bytes(m->continuation);
     }
     request_core(r, &q, on_result);
 }
@@ -106,12 +106,12 @@ static enum err ask_wrap(struct request *r, const Ringkeep__Wrap *m)
                               .mechanism = m->mechanism,
                               .section = { wrapping.blob, key.blob } };
     if (m->has_parameter) {
-        q.section[2] = wire_bytes(m->parameter);
+        q.section[CORE_IN(WRAP, parameter)] = wire_bytes(m->parameter);
     }
     if (m->has_authorization) {
-        q.section[3] = wire_bytes(m->authorization);
+        q.section[CORE_IN(WRAP, authorization)] = wire_bytes(m->authorization);
     }
-    q.section[4] = wire_bytes(keyring->record);
+    q.section[CORE_IN(WRAP, record)] = wire_bytes(keyring->record);
     request_core(r, &q, request_reply_data);
     return ERR_OK;
 }
@@ -137,9 +137,9 @@ void op_reveal(struct request *r)
         request_fail(r, e);
         return;
     }
-    q.section[0] = key.blob;
+    q.section[CORE_IN(REVEAL, blob)] = key.blob;
     if (m->has_authorization) {
-        q.section[1] = wire_bytes(m->authorization);
+        q.section[CORE_IN(REVEAL, authorization)] = wire_bytes(m->authorization);
     }
     request_core(r, &q, request_reply_data);
 }

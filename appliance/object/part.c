@@ -26,10 +26,10 @@ void op_part(struct request *r)
         request_fail(r, e);
         return;
     }
-    q.section[0] = key.blob;
-    q.section[1] = wire_bytes(m->data);
+    q.section[CORE_IN(PART, blob)] = key.blob;
+    q.section[CORE_IN(PART, data)] = wire_bytes(m->data);
     if (m->has_continuation) {
-        q.section[2] = wire_bytes(m->continuation);
+        q.section[CORE_IN(PART, continuation)] = wire_bytes(m->continuation);
     }
     request_core(r, &q, request_reply_data);
 }
@@ -50,13 +50,13 @@ void op_digest(struct request *r)
         request_fail(r, e);
         return;
     }
-    q.section[0] = wire_bytes(m->data);
-    q.section[1] = key.blob;
+    q.section[CORE_IN(DIGEST, data)] = wire_bytes(m->data);
+    q.section[CORE_IN(DIGEST, blob)] = key.blob;
     if (m->has_continuation) {
-        q.section[2] = wire_bytes(m->continuation);
+        q.section[CORE_IN(DIGEST, continuation)] = wire_bytes(m->continuation);
     }
     if (m->has_authorization) {
-        q.section[3] = wire_bytes(m->authorization);
+        q.section[CORE_IN(DIGEST, authorization)] = wire_bytes(m->authorization);
     }
     request_core(r, &q, request_reply_data);
 }

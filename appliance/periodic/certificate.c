@@ -124,7 +124,7 @@ static void on_ca_signed(void *arg, enum err e, const struct core_reply *reply)
     }
     tls_path(c, "ca.crt", path);
     if (e == ERR_OK && reply != NULL) {
-        e = x509_cert_write(path, reply->section[0]);
+        e = x509_cert_write(path, reply->section[CORE_OUT(ISSUE, certificate)]);
     }
     if (e == ERR_OK && c->a->clients != NULL && client_listener_listening(c->a->clients)) {
         e = client_listener_reload(c->a->clients);
@@ -159,7 +159,7 @@ static void on_issued(void *arg, enum err e, const struct core_reply *reply)
     }
     tls_path(c, "server.crt", path);
     if (e == ERR_OK && reply != NULL) {
-        e = x509_cert_write(path, reply->section[0]);
+        e = x509_cert_write(path, reply->section[CORE_OUT(ISSUE, certificate)]);
     }
     if (e == ERR_OK && c->a->clients != NULL) {
         e = client_listener_reload(c->a->clients);

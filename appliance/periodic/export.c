@@ -200,7 +200,7 @@ static void on_chunk(void *arg, enum err e, const struct core_reply *reply)
     struct audit_export *x = arg;
     if (e == ERR_OK) {
         const uint64_t left = end_of(x) - x->snapshot.position - x->text.size;
-        struct bytes chunk = reply->section[0];
+        struct bytes chunk = reply->section[CORE_OUT(AUDIT_READ, text)];
         chunk.size = chunk.size < left ? chunk.size : (size_t)left;
         e = chunk.size == 0 ? ERR_PROTOCOL : buf_append(&x->text, chunk, 2 * CHUNKS);
     }
@@ -276,7 +276,8 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_export *x = arg;
     struct audit_export_status *f = &x->snapshot;
-    e = e == ERR_OK ? audit_status_decode(reply->section[0], &f->core) : e;
+    e = e == ERR_OK ? audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &f->core)
+                    : e;
     f->known = e == ERR_OK;
     if (e != ERR_OK || x->closing) {
         end_round(x, ERR_OK); /* the core does not answer: others say so */

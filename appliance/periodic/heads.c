@@ -55,7 +55,8 @@ static void on_length(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_heads *h = arg;
     struct audit_status status;
-    if (e == ERR_OK && audit_status_decode(reply->section[0], &status) == ERR_OK) {
+    if (e == ERR_OK &&
+        audit_status_decode(reply->section[CORE_OUT(AUDIT_HEAD, seal)], &status) == ERR_OK) {
         h->text_end = status.to;
         h->flush_until_ms = clock_mono_ms(h->a->clock) + LIMIT_AUDIT_FLUSH_MS;
     }
@@ -94,8 +95,8 @@ static void on_head(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_OK && !h->closing) {
         cluster_member_id(h->a->cluster, member);
         m.member_id = wire_array(member, sizeof member);
-        m.seal = wire_data(reply->section[0]);
-        m.nodes = wire_data(reply->section[1]);
+        m.seal = wire_data(reply->section[CORE_OUT(AUDIT_HEAD, seal)]);
+        m.nodes = wire_data(reply->section[CORE_OUT(AUDIT_HEAD, subtrees)]);
         task_extend(&h->task, LIMIT_REQUEST_MS);
         e = task_send(&h->task, NULL, RINGKEEP__COMMAND__OP_AUDIT_HEAD, &m, on_put, h);
         if (e == ERR_OK) {
@@ -124,7 +125,7 @@ static enum err ask_head(struct audit_heads *h, const struct audit_seal *known)
 {
     struct core_request q = { .command = CORE_AUDIT_HEAD, .number = known->count };
     if (!bytes_all_zero(bytes_of(known->log, ID_SIZE))) {
-        q.section[0] = bytes_of(known->log, ID_SIZE);
+        q.section[CORE_IN(AUDIT_HEAD, log_id)] = bytes_of(known->log, ID_SIZE);
     }
     task_extend(&h->task, LIMIT_REQUEST_MS);
     return task_ask(&h->task, &q, on_head, h);
@@ -154,7 +155,8 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     struct audit_heads *h = arg;
     struct audit_status status;
     struct audit_seal known;
-    e = e == ERR_OK ? audit_status_decode(reply->section[0], &status) : e;
+    e = e == ERR_OK ? audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &status)
+                    : e;
     e = e == ERR_OK ? read_known_now(h, &known) : e;
     if (e == ERR_OK &&
         (known.count != status.records || memcmp(known.log, status.log, ID_SIZE) != 0)) {

@@ -163,7 +163,7 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     if (row->put != NULL) {
-        e = e == ERR_OK ? row->put(d, reply->section[0]) : e;
+        e = e == ERR_OK ? row->put(d, reply->section[CORE_RESULT]) : e;
         q->due_ms = now_ms(d) + (e == ERR_OK ? row->every_s : RETRY_S) * 1000;
     } else if (e == ERR_OK) {
         q->reported = reply->number;

@@ -138,11 +138,11 @@ static void on_tags(void *arg, enum err e, const struct core_reply *reply)
     struct item *i = arg;
     struct resealer *s = i->resealer;
     s->in_flight--;
-    if (e == ERR_OK && reply->section[0].size != SEARCH_TAGS) {
+    if (e == ERR_OK && reply->section[CORE_OUT(OBJECT_TAGS, tags)].size != SEARCH_TAGS) {
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        memcpy(i->tags, reply->section[0].data, SEARCH_TAGS);
+        memcpy(i->tags, reply->section[CORE_OUT(OBJECT_TAGS, tags)].data, SEARCH_TAGS);
     }
     /* An object that does not open must not hold up the others. */
     i->answered = e == ERR_OK || e == ERR_REFUSED;

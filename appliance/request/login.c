@@ -28,8 +28,9 @@
 
 #include "appliance/task/wire.h"
 
-#define COMPARE_MS (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core begins none later, and scrypt  \
-                                                         */
+#define COMPARE_MS                                                                                 \
+    (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core begins none later, and scrypt                 \
+                                          */
 
 struct login_op {
     struct logins_turn turn;
@@ -219,9 +220,10 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
         op->again = (core->number & CORE_KEY_RENEW) != 0;
         TRY(new_record_take(&op->record, core, 0));
     } else {
-        TRY(buf_append(&op->ticket, core->section[0], BLOB_TICKET_SIZE));
+        TRY(buf_append(&op->ticket, core->section[CORE_OUT(LOGIN, ticket)], BLOB_TICKET_SIZE));
     }
-    return buf_append(&op->login_reply, core->section[op->change ? 2 : 1], ENVELOPE_LOGIN_REPLY);
+    const size_t at = op->change ? CORE_OUT(PASSWORD, login_reply) : CORE_OUT(LOGIN, login_reply);
+    return buf_append(&op->login_reply, core->section[at], ENVELOPE_LOGIN_REPLY);
 }
 
 static void compare_next(struct request *r);
@@ -285,16 +287,16 @@ static enum err compare(struct request *r, const struct store_view *view)
     task_extend(&r->task, COMPARE_MS);
     put_u64(start, op->start_ms);
     memcpy(q.request_id, m->request_id.data, ID_SIZE);
-    q.section[0] = wire_bytes(m->challenge);
-    q.section[1] = wire_bytes(m->envelope);
-    q.section[2] = wire_bytes(keyring->record);
-    q.section[3] = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
-    q.section[4] = wire_bytes(m->request_id);
-    q.section[5] = bytes_of(start, sizeof start);
+    q.section[CORE_IN(LOGIN, challenge)] = wire_bytes(m->challenge);
+    q.section[CORE_IN(LOGIN, envelope)] = wire_bytes(m->envelope);
+    q.section[CORE_IN(LOGIN, record)] = wire_bytes(keyring->record);
+    q.section[CORE_IN(LOGIN, client)] = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
+    q.section[CORE_IN(LOGIN, request_id)] = wire_bytes(m->request_id);
+    q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
     if (op->context) {
         q.command = CORE_CONTEXT;
         q.handle = r->session.handle;
-        q.section[6] = wire_bytes(m->object_id);
+        q.section[CORE_IN(CONTEXT, object_id)] = wire_bytes(m->object_id);
     }
     request_core(r, &q, on_compared);
     return ERR_OK;

@@ -178,12 +178,13 @@ static void propose_put(struct request *r)
 static enum err take_verdicts(struct policy_op *op, const struct core_reply *core)
 {
     op->number = core->number;
-    op->word_size = core->section[1].size;
+    op->word_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
     if (op->word_size > 0) {
         TRY(op->word_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
-        memcpy(op->word, core->section[1].data, op->word_size);
+        memcpy(op->word, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data, op->word_size);
     }
-    return buf_append(&op->verdicts, core->section[0], POLICY_VERDICT * POLICY_NUMBERS);
+    return buf_append(&op->verdicts, core->section[CORE_OUT(POLICY_KEYRING, verdicts)],
+                      POLICY_VERDICT * POLICY_NUMBERS);
 }
 
 static void on_evaluated(struct request *r, enum err e, const struct core_reply *core)
@@ -212,10 +213,10 @@ static void evaluate(struct request *r, const Ringkeep__KeyringRow *row)
     struct core_request q = { .command = CORE_POLICY_KEYRING, .handle = r->session.handle };
     op->objects = row->object_count;
     (void)snprintf(op->label, sizeof op->label, "%s", row->label);
-    q.section[0] = wire_bytes(row->record);
-    q.section[1] = wire_bytes(m->changes);
+    q.section[CORE_IN(POLICY_KEYRING, record)] = wire_bytes(row->record);
+    q.section[CORE_IN(POLICY_KEYRING, changes)] = wire_bytes(m->changes);
     if (m->has_word) {
-        q.section[2] = wire_bytes(m->word);
+        q.section[CORE_IN(POLICY_KEYRING, confirmation)] = wire_bytes(m->word);
     }
     q.number = m->dry_run ? CORE_DRY_RUN : 0;
     request_core(r, &q, on_evaluated);

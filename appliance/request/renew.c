@@ -54,7 +54,7 @@ static void on_issued(struct request *r, enum err e, const struct core_reply *co
 {
     struct renewal *n = r->state;
     if (e == ERR_OK) {
-        e = buf_append(&n->certificate, core->section[0], LIMIT_BLOB);
+        e = buf_append(&n->certificate, core->section[CORE_OUT(ISSUE, certificate)], LIMIT_BLOB);
     }
     if (e == ERR_OK) {
         e = propose(r);

@@ -137,7 +137,7 @@ void request_reply_data(struct request *r, enum err e, const struct core_reply *
         return;
     }
     reply.has_data = 1;
-    reply.data = wire_data(core->section[0]);
+    reply.data = wire_data(core->section[CORE_RESULT]);
     request_reply(r, &reply);
 }
 

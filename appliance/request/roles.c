@@ -150,8 +150,8 @@ void op_role_set(struct request *r)
     if (m->end_sessions) {
         q.number |= KEYMGR_END_SESSIONS;
     }
-    q.section[0] = wire_bytes(m->challenge);
-    q.section[1] = wire_bytes(m->envelope);
+    q.section[CORE_IN(KEYRING_ROLE_SET, challenge)] = wire_bytes(m->challenge);
+    q.section[CORE_IN(KEYRING_ROLE_SET, envelope)] = wire_bytes(m->envelope);
     if (begin(r, q.command, m->role) != NULL) {
         ask(r, &q, 2);
     }
@@ -179,8 +179,8 @@ void op_init_token(struct request *r)
         return;
     }
     struct roles_op *op = begin(r, q.command, ROLE_KRSO);
-    q.section[0] = wire_bytes(m->challenge);
-    q.section[1] = wire_bytes(m->envelope);
+    q.section[CORE_IN(KEYRING_INIT_TOKEN, challenge)] = wire_bytes(m->challenge);
+    q.section[CORE_IN(KEYRING_INIT_TOKEN, envelope)] = wire_bytes(m->envelope);
     if (op != NULL) {
         op->label = m->label;
         ask(r, &q, 2);
@@ -196,7 +196,7 @@ void op_trust(struct request *r)
         request_fail(r, ERR_MALFORMED);
         return;
     }
-    q.section[1] = wire_bytes(m->object_id);
+    q.section[CORE_IN(TRUST, object_id)] = wire_bytes(m->object_id);
     if (begin(r, q.command, ROLE_PUBLIC) != NULL) {
         ask(r, &q, 0);
     }
@@ -244,7 +244,8 @@ static void on_roles(struct request *r, enum err e, const struct core_reply *cor
         e = query_keyring(view, r->session.keyring_id, &row);
     }
     if (e == ERR_OK) {
-        e = roles_info(view, row, core->section[0], clock_wall_s(r->a->clock), l.fact, &l.count);
+        e = roles_info(view, row, core->section[CORE_OUT(KEYRING_ROLES, roles)],
+                       clock_wall_s(r->a->clock), l.fact, &l.count);
     }
     if (e != ERR_OK) {
         request_fail(r, e);

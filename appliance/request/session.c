@@ -210,13 +210,14 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
         return;
     }
     reply.has_challenge = 1;
-    reply.challenge = wire_data(core->section[0]);
+    reply.challenge = wire_data(core->section[CORE_OUT(CHALLENGE, challenge)]);
     reply.has_login_key = 1;
-    reply.login_key = wire_data(core->section[1]);
+    reply.login_key = wire_data(core->section[CORE_OUT(CHALLENGE, login_key)]);
     reply.has_identities = 1;
-    reply.identities = wire_data(core->section[2]);
-    reply.has_data = core->section[3].size > 0; /* the core's signature of the list */
-    reply.data = wire_data(core->section[3]);
+    reply.identities = wire_data(core->section[CORE_OUT(CHALLENGE, identities)]);
+    reply.has_data = core->section[CORE_OUT(CHALLENGE, signature)].size >
+                     0; /* the core's signature of the list */
+    reply.data = wire_data(core->section[CORE_OUT(CHALLENGE, signature)]);
     put_successors(r, &row, &reply);
     request_reply(r, &reply);
 }
@@ -270,7 +271,9 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
         return;
     }
     if (e == ERR_OK && open->has_ticket) {
-        role = core->section[1].size == 1 ? core->section[1].data[0] : ROLE_PUBLIC;
+        role = core->section[CORE_OUT(OPEN, role)].size == 1
+                   ? core->section[CORE_OUT(OPEN, role)].data[0]
+                   : ROLE_PUBLIC;
         e = role == ROLE_PUBLIC || role >= ROLE_COUNT ? ERR_PROTOCOL : ERR_OK;
     }
     if (e == ERR_OK && !server_live(r->client->conn)) {
@@ -306,12 +309,12 @@ static void open_in(struct request *r, const struct store_view *view)
     struct core_request q = { .command = CORE_OPEN_PUBLIC };
     if (open->has_ticket) {
         q.command = CORE_OPEN;
-        q.section[0] = wire_bytes(open->ticket);
-        q.section[1] = wire_bytes(keyring->record);
-        q.section[2] = spki;
+        q.section[CORE_IN(OPEN, ticket)] = wire_bytes(open->ticket);
+        q.section[CORE_IN(OPEN, record)] = wire_bytes(keyring->record);
+        q.section[CORE_IN(OPEN, client)] = spki;
     } else {
-        q.section[0] = wire_bytes(keyring->record);
-        q.section[1] = spki;
+        q.section[CORE_IN(OPEN_PUBLIC, record)] = wire_bytes(keyring->record);
+        q.section[CORE_IN(OPEN_PUBLIC, client)] = spki;
     }
     request_core(r, &q, on_opened);
 }
@@ -357,7 +360,7 @@ static void on_ticket(struct request *r, enum err e, const struct core_reply *co
         return;
     }
     reply.has_ticket = 1;
-    reply.ticket = wire_data(core->section[0]);
+    reply.ticket = wire_data(core->section[CORE_OUT(REFRESH, ticket)]);
     request_reply(r, &reply);
 }
 

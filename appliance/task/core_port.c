@@ -208,11 +208,13 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     p->asking = false;
     p->hangs = e == ERR_TIMEOUT;
     if (e == ERR_OK && reply != NULL) {
-        e = core_status_decode(reply->section[0], &status);
+        e = core_status_decode(reply->section[CORE_OUT(STATUS, status)], &status);
     }
     if (e == ERR_OK) {
         p->status = status;
-        p->abilities = reply->section[1].size == 4 ? get_u32(reply->section[1].data) : 0;
+        p->abilities = reply->section[CORE_OUT(STATUS, abilities)].size == 4
+                           ? get_u32(reply->section[CORE_OUT(STATUS, abilities)].data)
+                           : 0;
         if (p->holds && status.state == CORE_AUTHORIZED) {
             p->status.state = CORE_MEMBER;
         }

@@ -134,7 +134,8 @@ static size_t expected_reply(const struct core_command_row *row, const struct co
 static enum fair_queue_kind kind_of(const struct core_request *request, const struct call *c)
 {
     const bool pair = request->command == CORE_GENERATE_PAIR;
-    if (pair && mechanism_is_long(request->mechanism, request->section[0])) {
+    if (pair && mechanism_is_long(request->mechanism,
+                                  request->section[CORE_IN(GENERATE_PAIR, public_template)])) {
         return FAIR_QUEUE_SLOW;
     }
     if (c->turn.cost_ns >= HEAVY_NS) {

@@ -90,7 +90,7 @@ enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
     struct audit_status s;
     (void)out;
     TRY(log_of(k, &log));
-    if (call->request->section[0].size == 0) {
+    if (call->request->section[CORE_IN(AUDIT_NOTE, text)].size == 0) {
         return ERR_DATA_LENGTH;
     }
     if (call->request->handle != 0 && call->act->record.role == ROLE_PUBLIC) {
@@ -127,19 +127,22 @@ static enum err read_command(const struct keymgr_call *call, struct keymgr_comma
     struct audit_record *r = &c->record;
     *c = (struct keymgr_command){ .dry_run = (q->mechanism & AUDIT_COMMAND_DRY_RUN) != 0,
                                   .record = call->act->record };
-    if (q->section[0].size == 0) {
+    if (q->section[CORE_IN(AUDIT_ADMIT, command)].size == 0) {
         return ERR_MALFORMED;
     }
     memcpy(c->id, q->request_id, sizeof c->id);
-    memcpy(c->name, q->section[0].data, q->section[0].size);
-    TRY(take_id(q->section[1], r->keyring, sizeof r->keyring));
-    TRY(take_id(q->section[2], r->client, sizeof r->client));
-    TRY(take_id(q->section[3], r->object, sizeof r->object));
-    r->note_size = q->section[4].size;
+    memcpy(c->name, q->section[CORE_IN(AUDIT_ADMIT, command)].data,
+           q->section[CORE_IN(AUDIT_ADMIT, command)].size);
+    TRY(take_id(q->section[CORE_IN(AUDIT_ADMIT, keyring_id)], r->keyring, sizeof r->keyring));
+    TRY(take_id(q->section[CORE_IN(AUDIT_ADMIT, client)], r->client, sizeof r->client));
+    TRY(take_id(q->section[CORE_IN(AUDIT_ADMIT, object_id)], r->object, sizeof r->object));
+    r->note_size = q->section[CORE_IN(AUDIT_ADMIT, arguments)].size;
     if (r->note_size > 0) {
-        memcpy(r->note, q->section[4].data, r->note_size);
+        memcpy(r->note, q->section[CORE_IN(AUDIT_ADMIT, arguments)].data, r->note_size);
     }
-    return strspn(c->name, allowed) == q->section[0].size ? ERR_OK : ERR_MALFORMED;
+    return strspn(c->name, allowed) == q->section[CORE_IN(AUDIT_ADMIT, command)].size
+               ? ERR_OK
+               : ERR_MALFORMED;
 }
 
 enum err keymgr_audit_admit(struct keymgr_call *call, struct keymgr_out *out)
@@ -167,7 +170,7 @@ enum err keymgr_audit_outcome(struct keymgr_call *call, struct keymgr_out *out)
 enum err keymgr_audit_head(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
-    const struct bytes id = call->request->section[0];
+    const struct bytes id = call->request->section[CORE_IN(AUDIT_HEAD, log_id)];
     const struct audit_known known = { id.size == ID_SIZE ? id.data : NULL, call->request->number };
     struct audit_log *log = NULL;
     struct audit_tree since;
@@ -198,11 +201,11 @@ enum err keymgr_audit_uses(struct keymgr_call *call, struct keymgr_out *out)
     if (call->k->acts.log == NULL) {
         return ERR_OK;
     }
-    if (q->section[0].size % AUDIT_USE != 0) {
+    if (q->section[CORE_IN(AUDIT_USES, rows)].size % AUDIT_USE != 0) {
         return ERR_MALFORMED;
     }
     TRY((q->mechanism & AUDIT_REPORT_EVENTS) != 0 ? keymgr_act_may(call->k, AUDIT_KEYMANAGE)
                                                   : ERR_OK);
-    return keymgr_events_uses(call->k, q->section[0], q->number,
+    return keymgr_events_uses(call->k, q->section[CORE_IN(AUDIT_USES, rows)], q->number,
                               (q->mechanism & AUDIT_REPORT_HOLDS) != 0);
 }

@@ -97,7 +97,7 @@ static enum err apply_classes(struct keymgr *k, struct bytes setting)
 enum err keymgr_audit_classes_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
-    const struct bytes setting = call->request->section[0];
+    const struct bytes setting = call->request->section[CORE_IN(AUDIT_CLASSES_SEEN, setting)];
     if (k->acts.log == NULL) {
         return ERR_UNSUPPORTED;
     }

@@ -64,7 +64,7 @@ enum err keymgr_zeroize(struct keymgr_call *call, struct keymgr_out *out)
     if (call->request->number > KEYMGR_FACTORY_RESET) {
         return ERR_MALFORMED;
     }
-    if (!bytes_equal(call->request->section[0], bytes_of_text(word))) {
+    if (!bytes_equal(call->request->section[CORE_IN(ZEROIZE, confirmation)], bytes_of_text(word))) {
         return ERR_CONFIRM;
     }
     keymgr_note(k, "zeroize", factory ? "factory reset by the HSM SO" : "zeroized by the HSM SO",
@@ -78,7 +78,7 @@ static const keymgr_handler handlers[CORE_COMMAND_NUMBERS] = {
 #define ROW_KEYMGR(number, handler) [number] = handler,
 #define ROW_INTERNAL(number, handler) ROW_KEYMGR(number, handler)
 #define ROW_WORKER(number, handler)
-#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
     ROW_##runs(number, handler)
 #include "proto/table/core.def"
 #undef COMMAND

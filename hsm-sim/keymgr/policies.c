@@ -26,13 +26,13 @@ enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
     put_set(out, &k->state.policy);
-    if (call->request->section[0].size == 0) {
+    if (call->request->section[CORE_IN(POLICIES, record)].size == 0) {
         return ERR_OK;
     }
     if (!k->authorized) {
         return ERR_SEALED;
     }
-    TRY(keymgr_record_open(k, call->request->section[0], &record));
+    TRY(keymgr_record_open(k, call->request->section[CORE_IN(POLICIES, record)], &record));
     keymgr_policies_of(&record, &own);
     effective = own;
     for (size_t i = 0; i < count; i++) {
@@ -143,12 +143,12 @@ enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *o
         .owner_id = k->state.core_id,
     };
     TRY(check_flags(q));
-    TRY(evaluate(&s, q->section[0], k->state.state >= CORE_MEMBER));
+    TRY(evaluate(&s, q->section[CORE_IN(POLICY_CORE, changes)], k->state.state >= CORE_MEMBER));
     put_verdicts(&s, out);
     if ((q->number & CORE_DRY_RUN) != 0) {
         return ERR_OK;
     }
-    TRY(permit(k, &s, q->section[1]));
+    TRY(permit(k, &s, q->section[CORE_IN(POLICY_CORE, confirmation)]));
     if (s.destroys) {
         return erase_core(k, &s.c.after);
     }
@@ -195,12 +195,13 @@ static enum err change_record(struct keymgr *k,
         .version = r->version,
     };
     keymgr_policies_of(r, &s.c.now);
-    TRY(evaluate(&s, q->section[1], !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE))));
+    TRY(evaluate(&s, q->section[CORE_IN(POLICY_KEYRING, changes)],
+                 !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE))));
     put_verdicts(&s, out);
     if ((q->number & CORE_DRY_RUN) != 0) {
         return ERR_OK;
     }
-    TRY(permit(k, &s, q->section[2]));
+    TRY(permit(k, &s, q->section[CORE_IN(POLICY_KEYRING, confirmation)]));
     TRY(keymgr_changes_write(&s.c, r));
     if (s.destroys) {
         keymgr_note(k, "admin", "the keys of a keyring are erased by a change of its policies",
@@ -218,7 +219,8 @@ enum err keymgr_policies_set_keyring(struct keymgr_call *call, struct keymgr_out
     struct keymgr_handle *handle = NULL;
     struct record record = { 0 };
     TRY(check_flags(q));
-    enum err e = keymgr_session_record(call->k, q->handle, q->section[0], &record, &handle);
+    enum err e = keymgr_session_record(
+        call->k, q->handle, q->section[CORE_IN(POLICY_KEYRING, record)], &record, &handle);
     e = e == ERR_OK ? change_record(call->k, q, &record, out) : e;
     record_wipe(&record);
     return e;

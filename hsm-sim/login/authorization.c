@@ -17,7 +17,7 @@ static enum err grant_of(struct keymgr_call *call, struct keymgr_grant_of *of)
     of->core_id = k->state.core_id;
     of->keyring_id = h->ticket.keyring_id;
     of->family = h->ticket.family;
-    of->object_id = call->request->section[0].data;
+    of->object_id = call->request->section[CORE_IN(GRANT, object_id)].data;
     return ERR_OK;
 }
 
@@ -48,7 +48,8 @@ enum err keymgr_authorization_use(struct keymgr_call *call, struct keymgr_out *o
     TRY(kind_of(call->request, &of));
     TRY(keymgr_section(call->request, 1, KEYMGR_GRANT_ID));
     TRY(grant_of(call, &of));
-    return keymgr_grants_use(call->k->grants, &of, call->request->section[1].data,
+    return keymgr_grants_use(call->k->grants, &of,
+                             call->request->section[CORE_IN(GRANT_USE, authorization)].data,
                              clock_boot_ms(call->k->clock));
 }
 
@@ -58,7 +59,8 @@ enum err keymgr_authorization_end(struct keymgr_call *call, struct keymgr_out *o
     (void)out;
     TRY(keymgr_section(call->request, 0, KEYMGR_GRANT_ID));
     TRY(grant_of(call, &of));
-    return keymgr_grants_end(call->k->grants, &of, call->request->section[0].data);
+    return keymgr_grants_end(call->k->grants, &of,
+                             call->request->section[CORE_IN(GRANT_END, authorization)].data);
 }
 
 enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *out)
@@ -89,7 +91,7 @@ static enum err open_trusted(struct keymgr *k, const struct core_request *q, str
 {
     struct keymgr_handle *h = NULL;
     TRY(keymgr_session(k, q->handle, &h));
-    enum err e = keymgr_record_open(k, q->section[0], out);
+    enum err e = keymgr_record_open(k, q->section[CORE_IN(TRUSTED, record)], out);
     if (e == ERR_OK && !keymgr_same_id(out->owner_id, h->ticket.keyring_id)) {
         record_wipe(out);
         e = ERR_WRONG_KEY;
@@ -102,7 +104,9 @@ enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
     struct record record = { 0 };
     TRY(keymgr_section(call->request, 1, ID_SIZE));
     TRY(open_trusted(call->k, call->request, &record));
-    out->number = record_trusted_has(&record, call->request->section[1].data) ? 1 : 0;
+    out->number =
+        record_trusted_has(&record, call->request->section[CORE_IN(TRUSTED, object_id)].data) ? 1
+                                                                                              : 0;
     record_wipe(&record);
     return ERR_OK;
 }
@@ -119,9 +123,9 @@ enum err keymgr_trust_list(struct keymgr_call *call, struct keymgr_out *out)
 static enum err change_trusted(struct keymgr *k, const struct core_request *q, struct record *r)
 {
     if (q->number == 0) {
-        record_trusted_remove(r, q->section[1].data);
+        record_trusted_remove(r, q->section[CORE_IN(TRUST, object_id)].data);
     } else {
-        TRY(record_trusted_put(r, q->section[1].data));
+        TRY(record_trusted_put(r, q->section[CORE_IN(TRUST, object_id)].data));
     }
     keymgr_note(k, "admin", q->number == 0 ? "key no longer trusted" : "key trusted", ERR_OK);
     return ERR_OK;
@@ -135,10 +139,11 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_handle *h = NULL;
     struct record record = { 0 };
     TRY(keymgr_section(q, 1, ID_SIZE));
-    if (q->number > 1 || bytes_all_zero(q->section[1])) {
+    if (q->number > 1 || bytes_all_zero(q->section[CORE_IN(TRUST, object_id)])) {
         return ERR_MALFORMED;
     }
-    enum err e = keymgr_session_record(k, q->handle, q->section[0], &record, &h);
+    enum err e =
+        keymgr_session_record(k, q->handle, q->section[CORE_IN(TRUST, record)], &record, &h);
     e = e == ERR_OK ? change_trusted(k, q, &record) : e;
     e = e == ERR_OK ? keymgr_record_give(k, &record, out) : e;
     out->number = record.version;

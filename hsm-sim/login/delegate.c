@@ -48,7 +48,7 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     l.role = h->role;
     l.expires = l.issued + q->number;
     memcpy(l.cluster_id, k->state.cluster_id, ID_SIZE);
-    memcpy(l.account, q->section[0].data, sizeof l.account);
+    memcpy(l.account, q->section[CORE_IN(DELEGATE, account)].data, sizeof l.account);
     memcpy(l.salt, row->salt, sizeof l.salt);
     TRY(delegation_seal(&l, k->set.tk, keymgr_out_space(out, DELEGATION_SIZE)));
     out->number = l.expires;
@@ -62,7 +62,8 @@ static enum err check(struct keymgr *k, const struct delegation *l, const struct
 {
     const struct record_row *row = record_row_of(&k->state.home, l->role);
     const uint64_t now = keymgr_now_s(k);
-    if (!bytes_equal(bytes_of(l->account, sizeof l->account), q->section[1])) {
+    if (!bytes_equal(bytes_of(l->account, sizeof l->account),
+                     q->section[CORE_IN(DELEGATION_LOGIN, account)])) {
         return refuse(k, "power that was lent to another account", ERR_IDENTITY);
     }
     if (l->role != (q->number & 0xffu)) {
@@ -85,15 +86,16 @@ enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *ou
     struct keymgr_handle handle = { .admin = true, .delegation = true }, *added = NULL;
     bool newer = false;
     TRY(keymgr_section(q, 1, sizeof l.account));
-    TRY(keymgr_home_see(k, q->section[2], &newer));
-    const enum err e = delegation_open(q->section[0], k->set.tk, k->state.cluster_id, &l);
+    TRY(keymgr_home_see(k, q->section[CORE_IN(DELEGATION_LOGIN, cluster_record)], &newer));
+    const enum err e = delegation_open(q->section[CORE_IN(DELEGATION_LOGIN, token)], k->set.tk,
+                                       k->state.cluster_id, &l);
     if (e != ERR_OK) {
         return e == ERR_WRONG_KEY ? ERR_TICKET_EXPIRED
                                   : keymgr_refuse(k, "login", "lent power not accepted", e);
     }
     TRY(check(k, &l, q));
     handle.role = l.role;
-    delegation_ts(q->section[0].data, handle.ticket.ts);
+    delegation_ts(q->section[CORE_IN(DELEGATION_LOGIN, token)].data, handle.ticket.ts);
     TRY(keymgr_handles_add(k->handles, &handle, clock_boot_ms(k->clock), &added));
     keymgr_note(k, "login", l.role == RECORD_PO ? "po, by lent power" : "co, by lent power",
                 ERR_OK);

@@ -60,8 +60,8 @@ static enum err open_first(struct keymgr_call *call, struct keymgr_job *job)
     const struct core_request *q = call->request;
     struct keymgr_handle *handle = NULL;
     const struct keymgr_envelope e = {
-        .challenge = q->section[1],
-        .envelope = q->section[2],
+        .challenge = q->section[CORE_IN(KEYRING_CREATE, challenge)],
+        .envelope = q->section[CORE_IN(KEYRING_CREATE, envelope)],
         .command = ENVELOPE_SET,
         .role = q->number == KEYMGR_IDENTITY_SINGLE ? RECORD_KRCO : RECORD_KRSO,
         .by_lk = true,
@@ -82,14 +82,16 @@ static enum err prepare_create(struct keymgr_call *call,
     (void)out;
     TRY(keymgr_section(q, 0, ID_SIZE));
     TRY(keymgr_section(q, 4, 8));
-    if (get_u64(q->section[4].data) >= k->state.policy.value[POLICY_HSM_KEYRINGS]) {
+    if (get_u64(q->section[CORE_IN(KEYRING_CREATE, keyring_count)].data) >=
+        k->state.policy.value[POLICY_HSM_KEYRINGS]) {
         keymgr_note(k, "admin", "policy 33: this core makes no further keyring", ERR_POLICY);
         return ERR_POLICY;
     }
-    if (q->number > KEYMGR_IDENTITY_DUAL || bytes_all_zero(q->section[0])) {
+    if (q->number > KEYMGR_IDENTITY_DUAL ||
+        bytes_all_zero(q->section[CORE_IN(KEYRING_CREATE, keyring_id)])) {
         return ERR_MALFORMED;
     }
-    memcpy(job->owner_id, q->section[0].data, ID_SIZE);
+    memcpy(job->owner_id, q->section[CORE_IN(KEYRING_CREATE, keyring_id)].data, ID_SIZE);
     TRY(open_first(call, job));
     if (mode == KEYMGR_IDENTITY_DUAL && k->state.policy.value[POLICY_HSM_SO_RESET] != 0) {
         mode = KEYMGR_IDENTITY_DUAL_RESET;
@@ -101,7 +103,7 @@ static enum err prepare_create(struct keymgr_call *call,
     };
     memcpy(job->record.owner_id, job->owner_id, ID_SIZE);
     job->number = k->state.policy.value[POLICY_HSM_FORCE_CHANGE];
-    TRY(keymgr_changes_record(k, q->section[3], &job->record));
+    TRY(keymgr_changes_record(k, q->section[CORE_IN(KEYRING_CREATE, policies)], &job->record));
     keymgr_policies_of(&job->record, &job->policy);
     job->work = work_create;
     job->finish = finish_create;
@@ -194,14 +196,14 @@ static enum err prepare(struct keymgr_call *call,
         (q->number & ~(uint64_t)(0xffu | flags)) != 0) {
         return ERR_MALFORMED;
     }
-    memcpy(job->client_spki, q->section[3].data, sizeof job->client_spki);
-    memcpy(job->request_id, q->section[4].data, ID_SIZE);
+    memcpy(job->client_spki, q->section[CORE_IN(LOGIN, client)].data, sizeof job->client_spki);
+    memcpy(job->request_id, q->section[CORE_IN(LOGIN, request_id)].data, ID_SIZE);
     TRY(keymgr_clock_check(k));
-    TRY(keymgr_record_see(k, q->section[2], &job->record));
+    TRY(keymgr_record_see(k, q->section[CORE_IN(LOGIN, record)], &job->record));
     TRY(choose_row(job, command));
     const struct keymgr_envelope e = {
-        .challenge = q->section[0],
-        .envelope = q->section[1],
+        .challenge = q->section[CORE_IN(LOGIN, challenge)],
+        .envelope = q->section[CORE_IN(LOGIN, envelope)],
         .command = (uint8_t)command,
         .role = (uint8_t)job->role,
         .unnamed = keymgr_policies_unnamed(&job->record, command),
@@ -212,7 +214,7 @@ static enum err prepare(struct keymgr_call *call,
     };
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(check_new_pin(job, command));
-    TRY(check_age(job, get_u64(q->section[5].data)));
+    TRY(check_age(job, get_u64(q->section[CORE_IN(LOGIN, reserved_at)].data)));
     return keymgr_count_begin(job, keymgr_keyring_counter(k, &job->record, &job->row),
                               &out->number);
 }
@@ -389,10 +391,11 @@ static enum err prepare_copy(struct keymgr_call *call,
     const struct core_request *q = call->request;
     TRY(keymgr_section(q, 6, 8));
     /* The envelope is bound to the client: an application's login is no consent to a copy. */
-    if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[3])) {
+    if (q->number != RECORD_KRCO || !bytes_all_zero(q->section[CORE_IN(KEYRING_COPY, client)])) {
         return ERR_REFUSED;
     }
-    if (get_u64(q->section[6].data) >= call->k->state.policy.value[POLICY_HSM_KEYRINGS]) {
+    if (get_u64(q->section[CORE_IN(KEYRING_COPY, keyring_count)].data) >=
+        call->k->state.policy.value[POLICY_HSM_KEYRINGS]) {
         return ERR_POLICY;
     }
     job->work = work_copy;
@@ -432,12 +435,12 @@ static enum err prepare_context(struct keymgr_call *call,
     struct blob_record_header record;
     TRY(keymgr_section(q, 6, ID_SIZE));
     TRY(keymgr_session(call->k, q->handle, &h));
-    TRY(blob_record_parse(q->section[2], BLOB_RECORD, &record));
+    TRY(blob_record_parse(q->section[CORE_IN(CONTEXT, record)], BLOB_RECORD, &record));
     if (h->role != q->number || !keymgr_same_id(h->ticket.keyring_id, record.owner_id)) {
         return ERR_MALFORMED;
     }
     memcpy(job->family, h->ticket.family, ID_SIZE);
-    memcpy(job->object_id, q->section[6].data, ID_SIZE);
+    memcpy(job->object_id, q->section[CORE_IN(CONTEXT, object_id)].data, ID_SIZE);
     job->work = keymgr_job_compare;
     job->finish = finish_context;
     TRY(prepare(call, out, ENVELOPE_USE, job));

@@ -35,7 +35,7 @@ enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
     struct record r = { 0 };
     struct policy_set policies;
     struct role_lockout lockout;
-    TRY(keymgr_record_open(call->k, call->request->section[0], &r));
+    TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(KEYRING_ROLES, record)], &r));
     uint8_t *at = keymgr_out_space(out, (size_t)r.row_count * CORE_ROLE_SIZE);
     for (unsigned i = 0; i < r.row_count; i++) {
         const struct core_role role = describe(call->k, &r, &r.row[i]);
@@ -117,8 +117,8 @@ static enum err open_password(struct keymgr_call *call,
     struct keymgr *k = call->k;
     struct policy_set policies;
     const struct keymgr_envelope e = {
-        .challenge = call->request->section[0],
-        .envelope = call->request->section[1],
+        .challenge = call->request->section[CORE_IN(KEYRING_ROLE_SET, challenge)],
+        .envelope = call->request->section[CORE_IN(KEYRING_ROLE_SET, envelope)],
         .command = ENVELOPE_SET,
         .role = (uint8_t)job->role,
         .by_lk = true,
@@ -144,7 +144,8 @@ static enum err prepare_set(struct keymgr_call *call,
     }
     job->number = q->number;
     job->role = (unsigned)(q->number & 0xffu);
-    TRY(keymgr_session_record(k, q->handle, q->section[2], &job->record, &h));
+    TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_ROLE_SET, record)],
+                              &job->record, &h));
     memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
     TRY(check_right(k, h, &job->record, job->role));
     TRY(open_password(call, h, job));
@@ -176,7 +177,8 @@ static enum err remove_role(struct keymgr_call *call, struct record *r, struct k
     struct keymgr *k = call->k;
     const uint64_t role = call->request->number;
     struct keymgr_handle *h = NULL;
-    TRY(keymgr_session_record(k, call->request->handle, call->request->section[0], r, &h));
+    TRY(keymgr_session_record(k, call->request->handle,
+                              call->request->section[CORE_IN(KEYRING_ROLE_REMOVE, record)], r, &h));
     if (role != RECORD_LCO && role != RECORD_CU) {
         return ERR_ROLE;
     }
@@ -253,7 +255,8 @@ static enum err prepare_init_token(struct keymgr_call *call,
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     struct keymgr_handle *h = NULL;
-    TRY(keymgr_session_record(k, q->handle, q->section[2], &job->record, &h));
+    TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_INIT_TOKEN, record)],
+                              &job->record, &h));
     TRY(check_init_token(k, &job->record));
     const struct record_row *row = record_row_of(&job->record, RECORD_KRSO);
     if (row == NULL) {
@@ -264,8 +267,8 @@ static enum err prepare_init_token(struct keymgr_call *call,
     memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
     memcpy(job->kk_id, job->record.kk_id, ID_SIZE);
     const struct keymgr_envelope e = {
-        .challenge = q->section[0],
-        .envelope = q->section[1],
+        .challenge = q->section[CORE_IN(KEYRING_INIT_TOKEN, challenge)],
+        .envelope = q->section[CORE_IN(KEYRING_INIT_TOKEN, envelope)],
         .command = ENVELOPE_INIT_TOKEN,
         .unnamed = keymgr_policies_unnamed(&job->record, ENVELOPE_INIT_TOKEN),
         .role = RECORD_KRSO,

@@ -88,15 +88,15 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
     const struct core_request *q = call->request;
     const unsigned role = (unsigned)(q->number & 0xffu);
     const struct keymgr_envelope e = {
-        .challenge = q->section[0],
-        .envelope = q->section[1],
+        .challenge = q->section[CORE_IN(LOGIN_CORE, challenge)],
+        .envelope = q->section[CORE_IN(LOGIN_CORE, envelope)],
         .command = (uint8_t)command,
         .role = (uint8_t)role,
         .kr_id = job->owner_id,
     };
     bool newer = false;
     if (k->authorized && (role == RECORD_PO || role == RECORD_CO)) {
-        TRY(keymgr_home_see(k, q->section[2], &newer));
+        TRY(keymgr_home_see(k, q->section[CORE_IN(LOGIN_CORE, cluster_record)], &newer));
     }
     TRY(choose_row(k, role, job));
     /* A core that is sealed can make no cluster record: there the CO's new password may
@@ -178,7 +178,7 @@ static enum err prepare_login(struct keymgr_call *call,
                               struct keymgr_out *out,
                               struct keymgr_job *job)
 {
-    const struct bytes record = call->request->section[2];
+    const struct bytes record = call->request->section[CORE_IN(LOGIN_CORE, cluster_record)];
     const uint64_t number = call->request->number;
     if (number > RECORD_CU && number != (RECORD_CO | KEYMGR_RENEW)) {
         return ERR_MALFORMED;

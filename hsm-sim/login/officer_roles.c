@@ -78,8 +78,8 @@ static enum err prepare_first(struct keymgr_call *call,
 {
     struct keymgr *k = call->k;
     const struct keymgr_envelope e = {
-        .challenge = call->request->section[0],
-        .envelope = call->request->section[1],
+        .challenge = call->request->section[CORE_IN(INIT, challenge)],
+        .envelope = call->request->section[CORE_IN(INIT, envelope)],
         .command = ENVELOPE_SET,
         .role = (uint8_t)role,
         .kr_id = k->state.core_id,
@@ -118,7 +118,7 @@ static enum err prepare_init(struct keymgr_call *call,
                              struct keymgr_out *out,
                              struct keymgr_job *job)
 {
-    const struct bytes label = call->request->section[2];
+    const struct bytes label = call->request->section[CORE_IN(INIT, label)];
     (void)out;
     if (call->k->state.state != CORE_UNINITIALISED) {
         return ERR_EXISTS;
@@ -129,7 +129,8 @@ static enum err prepare_init(struct keymgr_call *call,
         memcpy(job->sealed, label.data, label.size);
     }
     job->finish = finish_init;
-    return keymgr_changes_initial(call->k, call->request->section[3], &job->policy);
+    return keymgr_changes_initial(call->k, call->request->section[CORE_IN(INIT, policies)],
+                                  &job->policy);
 }
 
 enum err keymgr_officer_init(struct keymgr_call *call, struct keymgr_out *out)
@@ -270,14 +271,15 @@ static enum err prepare_reset(struct keymgr_call *call,
     struct keymgr_handle *handle = NULL;
     bool newer = false;
     const struct keymgr_envelope e = {
-        .challenge = q->section[0],
-        .envelope = q->section[1],
+        .challenge = q->section[CORE_IN(ROLE_RESET, challenge)],
+        .envelope = q->section[CORE_IN(ROLE_RESET, envelope)],
         .command = ENVELOPE_SET,
         .role = RECORD_CO,
         .kr_id = k->state.cluster_id,
     };
     (void)out;
-    TRY(keymgr_home_see(k, q->section[2], &newer)); /* may end the handle */
+    TRY(keymgr_home_see(k, q->section[CORE_IN(ROLE_RESET, cluster_record)],
+                        &newer)); /* may end the handle */
     TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
     TRY(keymgr_admin_own(k, q->handle));
     if (!co_resettable(&k->state) || k->state.policy.value[POLICY_HSM_SO_RESET] == 0) {

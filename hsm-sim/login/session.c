@@ -153,9 +153,9 @@ static enum err open_handle(struct keymgr *k,
                             struct keymgr_handle *h,
                             struct keymgr_out *out)
 {
-    TRY(keymgr_record_see(k, q->section[1], record));
-    TRY(open_ticket(k, q->section[0], record, &h->ticket));
-    TRY(check_ticket(k, &h->ticket, record, q->section[2].data));
+    TRY(keymgr_record_see(k, q->section[CORE_IN(OPEN, record)], record));
+    TRY(open_ticket(k, q->section[CORE_IN(OPEN, ticket)], record, &h->ticket));
+    TRY(check_ticket(k, &h->ticket, record, q->section[CORE_IN(OPEN, client)].data));
     h->role = h->ticket.role;
     h->policies = keymgr_policies_bits(record);
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {
@@ -183,10 +183,12 @@ enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out 
     struct record record = { 0 };
     struct keymgr_handle h = { 0 };
     TRY(keymgr_section(call->request, 1, 32));
-    enum err e = keymgr_record_see(call->k, call->request->section[0], &record);
+    enum err e =
+        keymgr_record_see(call->k, call->request->section[CORE_IN(OPEN_PUBLIC, record)], &record);
     if (e == ERR_OK) {
         memcpy(h.ticket.keyring_id, record.owner_id, ID_SIZE);
-        memcpy(h.ticket.client_spki, call->request->section[1].data, sizeof h.ticket.client_spki);
+        memcpy(h.ticket.client_spki, call->request->section[CORE_IN(OPEN_PUBLIC, client)].data,
+               sizeof h.ticket.client_spki);
         h.policies = keymgr_policies_bits(&record);
         e = add_handle(call->k, &h, out);
     }
@@ -285,10 +287,10 @@ static void import_context(const struct keymgr *k,
                            uint8_t out[ENVELOPE_IMPORT_CONTEXT])
 {
     memcpy(out, k->state.cluster_id, ID_SIZE);
-    memcpy(out + 16, q->section[1].data, ID_SIZE);
+    memcpy(out + 16, q->section[CORE_IN(IMPORT_KEY, challenge)].data, ID_SIZE);
     memcpy(out + 32, h->ticket.keyring_id, ID_SIZE);
     memcpy(out + 48, h->ticket.client_spki, 32);
-    memcpy(out + 80, q->section[2].data, 32);
+    memcpy(out + 80, q->section[CORE_IN(IMPORT_KEY, template_hash)].data, 32);
 }
 
 enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *out)
@@ -305,10 +307,11 @@ enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *
     if (!h->has_bk) {
         return ERR_LOGIN_REQUIRED;
     }
-    enum err e = keymgr_challenge_spend(k, q->section[1].data);
+    enum err e = keymgr_challenge_spend(k, q->section[CORE_IN(IMPORT_KEY, challenge)].data);
     if (e == ERR_OK) {
         import_context(k, h, q, context);
-        e = envelope_import_key(q->section[0].data, k->set.lk_private, context, key);
+        e = envelope_import_key(q->section[CORE_IN(IMPORT_KEY, ephemeral_key)].data,
+                                k->set.lk_private, context, key);
     }
     if (e != ERR_OK) {
         return keymgr_refuse(k, "import", "envelope not accepted", e);
@@ -341,6 +344,7 @@ enum err keymgr_session_reveal_key(struct keymgr_call *call, struct keymgr_out *
     struct keymgr_handle *h = NULL;
     TRY(keymgr_section(call->request, 0, ID_SIZE));
     TRY(keymgr_session(call->k, call->request->handle, &h));
-    return envelope_reveal_key(h->ticket.ts, call->request->section[0].data,
+    return envelope_reveal_key(h->ticket.ts,
+                               call->request->section[CORE_IN(REVEAL_KEY, request_id)].data,
                                keymgr_out_space(out, CRYPT_KEY));
 }

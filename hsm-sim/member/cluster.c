@@ -131,7 +131,8 @@ static enum err prepare_create(struct keymgr_call *call,
     }
     TRY(keymgr_section(call->request, 6, sizeof job->spki_hash));
     TRY(open_envelopes(call, job));
-    memcpy(job->spki_hash, call->request->section[6].data, sizeof job->spki_hash);
+    memcpy(job->spki_hash, call->request->section[CORE_IN(CLUSTER_CREATE, spki_hash)].data,
+           sizeof job->spki_hash);
     TRY(crypt_random(job->owner_id, ID_SIZE));
     TRY(crypt_random(job->domain_id, ID_SIZE));
     TRY(crypt_random(job->kk, CRYPT_KEY));

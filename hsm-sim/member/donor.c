@@ -54,7 +54,8 @@ static enum err check_invite(struct keymgr *k,
 {
     const uint64_t now = keymgr_now_s(k);
     TRY(keymgr_section(q, 2, 1));
-    TRY(invite_open(q->section[1], k->state.cluster_id, &k->opener[SMK_INVITE], now, out));
+    TRY(invite_open(q->section[CORE_IN(CLONE_M1, sealed_invite)], k->state.cluster_id,
+                    &k->opener[SMK_INVITE], now, out));
     if (!keymgr_same_id(out->invite_id, request->invite_id)) {
         return ERR_WRONG_KEY;
     }
@@ -62,7 +63,7 @@ static enum err check_invite(struct keymgr *k,
     if (known != NULL && (known->spent != 0 || known->failures >= INVITE_FAILURES)) {
         return ERR_TOKEN;
     }
-    return invite_spend_check(false, q->section[2].data[0] != 0, true);
+    return invite_spend_check(false, q->section[CORE_IN(CLONE_M1, spent)].data[0] != 0, true);
 }
 
 static enum err check_join(struct keymgr *k,
@@ -89,8 +90,8 @@ static enum err check_peer_unseal(struct keymgr *k,
     if (row == NULL || !keymgr_same_key(row->id_pub, request->id_pub)) {
         return ERR_IDENTITY;
     }
-    TRY(membership_signed_heartbeat_verify(q->section[3], k->state.cluster_id, row->id_pub,
-                                           &signed_heartbeat));
+    TRY(membership_signed_heartbeat_verify(q->section[CORE_IN(CLONE_M1, heartbeat)],
+                                           k->state.cluster_id, row->id_pub, &signed_heartbeat));
     if (!keymgr_same_id(signed_heartbeat.member_id, request->joiner_id)) {
         return ERR_IDENTITY;
     }
@@ -137,8 +138,8 @@ static enum err evaluate(struct keymgr *k,
                          struct keymgr_donor *d)
 {
     struct membership membership;
-    TRY(clone_request_decode(q->section[0], request));
-    TRY(keymgr_membership_see(k, q->section[4], &membership));
+    TRY(clone_request_decode(q->section[CORE_IN(CLONE_M1, request)], request));
+    TRY(keymgr_membership_see(k, q->section[CORE_IN(CLONE_M1, membership)], &membership));
     if (!keymgr_same_id(request->cluster_id, k->state.cluster_id)) {
         return ERR_WRONG_KEY;
     }
@@ -237,7 +238,8 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
         return fail(k, d, "no such run", ERR_NOTFOUND);
     }
     const uint8_t *secret = d->params.purpose == CLONE_JOIN ? d->invite.secret : NULL;
-    enum err e = clone_donor_check_m2(&d->donor, call->request->section[0], k->state.dk, secret);
+    enum err e = clone_donor_check_m2(&d->donor, call->request->section[CORE_IN(CLONE_CHECK, m2)],
+                                      k->state.dk, secret);
     if (e != ERR_OK) {
         enum err counted = count_failure(k, d);
         return fail(k, d, "the joiner's proof is wrong", counted != ERR_OK ? counted : e);
@@ -285,7 +287,8 @@ enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
     if (d == NULL || !d->checked) {
         return fail(k, d, "no such run", ERR_NOTFOUND);
     }
-    enum err e = choose_record(k, call->request->section[0], record, &size);
+    enum err e =
+        choose_record(k, call->request->section[CORE_IN(CLONE_M3, cluster_record)], record, &size);
     if (e == ERR_OK) {
         const struct clone_key_set key_set = {
             .cuk = k->cuk,
@@ -340,7 +343,7 @@ enum err keymgr_donor_done(struct keymgr_call *call, struct keymgr_out *out)
     if (d == NULL) {
         return fail(k, d, "no such run", ERR_NOTFOUND);
     }
-    enum err e = clone_donor_check_m4(&d->donor, call->request->section[0]);
+    enum err e = clone_donor_check_m4(&d->donor, call->request->section[CORE_IN(CLONE_DONE, m4)]);
     if (e == ERR_OK && d->params.purpose == CLONE_JOIN) {
         e = put_membership(k, &d->params, out);
     }

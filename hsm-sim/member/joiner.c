@@ -66,21 +66,22 @@ static enum err prepare_join(struct keymgr_call *call,
     TRY(keymgr_section(q, 3, sizeof job->spki_hash));
     TRY(keymgr_admin(k, q->handle, RECORD_HSM_SO, &handle));
     const struct keymgr_envelope e = {
-        .challenge = q->section[0],
-        .envelope = q->section[1],
+        .challenge = q->section[CORE_IN(JOIN_BEGIN, challenge)],
+        .envelope = q->section[CORE_IN(JOIN_BEGIN, envelope)],
         .command = ENVELOPE_SET,
         .kr_id = k->state.core_id,
     };
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(keymgr_set_check(k, handle, &job->pin[0]));
     TRY(envelope_domain_secret_check(keymgr_new_pin(&job->pin[0])));
-    const uint8_t *token = q->section[2].data;
+    const uint8_t *token = q->section[CORE_IN(JOIN_BEGIN, invite)].data;
     describe_self(k, &job->request);
     memcpy(job->request.cluster_id, token, ID_SIZE);
     memcpy(job->domain_id, token + 16, ID_SIZE);
     memcpy(job->request.invite_id, token + 32, ID_SIZE);
     memcpy(job->invite_secret, token + 48, sizeof job->invite_secret);
-    memcpy(job->request.spki_hash, q->section[3].data, sizeof job->request.spki_hash);
+    memcpy(job->request.spki_hash, q->section[CORE_IN(JOIN_BEGIN, spki_hash)].data,
+           sizeof job->request.spki_hash);
     job->work = work_join;
     job->finish = finish_join;
     for (unsigned i = 0; i < 3; i++) {
@@ -153,7 +154,8 @@ enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
     if (j->until_ms == 0 || j->begun) {
         return fail(k, "no run waits for M1", ERR_NOTFOUND);
     }
-    enum err e = answer_m1(k, call->request->section[0], keymgr_out_space(out, CLONE_M2));
+    enum err e = answer_m1(k, call->request->section[CORE_IN(CLONE_M2, m1)],
+                           keymgr_out_space(out, CLONE_M2));
     if (e != ERR_OK) {
         return fail(k, "M1 not accepted", e);
     }
@@ -257,7 +259,7 @@ enum err keymgr_joiner_m4(struct keymgr_call *call, struct keymgr_out *out)
     if (k->runs.joiner.until_ms == 0 || !k->runs.joiner.begun) {
         return fail(k, "no run waits for M3", ERR_NOTFOUND);
     }
-    enum err e = take_key_set(k, call->request->section[0], &g, words);
+    enum err e = take_key_set(k, call->request->section[CORE_IN(CLONE_M4, m3)], &g, words);
     if (e == ERR_OK) {
         e = clone_joiner_make_m4(&k->runs.joiner.joiner, keymgr_out_space(out, CLONE_M4));
     }

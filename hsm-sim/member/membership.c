@@ -78,7 +78,8 @@ enum err keymgr_membership_seen(struct keymgr_call *call, struct keymgr_out *out
     struct keymgr *k = call->k;
     struct membership membership;
     TRY(settle_form(k, call->request->number));
-    const enum err e = keymgr_membership_see(k, call->request->section[0], &membership);
+    const enum err e = keymgr_membership_see(
+        k, call->request->section[CORE_IN(MEMBERSHIP_SEEN, membership)], &membership);
     const bool left = e == ERR_SEALED && k->state.state == CORE_INITIALISED;
     if (e != ERR_OK && !left) {
         return e;
@@ -110,16 +111,19 @@ enum err keymgr_membership_remove(struct keymgr_call *call, struct keymgr_out *o
     struct membership membership;
     uint8_t sealed[LIMIT_MEMBERSHIP];
     size_t size = 0;
-    if (call->request->section[0].size != ID_SIZE ||
+    if (call->request->section[CORE_IN(MEMBER_REMOVE, member_id)].size != ID_SIZE ||
         (call->request->number != 0 && call->request->number != KEYMGR_RENEW)) {
         return ERR_MALFORMED;
     }
-    TRY(keymgr_membership_see(k, call->request->section[1], &membership));
+    TRY(keymgr_membership_see(k, call->request->section[CORE_IN(MEMBER_REMOVE, membership)],
+                              &membership));
     TRY(renew_where_removed(k, &membership)); /* for whom was removed before: one is remembered */
-    TRY(mark_removed(k, &membership, call->request->section[0].data));
+    TRY(mark_removed(k, &membership,
+                     call->request->section[CORE_IN(MEMBER_REMOVE, member_id)].data));
     TRY(membership_seal(&membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
     if (call->request->number == KEYMGR_RENEW) {
-        memcpy(k->state.renew_for, call->request->section[0].data, ID_SIZE);
+        memcpy(k->state.renew_for, call->request->section[CORE_IN(MEMBER_REMOVE, member_id)].data,
+               ID_SIZE);
         TRY(keymgr_store(k));
     }
     keymgr_out_put(out, sealed, size);

@@ -20,7 +20,7 @@
 enum err keymgr_migration_request(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
-    const struct bytes label = call->request->section[0];
+    const struct bytes label = call->request->section[CORE_IN(MIGRATION_REQUEST, cluster_label)];
     struct migration_request q = { .made = keymgr_now_s(k) };
     TRY(keymgr_policies_clone(k));
     if (label.size == 0) {
@@ -110,7 +110,8 @@ static enum err fill_head(struct keymgr *k,
     memcpy(h->recovery_pub, to->ak_pub, sizeof h->recovery_pub);
     h->time = keymgr_now_s(k);
     h->index = q->number;
-    memcpy(h->label, q->section[4].data, q->section[4].size);
+    memcpy(h->label, q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].data,
+           q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].size);
     h->share_manifest_size = MIGRATION_REQUEST;
     return crypt_random(h->backup_id, ID_SIZE);
 }
@@ -124,15 +125,16 @@ static enum err seal(struct keymgr *k,
     struct migration_request to;
     struct backup_head head = { .index = 0 };
     uint8_t front[BACKUP_HEAD + MIGRATION_REQUEST];
-    TRY(migration_request_read(q->section[0], &to));
+    TRY(migration_request_read(q->section[CORE_IN(MIGRATION_SEAL, request)], &to));
     TRY(check_request(k, &to));
-    TRY(keymgr_record_see(k, q->section[2], r));
+    TRY(keymgr_record_see(k, q->section[CORE_IN(MIGRATION_SEAL, record)], r));
     TRY(check_record(k, r));
-    TRY(fill_box(k, r, q->section[3], b));
+    TRY(fill_box(k, r, q->section[CORE_IN(MIGRATION_SEAL, rows_key)], b));
     TRY(fill_head(k, q, &to, &head));
     head.box_size = (uint32_t)migration_box_size(b);
     backup_head_write(&head, front);
-    memcpy(front + BACKUP_HEAD, q->section[0].data, MIGRATION_REQUEST);
+    memcpy(front + BACKUP_HEAD, q->section[CORE_IN(MIGRATION_SEAL, request)].data,
+           MIGRATION_REQUEST);
     uint8_t *at = keymgr_out_space(out, sizeof front + head.box_size);
     memcpy(at, front, sizeof front);
     return migration_box_seal(b, to.ak_pub, bytes_of(front, sizeof front), at + sizeof front);
@@ -147,8 +149,9 @@ enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_admin_own(k, q->handle));
     TRY(keymgr_section(q, 3, CRYPT_KEY));
-    TRY(q->section[4].size == 0 ? ERR_MALFORMED : ERR_OK);
-    TRY(check_proof(k, q->handle, q->section[0], q->section[1]));
+    TRY(q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].size == 0 ? ERR_MALFORMED : ERR_OK);
+    TRY(check_proof(k, q->handle, q->section[CORE_IN(MIGRATION_SEAL, request)],
+                    q->section[CORE_IN(MIGRATION_SEAL, proof)]));
     const enum err e = seal(k, q, &record, &box, out);
     record_wipe(&record);
     migration_box_wipe(&box);
@@ -212,7 +215,7 @@ static enum err open_keyring(struct keymgr *k,
                              struct migration_box *b,
                              struct keymgr_migration *run)
 {
-    const struct bytes front = q->section[0];
+    const struct bytes front = q->section[CORE_IN(MIGRATION_OPEN, front)];
     struct backup_head head;
     struct backup_end end;
     struct migration_request own;
@@ -223,7 +226,7 @@ static enum err open_keyring(struct keymgr *k,
         return ERR_MALFORMED;
     }
     TRY(check_own(k, bytes_of(front.data + BACKUP_HEAD, MIGRATION_REQUEST), &own));
-    TRY(backup_end_verify(&head, q->section[1], &end));
+    TRY(backup_end_verify(&head, q->section[CORE_IN(MIGRATION_OPEN, end)], &end));
     TRY(migration_box_open(bytes_of(front.data + clear, head.box_size), k->state.ak_private,
                            bytes_of(front.data, clear), b));
     TRY(take_record(k, &head, b, &run->record));
@@ -241,7 +244,8 @@ enum err keymgr_migration_open(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_migration *run = &k->runs.migration;
     struct migration_box box = { .record_size = 0 };
     TRY(keymgr_policies_clone(k));
-    TRY(check_proof(k, q->handle, q->section[1], q->section[2]));
+    TRY(check_proof(k, q->handle, q->section[CORE_IN(MIGRATION_OPEN, end)],
+                    q->section[CORE_IN(MIGRATION_OPEN, proof)]));
     bytes_wipe(run, sizeof *run);
     const enum err e = open_keyring(k, q, &box, run);
     if (e == ERR_OK) {

@@ -26,7 +26,7 @@ struct making {
 static enum err read_holders(const struct core_request *q, struct backup_share_manifest *out)
 {
     uint8_t plain[LIMIT_BACKUP_SHARE_MANIFEST];
-    const struct bytes names = q->section[1];
+    const struct bytes names = q->section[CORE_IN(RECOVERY_KEY, holders)];
     const size_t count = names.size / LIMIT_LABEL;
     if (names.size % LIMIT_LABEL != 0 || count == 0 || count > LIMIT_SHARES || q->number == 0 ||
         q->number > LIMIT_SHARES_NEEDED || q->number > count) {
@@ -91,7 +91,8 @@ enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_admin_own(
         k, call->request->handle)); /* who has the shares opens every backup to come */
     TRY(keymgr_policies_clone(k));
-    TRY(keymgr_membership_see(k, call->request->section[0], &membership));
+    TRY(keymgr_membership_see(k, call->request->section[CORE_IN(RECOVERY_KEY, membership)],
+                              &membership));
     const enum err e = give_key(call, &membership, &m, out);
     bytes_wipe(&m, sizeof m);
     if (e == ERR_OK) {
@@ -133,8 +134,9 @@ static enum err fill_head(struct keymgr *k,
     }
     h->time = keymgr_now_s(k);
     h->index = q->number;
-    memcpy(h->label, q->section[4].data, q->section[4].size);
-    h->share_manifest_size = (uint32_t)q->section[2].size;
+    memcpy(h->label, q->section[CORE_IN(BACKUP_BEGIN, label)].data,
+           q->section[CORE_IN(BACKUP_BEGIN, label)].size);
+    h->share_manifest_size = (uint32_t)q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
     TRY(crypt_random(h->backup_id, ID_SIZE));
     if (q->mechanism != 0) {
         backup_mark_unconfirmed(h);
@@ -168,18 +170,19 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
     bool newer = false;
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_section(q, 3, CRYPT_KEY));
-    if (q->section[4].size == 0) {
+    if (q->section[CORE_IN(BACKUP_BEGIN, label)].size == 0) {
         return ERR_MALFORMED;
     }
-    TRY(keymgr_home_see(k, q->section[1], &newer));
-    TRY(keymgr_membership_see(k, q->section[0], &membership));
-    TRY(check_key(&membership, q->section[2], &recovery));
+    TRY(keymgr_home_see(k, q->section[CORE_IN(BACKUP_BEGIN, cluster_record)], &newer));
+    TRY(keymgr_membership_see(k, q->section[CORE_IN(BACKUP_BEGIN, membership)], &membership));
+    TRY(check_key(&membership, q->section[CORE_IN(BACKUP_BEGIN, share_manifest)], &recovery));
     TRY(fill_head(k, q, recovery, &head));
-    enum err e = fill_box(k, q->section[3], &box);
-    const size_t clear = BACKUP_HEAD + q->section[2].size;
+    enum err e = fill_box(k, q->section[CORE_IN(BACKUP_BEGIN, rows_key)], &box);
+    const size_t clear = BACKUP_HEAD + q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
     head.box_size = (uint32_t)recovery_box_size(&box);
     backup_head_write(&head, front);
-    memcpy(front + BACKUP_HEAD, q->section[2].data, q->section[2].size);
+    memcpy(front + BACKUP_HEAD, q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].data,
+           q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size);
     if (e == ERR_OK) {
         e = recovery_box_seal(&box, head.recovery_pub, bytes_of(front, clear), front + clear);
     }
@@ -200,7 +203,8 @@ enum err keymgr_backup_sign(struct keymgr_call *call, struct keymgr_out *out)
     uint8_t text[BACKUP_SIGNED];
     TRY(keymgr_section(q, 0, ID_SIZE));
     TRY(keymgr_section(q, 1, BACKUP_END_SAID));
-    backup_signed_text(k->state.cluster_id, q->section[0].data, q->section[1].data, text);
+    backup_signed_text(k->state.cluster_id, q->section[CORE_IN(BACKUP_SIGN, backup_id)].data,
+                       q->section[CORE_IN(BACKUP_SIGN, end)].data, text);
     return ed25519_sign(k->state.id_private, bytes_of(text, sizeof text),
                         keymgr_out_space(out, 64));
 }

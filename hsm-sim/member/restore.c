@@ -85,8 +85,8 @@ static enum err take_shares(struct keymgr_call *call, struct opening *o, uint64_
     const struct core_request *q = call->request;
     struct keymgr_handle *handle = NULL;
     const struct keymgr_envelope e = {
-        .challenge = q->section[0],
-        .envelope = q->section[1],
+        .challenge = q->section[CORE_IN(RESTORE_OPEN, challenge)],
+        .envelope = q->section[CORE_IN(RESTORE_OPEN, envelope)],
         .command = ENVELOPE_SET,
         .kr_id = k->state.core_id,
     };
@@ -138,8 +138,9 @@ static enum err restart(struct keymgr_call *call, struct opening *o, struct keym
     if (membership_knows(&o->membership, k->state.core_id)) {
         return ERR_EXISTS; /* it was a member: an id is used once */
     }
-    TRY(keymgr_rebuild_membership(k, &o->membership, call->request->section[4].data, &o->opener,
-                                  r));
+    TRY(keymgr_rebuild_membership(k, &o->membership,
+                                  call->request->section[CORE_IN(RESTORE_OPEN, spki_hash)].data,
+                                  &o->opener, r));
     TRY(keymgr_rebuild_set(k, r));
     TRY(keymgr_rebuild_begin(k, o->head.cluster_id, r));
     keymgr_out_put(out, r->box.rows_key, CRYPT_KEY);
@@ -157,10 +158,10 @@ static enum err open_backup(struct keymgr_call *call, struct opening *o, struct 
         return ERR_WRONG_STATE;
     }
     TRY(keymgr_section(q, 4, 32));
-    TRY(read_front(q->section[2], o));
+    TRY(read_front(q->section[CORE_IN(RESTORE_OPEN, front)], o));
     TRY(take_shares(call, o, &out->number));
     TRY(recovery_box_open(o->box, o->key.ak_private, o->clear, &o->r->box));
-    TRY(check_box(o, q->section[3]));
+    TRY(check_box(o, q->section[CORE_IN(RESTORE_OPEN, end)]));
     if (q->number == KEYMGR_ROWS_ONLY) {
         keymgr_out_put(out, o->r->box.rows_key, CRYPT_KEY);
         bytes_wipe(o->r, sizeof *o->r);
@@ -233,7 +234,7 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
 enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
-    const struct bytes sealed = call->request->section[0];
+    const struct bytes sealed = call->request->section[CORE_IN(KEYRING_RESTORE, record)];
     struct blob_record_header h;
     struct record record = { 0 };
     TRY(blob_record_parse(sealed, BLOB_RECORD, &h));

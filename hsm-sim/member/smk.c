@@ -20,7 +20,8 @@
 
 static enum err fill_head(struct keymgr *k, const struct core_request *q, struct smk_backup *h)
 {
-    if (!smk_backup_is_label(q->section[2]) || !smk_backup_is_label(q->section[3])) {
+    if (!smk_backup_is_label(q->section[CORE_IN(SMK_BACKUP, cluster_label)]) ||
+        !smk_backup_is_label(q->section[CORE_IN(SMK_BACKUP, label)])) {
         return ERR_MALFORMED;
     }
     memcpy(h->cluster_id, k->state.cluster_id, ID_SIZE);
@@ -29,8 +30,10 @@ static enum err fill_head(struct keymgr *k, const struct core_request *q, struct
     memcpy(h->id_pub, k->id_pub, sizeof h->id_pub);
     memcpy(h->domain_id, k->state.domain_id, ID_SIZE);
     h->time = keymgr_now_s(k);
-    memcpy(h->cluster, q->section[2].data, q->section[2].size);
-    memcpy(h->label, q->section[3].data, q->section[3].size);
+    memcpy(h->cluster, q->section[CORE_IN(SMK_BACKUP, cluster_label)].data,
+           q->section[CORE_IN(SMK_BACKUP, cluster_label)].size);
+    memcpy(h->label, q->section[CORE_IN(SMK_BACKUP, label)].data,
+           q->section[CORE_IN(SMK_BACKUP, label)].size);
     return crypt_random(h->backup_id, ID_SIZE);
 }
 
@@ -81,8 +84,8 @@ enum err keymgr_smk_backup(struct keymgr_call *call, struct keymgr_out *out)
     bool newer = false;
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_admin_own(k, q->handle)); /* who has it and the passwords has the SMK for good */
-    TRY(keymgr_home_see(k, q->section[1], &newer));
-    TRY(keymgr_membership_see(k, q->section[0], &membership));
+    TRY(keymgr_home_see(k, q->section[CORE_IN(SMK_BACKUP, cluster_record)], &newer));
+    TRY(keymgr_membership_see(k, q->section[CORE_IN(SMK_BACKUP, membership)], &membership));
     TRY(make_file(k, q, &membership, file));
     TRY(membership_seal(&membership, &k->opener[SMK_MEMBERSHIP], sealed, &size));
     keymgr_out_put(out, sealed, size);
@@ -198,12 +201,14 @@ static enum err open_envelopes(struct keymgr_call *call, struct keymgr_job *job)
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     struct keymgr_handle *handle = NULL;
-    const struct keymgr_envelope domain = { .challenge = q->section[0],
-                                            .envelope = q->section[1],
+    const struct keymgr_envelope domain = { .challenge =
+                                                q->section[CORE_IN(SMK_OPEN, domain_challenge)],
+                                            .envelope =
+                                                q->section[CORE_IN(SMK_OPEN, domain_envelope)],
                                             .command = ENVELOPE_SET,
                                             .kr_id = k->state.core_id };
-    const struct keymgr_envelope co = { .challenge = q->section[2],
-                                        .envelope = q->section[3],
+    const struct keymgr_envelope co = { .challenge = q->section[CORE_IN(SMK_OPEN, co_challenge)],
+                                        .envelope = q->section[CORE_IN(SMK_OPEN, co_envelope)],
                                         .command = ENVELOPE_LOGIN,
                                         .role = RECORD_CO };
     TRY(keymgr_admin(k, q->handle, RECORD_HSM_SO, &handle));
@@ -234,18 +239,20 @@ static enum err prepare_open(struct keymgr_call *call,
         return ERR_WRONG_STATE;
     }
     TRY(keymgr_policies_clone(k));
-    TRY(smk_backup_read(q->section[4], &head));
+    TRY(smk_backup_read(q->section[CORE_IN(SMK_OPEN, file)], &head));
     TRY(keymgr_section(q, 5, sizeof job->spki_hash));
-    if (q->section[6].size == 0 || q->section[7].size == 0) {
+    if (q->section[CORE_IN(SMK_OPEN, membership)].size == 0 ||
+        q->section[CORE_IN(SMK_OPEN, cluster_record)].size == 0) {
         return ERR_MALFORMED;
     }
     TRY(open_envelopes(call, job));
-    memcpy(job->sealed, q->section[4].data, SMK_BACKUP);
+    memcpy(job->sealed, q->section[CORE_IN(SMK_OPEN, file)].data, SMK_BACKUP);
     job->sealed_size = SMK_BACKUP;
-    memcpy(job->spki_hash, q->section[5].data, sizeof job->spki_hash);
+    memcpy(job->spki_hash, q->section[CORE_IN(SMK_OPEN, spki_hash)].data, sizeof job->spki_hash);
     memcpy(job->domain_id, head.domain_id, ID_SIZE);
     memcpy(job->owner_id, head.cluster_id, ID_SIZE);
-    keep_data(&k->runs.restore, q->section[6], q->section[7]);
+    keep_data(&k->runs.restore, q->section[CORE_IN(SMK_OPEN, membership)],
+              q->section[CORE_IN(SMK_OPEN, cluster_record)]);
     job->work = work_open;
     job->finish = finish_open;
     return ERR_OK;

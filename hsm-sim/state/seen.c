@@ -103,7 +103,8 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
 enum err keymgr_record_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct record record = { 0 };
-    const enum err e = keymgr_record_see(call->k, call->request->section[0], &record);
+    const enum err e =
+        keymgr_record_see(call->k, call->request->section[CORE_IN(RECORD_SEEN, record)], &record);
     out->number = record.version;
     record_wipe(&record);
     return e;
@@ -181,7 +182,8 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
 enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)
 {
     bool newer = false;
-    TRY(keymgr_home_see(call->k, call->request->section[0], &newer));
+    TRY(keymgr_home_see(
+        call->k, call->request->section[CORE_IN(CLUSTER_RECORD_SEEN, cluster_record)], &newer));
     out->number = call->k->state.home.version;
     return ERR_OK;
 }

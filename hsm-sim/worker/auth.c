@@ -31,7 +31,7 @@ static struct bytes object_id_of(const struct key_use *u)
 static enum err ask(struct key_use *u, struct core_request *q, struct core_reply *reply)
 {
     q->handle = u->keys->handle;
-    q->section[0] = object_id_of(u);
+    q->section[CORE_IN(GRANT, object_id)] = object_id_of(u);
     return worker_ask(u->worker, q, reply);
 }
 
@@ -42,7 +42,7 @@ static enum err use_grant(struct key_use *u, unsigned grant, struct bytes author
     if (authorization.size != ID_SIZE) {
         return ERR_KEY_AUTH;
     }
-    q.section[1] = authorization;
+    q.section[CORE_IN(GRANT_USE, authorization)] = authorization;
     return ask(u, &q, &reply);
 }
 
@@ -71,8 +71,9 @@ static enum err open_data(struct key_use *u,
     uint8_t list[ENVELOPE_KEY_PURPOSE];
     size_t size = 0;
     envelope_key_purpose(purpose, u->opened.header.object_id, list);
-    TRY(worker_envelope_open(u->worker, r->handle, bytes_of(list, sizeof list), r->section[1],
-                             r->section[2], &size));
+    TRY(worker_envelope_open(u->worker, r->handle, bytes_of(list, sizeof list),
+                             r->section[CORE_IN(KEY_AUTH, challenge)],
+                             r->section[CORE_IN(KEY_AUTH, envelope)], &size));
     *out = bytes_of(u->worker->material.data, size);
     return ERR_OK;
 }
@@ -116,8 +117,9 @@ static enum err authorize(struct key_use *u, const struct core_request *r, struc
     TRY(open_data(u, r, ENVELOPE_KEY_USE, &data));
     TRY(compare(u, data));
     e = ask(u, &q, &reply);
-    e = e == ERR_OK && reply.section[0].size != ID_SIZE ? ERR_PROTOCOL : e;
-    return e == ERR_OK ? answer_copy(a, reply.section[0]) : e;
+    e = e == ERR_OK && reply.section[CORE_OUT(GRANT, authorization)].size != ID_SIZE ? ERR_PROTOCOL
+                                                                                     : e;
+    return e == ERR_OK ? answer_copy(a, reply.section[CORE_OUT(GRANT, authorization)]) : e;
 }
 
 /* -- assigning -------------------------------------------------------------------------- */
@@ -166,7 +168,7 @@ static enum err assign(struct key_use *u, const struct core_request *r, struct a
     enum err e;
     TRY(worker_may_make(u->keys));
     TRY(may_assign(u));
-    TRY(worker_auth_owner(u, r->section[3]));
+    TRY(worker_auth_owner(u, r->section[CORE_IN(KEY_AUTH, authorization)]));
     TRY(open_data(u, r, ENVELOPE_KEY_ASSIGN, &data));
     TRY(buf_append(&changed, u->opened.a, LIMIT_BLOB));
     TRY(set_data(&u->opened.info, data));
@@ -186,6 +188,6 @@ enum err worker_key_auth(struct worker *w, const struct core_request *r, struct 
     if (!assigning && r->number != ENVELOPE_KEY_USE) {
         return ERR_USAGE;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(KEY_AUTH, blob)], SEAL_A | SEAL_K));
     return assigning ? assign(&use, r, a) : authorize(&use, r, a);
 }

@@ -78,13 +78,15 @@ static enum err system_ring(struct worker *w,
     };
     struct core_reply reply;
     enum err e = worker_ask(w, &ask, &reply);
-    if (e == ERR_OK && (reply.section[0].size != CRYPT_KEY || reply.section[1].size != ID_SIZE ||
-                        reply.section[2].size != ID_SIZE)) {
+    if (e == ERR_OK && (reply.section[CORE_OUT(SYS_KEY, key)].size != CRYPT_KEY ||
+                        reply.section[CORE_OUT(SYS_KEY, smk_id)].size != ID_SIZE ||
+                        reply.section[CORE_OUT(SYS_KEY, cluster_id)].size != ID_SIZE)) {
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        seal_ring_init(ring, reply.section[2].data, none);
-        e = seal_ring_add(ring, SEAL_SYSTEM_KEY, reply.section[1].data, 0, reply.section[0].data);
+        seal_ring_init(ring, reply.section[CORE_OUT(SYS_KEY, cluster_id)].data, none);
+        e = seal_ring_add(ring, SEAL_SYSTEM_KEY, reply.section[CORE_OUT(SYS_KEY, smk_id)].data, 0,
+                          reply.section[CORE_OUT(SYS_KEY, key)].data);
     }
     worker_scratch_wipe(w);
     return e;
@@ -119,7 +121,7 @@ static enum err open_ca_key(struct worker *w,
                             enum keymgr_sys what,
                             EVP_PKEY **out)
 {
-    const struct bytes blob = r->section[0];
+    const struct bytes blob = r->section[CORE_IN(ISSUE, blob)];
     RING_SCOPED ring = { 0 };
     struct seal_opened opened = { 0 };
     struct seal_source source = { .now = clock_wall_s(w->clock) };
@@ -129,7 +131,7 @@ static enum err open_ca_key(struct worker *w,
     if (header.kind != BLOB_SYSTEM) {
         return ERR_REFUSED;
     }
-    TRY(system_ring(w, r->handle, what, r->section[3], &ring));
+    TRY(system_ring(w, r->handle, what, r->section[CORE_IN(ISSUE, name)], &ring));
     e = seal_open(blob, &ring, &source, SEAL_K, w->plain.data, w->plain.size, &opened);
     TRY(worker_blob_error(e));
     e = ERR_KEY_TYPE;
@@ -258,7 +260,8 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
     struct key_info info;
     uint8_t id[ID_SIZE], *material = w->material.data;
     enum err e;
-    if (r->number != 0 || !printable(r->section[0], NAME_CHARACTERS)) {
+    if (r->number != 0 ||
+        !printable(r->section[CORE_IN(CA_CREATE, cluster_label)], NAME_CHARACTERS)) {
         return ERR_ATTRIBUTE;
     }
     TRY(system_ring(w, 0, KEYMGR_SYS_CA, bytes_of(NULL, 0), &ring));
@@ -276,7 +279,7 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
     }
     bytes_wipe(material, P256_SCALAR + P256_POINT);
     TRY(e);
-    return make_ca(w, key, r->section[0], a);
+    return make_ca(w, key, r->section[CORE_IN(CA_CREATE, cluster_label)], a);
 }
 
 /* -- issuing ---------------------------------------------------------------------------------- */
@@ -399,14 +402,14 @@ static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PK
 {
     PKEY_SCOPED *key = NULL;
     X509_SCOPED *old = NULL;
-    if (r->section[5].size == 0) {
-        TRY(parse_spki(r->section[2], &key));
-        return add_name(X509_get_subject_name(x), "CN", r->section[3]) &&
+    if (r->section[CORE_IN(ISSUE, certificate)].size == 0) {
+        TRY(parse_spki(r->section[CORE_IN(ISSUE, spki)], &key));
+        return add_name(X509_get_subject_name(x), "CN", r->section[CORE_IN(ISSUE, name)]) &&
                        X509_set_pubkey(x, key) == 1
                    ? ERR_OK
                    : ERR_CRYPTO;
     }
-    TRY(parse_old(r->section[5], ca_key, clock_wall_s(w->clock), &old));
+    TRY(parse_old(r->section[CORE_IN(ISSUE, certificate)], ca_key, clock_wall_s(w->clock), &old));
     return X509_set_subject_name(x, X509_get_subject_name(old)) == 1 &&
                    X509_set_pubkey(x, X509_get0_pubkey(old)) == 1
                ? ERR_OK
@@ -421,7 +424,7 @@ static enum err redate_ca(struct worker *w, const struct core_request *r, struct
     X509_SCOPED *ca = NULL;
     time_t now = (time_t)clock_wall_s(w->clock);
     TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &key));
-    TRY(parse_ca(r->section[5], key, &ca));
+    TRY(parse_ca(r->section[CORE_IN(ISSUE, certificate)], key, &ca));
     time_t misdated = now < LIMIT_CERT_CA_MISDATED_S ? now : LIMIT_CERT_CA_MISDATED_S;
     const bool wrong = X509_cmp_time(X509_get0_notBefore(ca), &now) > 0 ||
                        X509_cmp_time(X509_get0_notAfter(ca), &misdated) < 0;
@@ -444,16 +447,17 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
     PKEY_SCOPED *ca_key = NULL;
     X509_SCOPED *ca = NULL;
     X509_SCOPED *x = X509_new();
-    const bool renews = r->section[5].size > 0;
+    const bool renews = r->section[CORE_IN(ISSUE, certificate)].size > 0;
     if (renews && r->number == KEYMGR_SYS_CA) {
         return redate_ca(w, r, a);
     }
     if (r->number >= sizeof purposes / sizeof purposes[0] ||
-        (renews ? r->number != KEYMGR_SYS_CLIENT : !printable(r->section[3], NAME_CHARACTERS))) {
+        (renews ? r->number != KEYMGR_SYS_CLIENT
+                : !printable(r->section[CORE_IN(ISSUE, name)], NAME_CHARACTERS))) {
         return ERR_ATTRIBUTE;
     }
     TRY(open_ca_key(w, r, renews ? KEYMGR_SYS_SERVER : (enum keymgr_sys)r->number, &ca_key));
-    TRY(parse_ca(r->section[1], ca_key, &ca));
+    TRY(parse_ca(r->section[CORE_IN(ISSUE, ca_certificate)], ca_key, &ca));
     if (x == NULL) {
         return ERR_NOMEM;
     }
@@ -467,8 +471,8 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
         !add_extension(x, ca, NID_authority_key_identifier, "keyid")) {
         return ERR_CRYPTO;
     }
-    if (r->section[4].size > 0) {
-        TRY(add_alternatives(x, r->section[4]));
+    if (r->section[CORE_IN(ISSUE, alternative_names)].size > 0) {
+        TRY(add_alternatives(x, r->section[CORE_IN(ISSUE, alternative_names)]));
     }
     if (X509_sign(x, ca_key, EVP_sha256()) <= 0) {
         return ERR_CRYPTO;

@@ -109,7 +109,7 @@ static enum err begin_derived(struct key_use *use,
     }
     o->readable = o->kind == BLOB_SESSION &&
                   policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
-    return object_begin(o, r->section[3]);
+    return object_begin(o, r->section[CORE_IN(DERIVE, object_id)]);
 }
 
 static enum err derive(struct worker *w,
@@ -127,20 +127,20 @@ static enum err derive(struct worker *w,
     struct key_act act = { .op = op,
                            .mechanism = r->mechanism,
                            .row = mech_find(r->mechanism),
-                           .parameter = r->section[2],
-                           .authorization = r->section[4],
+                           .parameter = r->section[CORE_IN(DERIVE, parameter)],
+                           .authorization = r->section[CORE_IN(DERIVE, authorization)],
                            .other = &made };
     if (act.row == NULL || act.row->op[op] == NULL) {
         return ERR_MECHANISM;
     }
-    TRY(check_class(r->section[1]));
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(check_class(r->section[CORE_IN(DERIVE, template)]));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(DERIVE, blob)], SEAL_K));
     TRY(worker_may_make(use.keys));
-    TRY(derived_template(&use, op, r->section[1], &template));
+    TRY(derived_template(&use, op, r->section[CORE_IN(DERIVE, template)], &template));
     TRY(begin_derived(&use, r, op, buf_bytes(&template), &o));
     object_info(&o, 0, &made);
     TRY(key_use_check(&use, &act));
-    TRY(run_derive(&use, &act, r->section[5], &o, &sent, &size));
+    TRY(run_derive(&use, &act, r->section[CORE_IN(DECAPSULATE, ciphertext)], &o, &sent, &size));
     TRY(worker_make_from(w, use.keys, &o, size, a));
     return op == MECH_ENCAPSULATE ? answer_copy(a, bytes_of(sent.bytes, sent.size)) : ERR_OK;
 }
@@ -182,7 +182,7 @@ static enum err seal_copy(struct key_use *use,
         draft.kind = BLOB_PUBLIC;
     }
     TRY(object_bounds_size(attributes, draft.info, 0));
-    memcpy(draft.object_id, r->section[2].data, ID_SIZE);
+    memcpy(draft.object_id, r->section[CORE_IN(COPY, object_id)].data, ID_SIZE);
     if (draft.kind == BLOB_SESSION) {
         memcpy(draft.bind, use->keys->session_info.family, ID_SIZE);
     }
@@ -211,16 +211,16 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
     KEY_USE_SCOPED use = { 0 };
     BUF_SCOPED changed = { 0 };
     unsigned kind = 0;
-    struct bytes id = r->section[2];
+    struct bytes id = r->section[CORE_IN(COPY, object_id)];
     TRY(worker_kind_of(r, &kind));
     if (id.size != ID_SIZE || bytes_all_zero(id)) {
         return ERR_ATTRIBUTE;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(COPY, blob)], SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
     TRY(may_copy(&use));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
-    TRY(object_copy(r->section[1], id.data, kind == BLOB_TOKEN, &changed,
+    TRY(object_copy(r->section[CORE_IN(COPY, template)], id.data, kind == BLOB_TOKEN, &changed,
                     use.opened.has_info ? &use.opened.info : NULL));
     TRY(seal_copy(&use, r, buf_bytes(&changed), a));
     return answer_copy(a, buf_bytes(&changed));
@@ -272,20 +272,21 @@ enum err worker_reveal(struct worker *w, const struct core_request *r, struct an
     if (r->number != CKA_VALUE || bytes_all_zero(bytes_of(r->request_id, ID_SIZE))) {
         return ERR_USAGE;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(REVEAL, blob)], SEAL_K));
     TRY(may_reveal(&use));
-    TRY(worker_auth_use(&use, r->section[1]));
+    TRY(worker_auth_use(&use, r->section[CORE_IN(REVEAL, authorization)]));
     size = value_of(&use).size + ENVELOPE_REVEAL_OVERHEAD;
     if (size > a->left) {
         return ERR_TOO_LARGE;
     }
-    q.section[0] = bytes_of(r->request_id, ID_SIZE);
+    q.section[CORE_IN(REVEAL_KEY, request_id)] = bytes_of(r->request_id, ID_SIZE);
     e = worker_ask(w, &q, &reply);
-    if (e == ERR_OK && reply.section[0].size != CRYPT_KEY) {
+    if (e == ERR_OK && reply.section[CORE_OUT(REVEAL_KEY, key)].size != CRYPT_KEY) {
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        e = envelope_reveal_seal_key(reply.section[0].data, r->request_id, value_of(&use), a->at);
+        e = envelope_reveal_seal_key(reply.section[CORE_OUT(REVEAL_KEY, key)].data, r->request_id,
+                                     value_of(&use), a->at);
     }
     worker_scratch_wipe(w);
     TRY(e);
@@ -302,9 +303,10 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
 {
     KEY_USE_SCOPED use = { 0 };
     bool destroyable = true;
-    enum err e = key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K);
+    enum err e =
+        key_use_open(&use, w, r->handle, r->section[CORE_IN(DESTROY_CHECK, blob)], SEAL_A | SEAL_K);
     const bool limited = use.keys != NULL && use.keys->session_info.role == ROLE_LCO;
-    if (e == ERR_REFUSED && !limited && r->section[0].size > 0) {
+    if (e == ERR_REFUSED && !limited && r->section[CORE_IN(DESTROY_CHECK, blob)].size > 0) {
         a->reply->number = 1;
         return ERR_OK;
     }
@@ -323,6 +325,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }
-    return (use.info->flags & SEAL_PKA_ASSIGNED) == 0 ? ERR_KEY_AUTH
-                                                      : worker_auth_owner(&use, r->section[1]);
+    return (use.info->flags & SEAL_PKA_ASSIGNED) == 0
+               ? ERR_KEY_AUTH
+               : worker_auth_owner(&use, r->section[CORE_IN(DESTROY_CHECK, authorization)]);
 }

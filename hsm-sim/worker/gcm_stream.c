@@ -183,7 +183,9 @@ static enum err go_on(const struct key_use *use,
     memcpy(c->smk_id, use->keys->session_info.smk_id, ID_SIZE);
     memcpy(c->keyring_id, use->keys->session_info.keyring_id, ID_SIZE);
     memcpy(c->object_id, use->opened.header.object_id, ID_SIZE);
-    return r->section[5].size == 0 ? ERR_OK : unseal(use->keys, c, r->section[5], s);
+    return r->section[CORE_IN(ENCRYPT, continuation)].size == 0
+               ? ERR_OK
+               : unseal(use->keys, c, r->section[CORE_IN(ENCRYPT, continuation)], s);
 }
 
 static enum err run(struct key_use *use,
@@ -197,25 +199,28 @@ static enum err run(struct key_use *use,
     struct mech_call call;
     key_use_call(use, act, &call);
     TRY(go_on(use, r, &c, &s));
-    TRY(r->section[5].size == 0 ? begin(w, &call, r->section[3], &s) : ERR_OK);
+    TRY(r->section[CORE_IN(ENCRYPT, continuation)].size == 0
+            ? begin(w, &call, r->section[CORE_IN(ENCRYPT, stream)], &s)
+            : ERR_OK);
     const uint64_t left = s.total - s.whole.done;
-    const bool last = r->section[2].size == left;
+    const bool last = r->section[CORE_IN(ENCRYPT, data)].size == left;
     const size_t head = !last ? CONTINUATION_SIZE : s.whole.decrypts ? CRYPT_KEY : 0;
-    if (r->section[2].size == 0 || r->section[2].size > left ||
-        (!last && r->section[2].size % CHUNK_STEP != 0)) {
+    if (r->section[CORE_IN(ENCRYPT, data)].size == 0 ||
+        r->section[CORE_IN(ENCRYPT, data)].size > left ||
+        (!last && r->section[CORE_IN(ENCRYPT, data)].size % CHUNK_STEP != 0)) {
         return ERR_DATA_LENGTH;
     }
-    if (a->left < head + r->section[2].size + ROOM_BEHIND) {
+    if (a->left < head + r->section[CORE_IN(ENCRYPT, data)].size + ROOM_BEHIND) {
         return ERR_TOO_LARGE;
     }
-    call.data = r->section[2];
+    call.data = r->section[CORE_IN(ENCRYPT, data)];
     call.out = a->at + head;
     call.capacity = a->left - head;
     TRY(s.whole.decrypts ? decrypt_chunk(w, &call, &s) : encrypt_chunk(w, &call, &s));
     if (!last) {
         TRY(seal(use->keys, &c, &s, a->at));
     } else if (s.whole.decrypts) {
-        TRY(end_decryption(w, &call, &s, r->section[3], a->at));
+        TRY(end_decryption(w, &call, &s, r->section[CORE_IN(ENCRYPT, stream)], a->at));
     } else {
         TRY(end_encryption(w, &call, &s));
     }
@@ -232,12 +237,12 @@ enum err worker_gcm_stream(struct worker *w,
     const struct key_act act = { .op = op,
                                  .mechanism = r->mechanism,
                                  .row = mech_find(r->mechanism),
-                                 .parameter = r->section[1],
-                                 .authorization = r->section[4] };
+                                 .parameter = r->section[CORE_IN(ENCRYPT, parameter)],
+                                 .authorization = r->section[CORE_IN(ENCRYPT, authorization)] };
     if (r->mechanism != CKM_AES_GCM) {
         return ERR_MECHANISM;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(ENCRYPT, blob)], SEAL_K));
     TRY(key_use_check(&use, &act));
     return run(&use, r, &act, a);
 }

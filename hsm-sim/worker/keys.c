@@ -61,13 +61,13 @@ static enum err ask_keys(struct worker *w,
     struct core_reply reply;
     enum err e = worker_ask(w, &request, &reply);
     if (e == ERR_OK) {
-        e = keymgr_keys_decode(reply.section[0], out);
+        e = keymgr_keys_decode(reply.section[CORE_OUT(KEYS, keys)], out);
     }
-    const size_t size = e == ERR_OK ? reply.section[1].size : 0;
+    const size_t size = e == ERR_OK ? reply.section[CORE_OUT(KEYS, previous_keys)].size : 0;
     if (size > sizeof past->data || size % KEYMGR_PREVIOUS_KEYS != 0) {
         e = ERR_PROTOCOL;
     } else if (size > 0) {
-        memcpy(past->data, reply.section[1].data, size);
+        memcpy(past->data, reply.section[CORE_OUT(KEYS, previous_keys)].data, size);
         past->size = size;
     }
     bytes_wipe(w->scratch.data, CORE_REPLY_HEAD + KEYMGR_KEYS_SIZE + size);

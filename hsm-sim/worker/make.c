@@ -162,9 +162,9 @@ enum err worker_generate_key(struct worker *w, const struct core_request *r, str
     TRY(worker_keys_get(w, r->handle, &keys));
     TRY(worker_may_make(keys));
     TRY(worker_kind_of(r, &o.kind));
-    o.template = r->section[0];
+    o.template = r->section[CORE_IN(GENERATE_KEY, template)];
     o.type = generated_type(secrets[i].type, o.template);
-    TRY(object_begin(&o, r->section[1]));
+    TRY(object_begin(&o, r->section[CORE_IN(GENERATE_KEY, object_id)]));
     TRY(may_make(w, keys, &o));
     if (template_get_u64(o.template, CKA_VALUE_LEN, &size) != ERR_OK) {
         return ERR_TEMPLATE;
@@ -301,9 +301,9 @@ static const struct {
 /* A public session object has no blob: it stays with the client, in clear. */
 static enum err public_id(const struct core_request *r, const struct pair *p, struct bytes *out)
 {
-    *out = r->section[2];
+    *out = r->section[CORE_IN(GENERATE_PAIR, public_id)];
     if (p->private.kind == BLOB_SESSION && out->size == 0) {
-        *out = r->section[3];
+        *out = r->section[CORE_IN(GENERATE_PAIR, private_id)];
     }
     return ERR_OK;
 }
@@ -322,12 +322,14 @@ static enum err pair_begin(struct pair *p, const struct core_request *r, unsigne
     p->private.class = SEAL_CLASS_PRIVATE;
     TRY(worker_kind_of(r, &p->private.kind));
     p->public.kind = p->private.kind;
-    if (p->private.kind == BLOB_TOKEN && !object_private_of(r->section[0], SEAL_CLASS_PUBLIC)) {
+    if (p->private.kind == BLOB_TOKEN &&
+        !object_private_of(r->section[CORE_IN(GENERATE_PAIR, public_template)],
+                           SEAL_CLASS_PUBLIC)) {
         p->public.kind = BLOB_PUBLIC;
     }
     TRY(public_id(r, p, &id));
     TRY(object_begin(&p->public, id));
-    return object_begin(&p->private, r->section[3]);
+    return object_begin(&p->private, r->section[CORE_IN(GENERATE_PAIR, private_id)]);
 }
 
 /* The public key of a pair: in clear but for the SMK, or private under the keyring's own
@@ -446,8 +448,9 @@ static enum err create_pqc(struct worker *w, struct object *o)
 /* The context ends with the template's hash. */
 static bool import_reply_fits(const struct core_reply *reply, const uint8_t hash[DIGEST_SIZE])
 {
-    struct bytes context = reply->section[1];
-    if (reply->section[0].size != CRYPT_KEY || context.size != ENVELOPE_IMPORT_CONTEXT) {
+    struct bytes context = reply->section[CORE_OUT(IMPORT_KEY, context)];
+    if (reply->section[CORE_OUT(IMPORT_KEY, key)].size != CRYPT_KEY ||
+        context.size != ENVELOPE_IMPORT_CONTEXT) {
         return false;
     }
     return bytes_equal(bytes_of(context.data + context.size - DIGEST_SIZE, DIGEST_SIZE),
@@ -471,15 +474,16 @@ enum err worker_envelope_open(struct worker *w,
         return ERR_DATA_LENGTH;
     }
     digest_sha256(&template, 1, hash);
-    ask.section[0] = bytes_of(envelope.data, 32);
-    ask.section[1] = challenge;
-    ask.section[2] = bytes_of(hash, sizeof hash);
+    ask.section[CORE_IN(IMPORT_KEY, ephemeral_key)] = bytes_of(envelope.data, 32);
+    ask.section[CORE_IN(IMPORT_KEY, challenge)] = challenge;
+    ask.section[CORE_IN(IMPORT_KEY, template_hash)] = bytes_of(hash, sizeof hash);
     e = worker_ask(w, &ask, &reply);
     if (e == ERR_OK && !import_reply_fits(&reply, hash)) {
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        e = envelope_import_open(envelope, reply.section[0].data, reply.section[1].data,
+        e = envelope_import_open(envelope, reply.section[CORE_OUT(IMPORT_KEY, key)].data,
+                                 reply.section[CORE_OUT(IMPORT_KEY, context)].data,
                                  w->material.data, size);
     }
     worker_scratch_wipe(w);
@@ -712,12 +716,14 @@ enum err worker_import(struct worker *w, const struct core_request *r, struct an
     TRY(worker_keys_get(w, r->handle, &keys));
     TRY(worker_may_make(keys));
     TRY(worker_kind_of(r, &o.kind));
-    o.template = r->section[0];
+    o.template = r->section[CORE_IN(IMPORT, template)];
     TRY(worker_make_kind(&o));
-    TRY(object_begin(&o, r->section[3]));
+    TRY(object_begin(&o, r->section[CORE_IN(IMPORT, object_id)]));
     TRY(o.private ? ERR_OK : ERR_TEMPLATE);
     TRY(may_make(w, keys, &o));
-    TRY(worker_envelope_open(w, r->handle, r->section[0], r->section[1], r->section[2], &size));
+    TRY(worker_envelope_open(w, r->handle, r->section[CORE_IN(IMPORT, template)],
+                             r->section[CORE_IN(IMPORT, challenge)],
+                             r->section[CORE_IN(IMPORT, envelope)], &size));
     return worker_make_from(w, keys, &o, size, a);
 }
 
@@ -766,11 +772,12 @@ enum err worker_make_public(struct worker *w,
 
 enum err worker_create_public(struct worker *w, const struct core_request *r, struct answer *a)
 {
-    OBJECT_SCOPED o = { .kind = BLOB_PUBLIC, .template = r->section[0] };
+    OBJECT_SCOPED o = { .kind = BLOB_PUBLIC,
+                        .template = r->section[CORE_IN(CREATE_PUBLIC, template)] };
     struct session_keys *keys;
     TRY(worker_keys_get(w, r->handle, &keys));
     TRY(worker_may_make(keys));
-    TRY(worker_make_public(w, keys, r->section[1], &o));
+    TRY(worker_make_public(w, keys, r->section[CORE_IN(CREATE_PUBLIC, object_id)], &o));
     TRY(worker_seal(&keys->ring, &o, keys->session_info.family, NULL, a));
     return answer_copy(a, buf_bytes(&o.a));
 }

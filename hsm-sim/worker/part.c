@@ -126,11 +126,12 @@ static enum err go_on(struct worker *w,
                       struct continuation *c)
 {
     struct continuation named;
-    if (r->section[0].size != 0 || continuation_parse(r->section[2], &named) != ERR_OK) {
+    if (r->section[CORE_IN(PART, blob)].size != 0 ||
+        continuation_parse(r->section[CORE_IN(PART, continuation)], &named) != ERR_OK) {
         return ERR_CONTINUATION;
     }
     memcpy(c->object_id, named.object_id, ID_SIZE);
-    return resume(w, keys, c, hash_row(row->hash)->size, r->section[2]);
+    return resume(w, keys, c, hash_row(row->hash)->size, r->section[CORE_IN(PART, continuation)]);
 }
 
 enum err worker_part(struct worker *w, const struct core_request *r, struct answer *a)
@@ -146,8 +147,9 @@ enum err worker_part(struct worker *w, const struct core_request *r, struct answ
     }
     TRY(worker_keys_get(w, r->handle, &keys));
     bind(keys, (unsigned)r->number, r->mechanism, &c);
-    TRY(r->section[2].size == 0 ? begin(w, r, row, &c) : go_on(w, r, keys, row, &c));
-    TRY(fastkey_digest_add(w->mech.digest, r->section[1]));
+    TRY(r->section[CORE_IN(PART, continuation)].size == 0 ? begin(w, r, row, &c)
+                                                          : go_on(w, r, keys, row, &c));
+    TRY(fastkey_digest_add(w->mech.digest, r->section[CORE_IN(PART, data)]));
     return seal(w, keys, &c, a);
 }
 
@@ -167,7 +169,7 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
     if (!key_use_takes(u->info, r->mechanism)) {
         return ERR_MECHANISM;
     }
-    return worker_auth_use(u, r->section[3]);
+    return worker_auth_use(u, r->section[CORE_IN(DIGEST, authorization)]);
 }
 
 /* SHA-3 has no state to keep: all at once, or not at all. */
@@ -199,9 +201,10 @@ static enum err in_parts(struct worker *w,
     const size_t size = hash_row(hash)->size;
     struct continuation c;
     bind(keys, CONTINUATION_DIGEST, r->mechanism, &c);
-    TRY(r->section[2].size == 0 ? fastkey_digest_begin(d, size)
-                                : resume(w, keys, &c, size, r->section[2]));
-    TRY(fastkey_digest_add(d, r->section[0]));
+    TRY(r->section[CORE_IN(DIGEST, continuation)].size == 0
+            ? fastkey_digest_begin(d, size)
+            : resume(w, keys, &c, size, r->section[CORE_IN(DIGEST, continuation)]));
+    TRY(fastkey_digest_add(d, r->section[CORE_IN(DIGEST, data)]));
     TRY(fastkey_digest_add(d, key));
     if (r->number == WORKER_DIGEST_ON) {
         return seal(w, keys, &c, a);
@@ -224,14 +227,15 @@ enum err worker_digest(struct worker *w, const struct core_request *r, struct an
         return ERR_MECHANISM;
     }
     TRY(worker_keys_get(w, r->handle, &keys));
-    if (r->section[1].size != 0) {
-        TRY(key_use_open(&use, w, r->handle, r->section[1], SEAL_K));
+    if (r->section[CORE_IN(DIGEST, blob)].size != 0) {
+        TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(DIGEST, blob)], SEAL_K));
         TRY(may_digest(&use, r));
         key = use.info->material;
     }
     if (hash_continues(hash)) {
         return in_parts(w, r, keys, hash, key, a);
     }
-    const bool once = r->number == WORKER_DIGEST_END && r->section[2].size == 0;
-    return once ? whole(w, hash, r->section[0], key, a) : ERR_MECHANISM;
+    const bool once =
+        r->number == WORKER_DIGEST_END && r->section[CORE_IN(DIGEST, continuation)].size == 0;
+    return once ? whole(w, hash, r->section[CORE_IN(DIGEST, data)], key, a) : ERR_MECHANISM;
 }

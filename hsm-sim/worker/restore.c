@@ -18,7 +18,8 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
     KEY_USE_SCOPED use = { 0 };
     struct blob_header *h = &use.opened.header;
     size_t size = 0;
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(RESTORE_OBJECT, blob)],
+                     SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
     struct session_keys *target = use.keys;
     /* An application's session is no consent of the officer. */

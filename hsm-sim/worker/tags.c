@@ -69,7 +69,7 @@ enum err worker_object_tags(struct worker *w, const struct core_request *r, stru
 {
     KEY_USE_SCOPED use = { 0 };
     uint8_t tags[SEARCH_TAGS];
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(OBJECT_TAGS, blob)], SEAL_A));
     TRY(tags_of(use.opened.key, use.opened.a, tags));
     return answer_copy(a, bytes_of(tags, sizeof tags));
 }
@@ -101,9 +101,10 @@ enum err worker_search_tags(struct worker *w, const struct core_request *r, stru
 {
     struct session_keys *keys = NULL;
     TRY(worker_keys_get(w, r->handle, &keys));
-    TRY(template_check(r->section[0]));
+    TRY(template_check(r->section[CORE_IN(SEARCH_TAGS, template)]));
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
-        TRY(answer_tags(keys, search_type(i), search_value(r->section[0], i), a));
+        TRY(answer_tags(keys, search_type(i),
+                        search_value(r->section[CORE_IN(SEARCH_TAGS, template)], i), a));
     }
     return ERR_OK;
 }

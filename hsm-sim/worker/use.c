@@ -181,7 +181,8 @@ enum err key_use_open(
 static enum err open_inline(struct key_use *u, struct worker *w, const struct core_request *r)
 {
     static const uint8_t id[ID_SIZE] = { 1 }; /* of all inline keys; nothing is stored under it */
-    OBJECT_SCOPED o = { .kind = BLOB_SESSION, .template = inline_key_template(r->section[0]) };
+    OBJECT_SCOPED o = { .kind = BLOB_SESSION,
+                        .template = inline_key_template(r->section[CORE_IN(VERIFY, blob)]) };
     TRY(worker_keys_get(w, r->handle, &u->keys));
     TRY(worker_make_public(w, u->keys, bytes_of(id, ID_SIZE), &o));
     if (o.a.size > w->plain.size) {
@@ -200,9 +201,10 @@ enum err key_use_open_for(struct key_use *u,
                           const struct core_request *r,
                           enum mech_op op)
 {
-    return (op == MECH_VERIFY || op == MECH_ENCRYPT) && inline_key_is(r->section[0])
+    return (op == MECH_VERIFY || op == MECH_ENCRYPT) &&
+                   inline_key_is(r->section[CORE_IN(VERIFY, blob)])
                ? open_inline(u, w, r)
-               : key_use_open(u, w, r->handle, r->section[0], SEAL_K);
+               : key_use_open(u, w, r->handle, r->section[CORE_IN(VERIFY, blob)], SEAL_K);
 }
 
 /* -- one operation --------------------------------------------------------------------- */
@@ -292,24 +294,26 @@ static enum err operate(struct worker *w,
         .op = op,
         .mechanism = r->mechanism,
         .row = mech_find(r->mechanism),
-        .parameter = r->section[1],
-        .authorization = r->section[4],
+        .parameter = r->section[CORE_IN(VERIFY, parameter)],
+        .authorization = r->section[CORE_IN(VERIFY, authorization)],
     };
     if (act.row == NULL || act.row->op[act.op] == NULL) {
         return ERR_MECHANISM;
     }
     if ((act.op == MECH_ENCRYPT || act.op == MECH_DECRYPT) &&
-        r->section[3].size + r->section[5].size > 0) {
+        r->section[CORE_IN(VERIFY, signature)].size +
+                r->section[CORE_IN(VERIFY, continuation)].size >
+            0) {
         return worker_gcm_stream(w, r, op, a);
     }
     TRY(key_use_open_for(&use, w, r, op));
     const bool reports = mech_reports_padding(act.row, act.op);
     TRY(reports ? worker_guess_may(&use) : ERR_OK);
     key_use_call(&use, &act, &call);
-    TRY(worker_part_resume(&use, &act, r->section[5], &call));
+    TRY(worker_part_resume(&use, &act, r->section[CORE_IN(VERIFY, continuation)], &call));
     TRY(key_use_check(&use, &act));
-    call.data = r->section[2];
-    call.signature = r->section[3];
+    call.data = r->section[CORE_IN(VERIFY, data)];
+    call.signature = r->section[CORE_IN(VERIFY, signature)];
     call.out = a->at;
     call.capacity = a->left;
     const enum err e = key_use_run(&use, act.op, &call);
@@ -345,7 +349,7 @@ enum err worker_decrypt(struct worker *w, const struct core_request *r, struct a
 enum err worker_attributes(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(ATTRIBUTES, blob)], SEAL_A));
     return answer_copy(a, use.opened.a);
 }
 
@@ -353,7 +357,7 @@ enum err worker_open_check(struct worker *w, const struct core_request *r, struc
 {
     KEY_USE_SCOPED use = { 0 };
     (void)a;
-    return key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K);
+    return key_use_open(&use, w, r->handle, r->section[CORE_IN(OPEN_CHECK, blob)], SEAL_A | SEAL_K);
 }
 
 static enum err may_change(const struct key_use *use, uint64_t now_s)
@@ -372,12 +376,14 @@ enum err worker_set_attributes(struct worker *w, const struct core_request *r, s
     BUF_SCOPED changed = { 0 };
     size_t size = 0, before;
     enum err e;
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_A | SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(SET_ATTRIBUTES, blob)],
+                     SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
     TRY(may_change(&use, worker_now_s(w, use.keys)));
-    TRY(worker_auth_owner(&use, r->section[2]));
+    TRY(worker_auth_owner(&use, r->section[CORE_IN(SET_ATTRIBUTES, authorization)]));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
-    TRY(object_change(r->section[1], &changed, use.opened.has_info ? &use.opened.info : NULL));
+    TRY(object_change(r->section[CORE_IN(SET_ATTRIBUTES, template)], &changed,
+                      use.opened.has_info ? &use.opened.info : NULL));
     before = use.opened.a.size + use.opened.info.material.size;
     use.opened.a = buf_bytes(&changed);
     TRY(object_bounds_size(use.opened.a, use.opened.has_info ? &use.opened.info : NULL, before));

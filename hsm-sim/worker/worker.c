@@ -34,7 +34,7 @@ static const worker_handler handlers[CORE_COMMAND_NUMBERS] = {
 #define ROW_KEYMGR(number, handler)
 #define ROW_INTERNAL(number, handler)
 #define ROW_WORKER(number, handler) [number] = handler,
-#define COMMAND(number, name, runs, handler, state, roles, leaves, sections)                       \
+#define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
     ROW_##runs(number, handler)
 #include "proto/table/core.def"
 #undef COMMAND
@@ -138,7 +138,7 @@ void worker_close(struct worker *w)
 /* What a failed operation may have left where replies are made. */
 static void wipe_partial(const struct core_request *r, uint8_t *out, size_t out_size)
 {
-    size_t size = r->section[2].size + FASTKEY_RSA_BYTES;
+    size_t size = r->section[CORE_IN(DECRYPT, data)].size + FASTKEY_RSA_BYTES;
     bytes_wipe(out, size < out_size ? size : out_size);
 }
 

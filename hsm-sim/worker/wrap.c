@@ -87,7 +87,7 @@ static enum err take_leaving(struct worker *w, const struct core_request *r, str
 {
     KEY_USE_SCOPED use = { 0 };
     const bool whole = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
-    TRY(key_use_open(&use, w, r->handle, r->section[1], SEAL_A | SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, key)], SEAL_A | SEAL_K));
     TRY(may_leave(use.info, whole));
     TRY(buf_append(&l->a, use.opened.a, LIMIT_BLOB));
     l->info = *use.info;
@@ -102,9 +102,9 @@ static enum err check_trusted(struct key_use *use, const struct core_request *r)
 {
     struct core_reply reply;
     struct core_request q = { .command = CORE_TRUSTED, .handle = r->handle };
-    q.section[0] = r->section[4];
-    q.section[1] = bytes_of(use->opened.header.object_id, ID_SIZE);
-    if (r->section[4].size == 0 || use->opened.header.kind != BLOB_TOKEN) {
+    q.section[CORE_IN(TRUSTED, record)] = r->section[CORE_IN(WRAP, record)];
+    q.section[CORE_IN(TRUSTED, object_id)] = bytes_of(use->opened.header.object_id, ID_SIZE);
+    if (r->section[CORE_IN(WRAP, record)].size == 0 || use->opened.header.kind != BLOB_TOKEN) {
         return ERR_NOT_WRAPPABLE;
     }
     TRY(worker_ask(use->worker, &q, &reply));
@@ -116,8 +116,9 @@ static unsigned strength_of(const struct key_info *k, const struct core_request 
 {
     const unsigned own = object_bounds_strength(k->type, k->bits);
     struct mechanism_rsa_aes p;
-    const bool between = r->mechanism == CKM_RSA_AES_KEY_WRAP &&
-                         mechanism_rsa_aes_parse(r->section[2], &p) == ERR_OK;
+    const bool between =
+        r->mechanism == CKM_RSA_AES_KEY_WRAP &&
+        mechanism_rsa_aes_parse(r->section[CORE_IN(WRAP, parameter)], &p) == ERR_OK;
     return between && p.bits < own ? p.bits : own;
 }
 
@@ -152,14 +153,14 @@ enum err worker_wrap(struct worker *w, const struct core_request *r, struct answ
     const struct key_act act = { .op = MECH_WRAP,
                                  .mechanism = r->mechanism,
                                  .row = find_row(r->mechanism, MECH_WRAP),
-                                 .parameter = r->section[2],
-                                 .authorization = r->section[3],
+                                 .parameter = r->section[CORE_IN(WRAP, parameter)],
+                                 .authorization = r->section[CORE_IN(WRAP, authorization)],
                                  .other = &leaving.info };
     if (act.row == NULL) {
         return ERR_MECHANISM;
     }
     TRY(take_leaving(w, r, &leaving));
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, blob)], SEAL_K));
     TRY(may_wrap(&use, r, &leaving));
     TRY(key_use_check(&use, &act));
     key_use_call(&use, &act, &call);
@@ -353,7 +354,7 @@ static enum err begin_arriving(struct key_use *use,
     if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0) {
         (void)attributes_find(use->opened.a, ATTRIBUTES_UNWRAP_TEMPLATE, &list);
     }
-    TRY(object_bounds_merge(r->section[1], list, &v->template));
+    TRY(object_bounds_merge(r->section[CORE_IN(UNWRAP, template)], list, &v->template));
     v->object.template = buf_bytes(&v->template);
     TRY(worker_make_kind(&v->object));
     return v->object.class >= SEAL_CLASS_PRIVATE ? worker_kind_of(r, &v->object.kind)
@@ -385,23 +386,23 @@ enum err worker_unwrap(struct worker *w, const struct core_request *r, struct an
     const struct key_act act = { .op = MECH_UNWRAP,
                                  .mechanism = r->mechanism,
                                  .row = find_row(r->mechanism, MECH_UNWRAP),
-                                 .parameter = r->section[2],
-                                 .authorization = r->section[5],
+                                 .parameter = r->section[CORE_IN(UNWRAP, parameter)],
+                                 .authorization = r->section[CORE_IN(UNWRAP, authorization)],
                                  .other = &made };
     enum err e;
     if (act.row == NULL) {
         return ERR_MECHANISM;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[0], SEAL_K));
+    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(UNWRAP, blob)], SEAL_K));
     TRY(worker_may_make(use.keys));
     TRY(begin_arriving(&use, r, &v));
     TRY(worker_guess_may(&use));
     made.class = v.object.class;
     made.type = v.object.type;
     TRY(key_use_check(&use, &act));
-    TRY(unwrap_bytes(&use, &act, r->section[3], &v));
+    TRY(unwrap_bytes(&use, &act, r->section[CORE_IN(UNWRAP, wrapped)], &v));
     v.object.template = buf_bytes(&v.template);
-    TRY(object_begin(&v.object, r->section[4]));
+    TRY(object_begin(&v.object, r->section[CORE_IN(UNWRAP, object_id)]));
     TRY(may_arrive(w, &use, &v.object));
     e = worker_make_from(w, use.keys, &v.object, v.size, a);
     return e == ERR_ATTRIBUTE || e == ERR_KEY_SIZE ? worker_guess_failed(&use, ERR_WRAPPED_KEY) : e;

@@ -325,6 +325,16 @@ static uint8_t row_of(uint64_t mechanism)
     return i;
 }
 
+static void seed_lines(const struct fuzz_line *lines, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char name[] = { 'k', 'e', 'y', 's', (char)('a' + i), 0 };
+        BUF_SCOPED out = { 0 };
+        fuzz_line_write(&out, &lines[i]);
+        fuzz_seed(name, buf_bytes(&out));
+    }
+}
+
 /* Keys from keys, and what is done with a key's data: each good to the end. */
 static void seed_keys_of_keys(void)
 {
@@ -396,12 +406,7 @@ static void seed_keys_of_keys(void)
           { ITEM(ITEM_RSA), ITEM(0), ITEM(ITEM_DIGEST), ITEM(0), ITEM(0),
             ITEM(ITEM_CONTINUATION) } },
     };
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        const char name[] = { 'k', 'e', 'y', 's', (char)('a' + i), 0 };
-        BUF_SCOPED out = { 0 };
-        fuzz_line_write(&out, &lines[i]);
-        fuzz_seed(name, buf_bytes(&out));
-    }
+    seed_lines(lines, sizeof lines / sizeof lines[0]);
 }
 
 static void seed_operations(void)
