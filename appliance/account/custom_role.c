@@ -200,7 +200,7 @@ static enum err review(void *arg, struct bytes name, const Ringkeep__AccountRole
     if (findings[0] != '\0') {
         (void)snprintf(text, sizeof text,
                        "review the role %.*s, which an earlier release defined: %.200s; to confirm "
-                       "or change it, run: ringkeep account define-role %.*s VERBS",
+                       "or change it, run: ringkeep account define-role %.*s COMMANDS",
                        size, (const char *)name.data, findings, size, (const char *)name.data);
         admin_text(r, "next", text);
     }
@@ -212,6 +212,6 @@ void custom_role_put_next(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     if (store_view_open(r->a->store, &view) == ERR_OK &&
         query_each_account_role(view, bytes_of(NULL, 0), review, r) != ERR_OK) {
-        admin_text(r, "next", "the stored roles cannot be read: see ringkeep account roles");
+        admin_text(r, "next", "the stored roles cannot be read; run: ringkeep account roles");
     }
 }

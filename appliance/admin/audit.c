@@ -62,16 +62,18 @@ void admin_audit_put_next(struct admin_request *r)
         r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
     char text[256];
     if (f != NULL && f->known && f->percent >= AUDIT_EXPORT_WARN) {
-        (void)snprintf(
-            text, sizeof text,
-            "the core's audit log is %u %% full, %s; full, it stops what HSM policy 59 says",
-            f->percent,
-            (f->core.choice & AUDIT_HOLD) != 0 && f->problem == ERR_OK
-                ? "since the auditor holds it: run ringkeep audit rotate"
-                : "since its files are not written: make room where they lie");
+        (void)snprintf(text, sizeof text,
+                       "the core's audit log is %u%% full, and a full log blocks operations (HSM "
+                       "policy 59, audit_full): %s",
+                       f->percent,
+                       (f->core.choice & AUDIT_HOLD) != 0 && f->problem == ERR_OK
+                           ? "the Auditor is holding it; to release it, run: ringkeep audit rotate"
+                           : "it cannot be exported; free space in the audit directory");
         admin_text(r, "next", text);
     } else if (f != NULL && f->known && f->problem != ERR_OK) {
-        admin_text(r, "next", "the audit log is not being exported: see ringkeep audit status");
+        admin_text(
+            r, "next",
+            "the audit log is not being exported; for the cause, run: ringkeep audit status");
     }
     if (f != NULL && f->known && f->core.lost > 0) {
         (void)snprintf(text, sizeof text, "%llu audit records were lost because the log was full",

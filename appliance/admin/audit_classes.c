@@ -51,8 +51,8 @@ void admin_audit_put_classes(struct admin_request *r)
     char names[NAMES], text[NAMES + 160];
     if (own != 0 && find_differing(r, own, names) > 0) {
         (void)snprintf(text, sizeof text,
-                       "the audit classes of %s differ from this member's: the auditor sets them "
-                       "for all members with ringkeep audit classes",
+                       "the audit classes of %s differ from this member's; to set them on all "
+                       "members as the Auditor, run: ringkeep audit classes CLASSES",
                        names);
         admin_text(r, "next", text);
     }

@@ -35,8 +35,8 @@ static bool tls_problem(const struct appliance *a, char out[TEXT])
         const char *problem = date_problem(a, path);
         if (problem != NULL) {
             (void)snprintf(out, TEXT,
-                           "%s %s: check this member's clock; once it is authorized, the member "
-                           "replaces what a wrong clock has dated",
+                           "%s %s: check this member's clock; once unsealed, the member "
+                           "replaces certificates that were issued with a wrong date",
                            files[i].what, problem);
             return true;
         }
@@ -50,10 +50,11 @@ static bool login_problem(const struct appliance *a, char out[TEXT])
     if (!core_port_answering(a->port) || s->clock_ahead_s == 0) {
         return false;
     }
-    (void)snprintf(out, TEXT,
-                   "the core refuses logins, because its time is %llu seconds ahead of this "
-                   "member's clock: set the clock right; if it is right, run: ringkeep hsm clock",
-                   (unsigned long long)s->clock_ahead_s);
+    (void)snprintf(
+        out, TEXT,
+        "the core refuses logins, because its time is %llu seconds ahead of this "
+        "member's clock: correct the clock or, if it is correct, run: ringkeep hsm clock",
+        (unsigned long long)s->clock_ahead_s);
     return true;
 }
 

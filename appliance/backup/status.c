@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What status says of backups: whether anything could be brought back, and how old it would be. */
+/* The backup fields and to-do steps of `status`: what could be restored, and how old it is. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -16,7 +16,7 @@
 #define DATE_TEXT 96u
 #define DRILL_TEXT 64u
 
-/* "none", or the time and what is to be said beside it. */
+/* Formats the time followed by `more`, or returns "none" for time 0. */
 static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
 {
     const time_t at = (time_t)s;
@@ -29,10 +29,7 @@ static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
     return out;
 }
 
-/* -- the SMK by itself ---------------------------------------------------------------------------
- */
-
-/* When the newest backup of it was made: the roster has a row for it (sks/smk/box.c). */
+/* The time of the newest SMK backup, from its row in the membership list (sks/smk/box.c). */
 static uint64_t smk_backup_time(const Ringkeep__ClusterRow *cluster)
 {
     static const uint8_t successor[9] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xff };
@@ -56,9 +53,9 @@ static const char *smk_backup_text(const struct backups *b,
     if (at != 0) {
         return date_of(at, "", out);
     }
-    return backups_exist(b, cluster) ? "none by itself: whole backups have it"
-                                     : "none: if every core loses the SMK, all keys are lost for "
-                                       "good (ringkeep smk backup)";
+    return backups_exist(b, cluster) ? "none separately: full backups contain it"
+                                     : "none: if every core loses the SMK, all keys are lost "
+                                       "(ringkeep smk backup)";
 }
 
 static void put_next_dates(struct admin_request *r)
@@ -89,13 +86,14 @@ void backups_put_next(struct admin_request *r)
     }
     if (row->has_recovery) {
         admin_text(r, "next",
-                   "there is a recovery key but no backup yet: if all members are lost, "
-                   "so are all keys; run: ringkeep backup create --out FILE");
+                   "there is a recovery key but no backup yet, so losing all members would lose "
+                   "all keys; run: ringkeep backup create --out FILE");
     } else if (smk_backup_time(row) == 0) {
         admin_text(
             r, "next",
-            "no backup has the SMK: if every core loses it, all keys are lost for good; run: "
-            "ringkeep smk backup FOLDER/SLOT (or ringkeep backup key, for whole backups)");
+            "nothing is backed up: if every core loses the master key (SMK), all keys are lost; "
+            "back up the SMK alone with 'ringkeep smk backup DIRECTORY/SLOT' or, to enable full "
+            "backups, run: ringkeep backup key NEEDED HOLDERS --out DIRECTORY");
     }
 }
 
@@ -131,7 +129,7 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
     }
 }
 
-/* A restore that was cut off leaves a cluster whose keys no core has. */
+/* An interrupted restore leaves a cluster whose keys no core has. */
 bool backups_cut_off(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -154,9 +152,10 @@ static void put_cluster(struct admin_request *r)
     char text[DATE_TEXT];
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
     if (backups_cut_off(r->a)) {
-        admin_text(r, "next",
-                   "a restore was cut off: stop this member, delete its folders store and raft, "
-                   "start it, and restore the backup again");
+        admin_text(
+            r, "next",
+            "a restore was interrupted: stop this member, delete its directories store and raft, "
+            "start it, and restore the backup again");
     }
 }
 
@@ -164,7 +163,7 @@ static const char *drill_text(const struct backups_known *known, char out[DRILL_
 {
     const char *result = known->drill_succeeded ? ": well" : ": FAILED";
     if (known->drill_objects == 0) {
-        return result; /* none was tried */
+        return result; /* the drill opened no keyring */
     }
     (void)snprintf(out, DRILL_TEXT, "%s, %llu of %llu objects opened", result,
                    (unsigned long long)known->drill_opened,
@@ -188,7 +187,7 @@ void backups_put_status(struct admin_request *r)
     char text[DATE_TEXT], drill[DRILL_TEXT];
     backups_known(r->a->backups, &known);
     put_cluster(r);
-    admin_text(r, "last_backup", date_of(known.last_s, " (in this member's folder)", text));
+    admin_text(r, "last_backup", date_of(known.last_s, " (in this member's directory)", text));
     put_schedule(r);
     admin_text(r, "last_drill", date_of(known.drill_s, drill_text(&known, drill), text));
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of verbs: the local ones, then every row of proto/table/admin.def. */
+/* The table of commands: those of local.def, then every row of proto/table/admin.def. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,7 +75,7 @@ const struct cli_command *command_admin(const char *name)
     return find_admin(name);
 }
 
-/* How many words of the line the name takes, 0: another verb. */
+/* The number of words that match the name, or 0 if they name another command. */
 static size_t matches(const char *name, const char *const *words, size_t count)
 {
     const char *blank = strchr(name, ' ');
@@ -104,7 +104,7 @@ const struct cli_command *command_find(const char *const *words, size_t count, s
     return best;
 }
 
-/* "purpose:role:act" of size bytes. */
+/* Parses "purpose:role:act", which is `size` bytes long. */
 static enum err parse_login(const char *text, size_t size, struct command_login *out)
 {
     char copy[64];

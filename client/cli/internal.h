@@ -212,6 +212,12 @@ void output_json_rows(struct cli *s, struct json_t *rows);
 bool output_is_terminal(const struct cli *s);
 /* A table: cells row by row, NULL for none; the first row is the head. */
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows);
+/* Prints a line; "run: ringkeep .." in it gains the option that reaches the same member. */
+void output_step(struct cli *s, const char *text);
+/* Prints text and a newline, wrapped at spaces to OUTPUT_WIDTH. The cursor is at `column`; the
+ * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
+#define OUTPUT_WIDTH 80u
+void output_wrapped(FILE *out, size_t column, size_t indent, const char *text);
 /* Control characters replaced; in place. */
 void output_clean(char *text);
 

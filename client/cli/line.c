@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Words and short names of a typed line; see line.h. */
+/* Splits a typed line into words and expands abbreviations; see line.h. */
 #include "client/cli/line.h"
 
 #include <string.h>
 
 /* -- words ---------------------------------------------------------------------------- */
 
-/* One word from `at` on, written to *to with its zero. NULL: a quote has no end. */
+/* Copies the word at `at` to *to, terminated. Returns NULL if a quote is not closed. */
 static const char *take_word(const char *at, char **to)
 {
     char quote = '\0';
@@ -36,7 +36,7 @@ enum err line_split(const char *line, struct line_words *out, const char **why)
     }
     for (const char *c = line; *c != '\0'; c++) {
         if ((unsigned char)*c < ' ' && *c != '\t') {
-            *why = "the line has a control character: type it anew";
+            *why = "the line contains a control character";
             return ERR_USAGE;
         }
     }
@@ -50,7 +50,7 @@ enum err line_split(const char *line, struct line_words *out, const char **why)
         out->word[out->count] = NULL;
         line = take_word(line, &to);
         if (line == NULL) {
-            *why = "a quote has no end";
+            *why = "a quote is not closed";
             return ERR_USAGE;
         }
         line += strspn(line, " \t");
@@ -60,7 +60,7 @@ enum err line_split(const char *line, struct line_words *out, const char **why)
 
 /* -- names ------------------------------------------------------------------------------ */
 
-/* Verb n, unless it is not for people, not for this one, or a row behind a local verb. */
+/* The name of command n, or NULL if it is internal, not allowed or hidden by a local command. */
 static const char *name_at(size_t n, line_may_cb may, const void *arg)
 {
     const struct cli_command *v = command_at(n);
@@ -72,7 +72,7 @@ static const char *name_at(size_t n, line_may_cb may, const void *arg)
     return v->help[0] != '\0' && may(arg, v->name) ? v->name : NULL;
 }
 
-/* Word `place` (0 or 1) of a verb whose first word, for place 1, is `first`. False: it has none. */
+/* Word `place` (0 or 1) of a command; for place 1, its first word must be `first`. */
 static bool word_of(const char *command, unsigned place, const char *first, char out[LIMIT_NAME])
 {
     const size_t size = strcspn(command, " ");
@@ -87,7 +87,7 @@ static bool word_of(const char *command, unsigned place, const char *first, char
     return true;
 }
 
-/* The words at this place that begin so. */
+/* Collects the distinct words at this place that start with `begin`. */
 static size_t gather(unsigned place,
                      const char *first,
                      const char *begin,
@@ -111,7 +111,7 @@ static size_t gather(unsigned place,
 
 #define CANDIDATES 64u
 
-/* A word that is whole counts before those that it begins. */
+/* An exact match wins over longer words. */
 static const char *choose(const char *word, char (*found)[LIMIT_NAME], size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -151,7 +151,7 @@ enum err line_expand(
     for (unsigned place = 0; place < 2 && place < w->count; place++) {
         const size_t all = gather(place, whole[0], "", may, arg, found, CANDIDATES);
         if (all == 0 && place == 1) {
-            return ERR_OK; /* a verb of one word */
+            return ERR_OK; /* a command of one word */
         }
         size_t count = gather(place, whole[0], w->word[place], may, arg, found, CANDIDATES);
         if (count == 0 && place == 1) {
@@ -160,7 +160,7 @@ enum err line_expand(
         const char *name = choose(w->word[place], found, count);
         if (name == NULL) {
             (void)snprintf(text, text_size, "'%.64s' %s", w->word[place],
-                           count == 0 ? "is nothing that you may do here: try 'help'" : "can be: ");
+                           count == 0 ? LINE_UNKNOWN : "is ambiguous: ");
             list(found, count, text, text_size);
             return ERR_USAGE;
         }

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A typed line as words, and short names of verbs. Nothing is expanded: what stands in the line is
- * what a member gets. No state but the caller's. */
+/* Splits a typed line into words, and expands and completes command names. There is no variable or
+ * wildcard expansion. All state belongs to the caller. */
 #ifndef RINGKEEP_CLIENT_CLI_LINE_H
 #define RINGKEEP_CLIENT_CLI_LINE_H
 
 #include "client/cli/cli.h"
 
 #define LINE_WORDS 64u
+#define LINE_UNKNOWN "is not a command that you may use here"
 
 struct line_words {
     char text[LIMIT_SHELL_LINE + 1];
@@ -14,19 +15,19 @@ struct line_words {
     char *word[LINE_WORDS + 1];  /* into text; NULL after the last */
     size_t count;
 };
-/* Words stand between blanks; '..' and ".." hold what is in them together, a backslash the next
- * character. ERR_USAGE with *why, a sentence. */
+/* Splits at spaces and tabs. Quotes group words, and a backslash escapes the next character.
+ * Returns ERR_USAGE with the reason in *why. */
 enum err line_split(const char *line, struct line_words *out, const char **why) MUST_USE;
 
-/* Which verbs there are for whoever asks. */
+/* Whether the user may use this command. */
 typedef bool (*line_may_cb)(const void *arg, const char *command);
-/* Replaces short names at the beginning, "mem li", by whole ones, whatever their case. ERR_USAGE
- * with a sentence: no verb begins so, or several do. */
+/* Expands an abbreviated command, such as "mem li", ignoring case. Returns ERR_USAGE with a message
+ * if several commands match or, ending in LINE_UNKNOWN, if none does. */
 enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size) MUST_USE;
-/* What can stand where the line's last word is, which begins so; each once, at most `most`. */
+/* Collects up to `most` distinct completions of the line's last word. */
 size_t line_complete(const struct line_words *w,
-                     bool new_word, /* a blank is behind the last */
+                     bool new_word, /* the line ends in a space */
                      line_may_cb may,
                      const void *arg,
                      char (*out)[LIMIT_NAME],

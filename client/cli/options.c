@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line. Options may stand anywhere. There is no option that takes a
- * password: only --PURPOSE-pin-file and --PURPOSE-pin-fd, made from admin.def. */
+/* Parses the command line. Options may appear anywhere. No option takes a password itself: there
+ * are only --PURPOSE-pin-file and --PURPOSE-pin-fd, for the logins of admin.def. */
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/cli.h"
+#include "client/cli/help.h"
 
 enum {
     OPTION_FIRST = 1000,
@@ -19,6 +19,7 @@ enum {
 
 #define NAME_SIZE 40u
 #define ALIAS_COUNT 1u
+#define SUGGESTIONS 3u
 #define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
 #define TABLE_SIZE (PLAIN_COUNT + ALIAS_COUNT + 2 * CLI_SOURCES + 1)
 
@@ -81,8 +82,9 @@ static void make_table(struct table *t)
 #define FLAG(name, field, scope, help) add(t, name, false, OPTION_##field);
 #define LIST(name, field, scope, help) add(t, name, true, OPTION_##field);
 #include "client/cli/options.def"
-    add(t, "reader", false, OPTION_non_voting); /* its former name */
     add_purposes(t);
+    /* Former names come last, and are never suggested. */
+    add(t, "reader", false, OPTION_non_voting);
 }
 
 static enum err add_source(struct cli *s, const struct table *t, unsigned which, const char *value)
@@ -90,7 +92,7 @@ static enum err add_source(struct cli *s, const struct table *t, unsigned which,
     const char *purpose = t->purpose[which / 2];
     struct cli_options *o = &s->options;
     if (options_source(o, purpose) != NULL || o->source_count == CLI_SOURCES) {
-        return cli_error(s, ERR_USAGE, "--%s: this password is given twice: leave one away",
+        return cli_error(s, ERR_USAGE, "--%s: this password is given twice; remove one option",
                          t->name[which]);
     }
     struct cli_source *source = &o->source[o->source_count];
@@ -102,7 +104,7 @@ static enum err add_source(struct cli *s, const struct table *t, unsigned which,
         char *end = NULL;
         const long fd = strtol(value, &end, 10);
         if (*value == '\0' || *end != '\0' || fd < 0 || fd > 65535) {
-            return cli_error(s, ERR_USAGE, "--%s: '%s' is no file descriptor", t->name[which],
+            return cli_error(s, ERR_USAGE, "--%s: '%s' is not a file descriptor", t->name[which],
                              value);
         }
         source->fd = (int)fd;
@@ -124,8 +126,7 @@ const struct cli_source *options_source(const struct cli_options *o, const char 
 static enum err add_to(struct cli *s, const char *name, const char *list[CLI_LIST], size_t *count)
 {
     if (*count == CLI_LIST) {
-        return cli_error(s, ERR_USAGE, "--%s is given too often: %u times are the most", name,
-                         CLI_LIST);
+        return cli_error(s, ERR_USAGE, "--%s may be given at most %u times", name, CLI_LIST);
     }
     list[(*count)++] = optarg;
     return ERR_OK;
@@ -135,7 +136,7 @@ static enum err add_to(struct cli *s, const char *name, const char *list[CLI_LIS
 static enum err set_value(struct cli *s, const char *name, const char **field)
 {
     if (*field != NULL && strcmp(*field, optarg) != 0) {
-        (void)fprintf(s->err, "ringkeep: warning: --%s is given twice; the last one counts\n",
+        (void)fprintf(s->err, "ringkeep: warning: --%s is given twice; using the last value\n",
                       name);
     }
     *field = optarg;
@@ -164,8 +165,8 @@ static enum err take_option(struct cli *s, const struct table *t, int option)
     }
 }
 
-/* What an account may say in its shell on a member's machine: nothing that reads or writes files
- * there, starts a program or asks somebody else. */
+/* Whether an account's shell on a member refuses the option, because it would read or write files
+ * there, start a program or contact another host. */
 static bool is_confined(int option)
 {
     if (option < OPTION_SOURCE) {
@@ -174,9 +175,43 @@ static bool is_confined(int option)
     return (option - OPTION_SOURCE) % 2 == 0; /* passwords by descriptor */
 }
 
+/* Suggests the closest options. `given` is the argument that getopt_long did not accept. */
+static enum err refuse_option(struct cli *s, const struct table *t, const char *given)
+{
+    char name[NAME_SIZE + 1], meant[SUGGESTIONS * (NAME_SIZE + 8)] = "";
+    unsigned best = SUGGEST_FAR, count = 0;
+    if (optopt >= OPTION_FIRST) {
+        return cli_error(s, ERR_USAGE, "option %.*s takes no value", (int)strcspn(given, "="),
+                         given);
+    }
+    if (optopt != 0) {
+        return cli_error(s, ERR_USAGE, "unknown option '-%c': options start with two hyphens",
+                         optopt);
+    }
+    given += strspn(given, "-");
+    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(given, "="), given);
+    for (size_t i = 0; i + ALIAS_COUNT < t->count; i++) {
+        const unsigned distance = suggest_distance(name, t->option[i].name);
+        if (distance < best) {
+            best = distance;
+            count = 0;
+            meant[0] = '\0';
+        }
+        if (distance == best && best < SUGGEST_FAR && count++ < SUGGESTIONS) {
+            const size_t used = strlen(meant);
+            (void)snprintf(meant + used, sizeof(meant) - used, "%s--%s", used == 0 ? "" : " or ",
+                           t->option[i].name);
+        }
+    }
+    if (count > 0) {
+        return cli_error(s, ERR_USAGE, "unknown option '--%s'; did you mean %s?", name, meant);
+    }
+    return cli_error(s, ERR_USAGE, "unknown option '--%s': see 'ringkeep help COMMAND'", name);
+}
+
 static enum err take_options(struct cli *s, const struct table *t, int argc, char **argv)
 {
-    optind = 0; /* glibc: begin anew */
+    optind = 0; /* makes glibc restart its scan */
     opterr = 0;
     for (;;) {
         const int option = getopt_long(argc, argv, ":h", t->option, NULL);
@@ -184,17 +219,15 @@ static enum err take_options(struct cli *s, const struct table *t, int argc, cha
             return ERR_OK;
         }
         if (option == ':') {
-            return cli_error(s, ERR_USAGE, "%s needs a value: see 'ringkeep help'",
-                             argv[optind - 1]);
+            return cli_error(s, ERR_USAGE, "option %s requires a value", argv[optind - 1]);
         }
         if (option == '?') {
-            return cli_error(s, ERR_USAGE, "unknown or ambiguous option '%s': see 'ringkeep help'",
-                             optind > 0 && optind <= argc ? argv[optind - 1] : "");
+            return refuse_option(s, t, optind > 0 && optind <= argc ? argv[optind - 1] : "");
         }
         if (s->confined && option != 'h' && is_confined(option)) {
             return cli_error(s, ERR_USAGE,
-                             "this option is for files and programs of your own machine: there, "
-                             "'ringkeep --member HOST' takes it");
+                             "options that name files, programs or hosts are not allowed in this "
+                             "shell: use 'ringkeep --member HOST' on your own machine");
         }
         const enum err e = take_option(s, t, option == 'h' ? OPTION_help : option);
         if (e != ERR_OK) {
@@ -207,43 +240,49 @@ enum err options_count(struct cli *s)
 {
     struct command_argument argument[CLI_ARGUMENTS];
     size_t count = 0, least = 0;
-    if (command_arguments(s->command, argument, &count) != ERR_OK) {
-        return cli_error(s, ERR_CORRUPT, "the row of '%s' is broken", s->command->name);
+    const struct cli_command shown = { .arguments = help_arguments(s->command) };
+    if (command_arguments(&shown, argument, &count) != ERR_OK) {
+        return cli_error(s, ERR_CORRUPT, "the definition of command '%s' is invalid",
+                         s->command->name);
     }
     for (size_t i = 0; i < count; i++) {
         least += argument[i].optional ? 0 : 1;
     }
     if (s->argument_count < least) {
-        return cli_error(s, ERR_USAGE, "%s needs <%s>: see 'ringkeep help %s'", s->command->name,
-                         argument[s->argument_count].name, s->command->name);
+        return cli_error(s, ERR_USAGE, "%s: missing argument <%s>: see 'ringkeep help %s'",
+                         s->command->name, argument[s->argument_count].name, s->command->name);
     }
     if (s->argument_count > count && (count == 0 || !argument[count - 1].repeats)) {
-        return cli_error(s, ERR_USAGE, "%s does not take '%s': see 'ringkeep help %s'",
+        return cli_error(s, ERR_USAGE, "%s: unexpected argument '%s': see 'ringkeep help %s'",
                          s->command->name, s->argument[count], s->command->name);
     }
     return ERR_OK;
 }
 
-/* "member" alone, or with a second word that it does not have. */
 enum err options_unknown(struct cli *s, const char *const *words, size_t count)
 {
-    char all[512] = "";
-    const size_t first = strlen(words[0]);
-    for (size_t n = 0; command_at(n) != NULL; n++) {
-        const char *name = command_at(n)->name;
-        const bool of_group = strncmp(name, words[0], first) == 0 && name[first] == ' ';
+    char meant[LIMIT_NAME], all[512] = "";
+    size_t n = 0;
+    const bool is_word = strchr(words[0], ' ') == NULL;
+    for (const struct cli_command *v; is_word && (v = help_next_command(words[0], &n)) != NULL;) {
         const size_t used = strlen(all);
-        if (of_group && command_at(n)->help[0] != '\0' && strstr(all, name + first + 1) == NULL) {
-            (void)snprintf(all + used, sizeof(all) - used, "%s%s", used == 0 ? "" : ", ",
-                           name + first + 1);
-        }
+        (void)snprintf(all + used, sizeof(all) - used, "%s%s", used == 0 ? "" : ",",
+                       v->name + strlen(words[0]));
     }
-    if (all[0] == '\0') {
-        return cli_error(s, ERR_USAGE, "unknown verb '%s': try 'ringkeep help'", words[0]);
+    const bool is_group = all[0] != '\0';
+    if (is_group && count < 2) {
+        return cli_error(s, ERR_USAGE, "'%s' requires a subcommand:%s", words[0], all);
     }
-    return count < 2
-               ? cli_error(s, ERR_USAGE, "'%s' needs a second word: %s", words[0], all)
-               : cli_error(s, ERR_USAGE, "'%s' has no '%s', but: %s", words[0], words[1], all);
+    if (suggest_command(words, count, NULL, NULL, meant)) {
+        const bool both = count > 1 && strchr(meant, ' ') != NULL;
+        return cli_error(s, ERR_USAGE, "unknown command '%s%s%s'; did you mean '%s'?", words[0],
+                         both ? " " : "", both ? words[1] : "", meant);
+    }
+    if (is_group) {
+        return cli_error(s, ERR_USAGE, "'%s' has no subcommand '%s'; use one of:%s", words[0],
+                         words[1], all);
+    }
+    return cli_error(s, ERR_USAGE, "unknown command '%s': see 'ringkeep help'", words[0]);
 }
 
 bool options_is_host(const char *text)
@@ -254,7 +293,7 @@ bool options_is_host(const char *text)
            strlen(text) <= 255;
 }
 
-/* The shell of --via sees HOST. */
+/* Turns --member into --via. A shell runs that command, so the host is validated first. */
 static enum err reach_member(struct cli *s)
 {
     const char *host = s->options.member;
@@ -264,11 +303,12 @@ static enum err reach_member(struct cli *s)
     if (!options_is_host(host)) {
         return cli_error(
             s, ERR_USAGE,
-            "--member: '%.64s' is no host: give a name, user@name or ssh://user@name:port", host);
+            "--member: '%.64s' is not a valid host: use NAME, USER@NAME or ssh://USER@NAME:PORT",
+            host);
     }
     if (s->options.via != NULL || s->options.socket != NULL) {
         return cli_error(s, ERR_USAGE,
-                         "--member, --via and --socket name one member each: give one of them");
+                         "--member, --via and --socket each select a member; use only one");
     }
     (void)snprintf(s->reach, sizeof(s->reach), "exec ssh -T %s ringkeep relay", host);
     s->options.via = s->reach;
@@ -289,14 +329,20 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     }
     if (words == 0) {
         s->command = command_find((const char *const[]){ "help" }, 1, &used);
-        return s->options.help ? ERR_OK : cli_error(s, ERR_USAGE, "no verb: try 'ringkeep help'");
+        return s->options.help ? ERR_OK
+                               : cli_error(s, ERR_USAGE, "no command given: see 'ringkeep help'");
     }
     s->command = command_find(rest, words, &used);
+    if (s->command == NULL && s->options.help) { /* GROUP --help is help GROUP */
+        s->command = command_find((const char *const[]){ "help" }, 1, &used);
+        used = 0;
+    }
     if (s->command == NULL) {
         return options_unknown(s, rest, words);
     }
     if (words - used > CLI_ARGUMENTS) {
-        return cli_error(s, ERR_USAGE, "too many words: see 'ringkeep help %s'", s->command->name);
+        return cli_error(s, ERR_USAGE, "too many arguments: see 'ringkeep help %s'",
+                         s->command->name);
     }
     for (size_t i = used; i < words; i++) {
         s->argument[s->argument_count++] = rest[i];

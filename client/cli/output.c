@@ -142,7 +142,7 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
 }
 
 /* "run: ringkeep VERB" is for the member that was asked: how it was reached goes in. */
-static void show_text(struct cli *s, const char *text)
+void output_step(struct cli *s, const char *text)
 {
     static const char run[] = "run: " STEP;
     const char *at = strstr(text, run);
@@ -174,7 +174,7 @@ static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
         if (f->text != NULL && !f->has_number && !f->has_data) {
             output_clean(f->text); /* may be long: a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
-            show_text(s, f->text);
+            output_step(s, f->text);
         } else {
             cell_of(f, cell);
             (void)fprintf(s->out, "%-*s  %s\n", (int)width, name, cell);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* shell: a person at a member, line by line, or one line that ssh brought. It is confined where it
- * is an account's login shell: then it asks the member on this machine and does nothing else here,
- * neither programs nor files. What the account may do the member says, before each line. */
+/* The `shell` command: runs lines that a user types, or the one line of an SSH command. As an
+ * account's login shell it is confined: it only sends requests to the local member, and neither
+ * starts programs nor opens files. It fetches the account's rights again before each line. */
 #include <histedit.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/line.h"
+#include "client/cli/help.h"
 #include "client/cli/internal.h"
 #include "client/cli/ssh_key.h"
 
@@ -23,7 +23,7 @@ struct person {
     bool ends;
 };
 
-/* -- what she may ------------------------------------------------------------------------- */
+/* -- rights ------------------------------------------------------------------------------- */
 
 static bool may(const void *arg, const char *command)
 {
@@ -55,25 +55,14 @@ static enum err look(struct person *p)
 
 static void show_help(const struct person *p)
 {
-    struct cli *s = p->s;
-    for (size_t n = 0; command_at(n) != NULL; n++) {
-        const struct cli_command *v = command_at(n);
-        bool shown = v->help[0] != '\0' && may(p, v->name);
-        for (size_t i = 0; i < n && shown; i++) {
-            shown = strcmp(command_at(i)->name, v->name) != 0;
-        }
-        if (shown) {
-            (void)fprintf(s->out, "  %-20s %s\n", v->name, v->help);
-        }
-    }
-    (void)fprintf(
-        s->out,
-        "  %-20s end\n\nShort names do: 'mem li'. 'help VERB' says what passwords it takes.\n",
-        "exit");
+    help_list(p->s, may, p);
+    (void)fputs("  exit      Leave the shell\n\n"
+                "Commands can be abbreviated ('mem li'). For details: help member list\n",
+                p->s->out);
 }
 
-/* A verb that others may use: the member says who, and its log that somebody tried. No password is
- * asked for. */
+/* Sends a command that the account may not use, without asking for passwords, so that the member
+ * names the required role and records the attempt. */
 static enum err try_command(struct person *p, const struct line_words *w)
 {
     size_t used = 0;
@@ -89,7 +78,7 @@ static enum err try_command(struct person *p, const struct line_words *w)
     return e == ERR_OK ? ERR_ROLE : e;
 }
 
-/* What ends a line before its verb runs is told as the verb would, also to programs. */
+/* Reports a failure that precedes the command as the command would, including with --json. */
 static int end_line(const struct person *p, const struct line_words *w, enum err e)
 {
     for (size_t i = 0; i < w->count; i++) {
@@ -101,6 +90,17 @@ static int end_line(const struct person *p, const struct line_words *w, enum err
     return cli_exit_code(e);
 }
 
+/* Adds a suggestion if no command starts with the words. */
+static enum err refuse_words(struct person *p, const struct line_words *w, const char *why)
+{
+    char meant[LIMIT_NAME];
+    if (strstr(why, LINE_UNKNOWN) != NULL &&
+        suggest_command((const char *const *)w->word, w->count, may, p, meant)) {
+        return cli_error(p->s, ERR_USAGE, "%s; did you mean '%s'?", why, meant);
+    }
+    return cli_error(p->s, ERR_USAGE, "%s", why);
+}
+
 static int run_words(struct person *p, struct line_words *w)
 {
     struct cli *s = p->s;
@@ -108,10 +108,14 @@ static int run_words(struct person *p, struct line_words *w)
         .out = s->out, .err = s->err, .confined = s->confined, .rights = &p->rights
     };
     char text[1024] = "", *argv[LINE_WORDS + 2] = { NULL };
-    static char name[] = "ringkeep";
+    static char name[] = "ringkeep", help[] = "help";
     if (strcmp(w->word[0], "exit") == 0 || strcmp(w->word[0], "quit") == 0) {
         p->ends = true;
         return p->code;
+    }
+    if (w->count == 2 && strcmp(w->word[1], "--help") == 0) { /* GROUP --help is help GROUP */
+        w->word[1] = w->word[0];
+        w->word[0] = help;
     }
     const bool helps = strcasecmp(w->word[0], "help") == 0;
     if (helps && w->count == 1) {
@@ -125,11 +129,12 @@ static int run_words(struct person *p, struct line_words *w)
     struct line_words behind = *w;
     memmove(behind.word, w->word + (helps ? 1 : 0), (LINE_WORDS - 1) * sizeof(behind.word[0]));
     behind.count = w->count - (helps ? 1 : 0);
-    if (line_expand(&behind, may, p, text, sizeof(text)) != ERR_OK) {
-        return end_line(p, w, cli_error(s, ERR_USAGE, "%s", text));
+    if (!(helps && help_is_page(behind.word[0])) &&
+        line_expand(&behind, may, p, text, sizeof(text)) != ERR_OK) {
+        return end_line(p, w, refuse_words(p, &behind, text));
     }
     argv[0] = name;
-    argv[1] = w->word[0];
+    argv[1] = help; /* replaced unless the line asks for help */
     memcpy(argv + (helps ? 2 : 1), behind.word, behind.count * sizeof(argv[0]));
     inner.options.socket = s->options.socket;
     inner.options.via = s->options.via;
@@ -144,7 +149,7 @@ static int run_line(struct person *p, const char *line)
     if (line_split(line, &w, &why) != ERR_OK) {
         return cli_exit_code(cli_error(p->s, ERR_USAGE, "%s", why));
     }
-    if (w.count > 0 && strcmp(w.word[0], "ringkeep") == 0) { /* as at any other machine */
+    if (w.count > 0 && strcmp(w.word[0], "ringkeep") == 0) { /* as in any other shell */
         memmove(w.word, w.word + 1, w.count * sizeof(w.word[0]));
         w.count--;
     }
@@ -152,7 +157,7 @@ static int run_line(struct person *p, const char *line)
         return p->code;
     }
     if (p->s->confined && w.count == 1 && strcmp(w.word[0], "relay") == 0) {
-        return cli_exit_code(cli_relay(p->s)); /* for ringkeep --member at her desk */
+        return cli_exit_code(cli_relay(p->s)); /* for a remote `ringkeep --member` */
     }
     const enum err e = look(p);
     return e == ERR_OK ? run_words(p, &w) : end_line(p, &w, e);
@@ -220,7 +225,7 @@ static unsigned char complete(EditLine *el, int key)
     return CC_REDISPLAY;
 }
 
-/* Lines stay in memory: an invite's token may be in one. */
+/* The history is never saved to a file, because a line may contain an invite token. */
 static void edit_lines(struct person *p)
 {
     HistEvent event;
@@ -228,7 +233,8 @@ static void edit_lines(struct person *p)
     History *past = history_init();
     int size = 0;
     if (el == NULL || past == NULL) {
-        p->code = cli_exit_code(cli_error(p->s, ERR_NOMEM, "no memory for the line"));
+        p->code = cli_exit_code(
+            cli_error(p->s, ERR_NOMEM, "cannot start the line editor: out of memory"));
     } else {
         (void)history(past, &event, H_SETSIZE, HISTORY);
         (void)history(past, &event, H_SETUNIQUE, 1);
@@ -237,7 +243,7 @@ static void edit_lines(struct person *p)
         (void)el_set(el, EL_EDITOR, "emacs");
         (void)el_set(el, EL_SIGNAL, 1);
         (void)el_set(el, EL_HIST, history, past);
-        (void)el_set(el, EL_ADDFN, "complete", "complete a verb", complete);
+        (void)el_set(el, EL_ADDFN, "complete", "complete a command", complete);
         (void)el_set(el, EL_BIND, "^I", "complete", NULL);
         while (!p->ends) {
             const char *line = el_gets(el, &size);
@@ -261,7 +267,7 @@ static void edit_lines(struct person *p)
     }
 }
 
-/* From a pipe: to its end, or to the first line that fails. */
+/* Runs piped lines until the input ends or a command fails. */
 static void read_lines(struct person *p)
 {
     char *line = NULL;
@@ -284,7 +290,7 @@ enum err cli_shell(struct cli *s)
     } else {
         TRY(look(&p));
         if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) {
-            (void)fprintf(s->out, "You have the role %s here. 'help' shows what you may do.\n",
+            (void)fprintf(s->out, "Your role is %s. 'help' lists the commands that you may use.\n",
                           field(&p, "role"));
             (void)fflush(s->out);
             edit_lines(&p);
@@ -297,8 +303,8 @@ enum err cli_shell(struct cli *s)
     return ERR_OK;
 }
 
-/* sshd and login(1) start it as `NAME -c LINE`, or as `-NAME` alone. What ForceCommand names is not
- * a line of hers. As AuthorizedKeysCommand it is `NAME --authorized-key TYPE BASE64`. */
+/* sshd and login(1) start it as `NAME -c LINE`, or as `-NAME` alone. The ForceCommand itself is not
+ * the user's line. As AuthorizedKeysCommand it is `NAME --authorized-key TYPE BASE64`. */
 int cli_login_shell(int argc, char **argv, FILE *out, FILE *err)
 {
     struct cli s = { .out = out, .err = err, .confined = true };

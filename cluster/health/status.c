@@ -179,6 +179,9 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->heard_ms_ago = UINT64_MAX;
     m->stale_s = UINT64_MAX;
     if (p == NULL || !p->heard) {
+        if (p != NULL && p->heard_ms != 0) { /* its link has closed since */
+            m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;
+        }
         return;
     }
     m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;

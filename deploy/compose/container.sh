@@ -13,7 +13,7 @@ if [ "${1:-}" = healthy ]; then
     # The admin socket is for root and the daemon's user, and this root may not
     # pass over modes.
     exec setpriv --reuid=ringkeep --regid=ringkeep --clear-groups \
-        sh -c 'ringkeep status | grep -q "^state  *authorized$"'
+        sh -c 'ringkeep status --verbose | grep -q "^state  *authorized$"'
 fi
 
 [ $# -ge 2 ] || refuse "usage: NAME HOST [WORKERS], e.g. m1 m1.example.com"

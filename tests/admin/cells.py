@@ -99,13 +99,12 @@ def one_login(who):
 def verbs():
     """By name: how REST takes it, and the words that the command line needs."""
     document = fetch(urllib.request.Request(f"{URL}/api/openapi.json"))
-    shown = subprocess.run([f"{BUILD}/ringkeep", "help"], capture_output=True, text=True, check=True).stdout
-    needs = {m[1]: len(re.findall(r"<[^>]+>", m[2])) for m in re.finditer(r"^  (\S+(?: \S+)?)\s+(.*)$", shown, re.M)}
     found = {}
     for path, item in document["paths"].items():
         verb = path[1:].replace("/", " ")
         if next(iter(item.values()))["summary"] != verb:  # else asked by the command line itself: in no list of verbs
-            found[verb] = (item, [value(verb)] * needs[verb])
+            shown = subprocess.run([f"{BUILD}/ringkeep", "help", *verb.split()], capture_output=True, text=True, check=True).stdout
+            found[verb] = (item, [value(verb)] * shown.splitlines()[0].count("<"))
     return found
 
 

@@ -73,7 +73,7 @@ t "has a record of how its job ended" recorded 'command: backup create","result"
 
 # -- classes -----------------------------------------------------------------------------------------
 classes_are() { is "$(audit_field "$1" classes)" "$2"; }
-warns() { admin "$1" status | grep -F "audit classes of $2 differ"; }
+warns() { admin "$1" status --verbose | grep -F "audit classes of $2 differ"; }
 agree() { ! warns m1 m2 && ! warns m2 m1; }
 few=access,manage,logmanage,failure,success
 t "both members have the same auditor" eval 'auditor m1 auditor init && auditor m2 auditor init'

@@ -11,8 +11,8 @@ restart() {
     stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status &&
         admin m1 cluster authorize --co-pin-file "$(pin co)"
 }
-status_has() { admin m1 status | grep -E -- "$1"; }
-status_lacks() { admin m1 status >"$DIR/status" && ! grep -E -- "$1" "$DIR/status"; }
+status_has() { admin m1 status --verbose | grep -E -- "$1"; }
+status_lacks() { admin m1 status --verbose >"$DIR/status" && ! grep -E -- "$1" "$DIR/status"; }
 metric() { curl -s --noproxy '*' "http://127.0.0.1:$((9410 + BASE))/metrics" | grep -Fx "ringkeep_backup_$1"; }
 has_metric() { wait_ok 20 "$1" metric "$1"; }
 rest() { # rest PATH [BODY], as an operator

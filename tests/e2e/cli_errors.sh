@@ -37,7 +37,7 @@ typed() {
     echo "typed: $line"
     eval "$line $(printf '%q ' "${@:2}")"
 }
-step() { grep -m 1 '^next' <<<"$1" | sed 's/^next *//'; }
+step() { grep -m 1 -E '^next|^ +run: ' <<<"$1" | sed 's/^next *//'; }
 t "the second machine answers" wait_ok 20 "m2" at_m2 status
 init_by_status() { typed "$(step "$(at_m2 status)")" --so-pin-file "$DIR/new.pin" | tee "$DIR/init"; grep -q 'member join' "$DIR/init"; }
 t "status of a new member says how to begin, and it works" init_by_status
@@ -107,7 +107,7 @@ cases <<'EOF'
 1|To destroy it now, for good, use the word: destroy|keyring delete demo other --co-pin-file $(pin co)
 5|no such keyring was deleted, or its time is over|keyring undelete nothing --co-pin-file $(pin co)
 4|begins with rk1-|member join rk1-nonsense --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)
-2|needs a second word|member
+2|requires a subcommand|member
 2|give a label of 1 to 32|init '' --so-pin-file $(pin so-m1)
 2|give a label of 1 to 32|cluster create '' --so-pin-file $(pin so-m1) --po-pin-file $(pin po) --co-pin-file $(pin co)
 2|give a label of 1 to 32|keyring create '' --co-pin-file $(pin co) --password-pin-file $DIR/new.pin
@@ -175,9 +175,11 @@ fi
 # -- trouble ------------------------------------------------------------------------------------
 check() { admin m1 status --check; }
 t "status --check is content with two members that serve" wait_ok 30 "no trouble" check
+t "the verdict agrees" refused_text 0 'demo-cluster: HEALTHY, 2 of 2 members serve' admin m1 status
 t "m2 is stopped" stop_member m2
-dead() { refused_text 8 'trouble: m2 answers: no' check; }
+dead() { refused_text 8 'problem: m2 does not answer' check; }
 t "a dead member is trouble for scripts" wait_ok 30 "trouble" dead
+t "the summary says when it was last seen" refused_text 0 'm2 .* unknown +[0-9]+ s ago +unknown' admin m1 status
 next_names() { admin m1 --json status | json 'any("m2" in s and "do not answer" in s for s in d["next_steps"])' | grep -q True; }
 t "and the next steps name it" next_names
 cases <<'EOF'

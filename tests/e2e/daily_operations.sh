@@ -78,7 +78,7 @@ officer() { admin m1 keyring "$@" --co-pin-file "$(pin co)"; }
 t "a keyring is deleted" officer delete demo delete
 no_use() { ! use; }
 t "its keys are of no use" no_use
-listed() { admin m1 keyring list | grep -E 'demo .*can be taken back for 7 days' && admin m1 status | grep -E '^deleted_keyrings +demo \(7 days left\)'; }
+listed() { admin m1 keyring list | grep -E 'demo .*can be taken back for 7 days' && admin m1 status --verbose | grep -E '^deleted_keyrings +demo \(7 days left\)'; }
 t "the list and the status say how long it can come back" listed
 t "it comes back" officer undelete demo
 t "with its keys, and the program that had it goes on" wait_ok 10 "a signature" use

@@ -56,7 +56,7 @@ t "so does $back itself" wait_ok 60 "quarantine" votes "$back" "$back" "no: quar
 t "the log of $back says it" logs "$back" 'this member went back in time'
 t "the security log of $first says it" logs "$first" 'security.*went back in time'
 t "the two elect nobody" no_leader_for 6
-t "status says what to do" status_has "$first" "members in quarantine went back in time"
+t "status says what to do" status_has "$first" "members whose disks were rolled back are in quarantine"
 
 # -- what gives power needs a majority (docs/internals/replication.md 13) ----------------------------
 (umask 077 && echo another-password >"$(pin new)")

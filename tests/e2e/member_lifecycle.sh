@@ -34,7 +34,7 @@ maker_begin
 t "the leader is removed in an orderly way" po "$second" member remove "$first"
 gone() { [ "$(field_of "$1" "$2" name)" = none ]; }
 t "its row is gone at once" wait_ok 2 "gone" gone "$second" "$first"
-erased() { admin "$1" status | tee /dev/stderr | grep -q 'removed from the cluster'; }
+erased() { admin "$1" status --verbose | tee /dev/stderr | grep -q 'removed from the cluster'; }
 t "its core has nothing of the cluster" wait_ok 10 "erased" erased "$first"
 maker_more 50
 maker_end

@@ -54,11 +54,11 @@ t "the leader becomes a reader" po "$first" member demote "$first"
 leads_no_more() { local l; l=$(leader) && [ "$l" != "$first" ]; }
 t "another leads" wait_ok 60 "another leader" leads_no_more
 t "of two that are left one votes" wait_ok 60 "voters" voters "$first" 1
-only_one() { admin "$first" status | grep -F "may lie on its disk alone"; }
+only_one() { admin "$first" status --verbose | grep -F "may be stored on its disk alone"; }
 t "which status says plainly" wait_ok 30 "a sentence" only_one
 t "the PO has both vote" po "$first" cluster pair
 t "both do" wait_ok 60 "voters" voters "$first" 2
-t "status says what that means" wait_ok 30 "a sentence" eval 'admin "$first" status | grep -F "writes stop when either is down"'
+t "status says what that means" wait_ok 30 "a sentence" eval 'admin "$first" status --verbose | grep -F "writes stop when either is down"'
 t "and one again" po "$first" cluster pair off
 t "which one does" wait_ok 60 "voters" voters "$first" 1
 t "the old leader does not" wait_ok 60 "votes" votes "$first" "$first reader" "m5 reader"

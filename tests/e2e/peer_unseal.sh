@@ -66,7 +66,7 @@ t "the program writes again" asked create '^ok '
 t "digests agree again" digests_agree
 
 # -- the master tamper key -------------------------------------------------------------
-mtk_text="the MTK lies beside"
+mtk_text="is stored beside that state"
 t "status warns of an MTK beside the state" status_has m2 "$mtk_text"
 t "m2 is stopped" stop_member m2
 mv "$DIR/m2/core/mtk" "$DIR/mtk.aside"

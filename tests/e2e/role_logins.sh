@@ -124,7 +124,7 @@ t "nine wrong, then two at once: never an eleventh comparison" last_two
 t "it is locked for both roles" refused_text 4 locked client key list one --role krso --pin-file "$(pin own1)"
 in_list() { admin m1 keyring list | grep -qE "$1"; }
 t "keyring list says so, and what there is to do" in_list 'one .*krco locked, nobody can set it anew'
-t "status, too" refused_text 0 'keyring one: krco locked' admin m1 status
+t "status, too" refused_text 0 'keyring one: krco locked' admin m1 status --verbose
 
 # -- a new keyring ----------------------------------------------------------------
 server_with_an_old_file() {

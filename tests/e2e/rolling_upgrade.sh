@@ -24,7 +24,7 @@ t "keys are made" maker_has 10
 update() {
     stop_member "$1" && start_member "$1" && wait_ok 60 "$1 back" member_is "$1" authorized
 }
-held_back() { admin m1 status | grep -F "stays at version $was until these members have the new release" | grep -E "$1"; }
+held_back() { admin m1 status --verbose | grep -F "stays at version $was until these members have the new release" | grep -E "$1"; }
 t "m2 is updated" update m2
 t "status says who holds the version back" wait_ok 30 "m1 and m3" held_back ": (m1, m3|m3, m1)"
 t "m3 is updated" update m3
@@ -32,7 +32,7 @@ t "and that one does still" wait_ok 30 "m1" held_back ": m1"
 t "the version has not moved" all_have "$was"
 t "m1 is updated" update m1
 t "the version rises by itself" wait_ok 60 "version $newest" all_have "$newest"
-quiet() { ! admin m1 status | grep -F "stays at version"; }
+quiet() { ! admin m1 status --verbose | grep -F "stays at version"; }
 t "nobody holds it back" quiet
 t "keys are made all the while" maker_more 10
 maker_end

@@ -29,7 +29,7 @@ first() {
         --domain-out "$(pin domain)"
 }
 t "setup makes a cluster with the first member" first
-says_so() { is "$(member_field m1 state)" authorized && admin m1 status | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
+says_so() { is "$(member_field m1 state)" authorized && admin m1 status --verbose | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
 t "with its policy, and the MTK where it was wanted" says_so
 token=$(json 'd["tokens"][0]' <"$DIR/answer") another=$(json 'd["tokens"][1]' <"$DIR/answer")
 second() { by_hand setup m2 $((BASE + 11)) "$token" --mtk "$DIR/m2.mtk" --domain-pin-file "$(pin domain)"; }

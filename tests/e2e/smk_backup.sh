@@ -18,14 +18,14 @@ backup() { admin m1 smk backup "$@" --po-pin-file "$(pin po)"; }
 restore() { admin m1 smk restore "${1:-$one}" --so-pin-file "$(pin so-m1)" --domain-pin-file "${2:-$(pin domain)}" --co-pin-file "${3:-$(pin co)}"; }
 
 # -- to a Backup HSM --------------------------------------------------------------------------------------
-t "status says that nothing could bring the SMK back" refused_text 0 'none: if every core loses' admin m1 status
+t "status says that nothing could bring the SMK back" refused_text 0 'none: if every core loses' admin m1 status --verbose
 t "the SMK goes to a Backup HSM" refused_text 0 "the domain secret and the CO's present password open it" backup "$one" --label monday
 heir_of() { python3 "$here/tests/lib/smk_backup.py" "$1" "$(pin domain)" "$(pin co)"; }
 t "a second implementation reads it" heir_of "$one"
 t "never over another one" refused_text 6 'is there: choose another name' backup "$one"
 has() { [ "$("$BUILD/ringkeep" --json smk list "$1" | json "' '.join(r['slot'] + '=' + r['label'] for r in d['rows'])")" = "$2" ]; }
 t "which lists it" has "$safe" "one=monday"
-t "status knows when" refused_text 0 'smk_backup .*UTC' admin m1 status
+t "status knows when" refused_text 0 'smk_backup .*UTC' admin m1 status --verbose
 desk() { (cd "$safe" && "$BUILD/ringkeep" --via "$BUILD/ringkeep --socket $DIR/m2/ctl/admin.sock relay" --pins "$DIR/secrets/via" smk backup desk --po-pin-file "$(pin po)"); }
 t "from a desk it goes to a file there" desk
 t "a slot is no path" refused_text 2 'name a slot' backup "$safe/"

@@ -45,7 +45,7 @@ t "its exit code comes back: refused" refused_text 1 'takes the role operator' b
 t "wrong usage" refused 2 by_ssh alice@127.0.0.1 no such verb
 t "not found" refused 5 by_ssh alice@127.0.0.1 keyring roles nothing
 for what in 'status --via id' 'status --socket /etc/passwd' 'policy list --config /etc/passwd' 'sign a b' '/bin/sh' 'setup' 'smk list /tmp'; do
-    t "not in this shell: $what" refused_text 2 'nothing that you may do|this option is for files and programs of your own' by_ssh alice@127.0.0.1 "$what"
+    t "not in this shell: $what" refused_text 2 'not a command that you may use|options that name files, programs or hosts' by_ssh alice@127.0.0.1 "$what"
 done
 t "no port goes through" refused 255 by_ssh -W 127.0.0.1:$((BASE + 1792)) alice@127.0.0.1
 t "no other user is let in by her key" refused 255 by_ssh root@127.0.0.1 id

@@ -40,7 +40,7 @@ done
 few() { $few_each && [ "$renewed" -ge 1 ] && [ "${signs:-0}" -gt $((renewed * 4)) ]; }
 t "a lease is asked for now and then, not for each use" few
 echo "# $signs signatures, $renewed renewals"
-shows_lease() { admin m1 status | grep lease_ms >/dev/null; }
+shows_lease() { admin m1 status --verbose | grep lease_ms >/dev/null; }
 t "status shows the lease" shows_lease
 
 # -- races ---------------------------------------------------------------------------------------

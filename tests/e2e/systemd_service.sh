@@ -135,7 +135,7 @@ fi
 # -- an upgrade -----------------------------------------------------------------------------
 on m1 sh -c 'umask 077; printf "second password" >/root/pin'
 signs() { on m1 ringkeep --config web/ringkeep.conf sign payments first --mechanism ECDSA_SHA256 --in /etc/hostname --out /root/s --pin-file /root/pin; }
-leads() { on "$1" ringkeep status | grep -q '^role  *leader'; }
+leads() { on "$1" ringkeep status --verbose | grep -q '^role  *leader'; }
 find_leader() { for m in m1 m2 m3; do leads "$m" && echo "$m" && return; done; }
 upgrade() {
     local m n=0
@@ -256,7 +256,7 @@ elsewhere() {
     install_on m3 2 >/dev/null && on m3 sh -c '
         umask 077 && for role in so po co; do echo "a password of the $role" >$role; done
         ringkeep setup m3 --address 192.0.2.3 --cluster x --mtk /mnt/mtk --so-pin-file so --po-pin-file po --co-pin-file co --domain-out domain </dev/null &&
-            ringkeep status | grep "^mtk .*elsewhere"' && [ "$(on m3 stat -c '%U %a %s' /mnt/mtk)" = "ringkeep-core 600 32" ]
+            ringkeep status --verbose | grep "^mtk .*elsewhere"' && [ "$(on m3 stat -c '%U %a %s' /mnt/mtk)" = "ringkeep-core 600 32" ]
 }
 t "the core makes its key on another medium" elsewhere
 forget() { destroy && on m3 sh -c 'rm -rf /mnt/mtk /etc/ringkeep /etc/systemd/system/ringkeep.service.d && systemctl daemon-reload'; }
@@ -267,7 +267,7 @@ released() {
     mkdir "$DIR/old" && tar -C "$DIR/old" -xJf "$1/data.tar.xz" && tar -C "$DIR/old" -c m1 secrets | on m3 tar -C /root -x &&
         on m3 sh -c 'mkdir -p /var/lib/ringkeep && cp -a m1/. /var/lib/ringkeep && cd /var/lib/ringkeep && chown root: . &&
             chown -R ringkeep: store raft tls && chown -R ringkeep-core: core && chmod 711 .' && install_on m3 2 || return 1
-    on m3 ringkeep status | grep -E '^state +sealed' && on m3 ringkeep cluster authorize --co-pin-file secrets/co.pin --pins secrets/cores-of-then && on m3 ringkeep keyring list | grep demo
+    on m3 ringkeep status --verbose | grep -E '^state +sealed' && on m3 ringkeep cluster authorize --co-pin-file secrets/co.pin --pins secrets/cores-of-then && on m3 ringkeep keyring list | grep demo
 }
 for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): its data go on under the package" released "$r"; done
 

@@ -69,7 +69,7 @@ else
     skip "mounted secrets" "they are root's"
 fi
 to_full_disk() { admin m1 status >/dev/full; }
-t "a full disk is a refusal with its cause" refused_text 1 "standard output cannot be written: No space left on device" to_full_disk
+t "a full disk is a refusal with its cause" refused_text 1 "cannot write to standard output: No space left on device" to_full_disk
 
 # -- the configuration ------------------------------------------------------------------------------
 conf=$DIR/m2/ringkeepd.conf
@@ -77,13 +77,13 @@ cp "$conf" "$DIR/right.conf"
 t "check accepts a running member's configuration" "$rk" check "$conf"
 echo 'nonsense = 1' >>"$conf"
 t "and names the line of a mistake" refused_text 2 "ringkeepd.conf:6: unknown key 'nonsense'" "$rk" check "$conf"
-reload_failed() { admin m2 status | grep -E "^reload +failed: .*unknown key 'nonsense'"; }
+reload_failed() { admin m2 status --verbose | grep -E "^reload +failed: .*unknown key 'nonsense'"; }
 kill -HUP "$(member_pid m2)"
 t "status shows a failed reload" wait_ok 20 "the reload" reload_failed
 t "as trouble" refused_text 8 "last reload of the configuration" admin m2 status --check
 cp "$DIR/right.conf" "$conf"
 kill -HUP "$(member_pid m2)"
-reloaded() { admin m2 status >"$DIR/status" && ! grep '^reload' "$DIR/status"; }
+reloaded() { admin m2 status --verbose >"$DIR/status" && ! grep '^reload' "$DIR/status"; }
 t "until one succeeds" wait_ok 20 "the reload" reloaded
 t "the second member stops" stop_member m2
 intact() { local f; for f in "${foreign_files[@]}"; do is "$(cat "$DIR/m2/$f")" foreign || return; done; }

@@ -13,7 +13,7 @@ await_role() {
 no_leader() { ! leader; }
 no_daemon() { ! daemon_pid "$1"; }
 all_authorized() { local m; for m in $(members); do member_is "$m" authorized || return 1; done; }
-status_has() { admin "$1" status | tee /dev/stderr | grep -qF -- "$2"; } # status_has MEMBER TEXT
+status_has() { admin "$1" status --verbose | tee /dev/stderr | grep -qF -- "$2"; } # status_has MEMBER TEXT
 log_has() { grep -q -- "$2" "$DIR/$1/log/${3:-ringkeepd}.log"; } # log_has MEMBER PATTERN [PROCESS]
 # The same, but it waits: a line may be written after what it tells of can be seen.
 logs() { wait_ok 20 "a line of $1: $2" log_has "$@"; }

@@ -76,7 +76,7 @@ def of_shell(path: Path) -> Iterator[Message]:
         line = text.count("\n", 0, call.start()) + 1
         for i, argument in enumerate(given[SAYS[call[1]]:]):
             for literal in joined(argument):
-                if call[1] == "fprintf" and not literal.startswith(("ringkeep: ", "trouble: ")):
+                if call[1] == "fprintf" and not literal.startswith(("ringkeep: ", "problem: ")):
                     continue  # a note, or a part of one
                 if i == 0 or literal.count(" ") > 2:
                     yield Message(source_name(path).removeprefix("cli/").removeprefix("command/"), line, literal)

@@ -1,88 +1,237 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* status, and what in it is trouble: judged here by the answer of one member, so that it is
- * the same for members of every release. */
+/* The `status` command: a summary of one screen or, with --verbose or --json, every field. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/internal.h"
+#include "client/cli/command/status.h"
 
-/* Of the member that is asked: all is well where the field has this value. */
-static const struct {
-    const char *field, *ok, *problem;
-} own[] = {
-    { "state", "authorized", "this member is" },
-    { "self_test", "passed", "the core's self-test" },
-    { "client_door", "open", "the door for clients is" },
-    { "reload", "", "the last reload of the configuration" }, /* present only after a failure */
-    { "client_tls", "ok", "clients cannot connect" },
-    { "client_logins", "ok", "clients cannot log in" },
-    { "backup_schedule", "on", "the backup schedule is" },
-};
+#define CELL 72u
+#define NAME_SHOWN 28 /* longer member names are cut, so that the table fits */
+#define STEP_TEXT 1024u
+#define RUN "run: ringkeep "
 
-/* Of each member's row. */
-static const struct {
-    const char *field, *ok, *problem;
-} each[] = {
-    { "alive", "yes", "answers" },
-    { "state", "authorized", "is" },
-    { "disk", "enough room", "has a disk that is" },
-    { "copy", "sound", "has a state that is" },
-};
+enum column { MEMBER, ROLE, STATE, SEEN, DATA, ADDRESS, COLUMNS };
 
-static const char *text_of(Ringkeep__AdminField *const *fields, size_t count, const char *name)
+static void print_wrapped(struct cli *s, const char *prefix, size_t indent, char *text)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(fields[i]->name, name) == 0) {
-            return fields[i]->text;
-        }
-    }
-    return NULL;
+    output_clean(text);
+    (void)fputs(prefix, s->out);
+    output_wrapped(s->out, strlen(prefix), indent, text);
 }
 
-static void report(
-    struct cli *s, unsigned *found, const char *what, const char *problem, const char *is)
-{
-    char line[512];
-    (void)snprintf(line, sizeof(line), "%s%s%s: %s", what, what[0] == '\0' ? "" : " ", problem, is);
-    output_clean(line);
-    (void)fprintf(s->err, "trouble: %s\n", line);
-    (*found)++;
-}
+/* -- members ------------------------------------------------------------------------------- */
 
-/* Of a silent member nothing else is known. */
-static void check_at_row(struct cli *s, const Ringkeep__AdminRow *row, unsigned *found)
+static void format_age(const Ringkeep__AdminRow *row, char out[CELL])
 {
-    const char *name = text_of(row->fields, row->n_fields, "name");
-    const char *votes = text_of(row->fields, row->n_fields, "votes");
-    for (size_t i = 0; i < sizeof(each) / sizeof(each[0]); i++) {
-        const char *is = text_of(row->fields, row->n_fields, each[i].field);
-        if (is != NULL && strcmp(is, each[i].ok) != 0) {
-            report(s, found, name == NULL ? "a member" : name, each[i].problem, is);
-            return;
+    static const struct {
+        uint64_t seconds;
+        const char *unit;
+    } units[] = { { 86400, "days" }, { 3600, "h" }, { 60, "min" }, { 1, "s" } };
+    const bool alive = status_row_is(row, "alive", "yes");
+    (void)snprintf(out, CELL, "%s", alive ? "now" : "unknown");
+    for (size_t i = 0; i < row->n_fields && !alive; i++) {
+        const Ringkeep__AdminField *f = row->fields[i];
+        if (f->has_number && strcmp(f->name, "contact_ms") == 0) {
+            size_t u = 0;
+            while (units[u].seconds > 1 && f->number / 1000 < 2 * units[u].seconds) {
+                u++;
+            }
+            (void)snprintf(out, CELL, "%llu %s ago",
+                           (unsigned long long)(f->number / 1000 / units[u].seconds),
+                           units[u].unit);
         }
-    }
-    if (votes != NULL && strstr(votes, "quarantine") != NULL) {
-        report(s, found, name == NULL ? "a member" : name, "votes", votes);
     }
 }
 
-static unsigned look(struct cli *s, const Ringkeep__AdminReply *reply)
+static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
-    unsigned found = 0;
-    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
-        const char *is = text_of(reply->fields, reply->n_fields, own[i].field);
-        if (is != NULL && strcmp(is, own[i].ok) != 0) {
-            report(s, &found, "", own[i].problem, is);
+    if (status_serves(reply, row)) {
+        return "serving";
+    }
+    return status_row_is(row, "state", "authorized") ? "not serving"
+                                                     : status_row_text(row, "state");
+}
+
+static const char *data_text(const Ringkeep__AdminRow *row)
+{
+    static const char *const texts[][2] = { { "sound", "consistent" },
+                                            { "damaged", "damaged" },
+                                            { "DIFFERS", "diverged" },
+                                            { "in doubt", "diverged" } };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        if (status_row_is(row, "copy", texts[i][0])) {
+            return texts[i][1];
         }
     }
-    const char *scrub = text_of(reply->fields, reply->n_fields, "scrub");
-    if (scrub != NULL && strcmp(scrub, "DAMAGED") == 0) {
-        report(s, &found, "", "the walk over this member's store found it", scrub);
+    return "unknown";
+}
+
+static void fill_member(const Ringkeep__AdminReply *reply,
+                        const Ringkeep__AdminRow *row,
+                        char out[COLUMNS][CELL])
+{
+    const char *role = status_row_text(row, "role");
+    (void)snprintf(out[MEMBER], CELL, "%.*s%s", NAME_SHOWN, status_row_text(row, "name"),
+                   status_is_self(reply, row) ? " (this)" : "");
+    (void)snprintf(out[ROLE], CELL, "%s", strcmp(role, "reader") == 0 ? "non-voting" : role);
+    (void)snprintf(out[STATE], CELL, "%s", state_text(reply, row));
+    format_age(row, out[SEEN]);
+    (void)snprintf(out[DATA], CELL, "%s", data_text(row));
+    (void)snprintf(out[ADDRESS], CELL, "%s", status_row_text(row, "address"));
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strverscmp(a, b); /* a row starts with its MEMBER cell */
+}
+
+/* Leaves out columns on the right that do not fit the screen. */
+static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    char text[LIMIT_MEMBERS + 1][COLUMNS][CELL] = { { "MEMBER", "ROLE", "STATE", "LAST SEEN",
+                                                      "DATA", "ADDRESS" } };
+    const char *cells[(LIMIT_MEMBERS + 1) * COLUMNS];
+    const size_t rows = 1 + (reply->n_rows < LIMIT_MEMBERS ? reply->n_rows : LIMIT_MEMBERS);
+    size_t columns = 0;
+    for (size_t r = 1; r < rows; r++) {
+        fill_member(reply, reply->rows[r - 1], text[r]);
     }
-    for (size_t i = 0; i < reply->n_rows; i++) {
-        check_at_row(s, reply->rows[i], &found);
+    qsort(text + 1, rows - 1, sizeof(text[0]), by_name);
+    for (size_t used = 0; columns < COLUMNS; columns++) {
+        size_t width = 0;
+        for (size_t r = 0; r < rows; r++) {
+            output_clean(text[r][columns]);
+            width = strlen(text[r][columns]) > width ? strlen(text[r][columns]) : width;
+        }
+        if (columns > 0 && used + width > OUTPUT_WIDTH) {
+            break;
+        }
+        used += width + 2;
     }
-    return found;
+    for (size_t i = 0; i < rows * columns; i++) {
+        cells[i] = text[i / columns][i % columns];
+    }
+    (void)fputc('\n', s->out);
+    output_table(s, cells, columns, rows);
+}
+
+/* A member repeats the last values that it had from a silent peer; they may no longer hold. */
+static void mark_unknown(const Ringkeep__AdminReply *reply)
+{
+    static char unknown[] = "unknown";
+    for (size_t r = 0; r < reply->n_rows; r++) {
+        const Ringkeep__AdminRow *row = reply->rows[r];
+        for (size_t i = 0; i < row->n_fields && status_row_is(row, "alive", "no"); i++) {
+            Ringkeep__AdminField *f = row->fields[i];
+            if (strcmp(f->name, "copy") == 0 || strcmp(f->name, "disk") == 0) {
+                f->text = unknown; /* the reply's arena owns the former text */
+            }
+        }
+    }
+}
+
+/* -- backups and the to-do list -------------------------------------------------------------- */
+
+/* The fields may carry advice after "none", which the to-do list gives already. */
+static const char *or_none(const char *value)
+{
+    return strncmp(value, "none", 4) == 0 ? "none" : value;
+}
+
+static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    char text[STATUS_LINE];
+    const char *last = or_none(status_text(reply, "last_backup"));
+    const char *schedule = status_text(reply, "backup_schedule");
+    const char *drill = status_text(reply, "last_drill"), *well = strstr(drill, ": well");
+    const char *note = strstr(last, " (");
+    if (last[0] == '\0') {
+        return;
+    }
+    (void)fputc('\n', s->out);
+    (void)snprintf(text, sizeof(text), "%.*s on this member; schedule %s",
+                   (int)(note == NULL ? strlen(last) : (size_t)(note - last)), last,
+                   schedule[0] == '\0'           ? "off"
+                   : strcmp(schedule, "on") == 0 ? "on"
+                                                 : "FAILING");
+    print_wrapped(s, "Last backup:", 15, text);
+    (void)snprintf(text, sizeof(text), "%.*s%s%s",
+                   (int)(well == NULL ? strlen(drill) : (size_t)(well - drill)), drill,
+                   well == NULL ? "" : ": succeeded", well == NULL ? "" : well + strlen(": well"));
+    print_wrapped(s, "Last drill:", 15, text);
+    (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
+                   strcmp(or_none(status_text(reply, "recovery_key")), "none") == 0 ? "none"
+                                                                                    : "created",
+                   or_none(status_text(reply, "smk_backup")));
+    print_wrapped(s, "Recovery key:", 15, text);
+}
+
+/* The command gets a line of its own and is never wrapped, so that it can be copied. */
+static void show_step(struct cli *s, unsigned number, const char *step)
+{
+    char prefix[16], text[STEP_TEXT], command[STEP_TEXT] = "";
+    const size_t indent = (size_t)snprintf(prefix, sizeof(prefix), "%3u. ", number);
+    (void)snprintf(text, sizeof(text), "%s", step);
+    output_clean(text);
+    char *run = strstr(text, RUN);
+    if (run != NULL) {
+        /* Earlier releases put a remark in parentheses after the command. */
+        char *remark = strstr(run, " (");
+        const size_t size = remark == NULL ? strlen(run) : (size_t)(remark - run);
+        (void)snprintf(command, sizeof(command), "%.*s", (int)size, run);
+        memmove(run, run + size, strlen(run + size) + 1);
+    }
+    if (text[0] != '\0') {
+        print_wrapped(s, prefix, indent, text);
+    }
+    if (run != NULL) {
+        (void)fprintf(s->out, "%-*s", (int)indent, text[0] == '\0' ? prefix : "");
+        output_step(s, command);
+    }
+}
+
+static void show_steps(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        const Ringkeep__AdminField *f = reply->fields[i];
+        if (strcmp(f->name, "next") == 0 && f->text != NULL) {
+            (void)fputs(count == 0 ? "\nTo do:\n" : "", s->out);
+            show_step(s, ++count, f->text);
+        }
+    }
+}
+
+/* -- the command ----------------------------------------------------------------------------- */
+
+static void show_problem(struct cli *s, const char *problem, const char *detail)
+{
+    char text[STATUS_LINE];
+    (void)detail; /* the to-do list has it */
+    (void)snprintf(text, sizeof(text), "%s", problem);
+    print_wrapped(s, "  -", 4, text);
+}
+
+static void report_problem(struct cli *s, const char *problem, const char *detail)
+{
+    char text[STEP_TEXT];
+    (void)snprintf(text, sizeof(text), "%s%s%s", problem, detail[0] == '\0' ? "" : ": ", detail);
+    output_clean(text);
+    (void)fprintf(s->err, "problem: %s\n", text);
+}
+
+static void show_summary(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    char verdict[STATUS_LINE];
+    status_verdict(reply, verdict);
+    print_wrapped(s, "", 0, verdict);
+    if (reply->n_rows > 0) {
+        (void)status_problems(s, reply, show_problem);
+        show_members(s, reply);
+    }
+    show_backups(s, reply);
+    show_steps(s, reply);
 }
 
 enum err cli_status(struct cli *s)
@@ -90,9 +239,15 @@ enum err cli_status(struct cli *s)
     REPLY_SCOPED r = { 0 };
     struct cli_ask ask = { .command = command_admin("status") };
     TRY(admin_command_ask(s, &ask, &r));
-    TRY(output_reply(s, &r));
-    if (s->options.check && look(s, r.reply) > 0) {
-        s->problem = true;
+    if (!s->options.json) {
+        mark_unknown(r.reply);
     }
+    if (s->options.json || s->options.verbose) {
+        TRY(output_reply(s, &r));
+    } else {
+        show_summary(s, r.reply);
+    }
+    (void)fflush(s->out); /* the problems follow it where both streams go to one place */
+    s->problem = s->options.check && status_problems(s, r.reply, report_problem) > 0;
     return ERR_OK;
 }

@@ -196,8 +196,8 @@ Test(cli_line, help_and_version_need_no_daemon, .timeout = 60)
 {
     cr_expect_eq(run("ringkeep --version"), 0);
     cr_expect_not_null(strstr(out_text, RINGKEEP_VERSION));
-    cr_expect_eq(run("ringkeep help"), 0);
-    cr_expect_not_null(strstr(out_text, "cluster authorize"));
+    cr_expect_eq(run("ringkeep help all"), 0);
+    cr_expect_not_null(strstr(out_text, "authorize"));
     cr_expect_null(strstr(out_text, "\n  challenge "), "not for people");
     cr_expect_eq(run("ringkeep --help"), 0);
     cr_expect_eq(run("ringkeep cluster create --help"), 0);
@@ -724,10 +724,9 @@ Test(shell_key,
     fake_cluster_script(&f, 0, FRAME_DESTROY, FAKE_ERROR, ERR_NOTFOUND, 0);
     cr_expect_eq(run_key("destroy signing f1000000000000000000000000000000"), 5, "%s",
                  err_text_said);
-    cr_expect_not_null(
-        strstr(err_text_said,
-               "no object 'f1000000000000000000000000000000' in this keyring; see 'ringkeep key list'"),
-        "%s", err_text_said);
+    cr_expect_not_null(strstr(err_text_said, "no object 'f1000000000000000000000000000000' in this "
+                                             "keyring; see 'ringkeep key list'"),
+                       "%s", err_text_said);
 }
 
 /* Another object's CKA_ID may be the same bytes. */

@@ -86,7 +86,7 @@ Test(cli_line, short_names_stand_for_the_one_command_that_begins_so)
     cr_expect_str_eq(w.word[0], "key");
     cr_assert_eq(split("cl li"), ERR_OK);
     cr_expect_eq(line_expand(&w, all, NULL, text, sizeof(text)), ERR_USAGE);
-    cr_expect_str_eq(text, "'cl' can be: cluster, client");
+    cr_expect_str_eq(text, "'cl' is ambiguous: cluster, client");
 }
 
 static size_t complete(const char *line, bool new_word, char found[LINE_WORDS][LIMIT_NAME])

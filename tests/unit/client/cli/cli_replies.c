@@ -158,7 +158,7 @@ Test(replies, a_dead_member_shifts_no_column)
     char *rest = out_text;
     open_member(answer_status);
     one_is_dead = true;
-    cr_expect_eq(run("status"), 0);
+    cr_expect_eq(run("status --verbose"), 0);
     while (rest != NULL) {
         const char *line = strsep(&rest, "\n");
         const char *address = strstr(line, "10.0.0.1:1792");
@@ -176,7 +176,7 @@ Test(replies, ssh_users_read_dates_and_steps_that_reach_the_same_member)
 {
     char step[160];
     open_member(answer_status);
-    cr_expect_eq(run("status"), 0);
+    cr_expect_eq(run("status --verbose"), 0);
     cr_expect_not_null(strstr(out_text, "2026-12-21 17:10:26 UTC"), "%s", out_text);
     (void)snprintf(step, sizeof step, "run: ringkeep --socket '%s' cluster clock", member.path);
     cr_expect_not_null(strstr(out_text, step), "%s", out_text);
@@ -482,7 +482,7 @@ Test(replies, what_its_surroundings_lack_is_named)
     cr_assert(full != NULL && err != NULL);
     cr_expect_eq(cli_main(2, argv, full, err), 1);
     read_back(err, err_said, sizeof err_said);
-    cr_expect_not_null(strstr(err_said, "standard output cannot be written"), "%s", err_said);
+    cr_expect_not_null(strstr(err_said, "cannot write to standard output"), "%s", err_said);
     (void)fclose(full);
     close_member();
     end_errors();

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of the `status` command: status.c reports this member, status_members.c the member
+ * table, and status_next.c the to-do list. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_ADMIN_STATUS_H
+#define RINGKEEP_APPLIANCE_ADMIN_STATUS_H
+
+#include "appliance/admin/request.h"
+
+#define STATUS_NAMES 256u /* a comma-separated list of member names; longer ones are cut */
+
+/* What the to-do list needs to know about the members. */
+struct status_tally {
+    unsigned voters, alive, behind; /* alive: of the voters; behind: alive and in quarantine */
+    unsigned standbys;
+    char voter[LIMIT_NAME + 1]; /* the name of any one voter */
+    uint32_t newest;            /* the highest cluster version that a member supports */
+    char old[STATUS_NAMES];     /* members that do not support it */
+    char away[STATUS_NAMES], sealed[STATUS_NAMES], differing[STATUS_NAMES];
+    char full[STATUS_NAMES], low[STATUS_NAMES]; /* by disk space */
+};
+
+/* Adds the field contact_ms; UINT64_MAX means never. */
+void status_put_contact(struct admin_request *r, uint64_t ms);
+/* Adds a row for each member and fills the tally. */
+void status_put_members(struct admin_request *r, struct status_tally *t);
+/* Adds a field `next` for each thing to do, the most urgent first. A step that one command
+ * resolves ends in "run: ringkeep ...", which the command line shows on a line of its own. */
+void status_put_next(struct admin_request *r, const struct status_tally *t);
+
+#endif

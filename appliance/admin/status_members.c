@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The member table of `status`. Scripts and the command line compare these values, so they never
+ * change. Loop thread. */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/admin/status.h"
+#include "appliance/task/core_port.h"
+#include "base/crypt/tls.h"
+#include "proto/key/pqc.h"
+
+#define DIGEST_SHOWN 8u
+
+static const char *role_text(const struct cluster_member *m)
+{
+    static const char *const votes[] = {
+        [REPLICA_VOTER] = "follower", [REPLICA_STANDBY] = "standby", [REPLICA_SPARE] = "joining"
+    };
+    if (m->non_voting && m->vote == REPLICA_STANDBY) {
+        return "reader";
+    }
+    return m->leader ? "leader" : votes[m->vote];
+}
+
+/* The state of a member that does not answer is unknown. */
+static const char *member_state_text(const struct cluster_member *m, bool authorized)
+{
+    if (!m->self && !m->alive) {
+        return "unknown";
+    }
+    if (m->damaged) {
+        return "damaged";
+    }
+    return authorized ? "authorized" : "sealed";
+}
+
+void status_put_contact(struct admin_request *r, uint64_t ms)
+{
+    if (ms == UINT64_MAX) {
+        admin_text(r, "contact_ms", "never");
+    } else {
+        admin_number(r, "contact_ms", ms);
+    }
+}
+
+static void put_stale(struct admin_request *r, uint64_t stale_s)
+{
+    if (stale_s == UINT64_MAX) {
+        admin_text(r, "stale_s", "unknown");
+    } else {
+        admin_number(r, "stale_s", stale_s);
+    }
+}
+
+/* Each core enforces its own HSM policies (docs/reference/policies.md). */
+static const char *policies_text(const struct admin_request *r, const struct cluster_member *m)
+{
+    const uint64_t own = core_port_status(r->a->port)->policies;
+    if (m->policies == 0 || (!m->self && !m->alive)) {
+        return "unknown";
+    }
+    return m->policies == own ? "as here" : "differ";
+}
+
+/* A member whose disk was rolled back has forgotten its votes, so it does not vote until it has
+ * caught up (docs/internals/replication.md 12). */
+static const char *votes_text(const struct cluster_member *m, char *out, size_t size)
+{
+    if (m->vote != REPLICA_VOTER) {
+        return "no";
+    }
+    if (m->rollback == REPLICA_ROLLBACK_BEHIND) {
+        (void)snprintf(out, size, "no: quarantine until entry %llu",
+                       (unsigned long long)m->rollback_until);
+        return out;
+    }
+    return m->rollback == REPLICA_ROLLBACK_LEVEL ? "from the next term on" : "yes";
+}
+
+/* The member's copy of the replicated state, which is replaced if it differs from a majority's
+ * (docs/internals/replication.md 22). */
+static const char *copy_text(const struct admin_request *r, const struct cluster_member *m)
+{
+    if (m->damaged) {
+        return "damaged: being replaced";
+    }
+    if (m->differs) {
+        return "DIFFERS from the majority's";
+    }
+    return cluster_in_divergence(r->a->cluster) ? "in doubt" : "sound";
+}
+
+static void add_name(char names[STATUS_NAMES], const char *name, const char *more)
+{
+    const size_t used = strlen(names);
+    (void)snprintf(names + used, STATUS_NAMES - used, "%s%s%s", used == 0 ? "" : ", ", name, more);
+}
+
+/* The TLS group of the member's links, or of each link if they differ. */
+static const char *links_text(const struct cluster_member *m,
+                              const struct cluster_member *all,
+                              unsigned count,
+                              char out[STATUS_NAMES])
+{
+    unsigned first = 0;
+    bool differ = false;
+    out[0] = '\0';
+    for (unsigned i = 0; i < count; i++) {
+        first = first == 0 ? m->groups[i] : first;
+        differ = differ || (m->groups[i] != 0 && m->groups[i] != first);
+    }
+    for (unsigned i = 0; differ && i < count; i++) {
+        if (m->groups[i] != 0) {
+            char group[48];
+            (void)snprintf(group, sizeof group, " %s", tls_group_name(m->groups[i]));
+            add_name(out, all[i].name, group);
+        }
+    }
+    return differ ? out : first == 0 ? "none" : tls_group_name(first);
+}
+
+/* The post-quantum algorithms that the member's OpenSSL provides. */
+static const char *algorithms_text(const struct cluster_member *m, char *out, size_t size)
+{
+    (void)snprintf(out, size, "%s%s%s", (m->abilities & PQC_ML_KEM) != 0 ? " ML-KEM" : "",
+                   (m->abilities & PQC_ML_DSA) != 0 ? " ML-DSA" : "",
+                   (m->abilities & PQC_SLH_DSA) != 0 ? " SLH-DSA" : "");
+    return out[0] == '\0' ? "none" : out + 1;
+}
+
+static void put_member(struct admin_request *r,
+                       const struct cluster_member *all,
+                       unsigned count,
+                       unsigned at,
+                       bool authorized)
+{
+    const struct cluster_member *m = &all[at];
+    char votes[64], links[STATUS_NAMES], algorithms[32];
+    static const char *const disks[] = { "enough room", "nearly full", "full: takes no entries" };
+    admin_row_begin(r);
+    admin_text(r, "name", m->name);
+    admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
+    admin_text(r, "role", role_text(m));
+    admin_text(r, "state", member_state_text(m, authorized));
+    admin_text(r, "alive", m->self || m->alive ? "yes" : "no");
+    admin_number(r, "applied", m->applied_index);
+    admin_number(r, "last", m->last_index);
+    admin_hex(r, "digest", bytes_of(m->digest, DIGEST_SHOWN));
+    status_put_contact(r, m->self ? 0 : m->heard_ms_ago);
+    admin_text(r, "policies", policies_text(r, m));
+    put_stale(r, m->stale_s);
+    admin_text(r, "disk", disks[m->space]);
+    admin_text(r, "votes", votes_text(m, votes, sizeof votes));
+    admin_text(r, "copy", copy_text(r, m));
+    if (m->knows != 0) {
+        admin_number(r, "knows_version", m->knows);
+    }
+    admin_text(r, "address", m->client_address);
+    admin_text(r, "post_quantum", algorithms_text(m, algorithms, sizeof algorithms));
+    admin_text(r, "links", links_text(m, all, count, links));
+    admin_row_end(r);
+}
+
+static void note_versions(struct status_tally *t,
+                          const struct cluster_member *members,
+                          unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        t->newest = members[i].knows > t->newest ? members[i].knows : t->newest;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        const struct cluster_member *m = &members[i];
+        if (m->knows < t->newest) {
+            add_name(t->old, m->name, m->knows == 0 ? " (does not answer)" : "");
+        }
+    }
+}
+
+static void note_problem(struct status_tally *t, const struct cluster_member *m)
+{
+    if (!m->self && !m->alive) {
+        add_name(t->away, m->name, "");
+        return;
+    }
+    if (m->space != CLUSTER_SPACE_ENOUGH) {
+        add_name(m->space == CLUSTER_SPACE_SHORT ? t->full : t->low, m->name, "");
+    }
+    if (!m->self && !m->authorized && !m->damaged) {
+        add_name(t->sealed, m->name, "");
+    }
+    if (m->differs) {
+        add_name(t->differing, m->name, "");
+    }
+}
+
+void status_put_members(struct admin_request *r, struct status_tally *t)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    struct replica_status raft = { 0 };
+    const struct cluster_core *core = core_port_cluster(r->a->port);
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    *t = (struct status_tally){ 0 };
+    note_versions(t, members, count);
+    cluster_replica_status(r->a->cluster, &raft);
+    for (unsigned i = 0; i < count; i++) {
+        struct cluster_member *m = &members[i];
+        const bool voter = m->vote == REPLICA_VOTER;
+        const bool alive = voter && (m->self || m->alive);
+        t->voters += voter ? 1 : 0;
+        t->standbys += !voter && !m->non_voting ? 1 : 0;
+        note_problem(t, m);
+        if (voter) {
+            memcpy(t->voter, m->name, sizeof t->voter);
+        }
+        t->alive += alive ? 1 : 0;
+        t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
+        if (m->self) {
+            m->applied_index = raft.visible_index;
+            m->last_index = raft.last_index;
+            admin_text(r, "role", role_text(m));
+        }
+        put_member(r, members, count, i, m->self ? core->authorized(core->impl) : m->authorized);
+    }
+}

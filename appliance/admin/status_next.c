@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The to-do list of `status`: what is wrong or at risk, and how to fix it. Loop thread. */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/account/custom_role.h"
+#include "appliance/admin/audit.h"
+#include "appliance/admin/reachability.h"
+#include "appliance/admin/status.h"
+#include "appliance/backup/backup.h"
+#include "appliance/periodic/periodic.h"
+#include "appliance/request/client_listener.h"
+#include "appliance/state/attempts.h"
+#include "appliance/task/core_port.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+/* -- the cluster --------------------------------------------------------------------------- */
+
+static void put_next_quorum(struct admin_request *r, const struct status_tally *t)
+{
+    if (t->alive * 2 <= t->voters) {
+        admin_text(r, "next",
+                   "no majority of the voters answers: signing continues, but writes and logins "
+                   "wait until you start more members");
+    } else if ((t->alive - t->behind) * 2 <= t->voters) {
+        admin_text(r, "next",
+                   "members whose disks were rolled back are in quarantine, and the others are no "
+                   "majority, so writes and logins wait: start the members that are down; if none "
+                   "has the lost entries, put the newest disks back or recover from the newest "
+                   "member (docs/operations/disaster-recovery.md)");
+    } else if (t->behind > 0) {
+        admin_text(r, "next",
+                   "a member is in quarantine because its disk was rolled back (an old image or a "
+                   "faulty disk); it catches up automatically, but check that disk");
+    }
+}
+
+static void put_next_pair(struct admin_request *r, const struct status_tally *t)
+{
+    char text[LIMIT_NAME + 256];
+    if (t->voters == 2) {
+        admin_text(r, "next",
+                   "add a third member: with two voters, every write is stored on both disks, but "
+                   "writes stop when either is down");
+    }
+    if (t->voters == 1 && t->standbys == 1) {
+        (void)snprintf(text, sizeof text,
+                       "add a third member: only %s votes, so a write may be stored on its disk "
+                       "alone, and writes stop when it is down; to let both members vote instead, "
+                       "run: ringkeep cluster pair",
+                       t->voter);
+        admin_text(r, "next", text);
+    }
+}
+
+/* Counts the keyrings with a locked or delayed role, and describes the first. */
+struct hindered {
+    const struct admin_request *r;
+    const struct store_view *view;
+    uint8_t seen[ID_SIZE];
+    unsigned count;
+    char first[ROLES_HINDRANCE + LIMIT_LABEL + 64];
+};
+
+/* Called for each login counter; only roles with failed attempts have one. */
+static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
+{
+    struct hindered *h = arg;
+    char text[ROLES_HINDRANCE];
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    (void)counters;
+    if (key.size < ID_SIZE || memcmp(key.data, h->seen, ID_SIZE) == 0 ||
+        query_keyring(h->view, key.data, &row) != ERR_OK) {
+        return ERR_OK;
+    }
+    memcpy(h->seen, key.data, ID_SIZE);
+    if (roles_hindrance(h->view, row, clock_wall_s(h->r->a->clock), text) && h->count++ == 0) {
+        (void)snprintf(h->first, sizeof h->first, "keyring %s: %s", row->label, text);
+    }
+    return ERR_OK;
+}
+
+static void put_next_logins(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct hindered h = { .r = r };
+    if (store_view_open(r->a->store, &view) != ERR_OK) {
+        return;
+    }
+    h.view = view;
+    if (query_each_login(view, bytes_of(NULL, 0), note_hindered, &h) == ERR_OK) {
+        admin_number(r, "keyrings_without_login", h.count);
+    }
+    if (h.count > 0) {
+        admin_text(r, "next", h.first);
+    }
+    if (h.count > 1) {
+        admin_text(
+            r, "next",
+            "logins to other keyrings are blocked too; to see which, run: ringkeep keyring list");
+    }
+}
+
+static void put_next_members(struct admin_request *r, const struct status_tally *t)
+{
+    const struct {
+        const char *names, *before, *after;
+    } rows[] = {
+        { t->away, "start the members that do not answer: ",
+          "; if they are running, check the network; if one is permanently lost, run: ringkeep "
+          "member delete NAME" },
+        { t->sealed, "unseal ",
+          " with 'ringkeep cluster authorize' there, unless a peer does so "
+          "within a few seconds" },
+        { t->full, "free disk space on ", ": the disk is full and accepts no log entries" },
+        { t->low, "free disk space on ", ": the disk is nearly full" },
+        { t->differing, "the data on ",
+          " has diverged from the majority's: stop the member and examine its data directory "
+          "with 'ringkeep check'" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        char text[STATUS_NAMES + 256];
+        if (rows[i].names[0] != '\0') {
+            (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names,
+                           rows[i].after);
+            admin_text(r, "next", text);
+        }
+    }
+}
+
+/* The cluster's time never decreases, so it stays ahead after fast clocks are corrected. */
+static void put_next_clock(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    char text[256];
+    const uint64_t now = clock_wall_s(r->a->clock);
+    if (store_view_open(r->a->store, &view) != ERR_OK ||
+        store_view_stamp(view) <= now + LIMIT_CLOCK_AHEAD_S) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "the cluster's time is %llu seconds ahead of this member's clock: correct the "
+                   "members' clocks, then run: ringkeep cluster clock",
+                   (unsigned long long)(store_view_stamp(view) - now));
+    admin_text(r, "next", text);
+}
+
+/* An expired certificate locks its client out, so the warning comes well before. */
+static void put_next_expiry(struct admin_request *r)
+{
+    char text[LIMIT_NAME + 256];
+    const struct expiry_found *f = r->a->periodic == NULL ? NULL : periodic_expiry(r->a->periodic);
+    if (f == NULL || f->clients == 0) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "certificates of %u clients expire within %u days, first that of %s in %lld "
+                   "days: use 'ringkeep client renew' on each client; to list them, run: ringkeep "
+                   "client list --ending %u",
+                   f->clients, LIMIT_ENDING_DAYS, f->first, (long long)(f->first_s / 86400),
+                   LIMIT_ENDING_DAYS);
+    admin_text(r, "next", text);
+}
+
+/* During a rolling upgrade, new features stay off until the last member supports them. */
+static void put_next_version(struct admin_request *r, const struct status_tally *t)
+{
+    const uint32_t version = cluster_version(r->a->cluster);
+    char text[512];
+    if (t->newest > version && t->old[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "finish the rolling upgrade; the cluster stays at version %u until these "
+                       "members have the new release: %s",
+                       version, t->old);
+        admin_text(r, "next", text);
+    }
+}
+
+/* -- this member --------------------------------------------------------------------------- */
+
+/* The only useful step while the core is not working or the member has no cluster, else NULL. */
+static const char *step_before_cluster(const struct appliance *a)
+{
+    const enum core_state state = appliance_state(a);
+    if (!core_port_answering(a->port)) {
+        return "the core does not answer: check that ringkeep-hsm is running, and read its log";
+    }
+    if (core_port_status(a->port)->unhealthy != 0) {
+        return "the core failed its self-test and refuses all work: read the log of ringkeep-hsm, "
+               "then check its cryptographic library and the hardware";
+    }
+    if (state == CORE_UNINITIALISED) {
+        return "to initialize this member's core, run: ringkeep init LABEL";
+    }
+    if (cluster_is_member(a->cluster)) {
+        return NULL;
+    }
+    if (state >= CORE_MEMBER) {
+        return "the core belongs to a cluster, but this member's log does not, so the member must "
+               "join again; to erase the core first, run: ringkeep hsm zeroize zeroize";
+    }
+    return "join a cluster with 'ringkeep member join TOKEN' (the token comes from 'ringkeep "
+           "member invite' there) or, to create one, run: ringkeep cluster create LABEL";
+}
+
+/* Adds the step for a member whose core lacks the cluster's keys. False: it has them. */
+static bool put_next_without_keys(struct admin_request *r)
+{
+    const bool empty = appliance_state(r->a) < CORE_MEMBER;
+    if (r->a->restoring) {
+        admin_text(r, "next",
+                   "wait for the restore to finish; if it fails, this member restarts empty");
+    } else if (empty && backups_cut_off(r->a)) {
+        return true; /* backups_put_status has added the step */
+    } else if (backups_smk_is_lost(r->a)) {
+        admin_text(r, "next",
+                   "this core lacks the master key (SMK) for this member's data: if another member "
+                   "has it, delete this member there and join again; if none has it, run: ringkeep "
+                   "smk restore SLOT");
+    } else if (empty) {
+        admin_text(r, "next",
+                   "this member was removed from the cluster; to use it again, stop it, delete its "
+                   "directories store and raft, and start it; then use 'ringkeep hsm zeroize "
+                   "zeroize', 'ringkeep init LABEL' and 'ringkeep member join TOKEN', with a token "
+                   "from 'ringkeep member invite' on another member");
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void put_next_data(struct admin_request *r)
+{
+    if (cluster_in_divergence(r->a->cluster)) {
+        admin_text(r, "next",
+                   "the members' data has diverged and no majority agrees, so writes wait: start "
+                   "the members that are down, or examine each member with 'ringkeep check'");
+    }
+    if (cluster_is_damaged(r->a->cluster)) {
+        admin_text(r, "next",
+                   "this member's data is damaged: it is fetching a copy from another member and "
+                   "serves no clients until then");
+    }
+}
+
+void status_put_next(struct admin_request *r, const struct status_tally *t)
+{
+    const char *only = step_before_cluster(r->a);
+    if (only != NULL) {
+        admin_text(r, "next", only);
+        return;
+    }
+    if (put_next_without_keys(r)) {
+        return;
+    }
+    if (appliance_state(r->a) != CORE_AUTHORIZED) {
+        admin_text(r, "next",
+                   "this member is sealed; unless an unsealed peer unseals it automatically, run: "
+                   "ringkeep cluster authorize");
+    }
+    put_next_quorum(r, t);
+    put_next_members(r, t);
+    admin_access_put_next(r);
+    put_next_clock(r);
+    put_next_logins(r);
+    put_next_data(r);
+    if (r->a->clients != NULL && !client_listener_listening(r->a->clients)) {
+        admin_text(r, "next",
+                   "the client listener opens once this member is unsealed and has a server "
+                   "certificate");
+    }
+    admin_audit_put_next(r);
+    put_next_pair(r, t);
+    put_next_version(r, t);
+    put_next_expiry(r);
+    custom_role_put_next(r);
+    backups_put_next(r);
+    if (core_port_status(r->a->port)->mtk_in_state != 0) {
+        admin_text(
+            r, "next",
+            "the MTK, which seals the core's state, is stored beside that state: stop the "
+            "member, move core/mtk to another medium, and start ringkeep-run with --mtk FILE");
+    }
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Evaluates a member's reply to `status` (status_health.c) and summarizes it (status_command.c).
+ * This happens in the command line, so that it works the same with members of every release. */
+#ifndef RINGKEEP_CLIENT_CLI_COMMAND_STATUS_H
+#define RINGKEEP_CLIENT_CLI_COMMAND_STATUS_H
+
+#include "client/cli/internal.h"
+
+struct Ringkeep__AdminRow;
+
+#define STATUS_LINE 512u
+
+/* The text of a field of the reply or of a member's row; "" if it has none. */
+const char *status_text(const struct Ringkeep__AdminReply *reply, const char *name);
+const char *status_row_text(const struct Ringkeep__AdminRow *row, const char *name);
+bool status_row_is(const struct Ringkeep__AdminRow *row, const char *name, const char *value);
+/* Whether the row describes the member that replied. */
+bool status_is_self(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
+/* Whether clients can use the member's keys, as far as the reply shows. */
+bool status_serves(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
+
+/* Calls `found`, unless it is NULL, for each problem, and returns their number. `detail` may be
+ * "". Any problem makes `status --check` fail and the verdict other than HEALTHY. */
+typedef void (*status_problem_cb)(struct cli *s, const char *problem, const char *detail);
+unsigned status_problems(struct cli *s,
+                         const struct Ringkeep__AdminReply *reply,
+                         status_problem_cb found);
+/* For example "demo: DEGRADED, 2 of 3 members serve; one more failure stops writes". */
+void status_verdict(const struct Ringkeep__AdminReply *reply, char out[STATUS_LINE]);
+
+#endif

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Derives the problems and the verdict from a reply to `status`; see status.h. */
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "client/cli/command/status.h"
+
+#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+
+/* Fields about the member that replied. Any value but `ok` is a problem; absence is not. */
+static const struct {
+    const char *field, *ok, *problem;
+    bool stops_service, has_detail;
+} own[] = {
+    { "self_test", "passed", "the core failed its self-test", true, false },
+    { "client_door", "open", "the client listener is closed", true, false },
+    { "client_tls", "ok", "clients cannot connect", true, true },
+    { "client_logins", "ok", "clients cannot log in", true, true },
+    { "reload", "", "the last reload of the configuration did not succeed", false, true },
+    { "backup_schedule", "on", "the backup schedule does not work", false, true },
+};
+
+/* The field `state` of the member that replied, unless it is "authorized". */
+static const struct {
+    const char *state, *problem;
+    bool not_set_up;
+} states[] = {
+    { "uninitialised", "this member is not initialized", true },
+    { "initialised", "this member belongs to no cluster", true },
+    { "removed", "this member was removed from the cluster", false },
+    { "core does not answer", "this member's core does not answer", false },
+    { "without SMK", "this member lacks the master key (SMK)", false },
+    { "restoring", "this member is restoring a backup", false },
+    { "damaged", "this member's data is damaged", false },
+    { "sealed", "this member is sealed", false },
+};
+
+/* Fields of a member's row, likewise. `value`, if not NULL, is the start of one bad value. Only the
+ * first match counts, because nothing else is known of a member that does not answer. */
+static const struct {
+    const char *field, *ok, *value, *problem;
+} each[] = {
+    { "alive", "yes", NULL, "does not answer" },
+    { "state", "authorized", "sealed", "is sealed" },
+    { "state", "authorized", "damaged", "has damaged data" },
+    { "state", "authorized", NULL, "does not serve" },
+    { "disk", "enough room", "full", "has a full disk" },
+    { "disk", "enough room", NULL, "is low on disk space" },
+    { "copy", "sound", "damaged", "has damaged data" },
+    { "copy", "sound", "in doubt", "may have diverged: no majority agrees on the data" },
+    { "copy", "sound", NULL, "has diverged from the majority" },
+    { "votes", "yes", "no: quarantine", "is in quarantine after a disk rollback" },
+};
+
+static const char *text_of(Ringkeep__AdminField *const *fields, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(fields[i]->name, name) == 0 && fields[i]->text != NULL) {
+            return fields[i]->text;
+        }
+    }
+    return "";
+}
+
+const char *status_text(const Ringkeep__AdminReply *reply, const char *name)
+{
+    return text_of(reply->fields, reply->n_fields, name);
+}
+
+const char *status_row_text(const Ringkeep__AdminRow *row, const char *name)
+{
+    return text_of(row->fields, row->n_fields, name);
+}
+
+bool status_row_is(const Ringkeep__AdminRow *row, const char *name, const char *value)
+{
+    return strncmp(status_row_text(row, name), value, strlen(value)) == 0;
+}
+
+bool status_is_self(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
+{
+    return strcmp(status_row_text(row, "name"), status_text(reply, "name")) == 0;
+}
+
+static bool is_bad(const char *value, const char *ok)
+{
+    return value[0] != '\0' && strcmp(value, ok) != 0;
+}
+
+/* -- problems ------------------------------------------------------------------------------ */
+
+/* NULL if the member is unsealed. */
+static const char *state_problem(const Ringkeep__AdminReply *reply, bool *not_set_up)
+{
+    const char *state = status_text(reply, "state");
+    *not_set_up = false;
+    for (size_t i = 0; i < COUNT(states); i++) {
+        if (strcmp(states[i].state, state) == 0) {
+            *not_set_up = states[i].not_set_up;
+            return states[i].problem;
+        }
+    }
+    return is_bad(state, "authorized") ? "this member does not serve" : NULL;
+}
+
+static const char *row_problem(const Ringkeep__AdminRow *row)
+{
+    for (size_t i = 0; i < COUNT(each); i++) {
+        if (is_bad(status_row_text(row, each[i].field), each[i].ok) &&
+            (each[i].value == NULL || status_row_is(row, each[i].field, each[i].value))) {
+            return each[i].problem;
+        }
+    }
+    return NULL;
+}
+
+static unsigned report(struct cli *s, status_problem_cb found, const char *what, const char *detail)
+{
+    if (what != NULL && found != NULL) {
+        found(s, what, detail);
+    }
+    return what != NULL ? 1 : 0;
+}
+
+unsigned status_problems(struct cli *s, const Ringkeep__AdminReply *reply, status_problem_cb found)
+{
+    bool not_set_up = false;
+    const char *state = state_problem(reply, &not_set_up);
+    unsigned count = report(s, found, state, "");
+    for (size_t i = 0; i < COUNT(own); i++) {
+        const char *value = status_text(reply, own[i].field);
+        if (is_bad(value, own[i].ok)) {
+            count += report(s, found, own[i].problem, own[i].has_detail ? value : "");
+        }
+    }
+    if (strcmp(status_text(reply, "scrub"), "DAMAGED") == 0) {
+        count += report(s, found, "scrubbing found damage in this member's store", "");
+    }
+    for (size_t i = 0; i < reply->n_rows; i++) {
+        const Ringkeep__AdminRow *row = reply->rows[i];
+        const char *problem = row_problem(row);
+        char line[STATUS_LINE];
+        const bool reported = state != NULL && status_is_self(reply, row) &&
+                              !status_row_is(row, "state", "authorized");
+        if (problem != NULL && !reported) {
+            (void)snprintf(line, sizeof(line), "%.64s %s", status_row_text(row, "name"), problem);
+            count += report(s, found, line, "");
+        }
+    }
+    return count;
+}
+
+/* -- the verdict --------------------------------------------------------------------------- */
+
+bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
+{
+    bool serves = status_row_is(row, "alive", "yes") && status_row_is(row, "state", "authorized");
+    if (status_is_self(reply, row)) {
+        serves = serves && !is_bad(status_text(reply, "state"), "authorized");
+        for (size_t i = 0; i < COUNT(own); i++) {
+            serves = serves &&
+                     !(own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok));
+        }
+    }
+    return serves;
+}
+
+struct quorum {
+    unsigned serving, voters;
+    unsigned working; /* voters that can acknowledge a write */
+    bool diverged;
+};
+
+static struct quorum count_members(const Ringkeep__AdminReply *reply)
+{
+    struct quorum q = { 0 };
+    for (size_t i = 0; i < reply->n_rows; i++) {
+        const Ringkeep__AdminRow *row = reply->rows[i];
+        const bool voter = strcmp(status_row_text(row, "votes"), "no") != 0;
+        const bool works = status_row_is(row, "alive", "yes") &&
+                           !status_row_is(row, "votes", "no: quarantine") &&
+                           !status_row_is(row, "disk", "full");
+        q.serving += status_serves(reply, row) ? 1 : 0;
+        q.voters += voter ? 1 : 0;
+        q.working += voter && works ? 1 : 0;
+        q.diverged = q.diverged || status_row_is(row, "copy", "in doubt");
+    }
+    return q;
+}
+
+/* What the number of working voters means for writes. Returns whether writes are possible. */
+static bool describe_writes(const struct quorum *q, bool healthy, char *out, size_t size)
+{
+    const unsigned needed = q->voters / 2 + 1;
+    if (q->working < needed || q->diverged) {
+        (void)snprintf(out, size, "%s",
+                       q->diverged ? "data diverged, writes wait"
+                                   : "no quorum, writes and logins wait");
+        return false;
+    }
+    const unsigned spare = q->working - needed;
+    if (spare == 0) {
+        (void)snprintf(out, size, "one %sfailure stops writes", healthy ? "" : "more ");
+    } else {
+        (void)snprintf(out, size, "writes survive %u failure%s", spare, spare == 1 ? "" : "s");
+    }
+    return true;
+}
+
+void status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
+{
+    bool not_set_up = false;
+    char writes[64];
+    const char *state = state_problem(reply, &not_set_up), *label = status_text(reply, "label");
+    const char *name = label[0] != '\0' ? label : status_text(reply, "name");
+    const bool healthy = status_problems(NULL, reply, NULL) == 0;
+    /* A removed member's table is out of date. */
+    if (state != NULL &&
+        (reply->n_rows == 0 || strcmp(status_text(reply, "state"), "removed") == 0)) {
+        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"),
+                       not_set_up ? "NOT SET UP" : "UNAVAILABLE", state);
+        return;
+    }
+    const struct quorum q = count_members(reply);
+    const bool writable = describe_writes(&q, healthy, writes, sizeof(writes));
+    const char *level = healthy          ? "HEALTHY"
+                        : q.serving == 0 ? "UNAVAILABLE"
+                        : writable       ? "DEGRADED"
+                                         : "CRITICAL";
+    const bool with_writes = q.serving > 0 || !writable;
+    (void)snprintf(out, STATUS_LINE, "%.64s: %s, %u of %zu member%s serve%s%s%s", name, level,
+                   q.serving, reply->n_rows, reply->n_rows == 1 ? "" : "s",
+                   q.serving == 1 ? "s" : "", with_writes ? "; " : "", with_writes ? writes : "");
+}

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The `help` command: the overview, a group's commands, and one command's usage. */
+#include "client/cli/help.h"
+
+#include <string.h>
+
+#include "client/cli/internal.h"
+
+#define TEXT 1024u
+#define TOPIC_INDENT 22u
+#define COMMAND_INDENT 28u
+#define LIST_INDENT 12u
+
+/* Two columns; a long term gets a line of its own. */
+static void put_entry(struct cli *s, const char *term, size_t indent, const char *text)
+{
+    (void)fprintf(s->out, "  %s", term);
+    const size_t column = 2 + strlen(term);
+    output_wrapped(s->out, column + 2 > indent ? indent + 1 : column, indent, text);
+}
+
+static void put_heading(struct cli *s, const struct help_topic *topic)
+{
+    if (topic->heading[0] != '\0') {
+        (void)fprintf(s->out, "%s:\n", topic->heading);
+    }
+}
+
+static void show_overview(struct cli *s)
+{
+    (void)fputs("Usage: ringkeep COMMAND [arguments] [options]\n", s->out);
+    for (size_t n = 0; help_topic_at(n) != NULL; n++) {
+        put_heading(s, help_topic_at(n));
+        put_entry(s, help_topic_at(n)->words, TOPIC_INDENT, help_topic_at(n)->text);
+    }
+    (void)fputs("\nMore: ringkeep help keyring, help key generate, help options, help all\n",
+                s->out);
+}
+
+static void list_group(struct cli *s, const char *group, line_may_cb may, const void *arg)
+{
+    char text[TEXT] = "";
+    size_t n = 0;
+    for (const struct cli_command *v; (v = help_next_command(group, &n)) != NULL;) {
+        const char *second = strchr(v->name, ' ');
+        const size_t used = strlen(text);
+        if (may == NULL || may(arg, v->name)) {
+            (void)snprintf(text + used, sizeof(text) - used, "%s%s", used == 0 ? "" : ", ",
+                           second == NULL ? v->help : second + 1);
+        }
+    }
+    if (text[0] != '\0') {
+        put_entry(s, group, LIST_INDENT, text);
+    }
+}
+
+void help_list(struct cli *s, line_may_cb may, const void *arg)
+{
+    char group[LIMIT_NAME];
+    for (size_t n = 0; help_topic_at(n) != NULL; n++) {
+        for (const char *list = help_topic_at(n)->words; help_next_item(&list, group);) {
+            list_group(s, group, may, arg);
+        }
+    }
+}
+
+static void show_common_options(struct cli *s)
+{
+    (void)fputs("Options of every command:\n", s->out);
+    for (size_t n = 0; option_at(n) != NULL; n++) {
+        struct help_option o;
+        if (option_at(n)->common) {
+            help_option_of(option_at(n), &o);
+            put_entry(s, o.usage, COMMAND_INDENT, o.text);
+        }
+    }
+    (void)fputc('\n', s->out);
+    output_wrapped(s->out, 0, 0, help_passwords);
+    (void)fputs("\nExit codes:\n", s->out);
+    for (size_t n = 0; help_exit_at(n) != NULL; n++) {
+        (void)fprintf(s->out, "  %-4d%s\n", help_exit_at(n)->code, help_exit_at(n)->text);
+    }
+}
+
+static void show_group(struct cli *s, const char *group)
+{
+    const char *example = "";
+    size_t n = 0;
+    (void)fprintf(s->out, "Usage: ringkeep %s COMMAND [arguments] [options]\n\nCommands:\n", group);
+    for (const struct cli_command *v; (v = help_next_command(group, &n)) != NULL;) {
+        put_entry(s, v->name + strlen(group) + 1, TOPIC_INDENT - 2, v->help);
+        example = example[0] == '\0' ? v->example : example;
+    }
+    (void)fprintf(s->out,
+                  "\nExample:\n  ringkeep %s\n\nFor arguments and options: ringkeep help %s "
+                  "COMMAND\n",
+                  example, group);
+}
+
+/* Continues a long example as a shell would, before an option. */
+static void put_example(struct cli *s, const char *example)
+{
+    size_t column = (size_t)fprintf(s->out, "\nExample:\n  ringkeep ") - strlen("\nExample:\n");
+    while (column + strlen(example) > OUTPUT_WIDTH) {
+        const char *end = NULL;
+        for (const char *at = example; (at = strstr(at + 1, " --")) != NULL;) {
+            end = end == NULL || column + (size_t)(at - example) + 2 <= OUTPUT_WIDTH ? at : end;
+        }
+        if (end == NULL) {
+            break;
+        }
+        (void)fprintf(s->out, "%.*s \\\n      ", (int)(end - example), example);
+        example = end + 1;
+        column = 6;
+    }
+    (void)fprintf(s->out, "%s\n", example);
+}
+
+static void show_command(struct cli *s, const struct cli_command *v)
+{
+    struct help_option option[HELP_OPTIONS];
+    char text[TEXT];
+    const char *arguments = help_arguments(v);
+    const size_t count = help_options(v, option);
+    (void)fprintf(s->out, "Usage: ringkeep %s%s%s [options]\n\n", v->name,
+                  arguments[0] == '\0' ? "" : " ", arguments);
+    (void)snprintf(text, sizeof(text), "%s.",
+                   v->help[0] == '\0' ? "Other commands send this request internally" : v->help);
+    output_wrapped(s->out, 0, 0, text);
+    for (unsigned passwords = 0; passwords < 2; passwords++) {
+        const char *heading = passwords ? "\nPasswords (prompted if omitted):\n" : "\nOptions:\n";
+        for (size_t i = 0; i < count; i++) {
+            if (option[i].password == (passwords == 1)) {
+                (void)fputs(heading, s->out);
+                put_entry(s, option[i].usage, COMMAND_INDENT, option[i].text);
+                heading = "";
+            }
+        }
+    }
+    if (v->example[0] != '\0') {
+        put_example(s, v->example);
+    }
+    (void)fputs("\nFor common options and exit codes: ringkeep help options\n", s->out);
+}
+
+bool help_is_page(const char *word)
+{
+    return strcmp(word, "all") == 0 || strcmp(word, "options") == 0;
+}
+
+enum err cli_help(struct cli *s)
+{
+    size_t used = 0, n = 0;
+    const struct cli_command *v = s->command->run != cli_help
+                                      ? s->command /* COMMAND --help */
+                                      : command_find(s->argument, s->argument_count, &used);
+    const char *word = s->argument_count == 1 ? s->argument[0] : "";
+    if (v != NULL) {
+        show_command(s, v);
+    } else if (s->argument_count == 0) {
+        show_overview(s);
+    } else if (strcmp(word, "all") == 0) {
+        help_list(s, NULL, NULL);
+    } else if (strcmp(word, "options") == 0) {
+        show_common_options(s);
+    } else if (strchr(word, ' ') == NULL && help_next_command(word, &n) != NULL) {
+        show_group(s, word);
+    } else {
+        return options_unknown(s, s->argument, s->argument_count);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Describes commands for `help`, the shell, the manual page, the completion and the reference, so
+ * that all of them say the same. */
+#ifndef RINGKEEP_CLIENT_CLI_HELP_H
+#define RINGKEEP_CLIENT_CLI_HELP_H
+
+#include "client/cli/line.h"
+
+/* -- the tables (help_table.c) --------------------------------------------------------------- */
+struct help_topic {
+    const char *heading, *words, *text; /* see help.def */
+};
+struct help_exit {
+    int code;
+    const char *text;
+};
+/* Row n, or NULL past the end. */
+const struct help_topic *help_topic_at(size_t n);
+const struct help_exit *help_exit_at(size_t n);
+/* Copies the next item of a list in help.def and advances *list. False at the end. */
+bool help_next_item(const char **list, char out[LIMIT_NAME]);
+
+/* Iterates over the commands that users can type and that start with this word, or over all of them
+ * if it is NULL. *n starts at 0. Returns NULL at the end. */
+const struct cli_command *help_next_command(const char *group, size_t *n);
+/* The command's arguments as users see them. */
+const char *help_arguments(const struct cli_command *v);
+
+#define HELP_OPTIONS 32u
+#define HELP_USAGE 64u
+struct help_option {
+    char name[HELP_USAGE];  /* "out" */
+    char usage[HELP_USAGE]; /* "--out FILE" */
+    char text[256];
+    bool specific; /* the text is this command's, not that of options.def */
+    bool password;
+};
+/* The command's own options, then its passwords. Returns their number. */
+size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPTIONS]);
+/* An option as options.def describes it. */
+void help_option_of(const struct option_row *row, struct help_option *out);
+/* How passwords are given; a paragraph. */
+extern const char help_passwords[];
+
+/* -- on the screen (help.c) ------------------------------------------------------------------ */
+/* Lists by topic the names of all commands that `may` allows; NULL allows all. */
+void help_list(struct cli *s, line_may_cb may, const void *arg);
+/* Whether `help WORD` is a page that is not about a command. */
+bool help_is_page(const char *word);
+
+/* -- typing mistakes (suggest.c) ------------------------------------------------------------- */
+/* The number of edits between the two words, or SUGGEST_FAR if `typed` is not a likely mistake
+ * for `name`. The start of a name counts as one edit. */
+#define SUGGEST_FAR 100u
+unsigned suggest_distance(const char *typed, const char *name);
+/* The command or group, of those that `may` allows, that the words probably mean. */
+bool suggest_command(
+    const char *const *words, size_t count, line_may_cb may, const void *arg, char out[LIMIT_NAME]);
+
+/* -- documents (manual_*.c) ------------------------------------------------------------------ */
+enum err manual_completion(struct cli *s) MUST_USE;
+enum err manual_reference(struct cli *s) MUST_USE;
+
+#endif

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Combines help.def with the tables of commands and options; see help.h. */
+#include <ctype.h>
+#include <string.h>
+
+#include "client/cli/help.h"
+#include "client/cli/internal.h"
+
+#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+
+static const struct help_topic topics[] = {
+#define TOPIC(heading, words, text) { heading, words, text },
+#include "client/cli/help.def"
+};
+
+static const struct help_exit exits[] = {
+#define EXIT(code, text) { code, text },
+#include "client/cli/help.def"
+};
+
+static const struct {
+    const char *command, *arguments;
+} shown_arguments[] = {
+#define ARGUMENTS(command, arguments) { command, arguments },
+#include "client/cli/help.def"
+};
+
+static const struct meaning {
+    const char *commands, *option, *help;
+} meanings[] = {
+#define MEANS(commands, option, help) { commands, option, help },
+#include "client/cli/help.def"
+};
+
+const char help_passwords[] =
+    "Passwords are never given on the command line. An option that ends in pin-file names a file "
+    "that other users cannot read (mode 0600); the same option with pin-fd names a file "
+    "descriptor. Without either, ringkeep prompts on the terminal.";
+
+const struct help_topic *help_topic_at(size_t n)
+{
+    return n < COUNT(topics) ? &topics[n] : NULL;
+}
+
+const struct help_exit *help_exit_at(size_t n)
+{
+    return n < COUNT(exits) ? &exits[n] : NULL;
+}
+
+bool help_next_item(const char **list, char out[LIMIT_NAME])
+{
+    const size_t size = strcspn(*list, ",");
+    (void)snprintf(out, LIMIT_NAME, "%.*s", (int)size, *list);
+    *list += size + strspn(*list + size, ", ");
+    return size > 0;
+}
+
+/* -- commands -------------------------------------------------------------------------------- */
+
+/* Whether `group` is the command's name or its first word. */
+static bool is_in_group(const struct cli_command *v, const char *group)
+{
+    const size_t size = strlen(group);
+    return strncmp(v->name, group, size) == 0 && (v->name[size] == '\0' || v->name[size] == ' ');
+}
+
+const struct cli_command *help_next_command(const char *group, size_t *n)
+{
+    for (; command_at(*n) != NULL; (*n)++) {
+        const struct cli_command *v = command_at(*n);
+        bool shown = v->help[0] != '\0' && (group == NULL || is_in_group(v, group));
+        for (size_t i = 0; i < *n && shown; i++) { /* a local command hides its row in admin.def */
+            shown = strcmp(command_at(i)->name, v->name) != 0;
+        }
+        if (shown) {
+            (*n)++;
+            return v;
+        }
+    }
+    return NULL;
+}
+
+const char *help_arguments(const struct cli_command *v)
+{
+    for (size_t i = 0; i < COUNT(shown_arguments); i++) {
+        if (strcmp(shown_arguments[i].command, v->name) == 0) {
+            return shown_arguments[i].arguments;
+        }
+    }
+    return v->arguments;
+}
+
+/* -- options --------------------------------------------------------------------------------- */
+
+/* `help` is "VALUE  text", or only the text for a flag. */
+static void describe(const char *name, const char *help, struct help_option *out)
+{
+    const char *gap = strstr(help, "  ");
+    *out = (struct help_option){ .password = strstr(name, "pin-file") != NULL };
+    (void)snprintf(out->name, sizeof(out->name), "%s", name);
+    (void)snprintf(out->usage, sizeof(out->usage), "--%s%s%.*s", name, gap == NULL ? "" : " ",
+                   gap == NULL ? 0 : (int)(gap - help), help);
+    (void)snprintf(out->text, sizeof(out->text), "%s", gap == NULL ? help : gap + 2);
+    out->text[0] = (char)toupper((unsigned char)out->text[0]);
+}
+
+void help_option_of(const struct option_row *row, struct help_option *out)
+{
+    describe(row->name, row->help, out);
+}
+
+static const struct meaning *find_meaning(const struct cli_command *v, const char *option)
+{
+    char group[LIMIT_NAME];
+    for (size_t i = 0; i < COUNT(meanings); i++) {
+        const char *list = strcmp(meanings[i].option, option) == 0 ? meanings[i].commands : "";
+        while (help_next_item(&list, group)) {
+            if (is_in_group(v, group)) {
+                return &meanings[i];
+            }
+        }
+    }
+    return NULL;
+}
+
+struct listing {
+    const struct cli_command *command;
+    struct help_option *option;
+    size_t count;
+};
+
+/* Adds the option with the command's own text or else with `help`; if both are lacking, nothing. */
+static void add(struct listing *l, const char *name, const char *help)
+{
+    const struct meaning *m = find_meaning(l->command, name);
+    if ((m != NULL || help != NULL) && l->count < HELP_OPTIONS) {
+        describe(name, m != NULL ? m->help : help, &l->option[l->count]);
+        l->option[l->count++].specific = m != NULL;
+    }
+}
+
+static void add_passwords(struct listing *l)
+{
+    struct command_login login[CLI_LOGINS];
+    char name[HELP_USAGE], help[128];
+    size_t count = 0;
+    const char *fresh = NULL;
+    add(l, "pin-file", NULL);
+    if (command_logins(l->command, login, &count) != ERR_OK) {
+        count = 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)snprintf(name, sizeof(name), "%.16s-pin-file", login[i].purpose);
+        (void)snprintf(help, sizeof(help), "FILE  %s%s",
+                       login[i].set && login[i].role != 0 ? "New " : "", password_name(&login[i]));
+        add(l, name, help);
+        fresh = login[i].change ? "FILE  New password" : fresh;
+    }
+    add(l, "new-pin-file", fresh);
+    add(l, "file-pin-file", NULL);
+}
+
+size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPTIONS])
+{
+    struct listing l = { .command = v, .option = out };
+    for (size_t n = 0; option_at(n) != NULL; n++) {
+        const struct option_row *row = option_at(n);
+        if (option_is_own(v, row->name)) {
+            add(&l, row->name, row->help);
+        } else if (row->common) {
+            add(&l, row->name, NULL);
+        }
+    }
+    add_passwords(&l);
+    return l.count;
+}

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `help` in the command line and the shell, help.def, and the generated reference. */
+#include "client/cli/help.h"
+#include "tests/unit/client/cli/cli_member.h"
+
+TestSuite(help, .timeout = 120);
+
+static bool shows(const char *words)
+{
+    return strstr(out_text, words) != NULL;
+}
+
+/* Runs the line, and returns how many lines of at most 80 columns it printed. */
+static unsigned run_screen(const char *line)
+{
+    unsigned lines = 0;
+    cr_assert_eq(run(line), 0, "%s: %s", line, err_said);
+    for (const char *at = out_text; *at != '\0'; at += strcspn(at, "\n") + 1) {
+        cr_expect_leq(strcspn(at, "\n"), OUTPUT_WIDTH, "%s: %s", line, at);
+        lines++;
+    }
+    return lines;
+}
+
+Test(help, the_overview_is_one_screen_and_has_each_group_once)
+{
+    char group[LIMIT_NAME], line[128];
+    size_t commands = 0, listed = 0;
+    cr_expect_leq(run_screen("help"), 24);
+    (void)run_screen("help all");
+    (void)run_screen("help options");
+    for (size_t n = 0; help_next_command(NULL, &n) != NULL;) {
+        commands++;
+    }
+    for (size_t t = 0; help_topic_at(t) != NULL; t++) {
+        for (const char *list = help_topic_at(t)->words; help_next_item(&list, group);) {
+            (void)snprintf(line, sizeof line, "%s --help", group);
+            (void)run_screen(line);
+            for (size_t n = 0; help_next_command(group, &n) != NULL;) {
+                listed++;
+            }
+        }
+    }
+    cr_expect_eq(listed, commands, "each first word belongs in one TOPIC of help.def");
+}
+
+Test(help, a_command_shows_its_own_options_and_an_example)
+{
+    char line[128];
+    size_t n = 0;
+    for (const struct cli_command *v; (v = help_next_command(NULL, &n)) != NULL;) {
+        (void)snprintf(line, sizeof line, "help %s", v->name);
+        (void)run_screen(line);
+        cr_expect(shows("Example:"), "%s", v->name);
+    }
+    (void)run_screen("key generate --help");
+    cr_expect(shows("--type TYPE") && shows("--pin-file FILE") && !shows("--out"), "%s", out_text);
+    (void)run_screen("help sign");
+    cr_expect(shows("Write the signature here"), "%s", out_text);
+    (void)run_screen("help po password");
+    cr_expect(shows("--po-pin-file") && shows("--new-pin-file"), "%s", out_text);
+    (void)run_screen("help keyring");
+    cr_expect(shows("  undelete ") && !shows("batch"), "%s", out_text);
+}
+
+static void expect_option(const char *commands, const char *name)
+{
+    struct help_option option[HELP_OPTIONS];
+    char group[LIMIT_NAME];
+    while (help_next_item(&commands, group)) {
+        bool shown = false;
+        size_t n = 0;
+        for (const struct cli_command *v; (v = help_next_command(group, &n)) != NULL;) {
+            const size_t count = help_options(v, option);
+            cr_expect_lt(count, HELP_OPTIONS, "%s", v->name);
+            for (size_t i = 0; i < count; i++) {
+                shown = shown || strcmp(option[i].name, name) == 0;
+            }
+        }
+        cr_expect(shown, "'%s' has no option --%s", group, name);
+    }
+}
+
+static void expect_arguments(const char *command, const char *arguments)
+{
+    struct command_argument real[CLI_ARGUMENTS], shown[CLI_ARGUMENTS];
+    const struct cli_command *v = command_admin(command), as_shown = { .arguments = arguments };
+    size_t count = 0, shown_count = 0;
+    cr_assert_not_null(v, "%s", command);
+    cr_assert_eq(command_arguments(v, real, &count), ERR_OK);
+    cr_assert_eq(command_arguments(&as_shown, shown, &shown_count), ERR_OK);
+    cr_assert_eq(count, shown_count, "%s", command);
+    for (size_t i = 0; i < count; i++) {
+        cr_expect_eq(real[i].optional, shown[i].optional, "%s", command);
+    }
+}
+
+Test(help, the_table_names_only_what_exists)
+{
+#define MEANS(commands, option, help) expect_option(commands, option);
+#define ARGUMENTS(command, arguments) expect_arguments(command, arguments);
+#include "client/cli/help.def"
+    for (unsigned e = 0; e < ERR_COUNT; e++) {
+        size_t n = 0;
+        while (help_exit_at(n) != NULL && help_exit_at(n)->code != cli_exit_code((enum err)e)) {
+            n++;
+        }
+        cr_expect_not_null(help_exit_at(n), "exit code of error %u", e);
+    }
+}
+
+Test(help, the_reference_is_current_and_short)
+{
+    static char kept[sizeof out_text];
+    unsigned words = 0;
+    FILE *page = fopen("docs/reference/cli.md", "r");
+    cr_assert_not_null(page);
+    read_back(page, kept, sizeof kept);
+    cr_assert_eq(run("manual cli"), 0);
+    cr_expect_eq(strcmp(out_text, kept), 0, "build/dev/ringkeep manual cli >docs/reference/cli.md");
+    for (char *rest = NULL, *w = strtok_r(kept, " \n", &rest); w;
+         w = strtok_r(NULL, " \n", &rest)) {
+        words++;
+    }
+    cr_expect_leq(words, 4000);
+}
+
+/* whoami, for an account that may use only `member list`. */
+static void answer_rights(const Ringkeep__AdminRequest *request, struct reply *r)
+{
+    cr_expect_str_eq(request->command, "whoami");
+    say(r, "account", "alice", 0);
+    ringkeep__admin_row__init(&r->row[0]);
+    put(&r->cell[0][0], "may", "member list", 0);
+    r->cells[0][0] = &r->cell[0][0];
+    r->row[0].fields = r->cells[0];
+    r->row[0].n_fields = 1;
+    r->rows[r->m.n_rows++] = &r->row[0];
+}
+
+static int run_confined(const char *line)
+{
+    struct cli s = { .out = tmpfile(), .err = tmpfile(), .confined = true, .line = line };
+    s.options.socket = member.path;
+    cr_assert_eq(cli_shell(&s), ERR_OK);
+    read_back(s.out, out_text, sizeof out_text);
+    read_back(s.err, err_said, sizeof err_said);
+    return s.code;
+}
+
+Test(help, the_shell_lists_and_suggests_only_what_the_account_may_use)
+{
+    open_member(answer_rights);
+    cr_expect_eq(run_confined("help"), 0);
+    cr_expect(shows("  member    list\n") && !shows("keyring"), "%s", out_text);
+    cr_expect_eq(run_confined("mem --help"), 0, "%s", err_said);
+    cr_expect(shows("Usage: ringkeep member COMMAND"), "%s", out_text);
+    cr_expect_eq(run_confined("help options"), 0, "%s", err_said);
+    cr_expect_eq(run_confined("member lsit"), 2);
+    cr_expect_not_null(strstr(err_said, "; did you mean 'member list'?"), "%s", err_said);
+    cr_expect_eq(run_confined("keyring lsit"), 2);
+    cr_expect_null(strstr(err_said, "did you mean"), "%s", err_said);
+    close_member();
+}
