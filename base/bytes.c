@@ -30,11 +30,11 @@
 #define BLOCK_MAGIC 0x52696e67u
 #define CLASS_MAPPED 0xffffu
 
-/* Stands before the bytes of every secret; 16 bytes keep their alignment. */
+/* Precedes the bytes of every secret. Its size of 16 preserves their alignment. */
 struct head {
     uint32_t magic;
     uint32_t class_index;
-    uint64_t total; /* bytes of the block with its head */
+    uint64_t total; /* size of the block, including this header */
 };
 
 _Static_assert(sizeof(struct head) == 16, "the head keeps 16-byte alignment");
@@ -71,7 +71,7 @@ enum err buf_reserve(struct buf *b, size_t more, size_t limit, uint8_t **out)
         while (capacity < need) {
             capacity = capacity > SIZE_MAX / 2 ? need : capacity * 2;
         }
-        /* Not realloc: what the old place held is wiped. */
+        /* Avoids realloc, so that the old memory can be wiped. */
         uint8_t *data = malloc(capacity);
         if (data == NULL) {
             return ERR_NOMEM;
@@ -177,7 +177,7 @@ struct free_block {
 static pthread_mutex_t pool_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct free_block *pool_free[BLOCK_CLASSES];
 
-/* Zeroed pages outside core dumps, locked if the process may. */
+/* Maps zeroed pages that are excluded from core dumps, and locks them if permitted. */
 static void *map_pages(size_t size)
 {
     void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -223,7 +223,7 @@ static struct head *take_pooled(uint32_t index)
     if (pool_free[index] != NULL || refill(index)) {
         struct free_block *f = pool_free[index];
         pool_free[index] = f->next;
-        f->next = NULL; /* the rest was wiped when it came back */
+        f->next = NULL; /* the rest was wiped when it was freed */
         h = (void *)f;
     }
     pthread_mutex_unlock(&pool_lock);
@@ -350,7 +350,7 @@ char *hex_from(struct bytes b, char *out)
     return out;
 }
 
-/* 0..15, or 16 for what is no digit. */
+/* Returns 0..15, or 16 if c is not a hex digit. */
 static uint8_t digit_value(char c)
 {
     if (c >= '0' && c <= '9') {

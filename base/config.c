@@ -47,7 +47,7 @@ __attribute__((format(printf, 2, 3))) static enum err refuse(struct reader *r,
     return ERR_CONFIG;
 }
 
-/* Where a value in quotes ends, else the text's beginning. */
+/* Returns the end of a leading quoted value, or else the start of the text. */
 static char *after_quotes(char *text)
 {
     char *value = text + strcspn(text, "=#");
@@ -60,7 +60,7 @@ static char *after_quotes(char *text)
     return end == NULL ? text : end + 1;
 }
 
-/* A comment begins at `#` where a line begins or after a blank. */
+/* `#` starts a comment at the beginning of a line or after a blank. */
 static void cut_comment(char *text)
 {
     for (char *at = after_quotes(text); *at != '\0'; at++) {
@@ -71,7 +71,7 @@ static void cut_comment(char *text)
     }
 }
 
-/* Whatever the case of its letters. */
+/* Case-insensitive. */
 static bool same_section(const char *row, const char *section)
 {
     return strcasecmp(row == NULL ? "" : row, section) == 0;

@@ -116,7 +116,7 @@ static void complete_now(void *impl, executor_done_cb done, void *arg)
     assert(done != NULL);
     struct item *i = new_item(NULL, done, arg);
     if (i == NULL) {
-        abort(); /* the owner waits for this completion for ever */
+        abort(); /* otherwise the owner would wait for this completion forever */
     }
     mailbox_put(&x->finished, &i->message);
 }
@@ -210,7 +210,7 @@ void executor_thread_close(struct executor_thread *x)
     mailbox_close(&x->finished, on_closed, x);
 }
 
-/* -- the executor that is none: a job runs in the caller, at once ----------------------------- */
+/* -- the inline executor: a job runs immediately, in the caller ------------------------ */
 
 static enum err post_inline(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
 {

@@ -16,17 +16,16 @@
 struct fair_queue_client {
     struct fair_queue_client *chain;
     uint64_t share;
-    uint64_t served_ns; /* the sum */
-    uint64_t slow_turn; /* when it last had a key made that takes long */
+    uint64_t served_ns; /* total cost served */
+    uint64_t slow_turn; /* when it last had a slow key generated */
     struct fair_queue_call *first[FAIR_QUEUE_KINDS], **last[FAIR_QUEUE_KINDS];
-    size_t place[FAIR_QUEUE_KINDS]; /* in the heap, from 1; 0: nothing of that kind waits */
+    size_t place[FAIR_QUEUE_KINDS]; /* heap position, from 1; 0: no such call waits */
     unsigned waiting, slow_waiting, working;
     bool lately; /* it had a call since the last sweep */
 };
 
 struct heap {
-    struct fair_queue_client *
-        *at; /* [0] is the first; `capacity` of struct turns has room for all */
+    struct fair_queue_client **at; /* [0] is first; the queue's `capacity` covers all clients */
     size_t count;
 };
 
@@ -37,8 +36,8 @@ struct fair_queue {
     size_t clients, capacity;
     bool own;                 /* one of them is the member itself */
     unsigned waiting;         /* calls */
-    unsigned busy, slow_busy; /* others' clients that wait, and for a key that takes long */
-    uint64_t now_ns;          /* the sum of who was served last */
+    unsigned busy, slow_busy; /* clients with waiting calls, and with slow ones */
+    uint64_t now_ns;          /* total of the client that was served last */
     uint64_t slow_turn;
 };
 
@@ -112,7 +111,7 @@ static void heap_remove(struct fair_queue *t,
     }
 }
 
-/* What orders the client has changed. */
+/* Restores the heap order after the client's priority has changed. */
 static void replace(struct fair_queue *t, struct fair_queue_client *c)
 {
     for (unsigned kind = 0; kind < FAIR_QUEUE_KINDS; kind++) {
@@ -134,7 +133,7 @@ static struct fair_queue_client **find(struct fair_queue *t, uint64_t share)
     return at;
 }
 
-/* Afterwards a heap never wants memory. */
+/* Grows the heaps in advance, so that inserting never allocates. */
 static enum err make_space(struct fair_queue *t)
 {
     if (t->clients < t->capacity) {
@@ -235,7 +234,7 @@ void fair_queue_close(struct fair_queue *t)
     free(t);
 }
 
-/* One client alone may have all that wait, each of n as much as an n-th. */
+/* A single client may fill the queue. Each of n waiting clients may fill 1/n of it. */
 static bool has_its_share(const struct fair_queue *t,
                           const struct fair_queue_client *c,
                           enum fair_queue_kind kind)
@@ -257,7 +256,7 @@ static void note_wait(struct fair_queue *t, struct fair_queue_client *c, enum fa
     }
 }
 
-/* One of this kind, which was its client's first or ran out of time, waits no more. */
+/* Accounts for a call of this kind that left the queue, because it started or timed out. */
 static void end_wait(struct fair_queue *t, struct fair_queue_client *c, enum fair_queue_kind kind)
 {
     if (c->first[kind] == NULL) {

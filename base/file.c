@@ -78,7 +78,7 @@ enum err file_sync_name(const char *path)
 
 static enum err write_fresh(const char *path, struct bytes data, mode_t mode)
 {
-    (void)unlink(path); /* of a run that ended half way */
+    (void)unlink(path); /* left over from an interrupted run */
     FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode);
     if (fd < 0 || fchmod(fd, mode) != 0) {
         return ERR_IO;

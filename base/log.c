@@ -24,7 +24,7 @@ static _Atomic enum log_level log_threshold = LOG_LEVEL_INFO;
 static bool log_json;
 static bool log_journal; /* standard error is systemd's journal */
 
-/* A line that grows and is cut at its end, with room for `"}` and newline. */
+/* A line under construction. It is truncated if too long, leaving space for `"}` and a newline. */
 struct line {
     char text[LINE_SIZE];
     size_t size;
@@ -110,8 +110,8 @@ static void put_member(struct line *l, const char *name, const char *value)
     put_raw(l, "\"");
 }
 
-/* Ends the line and writes it; callers come back with their errno. The cut
- * comes where a value is being written, so a quote closes it. */
+/* Terminates and writes the line, and preserves errno. Truncation happens inside a value, so a
+ * quote closes it. */
 static void emit(struct line *l, bool in_value)
 {
     if (l->full) {
@@ -137,8 +137,7 @@ static void emit(struct line *l, bool in_value)
     }
 }
 
-/* systemd says in JOURNAL_STREAM which file its journal is, since a program may have been given
- * another one. */
+/* JOURNAL_STREAM identifies the journal's file, since stderr may have been redirected elsewhere. */
 static bool is_journal(void)
 {
     const char *stream = getenv("JOURNAL_STREAM");

@@ -8,7 +8,7 @@
 
 #include "base/syserr.h"
 
-/* One at a time: a letter may lead to mailbox_empty and the close. */
+/* Takes one message at a time, because a message may call mailbox_empty and close the mailbox. */
 static struct message *take(struct mailbox *m)
 {
     pthread_mutex_lock(&m->lock);
@@ -32,7 +32,8 @@ static unsigned count(struct mailbox *m)
     return n;
 }
 
-/* What comes meanwhile waits for the next turn: others of the loop have theirs between. */
+/* Messages that arrive meanwhile wait for the next loop iteration, so that other handlers can
+ * run. */
 static void on_async(uv_async_t *async)
 {
     struct mailbox *m = async->data;

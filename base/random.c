@@ -14,7 +14,7 @@ static void fill_system(void *impl, void *out, size_t size)
     while (size > 0) {
         const ssize_t got = getrandom(at, size, 0);
         if (got < 0 && errno != EINTR) {
-            abort(); /* a kernel without getrandom: nothing may go on */
+            abort(); /* no getrandom: continuing would be unsafe */
         }
         if (got > 0) {
             at += got;

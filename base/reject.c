@@ -8,7 +8,7 @@
  * preallocated, because it is needed when memory has run out. */
 struct turn_away {
     uv_stream_t *listener; /* NULL: closed */
-    bool closing, another; /* another: came while the place was taken */
+    bool closing, another; /* another: arrived while the handle was in use */
     union {
         uv_handle_t handle;
         uv_stream_t stream;
@@ -49,7 +49,7 @@ void turn_away(struct turn_away *t)
     }
     const int bad = t->listener->type == UV_TCP ? uv_tcp_init(loop, &t->io.tcp)
                                                 : uv_pipe_init(loop, &t->io.pipe, 0);
-    if (bad == 0) { /* always: these two ask for nothing */
+    if (bad == 0) { /* always true: neither call allocates */
         t->closing = true;
         t->io.handle.data = t;
         (void)uv_accept(t->listener, &t->io.stream);

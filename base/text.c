@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-/* By the first four bytes. The first that fits counts: UTF-32's mark begins with that of UTF-16. */
+/* The encoding is detected from the first four bytes. The first match wins, since UTF-32's byte
+ * order mark begins with UTF-16's. */
 enum encoding { UTF8, UTF16_LE, UTF16_BE, UTF32 };
 static const struct {
     uint8_t head[4], mask[4];
@@ -16,14 +17,14 @@ static const struct {
     { { 0xff, 0xfe }, { 0xff, 0xff }, 2, UTF16_LE },
     { { 0xfe, 0xff }, { 0xff, 0xff }, 2, UTF16_BE },
     { { 0xef, 0xbb, 0xbf }, { 0xff, 0xff, 0xff }, 3, UTF8 },
-    /* Without a mark: ASCII at the beginning, each with a zero beside it. */
+    /* Without a mark: the text starts with ASCII characters, each next to a zero byte. */
     { { 0, 0, 0, 0 }, { 0x80, 0xff, 0x80, 0xff }, 0, UTF16_LE },
     { { 0, 0, 0, 0 }, { 0xff, 0x80, 0xff, 0x80 }, 0, UTF16_BE },
 };
 
 static enum encoding find_encoding(const struct buf *text, size_t *mark)
 {
-    uint8_t first[4] = { 1, 1, 1, 1 }; /* what a short file lacks is no zero */
+    uint8_t first[4] = { 1, 1, 1, 1 }; /* missing bytes must not read as zero */
     const size_t size = text->size < sizeof(first) ? text->size : sizeof(first);
     if (size > 0) {
         memcpy(first, text->data, size);
@@ -42,7 +43,7 @@ static enum encoding find_encoding(const struct buf *text, size_t *mark)
     return UTF8;
 }
 
-/* Bytes of it, in out. */
+/* Encodes c and returns the number of bytes written. */
 static size_t put_utf8(uint32_t c, uint8_t out[4])
 {
     static const uint8_t lead[] = { 0, 0, 0xc0, 0xe0, 0xf0 };
@@ -58,7 +59,7 @@ static uint32_t unit_at(const uint8_t *at, bool big)
     return (uint32_t)(big ? at[0] << 8 | at[1] : at[1] << 8 | at[0]);
 }
 
-/* The next character of what has at least two bytes; 0 and false: no such text. */
+/* Decodes the next character from at least two bytes. Returns false for invalid UTF-16. */
 static bool next_utf16(struct bytes *rest, bool big, uint32_t *out)
 {
     const uint32_t first = unit_at(rest->data, big);
@@ -95,7 +96,7 @@ static enum err from_utf16(struct buf *text, size_t mark, bool big, size_t limit
     return ERR_OK;
 }
 
-/* \r goes where \n follows; alone it ends lines in a file that has no \n. */
+/* Removes \r before \n. A lone \r ends a line only in a file that has no \n. */
 static void turn_line_ends(struct buf *text)
 {
     const bool old_mac = text->size > 0 && memchr(text->data, '\n', text->size) == NULL;
@@ -134,7 +135,7 @@ enum err text_clean(struct buf *text, size_t limit, const char **why)
     return ERR_OK;
 }
 
-/* -- pieces of a line -------------------------------------------------------------------- */
+/* -- parts of a line ------------------------------------------------------------------- */
 
 char *text_trim(char *text)
 {

@@ -78,7 +78,7 @@ static bool take_string(struct bytes *blob, struct bytes *out)
     return true;
 }
 
-/* It says its type itself, and is made of strings to its end, two at least. */
+/* Checks that the blob names its own type and consists entirely of at least two strings. */
 static bool is_blob(struct bytes blob, struct bytes type)
 {
     struct bytes part = { 0 };

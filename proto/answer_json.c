@@ -26,7 +26,7 @@ static json_t *of_hex(struct bytes b)
     return out;
 }
 
-/* Of a core's policies those of the core, of a keyring's those of a keyring: `name` says which. */
+/* `name` selects whether the values are a core's or a keyring's policies. */
 static json_t *of_values(const char *name, struct bytes b)
 {
     struct policy_set set;
@@ -78,7 +78,7 @@ static json_t *of_data(const struct answer_name *name, struct bytes b)
 
 /* -- fields --------------------------------------------------------------------------------- */
 
-/* What the list says of it. Bytes that it does not know are shown in digits. */
+/* Looks up a field in the list. An unknown bytes field is shown in hex. */
 static struct answer_name name_of(const char *list, const char *name)
 {
     struct answer_name out;
@@ -102,7 +102,7 @@ static json_t *of_field(const char *list, const Ringkeep__AdminField *f)
     return f->text == NULL ? json_null() : json_string(f->text);
 }
 
-/* Takes value over. What is no UTF-8 becomes "?". */
+/* Takes ownership of value. Invalid UTF-8 becomes "?". */
 static void put(json_t *object, const char *name, json_t *value)
 {
     if (json_object_set_new(object, name, value) != 0) {
@@ -232,7 +232,7 @@ json_t *answer_json_failure(enum err e, const char *text)
 void answer_sentence(enum err e, const char *advice, char *out, size_t size)
 {
     const char *more = advice == NULL ? "" : advice;
-    const bool whole = strstr(more, err_text(e)) != NULL; /* says the error itself */
+    const bool whole = strstr(more, err_text(e)) != NULL; /* the advice already names the error */
     (void)snprintf(out, size, "%s%s%s", whole ? "" : err_text(e),
                    whole || more[0] == '\0' ? "" : "; ", more);
 }

@@ -79,7 +79,7 @@ enum err core_role_decode(struct bytes b, struct core_role *out)
     return ERR_OK;
 }
 
-/* Position + 1 by verb number; 0: no such verb. */
+/* Maps an operation's number to its row's position + 1, or 0 if there is none. */
 static const uint8_t row_of[CORE_COMMAND_NUMBERS] = {
 #define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
     [number] = ROW_##name + 1,
@@ -172,7 +172,7 @@ void core_reply_encode(const struct core_reply *r, uint8_t *out)
     put_sections(r->section, out + CORE_REPLY_HEAD);
 }
 
-/* Lays the sections over what follows the head; false when they do not fill it. */
+/* Points the sections into the body. Returns false unless they fill it exactly. */
 static bool get_sections(struct bytes body, const uint8_t *sizes, struct bytes *section)
 {
     size_t left = body.size;

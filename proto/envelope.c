@@ -8,7 +8,7 @@
 
 #include "base/crypt/digest.h"
 
-#define PIN_PLAIN 545u /* verb, len, new_len, PIN 255, new PIN 255, ts 32 */
+#define PIN_PLAIN 545u /* command, len, new_len, PIN 255, new PIN 255, ts 32 */
 #define AT_PIN 3u
 #define AT_NEW_PIN (AT_PIN + LIMIT_PASSWORD)
 #define AT_TS (AT_NEW_PIN + LIMIT_PASSWORD)
@@ -106,7 +106,7 @@ void envelope_pin_wipe(struct envelope_pin *p)
     bytes_wipe(p, sizeof(*p));
 }
 
-/* Which of the two PINs a verb has. */
+/* Checks that the command has the PINs that it needs. */
 static bool lengths_fit(unsigned command, size_t pin, size_t new_pin)
 {
     static const struct {

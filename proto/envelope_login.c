@@ -243,7 +243,7 @@ enum err envelope_successors_take(struct envelope_pinned *pinned,
 
 /* ---- The client's rules ---- */
 
-/* I: never a lower roster version; the pinned version only unchanged. */
+/* I must never have a lower membership version, and must be unchanged at the pinned version. */
 static enum err check_identities(const struct envelope_identities *pinned,
                                  const struct envelope_identities *i)
 {
@@ -269,8 +269,7 @@ static bool times_fit(const struct envelope_login_key *l, uint64_t now)
     return !ahead && !old;
 }
 
-/* A version is the time at which its key was made: one from further ahead would beat all keys that
- * come after it. */
+/* A version is its key's creation time. A version in the future would outrank all later keys. */
 static bool version_fits(const struct envelope_login_key *l)
 {
     return l->lk_version <= l->time || l->lk_version - l->time <= ENVELOPE_LOGIN_KEY_AHEAD_S;

@@ -9,8 +9,7 @@
 
 /* Commands of a keyring's PIN envelopes, which continue enum envelope_command. Release 1 uses
  * ENVELOPE_LOGIN for all three and lets the daemon say which is meant; the keyring policy
- * unnamed_passwords (57) controls
- * whether that is still accepted. */
+ * unnamed_passwords (57) controls whether that is still accepted. */
 enum envelope_purpose {
     ENVELOPE_ENTER = 4,     /* a login; pin */
     ENVELOPE_USE = 5,       /* one use of one key; pin, and the key's id as new_pin */

@@ -112,7 +112,7 @@ static bool address_fits(const char *text, size_t size)
     return port <= 65535;
 }
 
-/* Writes the addresses; 0 when one of them may not be. */
+/* Writes the addresses. Returns 0 if one is invalid. */
 static size_t encode_addresses(const struct envelope_token *t, uint8_t *out)
 {
     uint8_t *at = out;

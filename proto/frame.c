@@ -122,9 +122,9 @@ enum err message_pack(struct buf *out, const void *message, size_t limit)
 
 /* -- unpacking -------------------------------------------------------------- */
 
-/* Room for a message's structs beside a copy of its bytes. Most messages are a few
- * byte fields; one made of many tiny sub-messages needs a small multiple of its
- * payload, and gets it at the second try. */
+/* The arena holds a message's structs and a copy of its bytes. Most messages are a few byte fields.
+ * One with many tiny submessages needs a small multiple of its payload, which the second attempt
+ * provides. */
 static const size_t arena_factors[] = { 2, 24 };
 #define ARENA_SPARE 1024u
 #define ARENA_ALIGN 16u
@@ -265,7 +265,7 @@ static enum err unpack(const void *descriptor,
         const size_t room = payload.size * arena_factors[i] + ARENA_SPARE;
         e = unpack_into(descriptor, payload, hears, room, arena, out);
     }
-    /* What does not fit the larger one is no message of ours. */
+    /* A message that does not fit the larger arena cannot be valid. */
     return e == ERR_NOMEM ? ERR_MALFORMED : e;
 }
 

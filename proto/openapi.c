@@ -54,7 +54,7 @@ static json_t *of_type(enum answer_type type)
     }
 }
 
-/* A reference stands alone: in 3.0 nothing beside it counts. */
+/* In OpenAPI 3.0, the siblings of a $ref are ignored. */
 static json_t *of_name(const struct answer_name *n)
 {
     json_t *out = of_type(n->type);
@@ -127,7 +127,7 @@ static void add_property(json_t *schema, const struct answer_name *n)
     }
 }
 
-/* The passwords by their purposes, in the words of the table. */
+/* Adds the passwords, named by their purposes in admin.def. */
 static void add_logins(json_t *schema, const char *logins)
 {
     char purpose[LIMIT_NAME], text[256] = "passwords, sealed by 'ringkeep seal':";

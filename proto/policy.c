@@ -18,8 +18,8 @@ static const struct policy_row rows[] = {
 #undef NONE
 #define ROWS (sizeof rows / sizeof rows[0])
 
-/* A keyring's policy and the one of its core that bounds it. Both are on or off,
- * and off is the strict side, so that policy_bound can mask bits. */
+/* Pairs each keyring policy with the HSM policy that restricts it. Both are on/off, and off is the
+ * stricter value, so that policy_bound can mask bits. */
 static const struct {
     uint8_t keyring, hsm;
 } pairs[] = {
@@ -198,7 +198,8 @@ static enum err evaluate_one(enum policy_scope scope,
     return out->error;
 }
 
-/* Lengths of passwords belong together: the one that was changed is at fault. */
+/* The minimum and maximum password length must agree. The error goes to the one that was
+ * changed. */
 static enum err evaluate_lengths(struct policy_verdicts *v, const struct policy_set *after)
 {
     if (after->value[POLICY_PIN_MIN] <= after->value[POLICY_PIN_MAX]) {

@@ -15,7 +15,7 @@ struct bytes frames_rest(const struct frames *f)
     return f->at < all.size ? bytes_of(all.data + f->at, all.size - f->at) : (struct bytes){ 0 };
 }
 
-/* What was given out of `kept` makes place: once a piece, not once a frame. */
+/* Discards the consumed part of `kept`, once per chunk rather than once per frame. */
 static void forget(struct frames *f)
 {
     if (f->at > 0) {

@@ -30,7 +30,7 @@ struct job {
     uint64_t marker; /* everything up to here is in the store once this is done */
     bool commit;
     unsigned dirty; /* commands in the open transaction afterwards */
-    uint64_t stuck; /* not done: the command that met a damaged row, in this job or before */
+    uint64_t stuck; /* not applied: the command that hit a damaged row, now or earlier */
 };
 
 struct applier {
@@ -45,11 +45,11 @@ struct applier {
     uint64_t wanted;
     unsigned dirty; /* as of the last job */
     bool due;       /* the group commit's time is up */
-    bool longer;    /* it was, and many commands had come: it got more */
-    bool answers;   /* somebody waits for what the last command does: this member leads */
+    bool longer;    /* the deadline was extended because of heavy load */
+    bool answers;   /* a proposer awaits the last command: this member leads */
     bool flush;     /* the next job commits */
     bool running, kicking, stopped;
-    bool held;            /* until the adoption, or for good: a row is damaged */
+    bool held;            /* until an adoption, or permanently if a row is damaged */
     struct job job, last; /* the running one; the one of applier_stop */
     struct adoption {
         struct store_staged *staged; /* waits for its turn; NULL: none */
@@ -61,7 +61,7 @@ struct applier {
 
     struct visit {
         struct applier *applier;
-        applier_visit_cb work; /* NULL: none under way */
+        applier_visit_cb work; /* NULL: none in progress */
         void (*done)(void *arg);
         void *arg;
     } visit;
@@ -91,8 +91,8 @@ static void drop_open(struct applier *a)
     a->txn_size = 0;
 }
 
-/* The same would happen after each restart. Whether this state is to blame, and another's can take
- * its place, is for the owner to find out: the others have applied the command, or not. */
+/* A restart would fail the same way. The owner must find out whether this state is at fault and can
+ * be replaced, which depends on whether the other members applied the command. */
 static void get_stuck(struct applier *a, const struct item *i)
 {
     log_error("applier: %s at index %llu met a damaged row: this member applies nothing more until "
@@ -152,7 +152,7 @@ static void run(void *arg)
     if (j->stuck != 0) {
         return;
     }
-    /* The outcomes do not wait for the commit: after a crash the log is applied again, with the
+    /* Outcomes do not wait for the commit, because replaying the log after a crash produces the
      * same ones (docs/internals/replication.md 4). */
     if (j->items != NULL) {
         executor_complete(a->options.executor, on_applied, j);
@@ -211,8 +211,8 @@ static void drop_items(struct item *i)
     }
 }
 
-/* What was applied since the last commit is gone from the store, and its copies from here: to go
- * on with the next command would leave a hole. */
+/* The commands since the last commit are gone from both the store and the queue, so continuing
+ * would leave a gap. */
 static void hold_for_good(struct applier *a, struct job *j)
 {
     const bool first = !a->held;
@@ -361,7 +361,7 @@ static bool is_due(const struct applier *a)
     return !a->held && (a->count > 0 || a->marker > a->posted || late || reader);
 }
 
-/* False: the executor's queue is full, later. */
+/* Returns false if the executor's queue is full; the caller retries later. */
 static bool begin_adoption(struct applier *a)
 {
     a->running = true;
@@ -529,7 +529,7 @@ void applier_stop(struct applier *a)
     a->stopped = true;
     (void)uv_timer_stop(&a->timer);
     if (a->held) {
-        return; /* what waits comes from the log again */
+        return; /* the queued commands will be replayed from the log */
     }
     fill(a, &a->last, a->count);
     a->last.commit = true;

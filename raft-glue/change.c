@@ -106,8 +106,8 @@ static enum err check_limits(const struct change *c, const struct raft *raft)
     if (c->kind == CHANGE_ASSIGN && c->role == RAFT_VOTER && voters_of(raft) >= LIMIT_VOTERS) {
         return ERR_FULL;
     }
-    /* A leader that is no voter would go on leading, and the last voter leaves
-     * nobody to elect. */
+    /* A leader that is demoted would keep leading, and without the last voter nobody could be
+     * elected. */
     if (c->kind == CHANGE_ASSIGN && c->id == raft->id && c->role != RAFT_VOTER) {
         return ERR_REFUSED;
     }
@@ -137,7 +137,7 @@ enum err change_begin(struct change *c, struct raft *raft)
     return error_of(rc);
 }
 
-/* True: the second half of an addition is under way. */
+/* Returns true if it started the second step of an addition. */
 static bool goes_on(struct change *c, struct raft *raft)
 {
     const struct raft_server *s = server_of(raft, c->id);

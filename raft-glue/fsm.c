@@ -46,7 +46,8 @@ static int snapshot(struct raft_fsm *fsm, struct raft_buffer **bufs, unsigned *c
     return snapshots_take(fsm->data, bufs, count);
 }
 
-/* At start, and after an install: the store is there already, or never. */
+/* Called at startup and after a snapshot install. The store must already have reached the
+ * snapshot. */
 static int restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 {
     struct replica *r = fsm->data;

@@ -6,7 +6,7 @@
 
 static void on_transfer(struct raft_transfer *req)
 {
-    (void)req; /* whether leadership went is seen in raft's own state */
+    (void)req; /* the result is read from libraft's state */
 }
 
 void handover_init(struct handover *h)
@@ -14,7 +14,7 @@ void handover_init(struct handover *h)
     *h = (struct handover){ 0 };
 }
 
-/* Its place in the configuration, or its end. */
+/* Returns the server's position in the configuration, or its length if absent. */
 static unsigned place_of(const struct raft *raft, uint64_t id)
 {
     unsigned i = 0;
@@ -59,7 +59,7 @@ static void finish(struct handover *h, enum err e, uint64_t index)
     h->cb(h->arg, e, index);
 }
 
-/* A target that has all of our log on its disk; 0: none yet. */
+/* Returns a target that has our entire log on disk, or 0 if none has yet. */
 static uint64_t level_target(const struct handover *h, const struct raft *raft, uint64_t last)
 {
     for (unsigned i = 0; i < h->targets; i++) {

@@ -116,7 +116,7 @@ static bool index_is_right(unsigned type, struct bytes data, uint64_t index)
            (type == RAFT_BARRIER && data.size == 8 && get_u64(data.data) == index);
 }
 
-/* Bytes of the batch at `at`; 0: there is none, or what is there is no batch. */
+/* Returns the size of the batch at `at`, or 0 if there is no valid batch. */
 static size_t batch_size(struct bytes file, size_t at, size_t *head)
 {
     const size_t left = file.size - at;
@@ -157,7 +157,7 @@ static bool is_empty_behind(struct bytes file, size_t at)
     return bytes_all_zero(part(file, at, file.size - at));
 }
 
-/* The end of what was read as batches: an open segment ends in zeros. */
+/* Checks what follows the last batch. An open segment ends in zeros. */
 static void check_end(struct reading *r, const struct segment *s, struct bytes file, size_t at)
 {
     if (at == file.size) {
@@ -178,7 +178,7 @@ static void check_segment(struct reading *r, const struct segment *s, struct byt
         if (!bytes_all_zero(file)) {
             complain(r->out, s->name, "no format, but content", 0);
         }
-        return; /* one that waits to be used */
+        return; /* a preallocated, unused segment */
     }
     if (file.size < 8 || get_u64(file.data) != FORMAT) {
         complain(r->out, s->name, "not a segment of format 1", 0);
@@ -232,7 +232,7 @@ static void check_snapshot(struct reading *r, const char *meta)
     unmap_file(data);
 }
 
-/* The newer of two; one may be torn, since they are written in turn. */
+/* Uses the newer of the two metadata files. One may be torn, since they are written alternately. */
 static void check_metadata(struct reading *r)
 {
     static const char *const names[] = { "metadata1", "metadata2" };
@@ -251,8 +251,7 @@ static void check_metadata(struct reading *r)
     }
 }
 
-/* -- the folder ---------------------------------------------------------------------------------
- */
+/* -- the directory --------------------------------------------------------------------- */
 
 static void take_file(struct reading *r, const char *name)
 {
@@ -288,7 +287,7 @@ static int by_place(const void *a, const void *b)
 static void check_segments(struct reading *r)
 {
     qsort(r->segment, r->count, sizeof(*r->segment), by_place);
-    /* Without a closed one the log begins at 1, or behind the snapshot. */
+    /* Without a closed segment, the log begins at 1 or after the snapshot. */
     r->next = r->out->snapshot == 0 ? 1 : r->out->snapshot + 1;
     for (unsigned i = 0; i < r->count; i++) {
         const struct segment *s = &r->segment[i];

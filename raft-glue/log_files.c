@@ -14,9 +14,9 @@
 #include "base/limits.h"
 
 #define ZEROS 65536u
-#define CHUNKS 16u /* of one write: each waits for the disk, and entries wait behind it */
+#define CHUNKS 16u /* per write: log entries queue behind each one */
 
-/* -- a file's beginning ----------------------------------------------------------------- */
+/* -- preallocation --------------------------------------------------------------------- */
 
 static int fill(int fd, off_t at, off_t end)
 {
@@ -37,7 +37,7 @@ static int fill(int fd, off_t at, off_t end)
     return 0;
 }
 
-/* Past the kernel's cache, as the entries will go. -EINVAL: not on this disk, or of this size. */
+/* Uses direct I/O, as the entries will. -EINVAL: not supported on this disk or for this size. */
 static int fill_directly(int fd, off_t at, off_t end)
 {
     const int flags = fcntl(fd, F_GETFL);
@@ -48,9 +48,9 @@ static int fill_directly(int fd, off_t at, off_t end)
     return fcntl(fd, F_SETFL, flags) == 0 ? filled : -errno;
 }
 
-/* libraft reserves room for each file before it is used. Blocks that were never written cannot be
- * written without waiting, and each entry would go through a thread of libuv's: so they are filled
- * here, before the file's turn comes. */
+/* libraft preallocates each file. A write to a block that was never written cannot be done without
+ * blocking, so each entry would go through a libuv thread. The blocks are therefore filled here,
+ * before the file is used. */
 int __wrap_UvOsFallocate(int fd, off_t offset, off_t size)
 {
     const int reserved = __real_UvOsFallocate(fd, offset, size);
@@ -58,11 +58,11 @@ int __wrap_UvOsFallocate(int fd, off_t offset, off_t size)
     return reserved == 0 && filled == -EINVAL ? fill(fd, offset, offset + size) : filled;
 }
 
-/* -- its checksums ------------------------------------------------------------------------- */
+/* -- checksums ------------------------------------------------------------------------- */
 
 #define STRIDE 8u
 
-/* libraft's sum of a byte with so many zeros behind it. */
+/* sums[n][b] is libraft's CRC of byte b followed by n zero bytes. */
 static uint32_t sums[STRIDE][256];
 static pthread_once_t sums_made = PTHREAD_ONCE_INIT;
 
@@ -76,8 +76,8 @@ static void make_sums(void)
     }
 }
 
-/* libraft waits for the sum of each byte before it looks at the next. A CRC is linear, so the sums
- * of eight can be looked up side by side. zlib's is another one: it takes the lowest bit first. */
+/* libraft computes its CRC one byte at a time. A CRC is linear, so eight bytes can be looked up in
+ * parallel. zlib's CRC cannot be used, since it takes the lowest bit first. */
 unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
 {
     const uint8_t *at = data;
@@ -90,7 +90,7 @@ unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
     return __real_byteCrc32(at, size, sum);
 }
 
-/* -- its end ----------------------------------------------------------------------------- */
+/* -- closing a file -------------------------------------------------------------------- */
 
 static atomic_uint ending;
 
@@ -101,8 +101,8 @@ static void *end_context(void *context)
     return NULL;
 }
 
-/* The kernel takes 20 to 40 ms to end a file's context of writes, though none is under way, and
- * libraft asks for it on the thread that also sends heartbeats. */
+/* The kernel takes 20 to 40 ms to destroy a file's AIO context, even an idle one, and libraft would
+ * wait for that on the thread that sends heartbeats. */
 int __wrap_UvOsIoDestroy(aio_context_t context)
 {
     pthread_t thread;

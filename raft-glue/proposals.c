@@ -53,8 +53,8 @@ enum err proposals_add(struct proposals *p, struct bytes command, replica_outcom
     return ERR_OK;
 }
 
-/* An append costs each member a write to its disk and two messages, however little is in it. So
- * what comes while one is on its way goes together behind it, unless that one takes long. */
+/* However small an append is, it costs each member a disk write and two messages. Proposals that
+ * arrive while one is in flight are therefore batched behind it, unless it takes too long. */
 bool proposals_ready(const struct proposals *p, uint64_t now_ms)
 {
     const bool gathers = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;
@@ -89,7 +89,7 @@ static void note_logged(struct proposals *p, unsigned n, uint64_t index, uint64_
 {
     for (unsigned i = 0; i < n; i++) {
         struct proposal *q = at(p, p->handed + p->logged + i);
-        q->payload = NULL; /* raft's now */
+        q->payload = NULL; /* now owned by libraft */
         q->index = index + i;
         q->term = term;
     }

@@ -68,9 +68,9 @@ static void step_reads(struct replica *r)
     const bool leads = check_leader(r) == ERR_OK;
     const bool settled = leads && change_is_free(&r->change, &r->raft);
     reads_step(reads, &r->raft, leads, settled, clock_mono_ms(r->options.clock));
-    /* Only where the turn can begin a round: libuv before 1.45 runs a timer of 0 ms that
-     * is started by its own callback again before it looks at any file, for ever. The end
-     * of a change is an event, and comes here. */
+    /* Request a turn only if it can start a round. libuv before 1.45 reruns a 0 ms timer that
+     * restarts itself without ever polling for I/O. The end of a membership change is an event,
+     * which leads back here. */
     if (reads->asking.count > 0 && reads->flying.count == 0 && settled) {
         ask_turn(r);
     }
@@ -121,7 +121,7 @@ static void follow_role(struct replica *r)
     }
 }
 
-/* Nothing of this leader's is under way. */
+/* Whether this leader has nothing in flight. */
 static bool is_idle(const struct replica *r)
 {
     const struct proposals *p = &r->proposals;
@@ -130,10 +130,9 @@ static bool is_idle(const struct replica *r)
            change_is_free(&r->change, &r->raft) && r->workarounds.appends == NULL;
 }
 
-/* Followers hear of a commit with the next entries, or with a heartbeat up to its whole period
- * later. They are told at once, and before the applier can answer anybody here: were this
- * member gone with its answer, a client that has seen the new index would wait at the others
- * until they have a leader. */
+/* Sends the commit index to the followers at once, before the applier can answer any client.
+ * Normally they learn it with the next entries or heartbeat. If this member died after answering, a
+ * client that had seen the new index would wait at the others until they elected a leader. */
 static void report_commit(struct replica *r)
 {
     if (r->raft.state == RAFT_LEADER && r->workarounds.leader_ready &&
@@ -223,21 +222,20 @@ static void on_outcome(void *arg, uint64_t index, const struct outcome *outcome)
     proposals_outcome(&r->proposals, index, outcome);
 }
 
-/* Whoever leads next gives the outcomes, also of what was applied here. */
+/* The next leader reports the outcomes, including those of commands that were applied here. */
 static void on_damage(void *arg, uint64_t index)
 {
     struct replica *r = arg;
     if (r->stopped) {
         return;
     }
-    r->stuck_index = index; /* first: who is told may ask again */
+    r->stuck_index = index; /* set first: a callback may propose again */
     proposals_lose(&r->proposals);
 }
 
-/* -- libraft's seams ---------------------------------------------------------------------- */
+/* -- hooks for libraft ----------------------------------------------------------------- */
 
-/* raft_uv's own is rand() without a seed: all members would draw the same election
- * timeouts. */
+/* raft_uv uses rand() without a seed, so all members would choose the same election timeouts. */
 static int generate(struct raft_io *io, int low, int high)
 {
     const struct workarounds *f = (const struct workarounds *)(const void *)io;
@@ -303,7 +301,7 @@ static enum err open_raft(struct replica *r)
     return ERR_OK;
 }
 
-/* -- the face ------------------------------------------------------------------------------- */
+/* -- the public interface -------------------------------------------------------------- */
 
 enum err replica_open(const struct replica_options *options, struct replica **out)
 {
@@ -451,8 +449,8 @@ static enum err check_quota(const struct replica *r, struct bytes command)
     return size < quota || !command_grows(command) ? ERR_OK : ERR_FULL;
 }
 
-/* Would every member know this command? The store is asked only where it is newer than
- * what was known of the cluster. */
+/* Checks that every member supports this command. The store is read only if the command is newer
+ * than the cached cluster version. */
 static enum err check_version(struct replica *r, uint32_t needed, struct bytes command)
 {
     STORE_VIEW_SCOPED *view = NULL;

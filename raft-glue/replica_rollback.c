@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "raft-glue/internal.h"
 
-/* A past that cannot be read protects nobody, but it is no reason not to serve. */
+/* Unreadable rollback detection state offers no protection, but is no reason to stop serving. */
 void replica_load_rollback(struct replica *r)
 {
     struct rollback *p = &r->workarounds.rollback;
@@ -29,7 +29,7 @@ void replica_keep_rollback(void *replica)
     keep(replica, true);
 }
 
-/* Rows of removed members make room. */
+/* Drops the rows of removed members to free space. */
 static void prune(struct replica *r)
 {
     struct rollback *p = &r->workarounds.rollback;

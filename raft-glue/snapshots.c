@@ -65,13 +65,14 @@ static unsigned count_fitting(const struct raft *raft, raft_index index, size_t 
     return n;
 }
 
-/* A snapshot is due though few entries were applied. */
+/* Whether the log's size makes a snapshot due, even if few entries were applied. */
 static bool is_heavy(const struct replica *r)
 {
     return r->snapshots.size.bytes > r->snapshots.log_bytes / 2;
 }
 
-/* Nobody's transfer may hold it any longer: the join is given up, writes go on. */
+/* Whether the log is too large for any transfer lease to hold it. The join then fails, and writes
+ * continue. */
 static bool is_too_heavy(const struct replica *r)
 {
     return r->snapshots.size.bytes > r->snapshots.log_bytes / 4 * 3;
@@ -82,7 +83,8 @@ bool snapshots_log_is_full(const struct replica *r)
     return r->snapshots.size.bytes > r->snapshots.log_bytes;
 }
 
-/* Entries that stay behind a snapshot: as configured, but a quarter of the bytes. */
+/* Sets how many entries are kept after a snapshot: as configured, but within a quarter of the size
+ * limit. */
 static void set_trailing(struct replica *r)
 {
     const struct snapshots *s = &r->snapshots;
@@ -153,7 +155,7 @@ int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count
 
 /* -- when --------------------------------------------------------------------------------- */
 
-/* Looked up now and then: a lease makes a snapshot due for a long time. */
+/* Leases are checked only periodically, since one can postpone a due snapshot for a long time. */
 static bool is_due(struct replica *r)
 {
     const struct raft *raft = &r->raft;
@@ -192,7 +194,7 @@ static void on_asked(struct raft_barrier *req, int status)
     s->answered = true; /* libraft decides right after this */
 }
 
-/* The barrier after which libraft asks; everything before it is durable. */
+/* Appends the barrier after which libraft requests a snapshot. Everything before it is durable. */
 static void ask(struct replica *r)
 {
     struct snapshots *s = &r->snapshots;
@@ -215,7 +217,7 @@ void snapshots_step(struct replica *r)
     snapshots_measure(r);
     raft_set_snapshot_threshold(&r->raft, is_heavy(r) ? 1 : s->threshold);
     if (s->answered && r->raft.snapshot.pending.term == 0) {
-        s->retry_ms = now_ms(r) + RETRY_MS; /* it took none: writes do not wait for it */
+        s->retry_ms = now_ms(r) + RETRY_MS; /* no snapshot was taken; let writes continue */
     }
     s->answered = false;
     const enum workarounds_due due = snapshots_due(r);
@@ -230,10 +232,11 @@ void snapshots_step(struct replica *r)
     ask(r);
 }
 
-/* -- another's -------------------------------------------------------------------------------- */
+/* -- another member's snapshot --------------------------------------------------------- */
 
-/* The incarnation may be an older one: a recovered member offers what it took before. Who
- * is of another one than this does not get here: links refuse it. */
+/* The recovery epoch may be older, since a recovered member offers a snapshot from before the
+ * recovery. A member that is itself in another epoch never gets here, because its links are
+ * refused. */
 static bool same_history(const struct replica *r, const struct replica_manifest *m)
 {
     struct replica_manifest own;
@@ -262,14 +265,14 @@ static void fetch(struct replica *r, const struct replica_manifest *m, raft_id f
     r->options.on_fetch(r->options.event_arg, from, m);
 }
 
-/* Fetch, then accept: libraft has thrown its log away before it learns that a
- * snapshot cannot be installed (B9). */
+/* Fetches the state before accepting the snapshot, because libraft discards its log before it
+ * learns that a snapshot cannot be installed (B9). */
 bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raft_id from)
 {
     struct replica *r = arg;
     struct replica_manifest m;
     if (!r->started || r->stopped || applier_is_held(r->applier)) {
-        return false; /* offered again when this member's own state is whole */
+        return false; /* offered again once this member's state is repaired */
     }
     if (manifest_read(bytes_of(install->data.base, install->data.len), &m) != ERR_OK ||
         m.index != install->last_index || !same_history(r, &m)) {

@@ -68,7 +68,7 @@ static bool is_reached(const struct waiter *x, uint64_t visible)
     return x->index <= visible + (mutant(early_reader) ? 1 : 0);
 }
 
-/* The index says nothing here: readers of a read index wait for none (0). */
+/* Ignores the index, which is 0 for readers that wait for a read index. */
 static bool is_late(const struct waiter *x, uint64_t now_ms)
 {
     return x->deadline_ms <= now_ms;

@@ -101,12 +101,13 @@ static bool value_fits(enum form form, struct bytes v)
         [FORM_ULONGS] = v.size % 8 == 0,
         [FORM_BOOL] = v.size == 1 && v.data[0] <= 1,
         [FORM_DATE] = v.size == 8 && digits(v),
-        [FORM_TEMPLATE] = true, /* looked at by the caller */
+        [FORM_TEMPLATE] = true, /* checked by the caller */
     };
     return fits[form];
 }
 
-/* What one list may not hold; `nested`: the list is the value of a template. */
+/* Whether a list may contain this entry. `nested`: the list is the value of a template
+ * attribute. */
 static bool entry_allowed(const struct attributes_entry *e, bool value_allowed, bool nested)
 {
     const enum form form = form_of(e->type);

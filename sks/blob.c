@@ -46,7 +46,7 @@ void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX])
     out[4] = (uint8_t)kind;
 }
 
-/* The steps before the kind is judged. */
+/* The checks that precede the check of the kind. */
 static enum err check_magic(struct bytes input, size_t min, size_t max)
 {
     if (input.size < min || input.size > max || input.size < BLOB_PREFIX) {
@@ -191,7 +191,7 @@ enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out)
     return ERR_OK;
 }
 
-/* ---- Roster ---- */
+/* -- Membership list ------------------------------------------------------------------- */
 
 static enum err check_row(struct bytes membership, unsigned i)
 {

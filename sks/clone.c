@@ -244,7 +244,8 @@ enum err clone_donor_check_m2(struct clone_donor *d,
     return ended(&d->run, donor_m2(&d->run, m2, dk, invite_secret));
 }
 
-/* A joiner is nobody that the roster knows, by id or by key, and has room. */
+/* Whether the membership list contains neither the joiner's id nor its key, and has space for
+ * it. */
 static bool is_new(const struct membership *membership, const struct clone_params *p)
 {
     for (unsigned i = 0; i < membership->count; i++) {
@@ -302,7 +303,7 @@ enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FIN
     return words(&d->run, out);
 }
 
-/* CUK || SMK set || u32 len roster || u32 len cluster record || both || zero */
+/* CUK || SMK set || u32 len membership list || u32 len cluster record || both || zero */
 static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain)
 {
     const size_t room = CLONE_M3_PLAIN - KEY_SET_HEAD;

@@ -6,7 +6,7 @@
 
 #include "sks/wipe.h"
 
-static const uint8_t used_once[12]; /* the key is */
+static const uint8_t used_once[12]; /* a zero IV is safe: the key is used once */
 
 /* k = HK(X25519(e, AK), e_pub || AK's public part, label, "", 32) */
 static enum err box_key(const char *label,

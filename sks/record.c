@@ -193,7 +193,7 @@ static size_t encode_body(const struct record *r, uint8_t out[BODY_MAX])
     return (size_t)(at - out);
 }
 
-/* What is written must be what a decoder takes: encode, decode, compare sizes. */
+/* Checks that the decoder accepts what was encoded, and that the sizes agree. */
 static enum err check_own(const struct record *r, struct bytes body)
 {
     __attribute__((cleanup(record_wipe))) struct record back = { .kind = r->kind };

@@ -81,8 +81,8 @@ enum err record_row_decode(const uint8_t in[RECORD_ROW], struct record_row *out)
 
 /* ---- Passwords ---- */
 
-/* scrypt begins with HMAC, which fills short keys up with zeros: "x" and "x\0" would be
- * one password. No client types a zero byte, so such a one is none. */
+/* scrypt begins with HMAC, which pads short keys with zeros, so "x" and "x\0" would be the same
+ * password. No client types a zero byte, so such passwords are refused. */
 enum err record_derive(const struct record_row *row,
                        const uint8_t owner_id[ID_SIZE],
                        struct bytes password,

@@ -8,7 +8,7 @@
 #include "sks/key_box.h"
 #include "sks/wipe.h"
 
-/* CUK, DK, domain id, key of the pieces, SMK set, sizes of roster and record */
+/* CUK, DK, domain id, chunk key, SMK set, sizes of membership list and record */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
 #define AT_SIZES (FIXED - 8u)
 _Static_assert(KEY_BOX_AROUND + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <= LIMIT_BACKUP_BOX,
@@ -51,10 +51,9 @@ void recovery_commit(const uint8_t ak_pub[32],
     memcpy(out, hash, BACKUP_COMMIT);
 }
 
-/* -- the recovery key's row in the roster (sks/membership/membership.h)
- * --------------------------------------------- */
+/* -- the recovery key's row in the membership list ------------------------------------- */
 
-/* The heir of a backup of the SMK has an id of the same beginning (sks/smk/box.c). */
+/* The successor key of an SMK backup has an id with the same prefix (sks/smk/box.c). */
 static bool is_recovery(const struct blob_membership_row *row)
 {
     return envelope_is_recovery(row->member_id) && row->member_id[8] != 0xff;

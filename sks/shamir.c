@@ -7,7 +7,7 @@
 
 #include "base/crypt/crypt.h"
 
-/* No branch and no table look-up hangs on a or b. */
+/* No branch or table lookup depends on a or b. */
 static uint8_t multiply(uint8_t a, uint8_t b)
 {
     unsigned product = 0, power = a;
@@ -63,7 +63,7 @@ enum err shamir_split(const uint8_t secret[SHAMIR_SECRET],
     return e;
 }
 
-/* What share n counts for at 0. The x are no secret. */
+/* Computes the Lagrange coefficient of share n at 0. The x values are not secret. */
 static enum err weight_of(const struct shamir_share *share,
                           unsigned count,
                           unsigned n,

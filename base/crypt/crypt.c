@@ -96,7 +96,7 @@ static enum err fetch_all(struct fetched *f)
     return from_ossl(EVP_MAC_CTX_set_params(f->hmac_sha256, params));
 }
 
-/* Idempotent; what a failed try fetched stays, the process cannot go on anyway. */
+/* Idempotent. A failed attempt leaks what it fetched, since the process cannot continue anyway. */
 static enum err init_once(bool own_process)
 {
     enum err e = ERR_OK;
@@ -122,8 +122,8 @@ enum err crypt_init(void)
     return init_once(true);
 }
 
-/* libssl has the program's configuration loaded, and what that loads may call us again: not
- * under a lock, so before the first of them is taken. */
+/* libssl loads the application's configuration, whose providers may call back into this library.
+ * That must happen before any of our locks is taken. */
 enum err crypt_init_guest(void)
 {
     if (!atomic_load_explicit(&is_ready, memory_order_acquire)) {
@@ -184,7 +184,7 @@ enum err crypt_hk(struct bytes key,
         return ERR_TOO_LARGE;
     }
     memcpy(info, LABEL_PREFIX, prefix);
-    memcpy(info + prefix, label, named + 1); /* with its zero */
+    memcpy(info + prefix, label, named + 1); /* including the NUL */
     if (ctx.size > 0) {
         memcpy(info + prefix + named + 1, ctx.data, ctx.size);
     }
@@ -432,7 +432,7 @@ enum err xaes_unseal_once(const uint8_t key[CRYPT_KEY],
     return xaes_unseal(&x, nonce, aad, sealed, tag, out);
 }
 
-/* Copies key and iv together, as run_gcm wants them. */
+/* Copies the key and IV into the struct that run_gcm expects. */
 static void pair_up(struct xaes_seal_key *k, const uint8_t key[CRYPT_KEY], const uint8_t iv[12])
 {
     memcpy(k->kx, key, CRYPT_KEY);

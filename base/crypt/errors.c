@@ -19,7 +19,7 @@ void *crypt_ossl_mark(void)
     crypt_gate_enter();
     ERR_STATE *queue = ERR_peek_error() == 0 ? NULL : ERR_get_state();
     ERR_STATE *kept = queue == NULL ? NULL : malloc(sizeof(*kept));
-    if (kept != NULL) { /* without memory the old errors go with ours */
+    if (kept != NULL) { /* if out of memory, the application's errors are lost */
         *kept = *queue;
         memset(queue, 0, sizeof(*queue));
     }

@@ -24,7 +24,8 @@ void crypt_gate_watch(void)
     watched = true;
 }
 
-/* Counts first and looks then; closing does it the other way round. So one sees the other. */
+/* Increments the count and then checks the gate. Closing does the reverse, so at least one side
+ * sees the other. */
 static void come_in(void)
 {
     inside++;
@@ -71,7 +72,7 @@ void crypt_gate_open(void)
     (void)pthread_mutex_unlock(&forking);
 }
 
-/* A thread of the parent may have been counted for the moment in which it found the gate closed. */
+/* A parent thread may have been counted briefly while it found the gate closed. */
 void crypt_gate_open_in_child(void)
 {
     inside = own_count();

@@ -26,7 +26,8 @@ static enum err generate_fresh(struct fresh *f)
                : ERR_IO;
 }
 
-/* What is given beside goes into the generator's state before it draws (SP 800-90A). */
+/* The additional input is mixed into the generator's state before it produces output (SP
+ * 800-90A). */
 static enum err generate(EVP_RAND_CTX *from, void *out, size_t size)
 {
     struct fresh f = { 0 };
@@ -54,8 +55,8 @@ enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use)
     return ERR_OK;
 }
 
-/* A nonce must only never come again: both sources and the time are XORed, which costs half as
- * much as an additional input. */
+/* A nonce only has to be unique, so both sources and the time are XORed. That costs half as much as
+ * an additional input. */
 static enum err generate_nonce(uint8_t *out, size_t size)
 {
     uint8_t kernel[CRYPT_NONCE];

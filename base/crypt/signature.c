@@ -22,7 +22,7 @@ size_t ecdsa_to_der(struct bytes raw, uint8_t out[ECDSA_DER_MAX])
     int size = 0;
     if (raw.size > 0 && raw.size % 2 == 0 && signature != NULL && r != NULL && s != NULL &&
         ECDSA_SIG_set0(signature, r, s) == 1) {
-        r = s = NULL; /* they are its own */
+        r = s = NULL; /* now owned by the signature */
         size = i2d_ECDSA_SIG(signature, NULL);
         size = size > 0 && size <= (int)ECDSA_DER_MAX ? i2d_ECDSA_SIG(signature, &at) : 0;
     }

@@ -24,11 +24,12 @@
 #include "base/limits.h"
 
 #define CIPHERSUITES "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256"
-/* ML-KEM beside X25519, where the library has it. A client sends a share for both, so that a
- * member without it answers at once; a server asks for the first one where both know it. */
+/* ML-KEM with X25519, if the library supports it. A client sends key shares for both groups, so
+ * that a member without ML-KEM can answer at once. A server requests the hybrid group if both sides
+ * support it. */
 #define GROUPS_HYBRID "*X25519MLKEM768/*X25519:P-256"
 #define GROUPS "X25519:P-256"
-/* What was fed and is not yet read: two frames of the largest kind. */
+/* Limit on unread input: two frames of the largest kind. */
 #define FED_LIMIT ((size_t)2 * LIMIT_FRAME_PEER)
 
 struct tls_context {
@@ -40,10 +41,10 @@ struct tls_context {
 
 struct tls_conn {
     SSL *ssl;             /* owned, owns both BIOs */
-    BIO *from;            /* borrowed: what the network gave */
-    BIO *to;              /* borrowed: what the network shall get */
+    BIO *from;            /* borrowed: input from the network */
+    BIO *to;              /* borrowed: output for the network */
     SSL_SESSION *session; /* owned: the newest ticket */
-    bool dated;           /* may be resumed: we look at dates by ourselves */
+    bool dated;           /* may be resumed, so we check the dates ourselves */
     bool checked;         /* the handshake is done, and so are our own checks */
     bool broken;
     char reason[160];
@@ -55,8 +56,8 @@ static int no_password(char *out, int size, int writing, void *arg)
     return -1;
 }
 
-/* Pinned trust: that the peer holds the key is proven by CertificateVerify,
- * whose key it is the owner decides. */
+/* Pinned trust: CertificateVerify proves that the peer holds the key, and the owner decides whose
+ * key it is. */
 static int accept_any(X509_STORE_CTX *store, void *arg)
 {
     (void)arg;
@@ -110,8 +111,8 @@ static bool set_protocol(SSL_CTX *ctx, bool classical)
 static int on_session(SSL *ssl, SSL_SESSION *session)
 {
     struct tls_conn *c = SSL_get_app_data(ssl);
-    /* A copy: OpenSSL voids the session of a connection that ends without a goodbye, as
-     * one does whose member dies. */
+    /* Keep a copy: OpenSSL invalidates the session of a connection that ends without close_notify,
+     * as happens when a member dies. */
     if (c != NULL) {
         SSL_SESSION_free(c->session);
         c->session = SSL_SESSION_dup(session);
@@ -151,7 +152,7 @@ static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
             SSL_CTX_set_verify(ctx, must_show, check_purpose);
             return SSL_CTX_load_verify_file(ctx, o->ca_path) == 1 ? ERR_OK : ERR_CONFIG;
         case TLS_TRUST_NONE:
-            /* Asked for, so that one who has a certificate shows it. */
+            /* Request a certificate, so that a peer that has one presents it. */
             SSL_CTX_set_cert_verify_callback(ctx, accept_any, NULL);
             SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
             return ERR_OK;
@@ -223,12 +224,12 @@ static enum err connect_bios(struct tls_conn *c)
         BIO_free(c->to);
         return ERR_NOMEM;
     }
-    (void)BIO_set_mem_eof_return(c->from, -1); /* empty means later, not the end */
+    (void)BIO_set_mem_eof_return(c->from, -1); /* empty means "retry", not EOF */
     SSL_set_bio(c->ssl, c->from, c->to);
     return ERR_OK;
 }
 
-/* A server's key for tickets, anew each hour: an older ticket is as none. */
+/* Rotates the server's ticket key every hour, which invalidates older tickets. */
 static void renew_key(struct tls_context *context)
 {
     uint8_t key[80]; /* a name, a key for AES, one for HMAC */
@@ -294,7 +295,7 @@ void tls_conn_close(struct tls_conn *c)
     }
 }
 
-/* -- going on with a session ------------------------------------------------------------ */
+/* -- session resumption ---------------------------------------------------------------- */
 
 void tls_conn_resume(struct tls_conn *c, const struct tls_session *s)
 {
@@ -324,7 +325,8 @@ bool tls_conn_resumed(struct tls_conn *c)
 
 /* -- the key exchange ------------------------------------------------------------------- */
 
-/* By their numbers at IANA; the library's releases differ in how they write the names. */
+/* Groups are identified by their IANA numbers, because OpenSSL releases spell the names
+ * differently. */
 static const struct {
     unsigned number;
     const char *library, *name;
@@ -389,7 +391,7 @@ enum err tls_feed(struct tls_conn *c, struct bytes cipher)
     return n == (int)cipher.size ? ERR_OK : breaks(c, "feed");
 }
 
-/* Of a session that goes on: a chain that was good then may have ended since. */
+/* For a resumed session: the chain may have expired since it was verified. */
 static enum err check_dates(struct tls_conn *c)
 {
     X509 *cert = SSL_get0_peer_certificate(c->ssl);

@@ -30,7 +30,7 @@
 #include "base/syserr.h"
 
 #define FILE_LIMIT 65536u
-/* Pinned by key hash, so the dates say nothing: the last is RFC 5280's "never". */
+/* Peers pin the key hash, so the dates do not matter. The end date is RFC 5280's "no expiry". */
 #define NOT_BEFORE "20200101000000Z"
 #define NOT_AFTER "99991231235959Z"
 
@@ -173,7 +173,7 @@ static enum err make_cert(const char *path, EVP_PKEY *key, const char *name)
     return write_bio(path, bio, 0644);
 }
 
-/* A certificate that is there must be of this key. */
+/* An existing certificate must match this key. */
 static enum err check_pair(struct bytes der, const EVP_PKEY *key)
 {
     CERT_SCOPED *cert = NULL;
@@ -195,7 +195,7 @@ enum err x509_make_identity(const char *key_path, const char *cert_path, const c
     enum err e = read_key(key_path, &key);
     if (e == ERR_NOTFOUND) {
         TRY(make_key(key_path, &key));
-        return make_cert(cert_path, key, name); /* one of an older key is of no use */
+        return make_cert(cert_path, key, name); /* a certificate for an older key is useless */
     }
     TRY(e);
     e = x509_cert_read(cert_path, &der);

@@ -28,7 +28,7 @@
 
 /* -- memory ----------------------------------------------------------------------------- */
 
-/* Before each piece; keeps the alignment that malloc gives. */
+/* Precedes each allocation, and preserves malloc's alignment. */
 struct guarded {
     size_t size, unused;
 };
@@ -77,14 +77,14 @@ void x509_keyfile_guard(void)
     }
 }
 
-/* -- what is no key ------------------------------------------------------------------------ */
+/* -- files that are not keys ----------------------------------------------------------- */
 
 static bool has(struct bytes file, const char *word)
 {
     return memmem(file.data, file.size, word, strlen(word)) != NULL;
 }
 
-/* Forms that people take for keys, and what makes one of them. */
+/* Formats that users mistake for key files, and how to get a key from each. */
 static const struct {
     const char *begins, *has, *why;
 } others[] = {
@@ -121,7 +121,8 @@ static const char *what_else(struct bytes file)
 
 #define SINCE "OpenSSL has that since 3.5 (Debian 13)"
 
-/* NIST's arc 2.16.840.1.101.3.4, behind it signatures from ML-DSA on, or ML-KEM. */
+/* Looks for a post-quantum OID under NIST's arc 2.16.840.1.101.3.4: a signature from ML-DSA on, or
+ * ML-KEM. */
 static bool names_young(struct bytes der)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
@@ -158,7 +159,7 @@ struct asking {
     enum err error;
 };
 
-/* One question, however often OpenSSL wants the answer. */
+/* Prompts once, however often OpenSSL asks for the password. */
 static int on_password(char *out, int capacity, int writes, void *arg)
 {
     struct asking *a = arg;
@@ -174,7 +175,8 @@ static int on_password(char *out, int capacity, int writes, void *arg)
     return (int)a->size;
 }
 
-/* Loaded once and kept: after a provider was loaded by name, this one does not come by itself. */
+/* Loads the default provider once and keeps it. It is not loaded automatically after another
+ * provider was loaded by name. */
 static bool keep_default_provider(void)
 {
     static OSSL_PROVIDER *kept;
@@ -233,7 +235,7 @@ static enum err take_info(OSSL_STORE_INFO *info, struct keyfile *f)
             break;
         default: return ERR_OK; /* parameters, revocation lists */
     }
-    f->count++; /* also what is half filled: dropped with the others */
+    f->count++; /* even if partly filled, so that it is freed */
     return e;
 }
 
@@ -254,7 +256,7 @@ static enum err take_all(const struct reader *r, struct keyfile *f)
     return e;
 }
 
-/* By what OpenSSL queued last. */
+/* Judges by the last error that OpenSSL queued. */
 static bool wants_old_cipher(void)
 {
     for (unsigned long code = ERR_get_error(); code != 0; code = ERR_get_error()) {
@@ -312,10 +314,9 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
     return f->count == 0 || (a->asked && a->error != ERR_OK) ? explain(&r, a, file, f) : ERR_OK;
 }
 
-/* -- the whole -----------------------------------------------------------------------------------
- */
+/* -- reading a file -------------------------------------------------------------------- */
 
-/* DER begins with a SEQUENCE. All else is text, whatever an editor made of it. */
+/* DER begins with a SEQUENCE. Anything else is text, and is normalized first. */
 static enum err clean_pem(struct bytes *file, struct buf *text)
 {
     const char *why = "";

@@ -103,7 +103,8 @@ static bool is_young(const char *name)
                             strncmp(name, "SLH-DSA-", 8) == 0);
 }
 
-/* The seed that all of the key follows from; SLH-DSA has none, there it is the key. */
+/* Extracts the seed from which the key is derived. SLH-DSA has none, so its complete key is
+ * used. */
 static enum err take_seed(EVP_PKEY *key, const char *name, struct bytes public, struct secret *out)
 {
     SECRET_SCOPED whole = { 0 };
@@ -151,7 +152,7 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
     return key == NULL ? ERR_ALGORITHM : keyparts_key(key, true, out);
 }
 
-/* Without OpenSSL's knowledge of the algorithm: by NIST's arc, of which these have the ends. */
+/* Recognizes these algorithms by their OIDs under NIST's arc, even if OpenSSL lacks them. */
 static bool is_plain(struct bytes params)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
@@ -307,7 +308,7 @@ enum err keyparts_certificate(X509 *cert, struct keyfile_item *out)
 {
     unsigned char *der = NULL, *subject = NULL, *issuer = NULL, *serial = NULL;
     EVP_PKEY *key = X509_get0_pubkey(cert);
-    /* One whose key is of no kind that Ringkeep has is a certificate all the same. */
+    /* A certificate is valid even if Ringkeep does not support its key type. */
     if (key == NULL || keyparts_key(key, false, out) != ERR_OK) {
         unsigned size = 0;
         (void)X509_pubkey_digest(cert, EVP_sha1(), out->id, &size);
@@ -325,8 +326,7 @@ enum err keyparts_certificate(X509 *cert, struct keyfile_item *out)
     return put_der(size, serial, &out->serial);
 }
 
-/* -- a key of its parts
- * ------------------------------------------------------------------------------ */
+/* -- building a key from its components ------------------------------------------------ */
 
 static bool push(OSSL_PARAM_BLD *parts, const char *name, const BIGNUM *n)
 {

@@ -76,7 +76,7 @@ enum err apply_account_delete(struct apply *a, const struct Ringkeep__Command *c
                : ERR_MALFORMED;
 }
 
-/* -- what proves them ------------------------------------------------------------------------ */
+/* -- credentials ----------------------------------------------------------------------- */
 
 static bool is_key(const struct apply *a, const Ringkeep__AccountKey *key)
 {
@@ -94,13 +94,13 @@ static enum err check_for_id(void *arg, struct bytes name, const Ringkeep__Accou
     (void)name;
     for (size_t i = 0; i < row->n_keys; i++) {
         if (apply_same(row->keys[i]->id, key->id)) {
-            return ERR_EXISTS; /* it proves an account already, whichever */
+            return ERR_EXISTS; /* some account already has this credential */
         }
     }
     return ERR_OK;
 }
 
-/* The row with `add`, unless NULL, and without `gone` and tokens whose time is over. */
+/* Writes the row with `add` (unless NULL), and without `gone` and expired tokens. */
 static enum err put_keys(struct apply *a,
                          const char *name,
                          const Ringkeep__AccountRow *old,
@@ -109,7 +109,8 @@ static enum err put_keys(struct apply *a,
 {
     Ringkeep__AccountKey *keys[LIMIT_ACCOUNT_KEYS + 1];
     Ringkeep__AccountRow row = *old;
-    /* From version 5 on only where room is needed: the stamp may be of a clock that is ahead. */
+    /* From version 5 on, prune only when space is needed: the timestamp may come from a clock that
+     * is ahead. */
     const bool prune =
         a->cluster->cluster_version < 5 || (add != NULL && old->n_keys >= LIMIT_ACCOUNT_KEYS);
     row.n_keys = 0;

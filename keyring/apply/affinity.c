@@ -101,7 +101,7 @@ enum err apply_affinity_delete(struct apply *a, const struct Ringkeep__Command *
 
 /* -- members ------------------------------------------------------------------------------- */
 
-/* Its place in the group, n_members: none. */
+/* Returns the member's position in the group, or n_members if it is absent. */
 static size_t find_member(const Ringkeep__AffinityRow *row, struct bytes member_id)
 {
     size_t i = 0;
@@ -111,7 +111,7 @@ static size_t find_member(const Ringkeep__AffinityRow *row, struct bytes member_
     return i;
 }
 
-/* The row with this member in it, or changed. */
+/* Writes the row with this member added or updated. */
 static enum err put_with(struct apply *a,
                          const Ringkeep__AffinityAdd *add,
                          const Ringkeep__AffinityRow *old)
@@ -148,7 +148,7 @@ enum err apply_affinity_add(struct apply *a, const struct Ringkeep__Command *c)
     return note_change(a, false);
 }
 
-/* The row without the member at this place. */
+/* Writes the row without the member at this position. */
 static enum err put_without(struct apply *a,
                             uint64_t affinity,
                             const Ringkeep__AffinityRow *old,

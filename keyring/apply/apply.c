@@ -16,7 +16,7 @@
 #include "keyring/store/internal.h"
 #include "proto/frame.h"
 
-#define OUTCOMES_DROPPED 2u /* per command: more than one is made, so they never pile up */
+#define OUTCOMES_DROPPED 2u /* per command: more than it adds, so they never pile up */
 
 typedef enum err (*command_cb)(struct apply *a, const Ringkeep__Command *c);
 
@@ -171,7 +171,7 @@ static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
     return old && !mutant(no_base) ? ERR_TOO_OLD : ERR_OK;
 }
 
-/* The verb's own rules. *out is the outcome; returns local failures only. */
+/* Runs the command's handler and records its outcome. Returns only local failures. */
 static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
 {
     const unsigned writes = a->t->writes;
@@ -218,8 +218,8 @@ static enum err run(struct apply *a, const Ringkeep__Command *c)
     return sweep(a);
 }
 
-/* What cannot be unpacked here, unknown fields too, is a newer version's: this member
- * stops. Garbage is not proposed (command_stamp). */
+/* A command that cannot be unpacked or has unknown fields must come from a newer version, so this
+ * member stops. Garbage is never proposed (command_stamp). */
 static enum err unpack(struct bytes command,
                        uint32_t knows,
                        struct message_arena **arena,

@@ -10,7 +10,7 @@
 struct attempts {
     struct rows_key key;
     Ringkeep__ObjectRow *row;       /* owned */
-    Ringkeep__Reservation *pending; /* borrowed; NULL: none that still stands */
+    Ringkeep__Reservation *pending; /* borrowed; NULL: no valid reservation */
     uint32_t failed;
 };
 #define ATTEMPTS_SCOPED __attribute__((cleanup(drop_attempts))) struct attempts
@@ -27,7 +27,8 @@ static void fail_once(struct attempts *t)
     }
 }
 
-/* A try of the future is one of before the stamp was set back (keyring/apply/clock.c). */
+/* An attempt with a future time was made before the timestamp was set back
+ * (keyring/apply/clock.c). */
 static bool is_over(const struct apply *a, const Ringkeep__Reservation *r)
 {
     const uint64_t apart = a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;

@@ -39,8 +39,8 @@ static void describe(const struct apply *a,
     memcpy(out->member, m->name, strnlen(m->name, sizeof out->member));
 }
 
-/* Returns the entry that makes room, or count if none has to. A core at its own limit gives up
- * its own oldest head, so that it cannot push out those of others. */
+/* Returns the entry to evict, or count if none has to go. A core at its own limit loses its own
+ * oldest head, so that it cannot push out those of others. */
 static size_t evicted(const struct audit_kept *all, size_t count, const uint8_t core[ID_SIZE])
 {
     size_t own = 0, oldest = 0;
@@ -94,7 +94,8 @@ static bool is_of_same_log(const struct audit_seal *a, const struct audit_seal *
     return memcmp(a->log, b->log, ID_SIZE) == 0;
 }
 
-/* The tree that the row's head is of; empty where there is none, or of another log. */
+/* Builds the tree of the row's stored head. It is empty if there is no head, or if that belongs to
+ * another log. */
 static enum err tree_before(const Ringkeep__MemberRow *m,
                             const struct audit_seal *next,
                             struct audit_tree *out)

@@ -15,7 +15,7 @@ static uint64_t at_most(uint64_t time_s, uint64_t bound_s)
     return time_s < bound_s ? time_s : bound_s;
 }
 
-/* How long a role waits that has failed so often: as keyring/apply/logins.c reckons. */
+/* Returns a role's delay after this many failures, computed as in keyring/apply/logins.c. */
 static enum err wait_of(const struct apply *a,
                         struct bytes key,
                         const Ringkeep__LoginRow *row,
@@ -82,7 +82,7 @@ static enum err turn_rows(struct apply *a,
     const struct bytes none = bytes_of(NULL, 0);
     TRY(store_cursor_open(a->v, table, none, none, &cursor));
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        const struct rows_key own = rows_key_pair(key, none); /* key is LMDB's: it moves */
+        const struct rows_key own = rows_key_pair(key, none); /* copy: LMDB may move the key */
         TRY(turn(a, rows_key_bytes(&own), value));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;

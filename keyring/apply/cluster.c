@@ -73,7 +73,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
     row.next_order = ORDER_FIRST;
     if (init->restored != NULL) {
         const Ringkeep__ClusterRestored *from = init->restored;
-        row.cluster_version = c->version; /* its rows may say what older releases do not know */
+        row.cluster_version = c->version; /* its rows may use newer features */
         row.next_order = from->next_order;
         row.has_next_affinity = from->has_next_affinity;
         row.next_affinity = from->next_affinity;
@@ -107,8 +107,8 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* Everything stays but the name of the history: what was asked for, or handed out, under the
- * old one is refused from here on (docs/internals/replication.md 9). */
+/* Changes only the recovery epoch. Anything that was requested or issued under the old one is
+ * refused from here on (docs/internals/replication.md 9). */
 enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterRecover *recover = c->cluster_recover;
@@ -129,8 +129,8 @@ enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* Who does not know the version that begins here stops before it is written, and starts
- * again with a newer release only. */
+/* A member that does not support the new version stops before it is written, and can restart only
+ * with a newer release. */
 enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterRaise *raise = c->cluster_raise;

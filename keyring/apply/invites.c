@@ -13,7 +13,7 @@ static bool expired(const struct apply *a, uint64_t expiry)
     return a->stamp >= expiry;
 }
 
-/* One row of the walk: counted while it lives, deleted after that where `drop`. */
+/* Counts a valid invite, and deletes an expired one if `drop` is set. */
 static enum err visit(
     struct apply *a, struct bytes key, struct bytes value, bool drop, unsigned *live)
 {

@@ -26,14 +26,14 @@ static bool is_stale_hours(uint32_t hours)
     return hours > 0 && hours <= LIMIT_STALE_FOR_EVER;
 }
 
-/* What all have by default is not written. */
+/* The default value is not stored. */
 static void set_max_stale(Ringkeep__KeyringRow *row, uint32_t hours)
 {
     row->has_max_stale = hours != LIMIT_MAX_STALE_H;
     row->max_stale = row->has_max_stale ? hours : 0;
 }
 
-/* Of a new row and of a change: what all have by default is not written. */
+/* For both new and changed rows. Default values are not stored. */
 #define SET_POLICIES(row, m)                                                                       \
     do {                                                                                           \
         if ((m)->has_grace_days) {                                                                 \
@@ -147,7 +147,7 @@ static enum err forget(struct apply *a, enum store_table table, struct bytes key
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Attempts under way end with it: their resolve finds no reservation. */
+/* Also ends the attempts in progress, whose resolution then finds no reservation. */
 static enum err clear_counter(struct apply *a, struct bytes keyring_id, uint32_t role)
 {
     const struct rows_key key = rows_key_login(keyring_id, role);
@@ -162,8 +162,8 @@ enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id)
     return ERR_OK;
 }
 
-/* A record with another keyring key, where objects lie under the one of before: they would
- * never open again. Who drew it had seen the keyring empty, and tries again. */
+/* Whether the new record replaces the keyring key while objects are sealed under the old one, which
+ * could then never be opened. The sender had seen an empty keyring, and must retry. */
 static bool leaves_objects(const Ringkeep__KeyringPut *put, const Ringkeep__KeyringRow *old)
 {
     const bool known = old->has_kk_id && !bytes_all_zero(apply_bytes(old->kk_id));
@@ -253,7 +253,7 @@ enum err apply_keyring_rename(struct apply *a, const struct Ringkeep__Command *c
 
 /* -- delete -------------------------------------------------------------------------------- */
 
-/* Assignments lie under the client: at most LIMIT_CLIENTS look-ups. */
+/* Assignments are keyed by client, so this takes up to LIMIT_CLIENTS lookups. */
 static enum err forget_assignments(struct apply *a, struct bytes keyring_id, bool remember)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -402,7 +402,7 @@ static enum err find_purging(const struct apply *a, struct rows_key *out)
     do {
         TRY(store_cursor_next(cursor, &key, &value));
     } while (apply_restore_waits(a, value));
-    *out = rows_key_pair(key, none); /* key is LMDB's: it moves */
+    *out = rows_key_pair(key, none); /* copy: LMDB may move the key */
     return ERR_OK;
 }
 
@@ -411,8 +411,7 @@ enum err apply_keyrings_sweep(struct apply *a)
     static const enum store_table tables[] = { STORE_OBJECTS, STORE_HANDLES, STORE_TAGS };
     struct rows_key id;
     unsigned budget = SWEEP_ROWS;
-    TRY(changes_sweep(
-        a->t)); /* by a measure of its own: the others' steps are the same on every member */
+    TRY(changes_sweep(a->t)); /* own budget: the other steps must match on every member */
     enum err e = find_purging(a, &id);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;

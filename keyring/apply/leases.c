@@ -12,8 +12,7 @@ static bool is_over(const struct apply *a, const Ringkeep__LeaseRow *row)
     return a->stamp >= row->expiry_s;
 }
 
-/* One row of the walk: others' are counted while they live, deleted after that
- * where `drop`. */
+/* Counts another member's valid lease, and deletes an expired one if `drop` is set. */
 static enum err visit(struct apply *a,
                       struct bytes key,
                       struct bytes value,
@@ -52,8 +51,8 @@ static enum err release(struct apply *a, struct bytes member)
     return store_txn_delete(a->t, STORE_LEASES, member);
 }
 
-/* The row as it becomes. ERR_FULL: the log was kept long enough for this member;
- * it may try anew once the lease has expired. */
+/* Computes the renewed row. ERR_FULL: the log was kept long enough for this member, which may retry
+ * once the lease has expired. */
 static enum err renew(struct apply *a,
                       struct bytes member,
                       const Ringkeep__TransferLease *lease,

@@ -19,7 +19,7 @@ struct counters {
     size_t count;
     uint32_t failed;
     uint32_t expired;    /* reservations that became failures just now */
-    uint64_t wait_until; /* no try is granted before; 0: none waits */
+    uint64_t wait_until; /* no attempt is granted before this; 0: no delay */
     uint32_t most;
     bool delays; /* a full counter delays instead of locking */
     struct rows_key key;
@@ -31,8 +31,8 @@ static void drop_counters(struct counters *l)
     rows_drop(l->stored);
 }
 
-/* A try of that time failed. From the one that fills the counter on, the next one
- * waits where the keyring delays. */
+/* Counts a failed attempt at this time. Once the limit is reached, a keyring with delays makes the
+ * next attempt wait. */
 static void fail_once(struct counters *l, uint64_t stamp)
 {
     if (l->failed < UINT32_MAX) {
@@ -125,8 +125,8 @@ static void remove_at(struct counters *l, size_t at)
     }
 }
 
-/* How many may be under way: what is left of the counter; where it is full and
- * delays, one after each pause. */
+/* Computes how many attempts may be in progress: those left before the limit or, beyond it with
+ * delays, one after each delay. */
 static enum err count_room(const struct counters *l, uint64_t stamp, uint32_t *room)
 {
     if (l->failed < l->most) {
@@ -140,7 +140,7 @@ static enum err count_room(const struct counters *l, uint64_t stamp, uint32_t *r
     return stamp < l->wait_until ? ERR_PIN_WAIT : ERR_OK;
 }
 
-/* Waiting never locks: a role whose tries are all under way is busy. */
+/* Pending attempts never lock a role: if they use up its remaining attempts, it is busy. */
 static enum err check_room(const struct counters *l,
                            const Ringkeep__LoginReserve *reserve,
                            uint64_t stamp)

@@ -12,9 +12,9 @@
 #define LOGIN_KEY_SIZE 128u        /* l 48 || member id || signature */
 #define LOGIN_KEY_MEMBER_OFFSET 48u
 
-/* -- rows against the roster ------------------------------------------------------------ */
+/* -- rows against the membership list -------------------------------------------------- */
 
-/* The active row of a roster that was parsed before. */
+/* Finds a member's active row in an already parsed membership list. */
 static bool find_active(struct bytes membership,
                         struct bytes member_id,
                         struct blob_membership_row *out)
@@ -92,7 +92,7 @@ enum err apply_members_check(struct apply *a,
     return check_unique(a, m);
 }
 
-/* The new row lacks what others report later: the old row's is kept. */
+/* Keeps the old row's values for the fields that are reported later. */
 static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *old)
 {
     if (!row->has_signed_heartbeat) {
@@ -145,7 +145,7 @@ enum err apply_member_put(struct apply *a, const struct Ringkeep__Command *c)
     return apply_members_write(a, m);
 }
 
-/* -- the roster ------------------------------------------------------------------------------ */
+/* -- the membership list --------------------------------------------------------------- */
 
 static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut *put)
 {
@@ -163,7 +163,8 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
                                : apply_members_check(a, put->member, apply_bytes(put->membership));
 }
 
-/* One member's row after a change of the roster: gone, with a new TLS key, or as is. */
+/* Updates one member's row for a new membership list: deletes it, sets a new TLS key, or leaves
+ * it. */
 static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
@@ -212,7 +213,7 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     return put->member == NULL ? ERR_OK : apply_members_write(a, put->member);
 }
 
-/* -- the SMK came back ------------------------------------------------------------------------ */
+/* -- restoring the SMK ----------------------------------------------------------------- */
 
 static bool names_one(struct bytes membership, unsigned count)
 {
@@ -225,7 +226,7 @@ static bool names_one(struct bytes membership, unsigned count)
     return active == 1;
 }
 
-/* The versions of this roster are times: above all that was handed out before. */
+/* This membership list's version is a timestamp, and thus above all earlier versions. */
 enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkRestored *put = c->smk_restored;
@@ -267,7 +268,7 @@ static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
     return e == ERR_NOTFOUND ? ERR_LAST_VOTER : e;
 }
 
-/* What it is already is fine: said again. */
+/* Idempotent. */
 enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__MemberNonVoting *put = c->member_non_voting;

@@ -40,9 +40,8 @@ static enum err check_blob(ProtobufCBinaryData blob,
     return stored_kind && ours ? ERR_OK : ERR_REFUSED;
 }
 
-/* Sealed under another key than the keyring's: made by a login of before that key was drawn
- * anew, at a member that had not heard of it. No core could ever open it, so that login is
- * over. */
+/* Refuses a blob sealed under an outdated keyring key, which comes from an earlier login at a
+ * member that had not seen the new key. No core could ever open it, so that login is ended. */
 static enum err check_key(const Ringkeep__KeyringRow *keyring, const struct blob_header *h)
 {
     const bool other =
@@ -90,7 +89,8 @@ static enum err check_fresh(struct apply *a,
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* No member holds a key that its core cannot use, unless it came later than the key. */
+/* Refuses a key that some member's core cannot use. Only a member that joins later can hold such a
+ * key. */
 static enum err check_able(struct apply *a, const Ringkeep__ObjectsCreate *create)
 {
     unsigned all = 0;
@@ -121,7 +121,7 @@ static enum err check_create(struct apply *a,
                                                                                   : ERR_FULL;
 }
 
-/* For searches that know the state of before. generation 0: destroyed. */
+/* Records a change for incremental searches. generation 0 means destroyed. */
 static enum err note_change(struct apply *a,
                             ProtobufCBinaryData keyring_id,
                             ProtobufCBinaryData object_id,

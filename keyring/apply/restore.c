@@ -48,7 +48,7 @@ static enum err take_object(struct apply *a, struct bytes key, struct bytes valu
     return ERR_OK;
 }
 
-/* Who knows what changed in it lately knows nothing of it now. */
+/* Also invalidates the keyring's change history. */
 static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
 {
     const struct bytes id = apply_bytes(old->keyring_id);
@@ -112,7 +112,7 @@ static const joiner joiners[STORE_TABLES] = {
     [STORE_KEYRINGS] = take_keyring,
 };
 
-/* Looked at, or written. What cannot be unpacked was never a row of ours: no member's trouble. */
+/* Validates or writes a row. A row that cannot be unpacked is bad input, not a local failure. */
 static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
 {
     const struct bytes key = apply_bytes(r->key), value = apply_bytes(r->value);
@@ -137,7 +137,7 @@ static enum err take_all(struct apply *a, Ringkeep__RestoredRow *const *rows, si
     return ERR_OK;
 }
 
-/* -- a whole cluster --------------------------------------------------------------------------- */
+/* -- an entire cluster ----------------------------------------------------------------- */
 
 enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
 {
@@ -162,7 +162,7 @@ bool apply_restore_waits(const struct apply *a, struct bytes purging)
     return purging.size == WAITS && get_u64(purging.data) > a->stamp;
 }
 
-/* ERR_EXISTS: a keyring has this id, be it deleted and on the shelf. */
+/* ERR_EXISTS if a keyring has this id, even a soft-deleted one. */
 static enum err check_absent(const struct apply *a, struct bytes keyring_id)
 {
     enum err e = rows_exist(a->v, STORE_KEYRINGS, keyring_id);
@@ -170,8 +170,8 @@ static enum err check_absent(const struct apply *a, struct bytes keyring_id)
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* How many objects wait already. ERR_BUSY: those of a keyring of this id are still being
- * deleted. */
+/* Counts the objects that are already staged. ERR_BUSY: those of an earlier keyring with this id
+ * are still being purged. */
 static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t *out)
 {
     struct bytes value;
@@ -241,7 +241,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     }
     TRY(check_absent(a, id));
     if (given->object_count != waiting) {
-        return ERR_NOTFOUND; /* they waited too long, or not all came */
+        return ERR_NOTFOUND; /* staging expired or is incomplete */
     }
     if (store_count(a->v, STORE_KEYRINGS) >= LIMIT_KEYRINGS) {
         return ERR_FULL;

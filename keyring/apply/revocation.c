@@ -9,7 +9,7 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 
-/* Of one: the verb's first field is the keyring's id. */
+/* For TAKES_FROM_ONE, the command's first field is the keyring's id. */
 static enum takes takes_of(unsigned field)
 {
     static const struct {

@@ -16,7 +16,8 @@ uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row)
     return (uint64_t)DAY_S * (row->has_grace_days ? row->grace_days : LIMIT_GRACE_DAYS);
 }
 
-/* Tries under way count as failed: nobody gets more of them by deleting and taking back. */
+/* Attempts in progress count as failed, so that deleting and recovering a keyring gains no
+ * attempts. */
 static enum err note_failures(const struct apply *a,
                               struct bytes keyring_id,
                               uint32_t failed[COUNTERS])
@@ -61,7 +62,7 @@ enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Comma
     return rows_put(a->t, STORE_SOFT_DELETED, id, &row);
 }
 
-/* A pause begins anew. */
+/* A delay restarts from the beginning. */
 static uint64_t wait_until(const struct apply *a, const Ringkeep__KeyringRow *k, uint32_t failed)
 {
     return k->delay && failed >= k->max_fail ? a->stamp + role_delay_s(failed - k->max_fail) : 0;

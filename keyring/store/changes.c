@@ -13,7 +13,7 @@
 #define KEY_SIZE ((size_t)ID_SIZE + 16u)
 #define VALUE_SIZE ((size_t)ID_SIZE + 9u)
 #define HEAD_SIZE 16u
-#define SWEPT 64u /* rows with each command */
+#define SWEPT 64u /* rows per command */
 
 struct head {
     uint64_t since, rows;
@@ -54,7 +54,7 @@ static enum err write_head(struct store_txn *t, struct bytes keyring_id, const s
     return store_txn_put(t, STORE_CHANGES, rows_key_bytes(&key), bytes_of(value, sizeof(value)));
 }
 
-/* The head lies before it. */
+/* The oldest change follows the keyring's header row. */
 static enum err drop_oldest(struct store_txn *t, struct bytes keyring_id, struct head *h)
 {
     const struct rows_key from = key_of(keyring_id, 0, 1);
@@ -87,8 +87,8 @@ enum err changes_note(struct store_txn *t, struct bytes keyring_id, const struct
     return write_head(t, keyring_id, &h);
 }
 
-/* Rows of before go as others come. Of a keyring that was deleted and is back, no more of them may
- * be swept: what is new would go with them. */
+/* Older rows are dropped as new ones arrive. For a keyring that was deleted and is back, the sweep
+ * must stop, or it would remove the new rows too. */
 enum err changes_cut(struct store_txn *t, struct bytes keyring_id, uint64_t index)
 {
     const struct rows_key purging = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);
@@ -119,7 +119,7 @@ enum err changes_sweep(struct store_txn *t)
         return ERR_CORRUPT;
     }
     const struct rows_key purging =
-        rows_key_pair(key, bytes_of(NULL, 0)); /* key is LMDB's: it moves */
+        rows_key_pair(key, bytes_of(NULL, 0)); /* copy: LMDB may move the key */
     const struct bytes keyring_id = bytes_of(purging.data + ID_SIZE, ID_SIZE);
     for (unsigned i = 0; i < SWEPT && e == ERR_OK; i++) {
         e = store_seek(v, STORE_CHANGES, keyring_id, bytes_of(NULL, 0), &key, &value);

@@ -17,10 +17,10 @@
 
 struct walk {
     const struct store_view *v;
-    char *text; /* the first trouble, as a sentence */
+    char *text; /* the first problem, as a sentence */
     size_t text_size;
     uint8_t digest[DIGEST_SIZE];
-    /* The keyring whose objects are under way: they lie together. */
+    /* The keyring whose objects are being checked. Its rows are contiguous. */
     uint8_t keyring_id[ID_SIZE];
     uint64_t counted, expected;
     bool counting;
@@ -42,7 +42,7 @@ static enum err problem_at(struct walk *w,
     return ERR_CORRUPT;
 }
 
-/* ERR_NOTFOUND becomes a sentence; other errors stay what they are. */
+/* Turns ERR_NOTFOUND into a reported problem, and passes other errors through. */
 static enum err need(
     struct walk *w, enum err e, enum store_table table, struct bytes key, const char *what)
 {
@@ -164,7 +164,7 @@ static enum err check_soft_deleted(struct walk *w, struct bytes key, struct byte
     return check_count(w, key, row->keyring);
 }
 
-/* There, or deleted so that it can come back. */
+/* Checks that the keyring exists or is soft-deleted. */
 static enum err keyring_known(const struct walk *w, struct bytes keyring_id)
 {
     const enum err e = rows_exist(w->v, STORE_KEYRINGS, keyring_id);

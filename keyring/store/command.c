@@ -45,7 +45,7 @@ static bool belongs(unsigned field, const void *message)
            m->descriptor == f->descriptor;
 }
 
-/* Numbers say it: proto/table/command.proto. */
+/* The version follows from the field numbers; see proto/table/command.proto. */
 static uint32_t version_of(const Ringkeep__Command *c)
 {
     const unsigned top = message_top_field(c);
@@ -72,8 +72,8 @@ enum err command_build(struct buf *out,
     return message_pack(out, &c, LIMIT_COMMAND);
 }
 
-/* Why a command cannot be unpacked: it says that it is of a newer version than what we can
- * see of it, or it is garbage. */
+/* Determines why a command cannot be unpacked: either it declares a newer version than its readable
+ * part needs, or it is garbage. */
 static enum err why_not(struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;

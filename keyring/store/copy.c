@@ -39,9 +39,9 @@ static int copy_plain(struct store_env *v, int fd)
     return mdb_env_copyfd2(v->env, fd, 0);
 }
 
-/* LMDB leaves the free pages out by walking the whole tree, and refuses to where it does not
- * find as many as it counts: pages that leaked harm nobody, and a copy of all has them too.
- * Whether the rows are right the target finds out (store_stage_check). */
+/* A compacting copy walks the entire tree, and LMDB refuses it if the page count does not add up.
+ * Leaked pages are harmless, so a plain copy is made in that case. The target verifies the rows
+ * (store_stage_check). */
 static enum err write_copy(struct store_env *v, const char *path)
 {
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -58,7 +58,7 @@ static enum err write_copy(struct store_env *v, const char *path)
     return close(fd) == 0 ? e : syserr("write %s", path);
 }
 
-/* A file as it is, read only: no lock file beside it. */
+/* Opens a file read-only, without creating a lock file. */
 enum err store_env_open_file(struct store_env *v, const char *path, bool all)
 {
     MDB_txn *txn = NULL;
@@ -80,7 +80,7 @@ enum err store_env_open_file(struct store_env *v, const char *path, bool all)
     return store_err(mdb_txn_commit(txn));
 }
 
-/* What the copy holds, from the copy itself. v's use goes with the view. */
+/* Reads the index and digest from the copy itself. The view takes over the reference to v. */
 static enum err read_view(struct store_env *v, struct store_copy *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -226,7 +226,7 @@ static bool is_local(MDB_val key)
            memcmp(key.mv_data, local_prefix, strlen(local_prefix)) == 0;
 }
 
-/* The source's facts about itself are not ours. */
+/* Removes the source member's local values. */
 static enum err drop_locals(MDB_cursor *cursor)
 {
     MDB_val key, value;
@@ -280,7 +280,7 @@ static enum err change_locals(struct store_staged *g, const struct store_view *o
     return mark_copied(g, txn, meta);
 }
 
-/* The staged store is this member's own afterwards, and durable. */
+/* Durably writes this member's local values into the staged store. */
 static enum err make_own(struct store_staged *g, const struct store_view *own)
 {
     MDB_txn *txn = NULL;
@@ -306,8 +306,8 @@ static void pass(const struct store *s, unsigned step)
     }
 }
 
-/* The steps and their order: own facts in the staged store, its folder and CURRENT
- * durable, the pointer, and last the old files, which readers keep open. */
+/* The order matters: write the local values into the staged store, make its directory and CURRENT
+ * durable, switch the pointer, and finally remove the old files, which readers keep open. */
 static enum err take_over(struct store *s, struct store_staged *g)
 {
     STORE_VIEW_SCOPED *own = NULL;

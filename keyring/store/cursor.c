@@ -264,7 +264,7 @@ static enum err write_row(struct store_txn *t,
     return store_err(mdb_put(t->view.txn, t->view.env->tables[table], &k, &v, 0));
 }
 
-/* key and value are the caller's own memory: LMDB may move what it lent. */
+/* key and value must be the caller's own memory, since a write may move data that LMDB returned. */
 enum err store_txn_put(struct store_txn *t,
                        enum store_table table,
                        struct bytes key,

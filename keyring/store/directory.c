@@ -50,7 +50,7 @@ static bool parse_number(const char *text, const char *tail, unsigned *out)
     return true;
 }
 
-/* ERR_NOTFOUND: no store has a name yet. */
+/* ERR_NOTFOUND: CURRENT does not exist yet. */
 enum err store_directory_current(const char *dir, unsigned *out)
 {
     char path[STORE_PATH];
@@ -75,7 +75,7 @@ static enum err write_durably(const char *path, const char *text)
     return good ? ERR_OK : syserr("write %s", path);
 }
 
-/* A crash leaves the old CURRENT or the new one, whole. */
+/* A crash leaves either the old or the new CURRENT intact. */
 enum err store_directory_name(const char *dir, unsigned number)
 {
     char path[STORE_PATH], directory[STORE_PATH];
@@ -89,8 +89,8 @@ enum err store_directory_name(const char *dir, unsigned number)
 
 /* -- damage --------------------------------------------------------------------------- */
 
-#define MARK_NAME "DAMAGED"       /* in the folder, goes with it */
-#define MARKED_NAME "LAST_DAMAGE" /* beside it, stays */
+#define MARK_NAME "DAMAGED"       /* inside the directory; removed with it */
+#define MARKED_NAME "LAST_DAMAGE" /* next to the directory; kept */
 
 enum err store_directory_mark(const char *dir, unsigned number, uint64_t now_s, const char *why)
 {
@@ -130,8 +130,8 @@ uint64_t store_directory_marked_s(const char *dir)
 
 /* -- beginning ------------------------------------------------------------------------ */
 
-/* The first layout had its file in the folder itself. Linked, named and only then
- * unlinked: after a crash it is found again. True: it was there. */
+/* The original layout kept its file directly in dir. The file is linked, named in CURRENT and only
+ * then unlinked, so that it is found again after a crash. Sets *out if there was one. */
 static enum err move_first_layout(const char *dir, bool *out)
 {
     char old[STORE_PATH], moved[STORE_PATH], lock[STORE_PATH];
@@ -177,7 +177,7 @@ enum err store_directory_make(const char *dir, unsigned number)
     return mkdir(path, 0700) == 0 ? ERR_OK : syserr("create %s", path);
 }
 
-/* -- the end of one --------------------------------------------------------------------- */
+/* -- removal --------------------------------------------------------------------------- */
 
 void store_directory_remove(const char *dir, unsigned number)
 {
@@ -227,7 +227,7 @@ enum err store_directory_sweep(const char *dir, unsigned keep)
 enum err store_directory_clear(const char *dir)
 {
     char path[STORE_PATH];
-    TRY(store_directory_sweep(dir, 0)); /* no folder has this number */
+    TRY(store_directory_sweep(dir, 0)); /* no directory has number 0 */
     TRY(path_of(path, dir, "CURRENT"));
     return unlink(path) == 0 || errno == ENOENT ? file_sync_directory(dir)
                                                 : syserr("remove %s", path);

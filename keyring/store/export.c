@@ -15,7 +15,7 @@ struct walk {
     export_cb cb;
     void *arg;
     uint8_t keyring_id[ID_SIZE]; /* of the last object */
-    bool there;                  /* that keyring, be it deleted and on the shelf */
+    bool there;                  /* that keyring exists or is soft-deleted */
 };
 
 static enum err give(const struct walk *w, unsigned table, struct bytes key, const void *message)

@@ -11,7 +11,7 @@
 
 #define MARK_SIZE ((size_t)8 + DIGEST_SIZE)
 
-/* No local name: a copy of the state brings its marks along. */
+/* Not a local value, so that a copy of the state includes its marks. */
 static const char marks_key[] = "marks";
 
 static enum err read_marks(const struct store_view *v, uint8_t *row, size_t *size)

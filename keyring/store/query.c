@@ -97,7 +97,7 @@ enum err query_uses(const struct store_view *v,
     return ERR_OK;
 }
 
-/* Also of a row that a newer release wrote: store_open asks. */
+/* Must also work on a row from a newer release, because store_open calls it. */
 enum err query_version(const struct store_view *v, uint32_t *out)
 {
     struct bytes row;
@@ -149,7 +149,7 @@ enum err query_object(const struct store_view *v,
                       const uint8_t object_id[ID_SIZE],
                       struct Ringkeep__ObjectRow **out)
 {
-    /* The objects of a deleted keyring go a few at a time: they are dead already. */
+    /* A deleted keyring's objects are purged gradually, but must not be visible. */
     TRY(rows_exist(v, STORE_KEYRINGS, id_of(keyring_id)));
     const struct rows_key key = rows_key_pair(id_of(keyring_id), id_of(object_id));
     return rows_get_object(v, rows_key_bytes(&key), out);

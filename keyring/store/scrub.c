@@ -70,7 +70,7 @@ enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes 
     if (row != NULL) {
         protobuf_c_message_free_unpacked(row, NULL);
     }
-    return e == ERR_NOMEM ? ERR_OK : e; /* nothing is said about the row */
+    return e == ERR_NOMEM ? ERR_OK : e; /* says nothing about the row */
 }
 
 void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
@@ -143,7 +143,7 @@ static void read_row(struct scrub *g, struct bytes key, struct bytes value)
     }
 }
 
-/* The rows of this table behind the last one. ERR_NOTFOUND: it is at its end. */
+/* Reads this table's rows after the last one read. ERR_NOTFOUND at the end of the table. */
 static enum err read_table(struct scrub *g, const struct store_view *v, uint64_t until)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;

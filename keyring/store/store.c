@@ -30,7 +30,7 @@ _Static_assert(sizeof(size_t) == 8, "the map takes 1 TiB of address space");
 static const char format_key[] = "format";
 static const char state_key[] = "state";
 static const char changes_key[] =
-    "changes"; /* index of the state it belongs to, and since when it knows all */
+    "changes"; /* the state's index, and since when the history is complete */
 
 /* -- opening ----------------------------------------------------------------------- */
 
@@ -55,7 +55,7 @@ enum err store_err(int code)
             return codes[i].error;
         }
     }
-    /* A full map or disk, too: this member's own trouble. LMDB's own codes are negative. */
+    /* A full map or disk is a local failure too. LMDB's own codes are negative. */
     return code > 0 ? syserr_code(code, "access the store")
                     : syserr_code(0, "access the store: %s", mdb_strerror(code));
 }
@@ -105,7 +105,8 @@ static enum err write_changes(const struct store_env *v, MDB_txn *txn, uint64_t 
     return store_err(mdb_put(txn, v->tables[STORE_META], &key, &value, 0));
 }
 
-/* A release that does not know the table may have written since: then it begins anew. */
+/* Restarts the change history if a release that does not know this table may have written to the
+ * store. */
 static enum err open_changes(struct store_env *v, MDB_txn *txn)
 {
     MDB_val state = store_key_in(bytes_of_text(state_key));
@@ -126,7 +127,7 @@ static enum err open_changes(struct store_env *v, MDB_txn *txn)
     return write_changes(v, txn, index);
 }
 
-/* Where this state came from another member: the index as which it came. */
+/* Reads the index at which this state was copied from another member, if it was. */
 static enum err read_copied(struct store_env *v, MDB_txn *txn)
 {
     MDB_val key = store_key_in(bytes_of_text(store_copied_key));
@@ -181,8 +182,8 @@ static enum err open_env(struct store_env *v, const char *path, const struct sto
     return open_first(v);
 }
 
-/* The cluster went on with a newer release? A row that cannot be read is damage, which is
- * found and mended elsewhere. */
+/* Checks that the cluster version is not newer than this release. An unreadable row is damage,
+ * which is detected and repaired elsewhere. */
 static enum err check_version(struct store_env *v)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -257,8 +258,8 @@ void store_env_publish(struct store *s, struct store_env *v)
     }
 }
 
-/* The folder that CURRENT names; else a new one, which CURRENT does not name
- * before it is whole. */
+/* Opens the directory that CURRENT names, or else a new one, which CURRENT names only once it is
+ * complete. */
 static enum err open_current(struct store *s)
 {
     bool named = false;
@@ -271,7 +272,7 @@ static enum err open_current(struct store *s)
         STORE_VIEW_SCOPED *view = NULL;
         TRY(store_view_open(s, &view));
         if (store_view_index(view) != 0) {
-            return ERR_CORRUPT; /* state that somebody took the name of away */
+            return ERR_CORRUPT; /* there is data, but CURRENT was removed */
         }
         TRY(store_directory_name(s->dir, number));
     }
@@ -499,7 +500,7 @@ void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s)
 
 /* -- readers ------------------------------------------------------------------------- */
 
-/* Takes over the use of env. */
+/* Takes over the caller's reference to env. */
 enum err store_env_view(struct store_env *env, struct store_view **out)
 {
     struct store_view *v = calloc(1, sizeof(*v));

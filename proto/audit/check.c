@@ -35,7 +35,7 @@ static uint64_t first_open(const struct audit_check *c)
 
 /* -- records ------------------------------------------------------------------------------- */
 
-/* Before any seal: perhaps a proof. */
+/* A record before any seal may be the start of a proof. */
 static enum err take_alone(struct audit_check *c, uint64_t n, struct bytes line)
 {
     if (c->waiting > 0) {
@@ -76,7 +76,7 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
                                                        : say(c, n, "there are too many records");
 }
 
-/* -- the way up ------------------------------------------------------------------------------ */
+/* -- inclusion paths ------------------------------------------------------------------- */
 
 /* {"path":["Lhex","Rhex"]} */
 static enum err take_path(struct audit_check *c, struct bytes line)
@@ -111,7 +111,7 @@ static enum err take_path(struct audit_check *c, struct bytes line)
 
 /* -- seals ------------------------------------------------------------------------------------- */
 
-/* The seal stands by its core's own signature: no earlier one names its key. */
+/* Verifies a seal by its core's signature alone, since no earlier seal names its key. */
 static enum err stand_alone(struct audit_check *c, struct bytes line, const struct audit_seal *s)
 {
     uint8_t id[32];
@@ -166,7 +166,7 @@ static bool follows(const struct audit_check *c, const struct audit_seal *s)
            bytes_equal(bytes_of(s->core, ID_SIZE), bytes_of(c->last.core, ID_SIZE));
 }
 
-/* The seal is the core's: does it cover what was read? */
+/* Checks that an authentic seal covers the records that were read. */
 static enum err compare(struct audit_check *c, const struct audit_seal *s)
 {
     const uint64_t first = first_open(c);

@@ -8,7 +8,7 @@
 #include "base/crypt/digest.h"
 #include "proto/audit/audit.h"
 
-/* Leaves and nodes begin differently, so that no node passes for a record. */
+/* Leaves and nodes have different prefixes, so that no node can pass for a record. */
 enum { LEAF = 0, NODE = 1 };
 
 void audit_leaf(struct bytes record, uint8_t out[AUDIT_HASH])
@@ -36,7 +36,7 @@ void audit_tree_begin(struct audit_tree *t, uint64_t from)
     t->count = from;
 }
 
-/* Two subtrees of a size beside each other, which are one of twice that. */
+/* Whether the last two subtrees have the same size and merge into one. */
 static bool ends_in_pair(const struct audit_tree *t)
 {
     const unsigned n = t->used;
@@ -67,7 +67,7 @@ enum err audit_tree_add(struct audit_tree *t, unsigned level, const uint8_t hash
     return ERR_OK;
 }
 
-/* The subtrees from `first` on as one. */
+/* Combines the subtrees from `first` on into one hash. */
 static void fold(const struct audit_tree *t, unsigned first, uint8_t out[AUDIT_HASH])
 {
     assert(first < t->used);
@@ -115,7 +115,7 @@ void audit_head_hash(uint64_t count, const uint8_t root[AUDIT_HASH], uint8_t out
     digest_sha256(chunks, 2, out);
 }
 
-/* -- a record's way up ------------------------------------------------------------------- */
+/* -- inclusion paths ------------------------------------------------------------------- */
 
 static void note_step(struct audit_path *p, bool left, const uint8_t hash[AUDIT_HASH])
 {

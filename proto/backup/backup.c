@@ -12,11 +12,11 @@
 _Static_assert(sizeof(LABEL) - 1 + 2 * (size_t)ID_SIZE + BACKUP_END_SAID == BACKUP_SIGNED,
                "the text");
 
-/* Format 1, suite 1: as all sealed formats begin. */
+/* The prefixes of sealed formats: format 1, suite 1. */
 static const uint8_t prefixes[2][8] = { { 'R', 'K', 1, 1, 40, 0, 0, 0 },
                                         { 'R', 'K', 1, 1, 45, 0, 0, 0 } };
 
-/* -- the head ------------------------------------------------------------------------------ */
+/* -- the header ------------------------------------------------------------------------ */
 
 void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD])
 {
@@ -49,7 +49,7 @@ bool backup_is_unconfirmed(const struct backup_head *h)
     return memcmp(tail, unconfirmed, sizeof unconfirmed) == 0;
 }
 
-/* Text of at most LIMIT_LABEL bytes with zeros behind it, and no control character in it. */
+/* Reads zero-padded text of at most LIMIT_LABEL bytes without control characters. */
 static enum err take_text(const uint8_t *at, char out[LIMIT_LABEL + 1])
 {
     memcpy(out, at, LIMIT_LABEL);
@@ -95,7 +95,7 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out)
     return ERR_OK;
 }
 
-/* -- the sheet ------------------------------------------------------------------------------- */
+/* -- the share manifest ---------------------------------------------------------------- */
 
 size_t backup_share_manifest_write(const struct backup_share_manifest *s,
                                    uint8_t out[LIMIT_BACKUP_SHARE_MANIFEST])
@@ -133,9 +133,9 @@ enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manife
     return ERR_OK;
 }
 
-/* -- pieces ------------------------------------------------------------------------------------ */
+/* -- chunks ---------------------------------------------------------------------------- */
 
-/* Each number is used once under a key that is drawn for one backup. */
+/* Each chunk number is used once, under a key that is generated for one backup. */
 static void iv_of(uint64_t number, bool last, uint8_t out[12])
 {
     memset(out, 0, 12);
@@ -174,8 +174,7 @@ enum err backup_chunk_open(const uint8_t key[CRYPT_KEY],
                       sealed.data + size, out);
 }
 
-/* -- the end -------------------------------------------------------------------------------------
- */
+/* -- the trailer ----------------------------------------------------------------------- */
 
 void backup_end_write(const struct backup_end *e, uint8_t out[BACKUP_END_SAID])
 {

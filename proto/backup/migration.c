@@ -13,7 +13,7 @@
 _Static_assert(MIGRATION_REQUEST <= LIMIT_BACKUP_SHARE_MANIFEST,
                "it stands in the place of a sheet");
 
-/* Format 1, suite 1, kind 44: as all sealed formats begin. */
+/* The prefix of sealed formats: format 1, suite 1, kind 44. */
 static const uint8_t prefix[8] = { 'R', 'K', 1, 1, 44, 0, 0, 0 };
 
 static void signed_text(const uint8_t said[MIGRATION_SAID], uint8_t out[TEXT])
@@ -41,7 +41,7 @@ enum err migration_request_write(const struct migration_request *q,
     return ed25519_sign(id_private, bytes_of(text, sizeof(text)), out + MIGRATION_SAID);
 }
 
-/* Text with zeros behind it, and no control character in it. */
+/* Whether this is zero-padded text without control characters. */
 static bool is_text(const uint8_t *at, size_t size)
 {
     size_t i = 0;

@@ -115,7 +115,7 @@ const struct backup_end *backup_reader_end(const struct backup_reader *r)
     return &r->end;
 }
 
-/* -- pieces, and the end ----------------------------------------------------------------------- */
+/* -- chunks and trailer ---------------------------------------------------------------- */
 
 static enum err read_end(struct backup_reader *r, const char **why)
 {

@@ -17,7 +17,7 @@
 #define LETTERS ((size_t)BACKUP_SHARE / 2 * 5)
 #define FIRST ENVELOPE_WORDS_MAX
 #define FIRST_TEXT                                                                                 \
-    ((size_t)ENVELOPE_WORDS_TEXT(FIRST)) /* its words, and what parts them from the others */
+    ((size_t)ENVELOPE_WORDS_TEXT(FIRST)) /* its words, and the separator after them */
 
 void backup_share_wipe(struct backup_share *s)
 {

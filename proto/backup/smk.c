@@ -9,7 +9,7 @@
 #define SIGNED "ringkeep/1/smk-backup"
 #define SIGNED_SIZE (sizeof(SIGNED) - 1 + SMK_BACKUP_SAID)
 
-/* Format 1, suite 1, kind 41: as all sealed formats begin. */
+/* The prefix of sealed formats: format 1, suite 1, kind 41. */
 static const uint8_t prefix[8] = { 'R', 'K', 1, 1, 41, 0, 0, 0 };
 
 void smk_backup_head_write(const struct smk_backup *h, uint8_t out[SMK_BACKUP_HEAD])
@@ -49,7 +49,7 @@ bool smk_backup_is_label(struct bytes text)
     return text.size > 0 && text.size <= LIMIT_LABEL;
 }
 
-/* Zeros behind it. */
+/* The label is zero-padded. */
 static enum err take_label(const uint8_t *at, char out[LIMIT_LABEL + 1])
 {
     memcpy(out, at, LIMIT_LABEL);

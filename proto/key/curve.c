@@ -19,7 +19,7 @@ static const struct curve_row rows[] = {
 #undef OID
 };
 
-/* Other ways to say the same in CKA_EC_PARAMS, whole DER. */
+/* Alternative CKA_EC_PARAMS values for the same curves, as complete DER. */
 static const struct {
     uint16_t number;
     uint8_t size, der[16];

@@ -78,7 +78,7 @@ const struct mechanism_row *mechanism_rows(size_t *count)
     return rows;
 }
 
-/* The compiler makes a search of it, and says where a number stands twice. */
+/* A switch, so that the compiler generates the search and rejects duplicate numbers. */
 const struct mechanism_row *mechanism_find(uint64_t number)
 {
     switch (number) {

@@ -27,11 +27,10 @@ bool workarounds_copy_configuration(const struct raft_configuration *from,
     return true;
 }
 
-/* B12: after a restart libraft takes the newest configuration of its log for a
- * committed one and does not undo it when its entry is truncated. It is held to be
- * uncommitted until applied; the one before it is committed, since no change
- * begins while another is under way. Entry 1 is the same everywhere; what a
- * snapshot covers is committed. */
+/* B12: after a restart libraft treats the newest configuration in its log as committed, and does
+ * not undo it if its entry is truncated. It is therefore marked as uncommitted until it is applied.
+ * The previous one is committed, since changes never overlap. Entry 1 is the same everywhere, and
+ * whatever a snapshot covers is committed. */
 void workarounds_divergence_change(struct workarounds *f)
 {
     struct raft *r = f->raft;
@@ -45,7 +44,7 @@ void workarounds_divergence_change(struct workarounds *f)
             f->change_last = i;
         }
     }
-    /* An only voter leads and has applied it all by now. */
+    /* A sole voter is already leader and has applied everything. */
     if (f->change_before != 0 && f->change_last > r->last_applied &&
         workarounds_act(f, WORKAROUND_DIVERGENCE_CHANGE)) {
         r->configuration_index = f->change_before;
@@ -53,8 +52,8 @@ void workarounds_divergence_change(struct workarounds *f)
     }
 }
 
-/* Entries are applied anew after a restart: an older configuration among them must
- * not become what a rollback goes back to. */
+/* Entries are applied again after a restart. An older configuration among them must not become the
+ * one that an undo returns to. */
 static void keep_change_before(struct workarounds *f)
 {
     struct raft *r = f->raft;
@@ -64,9 +63,9 @@ static void keep_change_before(struct workarounds *f)
     }
 }
 
-/* B12: libraft takes a change for committed when it applies the entry. One that a snapshot
- * covers is never applied: it would be in doubt for good, and with it every other change and
- * every snapshot of this server. */
+/* B12: libraft considers a change committed when it applies the entry. An entry that a snapshot
+ * covers is never applied, so it would stay pending forever and block every other change and every
+ * snapshot of this server. */
 static void settle_covered_change(struct workarounds *f)
 {
     struct raft *r = f->raft;
@@ -116,7 +115,7 @@ raft_index workarounds_truncates_from(const struct raft *r, const struct raft_ap
     return 0;
 }
 
-/* B12: libraft would go back to a configuration whose entry was cut. */
+/* B12: libraft would revert to a configuration whose entry was truncated. */
 void workarounds_roll_back(struct workarounds *f, const struct raft_append_entries *a)
 {
     struct raft *r = f->raft;

@@ -17,7 +17,7 @@ struct workarounds_append {
     raft_term term;  /* when it was submitted */
     raft_index last; /* its last entry */
     uint64_t since_ms;
-    raft_index cut;       /* the first behind a truncation from there; else 0 */
+    raft_index cut;       /* truncation point, if first after one; else 0 */
     uint64_t truncations; /* of the log before it */
 };
 
@@ -51,8 +51,7 @@ static void free_entries(struct raft_entry *entries, size_t count)
     raft_free(entries);
 }
 
-/* B6: a crash in the middle of an install leaves the old tail, numbered anew behind the
- * snapshot. */
+/* B6: a crash during a snapshot install leaves the old tail, renumbered to follow the snapshot. */
 static bool indexes_are_right(struct workarounds *f,
                               raft_index start,
                               const struct raft_entry *entries,
@@ -69,8 +68,8 @@ static bool indexes_are_right(struct workarounds *f,
     return true;
 }
 
-/* B5: raft_uv cuts an open segment at the first damaged byte, with acknowledged entries
- * behind it, and says nothing. Seen where the store has applied more than the log holds. */
+/* B5: raft_uv silently truncates an open segment at the first damaged byte, losing acknowledged
+ * entries. This is detected if the store has applied more than the log holds. */
 static bool has_its_end(struct workarounds *f, raft_index last)
 {
     if (last >= f->store_index || !workarounds_act(f, WORKAROUND_LOG_END)) {
@@ -83,7 +82,7 @@ static bool has_its_end(struct workarounds *f, raft_index last)
     return false;
 }
 
-/* B23: libraft would go on from whatever term the disk says. */
+/* B23: libraft would accept any term from the disk. */
 static bool term_is_possible(struct workarounds *f,
                              raft_term term,
                              const struct raft_entry *entries,
@@ -128,7 +127,7 @@ int workarounds_load(struct raft_io *io,
 
 /* -- term and vote ------------------------------------------------------------------ */
 
-/* B7: a failed write of the metadata is not survived. */
+/* B7: a failed metadata write is fatal. */
 int workarounds_set_term(struct raft_io *io, raft_term term)
 {
     struct workarounds *f = of(io);
@@ -145,7 +144,7 @@ int workarounds_set_term(struct raft_io *io, raft_term term)
     return 0;
 }
 
-/* B4: the last line behind vote_is_double. */
+/* B4: the last defense after vote_is_double. */
 int workarounds_set_vote(struct raft_io *io, raft_id id)
 {
     struct workarounds *f = of(io);
@@ -184,9 +183,9 @@ static size_t configuration_used(const uint8_t *data, size_t size)
     return at;
 }
 
-/* B19: a barrier is eight bytes of heap and a configuration's padding too: both
- * would leak memory to disk and network, and a barrier without its index would let
- * a re-numbered tail pass the load check. The entries are this leader's own. */
+/* B19: a barrier's eight bytes and a configuration's padding are uninitialized heap, which would
+ * leak to disk and network. A barrier without its index would also let a renumbered tail pass the
+ * load check. These entries are this leader's own. */
 static void stamp_own_entries(struct workarounds *f,
                               const struct raft_entry *entries,
                               unsigned count)
@@ -227,8 +226,8 @@ static void check_written(struct workarounds *f, int status)
     }
 }
 
-/* B7: raft_uv truncates on a thread and tells nobody that it failed. What is acknowledged
- * from now on would stand behind a stale tail, and be gone with the next start. */
+/* B7: raft_uv truncates on a thread and does not report a failure. Entries acknowledged from now on
+ * would follow a stale tail, and be lost at the next start. */
 static void check_cut(struct workarounds *f, const struct workarounds_append *a)
 {
     if (a->cut != 0 && f->is_cut != NULL && !f->is_cut(f->arg, a->cut) &&
@@ -291,7 +290,7 @@ int workarounds_append(struct raft_io *io,
     return 0;
 }
 
-/* Whether it came to be is looked at behind the next write (check_cut). */
+/* check_cut verifies the truncation after the next write. */
 int workarounds_truncate(struct raft_io *io, raft_index index)
 {
     struct workarounds *f = of(io);
@@ -305,13 +304,13 @@ int workarounds_truncate(struct raft_io *io, raft_index index)
     return 0;
 }
 
-/* -- a disk that does not answer --------------------------------------------------------- */
+/* -- a stalled disk -------------------------------------------------------------------- */
 
 #define TICK_MOST_MS 1000u
 
-/* A process that was frozen (a signal, a container that pauses) hears of time before it hears of
- * the writes that ended meanwhile. So between two ticks a write gets older by a second at most, or
- * by two heartbeats, where those are longer. */
+/* A process that was frozen (by a signal or a paused container) sees the time jump before it sees
+ * the writes that completed meanwhile. So between two ticks a write ages by at most one second, or
+ * two heartbeats if that is longer. */
 uint64_t workarounds_awake_ms(const struct workarounds *f)
 {
     const uint64_t two_ms = 2 * (uint64_t)f->raft->heartbeat_timeout;
@@ -330,7 +329,7 @@ bool workarounds_disk_is_late(const struct workarounds *f)
     return oldest_write_ms(f) > LIMIT_DISK_LATE_MS;
 }
 
-/* B7: the last line. A snapshot that is never written keeps the log growing, and its
+/* B7: the last defense. A snapshot write that never completes would let the log grow and keep the
  * leader's proposals waiting. */
 void workarounds_watch_disk(struct workarounds *f)
 {

@@ -22,8 +22,8 @@ void workarounds_forget_silent(struct workarounds *f)
     }
 }
 
-/* Until this voter's turn to campaign: one heartbeat for the first of those that are left, two
- * more for each that is before it, so that rarely two ask at once. */
+/* Returns the delay before this voter campaigns: one heartbeat for the first remaining voter, and
+ * two more for each one ahead of it, so that two rarely campaign at once. */
 static raft_time turn_ms(const struct raft *r, raft_id lost)
 {
     raft_time before = 0;
@@ -41,7 +41,8 @@ void workarounds_lost(struct workarounds *f, raft_id id)
         return;
     }
     forget(r);
-    /* The start is moved, not the timeout: libraft draws no new one when a leader is heard. */
+    /* Moves the timer's start rather than its timeout, which libraft does not reset when it hears
+     * from a leader. */
     const raft_time due = r->io->time(r->io) + turn_ms(r, id);
     const raft_time start = due - r->follower_state.randomized_election_timeout;
     if (start < r->election_timer_start) {

@@ -47,7 +47,7 @@ static void keep(struct workarounds *f)
     }
 }
 
-/* Own row, as of now; NULL: 32 others have one. */
+/* Updates and returns this member's row, or NULL if 32 others fill the table. */
 static struct rollback_row *see_self(struct workarounds *f)
 {
     struct rollback_row *self = rollback_row(&f->rollback, f->raft->id);
@@ -95,9 +95,9 @@ enum rollback_news workarounds_reported(struct workarounds *f,
     return news;
 }
 
-/* What raft promised in a term that was forgotten it must not take back: entries of older
- * leaders. Whoever told of the term is made to ask for a vote in it that is not given;
- * libraft then goes there by itself, from any state. */
+/* Raises this member's term to one that it has forgotten, so that it keeps Raft's promise to reject
+ * entries of older leaders. It injects a vote request for that term from the member that reported
+ * it. The vote is not granted, but libraft adopts the term from any state. */
 void workarounds_rise(struct workarounds *f)
 {
     const struct raft *r = f->raft;
@@ -142,7 +142,8 @@ bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
     return rollback_may_vote(row, term);
 }
 
-/* A candidate without a log is voted for by nobody who has one, and is told our term. */
+/* A candidate that appears to have no log gets no vote from a server that has one, but still learns
+ * our term. */
 void workarounds_evaluate_request(struct workarounds *f, struct raft_request_vote *v)
 {
     const bool gives =
@@ -238,8 +239,8 @@ static void read_vote(const struct raft *r,
     }
 }
 
-/* What a message says of its sender's disk. A pre-vote says nothing: nobody has written
- * its term. Who asks for votes has voted for itself (an only voter leads without). */
+/* Records what a message reveals about its sender's disk. A pre-vote reveals nothing, since its
+ * term is not stored. A candidate has voted for itself (a sole voter leads without doing so). */
 void workarounds_note_sender(struct workarounds *f, const struct raft_message *m)
 {
     struct rollback_claim known = { .term = 0 };
@@ -265,8 +266,8 @@ void workarounds_note_sender(struct workarounds *f, const struct raft_message *m
     }
 }
 
-/* In one term a log that was level stays so, but for a disk that went back. libraft takes
- * the refusal for an old one and counts on what is gone. */
+/* Within one term, a follower's log that matched keeps matching unless its disk was rolled back.
+ * libraft would treat its rejection as stale, and count entries that are gone. */
 void workarounds_forget_match(struct workarounds *f, const struct raft_message *m)
 {
     const struct raft *r = f->raft;

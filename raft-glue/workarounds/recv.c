@@ -8,8 +8,8 @@
 
 /* -- entries ------------------------------------------------------------------------------ */
 
-/* Makes a heartbeat of a message: contact and commit index stay, nothing is
- * appended. Losing entries is legal, the leader sends them again. */
+/* Turns a message into a heartbeat: the contact and commit index count, but nothing is appended.
+ * Dropping entries is safe, since the leader resends them. */
 void workarounds_strip(struct raft_append_entries *a)
 {
     if (a->n_entries > 0) {
@@ -80,7 +80,7 @@ static bool is_still_referenced(const struct raft *r, const struct raft_append_e
     return false;
 }
 
-/* B6: what carries another index is another entry: a sender whose log was numbered anew. */
+/* B6: an entry that carries another index comes from a sender whose log was renumbered. */
 static void drop_other_indexes(struct workarounds *f, struct raft_append_entries *a)
 {
     if (!indexes_are_right(a) && workarounds_act(f, WORKAROUND_INDEX_RECV)) {
@@ -106,8 +106,8 @@ static void drop_referenced(struct workarounds *f, struct raft_append_entries *a
     }
 }
 
-/* B14: a snapshot that is being written removes segments at its end, as a truncation
- * does; raft_uv does not keep the two apart. */
+/* B14: writing a snapshot ends by removing segments, as a truncation does, and raft_uv does not
+ * serialize the two. */
 static void truncate_later(struct workarounds *f, struct raft_append_entries *a)
 {
     if (f->put_original != NULL && workarounds_truncates_from(f->raft, a) != 0 &&
@@ -116,8 +116,8 @@ static void truncate_later(struct workarounds *f, struct raft_append_entries *a)
     }
 }
 
-/* C25: libraft commits up to its own end whatever the leader has committed, though its
- * tail behind this message may be stale. Also what an answer may speak for (B2). */
+/* C25: libraft commits up to the leader's commit index or its own last entry, although its tail
+ * after this message may be stale. The same bound limits what the reply may acknowledge (B2). */
 static void bound_commit(struct workarounds *f, struct raft_append_entries *a)
 {
     f->bound = a->prev_log_index + a->n_entries;
@@ -139,9 +139,9 @@ static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
     bound_commit(f, a);
 }
 
-/* B1 (figure 8): nobody is counted before the barrier of this term is stored here;
- * from then on a majority for any index is a majority for the barrier's term.
- * Rewritten, not dropped: a dropped result would hide the contact (C25 i). */
+/* B1 (figure 8 of the Raft paper): no acknowledgment counts until this term's barrier is stored
+ * here. From then on, a majority for any index is a majority for the barrier's term. The result is
+ * rewritten rather than dropped, which would hide the contact (C25 i). */
 static void hold_early_ack(struct workarounds *f, struct raft_append_entries_result *result)
 {
     const struct raft *r = f->raft;
@@ -172,7 +172,7 @@ static bool vote_is_double(struct workarounds *f, const struct raft_request_vote
 
 static bool is_installing(const struct raft *r)
 {
-    /* pending: it takes one of its own, which hurts nobody. */
+    /* pending: it is taking its own snapshot, which is harmless. */
     return r->state == RAFT_FOLLOWER && r->snapshot.put.data != NULL &&
            r->snapshot.pending.term == 0;
 }
@@ -205,7 +205,7 @@ static bool admit_order(struct workarounds *f)
            !has_unwritten(f);
 }
 
-/* -- a disk that does not answer --------------------------------------------------------- */
+/* -- a stalled disk -------------------------------------------------------------------- */
 
 static bool writes_term_or_vote(const struct raft *r, const struct raft_message *m)
 {
@@ -220,8 +220,8 @@ static bool writes_term_or_vote(const struct raft *r, const struct raft_message 
     }
 }
 
-/* B7: terms and votes are written by the loop's own thread. While the disk does not answer
- * that would stop every timer, the watchdog's (DISK_STALL), too. */
+/* B7: terms and votes are written on the loop thread. With a stalled disk that would block every
+ * timer, including the watchdog's (DISK_STALL). */
 static bool is_deaf(struct workarounds *f, const struct raft_message *m)
 {
     return workarounds_disk_is_late(f) && writes_term_or_vote(f->raft, m) &&
@@ -239,7 +239,7 @@ static void drop(struct raft_message *m)
 
 /* -- all ------------------------------------------------------------------------------------ */
 
-/* False: the message is gone. */
+/* Returns false if the message was dropped. */
 static bool admit(struct workarounds *f, struct raft_message *m)
 {
     if (is_deaf(f, m)) {
@@ -261,10 +261,9 @@ static bool admit(struct workarounds *f, struct raft_message *m)
     }
 }
 
-/* B20: libraft lets nobody vote whose own log does not make it a voter. A promotion
- * that is committed without the promoted server then loses the cluster with the next
- * voter, though a majority is whole. Who counts is the candidate's to judge, by its
- * log, which is no older (found by the simulator). */
+/* B20: libraft lets a server vote only if its own log makes it a voter. If a promotion commits
+ * without the promoted server, losing one more voter stops the cluster although a majority is
+ * alive. The candidate, whose log is at least as new, should decide whose vote counts. */
 static struct raft_server *delegate_vote(struct workarounds *f, const struct raft_message *m)
 {
     const struct raft_configuration *c = &f->raft->configuration;

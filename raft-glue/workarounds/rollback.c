@@ -31,8 +31,8 @@ struct rollback_row *rollback_row(struct rollback *p, uint64_t raft_id)
 
 /* -- decisions ------------------------------------------------------------------------ */
 
-/* A newer leader cut off what the older one had written: not even a crash before the
- * new entries are on disk makes that a loss. */
+/* Whether a newer leader truncated what an older one wrote. That is not a loss, even if the member
+ * crashed before the new entries reached its disk. */
 static bool was_cut(const struct rollback_claim *most, const struct rollback_claim *claim)
 {
     return claim->cut.index != 0 && claim->cut.term > most->stored.term &&
@@ -109,8 +109,8 @@ bool rollback_let_go(struct rollback *p, struct rollback_row *row)
     return true;
 }
 
-/* Claims of one process may overtake each other on several connections: they say
- * nothing against it, and the newest counts. */
+/* Claims from one process may arrive out of order on different connections. That is no evidence of
+ * a rollback, and the newest counts. */
 enum rollback_news rollback_hear(struct rollback *p,
                                  struct rollback_row *row,
                                  const struct rollback_claim *claim,
@@ -151,8 +151,8 @@ void rollback_see_self(struct rollback *p,
     self->most.run = now->run;
 }
 
-/* The term that it came back in is the one in which it is found out; what it does in
- * later ones it remembers. */
+/* The term in which the rollback is detected counts as the one in which the member returned. It
+ * remembers what it does in later terms. */
 enum rollback_news rollback_reported(struct rollback *p,
                                      struct rollback_row *self,
                                      const struct rollback_claim *most)

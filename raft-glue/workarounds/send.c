@@ -79,8 +79,8 @@ static void on_part_sent(struct raft_io_send *req, int status)
     }
 }
 
-/* B15: libraft sends its whole tail in one message, which the receiver holds in memory and
- * writes as one piece: bounded in number and in bytes. */
+/* B15: libraft sends its entire tail in one message, which the receiver holds in memory and writes
+ * at once. Parts are therefore limited in entries and in bytes. */
 static bool part_is_full(struct workarounds *f, unsigned entries, size_t bytes)
 {
     const bool full =
@@ -121,30 +121,30 @@ static int send_part(struct flight *fl, const struct raft_message *m, size_t byt
     return rc;
 }
 
-/* B15: a follower takes min(leader_commit, its end): with the commit index of the whole
- * tail in each part it would apply a stale tail behind a part's end. */
+/* B15: a follower commits min(leader_commit, its last index). If each part carried the full commit
+ * index, it would apply a stale tail beyond the part's end. */
 static raft_index part_commit(struct workarounds *f, raft_index commit, raft_index end)
 {
     return commit > end && workarounds_act(f, WORKAROUND_PART_COMMIT) ? end : commit;
 }
 
-/* B15: libraft sends its whole tail to a server that it only probes, with each
- * heartbeat anew; the first part tells as much. */
+/* B15: libraft sends its entire tail with every heartbeat to a server that it is only probing. The
+ * first part is enough for that. */
 static bool probe_is_enough(struct workarounds *f, bool probed)
 {
     return probed && workarounds_act(f, WORKAROUND_PROBE_ONCE);
 }
 
-/* B15: libraft and raft_uv queue without a bound for a server that takes nothing, and
- * keep each entry in memory that is queued. */
+/* B15: libraft and raft_uv queue without limit for a server that reads nothing, and keep every
+ * queued entry in memory. */
 static bool queue_is_full(struct workarounds *f, const struct workarounds_peer *peer)
 {
     return (peer->bytes > LIMIT_PEER_SEND_QUEUE || peer->flights > LIMIT_PROPOSALS) &&
            workarounds_act(f, WORKAROUND_SEND_QUEUE);
 }
 
-/* Where a flight ends early its callback says so: libraft takes all of it for sent until
- * then, and probes the server again behind what was acknowledged. */
+/* If a flight ends early, its callback reports that. Until then libraft considers all of it sent;
+ * afterward it probes the server again from the last acknowledged entry. */
 static void send_parts(struct flight *fl, const struct raft_message *m)
 {
     struct workarounds *f = fl->workarounds;

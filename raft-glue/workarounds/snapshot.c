@@ -58,8 +58,8 @@ struct get {
     raft_io_snapshot_get_cb cb;
 };
 
-/* B9: a leader that cannot read its own snapshot tries again for ever, and the server
- * that needs it never comes back. */
+/* B9: a leader that cannot read its own snapshot retries forever, and the server that needs it
+ * never catches up. */
 static void check_read(struct workarounds *f, int status)
 {
     if (status != 0 && workarounds_act(f, WORKAROUND_READ_ERROR)) {
@@ -128,13 +128,14 @@ void workarounds_drop_snapshot(struct raft_install_snapshot *s)
     raft_configuration_close(&s->conf);
 }
 
-/* B14: beside a truncation, or another snapshot, raft_uv removes segments that are in use. */
+/* B14: if a truncation or another snapshot is in progress, raft_uv removes segments that are in
+ * use. */
 static bool log_is_changing(struct workarounds *f)
 {
     return (f->truncating || f->put_original != NULL) && workarounds_act(f, WORKAROUND_TRUNCATE);
 }
 
-/* B9, and the same as B2: an answer may speak for this snapshot only. */
+/* B9, and as in B2: the reply may acknowledge only this snapshot. */
 bool workarounds_admit_snapshot(struct workarounds *f,
                                 struct raft_install_snapshot *s,
                                 raft_id from)
@@ -148,10 +149,10 @@ bool workarounds_admit_snapshot(struct workarounds *f,
     return true;
 }
 
-/* -- a follower that owes one -------------------------------------------------------------- */
+/* -- a follower whose snapshot is due -------------------------------------------------- */
 
-/* C5: nothing new is handed to the applier until it is done with the rest. Losing
- * entries is legal, the contact stays. */
+/* C5: the applier gets nothing new until it has finished its queue. Dropping entries is safe, and
+ * the contact still counts. */
 void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
@@ -167,11 +168,10 @@ void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
     }
 }
 
-/* C5: libraft asks for a snapshot only after it has applied something. Its last
- * entry is applied once more (the state machine skips it), by a heartbeat that says
- * that it is committed: it was, whatever this leader knows by now. A new leader that
- * knows less waits for this follower, which takes no entries before (found by the
- * simulator). */
+/* C5: libraft requests a snapshot only after it has applied something. So the last entry is applied
+ * again (the state machine skips it), through a heartbeat that declares it committed. It is
+ * committed, whatever this leader knows. Otherwise a new leader that knows less would wait for this
+ * follower, which accepts no entries until its snapshot is taken. */
 void workarounds_prime(struct workarounds *f, struct raft_append_entries *a)
 {
     struct raft *r = f->raft;

@@ -92,8 +92,8 @@ bool workarounds_index_is_right(const struct raft_entry *e, raft_index index)
 
 /* -- send: acknowledgements ------------------------------------------------------------- */
 
-/* Takes a send as done without sending it. Returning an error instead would be a
- * double free in libraft when the result answers a message with entries. */
+/* Completes a send without sending it. Returning an error instead would cause a double free in
+ * libraft when the result answers a message with entries. */
 static int swallow(struct workarounds *f, struct raft_io_send *req, raft_io_send_cb cb)
 {
     struct workarounds_settled *s = malloc(sizeof(*s));
@@ -117,15 +117,15 @@ static void settle(struct workarounds *f)
     }
 }
 
-/* B3: what was written under an older term is no answer to the new leader. */
+/* B3: a write from an older term must not be acknowledged to the new leader. */
 static bool ack_is_stale(struct workarounds *f)
 {
     return f->in_append && f->bound_term != f->raft->current_term &&
            workarounds_act(f, WORKAROUND_STALE_ACK);
 }
 
-/* B2: a follower answers with the end of its log, even where that end is a stale
- * tail; it may only speak for what this message, or this write, made certain. */
+/* B2: a follower acknowledges the end of its log, even if that is a stale tail. It may acknowledge
+ * only what this message or this write has confirmed. */
 static void clamp_ack(struct workarounds *f, struct raft_append_entries_result *result)
 {
     const bool bound = f->in_append || f->in_recv;
@@ -140,7 +140,7 @@ static int send_result(struct workarounds *f,
                        raft_io_send_cb cb)
 {
     struct raft_message copy = *m;
-    if (m->server_id == 0) { /* its leader was given up while the entries were written */
+    if (m->server_id == 0) { /* it forgot its leader during the write */
         return swallow(f, req, cb);
     }
     if (m->append_entries_result.rejected == 0) {
@@ -152,9 +152,9 @@ static int send_result(struct workarounds *f,
     return f->inner.send(&f->io, req, &copy, cb);
 }
 
-/* B21: libraft answers a pre-vote with the term that it asked for, so a candidate
- * of an older term never learns of a newer one. Where it holds the longer log, the
- * two refuse each other for ever (found by the simulator). */
+/* B21: libraft answers a pre-vote with the requested term, so a candidate in an older term never
+ * learns of a newer one. If that candidate has the longer log, the two reject each other
+ * forever. */
 static int send_vote(struct workarounds *f,
                      struct raft_io_send *req,
                      const struct raft_message *m,
@@ -169,8 +169,8 @@ static int send_vote(struct workarounds *f,
     return f->inner.send(&f->io, req, &copy, cb);
 }
 
-/* B7: a leader would go on with its heartbeats while its disk answers nothing, and nobody
- * could write. Silent, it steps down for want of answers, and the others elect. */
+/* B7: a leader with a stalled disk would keep sending heartbeats, and nobody could write. Once
+ * silent, it steps down for lack of replies, and the others elect a new leader. */
 static bool is_mute(struct workarounds *f)
 {
     return f->raft->state == RAFT_LEADER && workarounds_disk_is_late(f) &&
@@ -200,15 +200,15 @@ static int send_switchable(struct raft_io *io,
 
 /* -- time -------------------------------------------------------------------------------- */
 
-/* B11: libraft campaigns with a tail that is not on disk, and takes the end of a follower's
- * write for a leader's. Whoever led before has one, too. */
+/* B11: libraft campaigns with a tail that is not on disk, and mistakes the completion of a
+ * follower's write for a leader's. A former leader can have such a tail too. */
 static bool has_tail_in_flight(struct workarounds *f)
 {
     return f->raft->state != RAFT_LEADER && f->appends != NULL &&
            workarounds_act(f, WORKAROUND_TAIL_IN_FLIGHT);
 }
 
-/* B7: libraft stops for ever after an error of its own, and has no callback for that. */
+/* B7: libraft stops permanently after an internal error, and has no callback for that. */
 static void check_engine(struct workarounds *f)
 {
     if (f->raft->state == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
@@ -237,9 +237,9 @@ void workarounds_beat(struct workarounds *f)
     struct raft *r = f->raft;
     const unsigned heartbeat_ms = r->heartbeat_timeout;
     const raft_time since_ms = r->election_timer_start;
-    r->heartbeat_timeout = 0; /* each is due */
+    r->heartbeat_timeout = 0; /* makes every heartbeat due */
     r->election_timer_start =
-        workarounds_now_ms(f); /* whether it still has a majority is the ticks' */
+        workarounds_now_ms(f); /* the ticks check whether it still has a majority */
     f->tick(&f->io);
     r->heartbeat_timeout = heartbeat_ms;
     r->election_timer_start = since_ms;
@@ -310,8 +310,8 @@ static void keep_own_barrier(struct workarounds *f)
     f->barrier_index = index;
 }
 
-/* What a follower has answered before the barrier was stored here did not count (B1), and
- * libraft would ask it again with the heartbeat after next only. */
+/* Acknowledgments from before the barrier was stored here did not count (B1), and libraft would not
+ * ask again until the heartbeat after next. */
 static void report_barrier(struct workarounds *f)
 {
     const struct raft *r = f->raft;

@@ -190,7 +190,7 @@ static struct bytes signed_text(const char *label,
     return bytes_of(out, named.size + ID_SIZE + body.size);
 }
 
-/* out: the body, then room for its signature. */
+/* out holds the body, followed by space for its signature. */
 static enum err sign_body(const char *label,
                           const uint8_t cluster_id[ID_SIZE],
                           const uint8_t id_private[32],
@@ -202,7 +202,7 @@ static enum err sign_body(const char *label,
                         out + body);
 }
 
-/* copy: what was verified, since who gave it may change it meanwhile. */
+/* `copy` receives the verified bytes, since the sender could change the input meanwhile. */
 static enum err verify_body(const char *label,
                             const uint8_t cluster_id[ID_SIZE],
                             const uint8_t id_pub[32],
@@ -260,7 +260,7 @@ enum err membership_signed_heartbeat_fresh(uint64_t signed_heartbeat_time,
                                            uint64_t now)
 {
     if (signed_heartbeat_time > now) {
-        /* Not for ever by a beacon made ahead of its time. */
+        /* A heartbeat dated in the future must not stay valid indefinitely. */
         return signed_heartbeat_time - now <= SIGNED_HEARTBEAT_AHEAD_S ? ERR_OK : ERR_REFUSED;
     }
     return now - signed_heartbeat_time <= peer_unseal_window_s ? ERR_OK : ERR_REFUSED;

@@ -21,7 +21,7 @@ static bool is_tombstone(const struct blob_membership_row *row)
            bytes_equal(bytes_of(row->member_id, NAMED), bytes_of(named, NAMED));
 }
 
-/* SHA-256("ringkeep/1/removed" || member_id)[0:8]; never zero, which is a free place. */
+/* SHA-256("ringkeep/1/removed" || member_id)[0:8]; never zero, which marks a free entry. */
 static void mark_of(const uint8_t member_id[ID_SIZE], uint8_t out[MARK])
 {
     const struct bytes said[] = { bytes_of_text("ringkeep/1/removed"),
@@ -84,7 +84,7 @@ static void take_out(struct membership *r, unsigned i)
     r->count--;
 }
 
-/* Graves are the last rows, by their ids, and the newest is the last of them. */
+/* Tombstone rows sort last by their ids, and the newest is the last of them. */
 static struct blob_membership_row *newest_tombstone(struct membership *r)
 {
     struct blob_membership_row *last = &r->row[r->count - 1];
@@ -112,7 +112,7 @@ static void count_on(uint8_t tombstone_id[ID_SIZE])
     }
 }
 
-/* The row of a removed member becomes a mark, or a grave with its mark in it. */
+/* Turns a removed member's row into an entry of a tombstone row, or into a new tombstone row. */
 static void bury(struct membership *r, unsigned i)
 {
     struct blob_membership_row fresh = { .state = BLOB_MEMBERSHIP_REMOVED, .suite = BLOB_SUITE };

@@ -11,7 +11,7 @@
 #define KEYS (SMK_SET_SIZE + 32u)
 _Static_assert(RECORD_ROW + ID_SIZE + SMK_BOX_INNER == PLAIN, "the box");
 
-static const uint8_t used_once[12]; /* each key is */
+static const uint8_t used_once[12]; /* a zero IV is safe: each key is used once */
 
 /* HK(DK or CUK, backup id, "smk-backup" or "smk-backup-set", cluster id || SMK id, 32) */
 static enum err key_of(const uint8_t from[CRYPT_KEY],
@@ -100,8 +100,7 @@ enum err smk_box_open(const uint8_t *sealed,
     return e;
 }
 
-/* -- the heir's row ------------------------------------------------------------------------------
- */
+/* -- the successor key's row ----------------------------------------------------------- */
 
 /* The id is that of a recovery key whose version has 56 bits: the highest eight are ff. */
 static bool is_successor(const struct blob_membership_row *row)
