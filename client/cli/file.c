@@ -45,7 +45,7 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
                        : cli_error(s, e, "%s: %s", path, e == ERR_DATA_INVALID ? why : err_text(e));
 }
 
-_Static_assert(CLI_PATH == PATH_MAX, "parts.h");
+_Static_assert(CLI_PATH == PATH_MAX, "internal.h");
 
 static enum err write_new(
     struct cli *s, const char *path, int fd, struct bytes content, unsigned mode)

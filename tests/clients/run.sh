@@ -70,7 +70,7 @@ echo "             SoftHSM  Ringkeep"
 for client in "${clients[@]}"; do
     both "$client" "$port"
     port=$((port + 20))
-    python3 "$HERE/judge.py" "$DIR" "$client" | tee -a "$DIR/verdicts"
+    python3 "$HERE/evaluate.py" "$DIR" "$client" | tee -a "$DIR/verdicts"
 done
 # shellcheck source=tests/clients/kills.sh
 if [ -z "$SHORT" ] && [[ kills == *$ONLY* ]]; then . "$HERE/kills.sh"; kills | tee -a "$DIR/verdicts"; fi
