@@ -31,7 +31,7 @@ static void put_taken(struct cli *s, const struct answer_command *v)
     struct answer_name n;
     char purpose[LIMIT_NAME];
     while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
-        (void)fprintf(s->out, n.needed ? "%s**%s**" : "%s%s", comma, n.name);
+        (void)fprintf(s->out, n.needed ? "%s**`%s`**" : "%s`%s`", comma, n.name);
         comma = ", ";
     }
     for (const char *before = "; passwords: "; answer_purpose(&logins, purpose); before = ", ") {
@@ -45,11 +45,11 @@ static void put_given(struct cli *s, const struct answer_command *v)
     const char *gives = v->gives, *rows = v->rows;
     struct answer_name n;
     for (const char *comma = ""; answer_next(&gives, &n); comma = ", ") {
-        (void)fprintf(s->out, "%s%s", comma, n.name);
+        (void)fprintf(s->out, "%s`%s`", comma, n.name);
     }
     for (const char *comma = v->gives[0] == '\0' ? "rows: " : "; rows: "; answer_next(&rows, &n);
          comma = ", ") {
-        (void)fprintf(s->out, "%s%s", comma, n.name);
+        (void)fprintf(s->out, "%s`%s`", comma, n.name);
     }
 }
 

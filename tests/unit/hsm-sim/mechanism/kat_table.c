@@ -190,27 +190,37 @@ static void sources_text(uint64_t mechanism, char *out, size_t size)
     }
 }
 
+/* Mechanisms with the same columns share a row of the page: "|NAME, NAME|columns". */
+static bool has_row(const char *text, const char *name, const char *columns)
+{
+    for (const char *at = strstr(text, name); at != NULL; at = strstr(at + 1, name)) {
+        const char *next = at + strlen(name), *rest = next + strcspn(next, "|\n");
+        if ((*next == ',' || *next == '|') && strncmp(rest, columns, strlen(columns)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 Test(kat_table, the_document_says_what_the_table_says)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);
     char *text = text_of("docs/reference/mechanisms.md");
     for (size_t i = 0; i < count; i++) {
-        char flags[128], fips[128], sources[64], line[512];
+        char flags[128], fips[128], sources[64], columns[512];
         flags_text(rows[i].flags, flags, sizeof flags);
         flags_text(rows[i].approved, fips, sizeof fips);
         sources_text(rows[i].number, sources, sizeof sources);
-        (void)snprintf(line, sizeof line, "| %s | %llu to %llu | %s | %s | %s |\n", rows[i].name,
+        (void)snprintf(columns, sizeof columns, "|%llu to %llu|%s|%s|%s|\n",
                        (unsigned long long)rows[i].minimum, (unsigned long long)rows[i].maximum,
                        flags,
                        fips[0] == '\0'                     ? "nothing"
                        : rows[i].approved == rows[i].flags ? "all"
                                                            : fips,
                        sources);
-        if (strstr(text, line) == NULL) {
-            (void)fputs(line, stderr);
-            cr_expect_fail("docs/reference/mechanisms.md lacks the line above");
-        }
+        cr_expect(has_row(text, rows[i].name, columns),
+                  "docs/reference/mechanisms.md lacks the row |%s%s", rows[i].name, columns);
     }
     free(text);
 }
