@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The questions of cluster.h whose answers come later, and the lease. Callers on the
- * cluster's loop are passed on; those outside (outside.h) send a letter, and their callback
- * comes from their own loop. */
+/* Implements the asynchronous calls of cluster.h and the lease check. Callers on the cluster's loop
+ * are served directly. Callers on another loop (outside.h) send a message, and their callback runs
+ * on their own loop. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opening, starting and stopping of a cluster's parts, and the tick that drives them. Loop
+/* Opens, starts and stops the cluster's modules, and runs the tick that drives them. Loop
  * thread. */
 #include "cluster/cluster.h"
 

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The member among its peers: links, forwarding to the leader, joining, inheritance of the SMK,
- * status gossip.
+/* Represents this member among its peers: links, forwarding to the leader, joining, unsealing from
+ * a peer, and status gossip.
  *
- * Everything runs on the cluster's loop. Its callers are on that loop, too, or, as in the
- * daemon, all on one other (cluster_options.callers): then the cluster's has a thread of its
- * own, callbacks come from theirs, and what they look at is as of a moment ago (outside.h).
+ * Everything runs on the cluster's event loop. Callers are either on that loop or, as in the
+ * daemon, all on one other loop (cluster_options.callers). In the second case the cluster has its
+ * own thread, callbacks run on the callers' loop, and getters return a recent snapshot (outside.h).
  *
- * Rooms, from below; none calls one above it:
+ * The modules, lowest first; none calls a higher one:
  *
- *   link/      a connection, the links to all members, raft's streams; what all rooms share
+ *   link/      connections, links to all members, Raft streams; state shared by all modules
  *   log/       writes and read indexes at any member, leases for strict keyrings
- *   health/    who votes, who is fit to lead, whose state is right, what members say of themselves
- *   transfer/  the state's way to a member that lacks it
- *   join/      create, join, inherit the SMK, go on after a lost majority
+ *   health/    voters, leader eligibility, divergence detection, member status
+ *   transfer/  state transfer to a member that lacks the state
+ *   join/      create, join, unseal from a peer, recovery from a lost majority
  *
- * Beside this header: opening and stopping, the doors, callers on a loop of their own. */
+ * This directory holds startup, shutdown, the listeners and support for callers on another loop. */
 #ifndef RINGKEEP_CLUSTER_CLUSTER_H
 #define RINGKEEP_CLUSTER_CLUSTER_H
 
@@ -22,102 +22,105 @@
 #include "keyring/store/scrub.h"
 
 enum err cluster_open(const struct cluster_options *options, struct cluster **out) MUST_USE;
-/* Starts where the store says that this member belongs to a cluster; else waits
- * for create or join. Opens the peer and join doors. text: a sentence on failure. */
+/* Opens the peer and join listeners. Starts Raft if the store says that this member belongs to a
+ * cluster; otherwise waits for create or join. On failure, `text` holds the reason. */
 enum err cluster_start(struct cluster *c, char *text, size_t text_size) MUST_USE;
-/* Before an orderly stop: a leader hands over, for at most LIMIT_HAND_OVER_MS, while
- * everything goes on. left: another member leads, or none was there to lead. */
+/* Prepares an orderly stop: a leader transfers leadership, for at most LIMIT_HAND_OVER_MS, while
+ * service continues. cluster_left is true once another member leads or no successor exists. */
 void cluster_leave(struct cluster *c);
 bool cluster_left(const struct cluster *c);
 void cluster_stop(struct cluster *c);
 bool cluster_is_member(const struct cluster *c);
 
-/* -- making a cluster ------------------------------------------------------------ */
-/* After the core made one: bootstraps raft and commits ClusterInit (packed verb
- * message Ringkeep__ClusterInit, its `member` filled by cluster_self_row). */
+/* -- creating and joining a cluster -- */
+/* Call after the core has created the cluster. Bootstraps Raft and commits ClusterInit (a
+ * Ringkeep__ClusterInit message whose `member` was filled by cluster_self_row). */
 enum err cluster_create(struct cluster *c,
                         const uint8_t member_id[ID_SIZE],
                         const void *cluster_init,
                         cluster_done_cb cb,
                         void *arg) MUST_USE;
-/* Fills a MemberRow (unpacked, caller's) of this member; strings are borrowed. */
+/* Fills the caller's unpacked MemberRow for this member. The strings are borrowed. */
 void cluster_self_row(struct cluster *c, const uint8_t member_id[ID_SIZE], void *member_row);
-/* Joins by token (decoded by the caller): `request` is J's clear request from the
- * core (JOIN_BEGIN), addresses are tried in turn. text names what happened. */
+/* Joins with a join token that the caller has decoded. `request` is the joiner's cleartext request
+ * from the core (JOIN_BEGIN). The addresses are tried in order. cb's text describes the result. */
 enum err cluster_join(struct cluster *c,
                       const struct cluster_joining *joining,
                       cluster_done_cb cb,
                       void *arg) MUST_USE;
-/* This member's own row has arrived, and all that the cluster knew when it joined. */
+/* True once this member has its own row and everything the cluster knew when it joined. */
 bool cluster_has_state(const struct cluster *c);
-/* Asks a member that is to be removed to leave: it hands over, its core erases what it
- * has by the roster that says so. ERR_UNREACHABLE at once: it does not answer. */
+/* Asks a member that is being removed to retire: it gives up leadership, and its core erases its
+ * secrets on seeing the membership list that removes it. Returns ERR_UNREACHABLE at once if the
+ * member is not responding. */
 enum err cluster_retire(struct cluster *c,
                         uint64_t raft_id,
                         struct bytes membership,
                         cluster_done_cb cb,
                         void *arg) MUST_USE;
-/* Where a member is, that has moved together with so many others that nobody can say it in
- * the log: it is looked for there until its row changes or this member starts anew. Its key is
- * pinned, whoever answers. ERR_CONFIG: no host:port. */
+/* Overrides a member's peer address, for when so many members have moved that the change cannot be
+ * committed. The override lasts until the member's row changes or this member restarts. The
+ * member's key stays pinned. ERR_CONFIG: the address is not host:port. */
 enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_address) MUST_USE;
-/* No joining, no removal is under way: raft's servers are the members. */
+/* True if no join or removal is in progress, so that Raft's servers match the members. */
 bool cluster_members_settled(const struct cluster *c);
-/* Asks peers for the SMK now (also tried by itself every few seconds while sealed). */
+/* Asks peers for the SMK now. A sealed member also does so every few seconds. */
 void cluster_peer_unseal(struct cluster *c);
 
-/* -- a majority that is lost for good: remains.c ------------------------------------- */
-/* On the data of a member that does not run, by a process that ends next. */
+/* -- recovery from a permanently lost majority: remains.c -- */
+/* These functions work on the data of a stopped member. The process must exit afterwards. */
 struct cluster_remains {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
     struct rollback_point last; /* of its log */
     uint64_t applied_index;     /* of its store */
-    bool pending;               /* an earlier recovery waits for its member to start */
+    bool pending;               /* an earlier recovery awaits the member's start */
     unsigned others;
     struct cluster_other {
         char name[LIMIT_NAME + 1], peer_address[LIMIT_ADDRESS];
         bool known;
-        struct rollback_point stored; /* what it was known to have on its disk */
+        struct rollback_point stored; /* last known position on that member's disk */
     } other[LIMIT_MEMBERS];
     char name[LIMIT_NAME + 1], peer_address[LIMIT_ADDRESS];
-    char past_path[560]; /* written when something was last heard */
+    char past_path[560]; /* file written when a peer was last heard */
 };
 enum err cluster_check(struct store *store,
                        const char *raft_dir,
                        struct cluster_remains *out,
                        char *text,
                        size_t text_size) MUST_USE;
-/* A new incarnation with this member as the only voter. What the store says of the
- * incarnation changes when the member leads. Again after a crash: no harm. */
+/* Starts a new recovery epoch with this member as the only voter. The epoch in the store changes
+ * once the member leads. Safe to repeat after a crash. */
 enum err cluster_recover(struct store *store,
                          const char *raft_dir,
                          const uint8_t recovery_epoch[ID_SIZE],
                          char *text,
                          size_t text_size) MUST_USE;
 
-/* Since a recovery the core has not renewed its ticket key (a Crypto Officer's login with
- * KEYMGR_RENEW): it must serve nobody. */
+/* True if the core has not renewed its ticket key since a recovery (a CO login with KEYMGR_RENEW).
+ * Until then the member must not serve clients. */
 bool cluster_renews(const struct cluster *c);
-/* It has. ERR_IO: that could not be written; it will be asked for again. */
+/* Records that the ticket key was renewed. ERR_IO: the write failed, and renewal will be required
+ * again. */
 enum err cluster_renewed(struct cluster *c) MUST_USE;
 
 /* -- writes and reads --------------------------------------------------------------- */
-/* At any member: proposes here or forwards to the leader, finds the leader for at
- * most timeout_ms, never proposes twice by itself unless the command carries a
- * request id (then it is safe). cb once. */
+/* Proposes a command locally or forwards it to the leader, searching for a leader for at most
+ * timeout_ms. Proposes it a second time only if it carries a request id, which makes that safe.
+ * Calls cb once. */
 enum err cluster_propose(struct cluster *c,
                          struct bytes command,
                          unsigned timeout_ms,
                          replica_outcome_cb cb,
                          void *arg) MUST_USE;
-/* Index confirmed by the leader after this call began (powers behind a quorum). */
+/* Returns an index that the leader confirmed after this call began. Used for privileged operations
+ * that require a quorum. */
 enum err cluster_barrier(struct cluster *c,
                          unsigned timeout_ms,
                          replica_index_cb cb,
                          void *arg) MUST_USE;
-/* The same for readers: no write to the log, one question to the leader for all that ask in one
- * turn of the loop (docs/internals/replication.md 1). A question ends with ERR_NO_QUORUM after
- * LIMIT_REQUEST_MS, also where timeout_ms is longer. */
+/* Like cluster_barrier, but without a log write. All callers in one loop iteration share one
+ * request to the leader (docs/internals/replication.md 1). A request fails with ERR_NO_QUORUM after
+ * LIMIT_REQUEST_MS, even if timeout_ms is longer. */
 enum err cluster_read_index(struct cluster *c,
                             unsigned timeout_ms,
                             replica_index_cb cb,
@@ -137,15 +140,15 @@ enum err cluster_query(struct cluster *c,
                        cluster_answer_cb cb,
                        void *arg) MUST_USE;
 
-/* May this member use keys of a keyring of this strictness (enum policy_strict) now, in a view
- * that has everything up to `shown`: what cluster_replica_status called visible before the view
- * was opened? With strict=lease it asks for the next lease where half of the present one is
- * gone; never at a reader. False: a use is confirmed first, by cluster_read_index after it came
- * and a view with that index. */
+/* Decides whether this member may now use keys of a keyring with this strictness (enum
+ * policy_strict). `shown` is the visible index that cluster_replica_status reported before the view
+ * was opened. With strict=lease, renews the lease once half of it has elapsed, except on a
+ * non-voting member. If false, the caller must confirm the use first: call cluster_read_index after
+ * the request arrived, and open a view at that index. */
 bool cluster_covers(struct cluster *c, unsigned strict, uint64_t shown);
-/* cb, with ERR_OK, once nobody can use any more what the command at index took away from
- * strict=lease keyrings: every member shows it, or all leases of before have ended. Called
- * when its commit is known. ERR_BUSY; to cb also ERR_CANCELLED. */
+/* Calls cb with ERR_OK once no member can still use what the command at `index` revoked in
+ * strict=lease keyrings: every member has applied it, or all earlier leases have expired. Call it
+ * once the command is known to be committed. May return ERR_BUSY; cb may also get ERR_CANCELLED. */
 enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg) MUST_USE;
 struct cluster_lease_state {
     uint64_t left_ms; /* 0: none */
@@ -153,23 +156,23 @@ struct cluster_lease_state {
 };
 void cluster_lease_status(const struct cluster *c, struct cluster_lease_state *out);
 
-/* Seconds since a majority last confirmed that this member had everything; UINT64_MAX:
- * never yet. Kept over restarts. */
+/* Seconds since a majority last confirmed that this member was current, or UINT64_MAX if it never
+ * has. Persists across restarts. */
 uint64_t cluster_stale_s(const struct cluster *c);
-/* A majority did so since this start. Before, the store may lack what it had once: a power
- * cut takes its last commits back. */
+/* True if a majority has confirmed that since this process started. Until then the store may lack
+ * recent commits, which a power failure can undo. */
 bool cluster_is_confirmed(const struct cluster *c);
 
-/* -- what is known -------------------------------------------------------------------- */
+/* -- status -- */
 unsigned cluster_members(const struct cluster *c, struct cluster_member *out, unsigned capacity);
-/* Commands above it are not proposed, since some member does not know them
- * (docs/internals/replication.md 8); 0 before there is a cluster. */
+/* The highest command version that all members support; newer commands are not proposed
+ * (docs/internals/replication.md 8). 0 before a cluster exists. */
 uint32_t cluster_version(const struct cluster *c);
-/* This member's state is damaged and is being replaced: it serves nobody. */
+/* True while this member's state is damaged and being replaced. It serves no clients. */
 bool cluster_is_damaged(const struct cluster *c);
-/* States differ, no majority says which is right, no writes are taken. */
+/* True if the members' states have diverged and no majority agrees. Writes are refused. */
 bool cluster_in_divergence(const struct cluster *c);
-/* The walk over the store that is under way, and the last one that ended. */
+/* Reports the store scrub in progress and the last completed one. */
 void cluster_scrub_status(const struct cluster *c, struct scrub *now, struct scrub *last);
 uint64_t cluster_map_epoch(const struct cluster *c);
 void cluster_replica_status(const struct cluster *c, struct replica_status *out);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What callers may look at without waiting. Those on another loop see what the cluster's publishes
- * at the end of its turns (outside.h): a look costs them an atomic load where nothing is new. */
+/* Implements the cluster's non-blocking getters. Callers on another loop read the snapshot that the
+ * cluster publishes at the end of each iteration (outside.h). If nothing has changed, a read costs
+ * one atomic load. */
 #include <string.h>
 
 #include "cluster/outside.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The two doors. Peer door: only keys of members' rows, then a hello that names the
- * same member, then requests (or raft's stream). Join door: anyone, three kinds of
- * small frames and a short life; the handshake of the cores decides. What breaks a
- * rule costs its own connection only. Loop thread. */
+/* The peer and join listeners. The peer listener accepts only members' keys, requires a hello from
+ * the same member, and then carries requests or a Raft stream. The join listener accepts anyone,
+ * but only three small frame types and for a short time; the cores' handshake decides admission. A
+ * protocol violation closes only its own connection. Loop thread. */
 #include "cluster/listener.h"
 #include "cluster/query.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The two doors: one for members, one for those that want to join. Loop thread. */
+/* The cluster's two listeners: one for members and one for joiners. Loop thread. */
 #ifndef RINGKEEP_CLUSTER_LISTENER_H
 #define RINGKEEP_CLUSTER_LISTENER_H
 

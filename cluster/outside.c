@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster's thread, its turns, its questions to the core and its news for callers on
- * another loop; see outside.h. */
+/* Runs the cluster's loop on its own thread, and passes its core requests and notifications to the
+ * callers' loop. */
 #include "cluster/outside.h"
 
 #include <assert.h>

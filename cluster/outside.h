@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Callers on a loop of their own (cluster_options.callers): the cluster's loop then has a
- * thread to itself, and no turn of theirs, however long, holds up a heartbeat or a vote.
+/* Supports callers on a separate event loop (cluster_options.callers). The cluster's loop then has
+ * its own thread, so that slow callers cannot delay a heartbeat or a vote.
  *
- * Nothing is shared but what is here. Letters go both ways (base/mailbox.h): questions to
- * the cluster and their answers (calls.c), the cluster's questions to the core and its news
- * (outside.c). What callers only look at, the cluster's loop publishes (known.c).
+ * The threads share only what is declared here. Messages travel in both directions
+ * (base/mailbox.h): requests to the cluster and their answers (calls.c), and the cluster's core
+ * requests and notifications (outside.c). The cluster's loop publishes snapshots for the getters
+ * (known.c).
  *
- * "Outside" is who is on another thread than the cluster's loop, while that runs; all other
- * callers, as in unit tests and in the cluster itself, call directly. */
+ * A caller is "outside" if it is on another thread while the cluster's loop is running. All other
+ * callers, such as unit tests and the cluster itself, call directly. */
 #ifndef RINGKEEP_CLUSTER_OUTSIDE_H
 #define RINGKEEP_CLUSTER_OUTSIDE_H
 
@@ -17,17 +18,17 @@
 #include "cluster/cluster.h"
 #include "cluster/join/internal.h"
 
-/* Callers whose loop has not turned for so long are away: their member serves nobody. */
+/* If the callers' loop stalls for this long, the member counts as not serving. */
 #define OUTSIDE_AWAY_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
 
-/* -- who asks, and what callers know: known.c ---------------------------------------------- */
+/* -- the calling thread and published snapshots: known.c -- */
 
-/* Is this another thread than the running cluster's? */
+/* True if the cluster's thread is running and the caller is on another thread. */
 bool outside_asks(const struct cluster *c);
-/* This thread is the cluster's from now on; NULL: it is no longer. */
+/* Marks the current thread as the cluster's. NULL clears the mark. */
 void outside_enter(const struct cluster *c);
 
-/* As of the end of the last turn. */
+/* Published at the end of every loop iteration. */
 struct known_now {
     bool member, divergence, left;
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE], member_id[ID_SIZE];
@@ -37,8 +38,8 @@ struct known_now {
     bool non_voting;
     uint64_t renewals;
 };
-/* What takes longer to put together: now and then, and before an answer that may be about
- * it. The map's epoch comes with the members that it counts. */
+/* Data that costs more to collect. Published periodically, and before any answer that may depend on
+ * it. The map epoch is published together with the members that it describes. */
 struct known_rest {
     bool has_state, settled;
     uint32_t version;
@@ -49,8 +50,8 @@ struct known_rest {
     struct scrub scrub, last_scrub;
 };
 struct known {
-    pthread_mutex_t lock; /* around copies alone */
-    struct known_now now; /* under lock, as the next */
+    pthread_mutex_t lock; /* held only while copying */
+    struct known_now now; /* guarded by `lock`, as is `rest` */
     struct known_rest rest;
     _Atomic uint64_t now_number, rest_number;
 
@@ -64,15 +65,16 @@ struct known {
     struct known_rest seen_rest;
     uint64_t seen_now_number, seen_rest_number;
 };
-/* At the end of a turn. whole: the rest, too, whatever its age. */
+/* Call at the end of a loop iteration. whole: also publish known_rest, whatever its age. */
 void known_publish(struct cluster *c, bool whole);
-/* As published, or, for who is not outside, as it is. Until the next call. */
+/* Return the published snapshot to outside callers, and current values to others. Valid until the
+ * next call. */
 const struct known_now *known_now(const struct cluster *c);
 const struct known_rest *known_rest(const struct cluster *c);
 
 /* -- the two threads: outside.c -------------------------------------------------------------- */
 
-/* Something that is told once, however often it happens until it is heard. */
+/* A notification. Repeats are coalesced until it is delivered. */
 struct news {
     struct message message;
     struct cluster *c;
@@ -82,14 +84,14 @@ struct news {
 
 struct outside {
     pthread_t thread;
-    bool running; /* changed by the callers' thread while there is no other */
+    bool running; /* changed only by the callers' thread, while it is alone */
     struct mailbox in, out;
     struct known known;
 
     /* The cluster's thread. */
     uv_prepare_t turn;
-    struct message *said, **said_end; /* in this turn: they leave together */
-    bool whole;                       /* one of them may be about known_rest */
+    struct message *said, **said_end; /* queued in this iteration, sent together */
+    bool whole;                       /* one of them may depend on known_rest */
     _Atomic uint64_t applied;
     struct news on_change, on_authorized, on_applied;
 
@@ -100,7 +102,7 @@ struct outside {
     unsigned calls;
     struct news renew;
 
-    /* Their core, as of their last turn. */
+    /* The state of the callers' core, as of their last loop iteration. */
     struct cluster_core core;
     atomic_bool authorized, healthy;
     _Atomic uint64_t policies, turned_ms;
@@ -108,17 +110,16 @@ struct outside {
     _Atomic uint32_t abilities;
 };
 
-/* Last in cluster_open, where there are callers on another loop. */
+/* The last step of cluster_open if the callers are on another loop. */
 enum err outside_open(struct cluster *c) MUST_USE;
 /* From now on the cluster's loop runs on its own thread. */
 enum err outside_start(struct cluster *c) MUST_USE;
-/* For the callers' thread: work runs on the cluster's and is waited for. What it leads to,
- * not what takes long. */
+/* From the callers' thread: runs `work` on the cluster's thread and waits for it. `work` should
+ * start long operations, not perform them. */
 void outside_run(struct cluster *c, void (*work)(void *arg), void *arg);
-/* On the cluster's thread: opened on the callers' after this turn. */
+/* From the cluster's thread: delivers the message to the callers' thread after this iteration. */
 void outside_notify(struct cluster *c, struct message *l);
-/* `stop` runs on the cluster's thread, which has ended afterwards; all that was asked is
- * answered. */
+/* Runs `stop` on the cluster's thread and ends that thread. All pending requests are answered. */
 void outside_stop(struct cluster *c, void (*stop)(struct cluster *c));
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What one member has left of a cluster whose majority is lost for good, and its log with itself as
- * the only voter, under a new incarnation (docs/internals/replication.md 9). The member does not
- * run meanwhile; join/recover.c goes on when it leads. */
+/* Inspects the data of a member whose cluster has permanently lost its majority, and rewrites its
+ * log with itself as the only voter in a new recovery epoch (docs/internals/replication.md 9). The
+ * member must be stopped. join/recover.c continues once it leads. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What this member's core can do (proto/key/pqc.h) stands in its row, so that the others know it
- * while it is away, and no key is made that it cannot use (docs/internals/replication.md 26). It
- * says so itself, once the cluster's version allows it and whenever the core is another one. The
- * cluster's loop. */
+/* Records the capabilities of this member's core (proto/key/pqc.h) in its row. The other members
+ * then know them while it is down, and create no key that it cannot use
+ * (docs/internals/replication.md 26). The member proposes the update once the cluster version
+ * allows it and whenever its core changes. Loop thread. */
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "command.pb-c.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Equal indexes must have equal digests (docs/internals/replication.md 22). Members tell each
- * other their digest at the last multiples of LIMIT_MARK_EVERY and at the index where they are.
- * Where a majority of the voters agrees, whoever says something else is damaged: that member
- * marks its own store, ends, and comes back applying nothing, serving nobody and leading nobody
- * until it has another member's state. Where no majority agrees, everybody says so and the
- * leader takes no writes. Loop thread. */
+/* Detects divergence: equal indexes must have equal digests (docs/internals/replication.md 22).
+ * Members exchange their digests at the latest multiples of LIMIT_MARK_EVERY and at their current
+ * index. If a majority of the voters agrees, a member that differs is damaged. It marks its store
+ * and exits, and after the restart it does not apply, serve or lead until it has fetched another
+ * member's state. If no majority agrees, all members report it and the leader refuses writes. Loop
+ * thread. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,48 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Is each member what it should be: its place in raft, its address, its state, its release, its
- * fitness to lead; and what members tell each other of it once a second. Loop thread. */
+/* Keeps each member healthy: its Raft role, address, state, release and eligibility to lead. Also
+ * defines the status that members exchange once a second. Loop thread. */
 #ifndef RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 #define RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 
 #include "cluster/log/internal.h"
 #include "keyring/store/scrub.h"
 
-/* -- whose state is right: compare.c -------------------------------------------------------- */
+/* -- divergence detection: compare.c -- */
 
 #define COMPARE_RECENT 32u
 struct compare {
     struct store_mark own[LIMIT_MARKS], recent[COMPARE_RECENT];
     unsigned own_count, recent_at;
     uint64_t divergence_since_ms, next_ms; /* 0: none */
-    bool divergence;                       /* writes are not taken */
-    unsigned turn;                         /* whose state next, for a damaged one of ours */
+    bool divergence;                       /* writes are refused */
+    unsigned turn;                         /* next source for replacing our damaged state */
 };
-void compare_own(struct cluster *c, const struct store_view *v); /* before it is told */
-void compare_heard(struct cluster *c);                           /* a peer's changed */
+void compare_own(struct cluster *c, const struct store_view *v); /* before our status is sent */
+void compare_heard(struct cluster *c);                           /* a peer's digest changed */
 void compare_tick(struct cluster *c, uint64_t now_ms);
-/* This member's state is damaged: the process ends, unless the others do not suffice
- * without it (false). Only those count that have applied the command at `applied`; 0: all. */
+/* Exits the process because this member's state is damaged. Returns false instead if the other
+ * members cannot continue without it. Only members that have applied the command at `applied`
+ * count; 0 counts all. */
 bool compare_give_up(struct cluster *c, uint64_t applied, const char *why);
 
-/* -- the state read again: scrubbing.c ----------------------------------------------------- */
+/* -- background store verification: scrubbing.c -- */
 
 struct scrubbing {
-    bool busy; /* the applier's thread has `now` and `ended` */
+    bool busy; /* the applier thread owns `now` and `ended` */
     bool ended;
-    uint64_t next_ms, evaluate_ms; /* evaluate_ms: what is damaged is judged again */
-    struct scrub now, last;        /* last: the walk that ended */
+    uint64_t next_ms, evaluate_ms; /* evaluate_ms: when damage is reassessed */
+    struct scrub now, last;        /* last: the last completed pass */
 };
 void scrubbing_tick(struct cluster *c, uint64_t now_ms);
 void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *last);
 
-/* -- who is fit to lead: leadership.c -----------------------------------------------------------
- */
+/* -- leader eligibility: leadership.c -- */
 
 struct leadership {
-    bool busy;                /* leadership is being handed over */
+    bool busy;                /* a leadership transfer is in progress */
     bool leaving;             /* for an orderly stop */
-    bool stopping;            /* one has begun, also at a follower */
-    uint64_t next_ms, fit_ms; /* fit_ms: when our core was last well */
+    bool stopping;            /* an orderly stop has begun, even on a follower */
+    uint64_t next_ms, fit_ms; /* fit_ms: when our core was last healthy */
     enum cluster_space space;
 };
 bool leadership_core_is_healthy(const struct cluster *c);
@@ -53,12 +53,12 @@ void leadership_tick(struct cluster *c, uint64_t now_ms);
 void leadership_leave(void *cluster);
 bool leadership_has_left(const struct cluster *c);
 
-/* -- the end of a membership: retire.c ------------------------------------------------------ */
+/* -- retiring a removed member: retire.c -- */
 
-struct retire {          /* ours, asked for by another member */
-    struct guest *guest; /* who waits for the answer; NULL: none under way */
+struct retire {          /* our retirement, requested by another member */
+    struct guest *guest; /* the requester; NULL: none in progress */
     uint64_t request, deadline_ms;
-    bool asking; /* the core */
+    bool asking; /* a core request is pending */
     size_t size;
     uint8_t membership[LIMIT_MEMBERSHIP];
 };
@@ -72,7 +72,7 @@ void retire_tick(struct cluster *c, uint64_t now_ms);
 void retire_stop(struct cluster *c);
 bool retire_under_way(const struct cluster *c);
 
-/* -- members and what they say of themselves: status.c --------------------------------------- */
+/* -- member status gossip: status.c -- */
 
 struct status {
     uint64_t next_ms;
@@ -82,10 +82,10 @@ struct status {
 };
 void status_tick(struct cluster *c, uint64_t now_ms);
 void status_heard(struct cluster *c, struct peer *p, const struct frame *f);
-/* Compares what clients are told; on_change when it differs. From the loop only. */
+/* Calls on_change if the member map that clients receive has changed. Loop thread only. */
 void status_check_map(struct cluster *c);
 unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned capacity);
-/* What of this member's row stands in its store, which any thread can read. */
+/* Fills the fields of this member's entry that come from its store. Any thread. */
 void status_read_store(const struct cluster *c, struct cluster_member *m);
 
 /* -- the key exchange of links: links.c ------------------------------------------------------ */
@@ -95,7 +95,7 @@ void links_fill_status(struct cluster *c,
 void links_heard(struct peer *p, const void *status);
 void links_fill_member(struct cluster *c, struct cluster_member *m);
 
-/* -- who votes: membership.c ----------------------------------------------------------------- */
+/* -- voter selection: membership.c -- */
 
 struct membership {
     bool busy;
@@ -103,7 +103,7 @@ struct membership {
     bool warned;
 };
 void membership_tick(struct cluster *c, uint64_t now_ms);
-bool membership_is_settled(const struct cluster *c); /* raft's servers are the members */
+bool membership_is_settled(const struct cluster *c); /* Raft's servers match the members */
 
 /* -- the cluster version: raise.c ---------------------------------------------------------- */
 
@@ -113,8 +113,7 @@ struct raising {
 };
 void raise_tick(struct cluster *c, uint64_t now_ms);
 
-/* -- what this member's core can do: abilities.c -------------------------------------------------
- */
+/* -- this member's core capabilities: abilities.c -- */
 
 struct able {
     bool busy;
@@ -122,7 +121,7 @@ struct able {
 };
 void abilities_tick(struct cluster *c, uint64_t now_ms);
 
-/* -- new addresses: address.c -------------------------------------------------------------- */
+/* -- address changes: address.c -- */
 
 struct moving {
     bool busy, warned;
@@ -134,9 +133,9 @@ struct moving {
     } found[LIMIT_MEMBERS]; /* moving_find */
 };
 void moving_tick(struct cluster *c, uint64_t now_ms); /* of this member */
-/* cluster_find_at on the loop: the address is good. */
+/* Implements cluster_find_at on the loop. The address is already validated. */
 enum err moving_find(struct cluster *c, uint64_t raft_id, const char *peer_address) MUST_USE;
-void moving_correct(struct cluster *c, struct directory *rows); /* by what was found */
+void moving_correct(struct cluster *c, struct directory *rows); /* applies the overrides */
 
 struct health_state {
     struct compare compare;

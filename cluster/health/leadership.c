@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who is fit to lead, and leadership given away (docs/internals/replication.md 20). Loop thread. */
+/* Decides whether this member is healthy enough to lead, and transfers leadership if not
+ * (docs/internals/replication.md 20). Loop thread. */
 #include <sys/statvfs.h>
 
 #include "base/log.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The key exchange of each link between members, for operators. It follows from the libraries
- * of both processes, so that all connections between two members have the same one. */
+/* Reports the TLS key exchange of each link between members, for operators. It depends on the
+ * libraries of the two processes, so all connections between two members use the same one. */
 #include "cluster/health/internal.h"
 #include "peer.pb-c.h"
 

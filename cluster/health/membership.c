@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader makes raft's servers follow the MEMBERS rows, one change at a time: adds what raft
- * lacks, removes what has no row, and keeps as many voters as docs/internals/replication.md 24
- * says (the largest odd number of members that are no readers, at most 9; both of two where the
- * PO wants a pair); the rest are standbys that are promoted once they have caught up. A reader
- * replicates as a standby does and is never promoted. Loop thread. */
+/* On the leader, reconciles Raft's servers with the MEMBERS rows, one change at a time: adds
+ * missing servers and removes those without a row. The number of voters follows
+ * docs/internals/replication.md 24: the largest odd number of eligible members, at most 9, or both
+ * of two if the PO has configured a pair. The rest are Raft standbys, which can be promoted once
+ * they have caught up. A non-voting member replicates like a standby but is never promoted. Loop
+ * thread. */
 #include <stdio.h>
 #include <string.h>
 

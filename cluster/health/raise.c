@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster version: the leader raises it once every member's binary knows a higher one
- * (docs/internals/replication.md 8). What each knows is said in its hello, so it is known of
- * whoever is connected; a member that is away holds it back. What is missed here, a member that
- * joins at this moment, is refused in apply. Loop thread. */
+/* On the leader, raises the cluster version once every member supports a higher one
+ * (docs/internals/replication.md 8). Members announce their version in the hello, so an unreachable
+ * member delays the raise. If a member joins at the same moment, the conflict is refused when the
+ * command is applied. Loop thread. */
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "command.pb-c.h"

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The orderly end of a membership. Who removes a member asks it first, with the
- * roster that names it as removed: it hands over leadership where it leads, has its
- * core erase what it has of the cluster (the core judges the roster), and answers.
- * Then the others take its row away. Loop thread. */
+/* Retires a member that is being removed. The removing member first sends it the membership list
+ * that marks it as removed. It gives up leadership, has its core verify the list and erase the
+ * cluster's secrets, and replies. The other members then delete its row. Loop thread. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The store is read again in the background, a piece each LIMIT_SCRUB_MS on the applier's
- * thread (keyring/store/scrub.h). What does not fit is said, shown in status, and ends this member
- * where the others suffice. Loop thread, but for read_chunk. */
+/* Verifies the store in the background, one chunk every LIMIT_SCRUB_MS on the applier thread
+ * (keyring/store/scrub.h). Damage is logged and shown in the status, and stops this member if the
+ * others can continue without it. Loop thread, except for read_chunk. */
 #include <stdio.h>
 
 #include "base/log.h"

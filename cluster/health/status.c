@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What members know of each other: a status each second to all, the table that
- * clients and operators are shown, and the map's epoch, which rises when that table
- * changes in a way that clients care about. Hints, never rules. Loop thread. */
+/* Sends this member's status to all peers once a second, and builds the member table for clients
+ * and operators. The map epoch rises when the table changes in a way that affects clients. This
+ * data is only a hint; correctness never depends on it. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

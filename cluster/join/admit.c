@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who may have the SMK, and how a new member is entered; see admit.h. Loop thread. */
+/* Checks whether a joiner or a sealed member may receive the SMK, proposes a new member's row, and
+ * sends it the welcome message. Loop thread. */
 #include "cluster/join/admit.h"
 
 #include <string.h>

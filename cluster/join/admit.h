@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who asks a donor for the SMK, whether it may have it, and how a new member is entered. */
+/* Decides whether a requester may receive the SMK from this donor, and registers a new member. */
 #ifndef RINGKEEP_CLUSTER_JOIN_ADMIT_H
 #define RINGKEEP_CLUSTER_JOIN_ADMIT_H
 
@@ -7,26 +7,28 @@
 #include "cluster/join/internal.h"
 
 struct applicant {
-    bool join;                      /* else it is a member */
-    struct directory_row member;    /* of a join as it claims */
-    uint32_t knows;                 /* of a join: the highest command version of its binary */
-    uint8_t request[CLONE_REQUEST]; /* its core's */
+    bool join;                      /* false: an existing member */
+    struct directory_row member;    /* for a join: as the joiner claims */
+    uint32_t knows;                 /* for a join: its highest command version */
+    uint8_t request[CLONE_REQUEST]; /* from its core */
 };
 
-/* A CloneBegin on this link, from `a`, which it completes. text: why not. */
+/* Checks a CloneBegin received on this link and completes `a`. On refusal, `text` gives the
+ * reason. */
 enum err admit_check(struct cluster *c,
                      struct link *l,
                      const struct frame *f,
                      struct applicant *a,
                      const char **text) MUST_USE;
-/* Its row goes into the log, together with the roster of this version that names it. */
+/* Proposes the new member's row together with the membership list of this version, which names
+ * it. */
 enum err admit_enter(struct cluster *c,
                      const struct applicant *a,
                      struct bytes membership,
                      uint64_t version,
                      replica_outcome_cb cb,
                      void *arg) MUST_USE;
-/* What it must know of the cluster, as the answer to a frame. */
+/* Replies to a frame with what the new member needs to know about the cluster. */
 enum err admit_welcome(struct cluster *c,
                        const struct applicant *a,
                        struct link *l,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Joiner's side of the clone handshake, the same for a join and an inheritance:
- * M1 from the donor to our core, M2 back, M3, M4. The transport is the owner's.
- * Loop thread; no callback comes from inside joiner_begin. */
+/* The joiner's side of the clone handshake, used both to join and to unseal from a peer. Relays M1
+ * from the donor to our core, M2 back, then M3 and M4. The owner supplies the transport. Loop
+ * thread; no callback runs from inside joiner_begin. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The first member: bootstraps raft with itself as the only voter and commits
- * ClusterInit. Loop thread. */
+/* Creates a cluster: bootstraps Raft with this member as the only voter and commits ClusterInit.
+ * Loop thread. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Donor's side of a join or an inheritance: carries M1 to M4 for our core and gives it what it
- * asks of the replicated state. What gives power needs a quorum
- * (docs/internals/replication.md 13): a barrier before M1; for a join the spending of the invite
- * is committed before M3 is asked for. Loop thread.
+/* The donor's side of a join or of unsealing from a peer. Relays M1 to M4 for our core and supplies
+ * the replicated state that the core needs. Granting access requires a quorum
+ * (docs/internals/replication.md 13): a barrier precedes M1, and a join commits the use of the
+ * invitation before M3 is requested. Loop thread.
  *
- * begin -> barrier -> visible -> M1 | M2 -> check -> [spend] -> M3 | M4 -> done ->
- * [roster, visible] -> welcome. At | the other side is waited for. One step is under way at
- * a time (busy); a donor whose link went ends at its next step, unless J has the
- * SMK already: then its row is put into the roster all the same. */
+ *   begin -> barrier -> visible -> M1 | M2 -> check -> [spend] -> M3 | M4 -> done ->
+ *   [membership list, visible] -> welcome
+ *
+ * At each | the donor waits for the other side. One step runs at a time (busy). If the link closes,
+ * the donor stops at its next step, unless the joiner already has the SMK: then the joiner is still
+ * added to the membership list. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

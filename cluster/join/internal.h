@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How a machine becomes a member, and its core gets the SMK: by making the cluster, by joining it,
- * from another member after a restart, or alone after a majority was lost. Loop thread. */
+/* The ways in which a machine becomes a member and its core obtains the SMK: creating the cluster,
+ * joining it, unsealing from a peer after a restart, or recovering alone from a lost majority. Loop
+ * thread. */
 #ifndef RINGKEEP_CLUSTER_JOIN_INTERNAL_H
 #define RINGKEEP_CLUSTER_JOIN_INTERNAL_H
 
 #include "cluster/transfer/internal.h"
 
-/* -- raft begins: start.c ------------------------------------------------------------------- */
+/* -- starting Raft: start.c -- */
 
-/* ERR_EXISTS: a log or facts are there; only an empty directory becomes a member. */
+/* ERR_EXISTS: a log or local state exists. Only an empty directory can become a member. */
 enum err start_is_fresh(struct cluster *c) MUST_USE;
-/* replica_open and replica_start; with `first` bootstrapped. Facts are saved with
- * seeds in between. */
+/* Calls replica_open and replica_start, and bootstraps Raft if `first`. If `save`, stores the local
+ * state and `seeds` between the two calls. */
 enum err start_replica(struct cluster *c,
                        bool first,
                        bool save,
@@ -19,29 +20,28 @@ enum err start_replica(struct cluster *c,
                        char *text,
                        size_t text_size) MUST_USE;
 
-/* -- the SMK's way: donor.c, clone_joiner.c -------------------------------------------------------
- */
+/* -- cloning the SMK: donor.c, clone_joiner.c -- */
 
-/* Donor's side of one handshake, at a link of a joiner or member. */
+/* The donor's side of one handshake, on a link from a joiner or a member. */
 struct donor;
 enum err donor_open(struct cluster *c,
                     struct link *l,
                     const struct directory_row *member,
                     struct donor **out) MUST_USE;
-/* A CLONE_* frame: always answered on the link. */
+/* Handles a CLONE_* frame. Always replies on the link. */
 void donor_frame(struct donor *d, const struct frame *f);
-/* The link is gone. What was promised to the log goes on. */
+/* Call when the link has closed. Proposals already made continue. */
 void donor_close(struct donor *d);
 
-/* Joiner's side: M1 to M4 between a transport and our core. */
+/* The joiner's side: relays messages M1 to M4 between a transport and our core. */
 struct joiner;
 struct joiner_options {
     struct cluster *c;
-    /* Sends a CLONE_* message; the answer comes by joiner_reply. */
+    /* Sends a CLONE_* message. The owner passes the answer to joiner_reply. */
     enum err (*send)(void *arg, unsigned type, const void *message);
-    /* The core has the SMK and M4 left: its answer is the owner's. */
+    /* The core has the SMK and M4 was sent. The owner handles the answer to M4. */
     void (*given)(void *arg);
-    /* Instead of given. spent: the donor was asked for M3. */
+    /* Called instead of `given`. spent: M3 was already requested from the donor. */
     void (*failed)(void *arg, enum err e, const char *text, bool spent);
     void *arg;
 };
@@ -59,7 +59,7 @@ enum err create_begin(struct cluster *c,
                       cluster_done_cb cb,
                       void *arg) MUST_USE;
 
-struct join; /* one joining under way, ours */
+struct join; /* our own join in progress */
 enum err join_begin(struct cluster *c,
                     const struct cluster_joining *joining,
                     cluster_done_cb cb,
@@ -74,7 +74,7 @@ struct peer_unseal {
     unsigned turn; /* whom to ask next */
 };
 void peer_unseal_tick(struct cluster *c, uint64_t now_ms);
-void peer_unseal_later(struct cluster *c); /* at the beginning: not at once */
+void peer_unseal_later(struct cluster *c); /* delays the first attempt */
 void peer_unseal_now(void *cluster);
 void peer_unseal_stop(struct cluster *c);
 
@@ -83,21 +83,21 @@ void peer_unseal_stop(struct cluster *c);
 struct recovery {
     bool pending, busy;
     uint64_t next_ms;
-    uint8_t from[ID_SIZE]; /* the store's incarnation */
+    uint8_t from[ID_SIZE]; /* the recovery epoch in the store */
 };
-void recover_start(struct cluster *c); /* once the facts are there */
+void recover_start(struct cluster *c); /* once the local state is loaded */
 void recover_tick(struct cluster *c, uint64_t now_ms);
-/* As the store has it, not this member's facts. */
+/* Reads the recovery epoch from the replicated state, not from this member's local state. */
 enum err recover_recovery_epoch(struct store *store, uint8_t out[ID_SIZE]) MUST_USE;
 
-/* Durable: the member of this incarnation must renew its ticket key. */
+/* Durably records that the member must renew its ticket key in this recovery epoch. */
 enum err renew_mark(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;
 bool renew_is_due(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE]);
 enum err renew_done(const char *raft_dir) MUST_USE;
 
 struct join_state {
     struct join *join; /* NULL: none under way */
-    bool donating;     /* a join is under way at our door */
+    bool donating;     /* we are the donor of a join in progress */
     struct peer_unseal peer_unseal;
     struct recovery recovery;
 };

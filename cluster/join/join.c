@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Joining a cluster, from the joiner's side: tries the addresses of the invite in
- * turn, carries the handshake, saves what it was told of itself, starts raft
- * without a configuration and waits until its own row has arrived. Loop thread.
+/* Joins a cluster. Tries the invitation's addresses in order, relays the handshake, saves the local
+ * state that it receives, starts Raft without a configuration, and waits for its own row to arrive.
+ * Loop thread.
  *
- * Until the donor may have spent the invite, any trouble leads to the next
- * address; afterwards it is final. */
+ * After a failure it tries the next address, unless the donor may already have consumed the
+ * invitation; then the failure is final. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member whose core lost the SMK asks the active members for it, in turn, every few seconds; one
- * whose core has older ticket and login keys than another asks that one. What keeps that possible
- * (beacons, rosters shown to the core) is appliance/periodic/periodic.c. Loop thread. */
+/* Unseals from a peer. A member whose core lacks the SMK asks the active members for it in turn,
+ * every few seconds. A member whose ticket and login keys are older than a peer's asks that peer.
+ * appliance/periodic/periodic.c keeps this possible by giving the core signed heartbeats and
+ * membership lists. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* After a majority was lost for good (docs/internals/replication.md 9; the log was made anew by
- * cluster/remains.c). When this member leads, its first command names the history anew; from then
- * on everything that was asked for, or handed out, under the old name is refused, as are members
- * of the old one. Loop thread. */
+/* Completes the recovery from a permanently lost majority (docs/internals/replication.md 9), after
+ * cluster/remains.c has rebuilt the log. Once this member leads, its first command sets the new
+ * recovery epoch. From then on, everything requested or issued in the old epoch is refused, as are
+ * members of that epoch. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* After a recovery the core's ticket key must be a new one before anybody is served, so that a
- * ticket from the lost end of the history opens nothing. That it is due lies beside the log, in
- * a file with the incarnation for which it was written: written before the facts name that one,
- * gone once the core has answered. Anything there that cannot be read counts as due. */
+/* Tracks the ticket key renewal that must follow a recovery before any client is served, so that
+ * tickets from the lost part of the history are useless. A marker file beside the log holds the
+ * recovery epoch. It is written before the local state names that epoch, and deleted once the core
+ * has renewed the key. An unreadable marker counts as due. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

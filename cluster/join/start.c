@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Raft begins in this member: for the first time, on an empty directory, or again. Loop thread. */
+/* Starts Raft on this member, either on an empty directory or from existing data. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

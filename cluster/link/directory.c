@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members from the store; see directory.h. */
+/* Loads the table of members from the store, and finds a member by id, key hash or Raft id. */
 #include "cluster/link/directory.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who the members are: the rows of the store, or, in a joiner whose own row has
- * not arrived yet, the rows it was welcomed with. A plain value; loop thread. */
+/* The table of members, loaded from the store. A joiner whose own row has not arrived yet uses the
+ * rows from its welcome message. A plain value; loop thread. */
 #ifndef RINGKEEP_CLUSTER_LINK_DIRECTORY_H
 #define RINGKEEP_CLUSTER_LINK_DIRECTORY_H
 
@@ -22,10 +22,10 @@ struct directory_row {
 struct directory {
     struct directory_row row[LIMIT_MEMBERS];
     unsigned count;
-    bool complete;    /* from the store, with this member's own row; then also: */
-    uint32_t version; /* the cluster's: commands above it are not proposed */
+    bool complete;    /* from the store, with our own row; the fields below are valid */
+    uint32_t version; /* cluster version: newer commands are not proposed */
     uint64_t membership_version;
-    bool pair; /* of two members both vote */
+    bool pair; /* in a two-member cluster, both vote */
 };
 
 /* MemberRow and MemberRowJoin have these fields in common. */
@@ -35,10 +35,10 @@ struct directory {
      (to)->peer_address = (from)->peer_address, (to)->join_address = (from)->join_address,         \
      (to)->spki_hash = (from)->spki_hash, (to)->data_uuid = (from)->data_uuid)
 
-/* A MemberRow into a row that is zeroed. False: a field has another size than it must have. */
+/* Copies a MemberRow into a zeroed row. False: a field has the wrong size. */
 bool directory_read(const void *member_row, struct directory_row *out) MUST_USE;
-/* Wholly zeroed first, padding too: directory_equal compares bytes. Of a damaged state: what can be
- * read of it. */
+/* Zeroes `out` first, including padding, because directory_equal compares bytes. From a damaged
+ * state, loads the rows that are readable. */
 enum err directory_load(struct store *store,
                         const uint8_t self_id[ID_SIZE],
                         struct directory *out) MUST_USE;

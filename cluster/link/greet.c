@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The hello between members: cluster, incarnation, and that who holds the TLS key
- * is the member it says it is. The accepting side sends its own hello and then the
- * reply, or only a reply with an error. No state of its own. */
+/* The hello exchange between members. It verifies the cluster id, the recovery epoch, and that the
+ * holder of the TLS key is the member it claims to be. The accepting side sends its own hello and
+ * then the reply, or only an error reply. This file keeps no state. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What all rooms of cluster/ need of a member; see internal.h. Loop thread. */
+/* Helpers shared by all modules of cluster/: reference counts, timers, reloading the members, and
+ * replies on links. Loop thread. */
 #include "cluster/link/internal.h"
 
 #include <assert.h>

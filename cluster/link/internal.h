@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member from inside: what all rooms of cluster/ share, and its links to the others. Each room
- * above has an internal.h of its own, with its state and what its files do. All of it on the
- * cluster's loop; callers with a loop of their own come through cluster/outside.h.
+/* The state that all modules of cluster/ share, and this member's links to its peers. Each higher
+ * module declares its own state in its own internal.h. Everything runs on the cluster's loop;
+ * callers on another loop go through cluster/outside.h.
  *
- * Lifetimes: everything that something else may still call back into (a link, a question to the
- * core, a proposal) holds the cluster; cluster_stop ends what can be ended and the rest finds
- * `stopped`. Once a replica was opened the cluster is not freed at all, since libraft keeps calling
- * its transport (B16 in docs/internals/libraft-workarounds.md): the process exits next. */
+ * Lifetimes: anything that may still receive a callback (a link, a core request, a proposal) holds
+ * a reference to the cluster. cluster_stop cancels what it can, and the rest sees `stopped`. Once a
+ * replica has been opened the cluster is never freed, because libraft keeps calling its transport
+ * (B16 in docs/internals/libraft-workarounds.md); the process exits next. */
 #ifndef RINGKEEP_CLUSTER_LINK_INTERNAL_H
 #define RINGKEEP_CLUSTER_LINK_INTERNAL_H
 
@@ -25,8 +25,8 @@
 
 /* -- hello: greet.c ----------------------------------------------------------------- */
 
-/* The connecting side's hello: sent once TLS is up, then the other side's own hello
- * and its reply. Only then is the link used. */
+/* The connecting side's greeting. It sends its hello once TLS is up, then receives the peer's hello
+ * and reply. Only then is the link used. */
 struct greeting {
     struct cluster *c;
     struct directory_row expected;
@@ -35,10 +35,10 @@ struct greeting {
     uint32_t knows; /* the highest command version of its binary */
 };
 void greet_begin(struct greeting *g, struct link *l);
-/* True: the link is up. Where something was wrong it is closed, as by greet_begin. */
+/* Returns true when the link is up. Like greet_begin, closes the link on any error. */
 bool greet_frame(struct greeting *g, struct link *l, const struct frame *f) MUST_USE;
-/* The accepting side: checks the hello of the holder of `expected`'s key and answers it, in either
- * case. ERR_*: `why`, of LINK_WHY bytes, says what was wrong. */
+/* The accepting side: checks the hello from the holder of `expected`'s key, and replies whether or
+ * not it is valid. On error, `why` (LINK_WHY bytes) holds the reason. */
 enum err greet_answer(struct cluster *c,
                       struct link *l,
                       const struct frame *f,
@@ -46,18 +46,18 @@ enum err greet_answer(struct cluster *c,
                       bool *raft_stream,
                       char *why) MUST_USE;
 
-/* Ringkeep__PeerHello: who it says it is, without clock and past; our own. */
+/* greet_check verifies the identity in a Ringkeep__PeerHello, ignoring its clock and rollback
+ * detection data. greet_fill builds our own hello. */
 enum err greet_check(struct cluster *c,
                      const void *hello,
                      const struct directory_row *row,
                      char *why) MUST_USE;
 void greet_fill(struct cluster *c, bool raft_stream, void *hello);
 
-/* -- what members are known to have had: rollback_sync.c, rollback_sync_file.c
- * -------------------------- */
+/* -- rollback detection: rollback_sync.c, rollback_sync_file.c -- */
 
 struct peer;
-/* Ringkeep__PeerHello and Ringkeep__PeerStatus; what is put into one lives until the next
+/* These take a Ringkeep__PeerHello or Ringkeep__PeerStatus. Filled-in data is valid until the next
  * call. */
 void rollback_sync_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hello);
 void rollback_sync_fill_status(struct cluster *c, void *status);
@@ -65,20 +65,20 @@ void rollback_sync_hello(struct cluster *c, const struct directory_row *from, co
 void rollback_sync_status(struct cluster *c, struct peer *from, const void *status);
 enum replica_rollback rollback_sync_rollback(struct cluster *c, uint64_t raft_id, uint64_t *until);
 
-/* Two slots in one file: the newer that is whole counts. */
+/* The file has two slots. The newer intact one is used. */
 #define ROLLBACK_SYNC_SLOT 4096u
 struct rollback_sync {
     char path[CLUSTER_PATH + 16];
     uint64_t sequence; /* of the newest slot */
-    uv_mutex_t mutex;  /* of the file and `written` */
+    uv_mutex_t mutex;  /* guards the file and `written` */
     uint64_t written;  /* the highest sequence of this process that is on disk */
     bool has_mutex, writing;
-    size_t waiting; /* bytes in `next` that are not on their way yet */
+    size_t waiting; /* bytes in `next` not yet being written */
     uint8_t next[ROLLBACK_ENCODED], kept[ROLLBACK_ENCODED];
-    size_t kept_size; /* as it was found */
+    size_t kept_size; /* as loaded */
 };
-/* What an earlier process of this member kept, borrowed; of c->self, in c->raft_dir; empty where
- * there is none. */
+/* Returns the data that an earlier process saved for c->self in c->raft_dir, or empty if there is
+ * none. The result is borrowed. */
 struct bytes rollback_sync_load(struct cluster *c);
 /* replica_options.keep_past. */
 void rollback_sync_keep(void *cluster, struct bytes rollback, bool now);
@@ -95,15 +95,15 @@ struct peer {
     struct cluster *c;
     struct directory_row row;
     struct greeting greeting;
-    struct link *link; /* ours to it; NULL: none */
+    struct link *link; /* our outgoing link; NULL: none */
     bool up, gone;
-    bool unresolved; /* the last dial failed at its name, and that was logged */
+    bool unresolved; /* the last dial failed to resolve the name; already logged */
     uint64_t retry_at_ms;
     unsigned backoff_ms;
     struct call *first, **end;
     unsigned calls;
     uint64_t next_request;
-    /* What it last said of itself (PeerStatus). */
+    /* The peer's last PeerStatus. */
     bool heard, authorized, differs;
     uint64_t stale_s;
     uint64_t heard_ms, applied_index, last_index;
@@ -113,19 +113,19 @@ struct peer {
     unsigned mark_count;
     uint64_t policies;
     uint32_t audit_classes;
-    struct peer_group links[LIMIT_MEMBERS]; /* its own, to the others */
+    struct peer_group links[LIMIT_MEMBERS]; /* its links to the other members */
     unsigned link_count;
     enum cluster_space space;
-    enum replica_rollback rollback; /* as it says itself */
+    enum replica_rollback rollback; /* self-reported */
     uint64_t rollback_until;
     uint64_t wall_s;   /* its clock when it was heard */
-    unsigned incoming; /* its connections at our door */
+    unsigned incoming; /* its connections to our listener */
 };
 
-/* reply: Ringkeep__PeerReply, NULL where e is not ERR_OK. ERR_UNKNOWN_OUTCOME: it
- * was sent and nothing came back. */
+/* reply: a Ringkeep__PeerReply, or NULL unless e is ERR_OK. ERR_UNKNOWN_OUTCOME: the request was
+ * sent but no reply arrived. */
 typedef void (*peer_reply_cb)(void *arg, enum err e, const void *reply);
-/* ERR_UNREACHABLE, ERR_BUSY: was not sent, cb is not called. */
+/* ERR_UNREACHABLE, ERR_BUSY: the request was not sent, and cb is not called. */
 enum err peer_call(struct cluster *c,
                    uint64_t raft_id,
                    unsigned type,
@@ -134,8 +134,9 @@ enum err peer_call(struct cluster *c,
                    peer_reply_cb cb,
                    void *arg) MUST_USE;
 bool peer_is_up(struct cluster *c, uint64_t raft_id);
-bool peer_is_alive(const struct peer *p); /* said something a moment ago; NULL: no */
-/* The highest command version that a member's binary knows, this one's too; 0: it is away. */
+bool peer_is_alive(const struct peer *p); /* heard recently; false for NULL */
+/* The highest command version that a member (possibly this one) supports; 0 if it is
+ * unreachable. */
 uint32_t peer_knows(struct cluster *c, uint64_t raft_id);
 struct peer *peer_find(struct cluster *c, uint64_t raft_id);
 void peer_send_all(struct cluster *c, unsigned type, const void *message); /* no reply wanted */
@@ -154,12 +155,12 @@ struct streams {
     unsigned count;
 };
 void stream_init(struct streams *s, struct cluster *c);
-/* The door's link becomes a stream towards raft; the link is taken over. */
+/* Takes over an accepted link and turns it into a stream to Raft. */
 void stream_accept(struct streams *s, struct link *l, const struct directory_row *from);
 void stream_sync(struct streams *s);
 void stream_stop(struct streams *s);
 
-/* -- a connection that came in at a door: internal.c ------------------------------------------ */
+/* -- an accepted connection: internal.c -- */
 
 struct guest {
     struct cluster *c;
@@ -167,24 +168,24 @@ struct guest {
     LIST_ENTRY(guest) listed;
     struct link *link; /* NULL once closed */
     struct directory_row row;
-    bool known; /* peer door: its key is a member's; then also by its hello */
+    bool known; /* peer listener: its key, and later its hello, identify a member */
     bool greeted;
     unsigned holds, served;
-    struct donor *donor; /* of join/: its handshake */
+    struct donor *donor; /* its clone handshake (join/) */
 };
 void guest_hold(struct guest *g);
 void guest_release(struct guest *g);
 
-/* -- the whole: internal.c ------------------------------------------------------------------- */
+/* -- the cluster object: internal.c -- */
 
 enum cluster_phase { CLUSTER_IDLE, CLUSTER_CREATING, CLUSTER_JOINING, CLUSTER_MEMBER };
 
-/* What happens here and concerns rooms above. cluster.c fills it in. */
+/* Callbacks into the higher modules. cluster.c sets them. */
 struct cluster_events {
-    void (*on_rows)(struct cluster *c, struct directory *rows); /* read anew: to be taken */
-    void (*on_linked)(struct cluster *c);                       /* to one more member */
+    void (*on_rows)(struct cluster *c, struct directory *rows); /* reloaded, to be adopted */
+    void (*on_linked)(struct cluster *c);                       /* a link to a member came up */
     uv_timer_cb on_tick; /* every CLUSTER_TICK_MS; the timer's data is the cluster */
-    void (*on_unused)(struct cluster *c); /* nobody holds it: to be freed */
+    void (*on_unused)(struct cluster *c); /* last reference gone: free it */
 };
 
 struct cluster {
@@ -196,11 +197,11 @@ struct cluster {
     char raft_dir[CLUSTER_PATH], tls_dir[CLUSTER_PATH];
     struct tls_context *tls_peer_server, *tls_peer_client, *tls_join_server, *tls_join_client;
     uint8_t spki_hash[X509_SPKI_HASH];
-    struct local_state self; /* raft id and data uuid are always set, the rest with a cluster */
+    struct local_state self; /* Raft id and data uuid always set; the rest once in a cluster */
     enum cluster_phase phase;
     bool has_facts, started, stopped, stale;
-    bool erased; /* its core gave up what it had of the cluster: nobody listens to it any more */
-    uint64_t visible_index, listed_index; /* of the store; of `directory`, at least */
+    bool erased; /* its core erased the cluster's secrets; peers ignore it */
+    uint64_t visible_index, listed_index; /* of the store; lower bound for `directory` */
     struct directory directory;
     struct peer *peers[LIMIT_MEMBERS];
     unsigned peer_count;
@@ -209,7 +210,7 @@ struct cluster {
     struct replica *replica;
     uv_timer_t tick;
     unsigned holds;
-    /* What the rooms above have of it; each knows its own and those below. */
+    /* State of the higher modules. Each uses only its own and those below it. */
     struct log_state *log;
     struct health_state *health;
     struct transfer_state *transfer;
@@ -221,11 +222,11 @@ struct cluster {
 void cluster_hold(struct cluster *c);
 void cluster_release(struct cluster *c);
 uint64_t cluster_now_ms(const struct cluster *c);
-void cluster_tick_now(struct cluster *c); /* and from then on at its pace */
+void cluster_tick_now(struct cluster *c); /* then resumes the normal interval */
 /* A timer that holds the cluster until it is closed. */
 void cluster_timer_open(struct cluster *c, uv_timer_t *timer);
 void cluster_timer_close(uv_timer_t *timer);
-/* Reads the members anew where the store moved. */
+/* Reloads the members if the store has advanced. */
 void cluster_refresh(struct cluster *c);
 void cluster_raft_status(const struct cluster *c, struct replica_status *out); /* zero: none yet */
 /* Fills a MemberRow of this member; strings are borrowed. */
@@ -235,9 +236,9 @@ void cluster_link_options(struct cluster *c,
                           const struct link_handlers *h,
                           void *arg,
                           struct link_options *out);
-/* Answers a request of this type. A link that does not take it is closed. */
+/* Replies to a request of this type. Closes the link if the reply cannot be queued. */
 void cluster_reply(struct link *l, unsigned type, uint64_t request, const void *message);
-/* The same with a reply of error and sentence; text may be NULL. */
+/* Like cluster_reply, with an error code and a message. `text` may be NULL. */
 void cluster_answer(struct link *l, unsigned type, uint64_t request, enum err e, const char *text);
 #define CLUSTER_HEX (2u * ID_SIZE + 1u)
 const char *cluster_hex(const uint8_t id[ID_SIZE], char out[CLUSTER_HEX]);

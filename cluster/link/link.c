@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TCP and TLS of one connection; see link.h. At most one write is under way:
- * what is sent meanwhile gathers in clear, to share TLS records, and leaves in the next
- * one. Loop thread. */
+/* Runs one TLS connection over TCP on the event loop. At most one write is in flight. Data sent
+ * meanwhile is buffered as plaintext, so that it shares TLS records in the next write. Loop
+ * thread. */
 #include "cluster/link/link.h"
 
 #include <assert.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One TLS connection over TCP: whole frames, or raw bytes once it has become a
- * stream. Buffers are bounded both ways, every wait has a deadline. Loop thread.
+/* One TLS connection over TCP. It carries frames, or raw bytes once it has become a stream. Buffers
+ * are bounded in both directions, and every wait has a deadline. Loop thread.
  *
- * Callbacks come from the loop only, never from inside a call of this header
- * but link_resume (on_data). on_closed is the last one, exactly once for every
- * link that was given out; the link is freed after it. */
+ * Callbacks run from the loop, never from inside a function of this header, except that link_resume
+ * may call on_data. on_closed is the last callback and runs exactly once for every link that was
+ * returned. The link is freed after it. */
 #ifndef RINGKEEP_CLUSTER_LINK_LINK_H
 #define RINGKEEP_CLUSTER_LINK_LINK_H
 
@@ -31,8 +31,8 @@ struct link_options {
     struct tls_context *tls; /* borrowed for the call */
     const struct link_handlers *handlers;
     void *arg;
-    size_t frame_limit; /* of frames that come in; see link_set_limit */
-    size_t send_limit;  /* bytes waiting to leave */
+    size_t frame_limit; /* of incoming frames; see link_set_limit */
+    size_t send_limit;  /* of bytes queued for sending */
     /* Key hash of the server, or NULL: an address of a name that shows another key is skipped.
      * The last address is not checked here, so the owner must still check the key. */
     const uint8_t *expected_key;
@@ -52,24 +52,23 @@ bool link_is_unresolved(const struct link *l);
 /* "a.b.c.d:port" or "[v6]:port". ERR_CONFIG. */
 enum err link_parse_address(const char *address, struct sockaddr_storage *out) MUST_USE;
 
-/* Another owner from now on. */
+/* Transfers the link to a new owner. */
 void link_hand_over(struct link *l, const struct link_handlers *handlers, void *arg);
 void link_set_limit(struct link *l, size_t frame_limit);
 /* Closes with ERR_TIMEOUT after ms; 0: no deadline. */
 void link_set_deadline(struct link *l, unsigned ms);
-/* Bytes from now on; what follows the present frame is given to on_data. */
+/* Switches to raw mode: everything after the current frame goes to on_data. */
 void link_set_raw(struct link *l);
 
-/* ERR_BUSY when send_limit is reached (nothing was taken), ERR_UNREACHABLE when
- * the link is closing. */
+/* ERR_BUSY: send_limit is reached, and nothing was queued. ERR_UNREACHABLE: the link is closing. */
 enum err link_send(struct link *l, unsigned type, uint64_t request, const void *message) MUST_USE;
 enum err link_write(struct link *l, struct bytes data) MUST_USE;
 size_t link_queued(const struct link *l);
-/* Stops and goes on reading from the network. */
+/* Pause and resume reading from the network. */
 void link_pause(struct link *l);
 void link_resume(struct link *l);
 
-/* Closes after what is queued has left (or a second). */
+/* Closes once the queued data has been sent, or after one second. */
 void link_end(struct link *l, enum err e, const char *why);
 void link_close(struct link *l, enum err e, const char *why); /* at once; NULL is fine */
 bool link_is_open(const struct link *l);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Facts in the store's local table; see local_state.h. Layout, 73 bytes: u8 version 1,
- * cluster id, incarnation, member id, data uuid, u64 raft id. */
+/* Loads and saves this member's identifiers in the store's local table. Layout, 73 bytes: u8
+ * version 1, cluster id, recovery epoch, member id, data uuid, u64 Raft id. */
 #include "cluster/link/local_state.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* getaddrinfo on a detached thread; see lookup.h. */
+/* Resolves host names with getaddrinfo on a detached thread, so that no event loop blocks. */
 #include "cluster/link/lookup.h"
 
 #include <netdb.h>

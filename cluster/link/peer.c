@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Our links to the other members: one each, opened again with growing pauses,
- * pinned by the key of the member's row. Requests on a link are answered in any
- * order by request number; a link that is lost ends its requests with an unknown
- * outcome. Loop thread. */
+/* Maintains one outgoing link to each other member, pinned to the key in its row, and reconnects
+ * with backoff. Replies arrive in any order and are matched by request number. When a link is lost,
+ * its requests fail with an unknown outcome. Loop thread. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members tell each other what they have and what they know of the others, in each hello and
- * once a second, so that one whose disk went back in time is found out by any of them
- * (docs/internals/replication.md 12). What follows from it is the replica's. Loop thread. */
+/* Exchanges rollback detection data. In each hello and once a second, members report their own log
+ * position and what they know of the others', so that any member can detect a peer whose disk was
+ * rolled back (docs/internals/replication.md 12). The replica acts on the result. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

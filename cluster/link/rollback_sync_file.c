@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What members are known to have had, in a file of its own beside the log: two slots, so
- * that a torn write leaves the one before. Written on the applier's thread, or at once on
- * the loop where something must not happen before (a vote that is not given, a cut of the
- * log). Of another incarnation, or another member: as if it were not there.
+/* Persists the members' known log positions in a file beside the log. The file has two slots, so
+ * that a torn write leaves the previous one intact. It is written on the applier thread, or
+ * synchronously on the loop when the write must come first (withholding a vote, truncating the
+ * log). A file from another recovery epoch or member is ignored.
  *
- * Slot: "RKPAST01", sequence u64, cluster id 16, incarnation 16, raft id u64, size u64,
- * the rows, zero; the last 32 bytes are the SHA-256 of the others. */
+ * Slot: "RKPAST01", sequence u64, cluster id 16, recovery epoch 16, Raft id u64, size u64, the
+ * rows, zero padding. The last 32 bytes are the SHA-256 of the rest. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Raft's streams: bytes one way, connector to acceptor, between a TLS link and one
- * end of a socketpair whose other end raft has. Both directions are bounded: above
- * HIGH the reading side stops until it is below LOW. Whatever ends one side ends
- * the other, since raft notices a death by its pipe only. Loop thread. */
+/* Carries Raft's one-way streams, from connector to acceptor, between a TLS link and a socketpair
+ * whose other end libraft holds. Buffering is bounded in both directions: reading pauses above HIGH
+ * and resumes below LOW. When either side closes, the other is closed too, because libraft detects
+ * a failure only through its pipe. Loop thread. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS with waits; see wire.h. One thread at a time. */
+/* A blocking TLS connection with timeouts and cancellation, for state transfer. One thread at a
+ * time. */
 #include "cluster/link/wire.h"
 
 #include <errno.h>

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A TLS connection for one thread of its own, with waits: what moves state uses it,
- * so that no gigabyte passes through the loop. Every wait ends after
- * LIMIT_TRANSFER_MS without progress (ERR_TIMEOUT) or soon after *stop is set
- * (ERR_CANCELLED). ERR_UNREACHABLE: the other side is gone. */
+/* A blocking TLS connection for a dedicated thread. State transfer uses it to keep bulk data off
+ * the event loop. Every wait ends after LIMIT_TRANSFER_MS without progress (ERR_TIMEOUT), or soon
+ * after *stop is set (ERR_CANCELLED). ERR_UNREACHABLE: the peer is gone. */
 #ifndef RINGKEEP_CLUSTER_LINK_WIRE_H
 #define RINGKEEP_CLUSTER_LINK_WIRE_H
 
@@ -15,7 +14,7 @@
 #include "proto/frame.h"
 
 struct wire;
-/* The same host, the port after it. ERR_CONFIG. */
+/* Returns the same host with the next port number, or ERR_CONFIG. */
 enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS]) MUST_USE;
 /* The addresses of host:port. On failure out->error names the cause. */
 enum err wire_resolve(const char *address,
@@ -29,8 +28,8 @@ enum err wire_connect(const struct sockaddr_storage *at,
 enum err wire_dial(const char *address, const _Atomic bool *stop, int *fd) MUST_USE;
 /* Listens; ERR_IO. */
 enum err wire_listen(const char *address, int *fd) MUST_USE;
-/* TLS over a connected socket, which it takes in any case; handshake done, within
- * LIMIT_HANDSHAKE_MS in all, the other side's key hash in peer. */
+/* Performs the TLS handshake on a connected socket within LIMIT_HANDSHAKE_MS, and stores the peer's
+ * key hash in `peer`. Takes ownership of the socket even on failure. */
 enum err wire_open(int fd,
                    struct tls_context *tls,
                    const _Atomic bool *stop,
@@ -39,9 +38,9 @@ enum err wire_open(int fd,
 void wire_close(struct wire *w);                                        /* NULL is fine */
 enum err wire_send(struct wire *w, struct bytes data) MUST_USE;         /* all of it */
 enum err wire_receive(struct wire *w, void *out, size_t size) MUST_USE; /* exactly */
-/* The next receive may wait so long for its first byte. */
+/* Lets the next receive wait up to `ms` for its first byte. */
 void wire_be_patient(struct wire *w, unsigned ms);
-/* One frame of at most LIMIT_FRAME_UNAUTHENTICATED bytes; it lies there until the next one. */
+/* Receives one frame of at most LIMIT_FRAME_UNAUTHENTICATED bytes, valid until the next one. */
 enum err wire_receive_frame(struct wire *w, struct frame *out) MUST_USE;
 enum err wire_send_frame(struct wire *w, unsigned type, const void *message) MUST_USE;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What other members ask of this one's log, over a connection at its peer door. A question that
- * takes a while holds its guest: the connection may end before the answer. Loop thread. */
+/* Answers other members' log requests on the peer listener. A slow request holds a reference to its
+ * guest, because the connection may close before the answer. Loop thread. */
 #include <stdlib.h>
 
 #include "cluster/log/internal.h"

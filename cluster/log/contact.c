@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How old what this member serves may be (docs/internals/replication.md 14): once a minute it asks
- * for a read index as a use of a strict keyring does, and knows from then on that it had all
- * that was committed before. The date is kept in a file, so that a restart does not make an old
- * state new. A cluster of one voter confirms to itself. Loop thread. */
+/* Tracks how stale this member's state may be (docs/internals/replication.md 14). Once a minute it
+ * requests a read index, which confirms that it has everything committed earlier. The time is saved
+ * in a file, so that a restart does not make stale state look fresh. A sole voter confirms itself.
+ * Loop thread. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A write at any member: proposed here where this member leads, else sent to the leader; looked
- * for until the time is up. What was surely not logged is tried again; what may have been is
- * tried again only where a request id makes that safe (docs/internals/replication.md 7). Barriers
- * are reads: always tried again. Loop thread. */
+/* Proposes a write locally if this member leads, and otherwise forwards it, searching for the
+ * leader until the deadline. A command that was certainly not logged is retried. One that may have
+ * been logged is retried only if a request id makes that safe (docs/internals/replication.md 7).
+ * Barriers are reads and are always retried. Loop thread. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

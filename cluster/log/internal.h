@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log as members use it together: a write, a barrier or a read index at any of them, what a
- * member may do without asking, and what they ask each other for that. Loop thread. */
+/* Access to the Raft log from any member: writes, barriers, read indexes, the leases that allow key
+ * use without asking the leader, and the peer requests behind them. Loop thread. */
 #ifndef RINGKEEP_CLUSTER_LOG_INTERNAL_H
 #define RINGKEEP_CLUSTER_LOG_INTERNAL_H
 
@@ -17,9 +17,9 @@ struct forward {
     uv_timer_t timer;
 };
 void forward_init(struct cluster *c);
-void forward_kick(struct cluster *c); /* another member may lead: those that wait are tried */
-void forward_stop(struct cluster *c); /* after c->stopped is set, as all below */
-/* cluster_propose and cluster_barrier on the loop, as the like of them below. */
+void forward_kick(struct cluster *c); /* the leader may have changed: retries waiting requests */
+void forward_stop(struct cluster *c); /* after c->stopped is set, like the other stop functions */
+/* Implement cluster_propose and cluster_barrier on the loop. */
 enum err forward_propose(struct cluster *c,
                          struct bytes command,
                          unsigned timeout_ms,
@@ -29,25 +29,25 @@ enum err forward_barrier(struct cluster *c,
                          unsigned timeout_ms,
                          replica_index_cb cb,
                          void *arg) MUST_USE;
-/* The cluster's own command, with a request id of its own: safe to repeat. */
+/* Proposes an internal command with a generated request id, so that it is safe to retry. */
 enum err forward_command(struct cluster *c,
                          unsigned field,
                          const void *op_message,
                          unsigned timeout_ms,
                          replica_outcome_cb cb,
                          void *arg) MUST_USE;
-/* A read index, asked for once; reads.c shares them. */
+/* Requests one read index. reads.c shares it among callers. */
 enum err forward_read(struct cluster *c,
                       unsigned timeout_ms,
                       replica_index_cb cb,
                       void *arg) MUST_USE;
 
-/* -- what this member shows: visible.c ---------------------------------------------------- */
+/* -- waiting for an index to become visible: visible.c -- */
 
 struct later;
 struct visible {
-    struct later *reported, **reported_end; /* answered, to be told */
-    LIST_HEAD(later_list, later) waiting;   /* the replica has them */
+    struct later *reported, **reported_end; /* answered; callback pending */
+    LIST_HEAD(later_list, later) waiting;   /* waiting in the replica */
     uv_timer_t timer;
 };
 void visible_init(struct cluster *c);
@@ -78,19 +78,19 @@ void reads_stop(struct cluster *c);
 /* replica_options.ask_term. */
 void reads_ask_term(void *arg, uint64_t raft_id, uint64_t round);
 
-/* -- what others ask of us: answer.c --------------------------------------------------------- */
+/* -- requests from peers: answer.c -- */
 
-/* A member's PEER_PROPOSE, PEER_BARRIER, PEER_READ_INDEX or PEER_SHOW at our door. */
+/* Handles a member's PEER_PROPOSE, PEER_BARRIER, PEER_READ_INDEX or PEER_SHOW. */
 void answer_log(struct guest *g, const struct frame *f);
 /* A leader's PEER_TERM. */
 void answer_term(struct guest *g, const struct frame *f);
 
-/* -- how old our state is: contact.c ------------------------------------------------------ */
+/* -- staleness of our state: contact.c -- */
 
 struct contact {
     bool asking, heard;                  /* heard: since this start */
-    uint64_t next_ms, asked_ms, boot_ms; /* boot_ms: of the question that was confirmed last */
-    uint64_t wall_s;                     /* the same as a date, kept; 0: never */
+    uint64_t next_ms, asked_ms, boot_ms; /* boot_ms: when the last confirmed request was made */
+    uint64_t wall_s;                     /* the same as a date, persisted; 0: never */
 };
 void contact_open(struct cluster *c);
 void contact_tick(struct cluster *c, uint64_t now_ms);
@@ -103,7 +103,7 @@ struct settling;
 struct leasing {
     struct use_lease lease;
     bool asking;
-    uint64_t asked_ms, index; /* of the question under way */
+    uint64_t asked_ms, index; /* of the pending request */
     uint64_t renewals;
     struct settling *first; /* commands that are waited for */
     unsigned settling;
@@ -112,7 +112,7 @@ bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown);
 void leasing_renew(struct cluster *c); /* unless that is under way */
 enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg) MUST_USE;
 void leasing_stop(struct cluster *c);
-/* The directory changes: who is no longer among those that are asked? */
+/* Notes members that leave the set which settling commands wait for. */
 void leasing_sync(struct cluster *c, const struct directory *before, const struct directory *now);
 
 struct log_state {

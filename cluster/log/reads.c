@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Read indexes of this member: all that ask in one turn of the loop share one question, put to the
- * leader (forward.c) after they asked. At the leader: its questions to the voters. Loop thread. */
+/* Batches read indexes: all callers in one loop iteration share one request, which is sent to the
+ * leader (forward.c) after they have called. On the leader, also sends the term checks to the
+ * voters. Loop thread. */
 #include <stdlib.h>
 
 #include "cluster/log/internal.h"

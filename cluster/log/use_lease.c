@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* This member's lease for strict keyrings, renewed while it is used, and the waits of
- * those who acknowledge strict commands; see use_lease.h. Readers take none (they
- * confirm each use), so nobody waits for them. Loop thread. */
+/* Renews this member's lease for strict keyrings while it is in use, and delays the acknowledgment
+ * of strict commands until they are settled (use_lease.h). Non-voting members confirm each use
+ * instead of taking a lease, so nobody waits for them. Loop thread. */
 #include "cluster/log/use_lease.h"
 
 #include <stdlib.h>

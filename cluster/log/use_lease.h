@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lease under which a member uses keys of strict keyrings without a question to the leader
- * (docs/internals/replication.md 1): it noted its clock, then asked for a read index; for
- * LIMIT_USE_LEASE_MS from that note a majority has said that nothing was committed before which
- * a view at that index lacks. A command is settled, that is no member uses what it took away,
- * when every member shows it or LIMIT_USE_LEASE_MS and the clocks' difference have gone by
- * since its commit was seen.
+/* The lease under which a member uses keys of strict keyrings without asking the leader
+ * (docs/internals/replication.md 1). The member reads its clock and then requests a read index. A
+ * majority thereby confirms that a view at that index contains everything committed earlier, and
+ * the lease lasts LIMIT_USE_LEASE_MS from the clock reading.
  *
- * Only these decisions, on the boot clock of one member in milliseconds; use_lease.c has
- * the questions. A plain value; loop thread. */
+ * A command is settled, meaning that no member still uses what it revoked, once every member has
+ * applied it, or once LIMIT_USE_LEASE_MS plus the clock skew has passed since its commit was seen.
+ *
+ * This header holds only the decisions, in milliseconds of one member's boot clock; use_lease.c
+ * sends the requests. A plain value; loop thread. */
 #ifndef RINGKEEP_CLUSTER_LOG_USE_LEASE_H
 #define RINGKEEP_CLUSTER_LOG_USE_LEASE_H
 
@@ -17,13 +18,13 @@
 #include "base/limits.h"
 
 struct use_lease {
-    uint64_t until_ms; /* not at this moment any more */
-    uint64_t index;    /* what every view under it has */
-    uint64_t left_ms;  /* a member was last seen to go, which may hold a lease still */
+    uint64_t until_ms; /* expiry, exclusive */
+    uint64_t index;    /* minimum index of a view under this lease */
+    uint64_t left_ms;  /* when a member, which may still hold a lease, last left */
 };
 
-/* asked_ms: noted before the question was sent. An answer to an earlier question than
- * the one that the lease stands on changes nothing. */
+/* asked_ms: read before the request was sent. An answer to a request older than that of the current
+ * lease has no effect. */
 static inline void use_lease_grant(struct use_lease *l, uint64_t asked_ms, uint64_t index)
 {
     if (asked_ms + LIMIT_USE_LEASE_MS > l->until_ms) {
@@ -40,12 +41,12 @@ static inline bool use_lease_covers(const struct use_lease *l, uint64_t now_ms, 
 {
     return use_lease_holds(l, now_ms) && l->index <= shown;
 }
-/* Half of it is gone: time to ask for the next. */
+/* True once half of the lease has elapsed, so that it should be renewed. */
 static inline bool use_lease_is_due(const struct use_lease *l, uint64_t now_ms)
 {
     return now_ms + LIMIT_USE_LEASE_MS / 2 >= l->until_ms;
 }
-/* From seeing a commit until no lease of before is left, by this member's clock. */
+/* The time, on this member's clock, from seeing a commit until all earlier leases have expired. */
 static inline uint64_t use_lease_wait_ms(void)
 {
     return LIMIT_USE_LEASE_MS + LIMIT_USE_LEASE_MS * LIMIT_USE_LEASE_SKEW / 100u + 1u;
@@ -54,8 +55,8 @@ static inline void use_lease_left(struct use_lease *l, uint64_t now_ms)
 {
     l->left_ms = now_ms;
 }
-/* May the word of the members that are listed be enough? Not while one that went a
- * moment ago, whom nobody asks any more, may hold a lease. */
+/* True if confirmations from the listed members suffice. They do not while a member that left
+ * recently, and is no longer asked, may still hold a lease. */
 static inline bool use_lease_counts_all(const struct use_lease *l, uint64_t now_ms)
 {
     return now_ms >= l->left_ms + use_lease_wait_ms();

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Waits until this member's store shows an index. The replica may answer at once, and at the
- * stop not at all: here the caller hears of it once, from the loop. Loop thread. */
+/* Waits until an index is visible in this member's store. The replica may answer synchronously, or
+ * never during shutdown; this file ensures that the caller gets exactly one callback, from the
+ * loop. Loop thread. */
 #include <stdlib.h>
 
 #include "cluster/log/internal.h"

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The target of a state: one thread that connects to the source, writes what comes
- * into a staged store, goes on after a broken connection where it was, and checks
- * the whole (the file's digest, then every row of the store) before the replica
- * gets it. A fetch belongs to the loop while it is idle, to its thread while it is
- * busy; `stop`, `received` and `size` are shared. */
+/* The target's side of a state transfer. A thread connects to the source, writes the data into a
+ * staged store, and resumes after a broken connection. It verifies the file's digest and then every
+ * row before the replica receives the store. A fetch belongs to the loop while it is idle and to
+ * its thread while it is busy; `stop`, `received` and `size` are shared. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

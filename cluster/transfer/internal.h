@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state's way from one member to another (docs/internals/replication.md 21). Everything slow is
- * done on threads: the loop checks, grants leases and hears of the end. A member's transfer port
- * is the one after its peer port. */
+/* Transfers the replicated state from one member to another (docs/internals/replication.md 21).
+ * Threads do the slow work; the loop checks requests, grants leases and handles completion. A
+ * member's transfer port is its peer port plus one. */
 #ifndef RINGKEEP_CLUSTER_TRANSFER_INTERNAL_H
 #define RINGKEEP_CLUSTER_TRANSFER_INTERNAL_H
 
 #include "cluster/health/internal.h"
 
-/* What both ends agree on, after TransferOpen and its offer (proto/table/peer.proto). */
-#define TRANSFER_HEAD 8u /* of a piece: u32 size, u32 kind */
+/* The wire format after TransferOpen and its offer (proto/table/peer.proto). */
+#define TRANSFER_HEAD 8u /* chunk header: u32 size, u32 kind */
 enum transfer_kind { TRANSFER_DATA = 0, TRANSFER_END = 1, TRANSFER_GIVEN_UP = 2 };
-#define TRANSFER_TAKEN 1u /* the target's answer to the end */
+#define TRANSFER_TAKEN 1u /* the target's reply to TRANSFER_END */
 
-/* -- the log is kept for a target: lease.c --------------------------------------------------- */
+/* -- retaining the log for a target: lease.c -- */
 
 /* A source's lease for its target: renewed until the target's log is near ours. */
 struct lease_callbacks {
     void (*granted)(void *arg, enum err e, uint64_t index); /* once */
-    void (*spent)(void *arg); /* later, until lease_served: the log has grown as far as it may */
+    void (*spent)(void *arg); /* before lease_served: the log reached its limit */
     void *arg;
 };
 struct lease {
@@ -26,17 +26,17 @@ struct lease {
     uint8_t member_id[ID_SIZE];
     uint64_t raft_id; /* 0: free */
     uint64_t since_ms, renew_ms, asked_ms;
-    uint64_t from_index, until_index; /* the log is kept for it from the one to the other */
-    uint64_t served_ms;               /* the target has everything since then; 0: not yet */
-    uint64_t until_ms;                /* given back then at the latest; 0: not served yet */
+    uint64_t from_index, until_index; /* the range of the log that is retained */
+    uint64_t served_ms;               /* when the target had everything; 0: not yet */
+    uint64_t until_ms;                /* latest release time; 0: not served yet */
     bool asking, first;
 };
-/* After ERR_OK granted comes: from the loop, or at once where too many proposals wait. */
+/* After ERR_OK, `granted` is called from the loop, or at once if too many proposals are waiting. */
 enum err lease_take(struct cluster *c,
                     const struct directory_row *target,
                     const struct lease_callbacks *callbacks,
                     struct lease **out) MUST_USE;
-/* The transfer has ended; whole: the target has it all. */
+/* Reports the end of the transfer. whole: the target received everything. */
 void lease_served(struct lease *l, bool whole);
 void lease_tick(struct cluster *c, uint64_t now_ms);
 
@@ -50,13 +50,13 @@ void fetch_sync(struct cluster *c);
 void fetch_stop(struct cluster *c);
 void fetch_status(const struct cluster *c, struct cluster_transfer *out);
 
-/* -- the source's door, and both together: transfer.c -------------------------------------- */
+/* -- the source's listener and the module's state: transfer.c -- */
 
 struct serve; /* serve.h */
 struct transfer_state {
     uv_poll_t poll; /* the listener */
     int listener;   /* -1: none */
-    int waiting;    /* connected, for the next serve that ends; -1: none */
+    int waiting;    /* accepted socket waiting for a free serve; -1: none */
     struct serve *serve[LIMIT_TRANSFERS];
     struct lease lease[LIMIT_TRANSFER_LEASES];
     struct fetch *fetch;

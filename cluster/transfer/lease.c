@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A source keeps the log for its target (docs/internals/replication.md 21): a replicated lease,
- * renewed while the state is on its way and until the target's log has come near ours, given
- * back then, or once the target has been silent for as long as a lease lasts. Where it may not
- * be renewed any more the transfer is given up and writes go on. Where nobody decides on it, the
- * transfer begins without it. Loop thread. */
+/* Retains the log for the target of a state transfer, with a replicated lease
+ * (docs/internals/replication.md 21). The source renews the lease until the target's log has nearly
+ * caught up. It releases the lease then, or once the target has been silent for a full lease
+ * period. If renewal is refused, the transfer is abandoned so that writes can continue. If the
+ * lease request gets no decision, the transfer starts without it. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leave for a target to have this member's state: it is a member, this one is a fit source, the
- * log is kept (lease.c), and the store shows what the target needs. Loop thread; the connection's
- * thread waits meanwhile. */
+/* Decides whether another member may fetch this member's state. The target must be a member, this
+ * member must be a healthy source, the log must be retained (lease.c), and the store must contain
+ * what the target needs. Loop thread; the connection's thread waits meanwhile. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The source's thread of one connection: shakes hands, asks the loop for leave and lease, copies
- * the store at full speed, and streams the copy no faster than the rate allows. */
+/* The source's thread for one transfer connection. It performs the handshake, asks the loop for
+ * permission and a lease, copies the store at full speed, and streams the copy at the configured
+ * rate. */
 #include "cluster/transfer/serve.h"
 
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One connection of a target at its source: the loop takes it (transfer.c) and gives leave
- * (permission.c), a thread of its own does the rest (serve.c).
+/* One connection from a target, on the source. The loop accepts it (transfer.c) and authorizes it
+ * (permission.c), and a dedicated thread does the rest (serve.c).
  *
- * A serve belongs to the loop while it is idle, to its thread while it is busy; `stop`, `shown`,
+ * A serve belongs to the loop while it is idle and to its thread while it is busy. `stop`, `shown`,
  * `spent`, `sent`, `size` and `answered` are shared. */
 #ifndef RINGKEEP_CLUSTER_TRANSFER_SERVE_H
 #define RINGKEEP_CLUSTER_TRANSFER_SERVE_H
@@ -18,33 +18,32 @@ struct serve {
     struct executor_thread *thread;
     bool busy;
     _Atomic bool stop;
-    _Atomic bool shown; /* a member's key: before that, whoever comes next takes its place */
+    _Atomic bool shown; /* presented a member's key; until then a new connection may evict it */
     _Atomic uint64_t sent, size;
 
     /* Set by the loop before the job. */
-    void (*decide)(
-        void *serve); /* on the loop, once in a connection's life: transfer_permission_decide */
+    void (*decide)(void *serve); /* on the loop, once per connection: transfer_permission_decide */
     int fd;
     uint8_t known[LIMIT_MEMBERS][X509_SPKI_HASH];
     unsigned known_count;
 
-    /* The thread's, and the loop's while the thread waits for its answer. */
+    /* Owned by the thread, or by the loop while the thread waits for its decision. */
     struct wire *wire;
     uint8_t hash[X509_SPKI_HASH];
     const void *open; /* Ringkeep__TransferOpen, in the arena, until the job is done */
     struct message_arena *arena;
     struct directory_row target;
     struct lease *lease;
-    bool asked;           /* the loop's: an answer is under way; not idle before it */
+    bool asked;           /* loop only: a decision is pending, so the serve is not idle */
     uint64_t state_index; /* the loop's copy */
     _Atomic bool answered;
     enum err error;
     char text[CLUSTER_TEXT];
-    bool whole;         /* the target has it */
-    bool between;       /* the last piece is whole */
-    _Atomic bool spent; /* the log has grown as far as it may; s->text says it */
+    bool whole;         /* the target received everything */
+    bool between;       /* the last chunk was sent completely */
+    _Atomic bool spent; /* the log reached its limit; s->text has the message */
 
-    /* Kept between connections, so that a target goes on where it was. */
+    /* Kept between connections, so that a target can resume. */
     bool has_copy;
     uint64_t copy_for, kept_until_ms, began_ms;
     struct store_copy copy;
@@ -52,10 +51,11 @@ struct serve {
 };
 
 void serve_run(void *serve);                                        /* the thread's job */
-void serve_drop_copy(struct serve *s);                              /* where it has one */
-enum err serve_says(struct serve *s, enum err e, const char *text); /* notes the text; e */
+void serve_drop_copy(struct serve *s);                              /* if there is one */
+enum err serve_says(struct serve *s, enum err e, const char *text); /* stores text, returns e */
 
-/* May this target be served, and is the log kept for it? `error`, then `answered` say so later. */
+/* Decides whether the target may fetch the state, and retains the log for it. Later sets `error`
+ * and then `answered`. */
 void transfer_permission_decide(void *serve);
 
 #endif

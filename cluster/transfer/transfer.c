@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The source's door: a listener on the loop, and a thread for each target that came. A copy of the
- * state is kept for a while after a broken connection, so that its target can go on where it was.
- * Loop thread. */
+/* Listens for state transfers on the loop and gives each target a thread. After a broken connection
+ * the copy of the state is kept for a while, so that the target can resume. Loop thread. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
