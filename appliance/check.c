@@ -123,7 +123,7 @@ static void show_rows(struct report *r, const struct scrub *g)
         damage(r, "store: damaged row: %s", text);
     }
     if (g->damaged > LIMIT_SCRUB_ROWS) {
-        damage(r, "store: %llu damaged rows in all", (unsigned long long)g->damaged);
+        damage(r, "store: %llu damaged rows in total", (unsigned long long)g->damaged);
     }
 }
 
@@ -136,13 +136,14 @@ static void say_scan(struct report *r, const struct store_scan *s)
     number(r, "objects", s->objects);
     number(r, "rows", s->found.rows);
     if (s->marked) {
-        damage(r, "store: marked as damaged: it is replaced by another member's at the next start");
+        damage(r, "store: marked as damaged; the member fetches another member's state at its next "
+                  "start");
     }
     if (s->found.error != ERR_OK) {
-        damage(r, "store: pages that cannot be read: %s", err_text(s->found.error));
+        damage(r, "store: unreadable pages: %s", err_text(s->found.error));
     }
     if (s->found.differs) {
-        damage(r, "store: the digest of the rows is not the kept one");
+        damage(r, "store: the digest of the rows does not match the stored digest");
     }
     show_rows(r, &s->found);
     if (s->relations[0] != '\0') {
@@ -179,15 +180,15 @@ static void check_store(struct report *r, const char *path)
 {
     static struct store_result s;
     if (!scan_apart(path, &s)) {
-        damage(r, "store: its pages lead nowhere: the reader ended");
+        damage(r, "store: its page structure is corrupt: the process that read it crashed");
     } else if (s.error == ERR_NOTFOUND) {
-        unreadable(r, ABSENT, "store: %s holds none", path);
+        unreadable(r, ABSENT, "store: %s contains no store", path);
     } else if (s.error == ERR_CORRUPT || s.error == ERR_VERSION) {
         damage(r, "store: cannot be opened: %s", err_text(s.error));
     } else if (s.error != ERR_OK) {
         unreadable(r, UNREADABLE, "store: cannot be opened: %s", s.cause);
     } else if (s.scan.in_use) {
-        unreadable(r, UNREADABLE, "store: a process has it open: stop the member first");
+        unreadable(r, UNREADABLE, "store: in use by another process: stop the member first");
     } else {
         say_scan(r, &s.scan);
     }
@@ -213,7 +214,7 @@ static void check_log(struct report *r, const char *path)
         damage(r, "raft: %s: %s", c.problem[i].file, c.problem[i].what);
     }
     if (c.problems > LIMIT_CHECK_PROBLEMS) {
-        damage(r, "raft: %u troubles in all", c.problems);
+        damage(r, "raft: %u problems in total", c.problems);
     }
 }
 
@@ -249,11 +250,11 @@ static void check_core(struct report *r, const char *dir)
         slot[i] = check_slot(path);
         field(r, i == 0 ? "core_state_0" : "core_state_1", words[slot[i] + 2]);
         if (slot[i] == -1) {
-            damage(r, "core: state.%u has a broken frame", i);
+            damage(r, "core: state.%u has a corrupt frame", i);
         }
     }
     if (slot[0] == -2 || slot[1] == -2) {
-        unreadable(r, UNREADABLE, "core: its state cannot be read: run as root");
+        unreadable(r, UNREADABLE, "core: cannot read its state: run as root");
     }
 }
 
@@ -379,9 +380,10 @@ static int end(struct report *r)
     }
     (void)fprintf(stdout, "%s", r->json ? "]}\n" : "");
     if (!r->json && code == DAMAGED) {
-        (void)fprintf(stdout,
-                      "The log's damage: remove this member and let it join again under a new id.\n"
-                      "The store's alone: start the member; it fetches another member's state.\n");
+        (void)fprintf(
+            stdout,
+            "If the Raft log is damaged, remove this member and join it again under a new id.\n"
+            "If only the store is damaged, start the member; it fetches another member's state.\n");
     }
     return fflush(stdout) == 0 ? code : UNREADABLE;
 }

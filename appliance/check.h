@@ -13,6 +13,6 @@ int check_main(const char *path, bool json);
 /* Whoever can write the configuration or a directory controls the member. A sticky directory such
  * as /tmp does not count, nor does a missing file, which is reported where it is read. */
 bool check_is_world_writable(const char *path);
-#define CHECK_WRITABLE "everybody may write to it: chmod o-w"
+#define CHECK_WRITABLE "it is world-writable: run chmod o-w"
 
 #endif

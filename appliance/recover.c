@@ -104,15 +104,15 @@ static void check_silence(const struct settings *s, const struct cluster_remains
 {
     char text[256];
     if (runs(s, r)) {
-        give_up(REFUSED, "this member runs: stop it first");
+        give_up(REFUSED, "this member is running: stop it first");
     }
     for (unsigned i = 0; i < r->others; i++) {
         if (answers(r->other[i].peer_address)) {
-            (void)snprintf(text, sizeof text,
-                           "member %s answers at %s: no recovery while another member is there; "
-                           "start members until a majority is up, or stop those that are to be "
-                           "given up",
-                           r->other[i].name, r->other[i].peer_address);
+            (void)snprintf(
+                text, sizeof text,
+                "member %s responds at %s: cannot recover while another member is running; start "
+                "members until there is a quorum, or stop those that you are abandoning",
+                r->other[i].name, r->other[i].peer_address);
             give_up(REFUSED, text);
         }
     }
@@ -142,19 +142,19 @@ static void show_time(const char *path)
     if (stat(path, &st) == 0 && gmtime_r(&st.st_mtime, &tm) != NULL) {
         (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &tm);
     }
-    say("what it knows of the others was written at %s:\n", text);
+    say("last known state of the other members, recorded at %s:\n", text);
 }
 
 static void show_other(const struct cluster_remains *r, const struct cluster_other *o)
 {
     if (!o->known || o->stored.index == 0) {
-        say("  %-12s nothing is known of its log\n", o->name);
+        say("  %-12s log position unknown\n", o->name);
         return;
     }
     const bool more = recover_has_more(o->stored, r->last);
     say("  %-12s last entry %llu of term %llu%s\n", o->name, (unsigned long long)o->stored.index,
         (unsigned long long)o->stored.term,
-        more ? ": MORE THAN HERE; what is above is lost if you go on" : "");
+        more ? ": AHEAD OF THIS MEMBER; its extra entries are lost if you continue" : "");
 }
 
 static void show(const struct cluster_remains *r)
@@ -168,15 +168,18 @@ static void show(const struct cluster_remains *r)
         show_other(r, &r->other[i]);
         more = more || recover_has_more(r->other[i].stored, r->last);
     }
-    say("%s; and whatever the others acknowledged after this member last heard of them.\n",
-        more ? "acknowledged writes may be lost: those above this member's last entry"
-             : "nothing is lost of what this member knows of");
+    say("%s. Writes that the others acknowledged after their last contact with this member are "
+        "lost.\n",
+        more ? "acknowledged writes after this member's last entry may be lost"
+             : "this member has every entry that it knows of");
     if (r->pending) {
-        say("this member was recovered already and has not led since.\n");
+        say("this member was already recovered and has not been leader since.\n");
     }
-    say("Compare with every other member that is left: recover the one with the highest "
-        "term of its last\nentry, of these the highest entry. All other members join "
-        "anew under new ids; their disks must\nnever be started as they are.\n");
+    say("Compare all surviving members, and recover the one whose last entry has the highest term "
+        "and,\n"
+        "among those, the highest index. All other members must join again under new ids; never "
+        "start\n"
+        "them with their current data.\n");
 }
 
 /* -- doing it -------------------------------------------------------------------------------- */
@@ -189,7 +192,7 @@ static void become_owner(const char *directory)
         return;
     }
     if (setgid(st.st_gid) != 0 || setuid(st.st_uid) != 0) {
-        give_up(FAILED, "cannot become the owner of the data");
+        give_up(FAILED, "cannot switch to the user that owns the data");
     }
 }
 
@@ -200,9 +203,11 @@ static void check_confirm_code(const char *word, const char *wanted)
         return;
     }
     if (word != NULL) {
-        give_up(REFUSED, "that is not the word of this state: look first, without one");
+        give_up(REFUSED, "the confirmation code does not match this state: run the command without "
+                         "a code first");
     }
-    say("Nothing was changed. To go on, the same command with the word %s\n", wanted);
+    say("Nothing was changed. To continue, repeat the command with the confirmation code %s\n",
+        wanted);
     end(DONE);
 }
 
@@ -214,7 +219,7 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
     uint8_t recovery_epoch[ID_SIZE];
     become_owner(s->raft);
     if (runs(s, NULL)) {
-        give_up(REFUSED, "this member runs: stop it first");
+        give_up(REFUSED, "this member is running: stop it first");
     }
     const enum err opened = store_open(s->store, &store);
     if (opened != ERR_OK) {
@@ -232,9 +237,10 @@ _Noreturn void recover_main(const struct settings *s, const char *word)
     if (cluster_recover(store, s->raft, recovery_epoch, text, sizeof text) != ERR_OK) {
         give_up(FAILED, text);
     }
-    say("Done: a new incarnation with %s as its only voter. Start it, authorize it "
-        "(ringkeep cluster authorize),\nthen ringkeep member delete each lost member, "
-        "and let them join anew with empty cores and folders.\n",
+    say("Done: a new recovery epoch with %s as its only voter. Start it and run ringkeep cluster "
+        "authorize.\n"
+        "Then run ringkeep member delete for each lost member, and join them again with empty "
+        "cores and directories.\n",
         remains.name);
     end(DONE);
 }

@@ -20,7 +20,7 @@ static void note(void *arg, const char *section, const char *key)
     if (strcmp(section, "monitoring") == 0 || strcmp(section, "rest") == 0) {
         c->monitoring = true;
     } else if (strcmp(section, "log") != 0 || strcmp(key, "level") != 0) {
-        log_warn("configuration: [%s] %s has another value now: it takes a restart", section, key);
+        log_warn("configuration: [%s] %s has changed, which requires a restart", section, key);
     }
 }
 
@@ -42,7 +42,7 @@ static void take_watch(struct appliance *a, struct settings *now, const struct s
     }
     const enum err e = web_open(a, &a->web, text, sizeof text);
     if (e != ERR_OK) {
-        log_error("watch: %s", text[0] != '\0' ? text : err_text(e));
+        log_error("monitoring: %s", text[0] != '\0' ? text : err_text(e));
     }
 }
 
@@ -56,7 +56,7 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
     e = e == ERR_OK ? web_check(&next, text, sizeof text) : e;
     if (e != ERR_OK) {
         (void)snprintf(a->reload_error, sizeof a->reload_error, "%s", text);
-        log_error("configuration: %s; all stays as it was", text);
+        log_error("configuration: %s; keeping the previous settings", text);
         return;
     }
     settings_compare(now, &next, note, &c);
@@ -68,5 +68,5 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
     } else {
         web_renew(a->web);
     }
-    log_info("configuration read again");
+    log_info("configuration reloaded");
 }

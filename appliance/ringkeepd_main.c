@@ -71,7 +71,7 @@ struct daemon {
 static void fatal(void *arg, const char *reason)
 {
     (void)arg;
-    log_error("this member stops: %s", reason);
+    log_error("this member is stopping: %s", reason);
     _exit(EXIT_RESTART);
 }
 
@@ -79,7 +79,7 @@ static void fatal(void *arg, const char *reason)
 static void stay_down(void *arg, const char *reason)
 {
     (void)arg;
-    log_error("this member stays down: %s", reason);
+    log_error("this member is stopping and will not be restarted: %s", reason);
     _exit(EXIT_STAY_DOWN);
 }
 
@@ -238,9 +238,9 @@ static int check_key(const char *path)
     if (!S_ISREG(s.st_mode)) {
         return fail(EXIT_CONFIG, path, ERR_CONFIG, "the key must be a file, not a link");
     }
-    return file_is_private(&s)
-               ? 0
-               : fail(EXIT_CONFIG, path, ERR_CONFIG, "others can read this key: chmod 600");
+    return file_is_private(&s) ? 0
+                               : fail(EXIT_CONFIG, path, ERR_CONFIG,
+                                      "other users can read this key: run chmod 600");
 }
 
 /* Paths in the file are relative to its folder. */
@@ -298,7 +298,7 @@ static int open_store(struct daemon *d)
     enum err e = backups_clear_partial_restore(&d->settings);
     if (e != ERR_OK) {
         return fail(code_of(e), "store", e,
-                    "what a restore left that was cut off cannot be removed");
+                    "cannot remove the partial data of an interrupted restore");
     }
     e = store_open(d->settings.store, &d->a.store);
     if (e == ERR_OK) {
@@ -306,7 +306,7 @@ static int open_store(struct daemon *d)
     }
     return fail(code_of(e), "store", e,
                 e == ERR_VERSION   ? "install a newer release here (make install)"
-                : e == ERR_CORRUPT ? "move store/ and raft/ away and join again under a new invite"
+                : e == ERR_CORRUPT ? "move store/ and raft/ away and join again with a new invite"
                                    : "cannot be opened");
 }
 
@@ -514,7 +514,7 @@ int main(int argc, char **argv)
     if (code != 0) {
         return code;
     }
-    log_info("ringkeepd %s serves member %s", RINGKEEP_VERSION, d.settings.name);
+    log_info("ringkeepd %s started as member %s", RINGKEEP_VERSION, d.settings.name);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     /* What is left belongs to the process: the store's last commit is done, and the
      * replicated log is crash-safe (replica.h). */

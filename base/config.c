@@ -124,7 +124,7 @@ static enum err add_to_list(struct reader *r, const struct config_key *k, const 
 {
     char(*list)[LIMIT_ADDRESS] = k->target;
     if (*k->count >= k->size) {
-        return refuse(r, "%s stands more than %zu times", k->key, k->size);
+        return refuse(r, "%s appears more than %zu times", k->key, k->size);
     }
     if (strlen(value) >= LIMIT_ADDRESS) {
         return refuse(r, "%s is longer than %u characters", k->key, LIMIT_ADDRESS - 1);
@@ -140,7 +140,7 @@ static enum err set_key(struct reader *r, size_t index, const char *value)
     const bool again = r->seen[index];
     r->seen[index] = true;
     if (again && k->kind != CONFIG_LIST) {
-        return refuse(r, "key '%s' stands twice in section '%s'", k->key, r->section);
+        return refuse(r, "key '%s' appears twice in section '%s'", k->key, r->section);
     }
     switch (k->kind) {
         case CONFIG_TEXT: return set_text(r, k, value);
@@ -185,7 +185,7 @@ static enum err read_pair(struct reader *r, char *text)
 {
     char *equals = strchr(text, '=');
     if (equals == NULL) {
-        return refuse(r, "neither a section nor 'key = value'");
+        return refuse(r, "expected a section or 'key = value'");
     }
     *equals = '\0';
     const char *key = text_trim(text);
@@ -231,7 +231,7 @@ static enum err read_one(struct reader *r, char *line, size_t size)
     for (size_t i = 0; i < size; i++) {
         const unsigned char c = (unsigned char)line[i];
         if ((c < 0x20 && c != '\t') || c == 0x7f) {
-            return refuse(r, "a control character stands in column %zu", i + 1);
+            return refuse(r, "control character in column %zu", i + 1);
         }
     }
     cut_comment(line);

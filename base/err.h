@@ -20,94 +20,94 @@
 #define ERR_TABLE(X)                                                                               \
     X(0, OK, CALLER, "ok")                                                                         \
     X(1, NOMEM, RETRY, "out of memory")                                                            \
-    X(2, MALFORMED, CALLER, "message cannot be parsed")                                            \
-    X(3, UNSUPPORTED, CALLER, "format, suite or kind is not supported")                            \
-    X(4, WRONG_KEY, CALLER, "sealed under another key")                                            \
-    X(5, REFUSED, CALLER, "refused by a rule")                                                     \
+    X(2, MALFORMED, CALLER, "malformed message")                                                   \
+    X(3, UNSUPPORTED, CALLER, "unsupported format, cipher suite or type")                          \
+    X(4, WRONG_KEY, CALLER, "sealed under a different key")                                        \
+    X(5, REFUSED, CALLER, "the request was refused")                                               \
     X(6, BAD_TAG, CALLER, "authentication tag does not match")                                     \
-    X(7, BAD_CONTENT, CALLER, "sealed content breaks a rule")                                      \
-    X(8, NOTFOUND, CALLER, "not found, or not yours")                                              \
-    X(9, EXISTS, CALLER, "exists already")                                                         \
-    X(10, FULL, CALLER, "a limit is reached")                                                      \
-    X(11, TOO_LARGE, CALLER, "larger than the limit allows")                                       \
-    X(12, NOT_LEADER, RETRY, "not the leader")                                                     \
-    X(13, NO_QUORUM, RETRY, "no majority of the members answers")                                  \
-    X(14, UNKNOWN_OUTCOME, RETRY, "outcome unknown: ask again with the same request id")           \
-    X(15, TOO_OLD, CALLER, "request is too old, its outcome is unknown: look it up")               \
-    X(16, BUSY, RETRY, "busy: a queue is full")                                                    \
-    X(17, TIMEOUT, RETRY, "no answer in time")                                                     \
+    X(7, BAD_CONTENT, CALLER, "the sealed content is invalid")                                     \
+    X(8, NOTFOUND, CALLER, "not found, or not accessible")                                         \
+    X(9, EXISTS, CALLER, "already exists")                                                         \
+    X(10, FULL, CALLER, "a limit has been reached")                                                \
+    X(11, TOO_LARGE, CALLER, "the size limit is exceeded")                                         \
+    X(12, NOT_LEADER, RETRY, "this member is not the leader")                                      \
+    X(13, NO_QUORUM, RETRY, "no quorum: a majority of the voters is not responding")               \
+    X(14, UNKNOWN_OUTCOME, RETRY, "the outcome of the request is unknown")                         \
+    X(15, TOO_OLD, CALLER, "the request is too old to determine its outcome")                      \
+    X(16, BUSY, RETRY, "busy: a request queue is full")                                            \
+    X(17, TIMEOUT, RETRY, "timed out")                                                             \
     X(18, UNREACHABLE, RETRY, "no member can be reached")                                          \
-    X(19, SEALED, RETRY, "not authorized: a Crypto Officer must authorize this member")            \
-    X(20, UNINITIALISED, CALLER, "the core is not initialised")                                    \
-    X(21, WORKER_DIED, CALLER, "the worker ended during this operation")                           \
-    X(22, LOGIN_REQUIRED, LOGIN, "log in first")                                                   \
+    X(19, SEALED, RETRY, "this member is sealed (not authorized)")                                 \
+    X(20, UNINITIALISED, CALLER, "the core is not initialized")                                    \
+    X(21, WORKER_DIED, CALLER, "the core worker exited during this operation")                     \
+    X(22, LOGIN_REQUIRED, LOGIN, "login required")                                                 \
     X(23, PIN_INCORRECT, CALLER, "wrong password")                                                 \
-    X(24, PIN_LOCKED, CALLER, "the role is locked after too many wrong passwords")                 \
+    X(24, PIN_LOCKED, CALLER, "the role is locked after too many failed logins")                   \
     X(25, PIN_MUST_CHANGE, CALLER, "the password must be changed first")                           \
     X(26, PIN_LENGTH, CALLER, "the password is too short or too long")                             \
-    X(27, TICKET_EXPIRED, LOGIN, "the ticket has expired or was voided: log in again")             \
-    X(28, TICKET_LATE, RETRY, "the ticket is newer than this member: retry")                       \
-    X(29, LAGGING, RETRY, "this member has not yet seen that index")                               \
-    X(30, KEY_USAGE, CALLER, "the key may not be used for this")                                   \
-    X(31, KEY_DATE, CALLER, "the key is outside its dates")                                        \
-    X(32, KEY_TYPE, CALLER, "the key is of the wrong type for this mechanism")                     \
+    X(27, TICKET_EXPIRED, LOGIN, "the login ticket has expired or was revoked")                    \
+    X(28, TICKET_LATE, RETRY, "the login ticket is newer than this member's state")                \
+    X(29, LAGGING, RETRY, "this member has not caught up with the client's last write")            \
+    X(30, KEY_USAGE, CALLER, "the key's usage attributes do not allow this operation")             \
+    X(31, KEY_DATE, CALLER, "the key is outside its validity dates")                               \
+    X(32, KEY_TYPE, CALLER, "wrong key type for this mechanism")                                   \
     X(33, MECHANISM, CALLER, "mechanism not supported or not allowed")                             \
-    X(34, MECHANISM_PARAM, CALLER, "mechanism parameter is not valid")                             \
-    X(35, DATA_LENGTH, CALLER, "data has the wrong length")                                        \
-    X(36, DATA_INVALID, CALLER, "data is not valid for this operation")                            \
+    X(34, MECHANISM_PARAM, CALLER, "invalid mechanism parameter")                                  \
+    X(35, DATA_LENGTH, CALLER, "invalid data length")                                              \
+    X(36, DATA_INVALID, CALLER, "invalid data for this operation")                                 \
     X(37, SIGNATURE_INVALID, CALLER, "the signature does not match")                               \
     X(38, SIGNATURE_LENGTH, CALLER, "the signature has the wrong length")                          \
-    X(39, TEMPLATE, CALLER, "the template contradicts itself or a rule")                           \
-    X(40, ATTRIBUTE, CALLER, "an attribute has a value that is not valid")                         \
+    X(39, TEMPLATE, CALLER, "the template is inconsistent or not allowed")                         \
+    X(40, ATTRIBUTE, CALLER, "invalid attribute value")                                            \
     X(41, ATTRIBUTE_READ_ONLY, CALLER, "the attribute cannot be changed")                          \
     X(42, KEY_SIZE, CALLER, "key size is out of range")                                            \
-    X(43, CURVE, CALLER, "curve is not supported")                                                 \
-    X(44, SENSITIVE, CALLER, "the value is sensitive and stays in the core")                       \
-    X(45, IO, FATAL, "input or output failed")                                                     \
-    X(46, CORRUPT, FATAL, "stored data fails its check")                                           \
+    X(43, CURVE, CALLER, "unsupported curve")                                                      \
+    X(44, SENSITIVE, CALLER, "the value is sensitive and cannot be read")                          \
+    X(45, IO, FATAL, "input/output error")                                                         \
+    X(46, CORRUPT, FATAL, "stored data is corrupt")                                                \
     X(47, CRYPTO, CALLER, "a cryptographic library call failed")                                   \
-    X(48, CONFIG, CALLER, "configuration is not valid")                                            \
-    X(49, USAGE, CALLER, "called with wrong arguments")                                            \
-    X(50, PROTOCOL, CALLER, "the other side broke the protocol")                                   \
+    X(48, CONFIG, CALLER, "invalid configuration")                                                 \
+    X(49, USAGE, CALLER, "invalid arguments")                                                      \
+    X(50, PROTOCOL, CALLER, "the peer violated the protocol")                                      \
     X(51, TLS, RETRY, "the TLS connection failed")                                                 \
-    X(52, IDENTITY, CALLER, "the other side's certificate is not known here")                      \
-    X(53, WRONG_STATE, CALLER, "not possible in the present state")                                \
-    X(54, CANCELLED, RETRY, "cancelled because this member stops")                                 \
-    X(55, VERSION, FATAL, "written by a newer version: update this member")                        \
-    X(56, CLOCK, CALLER, "clocks differ too much: check time synchronisation")                     \
+    X(52, IDENTITY, CALLER, "the certificate or identity is not trusted")                          \
+    X(53, WRONG_STATE, CALLER, "not possible in the current state")                                \
+    X(54, CANCELLED, RETRY, "canceled because this member is stopping")                            \
+    X(55, VERSION, FATAL, "the data was written by a newer release")                               \
+    X(56, CLOCK, CALLER, "the clocks differ too much")                                             \
     X(57, QUARANTINED, RETRY,                                                                      \
-      "the core does not take this request for a minute: it ended a worker")                       \
-    X(58, TOKEN, CALLER, "the invite token is not valid, expired or spent")                        \
-    X(59, LOG_FULL, CALLER, "the replicated log has reached its bound")                            \
-    X(60, INCARNATION, CALLER, "the cluster's history was cut: log in again")                      \
-    X(61, POLICY, CALLER, "a policy of the keyring or of the core does not allow it")              \
-    X(62, CONFIRM, CALLER, "this destroys something: confirm it with the word of the dry run")     \
-    X(63, PIN_WAIT, CALLER, "too many wrong passwords: wait before the next try")                  \
-    X(64, ROLE, CALLER, "the role that is logged in may not do this")                              \
-    X(65, FAULT, CALLER, "a result did not pass its own check: the key is set aside")              \
-    X(66, KEY_AUTH, CALLER, "the key wants an authorization of its own")                           \
-    X(67, KEY_AUTH_ELSEWHERE, CALLER, "the key was authorized at another member")                  \
-    X(68, NOT_WRAPPABLE, CALLER, "the key may not be wrapped, or not under this one")              \
-    X(69, UNEXTRACTABLE, CALLER, "the key does not leave the core")                                \
-    X(70, WRAPPED_KEY, CALLER, "not a key that this key wrapped")                                  \
+      "the request is blocked for a minute because it crashed a core worker")                      \
+    X(58, TOKEN, CALLER, "the invite token is invalid, expired or already used")                   \
+    X(59, LOG_FULL, CALLER, "the Raft log has reached its size limit")                             \
+    X(60, INCARNATION, CALLER, "the cluster was recovered and has a new recovery epoch")           \
+    X(61, POLICY, CALLER, "denied by an HSM or keyring policy")                                    \
+    X(62, CONFIRM, CALLER, "this destructive operation requires confirmation")                     \
+    X(63, PIN_WAIT, CALLER, "too many failed logins, so the next attempt is delayed")              \
+    X(64, ROLE, CALLER, "the logged-in role is not permitted to do this")                          \
+    X(65, FAULT, CALLER, "a result failed verification, so the key is disabled on this worker")    \
+    X(66, KEY_AUTH, CALLER, "the key requires its own authorization data")                         \
+    X(67, KEY_AUTH_ELSEWHERE, CALLER, "the key was authorized on another member")                  \
+    X(68, NOT_WRAPPABLE, CALLER, "the key cannot be wrapped, or not with this wrapping key")       \
+    X(69, UNEXTRACTABLE, CALLER, "the key is not extractable")                                     \
+    X(70, WRAPPED_KEY, CALLER, "the wrapped key is invalid, or was wrapped with another key")      \
     X(71, PROHIBITED, CALLER, "the object does not allow this action")                             \
     X(72, THROTTLED, CALLER,                                                                       \
-      "too many wrong paddings or wrapped keys by this login: try again in ten seconds")           \
-    X(73, SELF_TEST, RETRY, "the core's self-test failed: it serves nothing")                      \
+      "too many padding or unwrap failures in this login: try again in ten seconds")               \
+    X(73, SELF_TEST, RETRY, "the core failed its self-test and is out of service")                 \
     X(74, NOT_EVERYWHERE, CALLER,                                                                  \
-      "done, but not every member has said so: say it again when all answer")                      \
+      "committed, but not confirmed by every member: repeat it when all members respond")          \
     X(75, KEY_INDIGESTIBLE, CALLER, "the key's value may not be digested")                         \
     X(76, CONTINUATION, CALLER,                                                                    \
-      "not the state of this operation, key and login: begin the operation anew")                  \
-    X(80, LAST_VOTER, CALLER, "no other member votes")                                             \
+      "the saved state belongs to another operation, key or login: restart the operation")         \
+    X(80, LAST_VOTER, CALLER, "no other member is a voter")                                        \
     X(81, STALE, RETRY,                                                                            \
-      "this member has been cut off from the majority for longer than the keyring allows (policy " \
-      "53)")                                                                                       \
+      "this member has been without a quorum for longer than keyring policy 53 (max_stale) "       \
+      "allows")                                                                                    \
     X(84, DAMAGED, RETRY, "this member's state is damaged and is being replaced")                  \
-    X(85, DOUBT, RETRY, "the members' states differ and no majority says which is right")          \
-    X(90, RELEASE, CALLER, "not every member has a release that knows this: see ringkeep status")  \
+    X(85, DOUBT, RETRY, "the members' states have diverged, and no majority agrees on one")        \
+    X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
-    X(92, ABILITY, CALLER, "not every member's OpenSSL has the algorithm")                         \
+    X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \
     X(93, AUDIT_FULL, RETRY, "this member's audit log is full")
 
 enum err {

@@ -65,6 +65,7 @@
 #define LIMIT_LOOKUPS 256u         /* names that a member resolves at once */
 #define LIMIT_CERT_NAMES 16u       /* names in a server certificate */
 #define LIMIT_CERT_NAMES_TEXT 512u /* the list of those names, as text */
+#define LIMIT_ERROR_TEXT 384u      /* an error message that a member composes */
 
 /* Frames */
 #define LIMIT_FRAME_UNAUTHENTICATED 4096u

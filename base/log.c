@@ -200,7 +200,7 @@ void log_line(enum log_level level, uint64_t op, const char *format, ...)
     const int n = vsnprintf(message, sizeof(message), format, arguments);
     va_end(arguments);
     if (n < 0) {
-        snprintf(message, sizeof(message), "a message that cannot be formatted");
+        snprintf(message, sizeof(message), "cannot format a log message");
     } else if ((size_t)n >= sizeof(message)) {
         memcpy(message + sizeof(message) - sizeof(CUT), CUT, sizeof(CUT));
     }

@@ -126,7 +126,7 @@ enum err text_clean(struct buf *text, size_t limit, const char **why)
         buf_consume(text, mark);
     } else {
         e = from_utf16(text, mark, encoding == UTF16_BE, limit);
-        *why = "begins as UTF-16 and goes on otherwise: save it as UTF-8";
+        *why = "starts as UTF-16 but is not valid UTF-16: save it as UTF-8";
     }
     TRY(e);
     turn_line_ends(text);

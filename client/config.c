@@ -251,7 +251,7 @@ static enum err find_section(struct file *f,
     TRY(read_file(path, f, error, error_size));
     struct section *s = &f->cluster[index];
     if (!is_there(s, index)) {
-        (void)snprintf(error, error_size, "%s: there is no [%s]", path, s->config.section);
+        (void)snprintf(error, error_size, "%s: section [%s] is missing", path, s->config.section);
         return ERR_NOTFOUND;
     }
     TRY(take_section(s, path, error, error_size));

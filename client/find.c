@@ -133,7 +133,7 @@ static enum err read_page(struct client_call *call,
         e = take_page(r->reply, f, more);
     }
     if (e == ERR_PROTOCOL) {
-        client_text_set("a member's list of objects breaks the protocol");
+        client_text_set("a member returned a malformed object list");
         client_call_break(call);
         e = ERR_PROTOCOL;
     }

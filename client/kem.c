@@ -21,7 +21,7 @@ static enum err check_member(struct client_call *call, void *arg)
     if (call->first.conn->minor >= MINOR_OF_KEM) {
         return ERR_OK;
     }
-    client_text_set("the member at %s has an older release, without encapsulation: update it",
+    client_text_set("the member at %s runs an older release without encapsulation: upgrade it",
                     call->first.conn->address);
     return ERR_RELEASE;
 }

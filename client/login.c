@@ -40,7 +40,7 @@ static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
     client_unlock(c);
     if (!have) {
         client_text_set("%s: %s; register this client again", c->config.state,
-                        e == ERR_REFUSED ? "is another user's, or others may write it"
+                        e == ERR_REFUSED ? "belongs to another user, or is writable by others"
                                          : syserr_text(e));
         return ERR_CONFIG;
     }
@@ -88,7 +88,7 @@ static enum err ask_challenge(struct client_call *call,
     TRY(client_call_exchange(call, FRAME_CHALLENGE, &m, arena, &reply));
     if (!reply->has_challenge || reply->challenge.len != ID_SIZE || !reply->has_login_key ||
         reply->login_key.len != ENVELOPE_LOGIN_KEY || !reply->has_identities) {
-        client_text_set("a member's challenge lacks a part");
+        client_text_set("a member returned an incomplete challenge");
         client_call_break(call);
         return ERR_PROTOCOL;
     }
@@ -228,8 +228,8 @@ enum err client_login_challenge(struct client_call *call,
         return ERR_LOGIN_REQUIRED;
     }
     if (e != ERR_OK) {
-        client_text_set("the login key that a member shows is not one this client trusts; "
-                        "if the cluster was recovered, register this client again");
+        client_text_set("this client does not trust the member's login key; if the cluster was "
+                        "recovered, register this client again");
         return ERR_IDENTITY;
     }
     out->list_counts = login && list_counts(call, keyring_id, &pins, reply);
@@ -342,7 +342,8 @@ static enum err take_reply(struct client_call *call,
         envelope_login_reply_open(client_pb_bytes(reply->login_reply), s->pin.ts, s->request_id,
                                   &ch->key, buf_bytes(&ch->identities), &pins);
     if (e != ERR_OK) {
-        client_text_set("the login reply does not fit what the member showed: login dropped");
+        client_text_set(
+            "the login reply does not match the member's challenge, so the login was discarded");
         return ERR_IDENTITY;
     }
     set_pins(call->client, ch, &pins);
@@ -505,7 +506,7 @@ enum err client_login_new(const void *given, size_t size, struct client_new_pass
         return ERR_PIN_LENGTH;
     }
     if (password_check(bytes_of(out->text, out->size)) != ERR_OK) {
-        client_text_set("a new password has no control characters, nor others that nobody sees");
+        client_text_set("a new password must not contain control or invisible characters");
         return ERR_REFUSED;
     }
     return ERR_OK;

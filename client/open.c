@@ -41,7 +41,7 @@ static enum err check_file(const struct client_config *f, const char *what, cons
     (void)snprintf(open_text, sizeof(open_text), "%s: %s '%s' cannot be read by user %u: %s; %s",
                    f->path, what, path, (unsigned)getuid(), client_text_errno(number),
                    number == EACCES
-                       ? "give the file and its folder to the user that the program works as"
+                       ? "make the application's user the owner of the file and its directory"
                        : "register this client");
     return ERR_CONFIG;
 }
@@ -68,7 +68,7 @@ static enum err load_identity(struct ringkeep_client *c)
     }
     if (e != ERR_OK) {
         (void)snprintf(open_text, sizeof(open_text),
-                       "certificate, key and CA of %s cannot be used: do they belong together?",
+                       "the certificate, key and CA of %s cannot be used: check that they match",
                        f->path);
         return e == ERR_NOMEM ? e : ERR_CONFIG;
     }
@@ -93,7 +93,7 @@ static enum err open_one(const char *where, unsigned index, struct ringkeep_clie
 {
     struct ringkeep_client *c = calloc(1, sizeof(*c));
     if (c == NULL || !open_mutex(&c->mutex)) {
-        (void)snprintf(open_text, sizeof(open_text), "no memory");
+        (void)snprintf(open_text, sizeof(open_text), "out of memory");
         free(c);
         return ERR_NOMEM;
     }
@@ -151,7 +151,7 @@ int ringkeep_open(const char *path, struct ringkeep_client **out, const char **t
     open_text[0] = '\0';
     *text = open_text;
     if (crypt_init_guest() != ERR_OK) {
-        (void)snprintf(open_text, sizeof(open_text), "no usable OpenSSL");
+        (void)snprintf(open_text, sizeof(open_text), "cannot initialize OpenSSL");
         return ERR_NOMEM;
     }
     client_fork_init();

@@ -78,7 +78,8 @@ enum err client_ops_show_made(const struct Ringkeep__Reply *r,
                               void *arg)
 {
     if (!objects_ok(r, wanted)) {
-        client_text_set("a member's answer about what it made breaks the protocol; look it up");
+        client_text_set(
+            "a member returned a malformed reply about the new object; check whether it exists");
         return ERR_PROTOCOL;
     }
     const bool turned =

@@ -17,7 +17,7 @@ static enum err take_values(struct bytes b, struct ringkeep_policies *out)
     uint32_t *to[3] = { out->core, out->keyring, out->effective };
     struct policy_set set;
     if (b.size != 3 * POLICY_VALUES) {
-        client_text_set("a member's list of policies breaks the protocol");
+        client_text_set("a member returned a malformed policy list");
         return ERR_PROTOCOL;
     }
     for (size_t i = 0; i < 3; i++) {
@@ -62,7 +62,7 @@ static enum err take_evaluation(const struct Ringkeep__Reply *reply,
     memset(out, 0, sizeof *out);
     if (policy_change_decode_verdicts(client_pb_bytes(reply->verdicts), &v) != ERR_OK ||
         (reply->has_word && reply->word.len != POLICY_CONFIRM_CODE)) {
-        client_text_set("a member's verdict on policies breaks the protocol");
+        client_text_set("a member returned a malformed policy evaluation");
         return ERR_PROTOCOL;
     }
     out->count = v.count;

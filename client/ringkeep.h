@@ -224,6 +224,9 @@ RINGKEEP_API void ringkeep_close(struct ringkeep_client *c); /* ends sessions, w
 RINGKEEP_API void ringkeep_forked(
     struct ringkeep_client *c); /* in a child process: frees c without sending anything */
 RINGKEEP_API const char *ringkeep_error_text(int error);
+/* Returns details of the calling thread's last failure, such as the policy that denied it or the
+ * member's address; "" if there are none. Valid until the thread's next call. */
+RINGKEEP_API const char *ringkeep_last_text(void);
 
 /* Lists the keyrings assigned to this client. Fills up to capacity entries and sets *count to the
  * total. */

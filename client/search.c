@@ -109,7 +109,7 @@ static enum err attempt_page(struct client_call *call, void *arg)
     fill_request(p, new_member, &m);
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && !is_valid_page(p, r.reply)) {
-        client_text_set("a member's list of objects breaks the protocol");
+        client_text_set("a member returned a malformed object list");
         client_call_break(call);
         e = ERR_PROTOCOL;
     }

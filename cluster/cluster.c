@@ -183,17 +183,17 @@ enum err cluster_start(struct cluster *c, char *text, size_t text_size)
     assert(!c->started && !c->stopped);
     enum err e = listener_open(&c->listeners->peer, c, false, c->peer_bind);
     if (e != ERR_OK) {
-        (void)snprintf(text, text_size, "peer door: cannot listen at %s", c->peer_bind);
+        (void)snprintf(text, text_size, "peer listener: cannot listen at %s", c->peer_bind);
         return e;
     }
     e = listener_open(&c->listeners->join, c, true, c->join_bind);
     if (e != ERR_OK) {
-        (void)snprintf(text, text_size, "join door: cannot listen at %s", c->join_bind);
+        (void)snprintf(text, text_size, "join listener: cannot listen at %s", c->join_bind);
         return e;
     }
     e = transfer_open(c);
     if (e != ERR_OK) {
-        (void)snprintf(text, text_size, "transfer door: cannot listen at the port after %s's",
+        (void)snprintf(text, text_size, "transfer listener: cannot listen at the port after %s",
                        c->peer_bind);
         return e;
     }

@@ -114,7 +114,7 @@ static void dispatch(struct guest *g, const struct frame *f)
         rule++;
     }
     if (rule->handle == NULL) {
-        link_end(g->link, ERR_PROTOCOL, "a kind of message that this door does not take");
+        link_end(g->link, ERR_PROTOCOL, "message type not accepted by this listener");
         return;
     }
     rule->handle(g, f);
@@ -178,7 +178,7 @@ static void on_ready(void *arg, struct link *l)
     const bool shown = link_peer_hash(l, hash) == ERR_OK;
     const struct directory_row *row = shown ? directory_by_hash(&c->directory, hash) : NULL;
     if (row == NULL || row->raft_id == c->self.raft_id) {
-        link_end(l, ERR_IDENTITY, "a key that is no member's");
+        link_end(l, ERR_IDENTITY, "the key belongs to no member");
         return;
     }
     g->row = *row;
@@ -205,7 +205,7 @@ static void make_space(struct listener *d)
         }
     }
     if (!d->join && strangers > STRANGERS) {
-        link_close(oldest->link, ERR_FULL, "too many connections that show no key");
+        link_close(oldest->link, ERR_FULL, "too many unauthenticated connections");
     }
 }
 
@@ -289,7 +289,7 @@ void listener_close(struct listener *d)
     turn_away_close(d->away);
     uv_close((uv_handle_t *)&d->tcp, on_listener_closed);
     for (struct guest *g = LIST_FIRST(&d->guests); g != NULL; g = LIST_NEXT(g, listed)) {
-        link_close(g->link, ERR_CANCELLED, "this member stops");
+        link_close(g->link, ERR_CANCELLED, "this member is stopping");
     }
 }
 

@@ -81,7 +81,7 @@ void query_frame(struct guest *g, const struct frame *f)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     if (message_unpack(&ringkeep__peer_query__descriptor, f->payload, &arena, &message) != ERR_OK) {
-        link_end(g->link, ERR_MALFORMED, "a query that cannot be parsed");
+        link_end(g->link, ERR_MALFORMED, "malformed query");
         return;
     }
     const Ringkeep__PeerQuery *m = message;

@@ -87,7 +87,7 @@ enum err cluster_check(struct store *store,
     e = list_others(store, raft_dir, &self, out);
     if (e != ERR_OK || out->name[0] == '\0') {
         return says(text, text_size, e != ERR_OK ? e : ERR_REFUSED,
-                    "this member was removed, or its own row has not come to it");
+                    "this member was removed, or has not received its own member record");
     }
     TRY(store_view_open(store, &view));
     out->applied_index = store_view_index(view);
@@ -114,12 +114,12 @@ enum err cluster_recover(struct store *store,
     const struct directory_row *row = e == ERR_OK ? directory_by_raft_id(d, self.raft_id) : NULL;
     if (row == NULL) {
         free(d);
-        return says(text, text_size, ERR_CORRUPT, "its own row cannot be read");
+        return says(text, text_size, ERR_CORRUPT, "cannot read its own member record");
     }
     memcpy(self.recovery_epoch, recovery_epoch, ID_SIZE);
     e = renew_mark(raft_dir, recovery_epoch);
     e = e == ERR_OK ? local_state_save(store, &self, bytes_of(NULL, 0)) : e;
-    (void)snprintf(text, text_size, "store: what this member is could not be saved: %s",
+    (void)snprintf(text, text_size, "store: cannot save this member's identity: %s",
                    syserr_text(e));
     if (e == ERR_OK) {
         e = recover_alone(raft_dir, self.raft_id, row->peer_address, text, text_size);

@@ -43,8 +43,8 @@ static int refuse_worker(const char *why)
 static void open_multibuf(bool given)
 {
     const bool used = worker_loop_use_multibuf(running, given ? MULTIBUF_FD : MULTIBUF_OF_SYSTEM);
-    log_info(used ? "signs several at once, in lanes"
-                  : "no lanes: no library or no such processor");
+    log_info(used ? "multi-buffer batches enabled"
+                  : "multi-buffer batches disabled: the library or processor support is missing");
     if (given) {
         (void)close(MULTIBUF_FD);
     }
@@ -65,7 +65,7 @@ static int run_worker(const char *multibuf)
     }
     enum err e = worker_loop_open(clock_system(), ring, 3, &running);
     if (e != ERR_OK) {
-        log_error("the worker does not start: %s", syserr_text(e));
+        log_error("cannot start the worker: %s", syserr_text(e));
         return HSM_RESTART;
     }
     if (strcmp(multibuf, "no") != 0) {
@@ -102,7 +102,9 @@ int main(int argc, char **argv)
         strcmp(argv[2], "--index") == 0) {
         return run_worker(multibuf ? argv[5] : "no");
     }
-    (void)fprintf(stderr, "usage: ringkeep-hsm keeper --workers N [--isolated]\n"
-                          "       ringkeep-hsm worker --index I [--lanes given|yes|no]\n");
+    (void)fprintf(stderr,
+                  "usage: ringkeep-hsm %s --workers N [--isolated]\n"
+                  "       ringkeep-hsm worker --index I [--lanes given|yes|no]\n",
+                  "keeper");
     return HSM_CONFIG;
 }

@@ -20,7 +20,7 @@ void run_log_open(const struct run_setup *s, const char *name, struct run_log *o
     }
     /* A child that finds the pipe full loses a line and does not wait. */
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
-        run_setup_refuse("cannot make", "a pipe for the log");
+        run_setup_refuse("cannot create", "a pipe for the log");
     }
     out->file = run_setup_log(s, name);
     out->from = ends[0];

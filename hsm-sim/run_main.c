@@ -80,7 +80,7 @@ static void make_rings(void)
             }
         }
         if (ring_create(run.ring[i]) != ERR_OK) {
-            run_setup_refuse("cannot make", "a ring");
+            run_setup_refuse("cannot create", "a ring");
         }
     }
 }
@@ -94,7 +94,7 @@ static void make_pairs(void)
             }
         }
         if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, run.pair[i]) != 0) {
-            run_setup_refuse("cannot make", "a socket pair");
+            run_setup_refuse("cannot create", "a socket pair");
         }
     }
 }
@@ -231,8 +231,8 @@ static void report_end(unsigned index, int code)
 static void report_down(const struct child *c, int code)
 {
     char state[128];
-    say("left down: its log says why; after", c->name, code);
-    (void)snprintf(state, sizeof state, "STATUS=%s is left down: its log says why", c->name);
+    say("not restarted, see its log; after", c->name, code);
+    (void)snprintf(state, sizeof state, "STATUS=%s was not restarted: see its log", c->name);
     run_notify(state);
 }
 
@@ -314,8 +314,8 @@ static void reopen_logs(void)
         (void)fclose(run.log_file);
         run.log_file = file;
     }
-    say(all && file != NULL ? "opened its logs anew at"
-                            : "cannot open every log anew: some go on in the old file, at",
+    say(all && file != NULL ? "reopened its logs on"
+                            : "cannot reopen every log, so some continue in the old file, on",
         "signal", SIGHUP);
 }
 
@@ -370,7 +370,7 @@ static void report_ready(void)
     for (unsigned i = 0; i < run.count; i++) {
         whole = whole && !run.child[i].down;
     }
-    run_notify(whole ? "READY=1\nSTATUS=serves; 'ringkeep status' says more" : "READY=1");
+    run_notify(whole ? "READY=1\nSTATUS=running; see 'ringkeep status'" : "READY=1");
 }
 
 static void live(void)
@@ -386,7 +386,7 @@ static void live(void)
         got = next_signal(signals);
     } while (got != SIGTERM && got != SIGINT && !reap());
     run_notify("STOPPING=1");
-    say("stopping, daemon first, by", "signal", got);
+    say("stopping, daemon first, on", "signal", got);
     for (unsigned i = run.count; i-- > 0;) {
         end(&run.child[i]);
     }
@@ -417,7 +417,7 @@ int main(int argc, char **argv)
         run_heartbeat_open(&run.heartbeat, 3 + 3 * (int)run.setup.workers);
     }
     run_setup_write_pid();
-    say(run.setup.isolated ? "core isolated" : "core NOT isolated: no users of their own",
+    say(run.setup.isolated ? "core isolated" : "core NOT isolated: it runs as the daemon's user",
         "workers", (int)run.setup.workers);
     live();
     return run.end;

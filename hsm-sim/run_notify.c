@@ -76,7 +76,7 @@ static unsigned interval_ms(void)
 void run_heartbeat_open(struct run_heartbeat *h, int daemon_fd)
 {
     if (pipe2(h->pipe, O_CLOEXEC | O_NONBLOCK) != 0) {
-        run_setup_refuse("cannot make", "a pipe for the heartbeat");
+        run_setup_refuse("cannot create", "a pipe for the heartbeat");
     }
     (void)snprintf(h->variable, sizeof h->variable, "RINGKEEP_HEARTBEAT=%d:%u", daemon_fd,
                    interval_ms());

@@ -29,10 +29,10 @@ static void make_dir(const struct run_setup *s, const char *path, unsigned who)
 {
     if (mkdir(path, 0700) == 0) {
         if (s->isolated && lchown(path, s->uid[who], s->gid[who]) != 0) {
-            run_setup_refuse("cannot give away", path);
+            run_setup_refuse("cannot change the owner of", path);
         }
     } else if (errno != EEXIST) {
-        run_setup_refuse("cannot make", path);
+        run_setup_refuse("cannot create", path);
     }
 }
 
@@ -220,8 +220,8 @@ static void lock_directory(const struct run_setup *s)
     }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         (void)fprintf(stderr,
-                      "ringkeep-run: this member runs already: %s is in use by the launcher whose "
-                      "pid is in its run.pid\n",
+                      "ringkeep-run: this member is already running: %s is in use by the launcher "
+                      "whose pid is in its run.pid\n",
                       s->directory);
         exit(HSM_CONFIG);
     }

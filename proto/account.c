@@ -112,24 +112,21 @@ enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, co
     const char *note = key + size + strspn(key + size, " \t");
     memset(out, 0, sizeof *out);
     if (strstr(line, "PRIVATE KEY") != NULL) {
-        return no_key("is a private key: give the public one, from the file that ends in .pub",
-                      why);
+        return no_key("is a private key: give the public key, from the .pub file", why);
     }
     if (!is_type(line, type)) {
-        return no_key(
-            strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
-                ? "has options in front, or is of a type that is not taken: give a line such "
-                  "as 'ssh-ed25519 AAAA..'"
-                : "is no SSH key: give a line such as 'ssh-ed25519 AAAA..'",
-            why);
+        return no_key(strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
+                          ? "has leading options or an unsupported type: give a line such as "
+                            "'ssh-ed25519 AAAA..'"
+                          : "is not an SSH key: give a line such as 'ssh-ed25519 AAAA..'",
+                      why);
     }
     if (type + 1 + size > LIMIT_ACCOUNT_KEY ||
         base64_to(key, size, &blob, LIMIT_ACCOUNT_KEY) != ERR_OK ||
         !is_blob(buf_bytes(&blob), bytes_of(line, type))) {
-        return no_key(
-            "is not whole, or an RSA key of less than 2048 bits: copy the whole line of the "
-            "file that ends in .pub",
-            why);
+        return no_key("is incomplete, or an RSA key of less than 2048 bits: copy the entire line "
+                      "of the .pub file",
+                      why);
     }
     const struct bytes whole = buf_bytes(&blob);
     digest_sha256(&whole, 1, out->id);

@@ -229,10 +229,7 @@ json_t *answer_json_failure(enum err e, const char *text)
     return object;
 }
 
-void answer_sentence(enum err e, const char *advice, char *out, size_t size)
+const char *answer_error_text(enum err e, const char *text)
 {
-    const char *more = advice == NULL ? "" : advice;
-    const bool whole = strstr(more, err_text(e)) != NULL; /* the advice already names the error */
-    (void)snprintf(out, size, "%s%s%s", whole ? "" : err_text(e),
-                   whole || more[0] == '\0' ? "" : "; ", more);
+    return text == NULL || text[0] == '\0' ? err_text(e) : text;
 }

@@ -18,7 +18,8 @@ json_t *answer_json(const char *command, const struct Ringkeep__AdminReply *repl
 json_t *answer_json_failure(enum err e, const char *text);
 /* Builds the REST body for this request. Returns NULL if out of memory. */
 json_t *answer_json_request(const struct Ringkeep__AdminRequest *request);
-/* Combines an error and the member's advice, which may be NULL, into one sentence. */
-void answer_sentence(enum err e, const char *advice, char *out, size_t size);
+/* Returns the member's message, which is complete, or the error's general text if `text` is NULL
+ * or empty. */
+const char *answer_error_text(enum err e, const char *text);
 
 #endif

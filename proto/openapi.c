@@ -230,28 +230,30 @@ static json_t *schemas(void)
                                   failure_types[] = { ANSWER_FLAG, ANSWER_TEXT, ANSWER_NUMBER,
                                                       ANSWER_TEXT };
     json_t *sealed =
-        OBJECT("a password, sealed to the core that gave the challenge", login, login_types);
+        OBJECT("a password, sealed to the core that issued the challenge", login, login_types);
     return json_pack(
         "{s:{s:[o,o]}, s:o, s:o, s:o, s:{s:s, s:s, s:o}}", "Login", "anyOf",
         with_size(with_size(sealed, "challenge", ID_SIZE), "envelope", ENVELOPE_PIN),
-        OBJECT("what 'ringkeep po lend' or 'co lend' gave instead of a password", delegation,
-               delegation_types),
+        OBJECT("a delegation token from 'ringkeep po delegate' or 'co delegate', in place of a "
+               "password",
+               delegation, delegation_types),
         "NewKeyring",
-        OBJECT("a keyring to make; the id is 16 random bytes", keyring, keyring_types), "Verdict",
-        OBJECT("a change of a policy, as the core judges it", verdict, verdict_types), "Failure",
-        OBJECT("error is a name, code its number, text says what to do", failure, failure_types),
-        "Policies", "type", "object", "description", "values by the policy's number",
+        OBJECT("a keyring to create; the id is 16 random bytes", keyring, keyring_types), "Verdict",
+        OBJECT("a policy change, as evaluated by the core", verdict, verdict_types), "Failure",
+        OBJECT("error is the error's name, code its number, and text the cause and the next step",
+               failure, failure_types),
+        "Policies", "type", "object", "description", "values by policy number",
         "additionalProperties", of_number());
 }
 
 static json_t *components(void)
 {
     return json_pack("{s:o, s:{s:{s:s, s:{s:{s:o}}}}, s:{s:{s:s, s:s, s:s}}}", "schemas", schemas(),
-                     "responses", "Failure", "description", "refused, or not possible", "content",
-                     "application/json", "schema", of_reference("Failure"), "securitySchemes",
-                     "token", "type", "http", "scheme", "bearer", "description",
-                     "a token of an account. An account's TLS client certificate works instead, "
-                     "which OpenAPI 3.0 cannot express");
+                     "responses", "Failure", "description", "the request was refused or failed",
+                     "content", "application/json", "schema", of_reference("Failure"),
+                     "securitySchemes", "token", "type", "http", "scheme", "bearer", "description",
+                     "an account's token. An account's TLS client certificate works instead, which "
+                     "OpenAPI 3.0 cannot express");
 }
 
 json_t *openapi_document(void)
@@ -267,7 +269,7 @@ json_t *openapi_document(void)
     return json_pack(
         "{s:s, s:{s:s, s:s, s:s, s:{s:s}}, s:[{s:s}], s:[{s:[]}], s:o, s:o}", "openapi", "3.0.3",
         "info", "title", "Ringkeep", "version", "1", "description",
-        "What administrators of a cluster can do, a path for each verb of the command line.",
+        "The administration API of a Ringkeep cluster, with one path for each command of the CLI.",
         "license", "name", "Apache-2.0", "servers", "url", OPENAPI_ROOT, "security", "token",
         "paths", paths, "components", components());
 }

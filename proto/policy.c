@@ -3,6 +3,8 @@
  * changes. */
 #include "proto/policy.h"
 
+#include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #define ACTS true
@@ -31,6 +33,40 @@ static const struct {
     { POLICY_SHARED_BATCHES, POLICY_HSM_LOW_LEVEL_MATH },
 };
 #define PAIRS (sizeof pairs / sizeof pairs[0])
+
+void policy_name(const struct policy_row *row, char out[LIMIT_NAME])
+{
+    const char *name = strncmp(row->name, "HSM_", 4) == 0 ? row->name + 4 : row->name;
+    size_t i = 0;
+    for (; name[i] != '\0' && i + 1 < LIMIT_NAME; i++) {
+        out[i] = (char)tolower((unsigned char)name[i]);
+    }
+    out[i] = '\0';
+}
+
+bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
+{
+    const unsigned number = denial & 0xff;
+    const bool is_hsm = denial == policy_denial(POLICY_OF_HSM, (enum policy)number);
+    const struct policy_row *row = policy_find(is_hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING, number);
+    char name[LIMIT_NAME], bound[2 * LIMIT_NAME] = "";
+    if (row == NULL || denial != policy_denial(row->scope, (enum policy)number)) {
+        return false;
+    }
+    /* A worker sees only the combined value of a keyring policy and its HSM policy. */
+    for (size_t i = 0; i < PAIRS && !is_hsm; i++) {
+        if ((unsigned)pairs[i].keyring == number) {
+            policy_name(policy_find(POLICY_OF_HSM, pairs[i].hsm), name);
+            (void)snprintf(bound, sizeof bound, " or HSM policy %u (%s)", (unsigned)pairs[i].hsm,
+                           name);
+        }
+    }
+    policy_name(row, name);
+    (void)snprintf(
+        out, LIMIT_ERROR_TEXT, "denied by %s policy %u (%s)%s; see ringkeep policy list%s",
+        is_hsm ? "HSM" : "keyring", number, name, bound, is_hsm ? "" : " --keyring KEYRING");
+    return true;
+}
 
 const struct policy_row *policy_rows(size_t *count)
 {

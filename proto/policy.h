@@ -30,6 +30,17 @@ struct policy_row {
     uint8_t looser, destructive;   /* enum policy_way */
     bool acts;                     /* false: cannot be set here */
 };
+/* Writes the name that users see: lowercase, without the HSM_ prefix. */
+void policy_name(const struct policy_row *row, char out[LIMIT_NAME]);
+/* Identifies the policy behind an ERR_POLICY, in the `number` of a core reply. Never 0, which
+ * means that the policy is unknown. */
+static inline uint64_t policy_denial(enum policy_scope scope, enum policy policy)
+{
+    return (uint64_t)(scope + 1) << 8 | (unsigned)policy;
+}
+/* Writes a message that names the policy. Returns false if `denial` identifies none. */
+bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT]);
+
 const struct policy_row *policy_rows(size_t *count);
 const struct policy_row *policy_find(enum policy_scope scope, unsigned number); /* NULL: none */
 

@@ -95,8 +95,8 @@ static void drop_open(struct applier *a)
  * be replaced, which depends on whether the other members applied the command. */
 static void get_stuck(struct applier *a, const struct item *i)
 {
-    log_error("applier: %s at index %llu met a damaged row: this member applies nothing more until "
-              "it is restarted, or has fetched another one's state",
+    log_error("applier: %s at index %llu read a damaged row: this member applies no more entries "
+              "until it restarts or fetches another member's state",
               apply_command_name(bytes_of(i->command, i->size)), (unsigned long long)i->index);
     drop_open(a); /* half of the command may be in it */
     a->stuck = i->index;
@@ -170,8 +170,7 @@ static void run_adoption(void *arg)
     commit(a);
     a->adoption.error = store_adopt(a->options.store, &a->adoption.staged);
     if (a->adoption.error != ERR_OK && a->adoption.error != ERR_REFUSED) {
-        die(a, "the state of another member cannot be adopted", a->adoption.index,
-            a->adoption.error);
+        die(a, "cannot install another member's state", a->adoption.index, a->adoption.error);
     }
 }
 

@@ -21,7 +21,7 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **res
     if (payload_read(bytes_of(buf->base, buf->len), carried, &command) != ERR_OK) {
         (void)workarounds_act(&r->workarounds, WORKAROUND_INDEX_APPLY);
         char reason[96];
-        (void)snprintf(reason, sizeof(reason), "raft: entry %llu carries another index",
+        (void)snprintf(reason, sizeof(reason), "raft: entry %llu contains a different index",
                        (unsigned long long)index);
         replica_die(r, reason);
     }

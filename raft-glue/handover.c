@@ -80,7 +80,7 @@ static void ask(struct handover *h, struct raft *raft, uint64_t last)
     h->asked = true;
     const int rc = raft_transfer(raft, &h->req, id, on_transfer);
     if (rc != 0) {
-        log_info("raft: leadership could not be handed over: %s", raft_errmsg(raft));
+        log_info("raft: leadership transfer failed: %s", raft_errmsg(raft));
         finish(h, ERR_NOT_LEADER, 0);
     }
 }

@@ -142,7 +142,7 @@ static void check_entries(
     for (size_t e = at + BATCH_HEAD; e < at + head; e += ENTRY_HEAD) {
         const uint32_t size = get_u32(file.data + e + 12);
         if (r->next != 0 && !index_is_right(file.data[e + 8], part(file, data, size), r->next)) {
-            complain(r->out, name, "an entry carries another index", r->next);
+            complain(r->out, name, "an entry contains a different index", r->next);
         }
         data += size;
         r->out->entries++;
@@ -164,9 +164,9 @@ static void check_end(struct reading *r, const struct segment *s, struct bytes f
         return;
     }
     if (!s->open) {
-        complain(r->out, s->name, "bytes behind the last batch", at);
+        complain(r->out, s->name, "data after the last batch", at);
     } else if (!is_empty_behind(file, at)) {
-        complain(r->out, s->name, "no batch, and bytes behind it: cut off at a start", at);
+        complain(r->out, s->name, "data after an empty batch; truncated at the next start", at);
     }
 }
 
@@ -176,7 +176,7 @@ static void check_segment(struct reading *r, const struct segment *s, struct byt
     const bool fresh = s->open && (file.size < 8 || get_u64(file.data) == 0);
     if (fresh) {
         if (!bytes_all_zero(file)) {
-            complain(r->out, s->name, "no format, but content", 0);
+            complain(r->out, s->name, "content without a format number", 0);
         }
         return; /* a preallocated, unused segment */
     }
@@ -187,11 +187,11 @@ static void check_segment(struct reading *r, const struct segment *s, struct byt
     while ((size = batch_size(file, at, &head)) != 0) {
         const uint8_t *b = file.data + at;
         if (get_u32(b) != crc_of(part(file, at + 8, head - 8), 0)) {
-            complain(r->out, s->name, "a batch's head does not match its sum", at);
+            complain(r->out, s->name, "a batch header does not match its checksum", at);
             return; /* its lengths mean nothing */
         }
         if (get_u32(b + 4) != crc_of(part(file, at + head, size - head), 0)) {
-            complain(r->out, s->name, "a batch's data does not match its sum", at);
+            complain(r->out, s->name, "a batch's data does not match its checksum", at);
         }
         check_entries(r, s->name, file, at, head);
         at += size;
@@ -208,7 +208,7 @@ static void check_snapshot(struct reading *r, const char *meta)
     struct replica_manifest m;
     const char *at = meta + strlen("snapshot-");
     if (!read_number(&at, '-', &term) || !read_number(&at, '-', &index)) {
-        complain(r->out, meta, "not the name of a snapshot", 0);
+        complain(r->out, meta, "invalid snapshot name", 0);
         return;
     }
     (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(meta) - strlen(".meta")), meta);
@@ -216,15 +216,16 @@ static void check_snapshot(struct reading *r, const char *meta)
     const struct bytes data = map_file(r->dir, name);
     if (head.size < META_HEAD || get_u64(head.data) != FORMAT ||
         get_u64(head.data + 8) != crc_of(part(head, 16, head.size - 16), 0)) {
-        complain(r->out, meta, "does not match its sum", 0);
+        complain(r->out, meta, "does not match its checksum", 0);
     }
     if (manifest_read(data, &m) != ERR_OK || m.index != index) {
-        complain(r->out, name, "no manifest of ours", 0);
+        complain(r->out, name, "not a Ringkeep manifest", 0);
     } else if (r->manifest.index == 0) {
         r->manifest = m;
     } else if (memcmp(m.cluster_id, r->manifest.cluster_id, ID_SIZE) != 0 ||
                memcmp(m.recovery_epoch, r->manifest.recovery_epoch, ID_SIZE) != 0) {
-        complain(r->out, name, "another cluster's or history's than the other snapshot", index);
+        complain(r->out, name, "its cluster or recovery epoch differs from the other snapshot's",
+                 index);
     }
     r->out->snapshots++;
     r->out->snapshot = index > r->out->snapshot ? index : r->out->snapshot;
@@ -294,7 +295,7 @@ static void check_segments(struct reading *r)
         const struct bytes file = map_file(r->dir, s->name);
         if (!s->open) {
             if (r->out->entries > 0 && s->from != r->next) {
-                complain(r->out, s->name, "does not follow the segment before", s->from);
+                complain(r->out, s->name, "does not follow the previous segment", s->from);
             }
             r->next = s->from;
         }

@@ -9,7 +9,8 @@ void replica_load_rollback(struct replica *r)
 {
     struct rollback *p = &r->workarounds.rollback;
     if (r->options.rollback.size > 0 && rollback_decode(r->options.rollback, p) != ERR_OK) {
-        log_error("what other members are known to have had cannot be read: forgotten");
+        log_error(
+            "cannot read the rollback detection records of the other members; discarding them");
     }
     r->workarounds.run = r->options.run != 0 ? r->options.run : clock_mono_ms(r->options.clock) + 1;
 }
@@ -60,7 +61,7 @@ void replica_step_rollback(struct replica *r)
     if (row != NULL) {
         rollback_see_self(&r->workarounds.rollback, row, &self);
         if (rollback_let_go(&r->workarounds.rollback, row)) {
-            log_info("this member has what it had forgotten, and votes again");
+            log_info("this member has caught up after its rollback, and votes again");
         }
     }
     if (r->workarounds.rollback.dirty) {

@@ -256,8 +256,8 @@ static void fetch(struct replica *r, const struct replica_manifest *m, raft_id f
         return;
     }
     if (r->options.on_fetch == NULL) {
-        log_error("raft: this member lacks entries that the leader has cut, and has no way to "
-                  "fetch the state");
+        log_error("raft: this member lacks entries that the leader has compacted, and cannot fetch "
+                  "the state");
         return;
     }
     s->fetching = true;
@@ -276,7 +276,8 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
     }
     if (manifest_read(bytes_of(install->data.base, install->data.len), &m) != ERR_OK ||
         m.index != install->last_index || !same_history(r, &m)) {
-        log_error("raft: dropped a snapshot that is no manifest of this cluster's history");
+        log_error(
+            "raft: dropped a snapshot that is not a manifest of this cluster and recovery epoch");
         return false;
     }
     if (applier_visible(r->applier) >= m.state_index ||
@@ -296,13 +297,13 @@ bool snapshots_fit(void *arg, const struct raft_buffer *buf, char *text, size_t 
     const struct replica *r = arg;
     struct replica_manifest m;
     if (manifest_read(bytes_of(buf->base, buf->len), &m) != ERR_OK) {
-        (void)snprintf(text, text_size, "raft's snapshot is no manifest of ours");
+        (void)snprintf(text, text_size, "the Raft snapshot is not a Ringkeep manifest");
         return false;
     }
     const uint64_t have = applier_visible(r->applier);
     if (have < m.state_index) {
         (void)snprintf(text, text_size,
-                       "the store ends at %llu but the log's snapshot needs %llu: the store lies "
+                       "the store ends at %llu but the log's snapshot needs %llu: the store is "
                        "behind the log; remove this member and let it join again under a new id",
                        (unsigned long long)have, (unsigned long long)m.state_index);
         return false;
@@ -328,7 +329,7 @@ static void on_adopted(void *arg, enum err e)
 {
     struct replica *r = arg;
     if (e == ERR_OK) {
-        log_info("raft: took over another member's state at index %llu",
+        log_info("raft: installed another member's state at index %llu",
                  (unsigned long long)applier_visible(r->applier));
         r->workarounds.abstains = false;
     }

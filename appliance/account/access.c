@@ -71,7 +71,9 @@ static void say_who_may(const struct admin_row *row, const char *role, char *tex
                            account_role_name(order[i]));
         }
     }
-    (void)snprintf(text, text_size, "your role is %s; it takes the role %s", role, who);
+    (void)snprintf(text, text_size,
+                   "permission denied: your role is %s, and this command requires the role %s",
+                   role, who);
 }
 
 /* The connection's account, if what proved it still holds. */
@@ -88,16 +90,17 @@ static enum err find_account(const struct store_view *view,
     }
     const enum err e = query_account(view, who->account, out);
     if (e != ERR_OK) {
-        (void)snprintf(text, text_size,
-                       "there is no account %s: an admin can make it (ringkeep account create)",
-                       who->account);
+        (void)snprintf(
+            text, text_size,
+            "account %s does not exist: an admin can create it with ringkeep account create",
+            who->account);
         return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
     }
     if (ssh && ((*out)->number != who->number ||
                 !accounts_has_ssh_key(*out, who->has_key ? who->key : NULL))) {
         (void)snprintf(text, text_size,
-                       "this session was not opened with a current SSH key of the account %s: log "
-                       "in again with one (ringkeep account keys)",
+                       "this session was not opened with a current SSH key of account %s: log in "
+                       "again with a key listed by ringkeep account keys",
                        who->account);
         return ERR_IDENTITY;
     }

@@ -49,8 +49,8 @@ static bool is_name(struct admin_request *r, const char *argument)
         return true;
     }
     admin_fail(r, ERR_USAGE,
-               strcmp(argument, "account") == 0 ? "an account's name has " NAME_RULE
-                                                : "a role's name has " NAME_RULE);
+               strcmp(argument, "account") == 0 ? "an account name must have " NAME_RULE
+                                                : "a role name must have " NAME_RULE);
     return false;
 }
 
@@ -99,16 +99,17 @@ static void put_account(struct admin_request *r, bool create)
         m.name = wire_text(admin_argument(r, "account"));
         m.role = wire_text(admin_argument(r, "role"));
         m.create = create;
-        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "the account", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "saving the account", on_put);
     }
 }
 
 static void create(struct admin_request *r)
 {
     char text[160];
-    (void)snprintf(text, sizeof text,
-                   "run: ringkeep account add-key %s KEY, with the line of the person's .pub file",
-                   admin_argument(r, "account"));
+    (void)snprintf(
+        text, sizeof text,
+        "run: ringkeep account add-key %s KEY, where KEY is the line in the user's .pub file",
+        admin_argument(r, "account"));
     admin_text(r, "next", text);
     put_account(r, true);
 }
@@ -136,7 +137,7 @@ static void delete_account(struct admin_request *r)
 {
     Ringkeep__AccountDelete m = RINGKEEP__ACCOUNT_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "account"));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "the account", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "saving the account", on_put);
 }
 
 void admin_account_delete(struct admin_request *r)
@@ -183,7 +184,7 @@ static void put_proof(struct admin_request *r)
     m.name = wire_text(admin_argument(r, "account"));
     m.key = &key;
     admin_text(r, "id", account_key_text(p->kind, p->id, id));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key", on_put);
 }
 
 void admin_account_add_key(struct admin_request *r)
@@ -257,7 +258,7 @@ void admin_account_add_token(struct admin_request *r)
     }
     if (days == 0 || days > DAYS_MOST ||
         (text != NULL && (*text < '0' || *text > '9' || *end != '\0'))) {
-        admin_fail(r, ERR_USAGE, "days: a number from 1 to 3650");
+        admin_fail(r, ERR_USAGE, "days must be a number from 1 to 3650");
         return;
     }
     p->kind = ACCOUNT_TOKEN;
@@ -295,7 +296,7 @@ static void remove_key(struct admin_request *r)
     const Ringkeep__AccountKey *key = find_key(row, admin_argument(r, "id"));
     if (key == NULL) {
         admin_fail(r, ERR_NOTFOUND,
-                   "no key's id begins so, or several do: see ringkeep account keys");
+                   "this id prefix matches no key, or more than one: see ringkeep account keys");
         return;
     }
     if (r->dry_run) {
@@ -306,15 +307,14 @@ static void remove_key(struct admin_request *r)
     }
     m.name = wire_text(admin_argument(r, "account"));
     m.id = key->id;
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "saving the key", on_put);
 }
 
 void admin_account_remove_key(struct admin_request *r)
 {
     const char *id = admin_argument(r, "id");
     if (id == NULL || id[0] == '\0') {
-        admin_fail(r, ERR_USAGE,
-                   "name the key by its id, or how that begins: see ringkeep account keys");
+        admin_fail(r, ERR_USAGE, "give the key's id, or a prefix of it: see ringkeep account keys");
     } else if (r->dry_run) {
         remove_key(r);
     } else if (is_name(r, "account")) {
@@ -341,7 +341,7 @@ static void define_role(struct admin_request *r)
     m.n_commands = d->count;
     m.commands = d->commands;
     admin_text(r, "may", custom_role_text(d, text));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "saving the role", on_put);
 }
 
 void admin_account_define_role(struct admin_request *r)
@@ -360,7 +360,8 @@ void admin_account_define_role(struct admin_request *r)
             size--;
         }
         if (size > 0 && !custom_role_add(d, at, size)) {
-            (void)snprintf(text, sizeof text, "'%.*s' is no verb of a member: see ringkeep help",
+            (void)snprintf(text, sizeof text,
+                           "'%.*s' is not a command that a member runs: see ringkeep help",
                            size > LIMIT_NAME ? (int)LIMIT_NAME : (int)size, at);
             admin_fail(r, ERR_USAGE, text);
             return;
@@ -368,7 +369,7 @@ void admin_account_define_role(struct admin_request *r)
         at = next;
     }
     if (d->count == 0) {
-        admin_fail(r, ERR_USAGE, "say what the role may do: verbs with commas between them");
+        admin_fail(r, ERR_USAGE, "list the commands that the role may run, separated by commas");
         return;
     }
     PO(define_role);
@@ -378,7 +379,7 @@ static void delete_role(struct admin_request *r)
 {
     Ringkeep__AccountRoleDelete m = RINGKEEP__ACCOUNT_ROLE_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "role"));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "saving the role", on_put);
 }
 
 void admin_account_delete_role(struct admin_request *r)

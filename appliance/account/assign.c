@@ -59,7 +59,7 @@ static void assign_one(struct admin_request *r)
     if (admin_view(r, &view, NULL) && admin_find_keyring(r, view, m->keyring_id) &&
         admin_find_client(r, view, m->item[0].spki_hash)) {
         fill(m, &m->item[0], &message);
-        admin_propose(r, RINGKEEP__COMMAND__OP_ASSIGN, &message, "the assignment", on_one);
+        admin_propose(r, RINGKEEP__COMMAND__OP_ASSIGN, &message, "saving the assignment", on_one);
     }
 }
 
@@ -173,7 +173,8 @@ void admin_keyring_assign(struct admin_request *r)
     } else if (admin_argument(r, "client") != NULL) {
         admin_fail(r, ERR_USAGE, "give either 'client' or 'clients', not both");
     } else if (!take_names(r, m, clients)) {
-        admin_fail(r, ERR_USAGE, "clients: names of clients, a line each, 1000 at a time");
+        admin_fail(r, ERR_USAGE,
+                   "clients must list one client name per line, at most 1000 per request");
     } else {
         admin_act(r, "po", ROLE_PO, assign_many);
     }

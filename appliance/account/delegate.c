@@ -74,9 +74,11 @@ static void delegate(struct admin_request *r)
 static void begin(struct admin_request *r, const char *purpose, unsigned role)
 {
     if (admin_argument(r, "account") == NULL) {
-        admin_fail(r, ERR_USAGE, "say which account gets it: see ringkeep account list");
+        admin_fail(
+            r, ERR_USAGE,
+            "name the account that receives the delegation token: see ringkeep account list");
     } else if (seconds_of(admin_argument(r, "for")) == 0) {
-        admin_fail(r, ERR_USAGE, "for how long: 30m, 8h or 2d, a week at most");
+        admin_fail(r, ERR_USAGE, "give a duration of at most one week, such as 30m, 8h or 2d");
     } else {
         admin_act(r, purpose, role, delegate);
     }

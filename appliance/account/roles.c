@@ -44,7 +44,7 @@ static const char *role_warning(const struct core_role *r)
         return "the last wrong password zeroizes the cluster partition of this core";
     }
     if (r->role == ROLE_CO && (r->flags & CORE_ROLE_RESETTABLE) == 0) {
-        return "nobody can reset it: HSM policy 15 was off when the cluster was made";
+        return "it cannot be reset: HSM policy 15 (so_reset) was off when the cluster was created";
     }
     return "";
 }
@@ -75,7 +75,7 @@ static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
 void admin_hsm_roles(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_ROLE_STATUS };
-    admin_core(r, &q, "asking the core", on_hsm_roles);
+    admin_core(r, &q, "querying the core", on_hsm_roles);
 }
 
 /* -- a keyring's ------------------------------------------------------------------------ */
@@ -150,7 +150,7 @@ static void show_roles(struct admin_request *r)
     }
     const struct core_request q = { .command = CORE_KEYRING_ROLES,
                                     .section = { wire_bytes(row->record) } };
-    admin_core(r, &q, "asking the core", on_keyring_roles);
+    admin_core(r, &q, "querying the core", on_keyring_roles);
 }
 
 void admin_keyring_roles(struct admin_request *r)
@@ -188,7 +188,7 @@ static void report_core(struct admin_request *r)
     }
     const struct core_request q = { .command = CORE_CLUSTER_RECORD_SEEN,
                                     .section = { wire_bytes(row->cluster_record) } };
-    admin_core(r, &q, "showing the new record to the core", on_changed);
+    admin_core(r, &q, "loading the new record into the core", on_changed);
 }
 
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
@@ -207,7 +207,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     }
     m.record = wire_data(core->section[CORE_OUT(ROLE_PASSWORD, cluster_record)]);
     m.version = h.version;
-    admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "the new cluster record",
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "saving the new cluster record",
                   on_committed);
 }
 
@@ -217,7 +217,7 @@ static bool take_envelope(struct admin_request *r, const char *purpose, struct c
                        &q->section[CORE_IN(ROLE_PASSWORD, envelope)]) == ERR_OK) {
         return true;
     }
-    admin_fail(r, ERR_USAGE, "the password's envelope is missing or has the wrong size");
+    admin_fail(r, ERR_USAGE, "the password envelope is missing or has the wrong size");
     return false;
 }
 
@@ -228,7 +228,8 @@ static void change_password(struct admin_request *r, const char *purpose, unsign
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     if (admin_argument(r, "sessions") != NULL) {
         if (strcmp(admin_argument(r, "sessions"), "end") != 0) {
-            admin_fail(r, ERR_USAGE, "sessions: give 'end', or nothing to let them run on");
+            admin_fail(r, ERR_USAGE,
+                       "sessions must be 'end', or omitted to keep the sessions open");
             return;
         }
         q.number |= KEYMGR_END_SESSIONS;
@@ -237,7 +238,7 @@ static void change_password(struct admin_request *r, const char *purpose, unsign
     if (!take_envelope(r, purpose, &q) || (role >= ROLE_PO && !admin_cluster_record(r, &q, &row))) {
         return;
     }
-    admin_core(r, &q, "the change", role >= ROLE_PO ? on_record : on_changed);
+    admin_core(r, &q, "changing the password", role >= ROLE_PO ? on_record : on_changed);
 }
 
 void admin_hsm_password(struct admin_request *r)
@@ -277,7 +278,7 @@ static void reset_co(struct admin_request *r)
     if (!take_envelope(r, "co", &q) || !admin_cluster_record(r, &q, &row)) {
         return;
     }
-    admin_core(r, &q, "the reset", on_record);
+    admin_core(r, &q, "resetting the password", on_record);
 }
 
 void admin_co_reset(struct admin_request *r)
@@ -291,7 +292,7 @@ void admin_auditor_init(struct admin_request *r)
 {
     struct core_request q = { .command = CORE_AUDITOR_INIT };
     if (take_envelope(r, "auditor", &q)) {
-        admin_core(r, &q, "making the auditor", on_done);
+        admin_core(r, &q, "creating the Auditor", on_done);
     }
 }
 
@@ -311,7 +312,7 @@ static void on_log_status(struct admin_request *r, const struct core_reply *core
 static void ask_log_status(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_LOG_STATUS, .handle = r->handle };
-    admin_core(r, &q, "asking the core", on_log_status);
+    admin_core(r, &q, "querying the core", on_log_status);
 }
 
 void admin_auditor_status(struct admin_request *r)
@@ -324,7 +325,7 @@ void admin_auditor_status(struct admin_request *r)
 
 static void zeroized(struct admin_request *r)
 {
-    admin_text(r, "core", "zeroized: every key and role in it is gone");
+    admin_text(r, "core", "zeroized: all keys and roles of this core are erased");
     admin_text(r, "next", "run: ringkeep init LABEL");
     admin_done(r);
 }
@@ -373,18 +374,17 @@ static void begin_zeroize(struct admin_request *r,
 
 void admin_hsm_zeroize(struct admin_request *r)
 {
-    begin_zeroize(
-        r, KEYMGR_ZEROIZE_CONFIRM,
-        "this destroys the SMK, the roles and the identity of this core; its policies stay. "
-        "Confirm it with the word: zeroize",
-        zeroize_logged_in);
+    begin_zeroize(r, KEYMGR_ZEROIZE_CONFIRM,
+                  "this destroys the SMK, the roles and the identity of this core; its policies "
+                  "are kept. To confirm, add the argument: zeroize",
+                  zeroize_logged_in);
 }
 
 void admin_hsm_factory_reset(struct admin_request *r)
 {
     begin_zeroize(r, KEYMGR_FACTORY_CONFIRM,
                   "this destroys the SMK, the roles, the identity and the policies of this core. "
-                  "Confirm it with the word: factory-reset",
+                  "To confirm, add the argument: factory-reset",
                   factory_logged_in);
 }
 
@@ -394,7 +394,7 @@ void admin_hsm_factory_reset(struct admin_request *r)
 static void on_clock(struct admin_request *r, const struct core_reply *core)
 {
     admin_number(r, "back_s", core->number);
-    admin_text(r, "clock", "the core goes by this host's present time");
+    admin_text(r, "clock", "the core now uses this host's current time");
     admin_done(r);
 }
 

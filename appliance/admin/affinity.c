@@ -26,7 +26,7 @@ static bool find_group(struct admin_request *r, uint64_t *out)
     STORE_VIEW_SCOPED *view = NULL;
     const char *name = admin_argument(r, "group");
     if (name == NULL || name[0] == '\0') {
-        admin_fail(r, ERR_USAGE, "name the affinity group: see ringkeep affinity list");
+        admin_fail(r, ERR_USAGE, "give the name of the affinity group: see ringkeep affinity list");
         return false;
     }
     if (!admin_view(r, &view, NULL)) {
@@ -40,7 +40,7 @@ static bool is_name(struct admin_request *r, const char *name)
     if (name != NULL && name[0] != '\0' && strlen(name) <= LIMIT_NAME) {
         return true;
     }
-    admin_fail(r, ERR_USAGE, "give a name of 1 to 64 characters");
+    admin_fail(r, ERR_USAGE, "the name must have 1 to 64 characters");
     return false;
 }
 
@@ -51,7 +51,8 @@ static void create(struct admin_request *r)
     Ringkeep__AffinityPut m = RINGKEEP__AFFINITY_PUT__INIT;
     if (is_name(r, admin_argument(r, "group"))) {
         m.name = wire_text(admin_argument(r, "group"));
-        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_PUT, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_PUT, &m, "saving the affinity group",
+                      on_put);
     }
 }
 
@@ -60,7 +61,8 @@ static void rename_group(struct admin_request *r)
     Ringkeep__AffinityRename m = RINGKEEP__AFFINITY_RENAME__INIT;
     if (is_name(r, admin_argument(r, "name")) && find_group(r, &m.affinity)) {
         m.name = wire_text(admin_argument(r, "name"));
-        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_RENAME, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_RENAME, &m, "saving the affinity group",
+                      on_put);
     }
 }
 
@@ -68,7 +70,8 @@ static void delete_group(struct admin_request *r)
 {
     Ringkeep__AffinityDelete m = RINGKEEP__AFFINITY_DELETE__INIT;
     if (find_group(r, &m.affinity)) {
-        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_DELETE, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_DELETE, &m, "saving the affinity group",
+                      on_put);
     }
 }
 
@@ -78,13 +81,14 @@ static void add(struct admin_request *r)
     struct cluster_member member;
     const char *standby = admin_argument(r, "standby");
     if (standby != NULL && strcmp(standby, "standby") != 0) {
-        admin_fail(r, ERR_USAGE, "after the member only the word standby may follow");
+        admin_fail(r, ERR_USAGE, "only 'standby' may follow the member name");
         return;
     }
     if (find_group(r, &m.affinity) && admin_find_member(r, &member)) {
         m.member_id = wire_array(member.member_id, ID_SIZE);
         m.standby = standby != NULL;
-        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_ADD, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_ADD, &m, "saving the affinity group",
+                      on_put);
     }
 }
 
@@ -94,7 +98,8 @@ static void remove_member(struct admin_request *r)
     struct cluster_member member;
     if (find_group(r, &m.affinity) && admin_find_member(r, &member)) {
         m.member_id = wire_array(member.member_id, ID_SIZE);
-        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_REMOVE, &m, "the affinity group", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_REMOVE, &m, "saving the affinity group",
+                      on_put);
     }
 }
 
@@ -109,7 +114,7 @@ static void prefer(struct admin_request *r)
     if (admin_find_client(r, view, spki_hash) &&
         admin_find_affinity(r, view, admin_argument(r, "group"), &m.affinity)) {
         m.spki_hash = wire_array(spki_hash, sizeof spki_hash);
-        admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_AFFINITY, &m, "the client's affinity",
+        admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_AFFINITY, &m, "saving the client's affinity",
                       on_put);
     }
 }

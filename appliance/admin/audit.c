@@ -32,7 +32,7 @@ void admin_audit_status(struct admin_request *r)
         r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
     if (f == NULL || !f->known) {
         admin_fail(r, ERR_BUSY,
-                   "the core has not said yet how its audit log stands: ask again in a second");
+                   "the core has not reported its audit log status yet: try again in a second");
         return;
     }
     put_core(r, f);
@@ -89,7 +89,7 @@ void admin_audit_put_next(struct admin_request *r)
 static void on_released(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
-    admin_text(r, "file", "the next one begins within a second");
+    admin_text(r, "file", "the next file starts within a second");
     admin_done(r);
 }
 
@@ -98,14 +98,14 @@ static void rotate(struct admin_request *r)
 {
     if (r->a->audit == NULL || !audit_export_status(r->a->audit)->known) {
         admin_fail(r, ERR_BUSY,
-                   "the core has not said yet how its audit log stands: ask again in a second");
+                   "the core has not reported its audit log status yet: try again in a second");
         return;
     }
     const struct core_request q = { .command = CORE_AUDIT_RELEASE,
                                     .handle = r->handle,
                                     .number = audit_export_status(r->a->audit)->position };
     audit_export_rotate(r->a->audit);
-    admin_core(r, &q, "releasing what was exported", on_released);
+    admin_core(r, &q, "releasing the exported records", on_released);
 }
 
 void admin_audit_rotate(struct admin_request *r)
@@ -127,9 +127,9 @@ void admin_audit_note(struct admin_request *r)
     const char *text = admin_argument(r, "text");
     const struct bytes note = text == NULL ? bytes_of(NULL, 0) : bytes_of_text(text);
     if (note.size == 0 || note.size > LIMIT_AUDIT_TEXT) {
-        admin_fail(r, ERR_DATA_LENGTH, "a note has 1 to 256 bytes");
+        admin_fail(r, ERR_DATA_LENGTH, "a note must have 1 to 256 bytes");
         return;
     }
     const struct core_request q = { .command = CORE_AUDIT_NOTE, .section = { note } };
-    admin_core(r, &q, "the note", on_noted);
+    admin_core(r, &q, "recording the note", on_noted);
 }

@@ -99,7 +99,7 @@ static void await_members(struct admin_request *r)
     if (differ) {
         (void)snprintf(text, sizeof text,
                        "the audit classes of %s still differ: a sealed member applies them once it "
-                       "is authorized, and a member with another auditor only adds classes; run "
+                       "is authorized, and a member with another Auditor only adds classes; run "
                        "this command there, too",
                        names);
         admin_text(r, "next", text);
@@ -207,15 +207,16 @@ static void choose(struct admin_request *r)
     }
     if (text == NULL || audit_choice_read(text, &c->choice, bad) != ERR_OK) {
         audit_choice_text(AUDIT_CHOICES, words);
-        (void)snprintf(advice, sizeof advice, "'%s' is no class: give some of %s, or all, or none",
-                       bad, words);
+        (void)snprintf(advice, sizeof advice,
+                       "'%s' is not an audit class: choose from %s, or give all or none", bad,
+                       words);
         admin_fail(r, ERR_USAGE, advice);
         return;
     }
     const struct core_request q = { .command = CORE_AUDIT_CHOOSE,
                                     .handle = r->handle,
                                     .number = c->choice };
-    admin_core(r, &q, "choosing classes", on_chosen);
+    admin_core(r, &q, "setting the audit classes", on_chosen);
 }
 
 void admin_audit_classes(struct admin_request *r)

@@ -123,13 +123,13 @@ void admin_audit_refresh(struct admin_request *r, const struct cluster_member *m
 static const char *why_unread(enum err e)
 {
     if (e == ERR_NOTFOUND) {
-        return "there is no such file of the audit log here";
+        return "this member has no such audit log file";
     }
     if (e == ERR_IO) {
-        return "a file of the audit log cannot be read";
+        return "cannot read an audit log file";
     }
     return e == ERR_RELEASE ? "its release serves the audit log only locally: read it there"
-                            : "no answer: start it, or read its files with --in";
+                            : "not responding: start it, or read its files with --in";
 }
 
 static void on_chunk(void *arg, enum err e, struct bytes packed)

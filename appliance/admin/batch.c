@@ -213,8 +213,8 @@ void admin_keyring_batch(struct admin_request *r)
     }
     if (!take_items(r, b) || !admin_keyring_identity(r, &b->identity)) {
         admin_fail(r, ERR_USAGE,
-                   "each keyring needs a label of 1 to 32 characters, an id and a first password; "
-                   "64 at a time");
+                   "each keyring requires a label of 1 to 32 characters, an id and an initial "
+                   "password; at most 64 per request");
         return;
     }
     admin_act(r, "co", ROLE_CO, check_and_begin);

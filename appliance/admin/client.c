@@ -101,7 +101,7 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
     m.cert = wire_data(buf_bytes(&g->certificate));
     m.has_affinity = admin_argument(r, "affinity") != NULL;
     m.affinity = g->affinity;
-    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "the registration", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "saving the registration", on_put);
 }
 
 static void on_issued(struct admin_request *r, const struct core_reply *core)
@@ -113,7 +113,7 @@ static void on_issued(struct admin_request *r, const struct core_reply *core)
         admin_fail(r, ERR_NOMEM, NULL);
         return;
     }
-    admin_core(r, &q, "the login key", on_login_key);
+    admin_core(r, &q, "reading the login key", on_login_key);
 }
 
 static void issue(struct admin_request *r)
@@ -164,7 +164,7 @@ void admin_client_register(struct admin_request *r)
         return;
     }
     if (name == NULL || name[0] == '\0' || strlen(name) > LIMIT_NAME) {
-        admin_fail(r, ERR_USAGE, "give a name of 1 to 64 characters");
+        admin_fail(r, ERR_USAGE, "the name must have 1 to 64 characters");
         return;
     }
     if (take_spki(r, g) != ERR_OK) {

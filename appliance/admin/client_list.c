@@ -147,7 +147,7 @@ void admin_client_list(struct admin_request *r)
         return;
     }
     if (text != NULL && (*text < '0' || *text > '9' || *end != '\0' || days == 0 || days > 36500)) {
-        admin_fail(r, ERR_USAGE, "ending: within how many days, such as 30");
+        admin_fail(r, ERR_USAGE, "ending must be a number of days, such as 30");
         return;
     }
     w->within_s = (int64_t)days * DAY_S;

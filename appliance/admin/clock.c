@@ -20,8 +20,8 @@ static void say(struct admin_request *r)
     admin_number(r, "time", clock_wall_s(r->a->clock));
     admin_number(r, "back_s", *back_s);
     admin_text(r, "next",
-               "each core keeps a time of its own: where one refuses because of its clock, "
-               "ringkeep hsm clock there");
+               "each core keeps its own time: if one refuses requests because of its clock, run "
+               "ringkeep hsm clock on that member");
     admin_done(r);
 }
 
@@ -44,7 +44,8 @@ static void set_back(struct admin_request *r)
             r, ERR_WRONG_STATE,
             "the cluster's time is not ahead of this member's clock: there is nothing to set back");
     } else {
-        admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_CLOCK, &m, "the cluster's time", on_set);
+        admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_CLOCK, &m, "setting the cluster's time",
+                      on_set);
     }
 }
 

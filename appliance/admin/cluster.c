@@ -70,10 +70,11 @@ static void ask_challenge(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_CHALLENGE };
     if (!core_port_answering(r->a->port)) {
-        admin_fail(r, ERR_TIMEOUT, "the core does not answer: is ringkeep-hsm running?");
+        admin_fail(r, ERR_TIMEOUT,
+                   "the core is not responding: check that ringkeep-hsm is running");
         return;
     }
-    admin_core(r, &q, "the challenge", on_challenge);
+    admin_core(r, &q, "requesting a challenge", on_challenge);
 }
 
 void admin_challenge(struct admin_request *r)
@@ -86,17 +87,16 @@ void admin_challenge(struct admin_request *r)
 /* The last moment at which policy 15 can be turned on without a loss. */
 static void on_first_policies(struct admin_request *r, const struct core_reply *core)
 {
-    admin_text(
-        r, "resets",
-        admin_find_resets(core)
-            ? "on (HSM policy 15): the PO can reset the password of the CO, a KRSO that of its KRCO"
-            : "off (HSM policy 15): a lost or locked password of the CO, and later of a keyring, "
-              "can be reset by "
-              "nobody. To have it otherwise, say so before cluster create or member join: ringkeep "
-              "policy set --policy 15=1");
+    admin_text(r, "resets",
+               admin_find_resets(core)
+                   ? "on (HSM policy 15, so_reset): the PO can reset the CO's password, and a KRSO "
+                     "can reset its KRCO's"
+                   : "off (HSM policy 15, so_reset): a lost or locked CO or keyring password "
+                     "cannot be reset. To allow resets, run this before cluster create or member "
+                     "join: ringkeep policy set --policy 15=1");
     admin_text(r, "next",
-               "run: ringkeep cluster create LABEL (or, for a cluster that there is: ringkeep "
-               "member join TOKEN, with the token of ringkeep member invite there)");
+               "run: ringkeep cluster create LABEL (or, to join an existing cluster: ringkeep "
+               "member join TOKEN, with a token from ringkeep member invite)");
     admin_done(r);
 }
 
@@ -106,7 +106,7 @@ static void init_done(struct admin_request *r)
     const struct core_request q = { .command = CORE_POLICIES };
     admin_hex(r, "core", bytes_of(s->core_id, sizeof s->core_id));
     admin_put_fingerprint(r);
-    admin_core(r, &q, "reading the policies in the core", on_first_policies);
+    admin_core(r, &q, "reading the HSM policies", on_first_policies);
 }
 
 static void on_init(struct admin_request *r, const struct core_reply *core)
@@ -120,17 +120,17 @@ void admin_init(struct admin_request *r)
     struct core_request q = { .command = CORE_INIT };
     const char *label = NULL;
     if (!label_of(r, LIMIT_LABEL, &label)) {
-        admin_fail(r, ERR_USAGE, "give a label of 1 to 32 characters");
+        admin_fail(r, ERR_USAGE, "the label must have 1 to 32 characters");
         return;
     }
     if (admin_envelope(r, "so", &q.section[CORE_IN(INIT, challenge)],
                        &q.section[CORE_IN(INIT, envelope)]) != ERR_OK) {
-        admin_fail(r, ERR_USAGE, "the Security Officer's password is missing");
+        admin_fail(r, ERR_USAGE, "the HSM SO password is missing");
         return;
     }
     q.section[CORE_IN(INIT, label)] = bytes_of_text(label);
     (void)admin_argument_data(r, "policies", &q.section[CORE_IN(INIT, policies)]);
-    admin_core(r, &q, "initialising the core", on_init);
+    admin_core(r, &q, "initializing the core", on_init);
 }
 
 /* -- cluster create ---------------------------------------------------------------------------- */
@@ -138,9 +138,8 @@ void admin_init(struct admin_request *r)
 /* An earlier one was cut off, or not waited for. */
 static const char *half_made(void)
 {
-    return "the core has a cluster but the log has none: move raft/, store/ and core/ away, "
-           "restart, "
-           "run ringkeep init again";
+    return "the core belongs to a cluster, but the Raft log has none: move raft/, store/ and core/ "
+           "away, restart the member, and run ringkeep init again";
 }
 
 struct create {
@@ -158,17 +157,16 @@ static void drop_create(void *state)
 
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
-    admin_text(
-        r, "resets",
-        admin_find_resets(core)
-            ? "on (HSM policy 15): the PO can set a forgotten password of the CO anew, and "
-              "nobody the PO's"
-            : "off (HSM policy 15), for good: nobody can set a forgotten password of PO or CO "
-              "anew. While the cluster holds no key, nothing is lost by beginning anew with "
-              "a PO who can for the CO: ringkeep policy set --policy 15=1");
+    admin_text(r, "resets",
+               admin_find_resets(core)
+                   ? "on (HSM policy 15, so_reset): the PO can reset a forgotten CO password; the "
+                     "PO's password cannot be reset"
+                   : "off (HSM policy 15, so_reset), permanently: a forgotten PO or CO password "
+                     "cannot be reset. While the cluster holds no keys, you can start over without "
+                     "loss and let the PO reset the CO: ringkeep policy set --policy 15=1");
     admin_text(r, "next",
-               "keep the domain secret, each joining member needs it; then run: ringkeep client "
-               "register NAME --out FOLDER");
+               "keep the domain secret, which every joining member needs; then run: ringkeep "
+               "client register NAME --out DIR");
     admin_done(r);
 }
 
@@ -182,7 +180,7 @@ static void created(struct admin_request *r)
     admin_put_fingerprint(r);
     const bool open = r->a->clients != NULL && client_listener_listening(r->a->clients);
     admin_text(r, "client_door", open ? "open" : "not open yet: see ringkeep status");
-    admin_core(r, &q, "reading the policies in the core", on_policies);
+    admin_core(r, &q, "reading the HSM policies", on_policies);
 }
 
 /* The cluster stands; a certificate that failed is tried again by periodic.c. */
@@ -228,7 +226,7 @@ static void on_ca(struct admin_request *r, const struct core_reply *core)
     m.ca_blob = wire_data(core->section[CORE_OUT(CA_CREATE, blob)]);
     m.ca_cert = wire_data(core->section[CORE_OUT(CA_CREATE, certificate)]);
     m.label = wire_text(admin_argument(r, "label"));
-    r->doing = "writing the cluster";
+    r->doing = "saving the cluster";
     const enum err e = cluster_create(r->a->cluster, c->member_id, &m, on_created, r);
     if (e != ERR_OK) {
         on_created(r, e, NULL);
@@ -254,7 +252,7 @@ static void on_cluster(struct admin_request *r, const struct core_reply *core)
     }
     const struct core_request q = { .command = CORE_CA_CREATE,
                                     .section = { bytes_of_text(admin_argument(r, "label")) } };
-    admin_core(r, &q, "making the cluster's CA", on_ca);
+    admin_core(r, &q, "creating the cluster's CA", on_ca);
 }
 
 static void create_logged_in(struct admin_request *r)
@@ -267,12 +265,12 @@ static void create_logged_in(struct admin_request *r)
         e = admin_envelope(r, purposes[i], &q.section[2 * i], &q.section[2 * i + 1]);
     }
     if (e != ERR_OK) {
-        admin_fail(r, e, e == ERR_USAGE ? "a password's envelope is missing" : NULL);
+        admin_fail(r, e, e == ERR_USAGE ? "a password envelope is missing" : NULL);
         return;
     }
     q.section[CORE_IN(CLUSTER_CREATE, spki_hash)] = bytes_of(hash, sizeof hash);
     q.section[CORE_IN(CLUSTER_CREATE, label)] = bytes_of_text(admin_argument(r, "label"));
-    admin_core(r, &q, "making the cluster in the core", on_cluster);
+    admin_core(r, &q, "creating the cluster in the core", on_cluster);
 }
 
 static void create_checked(struct admin_request *r)
@@ -281,8 +279,8 @@ static void create_checked(struct admin_request *r)
     const struct core_status *s = core_port_status(r->a->port);
     if (cluster_is_member(r->a->cluster)) {
         admin_fail(r, ERR_WRONG_STATE,
-                   "this member belongs to a cluster already: to use it in another, remove it from "
-                   "this one first (ringkeep member remove)");
+                   "this member already belongs to a cluster: to use it in another one, first run "
+                   "ringkeep member remove");
         return;
     }
     if (s->state >= CORE_MEMBER) {
@@ -300,7 +298,7 @@ void admin_cluster_create(struct admin_request *r)
 {
     const char *label = NULL;
     if (!label_of(r, LIMIT_LABEL, &label)) {
-        admin_fail(r, ERR_USAGE, "give a label of 1 to 32 characters");
+        admin_fail(r, ERR_USAGE, "the label must have 1 to 32 characters");
         return;
     }
     if (admin_state(r, sizeof(struct create), drop_create) != NULL) {
@@ -342,7 +340,9 @@ void admin_peer_unseal(struct admin_request *r)
     admin_text(r, "state", is ? "authorized" : "sealed");
     if (!is) {
         cluster_peer_unseal(r->a->cluster);
-        admin_text(r, "next", "the others are asked; run: ringkeep status");
+        admin_text(
+            r, "next",
+            "the SMK was requested from the other members; check the result with ringkeep status");
     }
     admin_done(r);
 }

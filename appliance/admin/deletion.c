@@ -81,7 +81,8 @@ static enum err find_soft_deleted(const struct admin_request *r,
 }
 
 #define SEVERAL                                                                                    \
-    "several deleted keyrings had this label: name one by its id (ringkeep keyring list)"
+    "several deleted keyrings have this label: give the id instead (ringkeep keyring "             \
+    "list)"
 
 /* -- delete ----------------------------------------------------------------------------------- */
 
@@ -140,7 +141,7 @@ static void deleted(struct admin_request *r)
         admin_text(r, "state", "deleted, with its keys, roles and assignments");
     } else {
         (void)snprintf(text, sizeof text,
-                       "deleted; for %u days 'ringkeep keyring undelete' brings it back", d->days);
+                       "deleted; 'ringkeep keyring undelete' can recover it for %u days", d->days);
         admin_text(r, "state", text);
         admin_number(r, "days_left", d->days);
     }
@@ -170,12 +171,14 @@ static void propose_delete(struct admin_request *r)
     end.has_now = 1;
     end.now = 1;
     if (d->soft_deleted) {
-        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_END, &end, "the destruction", on_deleted);
-    } else if (d->days == 0) {
-        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &gone, "the deletion", on_deleted);
-    } else {
-        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, &soft_delete, "the deletion",
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_END, &end, "destroying the keyring",
                       on_deleted);
+    } else if (d->days == 0) {
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &gone, "deleting the keyring",
+                      on_deleted);
+    } else {
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, &soft_delete,
+                      "deleting the keyring", on_deleted);
     }
 }
 
@@ -185,17 +188,16 @@ static void require_confirmation(struct admin_request *r, const struct deletion 
     const unsigned long long objects = d->objects;
     if (d->days == 0) {
         (void)snprintf(advice, sizeof advice,
-                       "this destroys the keyring with its %llu objects, for good. Confirm it with "
-                       "the word: " DELETE_CONFIRM,
+                       "this permanently destroys the keyring and its %llu objects. To confirm, "
+                       "add the argument: " DELETE_CONFIRM,
                        objects);
     } else {
-        (void)snprintf(
-            advice, sizeof advice,
-            "this takes the keyring with its %llu objects from all clients, and destroys it after "
-            "%u days; until then "
-            "'ringkeep keyring undelete' brings it back. Confirm it with the word: " DELETE_CONFIRM
-            ". To destroy it now, for good, use the word: " DESTROY_CONFIRM,
-            objects, d->days);
+        (void)snprintf(advice, sizeof advice,
+                       "this removes the keyring and its %llu objects from all clients, and "
+                       "destroys it after %u days; until then, 'ringkeep keyring undelete' "
+                       "recovers it. To confirm, add the argument: " DELETE_CONFIRM
+                       ". To destroy it immediately and permanently, add: " DESTROY_CONFIRM,
+                       objects, d->days);
     }
     admin_fail(r, ERR_CONFIRM, advice);
 }
@@ -241,7 +243,7 @@ static void returned(struct admin_request *r)
     admin_hex(r, "keyring", bytes_of(d->keyring_id, ID_SIZE));
     admin_text(r, "label", label != NULL ? label : d->label);
     admin_number(r, "objects", d->objects);
-    admin_text(r, "state", "back, with its keys, roles and assignments");
+    admin_text(r, "state", "recovered, with its keys, roles and assignments");
     admin_done(r);
 }
 
@@ -258,11 +260,10 @@ static bool find_deleted(struct admin_request *r, struct deletion *d)
     }
     const enum err e = find_soft_deleted(r, view, d);
     if (e != ERR_OK) {
-        admin_fail(
-            r, e,
-            e == ERR_USAGE
-                ? SEVERAL
-                : "no such keyring was deleted, or its time is over: see ringkeep keyring list");
+        admin_fail(r, e,
+                   e == ERR_USAGE ? SEVERAL
+                                  : "no such deleted keyring, or its grace period has expired: see "
+                                    "ringkeep keyring list");
     }
     return e == ERR_OK;
 }
@@ -275,7 +276,8 @@ static void propose_return(struct admin_request *r)
     if (find_deleted(r, d)) {
         m.keyring_id = wire_array(d->keyring_id, ID_SIZE);
         m.label = wire_text(label != NULL ? label : d->label);
-        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RETURN, &m, "bringing it back", on_returned);
+        admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RETURN, &m, "recovering the keyring",
+                      on_returned);
     }
 }
 

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define SAME_PASSWORD "the new password must be another one than the present"
+#define SAME_PASSWORD "the new password must differ from the current one"
 
 static const struct {
     const char *command;
@@ -12,67 +12,71 @@ static const struct {
     const char *text;
 } rows[] = {
     { "init", ERR_EXISTS,
-      "this core is initialised: ringkeep status shows it, ringkeep hsm zeroize empties it for a "
-      "new beginning" },
+      "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
+      "zeroize" },
     { "init", ERR_WRONG_STATE,
-      "this core is initialised: ringkeep status shows it, ringkeep hsm zeroize empties it for a "
-      "new beginning" },
+      "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
+      "zeroize" },
     { "audit note", ERR_POLICY,
-      "the note was not recorded: it needs the audit classes external and success, which the "
-      "auditor sets with ringkeep audit classes" },
+      "the note was not recorded: it requires the audit classes external and success, which the "
+      "Auditor enables with ringkeep audit classes" },
     { "auditor init", ERR_EXISTS,
-      "this core has its auditor: ringkeep auditor password changes the password" },
+      "this core already has an Auditor: to change the password, run ringkeep auditor password" },
     { "auditor init", ERR_WRONG_STATE,
-      "this core has its auditor: ringkeep auditor password changes the password" },
+      "this core already has an Auditor: to change the password, run ringkeep auditor password" },
     { "hsm password", ERR_REFUSED, SAME_PASSWORD },
     { "auditor password", ERR_REFUSED, SAME_PASSWORD },
     { "po password", ERR_REFUSED, SAME_PASSWORD },
     { "co password", ERR_REFUSED, SAME_PASSWORD },
     { "co reset", ERR_REFUSED,
-      "HSM policy 15 was off when the cluster was made: only the CO changes this password "
-      "(ringkeep co password)" },
+      "denied by HSM policy 15 (so_reset), which was off when the cluster was created: only the CO "
+      "can change this password (ringkeep co password)" },
     { "client register", ERR_EXISTS,
-      "another client has this name, or this key is registered: ringkeep client list" },
+      "a client with this name or key is already registered: see ringkeep client list" },
     { "keyring create", ERR_EXISTS,
       "another keyring has this label: choose another label (ringkeep keyring list)" },
     { "keyring export", ERR_EXISTS,
-      "the core that made the request is of this cluster, which has the keyring already" },
+      "the request comes from this cluster, which already has the keyring" },
     { "keyring export", ERR_TICKET_EXPIRED,
-      "the time of the request is over: have a new one made there (ringkeep keyring request)" },
+      "the migration request has expired: create a new one on the destination cluster (ringkeep "
+      "keyring request)" },
     { "keyring export", ERR_POLICY,
-      "its KRSO has not let it go: ringkeep policy set --keyring KEYRING --policy "
-      "private_cloning=1 "
-      "--policy secret_cloning=1; or policy 7 or 16 of this core is off" },
+      "denied by keyring policy 0 (private_cloning) or 4 (secret_cloning), or by HSM policy 7 "
+      "(cloning) or 16 (network_replication). The KRSO allows migration with: ringkeep policy set "
+      "--keyring KEYRING --policy private_cloning=1 --policy secret_cloning=1" },
     { "keyring export", ERR_REFUSED,
-      "this is not the request that the CO has confirmed: try again, and look at this member if it "
-      "stays so" },
+      "the core received a different request from the one that the CO confirmed: try again, and "
+      "investigate this member if the error persists" },
     { "keyring undelete", ERR_EXISTS,
       "another keyring has this label now: give a new one (ringkeep keyring undelete <keyring> "
       "<label>)" },
-    { "keyring rename", ERR_EXISTS, "cannot rename the keyring: another keyring has this label" },
-    { "keyring assign", ERR_EXISTS, "the client may use this keyring already" },
-    { "keyring unassign", ERR_NOTFOUND,
-      "the client does not have this keyring: nothing is to be taken away" },
+    { "keyring rename", ERR_EXISTS, "another keyring has this label: choose a different one" },
+    { "keyring assign", ERR_EXISTS, "the keyring is already assigned to this client" },
+    { "keyring unassign", ERR_NOTFOUND, "the keyring is not assigned to this client" },
     { "affinity create", ERR_EXISTS,
-      "another affinity group has this name: ringkeep affinity list" },
+      "another affinity group has this name: see ringkeep affinity list" },
     { "affinity rename", ERR_EXISTS,
-      "another affinity group has this name: ringkeep affinity list" },
+      "another affinity group has this name: see ringkeep affinity list" },
     { "smk restore", ERR_KEY_AUTH, "the domain secret is wrong; nothing was changed" },
     { "smk restore", ERR_PIN_INCORRECT,
-      "this is not the password that the CO had when the file was made; nothing was changed" },
-    { "smk restore", ERR_EXISTS, "this core was removed from the cluster: it gets nothing back" },
+      "this is not the password that the CO had when the backup was created; nothing was changed" },
+    { "smk restore", ERR_EXISTS,
+      "this core was removed from the cluster, so it cannot restore the SMK" },
     { "smk restore", ERR_REFUSED,
-      "the data do not know the core that made the file; nothing was changed" },
+      "this member's data has no record of the core that created the backup; nothing was changed" },
     { "smk restore", ERR_WRONG_KEY,
-      "the file's SMK does not open this member's data; nothing was changed" },
-    { "smk restore", ERR_POLICY, "HSM policies 7 and 16 let no SMK into this core" },
+      "the backup's SMK does not decrypt this member's data; nothing was changed" },
+    { "smk restore", ERR_POLICY,
+      "importing the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)" },
     { "smk restore", ERR_NO_QUORUM,
-      "the other members are lost: stop this one, and run ringkeep cluster recover before "
+      "no quorum without the lost members: stop this member and run ringkeep cluster recover first "
       "(docs/operations/disaster-recovery.md)" },
-    { "smk backup", ERR_POLICY, "HSM policies 7 and 16 keep the SMK in this core" },
+    { "smk backup", ERR_POLICY,
+      "exporting the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)" },
     { "smk backup", ERR_FULL,
-      "the cluster has its 32 members: the key of a backup takes the place of one" },
-    { "affinity remove", ERR_NOTFOUND, "the member is not in this group: ringkeep affinity list" },
+      "the cluster has reached its limit of 32 members, and an SMK backup counts as one" },
+    { "affinity remove", ERR_NOTFOUND,
+      "the member is not in this group: see ringkeep affinity list" },
 };
 
 const char *admin_error_text(const char *command, enum err e)
@@ -91,12 +95,12 @@ const char *admin_delegation_error_text(enum err e)
         enum err error;
         const char *text;
     } delegation[] = {
-        { ERR_IDENTITY,
-          "this power was lent to another account, or to a deleted one of this name" },
-        { ERR_ROLE,
-          "this takes the officer's own password: a lent power does nothing that outlasts it" },
-        { ERR_TICKET_EXPIRED, "the time of this lent power is over, or the officer has another "
-                              "password: have it lent anew" },
+        { ERR_IDENTITY, "this delegation token was issued to another account, or to a deleted "
+                        "account of the same name" },
+        { ERR_ROLE, "this command requires the officer's password: a delegation token cannot grant "
+                    "access that outlasts it" },
+        { ERR_TICKET_EXPIRED, "the delegation token has expired, or the officer's password has "
+                              "changed: ask for a new token" },
     };
     for (size_t i = 0; i < sizeof delegation / sizeof delegation[0]; i++) {
         if (delegation[i].error == e) {

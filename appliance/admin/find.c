@@ -36,7 +36,7 @@ bool admin_find_keyring(struct admin_request *r, const struct store_view *view, 
 {
     const char *text = admin_argument(r, "keyring");
     if (text == NULL || text[0] == '\0') {
-        admin_fail(r, ERR_USAGE, "name the keyring by its label or id");
+        admin_fail(r, ERR_USAGE, "give the keyring's label or id");
         return false;
     }
     if (admin_find_is_keyring(view, text, id)) {
@@ -52,7 +52,7 @@ bool admin_find_client(struct admin_request *r,
 {
     const char *text = admin_argument(r, "client");
     if (text == NULL || text[0] == '\0') {
-        admin_fail(r, ERR_USAGE, "name the client by its name or key hash");
+        admin_fail(r, ERR_USAGE, "give the client's name or key hash");
         return false;
     }
     if (query_client_by_name(view, text, spki_hash) == ERR_OK) {
@@ -91,7 +91,7 @@ bool admin_find_member(struct admin_request *r, struct cluster_member *out)
             return true;
         }
     }
-    admin_fail(r, ERR_NOTFOUND, "no member of this name or id: see ringkeep member list");
+    admin_fail(r, ERR_NOTFOUND, "no member has this name or id: see ringkeep member list");
     return false;
 }
 

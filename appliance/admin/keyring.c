@@ -32,17 +32,18 @@ struct creation {
 static const char *reset_warning(const struct creation *c, bool resets)
 {
     if (c->identity == KEYMGR_IDENTITY_SINGLE) {
-        return resets ? "nobody can set a forgotten password of this keyring anew, and its keys "
-                        "would be out of reach: for a KRSO who can, make it with --identity dual"
-                      : "nobody can set a forgotten password of this keyring anew, and its keys "
-                        "would be out of reach: a KRSO who can is had with --identity dual, in a "
-                        "core whose HSM policy 15 was turned on before it became a member";
+        return resets
+                   ? "a forgotten password of this keyring cannot be reset, and its keys would be "
+                     "lost. For a KRSO who can reset it, create the keyring with --identity dual"
+                   : "a forgotten password of this keyring cannot be reset, and its keys would be "
+                     "lost. A KRSO who can reset it requires --identity dual, on a core whose HSM "
+                     "policy 15 (so_reset) was turned on before it became a member";
     }
-    return resets ? "HSM policy 15 is on: the KRSO can set a forgotten password of the KRCO anew, "
-                    "and nobody the KRSO's"
-                  : "HSM policy 15 is off in this core, and so for this keyring for good: nobody "
-                    "can set a forgotten password of KRCO or KRSO anew; turned on before a core "
-                    "becomes a member, it lets the KRSO do so for the KRCO";
+    return resets ? "HSM policy 15 (so_reset) is on: the KRSO can reset a forgotten KRCO password; "
+                    "the KRSO's password cannot be reset"
+                  : "HSM policy 15 (so_reset) is off on this core, and so permanently for this "
+                    "keyring: a forgotten KRCO or KRSO password cannot be reset. The KRSO can "
+                    "reset the KRCO only if the policy is turned on before a core becomes a member";
 }
 
 /* With two officers the first password is the KRSO's, who makes the other one. */
@@ -54,8 +55,9 @@ static void say_next(struct admin_request *r)
     const bool dual = c->identity != KEYMGR_IDENTITY_SINGLE;
     (void)snprintf(text, sizeof text,
                    "run: ringkeep keyring assign '%s' CLIENT; then, as that client, change the "
-                   "first password: ringkeep keyring passwd '%s'%s%s%s",
-                   label, label, dual ? " --role krso; and make the KRCO: ringkeep role set '" : "",
+                   "initial password: ringkeep keyring passwd '%s'%s%s%s",
+                   label, label,
+                   dual ? " --role krso; and create the KRCO: ringkeep role set '" : "",
                    dual ? label : "", dual ? "' krco" : "");
     admin_text(r, "next", text);
 }
@@ -74,7 +76,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
 static void keyring_made(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_POLICIES };
-    admin_core(r, &q, "reading the policies in the core", on_policies);
+    admin_core(r, &q, "reading the HSM policies", on_policies);
 }
 
 static void on_keyring_put(struct admin_request *r, const struct outcome *outcome)
@@ -110,7 +112,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     new_record_put(&record, &m);
     admin_keyring_fill(r, core->number, c->identity == KEYMGR_IDENTITY_SINGLE,
                        admin_argument(r, "label"), &m);
-    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "the keyring", on_keyring_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "saving the keyring", on_keyring_put);
     new_record_drop(&record);
 }
 
@@ -140,10 +142,10 @@ static void make_record(struct admin_request *r)
     (void)admin_argument_data(r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
     if (admin_envelope(r, "password", &q.section[CORE_IN(KEYRING_CREATE, challenge)],
                        &q.section[CORE_IN(KEYRING_CREATE, envelope)]) != ERR_OK) {
-        admin_fail(r, ERR_USAGE, "the keyring's first password is missing");
+        admin_fail(r, ERR_USAGE, "the keyring's initial password is missing");
         return;
     }
-    admin_core(r, &q, "making the keyring in the core", on_record);
+    admin_core(r, &q, "creating the keyring in the core", on_record);
 }
 
 /* The envelope of the first password is bound to the keyring's id: whoever seals it
@@ -176,11 +178,12 @@ void admin_keyring_create(struct admin_request *r)
         return;
     }
     if (label == NULL || label[0] == '\0' || strlen(label) > LIMIT_LABEL) {
-        admin_fail(r, ERR_USAGE, "give a label of 1 to 32 characters");
+        admin_fail(r, ERR_USAGE, "the label must have 1 to 32 characters");
         return;
     }
     if (!admin_keyring_identity(r, &c->identity)) {
-        admin_fail(r, ERR_USAGE, "identity: single (one password for KRSO and KRCO) or dual");
+        admin_fail(r, ERR_USAGE,
+                   "identity must be single (one password for KRSO and KRCO) or dual");
         return;
     }
     if (!take_id(r, c)) {
@@ -234,13 +237,14 @@ static void propose_rename(struct admin_request *r)
     }
     m.keyring_id = wire_array(r->state, ID_SIZE);
     m.label = wire_text(label);
-    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RENAME, &m, "the rename", on_renamed);
+    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_RENAME, &m, "saving the new label", on_renamed);
 }
 
 void admin_keyring_rename(struct admin_request *r)
 {
     if (!admin_keyring_is_label(admin_argument(r, "label"))) {
-        admin_fail(r, ERR_USAGE, "a keyring's label has 1 to 32 bytes and no control characters");
+        admin_fail(r, ERR_USAGE,
+                   "a keyring label must have 1 to 32 bytes and no control characters");
     } else if (admin_state(r, ID_SIZE, NULL) != NULL) {
         admin_act(r, "co", ROLE_CO, propose_rename);
     }
@@ -412,7 +416,7 @@ static void unassign(struct admin_request *r)
     if (p != NULL) {
         m.keyring_id = wire_array(p->keyring_id, ID_SIZE);
         m.spki_hash = wire_array(p->spki_hash, 32);
-        admin_propose(r, RINGKEEP__COMMAND__OP_UNASSIGN, &m, "the unassignment", on_pair);
+        admin_propose(r, RINGKEEP__COMMAND__OP_UNASSIGN, &m, "removing the assignment", on_pair);
     }
 }
 

@@ -127,8 +127,8 @@ static enum err find_user(const struct admin_listener *d,
     if (e == ERR_NOTFOUND || !ssh_users_is_user(who->account, uid, gid)) {
         (void)snprintf(who->account, sizeof who->account, "#%u", uid);
         (void)snprintf(who->origin, sizeof who->origin, "local");
-        who->refusal = "there is no account for this user: it was deleted, or this is not an SSH "
-                       "login that ringkeep-people set up (docs/operations/accounts.md)";
+        who->refusal = "this user has no account: it was deleted, or ringkeep-people did not set "
+                       "up this SSH login (docs/operations/accounts.md)";
     }
     return ERR_OK;
 }
@@ -199,7 +199,8 @@ static void on_frame(void *arg, struct server_conn *conn, const struct frame *fr
         return;
     }
     if (frame->type != FRAME_ADMIN) {
-        log_security("admin", who->account, "a frame of another door", err_name(ERR_UNSUPPORTED));
+        log_security("admin", who->account, "message type not accepted by this listener",
+                     err_name(ERR_UNSUPPORTED));
         server_end(conn);
         return;
     }
@@ -265,7 +266,7 @@ static void on_wake(uv_async_t *wake)
         next = g->next;
         d->now = &g->who;
         if (server_adopt(server_of(d, &g->who), g->fd) != ERR_OK) { /* the other end sees the end */
-            log_warn("admin door: no memory for a connection of %s", g->who.account);
+            log_warn("admin listener: out of memory for a connection of %s", g->who.account);
         }
         d->now = NULL;
         free(g);
@@ -298,7 +299,7 @@ static enum err open_server(struct admin_listener *d, bool root, struct server *
 {
     const struct server_options options = { .loop = d->a->loop,
                                             .clock = d->a->clock,
-                                            .name = root ? "admin door" : "accounts' door",
+                                            .name = root ? "admin listener" : "account listener",
                                             .connections = LIMIT_ADMIN_CONNECTIONS,
                                             .strangers = LIMIT_ADMIN_CONNECTIONS,
                                             .frame_limit = LIMIT_FRAME_ADMIN,
@@ -323,7 +324,7 @@ static enum err listen_local(struct admin_listener *d, const char *path)
     ssh_users_beside(path, SSH_USERS_SOCKET, other);
     const enum err e = server_listen_local(d->accounts, other);
     if (e != ERR_OK) {
-        log_warn("admin door: accounts have no socket here: %s: %s", other,
+        log_warn("admin listener: cannot create the socket for accounts: %s: %s", other,
                  e == ERR_CONFIG ? "the path is too long" : syserr_text(e));
     }
     return ERR_OK;

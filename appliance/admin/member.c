@@ -44,8 +44,8 @@ static void on_invite_put(struct admin_request *r, const struct outcome *outcome
     admin_text(r, "token", i->text);
     admin_number(r, "expires", i->expiry);
     admin_text(r, "next",
-               "on the new member, after ringkeep init LABEL there: ringkeep member join TOKEN, "
-               "with this token; it asks for the domain secret");
+               "on the new member, run ringkeep init LABEL, then ringkeep member join TOKEN with "
+               "this token; it asks for the domain secret");
     admin_done(r);
 }
 
@@ -121,7 +121,7 @@ static void on_invite(struct admin_request *r, const struct core_reply *core)
     m.invite_id = wire_array(i->token.invite_id, ID_SIZE);
     m.sealed = wire_data(buf_bytes(&i->sealed));
     m.expiry = i->expiry;
-    admin_propose(r, RINGKEEP__COMMAND__OP_INVITE_PUT, &m, "the invite", on_invite_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_INVITE_PUT, &m, "saving the invite", on_invite_put);
 }
 
 static void create_invite(struct admin_request *r)
@@ -129,7 +129,7 @@ static void create_invite(struct admin_request *r)
     const struct core_request q = { .command = CORE_INVITE_CREATE,
                                     .handle = r->handle,
                                     .number = (uint64_t)LIMIT_INVITE_S };
-    admin_core(r, &q, "making the invite", on_invite);
+    admin_core(r, &q, "creating the invite", on_invite);
 }
 
 static void on_invite_policies(struct admin_request *r, const struct core_reply *core)
@@ -161,7 +161,7 @@ static void invite_with_quorum(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_POLICIES };
     if (all_read_policies(r)) {
-        admin_core(r, &q, "reading the policies in the core", on_invite_policies);
+        admin_core(r, &q, "reading the HSM policies", on_invite_policies);
     } else {
         create_invite(r);
     }
@@ -263,7 +263,7 @@ static void join_logged_in(struct admin_request *r)
                            &q.section[CORE_IN(JOIN_BEGIN, envelope)]);
     }
     if (e != ERR_OK) {
-        admin_fail(r, e, e == ERR_USAGE ? "the domain secret's envelope is missing" : NULL);
+        admin_fail(r, e, e == ERR_USAGE ? "the envelope of the domain secret is missing" : NULL);
         return;
     }
     memcpy(ids, j->token.cluster_id, ID_SIZE);
@@ -272,7 +272,7 @@ static void join_logged_in(struct admin_request *r)
     memcpy(ids + 48, j->token.secret, sizeof j->token.secret);
     q.section[CORE_IN(JOIN_BEGIN, invite)] = bytes_of(ids, sizeof ids);
     q.section[CORE_IN(JOIN_BEGIN, spki_hash)] = bytes_of(hash, sizeof hash);
-    admin_core(r, &q, "beginning the join in the core", on_request);
+    admin_core(r, &q, "starting the join in the core", on_request);
     bytes_wipe(ids, sizeof ids);
 }
 
@@ -311,8 +311,8 @@ static void join_checked(struct admin_request *r)
     struct join_state *j = r->state;
     if (cluster_is_member(r->a->cluster)) {
         admin_fail(r, ERR_WRONG_STATE,
-                   "this member belongs to a cluster already: to use it in another, remove it from "
-                   "this one first (ringkeep member remove)");
+                   "this member already belongs to a cluster: to use it in another one, first run "
+                   "ringkeep member remove");
         return;
     }
     if (!admin_preflight(r, 0)) { /* the transfer checks the space that it needs */
@@ -321,7 +321,7 @@ static void join_checked(struct admin_request *r)
     memcpy(j->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);
     if (j->token.has_policies) {
         const struct core_request q = { .command = CORE_POLICIES };
-        admin_core(r, &q, "reading the policies in the core", on_join_policies);
+        admin_core(r, &q, "reading the HSM policies", on_join_policies);
         return;
     }
     admin_login(r, "so", ROLE_HSM_SO, join_logged_in);
@@ -335,7 +335,8 @@ void admin_join(struct admin_request *r)
         return;
     }
     if (text == NULL || envelope_token_decode(text, &j->token) != ERR_OK) {
-        admin_fail(r, ERR_TOKEN, "the token is not whole: copy all of it, it begins with rk1-");
+        admin_fail(r, ERR_TOKEN,
+                   "the invite token is incomplete: copy all of it, starting with rk1-");
         return;
     }
     j->non_voting = admin_argument(r, "reader") != NULL;
@@ -387,23 +388,24 @@ void admin_member_address(struct admin_request *r)
     }
     if (m.self) {
         admin_fail(r, ERR_USAGE,
-                   "this member's own addresses are those of its ringkeepd.conf: change them there "
-                   "and start it again, it tells the others");
+                   "a member's own addresses come from its ringkeepd.conf: change them there and "
+                   "restart it, and it informs the other members");
         return;
     }
     const enum err e = r->a->find_at == NULL || address == NULL
                            ? ERR_UNSUPPORTED
                            : r->a->find_at(r->a->cluster, m.raft_id, address);
     if (e != ERR_OK) {
-        admin_fail(
-            r, e,
-            e == ERR_CONFIG
-                ? "the address must be host:port, as [member] peer in that member's ringkeepd.conf"
-                : NULL);
+        admin_fail(r, e,
+                   e == ERR_CONFIG ? "the address must be host:port, as in [member] peer of that "
+                                     "member's ringkeepd.conf"
+                                   : NULL);
         return;
     }
     admin_text(r, "member", m.name);
     admin_text(r, "peer", address);
-    admin_text(r, "next", "it is looked for there; ringkeep member list shows when it answers");
+    admin_text(
+        r, "next",
+        "this member now connects to that address; ringkeep member list shows when it responds");
     admin_done(r);
 }

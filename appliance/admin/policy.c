@@ -44,7 +44,7 @@ static void list_policies(struct admin_request *r)
         }
         q.section[CORE_IN(POLICIES, record)] = wire_bytes(row->record);
     }
-    admin_core(r, &q, "reading the policies in the core", on_policies);
+    admin_core(r, &q, "reading the HSM policies", on_policies);
 }
 
 void admin_policy_list(struct admin_request *r)
@@ -93,7 +93,7 @@ static void ask_core(struct admin_request *r, unsigned flags, admin_core_cb cb)
     if (admin_argument(r, "word") != NULL) {
         q.section[CORE_IN(POLICY_CORE, confirmation)] = bytes_of_text(admin_argument(r, "word"));
     }
-    admin_core(r, &q, "setting policies of the core", cb);
+    admin_core(r, &q, "setting the HSM policies", cb);
 }
 
 static bool is_possible(const struct core_reply *core)
@@ -133,7 +133,7 @@ void admin_policy_set(struct admin_request *r)
         changes.size > LIMIT_POLICY_CHANGES ||
         (word != NULL && strlen(word) > POLICY_CONFIRM_CODE)) {
         admin_fail(r, ERR_USAGE,
-                   "say which policies: --policy 33=10, or --policy 33,37 --value 10,0");
+                   "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
         return;
     }
     admin_login(r, "so", ROLE_HSM_SO, set_logged_in);

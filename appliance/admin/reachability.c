@@ -93,7 +93,7 @@ static void put_next_name(struct admin_request *r)
                        "[member] name is %s, but the cluster knows this member as %s: %s", name,
                        known,
                        taken ? "another member has the new name; choose another and restart"
-                             : "it is renamed as soon as a majority answers");
+                             : "it will be renamed as soon as a quorum is available");
         admin_text(r, "next", text);
     }
 }

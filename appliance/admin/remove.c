@@ -48,34 +48,30 @@ static const char *done_text(const struct removal *m)
 static const char *next_text(const struct removal *m)
 {
     if (m->orderly) {
-        return "to use that machine again: stop the member there, delete its folders store and "
-               "raft, start it; then there: "
-               "ringkeep hsm zeroize zeroize; ringkeep init LABEL; ringkeep member join TOKEN, of "
-               "ringkeep member invite here";
+        return "to reuse that machine: stop its member, delete its store and raft directories, and "
+               "start it. Then run there: ringkeep hsm zeroize zeroize; ringkeep init LABEL; "
+               "ringkeep member join TOKEN, with a token from ringkeep member invite";
     }
     if (!m->for_cause) {
-        return "its core was not asked and keeps its copy of the SMK, which opens what was stored "
-               "until now; nothing takes that back. Where the machine may be in wrong hands: "
-               "change the "
-               "passwords of the PO, the CO and of the keyrings used there, ending their sessions, "
-               "and "
-               "make new keys for what must not be known";
+        return "its core was not contacted and keeps its copy of the SMK, which decrypts "
+               "everything stored so far; this cannot be undone. If the machine may be "
+               "compromised: change the passwords of the PO, the CO and the keyrings used there, "
+               "end their sessions, and replace the keys that must stay secret";
     }
     return m->renews
-               ? "it is refused at every door, and the cores draw new ticket and login keys "
-                 "within seconds: its copies of these open nothing new, every login of before "
-                 "ends. What it has it keeps: its copy of the SMK opens what was stored until "
-                 "now, keys of keyrings that were used there too. Stop the machine; change the "
-                 "passwords of the PO, the CO and of the keyrings used there; make new keys for "
-                 "what must not be known. A client that does not trust the new login key is "
-                 "registered again"
-               : "it is refused at every door and gets no SMK again. What it has it keeps: its "
-                 "copy of the SMK and tickets open what was stored until now, keys of keyrings "
-                 "that were used there too. Not every member has this release, so the ticket and "
-                 "login keys stay as it knows them. Stop the machine; change the passwords of the "
-                 "PO, the CO and of the keyrings used there, ending their sessions; make new keys "
-                 "for what must not be known. The cluster's SMK stays the same: whoever has that "
-                 "copy must get no later backup or disk of a member";
+               ? "every listener now rejects it, and the cores generate new ticket and login keys "
+                 "within seconds: its copies of those keys become useless, and all existing logins "
+                 "end. Its copy of the SMK still decrypts everything stored so far, including the "
+                 "keys of keyrings that were used there. Stop the machine, change the passwords of "
+                 "the PO, the CO and the keyrings used there, and replace the keys that must stay "
+                 "secret. Register a client again if it does not trust the new login key"
+               : "every listener now rejects it, and it cannot obtain the SMK again. Its copy of "
+                 "the SMK and its tickets still decrypt everything stored so far, including the "
+                 "keys of keyrings that were used there. Not every member runs this release, so "
+                 "the ticket and login keys that it knows stay in use. Stop the machine, change "
+                 "the passwords of the PO, the CO and the keyrings used there, end their sessions, "
+                 "and replace the keys that must stay secret. The cluster's SMK does not change: "
+                 "keep later backups and member disks away from whoever holds that copy";
 }
 
 static void say_removed(struct admin_request *r)
@@ -102,7 +98,8 @@ static void commit(struct admin_request *r)
     Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
     put.membership = wire_data(buf_bytes(&m->membership));
     put.version = m->version;
-    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "the new roster", on_committed);
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "saving the new membership list",
+                  on_committed);
 }
 
 static void on_retired(void *arg, enum err e, const char *text)
@@ -114,9 +111,9 @@ static void on_retired(void *arg, enum err e, const char *text)
         return;
     }
     (void)snprintf(say, sizeof say,
-                   "the member did not leave by itself (%s): try again, or stop it and run "
+                   "the member did not leave the cluster (%s): try again, or stop it and run "
                    "ringkeep member delete",
-                   text != NULL ? text : "no answer");
+                   text != NULL ? text : "no response");
     admin_fail(r, e, say);
 }
 
@@ -134,7 +131,7 @@ static void on_membership(struct admin_request *r, const struct core_reply *core
         commit(r);
     }
     if (e != ERR_OK) {
-        admin_fail(r, e, "the member does not answer: stop it and run ringkeep member delete");
+        admin_fail(r, e, "the member is not responding: stop it and run ringkeep member delete");
     }
 }
 
@@ -147,9 +144,9 @@ static void make_membership(struct admin_request *r)
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     m->renews = m->for_cause && cluster_version(r->a->cluster) >= RENEWS_FROM;
     if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
-        admin_fail(
-            r, ERR_IO,
-            "this member's store cannot be read: stop it and run ringkeep check on its folder");
+        admin_fail(r, ERR_IO,
+                   "cannot read this member's store: stop the member and run ringkeep check on its "
+                   "directory");
         return;
     }
     const struct core_request q = { .command = CORE_MEMBER_REMOVE,
@@ -157,7 +154,7 @@ static void make_membership(struct admin_request *r)
                                     .number = m->renews ? KEYMGR_RENEW : 0,
                                     .section = { bytes_of(m->member.member_id, ID_SIZE),
                                                  wire_bytes(row->membership) } };
-    admin_core(r, &q, "taking the member from the roster", on_membership);
+    admin_core(r, &q, "removing the member from the membership list", on_membership);
 }
 
 /* The cluster keeps the last head of the member's audit log, so it should cover all records. */
@@ -175,23 +172,25 @@ static const char *objection(const struct admin_request *r, const struct removal
 {
     *e = ERR_WRONG_STATE;
     if (m->member.self) {
-        return "a member is removed at another one: ringkeep status lists them";
+        return "a member cannot remove itself: run this command on another member (see ringkeep "
+               "status)";
     }
     if (m->orderly && !m->member.alive) {
-        return "it does not answer: start it, or where it is lost run ringkeep member delete";
+        return "the member is not responding: start it, or run ringkeep member delete if it is "
+               "lost";
     }
     if (!m->orderly && !m->for_cause && m->member.alive) {
-        return "it answers: run ringkeep member remove, or stop it first";
+        return "the member is still running: use ringkeep member remove, or stop it first";
     }
     if (admin_find_last_voter(r, &m->member)) {
         *e = ERR_LAST_VOTER;
-        return "all others are readers: promote one first";
+        return "all other members are non-voting: promote one first";
     }
     *e = ERR_BUSY;
     return cluster_members_settled(r->a->cluster)
                ? NULL
                : "another member is joining or leaving: try again when ringkeep member list shows "
-                 "no joining one";
+                 "none joining";
 }
 
 /* NULL: the request has ended. */

@@ -21,6 +21,7 @@
 #include "proto/audit/audit.h"
 #include "proto/envelope.h"
 #include "proto/delegation.h"
+#include "proto/policy.h"
 
 #include <admin.pb-c.h>
 #include <command.pb-c.h>
@@ -29,11 +30,23 @@
 
 /* -- end -------------------------------------------------------------------------- */
 
+/* Returns the message for an error that has no text of its own: the step that failed (`doing` may
+ * be NULL), the cause and the next step. */
+static const char *explain(const char *doing, enum err e, char out[LIMIT_ERROR_TEXT])
+{
+    const char *advice = appliance_advice(e);
+    (void)snprintf(out, LIMIT_ERROR_TEXT, "%s%s%s%s%s", doing != NULL ? doing : "",
+                   doing != NULL ? " failed: " : "", err_text(e), advice != NULL ? "; " : "",
+                   advice != NULL ? advice : "");
+    return out;
+}
+
 static void send_plain(struct server_conn *conn, uint64_t number, enum err e, const char *text)
 {
     Ringkeep__AdminReply reply = RINGKEEP__ADMIN_REPLY__INIT;
+    char sentence[LIMIT_ERROR_TEXT];
     reply.error = (uint32_t)e;
-    reply.text = wire_text(text != NULL ? text : appliance_advice(e));
+    reply.text = wire_text(text != NULL ? text : explain(NULL, e, sentence));
     if (server_send(conn, FRAME_ADMIN | FRAME_REPLY, number, &reply) != ERR_OK) {
         server_drop(conn);
     }
@@ -82,8 +95,7 @@ static void log_act(const struct admin_request *r, const char *class_name, enum 
                                            "account", "role",   "label",  "name" };
     char who[LIMIT_ACCOUNT + sizeof r->who->origin + 2], what[512];
     (void)snprintf(who, sizeof who, "%s %s", r->who->account, r->who->origin);
-    (void)snprintf(what, sizeof what, "%s",
-                   r->row == NULL ? "a request that cannot be read" : r->row->command);
+    (void)snprintf(what, sizeof what, "%s", r->row == NULL ? "malformed request" : r->row->command);
     if (r->dry_run) {
         (void)snprintf(what + strlen(what), sizeof what - strlen(what), " (dry run)");
     }
@@ -133,19 +145,13 @@ static void on_failure_recorded(void *arg, enum err recorded)
 
 void admin_fail(struct admin_request *r, enum err e, const char *text)
 {
-    char sentence[256];
+    char sentence[LIMIT_ERROR_TEXT];
     const char *cause = e == ERR_IO ? explain_io(&e) : NULL;
     text = cause != NULL && (text == NULL || e == ERR_FULL) ? cause : text;
     text = text != NULL ? text : admin_error_text(r->row->command, e);
-    const char *advice = text != NULL ? text : appliance_advice(e);
     assert(e != ERR_OK);
-    if (text == NULL && r->doing != NULL) {
-        (void)snprintf(sentence, sizeof sentence, "%s failed: %s%s%s", r->doing, err_text(e),
-                       advice != NULL ? "; " : "", advice != NULL ? advice : "");
-        advice = sentence;
-    }
     r->error = e;
-    r->advice = advice == NULL ? NULL : strdup(advice);
+    r->advice = strdup(text != NULL ? text : explain(r->doing, e, sentence));
     drop_state(r);
     command_record_finish(r, e, on_failure_recorded);
 }
@@ -164,8 +170,8 @@ static void on_success_recorded(void *arg, enum err recorded)
     const enum err e = server_send(r->conn, FRAME_ADMIN | FRAME_REPLY, r->number, reply);
     if (e != ERR_OK) {
         send_failure(r, e,
-                     "the answer is too large for one reply: ask with this release's ringkeep, "
-                     "which asks in parts");
+                     "the response is too large for one reply: use the ringkeep command of this "
+                     "release, which requests it in pages");
         return;
     }
     counts_admin(r->a, ERR_OK);
@@ -227,7 +233,9 @@ static enum err open_request(struct admin_request *r, const struct frame *frame)
 static void drop_refused(struct admin_request *r, enum err e)
 {
     log_act(r, "admin", e);
-    send_plain(r->conn, r->number, e, e == ERR_UNSUPPORTED ? "no such verb: ringkeep help" : NULL);
+    send_plain(r->conn, r->number, e,
+               e == ERR_UNSUPPORTED ? "this member does not know the command: see ringkeep help"
+                                    : NULL);
     end(r);
 }
 
@@ -251,7 +259,7 @@ static enum err check_arguments(const struct admin_request *r, char *text, size_
     }
     for (size_t i = 0; i < m->n_arguments; i++) {
         if (!answer_takes(&v, m->arguments[i]->name, &name)) {
-            (void)snprintf(text, text_size, "%s has no argument '%.64s' at this member", v.command,
+            (void)snprintf(text, text_size, "%s has no argument '%.64s' on this member", v.command,
                            m->arguments[i]->name);
             return ERR_USAGE;
         }
@@ -369,13 +377,14 @@ static const char *full_counter(unsigned role)
 {
     switch (role) {
         case ROLE_HSM_SO:
-            return "then this core is zeroized: every key and role in it is destroyed";
-        case ROLE_AUDITOR: return "then the role takes no try for ten minutes";
+            return "then this core is zeroized, which destroys all its keys and roles";
+        case ROLE_AUDITOR: return "then the role is blocked for ten minutes";
         case ROLE_PO:
-            return "then each further try waits, or with HSM policy 58 the cluster partition here "
-                   "is zeroized";
+            return "then further attempts are delayed, or with HSM policy 58 (luna_lockout) this "
+                   "core's cluster partition is zeroized";
         default:
-            return "then each further try waits, or with HSM policy 58 the role is locked here";
+            return "then further attempts are delayed, or with HSM policy 58 (luna_lockout) the "
+                   "role is locked on this core";
     }
 }
 
@@ -384,13 +393,13 @@ static void fail_password(struct admin_request *r, enum err e, uint64_t number)
     char text[256];
     const unsigned long long n = number;
     if (e == ERR_PIN_WAIT) {
-        (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
+        (void)snprintf(text, sizeof text, "%s (%llu seconds)", err_text(e), n);
     } else if (number == 0) {
-        (void)snprintf(text, sizeof text, "%s; it was the last try: ringkeep hsm roles",
+        (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles",
                        err_text(e));
     } else {
         (void)snprintf(text, sizeof text, "%s; %llu %s left, %s", err_text(e), n,
-                       n == 1 ? "try is" : "tries are", full_counter(r->role));
+                       n == 1 ? "attempt" : "attempts", full_counter(r->role));
     }
     admin_fail(r, e, text);
 }
@@ -400,6 +409,11 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
     struct admin_request *r = arg;
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && reply != NULL && r->role != 0) {
         fail_password(r, e, reply->number);
+        return;
+    }
+    char denial[LIMIT_ERROR_TEXT];
+    if (e == ERR_POLICY && reply != NULL && policy_denial_text(reply->number, denial)) {
+        admin_fail(r, e, denial);
         return;
     }
     if (e != ERR_OK || reply == NULL) {
@@ -428,7 +442,8 @@ static enum err end_hold(struct admin_request *r)
     }
     TRY(cluster_renewed(r->a->cluster));
     core_port_hold(r->a->port, false);
-    log_security("cluster", "local", "recovered: tickets of before have ended", err_name(ERR_OK));
+    log_security("cluster", "local", "cluster recovered: earlier tickets are revoked",
+                 err_name(ERR_OK));
     return ERR_OK;
 }
 
@@ -436,7 +451,7 @@ static void on_login(struct admin_request *r, const struct core_reply *core)
 {
     const enum err e = end_hold(r);
     if (e != ERR_OK) {
-        admin_fail(r, e, "the folder of the log cannot be written: authorize again then");
+        admin_fail(r, e, "cannot write to the Raft log directory: fix that, then authorize again");
         return;
     }
     r->handle = core->number;
@@ -514,15 +529,16 @@ static void login_by_delegation(struct admin_request *r, unsigned role, struct b
                               .number = role,
                               .section = { delegation, bytes_of(holder, sizeof holder) } };
     if (role < ROLE_PO) {
-        admin_fail(r, ERR_USAGE, "this role lends no power: give its password");
+        admin_fail(r, ERR_USAGE, "this role cannot use a delegation token: give its password");
     } else if (role == ROLE_CO && core_port_holds(r->a->port)) {
         admin_fail(r, ERR_TICKET_EXPIRED,
-                   "the cluster was recovered: a CO logs in with his password first");
+                   "delegation tokens are suspended after a cluster recovery: the CO must first "
+                   "log in with the password");
     } else if (access_holder(r->a->store, r->who, holder) != ERR_OK) {
         admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the request began */
     } else if (admin_cluster_record(r, &q, &row)) {
         q.section[CORE_IN(DELEGATION_LOGIN, purpose)] = purpose_of(r, what);
-        admin_core(r, &q, "the login by lent power", on_login);
+        admin_core(r, &q, "the login with a delegation token", on_login);
     }
 }
 
@@ -544,7 +560,7 @@ void admin_login(struct admin_request *r, const char *purpose, unsigned role, ad
     }
     if (admin_envelope(r, purpose, &q.section[CORE_IN(LOGIN_CORE, challenge)],
                        &q.section[CORE_IN(LOGIN_CORE, envelope)]) != ERR_OK) {
-        admin_fail(r, ERR_USAGE, "the password's envelope is missing or has the wrong size");
+        admin_fail(r, ERR_USAGE, "the password envelope is missing or has the wrong size");
         return;
     }
     if (role >= ROLE_PO && !admin_cluster_record(r, &q, &row)) {
@@ -564,9 +580,10 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
         r->record.flags |= AUDIT_COMMAND_COMMITTED;
     }
     if (outcome != NULL && e != outcome->error) {
-        text = "done, but a member that did not answer may use what it had for two seconds more";
+        text = "the change is committed, but a member that did not respond may use the old state "
+               "for two more seconds";
     } else if (e == ERR_UNKNOWN_OUTCOME) {
-        text = "the outcome is unknown: look at the list before you repeat this";
+        text = "the outcome is unknown: check whether the change took effect before you repeat it";
     }
     if (e != ERR_OK) {
         admin_fail(r, e, text);
@@ -609,7 +626,7 @@ void admin_visible(struct admin_request *r, uint64_t index, admin_cb next)
 void admin_quorum(struct admin_request *r, admin_cb next)
 {
     r->next = next;
-    r->doing = "asking a majority of the members";
+    r->doing = "contacting a quorum of members";
     task_see(&r->task, cluster_barrier, 0, UINT_MAX, on_visible);
 }
 
@@ -629,7 +646,7 @@ static void on_seen(void *arg, enum err e, uint64_t index)
     struct admin_request *r = arg;
     (void)index;
     if (e != ERR_OK) {
-        admin_text(r, "as_of", "what this member has: no majority of the voters answers");
+        admin_text(r, "as_of", "this member's local state, which may be stale: there is no quorum");
     }
     r->next(r);
 }

@@ -103,8 +103,9 @@ static void answer(struct admin_request *r, const struct cluster_member *members
     admin_number(r, "confirmed", confirmed);
     admin_number(r, "members", count);
     if (confirmed < count) {
-        admin_text(r, "next",
-                   "see why the others are cut off, or remove them: ringkeep member list");
+        admin_text(
+            r, "next",
+            "find out why the other members are cut off, or remove them: see ringkeep member list");
     }
     admin_done(r);
 }
@@ -157,7 +158,7 @@ static void propose(struct admin_request *r)
         return;
     }
     m.spki_hash = wire_array(v->spki_hash, X509_SPKI_HASH);
-    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_REVOKE, &m, "the revocation", on_revoked);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_REVOKE, &m, "saving the revocation", on_revoked);
 }
 
 void admin_client_revoke(struct admin_request *r)

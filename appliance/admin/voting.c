@@ -22,12 +22,13 @@ static void say(struct admin_request *r)
     const struct voting *v = r->state;
     char hex[2 * ID_SIZE + 1];
     log_security("member", hex_from(bytes_of(v->member.member_id, ID_SIZE), hex),
-                 v->non_voting ? "made a reader" : "made one that votes", "OK");
+                 v->non_voting ? "demoted to a non-voting member" : "promoted to a voting member",
+                 "OK");
     admin_text(r, "member", v->member.name);
     admin_text(r, "vote", v->non_voting ? "reader" : "voter or standby");
     admin_text(r, "next",
-               "ringkeep member list shows when the voters have followed: 1, 3, 5, 7 or 9 vote, "
-               "one more is a standby");
+               "ringkeep member list shows when the change takes effect: 1, 3, 5, 7 or 9 members "
+               "vote, and an extra one is a standby");
     admin_done(r);
 }
 
@@ -42,7 +43,7 @@ static void put(struct admin_request *r)
     Ringkeep__MemberNonVoting m = RINGKEEP__MEMBER_NON_VOTING__INIT;
     m.member_id = wire_array(v->member.member_id, ID_SIZE);
     m.non_voting = v->non_voting;
-    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBER_NON_VOTING, &m, "the member's row", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBER_NON_VOTING, &m, "saving the member", on_put);
 }
 
 static void begin(struct admin_request *r, bool non_voting)
@@ -54,7 +55,7 @@ static void begin(struct admin_request *r, bool non_voting)
     v->non_voting = non_voting;
     if (non_voting && admin_find_last_voter(r, &v->member)) {
         admin_fail(r, ERR_LAST_VOTER,
-                   "it is the only member that is no reader: promote another first");
+                   "this is the only member that can vote: promote another one first");
         return;
     }
     admin_act(r, "po", ROLE_PO, put);
@@ -79,9 +80,9 @@ static void say_pair(struct admin_request *r)
                  "OK");
     admin_text(r, "pair", *pair ? "on" : "off");
     admin_text(r, "next",
-               *pair ? "while there are two members writes stop when either is down: join a third"
-                     : "while there are two members what is acknowledged may lie on one disk "
-                       "alone: join a third");
+               *pair ? "with two members, writes stop when either one is down: add a third member"
+                     : "with two members, an acknowledged write may be stored on only one disk: "
+                       "add a third member");
     admin_done(r);
 }
 
@@ -94,7 +95,8 @@ static void put_pair(struct admin_request *r)
 {
     Ringkeep__ClusterPair m = RINGKEEP__CLUSTER_PAIR__INIT;
     m.pair = *(const bool *)r->state;
-    admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_PAIR, &m, "the cluster's row", on_pair_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_PAIR, &m, "saving the cluster setting",
+                  on_pair_put);
 }
 
 void admin_cluster_pair(struct admin_request *r)

@@ -85,7 +85,7 @@ static void on_key(struct admin_request *r, const struct core_reply *core)
     put.version = core->number;
     put.has_recovery = 1;
     put.recovery = wire_data(core->section[CORE_OUT(RECOVERY_KEY, share_manifest)]);
-    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "writing the recovery key",
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "saving the recovery key",
                   on_committed);
 }
 
@@ -104,7 +104,7 @@ static void make_key(struct admin_request *r)
                                            bytes_of(k->holders, k->count * LIMIT_LABEL) } };
     random_fill(r->a->random, k->request_id, ID_SIZE);
     memcpy(q.request_id, k->request_id, ID_SIZE);
-    admin_core(r, &q, "making the recovery key", on_key);
+    admin_core(r, &q, "generating the recovery key", on_key);
 }
 
 /* "alice,bob,carol" */
@@ -138,9 +138,10 @@ void admin_backup_key(struct admin_request *r)
     }
     k->needed = number_of(r, "needed");
     if (read_holders(k, admin_argument(r, "holders")) != ERR_OK) {
-        admin_fail(r, ERR_USAGE,
-                   "say how many shares open a backup, 1 to 7, and name who holds one, at most 16 "
-                   "different names of 1 to 32 bytes: ringkeep backup key 2 alice,bob,carol");
+        admin_fail(
+            r, ERR_USAGE,
+            "give the number of shares required to open a backup (1 to 7) and their holders (at "
+            "most 16 distinct names of 1 to 32 bytes): ringkeep backup key 2 alice,bob,carol");
         return;
     }
     admin_act(r, "po", ROLE_PO, make_key);
@@ -170,7 +171,8 @@ void admin_backup_create(struct admin_request *r)
     const enum err e = backup_make(b, on_begun, r);
     if (e != ERR_OK) {
         admin_fail(r, e,
-                   busy ? "another backup or restore is under way: ringkeep backup list" : b->text);
+                   busy ? "another backup or restore is in progress: see ringkeep backup list"
+                        : b->text);
         return;
     }
     admin_text(r, "job_id", b->job_id);
@@ -304,7 +306,7 @@ static struct job *begin_at_file(struct admin_request *r)
 {
     const char *name = admin_argument(r, "backup");
     if (name == NULL || (!backup_is_name(name) && !backup_is_migration(name))) {
-        admin_fail(r, ERR_NOTFOUND, "no such backup: ringkeep backup list");
+        admin_fail(r, ERR_NOTFOUND, "no such backup: see ringkeep backup list");
         return NULL;
     }
     struct job *x = begin_job(r);
@@ -333,7 +335,7 @@ static void on_read(void *arg)
 {
     const struct job *x = arg;
     if (x->error != ERR_OK) {
-        admin_fail(x->r, x->error, "no such backup: ringkeep backup list");
+        admin_fail(x->r, x->error, "no such backup: see ringkeep backup list");
         return;
     }
     admin_data(x->r, "data", bytes_of(x->chunk, x->count));
@@ -344,9 +346,9 @@ void admin_backup_read(struct admin_request *r)
 {
     const char *name = admin_argument(r, "backup");
     if (name != NULL && !backup_is_migration(name) && !access_reads_backups(r->a->store, r->who)) {
-        admin_fail(
-            r, ERR_ROLE,
-            "your role reads exported keyrings alone: backups take one that may 'backup create'");
+        admin_fail(r, ERR_ROLE,
+                   "your role may read only exported keyrings: reading a backup requires a role "
+                   "that may run 'backup create'");
         return;
     }
     struct job *x = begin_at_file(r);
@@ -391,7 +393,7 @@ static void run_delete(void *arg)
 static void on_deleted(void *arg)
 {
     struct job *x = arg;
-    end_change(x, x->error == ERR_NOTFOUND ? "no such backup: ringkeep backup list" : x->text);
+    end_change(x, x->error == ERR_NOTFOUND ? "no such backup: see ringkeep backup list" : x->text);
 }
 
 void admin_backup_delete(struct admin_request *r)
@@ -416,7 +418,7 @@ static void on_previewed(void *arg)
         admin_preview(x->r, "delete the backup %s", x->path);
     } else {
         admin_fail(x->r, x->error,
-                   x->error == ERR_REFUSED ? FOREIGN : "no such backup: ringkeep backup list");
+                   x->error == ERR_REFUSED ? FOREIGN : "no such backup: see ringkeep backup list");
     }
 }
 
@@ -482,7 +484,8 @@ void admin_backup_put(struct admin_request *r)
         return;
     }
     if (backup_job_waits(r->a->backups) || !admin_argument_data(r, "data", &x->data)) {
-        admin_fail(r, ERR_BUSY, "another backup or restore is under way: ringkeep backup list");
+        admin_fail(r, ERR_BUSY,
+                   "another backup or restore is in progress: see ringkeep backup list");
         return;
     }
     x->offset = number_of(r, "offset");
@@ -499,7 +502,7 @@ static void run_drilled(void *arg)
 
 static void on_drilled(void *arg)
 {
-    end_change(arg, "the folder of the backups cannot be written to");
+    end_change(arg, "cannot write to the backup directory");
 }
 
 /* A drill runs outside this member, which cannot check the report. So it believes only root on its
@@ -514,7 +517,7 @@ static const char *drill_refusal(const struct admin_request *r)
     }
     if (admin_argument_data(r, "cluster_id", &id) && owner.known &&
         !bytes_equal(id, bytes_of(owner.cluster_id, ID_SIZE))) {
-        return "the drill was of another cluster's backup";
+        return "the drill used a backup of another cluster";
     }
     return NULL;
 }

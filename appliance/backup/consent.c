@@ -28,7 +28,9 @@ static void fail(struct restore *x, enum err e)
 {
     char text[200];
     if (e == ERR_POLICY && x->kind == RESTORE_COPY) {
-        restore_fail(x, e, "cannot make the copy: HSM policy 33 allows no further keyring");
+        restore_fail(
+            x, e,
+            "cannot create the copy: the keyring limit of HSM policy 33 (keyrings) is reached");
         return;
     }
     (void)snprintf(text, sizeof text,

@@ -187,15 +187,15 @@ enum err backup_free_space(
 {
     struct statvfs disk;
     if (statvfs(path, &disk) != 0) {
-        (void)snprintf(text, text_size, "%s: there is no such folder, or the daemon may not use it",
-                       path);
+        (void)snprintf(text, text_size,
+                       "%s: the directory does not exist, or the daemon cannot access it", path);
         return ERR_REFUSED;
     }
     const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
     if (free_bytes < floor + size) {
         (void)snprintf(text, text_size,
-                       "the disk of %s has %llu MiB free, and %llu are needed: make room there",
-                       path, (unsigned long long)(free_bytes >> 20),
+                       "the disk of %s has %llu MiB free, and %llu are needed: free up space", path,
+                       (unsigned long long)(free_bytes >> 20),
                        (unsigned long long)((floor + size) >> 20) + 1);
         return ERR_FULL;
     }

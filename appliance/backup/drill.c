@@ -65,7 +65,7 @@ static void finish_all(struct trial *t)
     char text[256];
     if (t->closed > 0) {
         (void)snprintf(text, sizeof text, "%s%s", t->first,
-                       t->closed > 1 ? ", and others do not either" : "");
+                       t->closed > 1 ? ", and neither can others" : "");
         finish(t, ERR_BAD_CONTENT, text);
         return;
     }
@@ -93,9 +93,9 @@ static void note_closed(struct trial *t, const char *label, int size)
 {
     char hex[2 * ID_SIZE + 1];
     if (t->closed++ == 0) {
-        (void)snprintf(t->first, sizeof t->first, "keyring %s: the object %.*s%s%s does not open",
-                       t->label, size, label, size > 0 ? ", " : "",
-                       hex_from(bytes_of(t->object_id, ID_SIZE), hex));
+        (void)snprintf(t->first, sizeof t->first,
+                       "keyring %s: the object %.*s%s%s cannot be decrypted", t->label, size, label,
+                       size > 0 ? ", " : "", hex_from(bytes_of(t->object_id, ID_SIZE), hex));
     }
 }
 
@@ -190,7 +190,7 @@ static void on_record(void *arg, enum err e, const struct core_reply *reply)
     struct trial *t = arg;
     char text[128];
     if (e != ERR_OK || reply == NULL) {
-        (void)snprintf(text, sizeof text, "the record of keyring %s does not open", t->label);
+        (void)snprintf(text, sizeof text, "the record of keyring %s cannot be decrypted", t->label);
         finish(t, e, text);
         return;
     }
@@ -268,7 +268,7 @@ static void on_certificate(void *arg, enum err e)
         return;
     }
     if (e != ERR_OK) {
-        finish(t, e, "the key of the cluster's CA does not open");
+        finish(t, e, "the key of the cluster's CA cannot be decrypted");
         return;
     }
     next_keyring(t);
@@ -357,7 +357,7 @@ static void log_in(struct admin_request *r)
     }
     if (admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
                        &q.section[CORE_IN(LOGIN, envelope)]) != ERR_OK) {
-        admin_fail(r, ERR_USAGE, "a password's envelope is missing");
+        admin_fail(r, ERR_USAGE, "a password envelope is missing");
         return;
     }
     put_u64(now, clock_boot_ms(r->a->clock));
@@ -376,8 +376,9 @@ void admin_backup_try(struct admin_request *r)
         return;
     }
     if (r->a->backups == NULL || !r->a->backups->drill) {
-        admin_fail(r, ERR_REFUSED,
-                   "only a member that was made for it does this: ringkeep backup drill");
+        admin_fail(
+            r, ERR_REFUSED,
+            "this command runs only on the temporary member that ringkeep backup drill starts");
         return;
     }
     *t = calloc(1, sizeof **t);

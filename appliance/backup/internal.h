@@ -18,8 +18,7 @@ struct backup_rows;
 #define BACKUP_UPLOAD "upload.part"
 #define BACKUP_PART "create.part"
 #define BACKUP_SCHEDULED "-scheduled-" /* in a name, before 8 digits of the incarnation */
-#define BACKUP_SILENT                                                                              \
-    "the folder of the backups does not answer: look at its disk, or at what is mounted there"
+#define BACKUP_SILENT "the backup directory is not responding: check its disk or mount"
 
 /* -- the job: backup.c ------------------------------------------------------------------- */
 

@@ -116,8 +116,8 @@ static void undeleted(struct admin_request *r)
 {
     struct restore *x = restore_of(r);
     (void)snprintf(x->text, sizeof x->text,
-                   "keyring %s is back from its grace period as it was when deleted, with its "
-                   "clients; for the state of the backup, destroy it and restore again",
+                   "keyring %s was recovered from its grace period as it was when deleted, with "
+                   "its clients; to get the state of the backup, destroy it and restore again",
                    label_of(x));
     restore_let_go(x);
     restore_end(x, ERR_OK, NULL);
@@ -167,29 +167,30 @@ static enum err check_live(struct restore *x, const Ringkeep__KeyringRow *live)
     const bool copy = admin_argument(r, "label") != NULL;
     if (!copy && admin_argument(r, "keys") == NULL && admin_argument(r, "with_destroyed") == NULL) {
         return refuse(x, ERR_EXISTS,
-                      "the keyring is there: add destroyed keys to it with --key or "
+                      "the keyring already exists: restore its destroyed keys with --key or "
                       "--with-destroyed, or restore a copy with --label");
     }
     if (!is_named_live(x, live)) {
         (void)snprintf(x->text, sizeof x->text,
-                       "this keyring of the backup is now labelled %s: name it by --keyring %s",
+                       "this keyring of the backup is now labeled %s: select it with --keyring %s",
                        live->label, hex_from(wire_bytes(live->keyring_id), hex));
         return ERR_EXISTS;
     }
     if (has_other_key(x->keyring, live)) {
-        return refuse(x, ERR_REFUSED,
-                      "the keyring was reinitialized, or its password changed while it was empty, "
-                      "so it cannot open the backup's keys: destroy it, then restore it whole");
+        return refuse(
+            x, ERR_REFUSED,
+            "the keyring was reinitialized, or its password changed while it was empty, so it "
+            "cannot open the backup's keys: destroy it, then restore the entire keyring");
     }
     if (!copy && cluster_version(r->a->cluster) < COMMAND_WITH_KEY_RESTORE) {
         return refuse(x, ERR_RELEASE,
-                      "adding keys to a live keyring needs cluster version 5: update every "
+                      "adding keys to a live keyring requires cluster version 5: upgrade every "
                       "member, or restore a copy with --label");
     }
     if (admin_envelope(r, "password", &challenge, &envelope) != ERR_OK) {
         return refuse(x, ERR_EXISTS,
-                      "the keyring is there, so its KRCO must consent: give that password with "
-                      "--pin-file");
+                      "the keyring already exists, so its KRCO must consent: give the KRCO "
+                      "password with --pin-file");
     }
     x->kind = copy ? RESTORE_COPY : RESTORE_KEYS;
     return ERR_OK;
@@ -218,7 +219,8 @@ static enum err check_label(struct restore *x, const struct store_view *view)
     }
     const enum err e = rows_exist(view, STORE_LABELS, bytes_of_text(label));
     if (e == ERR_OK) {
-        return refuse(x, ERR_EXISTS, "another keyring has this label: give a free one by --label");
+        return refuse(x, ERR_EXISTS,
+                      "another keyring has this label: choose an unused one with --label");
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -240,8 +242,8 @@ static enum err decide(struct restore *x, void (**next)(struct restore *x))
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     if (names != NULL) {
         return refuse(x, ERR_NOTFOUND,
-                      "--key adds keys to a live keyring, and this one of the backup was deleted: "
-                      "restore it without --key first");
+                      "--key adds keys to a live keyring, but this keyring was deleted: restore it "
+                      "without --key first");
     }
     e = rows_exist(view, STORE_SOFT_DELETED, wire_bytes(x->keyring->keyring_id));
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
@@ -265,7 +267,7 @@ void restore_keyring_begin(struct restore *x)
 {
     struct admin_request *r = x->request;
     if (x->keyring == NULL) {
-        admin_fail(r, ERR_NOTFOUND, "the backup has no keyring of this label or id");
+        admin_fail(r, ERR_NOTFOUND, "the backup has no keyring with this label or id");
         return;
     }
     if (x->rivals > 0) {

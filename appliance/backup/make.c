@@ -84,6 +84,13 @@ static void finish(struct make *m, enum err e, const char *text)
     }
 }
 
+static void fail_step(struct make *m, enum err e, const char *step)
+{
+    char text[sizeof m->text];
+    (void)snprintf(text, sizeof text, "the core did not %s the backup: %s", step, err_text(e));
+    finish(m, e, text);
+}
+
 /* -- the thread: rows into pieces ------------------------------------------------------------ */
 
 static enum err say(struct make *m, enum err e, const char *text)
@@ -94,9 +101,8 @@ static enum err say(struct make *m, enum err e, const char *text)
 
 static enum err fail_writing(struct make *m)
 {
-    return syserr_is_full(errno)
-               ? say(m, ERR_FULL, "the disk of the backups is full: make room there")
-               : say(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
+    return syserr_is_full(errno) ? say(m, ERR_FULL, "the backup disk is full: free up space")
+                                 : say(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
 }
 
 static enum err put(struct make *m, struct bytes data)
@@ -251,7 +257,7 @@ static void on_signed(void *arg, enum err e, const struct core_reply *reply)
         e = backup_job_post(m->b, run_complete, on_complete, m);
     }
     if (e != ERR_OK) {
-        finish(m, e, "the core did not sign it");
+        fail_step(m, e, "sign");
     }
 }
 
@@ -281,10 +287,11 @@ static void on_front(void *arg, enum err e, const struct core_reply *reply)
 {
     struct make *m = arg;
     e = e == ERR_OK ? begin_writing(m, reply->section[CORE_OUT(BACKUP_BEGIN, front)]) : e;
-    if (e != ERR_OK) {
+    if (e == ERR_POLICY) {
         finish(m, e,
-               e == ERR_POLICY ? "HSM policies 7 and 16 keep the SMK in this core"
-                               : "the core did not begin it");
+               "exporting the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)");
+    } else if (e != ERR_OK) {
+        fail_step(m, e, "start");
     }
 }
 
@@ -296,8 +303,8 @@ static enum err ask_core(struct make *m)
     TRY(query_cluster(m->view, &row));
     if (!row->has_recovery) {
         return say(m, ERR_NOTFOUND,
-                   "there is no recovery key, so nobody could open a backup: make one first: "
-                   "ringkeep backup key");
+                   "there is no recovery key, so a backup could not be opened: create one first "
+                   "with ringkeep backup key");
     }
     const struct core_request q = {
         .command = CORE_BACKUP_BEGIN,

@@ -36,7 +36,7 @@ void admin_keyring_request(struct admin_request *r)
     }
     const struct core_request q = { .command = CORE_MIGRATION_REQUEST,
                                     .section = { bytes_of_text(row->label) } };
-    admin_core(r, &q, "making the request", on_request);
+    admin_core(r, &q, "creating the request", on_request);
 }
 
 /* -- here: keyring export
@@ -67,7 +67,8 @@ static void on_sealed(struct admin_request *r, const struct core_reply *core)
                                                    core->section[CORE_OUT(MIGRATION_SEAL, front)]);
     if (e != ERR_OK) {
         admin_fail(r, e,
-                   e == ERR_BUSY ? "a backup or restore is under way: ringkeep backup list" : NULL);
+                   e == ERR_BUSY ? "a backup or restore is in progress: see ringkeep backup list"
+                                 : NULL);
         return;
     }
     admin_text(r, "job_id", b->job_id);
@@ -100,8 +101,8 @@ static void seal_keyring(struct admin_request *r)
     if (!admin_argument_data(r, "to", &q.section[CORE_IN(MIGRATION_SEAL, request)]) ||
         !admin_argument_data(r, "proof", &q.section[CORE_IN(MIGRATION_SEAL, proof)])) {
         admin_fail(r, ERR_USAGE,
-                   "give the request of the other cluster: --to FILE, which 'ringkeep keyring "
-                   "request' makes there");
+                   "give the destination cluster's request with --to FILE; 'ringkeep keyring "
+                   "request' creates it there");
         return;
     }
     q.number = store_view_index(h->view);
@@ -172,18 +173,20 @@ static const char *open_text(enum err e)
         enum err error;
         const char *text;
     } rows[] = {
-        { ERR_WRONG_KEY, "the keyring is sealed to the core of another member: import it at the "
-                         "one whose request it was made for" },
-        { ERR_EXISTS, "this keyring was taken once already, and a file is good once: make a new "
-                      "request for another export" },
+        { ERR_WRONG_KEY, "the keyring is sealed to the core of another member: import it on the "
+                         "member that created the request" },
+        { ERR_EXISTS, "this file was already imported, and can be used only once: create a new "
+                      "request and export again" },
         { ERR_TICKET_EXPIRED,
-          "the time of the request is over: make a new one, and export the keyring again" },
-        { ERR_BAD_TAG, "the file was changed since it was made" },
-        { ERR_MALFORMED, "the file was changed since it was made" },
-        { ERR_FULL, "the keyring has objects of four other clusters already" },
-        { ERR_POLICY, "HSM policies 7 and 16 let no keyring into this core" },
-        { ERR_REFUSED, "this is not the file that the CO has confirmed: try again, and look at "
-                       "this member if it stays so" },
+          "the migration request has expired: create a new one, and export the keyring again" },
+        { ERR_BAD_TAG, "the file was modified after it was created" },
+        { ERR_MALFORMED, "the file was modified after it was created" },
+        { ERR_FULL,
+          "the keyring already has objects from four other clusters, which is the limit" },
+        { ERR_POLICY,
+          "importing a keyring is denied by HSM policy 7 (cloning) or 16 (network_replication)" },
+        { ERR_REFUSED, "the core received a different file from the one that the CO confirmed: try "
+                       "again, and investigate this member if the error persists" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].error == e) {
@@ -230,7 +233,7 @@ static void on_ends(struct restore *x)
 {
     const struct settings *s = x->b->a->settings;
     if (x->error != ERR_OK || !x->head.migration) {
-        restore_fail(x, ERR_USAGE, "no keyring was sent");
+        restore_fail(x, ERR_USAGE, "no keyring was uploaded");
         return;
     }
     const enum err e = backup_free_space(s->store, RESTORE_TIMES * x->size, s->disk_floor, x->text,
@@ -263,13 +266,14 @@ static enum err check_free(struct restore *x, const char *label)
     if (e == ERR_OK) {
         (void)snprintf(
             x->text, sizeof x->text,
-            "this cluster has the keyring already; one that was deleted lately comes back by "
-            "ringkeep keyring undelete, or goes for good by ringkeep keyring delete %s destroy",
+            "this cluster already has the keyring; if it is soft-deleted, recover it with ringkeep "
+            "keyring undelete, or destroy it with ringkeep keyring delete %s destroy",
             x->keyring->label);
         return ERR_EXISTS;
     }
     if (e == ERR_NOTFOUND && admin_find_is_keyring(view, label, id)) {
-        (void)snprintf(x->text, sizeof x->text, "another keyring has this label: give --label");
+        (void)snprintf(x->text, sizeof x->text,
+                       "another keyring has this label: choose an unused one with --label");
         return ERR_EXISTS;
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -291,7 +295,7 @@ static void on_taken(void *arg, enum err e, const struct core_reply *reply)
     struct restore *x = arg;
     e = e == ERR_OK ? restore_take_record(x, reply->section[CORE_OUT(MIGRATION_TAKE, record)]) : e;
     if (e != ERR_OK) {
-        restore_end(x, e, "the core did not take the keyring: see its log, and make a new request");
+        restore_end(x, e, "the core rejected the keyring: see its log, and create a new request");
         return;
     }
     restore_put_keyring(x);

@@ -126,16 +126,14 @@ void partial_restore_end(struct backups *b)
     if (drop(b->a->settings, HALF_WHOLE) == ERR_OK) {
         b->a->restoring = false;
     } else {
-        leave(b,
-              "the store's folder cannot be written to"); /* partial_restore_check goes on there */
+        leave(b, "cannot write to the store directory"); /* partial_restore_check goes on there */
     }
 }
 
 void partial_restore_leave(struct backups *b)
 {
     const size_t used = strlen(b->text);
-    (void)snprintf(b->text + used, sizeof b->text - used,
-                   "; this member starts again, as empty as before");
+    (void)snprintf(b->text + used, sizeof b->text - used, "; this member restarts with no data");
     b->leaves = true;
     uv_timer_set_repeat(&b->timer, LEAVE_MS);
     (void)uv_timer_again(&b->timer); /* fails for one that never began */
@@ -152,16 +150,16 @@ static void evaluate(struct backups *b)
     cluster_id(b->a->cluster, id);
     if (core->state >= CORE_MEMBER && memcmp(core->cluster_id, id, ID_SIZE) == 0) {
         partial_restore_end(b);
-        log_info("backup: the restore that was under way is complete");
+        log_info("backup: the interrupted restore is complete");
     } else if (move(b->a->settings, HALF_WHOLE, HALF_ROWS) == ERR_OK) {
-        leave(b, "a restore was cut off before the core had the keys");
+        leave(b, "a restore was interrupted before the core received the keys");
     }
 }
 
 void partial_restore_check(struct backups *b)
 {
     if (b->leaves) {
-        leave(b, "a restore failed: what there is of it is removed");
+        leave(b, "a restore failed: its partial data is removed");
     } else if (b->a->restoring && !b->busy && core_port_answering(b->a->port) &&
                cluster_is_member(b->a->cluster)) {
         evaluate(b);
@@ -248,7 +246,6 @@ enum err backups_clear_partial_restore(const struct settings *s)
     }
     TRY(empty_log(s));
     TRY(store_directory_clear(s->store));
-    log_warn("backup: a restore did not get to its end: what there was of it is removed, and it "
-             "can begin again");
+    log_warn("backup: removed the partial data of an interrupted restore; run the restore again");
     return drop(s, HALF_GOING);
 }

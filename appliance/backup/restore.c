@@ -139,9 +139,9 @@ static enum err scan(struct restore *x)
         (x->kind == RESTORE_MIGRATION ? x->keyring != NULL : x->cluster != NULL)) {
         return ERR_OK;
     }
-    (void)snprintf(x->text, sizeof x->text, "the %s is not used: %s",
+    (void)snprintf(x->text, sizeof x->text, "the %s was rejected: %s",
                    x->kind == RESTORE_MIGRATION ? "keyring" : "backup",
-                   why != NULL ? why : "it was changed");
+                   why != NULL ? why : "it was modified");
     return e == ERR_NOTFOUND || e == ERR_OK ? ERR_DATA_INVALID : e;
 }
 
@@ -163,7 +163,7 @@ static void on_scanned(void *arg)
     admin_number(r, "keyrings", x->keyrings);
     if (x->kind == RESTORE_INSPECT) {
         restore_let_go(x);
-        restore_end(x, ERR_OK, "the backup opens, and all of it is right");
+        restore_end(x, ERR_OK, "the backup was decrypted and verified");
     } else if (x->kind == RESTORE_KEYRING) {
         restore_keyring_begin(x);
     } else if (x->kind == RESTORE_MIGRATION) {
@@ -187,8 +187,8 @@ static void name_holder(struct restore *x, uint64_t number)
 {
     const unsigned i = (unsigned)number - 1;
     (void)snprintf(x->text, sizeof x->text,
-                   "the share of %s is not of this backup's recovery key, or its PIN is wrong; "
-                   "nothing was changed",
+                   "the share of %s does not belong to this backup's recovery key, or its PIN is "
+                   "wrong; nothing was changed",
                    i < x->share_manifest.count ? x->share_manifest.row[i].holder : "nobody");
 }
 
@@ -198,14 +198,16 @@ static const char *open_text(enum err e)
         enum err error;
         const char *text;
     } rows[] = {
-        { ERR_DATA_LENGTH, "as many shares are needed as the backup says: ringkeep backup verify" },
+        { ERR_DATA_LENGTH,
+          "wrong number of shares: ringkeep backup verify shows how many this backup requires" },
         { ERR_WRONG_KEY,
-          "the shares do not open it: it was made for another cluster, or changed since" },
+          "the shares do not open the backup: it belongs to another cluster, or was modified" },
         { ERR_BAD_TAG,
-          "the shares do not open it: it was made for another cluster, or changed since" },
-        { ERR_EXISTS, "this core was a member of that cluster: give it a new identity first: "
+          "the shares do not open the backup: it belongs to another cluster, or was modified" },
+        { ERR_EXISTS, "this core was a member of that cluster and needs a new identity: run "
                       "ringkeep hsm zeroize zeroize, then ringkeep init" },
-        { ERR_POLICY, "HSM policies 7 and 16 let no SMK into this core" },
+        { ERR_POLICY,
+          "importing the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].error == e) {
@@ -344,14 +346,14 @@ static enum err check_cluster(struct restore *x)
     const struct appliance *a = x->b->a;
     if (cluster_is_member(a->cluster) || appliance_state(a) >= CORE_MEMBER) {
         (void)snprintf(x->text, sizeof x->text,
-                       "this member belongs to a cluster: a whole backup is restored into an empty "
-                       "one, a keyring by --keyring");
+                       "this member belongs to a cluster: a full restore requires an empty member; "
+                       "to restore one keyring, use --keyring");
         return ERR_WRONG_STATE;
     }
     if (x->newer[0] != '\0') {
         (void)snprintf(x->text, sizeof x->text,
                        "this member has a newer backup of the cluster, %s: restore that one, or "
-                       "delete it first: ringkeep backup delete",
+                       "delete it first with ringkeep backup delete",
                        x->newer);
         return ERR_REFUSED;
     }
@@ -363,9 +365,10 @@ static enum err check_keyring(struct restore *x)
     uint8_t id[ID_SIZE];
     cluster_id(x->b->a->cluster, id);
     if (memcmp(id, x->head.cluster_id, ID_SIZE) != 0) {
-        (void)snprintf(x->text, sizeof x->text,
-                       "the backup is of another cluster, %s: its keyrings open there alone",
-                       x->head.label);
+        (void)snprintf(
+            x->text, sizeof x->text,
+            "the backup belongs to another cluster, %s: its keyrings can be restored only there",
+            x->head.label);
         return ERR_REFUSED;
     }
     return restore_keyring_find_live(x);
@@ -378,7 +381,7 @@ static enum err prepare(struct restore *x)
     };
     const struct appliance *a = x->b->a;
     if (x->error != ERR_OK || x->head.migration) {
-        (void)snprintf(x->text, sizeof x->text, "no backup was sent");
+        (void)snprintf(x->text, sizeof x->text, "no backup was uploaded");
         return ERR_USAGE;
     }
     struct bytes id;
@@ -428,8 +431,9 @@ struct restore *restore_begin(struct admin_request *r, const char *what)
     const enum err e = b == NULL ? ERR_UNSUPPORTED : backup_job_begin(b, what);
     if (e != ERR_OK) {
         admin_fail(r, e,
-                   e == ERR_BUSY ? "another backup or restore is under way: ringkeep backup list"
-                                 : NULL);
+                   e == ERR_BUSY
+                       ? "another backup or restore is in progress: see ringkeep backup list"
+                       : NULL);
         return NULL;
     }
     struct restore *x = calloc(1, sizeof *x);

@@ -126,12 +126,12 @@ static const char *write_text(const struct restore *x, enum err e)
 {
     if (x->kind == RESTORE_CLUSTER) {
         return e == ERR_FULL
-                   ? "the disk is full, and nothing was brought back: make room, and restore again"
-                   : "the rows could not be written, and nothing was brought back: restore again";
+                   ? "the disk is full, and nothing was restored: free up space, and restore again"
+                   : "cannot write the data, and nothing was restored: restore again";
     }
-    return e == ERR_FULL ? "a member's disk is full, and nothing was brought back: ringkeep status "
-                           "says which; make room, and try again"
-           : e == ERR_EXISTS ? "the keyring is there; one that was deleted lately comes back by "
+    return e == ERR_FULL     ? "a member's disk is full, and nothing was restored: find it with "
+                               "ringkeep status, free up space, and try again"
+           : e == ERR_EXISTS ? "the keyring already exists; if it is soft-deleted, recover it with "
                                "ringkeep keyring undelete"
                              : NULL;
 }
@@ -236,8 +236,8 @@ static void on_certificate(void *arg, enum err e)
 {
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
-                "restored: this member is the cluster's first; let the others join: ringkeep "
-                "member invite");
+                "restored: this member is now the cluster's only member; add the others with "
+                "ringkeep member invite");
 }
 
 static void on_known(void *arg)
@@ -255,8 +255,7 @@ static void on_member(void *arg, enum err e, const struct core_reply *reply)
     struct restore *x = arg;
     (void)reply;
     if (e != ERR_OK) {
-        restore_end(x, e,
-                    "the core did not take the cluster's keys: see its log, and restore again");
+        restore_end(x, e, "the core rejected the cluster's keys: see its log, and restore again");
         return;
     }
     x->b->drill = x->drill;
@@ -316,7 +315,8 @@ static void on_compared(void *arg)
     e = e == ERR_OK ? task_ask(&x->b->task, &q, on_member, x) : e;
     if (e != ERR_OK) {
         restore_end(
-            x, e, "the store is not what the backup says: look at this machine's disk and memory");
+            x, e,
+            "the restored store does not match the backup: check this machine's disk and memory");
     }
 }
 
@@ -371,11 +371,12 @@ void restore_cluster_begin(struct restore *x)
     enum err e = partial_restore_begin(x->b, x->recovery_epoch);
     e = e == ERR_OK ? cluster_create(a->cluster, x->member_id, &m, on_created, x) : e;
     if (e != ERR_OK) {
-        on_created(x, e,
-                   e == ERR_FULL
-                       ? "the disk is full, and nothing was changed: make room, and restore again"
-                       : "this member's folders store and raft are not empty: stop it, delete "
-                         "them, and start it");
+        on_created(
+            x, e,
+            e == ERR_FULL
+                ? "the disk is full, and nothing was changed: free up space, and restore again"
+                : "this member's store and raft directories are not empty: stop it, delete them, "
+                  "and start it again");
     }
 }
 
@@ -384,28 +385,27 @@ void restore_cluster_begin(struct restore *x)
 
 static void say_restored(struct restore *x, enum err e)
 {
-    char text[256], clients[80] = "give it to its clients: ringkeep keyring assign";
+    char text[256], clients[80] = "assign it to its clients: ringkeep keyring assign";
     if (x->reassigned > 0) {
-        (void)snprintf(clients, sizeof clients,
-                       "clients that have it again, in the same slots: %llu",
+        (void)snprintf(clients, sizeof clients, "clients reassigned to the same slots: %llu",
                        (unsigned long long)x->reassigned);
     }
-    (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s; %s", x->label,
-                   x->kind == RESTORE_MIGRATION ? "here"
-                   : x->kind == RESTORE_COPY    ? "a new copy"
-                                                : "back",
-                   (unsigned long long)x->staged,
-                   x->left_out == 0 ? ""
-                   : x->kind == RESTORE_MIGRATION
-                       ? "; what was destroyed in this cluster stays so"
-                       : "; what was destroyed since stays so (--with-destroyed)",
-                   clients);
-    restore_end(
-        x, e,
-        e == ERR_OK ? text
-        : e == ERR_EXISTS
-            ? "another keyring has this label: give --label, or the keyring is there already"
-            : NULL);
+    (void)snprintf(
+        text, sizeof text, "keyring %s is %s with %llu objects%s; %s", x->label,
+        x->kind == RESTORE_MIGRATION ? "here"
+        : x->kind == RESTORE_COPY    ? "a new copy"
+                                     : "back",
+        (unsigned long long)x->staged,
+        x->left_out == 0 ? ""
+        : x->kind == RESTORE_MIGRATION
+            ? "; objects destroyed in this cluster were not restored"
+            : "; objects destroyed since the backup were not restored (see --with-destroyed)",
+        clients);
+    restore_end(x, e,
+                e == ERR_OK ? text
+                : e == ERR_EXISTS
+                    ? "the keyring already exists, or another keyring has this label: give --label"
+                    : NULL);
 }
 
 /* It is there: by an earlier try whose answer was lost? Versions are drawn for one restore. */
@@ -456,8 +456,8 @@ static void all_written(struct restore *x)
 {
     if (x->kind != RESTORE_CLUSTER && x->waiting > x->staged) {
         restore_end(x, ERR_BUSY,
-                    "an earlier restore of this keyring was cut off, and its objects go an hour "
-                    "after its last try: try again then");
+                    "an earlier restore of this keyring was interrupted; its objects are purged an "
+                    "hour after its last attempt: try again then");
         return;
     }
     if (x->kind == RESTORE_MIGRATION) {

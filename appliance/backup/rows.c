@@ -10,7 +10,7 @@
 
 #include "keyring/store/export.h"
 
-#define CHANGED "it was changed since it was made, or damaged"
+#define CHANGED "it was modified after it was created, or is damaged"
 #define ROW_MOST (BACKUP_ROW_HEAD + 255u + LIMIT_COMMAND)
 
 struct backup_rows {
@@ -48,7 +48,7 @@ enum err backup_rows_open(const char *path,
 {
     struct backup_rows *r = calloc(1, sizeof *r);
     if (r == NULL) {
-        return say(why, ERR_NOMEM, "there is too little memory for it");
+        return say(why, ERR_NOMEM, "there is not enough memory to process it");
     }
     memcpy(r->key, key, CRYPT_KEY);
     r->digest = digest_begin();
@@ -87,7 +87,7 @@ static enum err open_chunk(struct backup_rows *r, const char **why)
     r->at = 0;
     TRY(backup_reader_next(r->file, &sealed, &r->ended, why));
     if (buf_reserve(&r->plain, sealed.size, ROW_MOST + 2 * LIMIT_BACKUP_CHUNK, &room) != ERR_OK) {
-        return say(why, ERR_NOMEM, "there is too little memory for it");
+        return say(why, ERR_NOMEM, "there is not enough memory to process it");
     }
     if (backup_chunk_open(r->key, id, r->chunks++, r->ended, sealed, room) != ERR_OK) {
         return say(why, ERR_DATA_INVALID, CHANGED);

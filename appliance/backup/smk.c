@@ -52,7 +52,7 @@ static void on_file(struct admin_request *r, const struct core_reply *core)
     }
     put.membership = wire_data(core->section[CORE_OUT(SMK_BACKUP, membership)]);
     put.version = core->number;
-    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "writing the new roster",
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT, &put, "saving the new membership list",
                   on_committed);
 }
 
@@ -70,14 +70,14 @@ static void make_file(struct admin_request *r)
         .section = { wire_bytes(row->membership), wire_bytes(row->cluster_record),
                      bytes_of_text(row->label), bytes_of_text(label != NULL ? label : row->label) }
     };
-    admin_core(r, &q, "giving the SMK to a Backup HSM", on_file);
+    admin_core(r, &q, "exporting the SMK to a Backup HSM", on_file);
 }
 
 void admin_smk_backup(struct admin_request *r)
 {
     const char *label = admin_argument(r, "label");
     if (label != NULL && !smk_backup_is_label(bytes_of_text(label))) {
-        admin_fail(r, ERR_USAGE, "a label has 1 to 32 bytes, and no control character");
+        admin_fail(r, ERR_USAGE, "a label must have 1 to 32 bytes and no control characters");
     } else if (admin_state(r, sizeof(struct buf), drop_file) != NULL) {
         admin_act(r, "po", ROLE_PO, make_file);
     }
@@ -118,18 +118,18 @@ static const char *find_other(const struct appliance *a, char out[256])
         leads = leads || (m->self && m->leader);
         if (!m->self && m->alive) {
             (void)snprintf(out, 256,
-                           m->authorized ? "%s has the SMK: remove this member there (ringkeep "
-                                           "member delete), and join it anew"
-                                         : "%s runs: stop all members, choose the one to go on "
-                                           "with by ringkeep cluster recover, and restore there",
+                           m->authorized ? "%s still has the SMK: remove this member there "
+                                           "(ringkeep member delete), and join it again"
+                                         : "%s is running: stop all members, run ringkeep cluster "
+                                           "recover on the one to keep, and restore there",
                            m->name);
             return out;
         }
     }
     return leads || count < 2
                ? NULL
-               : "no other member answers, and this one alone is no majority: if the others are "
-                 "lost, stop this one and run ringkeep cluster recover before";
+               : "no other member responds, and this one alone has no quorum: if the others are "
+                 "lost, stop this one and run ringkeep cluster recover first";
 }
 
 /* What can be told without a password. */
@@ -141,9 +141,9 @@ static const char *find_obstacle(const struct appliance *a,
         enum err error;
         const char *text;
     } reasons[] = {
-        { ERR_UNSUPPORTED, "the file is of another release's format" },
-        { ERR_BAD_TAG, "the file was changed since it was made" },
-        { ERR_MALFORMED, "this is no backup of an SMK, or it is cut off" },
+        { ERR_UNSUPPORTED, "the file has the format of another release" },
+        { ERR_BAD_TAG, "the file was modified after it was created" },
+        { ERR_MALFORMED, "the file is not an SMK backup, or it is truncated" },
     };
     struct smk_backup said;
     struct blob_membership_header h;
@@ -154,15 +154,15 @@ static const char *find_obstacle(const struct appliance *a,
         }
     }
     if (!bytes_equal(wire_bytes(row->cluster_id), bytes_of(said.cluster_id, ID_SIZE))) {
-        return "the file is of another cluster than this member's data";
+        return "the file belongs to a different cluster than this member's data";
     }
     if (blob_membership_parse(wire_bytes(row->membership), &h) != ERR_OK ||
         !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(said.smk_id, ID_SIZE))) {
-        return "this member's data lie under another SMK than the file has";
+        return "this member's data is encrypted under a different SMK than the one in the file";
     }
     return backups_smk_is_lost(a)
                ? NULL
-               : "this member was removed from the cluster: its data are of no use";
+               : "this member was removed from the cluster, so its data cannot be used";
 }
 
 /* -- smk restore
@@ -177,9 +177,9 @@ static void restored(struct admin_request *r)
 {
     admin_text(r, "state", appliance_state(r->a) == CORE_AUTHORIZED ? "authorized" : "sealed");
     admin_text(r, "next",
-               "programs log in again; one that had not since the backup was made is registered "
-               "again (ringkeep client register). Let the other members join anew, with empty "
-               "folders: ringkeep member invite");
+               "applications must log in again; register a client again (ringkeep client register) "
+               "if it has not logged in since the backup was created. Join the other members again "
+               "with empty directories: ringkeep member invite");
     if (r->a->periodic != NULL) {
         periodic_run(r->a->periodic);
     }
@@ -200,7 +200,7 @@ static void take_keys(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_RESTORE,
                                     .number = ((struct restoring *)r->state)->run };
-    admin_core(r, &q, "taking the SMK", on_member);
+    admin_core(r, &q, "importing the SMK", on_member);
 }
 
 static void on_data_ready(struct admin_request *r, const struct outcome *outcome)
@@ -226,7 +226,7 @@ static void on_open(struct admin_request *r, const struct core_reply *core)
     put.version = h.version;
     put.member = &member;
     put.successors = wire_data(core->section[CORE_OUT(SMK_OPEN, successors)]);
-    admin_propose(r, RINGKEEP__COMMAND__OP_SMK_RESTORED, &put, "beginning the cluster anew",
+    admin_propose(r, RINGKEEP__COMMAND__OP_SMK_RESTORED, &put, "saving the recovered cluster",
                   on_data_ready);
 }
 
@@ -247,13 +247,13 @@ static void open_file(struct admin_request *r)
     e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
     if (e != ERR_OK || !admin_argument_data(r, "file", &q.section[CORE_IN(SMK_OPEN, file)])) {
         admin_fail(r, e != ERR_OK ? e : ERR_USAGE,
-                   e == ERR_USAGE ? "a password's envelope is missing" : NULL);
+                   e == ERR_USAGE ? "a password envelope is missing" : NULL);
         return;
     }
     q.section[CORE_IN(SMK_OPEN, spki_hash)] = bytes_of(spki, sizeof spki);
     q.section[CORE_IN(SMK_OPEN, membership)] = wire_bytes(row->membership);
     q.section[CORE_IN(SMK_OPEN, cluster_record)] = wire_bytes(row->cluster_record);
-    admin_core(r, &q, "opening the backup of the SMK", on_open);
+    admin_core(r, &q, "opening the SMK backup", on_open);
 }
 
 static void check_restore(struct admin_request *r)
@@ -264,18 +264,19 @@ static void check_restore(struct admin_request *r)
     char text[256];
     if (r->a->restoring) {
         admin_fail(r, ERR_WRONG_STATE,
-                   "a whole cluster is being restored here: it brings its SMK along");
+                   "a full restore, which includes the SMK, is in progress on this member");
         return;
     }
     if (appliance_state(r->a) >= CORE_MEMBER) {
-        admin_fail(r, ERR_WRONG_STATE,
-                   "this core has its SMK: where it is sealed, run ringkeep cluster authorize");
+        admin_fail(
+            r, ERR_WRONG_STATE,
+            "this core already has its SMK: if it is sealed, run ringkeep cluster authorize");
         return;
     }
     if (!cluster_is_member(r->a->cluster)) {
         admin_fail(r, ERR_WRONG_STATE,
-                   "this member has no data that the SMK could open: a whole cluster comes back by "
-                   "ringkeep backup restore");
+                   "this member has no data for the SMK to decrypt: to restore an entire cluster, "
+                   "use ringkeep backup restore");
         return;
     }
     if (!admin_view(r, &view, &row)) {

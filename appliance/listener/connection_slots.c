@@ -57,7 +57,7 @@ void server_make_space(struct server *s)
 {
     const struct server_list *strangers = &s->lists[SLOT_UNKNOWN];
     if (strangers->count > s->o.strangers) {
-        server_log(s, "too many connections that show no key", ERR_FULL);
+        server_log(s, "too many unauthenticated connections", ERR_FULL);
         server_drop(strangers->oldest);
     }
 }
@@ -76,7 +76,7 @@ enum err server_know(struct server_conn *c)
         TRY(tls_peer_spki_hash(c->tls, c->spki_hash));
         const enum err e = server_share_join(c);
         if (e != ERR_OK) {
-            server_log(s, "too many connections of one client", e);
+            server_log(s, "too many connections from one client", e);
             return e;
         }
     }
@@ -92,12 +92,16 @@ enum err server_know(struct server_conn *c)
 static const char *overdue(const struct server_conn *c, uint64_t now)
 {
     if (c->place == SLOT_UNKNOWN) {
-        return now - c->since_ms > LIMIT_HANDSHAKE_MS ? "no login of the connection in time" : NULL;
+        return now - c->since_ms > LIMIT_HANDSHAKE_MS
+                   ? "the connection did not authenticate in time"
+                   : NULL;
     }
     if (c->part_ms != 0 && now - c->part_ms > LIMIT_FRAME_MS) {
-        return "a frame that does not end";
+        return "timed out on an incomplete frame";
     }
-    return c->writing && now - c->sending_ms > LIMIT_FRAME_MS ? "does not read its answers" : NULL;
+    return c->writing && now - c->sending_ms > LIMIT_FRAME_MS
+               ? "the client is not reading its replies"
+               : NULL;
 }
 
 void server_sweep(struct server *s)

@@ -165,7 +165,7 @@ static void start_conn(struct server_conn *c, bool local)
     struct server *s = c->server;
     server_make_space(s);
     if (local && !peer_allowed(c)) {
-        server_log(s, "another user at the local socket", ERR_IDENTITY);
+        server_log(s, "unauthorized user on the local socket", ERR_IDENTITY);
         server_drop(c);
         return;
     }
@@ -396,7 +396,7 @@ enum err server_send(struct server_conn *c, unsigned type, uint64_t request, con
     }
     TRY(message_append(&c->out, type, request, message, c->server->o.frame_limit));
     if (c->out.size > (size_t)LIMIT_SEND_QUEUE) {
-        server_log(c->server, "does not read its answers", ERR_FULL);
+        server_log(c->server, "the client is not reading its replies", ERR_FULL);
         server_drop(c);
         return ERR_OK;
     }

@@ -16,7 +16,7 @@
 /* A bad peer: one line, and out. */
 static void refuse(struct server_conn *c, enum err e)
 {
-    server_log(c->server, "connection refused for what it sent", e);
+    server_log(c->server, "connection closed after invalid input", e);
     server_end(c);
 }
 

@@ -18,7 +18,7 @@
 static const char *core_unready(const struct appliance *a)
 {
     if (!core_port_answering(a->port)) {
-        return "the core does not answer";
+        return "the core is not responding";
     }
     if (core_port_status(a->port)->unhealthy != 0) {
         return "the core failed its self-test";
@@ -41,7 +41,7 @@ const char *monitoring_unready(const struct appliance *a)
         return why;
     }
     if (a->clients == NULL || !client_listener_listening(a->clients)) {
-        return "the client door is not open yet";
+        return "the client listener is not open yet";
     }
     cluster_replica_status(a->cluster, &raft);
     if (raft.leader_id == 0) {
@@ -49,7 +49,7 @@ const char *monitoring_unready(const struct appliance *a)
     }
     return cluster_stale_s(a->cluster) <= LIMIT_READY_STALE_S
                ? NULL
-               : "no majority has confirmed this member's state of late";
+               : "no quorum has confirmed this member's state recently";
 }
 
 static void report_cluster(const struct appliance *a, struct monitoring_reported *out)

@@ -250,7 +250,7 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
         if (op->unreadable++ == 0) { /* a keyring of them would fill the log */
             security_log(at.r, "stored object cannot be opened", e);
             log_warn(
-                "object %s cannot be opened and is left out: ringkeep key destroy takes it away",
+                "object %s cannot be opened and is skipped: remove it with ringkeep key destroy",
                 hex_from(bytes_of(row->object_id, ID_SIZE), hex));
         }
         row->gone = true;

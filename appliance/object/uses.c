@@ -2,6 +2,7 @@
 /* What this member has counted of a keyring's keys. Loop thread. */
 #include "appliance/state/uses.h"
 #include "appliance/request/ops.h"
+#include "proto/policy.h"
 
 #include <client.pb-c.h>
 
@@ -20,6 +21,7 @@ void op_uses(struct request *r)
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     unsigned from = m->has_after ? m->after : 0;
     if (!r->counts_uses || r->a->uses == NULL) {
+        r->denial = policy_denial(POLICY_OF_KEYRING, POLICY_COUNT_USES);
         request_fail(r, ERR_POLICY);
         return;
     }

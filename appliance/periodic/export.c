@@ -125,7 +125,7 @@ static void next_chunk(struct audit_export *x);
 static void end_round(struct audit_export *x, enum err e)
 {
     if (e != ERR_OK && e != x->snapshot.problem) {
-        log_error("the audit log is not written to %s: %s", x->a->settings->audit, syserr_text(e));
+        log_error("cannot export the audit log to %s: %s", x->a->settings->audit, syserr_text(e));
     }
     x->snapshot.problem = e;
     x->busy = false;
@@ -267,7 +267,7 @@ static void warn(struct audit_export *x, unsigned before)
     const unsigned now = x->snapshot.percent;
     if ((before < AUDIT_EXPORT_WARN && now >= AUDIT_EXPORT_WARN) ||
         (before < AUDIT_EXPORT_ALARM && now >= AUDIT_EXPORT_ALARM)) {
-        log_warn("the core's audit log is %u %% full: is there room in %s?", now,
+        log_warn("the core's audit log is %u %% full: check the free space in %s", now,
                  x->a->settings->audit);
     }
 }

@@ -82,7 +82,7 @@ static void on_put(void *arg, enum err e, const struct outcome *outcome)
 {
     e = e == ERR_OK && outcome != NULL ? outcome->error : e;
     if (e != ERR_OK) {
-        log_debug("the head of the audit log: %s", err_text(e));
+        log_debug("cannot publish the audit log head: %s", err_text(e));
     }
     published(arg, e);
 }

@@ -104,7 +104,7 @@ static void on_ignored(void *arg, enum err e, const struct outcome *outcome)
     (void)arg;
     const enum err result = e == ERR_OK && outcome != NULL ? outcome->error : e;
     if (result != ERR_OK) {
-        log_debug("a duty's command: %s", err_text(result));
+        log_debug("a periodic task's command failed: %s", err_text(result));
     }
 }
 
@@ -170,7 +170,7 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
     } else {
         q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
         d->version_reported = row->command == CORE_MEMBERSHIP_SEEN ? 0 : d->version_reported;
-        log_warn("the core does not take the replicated %s: %s", row->what, err_text(e));
+        log_warn("the core rejected the replicated %s: %s", row->what, err_text(e));
     }
 }
 
@@ -239,7 +239,7 @@ static void on_record_reported(void *arg, enum err e, const struct core_reply *r
     }
     if (e != ERR_OK) {
         d->report_again = true;
-        log_debug("a record for the core: %s", err_text(e));
+        log_debug("cannot load a record into the core: %s", err_text(e));
     }
 }
 
@@ -508,7 +508,7 @@ static void watch_core(struct periodic *d)
 {
     const bool hangs = core_port_hangs(d->a->port);
     if (hangs && !d->core_hung && d->a->clients != NULL) {
-        log_warn("the core hangs: its clients are sent to other members");
+        log_warn("the core is not responding: redirecting clients to other members");
         client_listener_shake(d->a->clients);
     }
     d->core_hung = hangs;

@@ -72,7 +72,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(d->a->store, &view));
     if (client_check(c, view) == ERR_OK && server_know(conn) != ERR_OK) {
-        log_debug("no place for client=%s", c->who);
+        log_debug("no free connection slot for client=%s", c->who);
     }
     return ERR_OK; /* who is not known now is told at its first request, in time */
 }
@@ -136,7 +136,7 @@ enum err client_listener_open(struct appliance *a, struct client_listener **out)
     const unsigned known = places() / (LIMIT_CLIENT_SHARE + 1) * LIMIT_CLIENT_SHARE;
     const struct server_options options = { .loop = a->loop,
                                             .clock = a->clock,
-                                            .name = "client door",
+                                            .name = "client listener",
                                             .connections = known,
                                             .strangers = known / LIMIT_CLIENT_SHARE,
                                             .per_key = known / LIMIT_CLIENT_SHARE,
@@ -171,7 +171,7 @@ static enum err listen_once_more(struct client_listener *d)
     const char *address = d->a->settings->bind_client;
     const enum err e = server_listen_tcp(d->server, address);
     if (e == ERR_IO && !d->complained) {
-        log_error("client door: %s; trying on", syserr_text(e));
+        log_error("client listener: %s; retrying", syserr_text(e));
         d->complained = true;
     }
     d->listening = e == ERR_OK;
@@ -198,7 +198,7 @@ enum err client_listener_reload(struct client_listener *d)
     server_set_tls(d->server, context);
     if (!d->listening) {
         TRY(listen_once_more(d));
-        log_info("client door open address=%s", d->a->settings->bind_client);
+        log_info("client listener open address=%s", d->a->settings->bind_client);
     }
     return ERR_OK;
 }
@@ -227,7 +227,7 @@ static void let_go(void *arg, struct server_conn *conn)
     const struct look *l = arg;
     struct client *c = server_user(conn);
     if (c != NULL && c->standing == ERR_OK && client_check(c, l->view) == ERR_IDENTITY) {
-        log_security("session", c->who, "revoked: its connection is closed",
+        log_security("session", c->who, "client revoked: connection closed",
                      err_name(ERR_IDENTITY));
         server_drop(conn);
     }

@@ -100,7 +100,9 @@ static enum err send_failure(struct request *r, enum err e)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     reply.error = (uint32_t)known_to(r->client, e);
-    reply.text = wire_text(appliance_advice(e));
+    char denial[LIMIT_ERROR_TEXT];
+    const bool named = e == ERR_POLICY && policy_denial_text(r->denial, denial);
+    reply.text = wire_text(named ? denial : appliance_advice(e));
     fill(r, &reply);
     return server_send(r->client->conn, r->type | FRAME_REPLY, r->number, &reply);
 }
@@ -170,6 +172,7 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_OK && reply == NULL) {
         e = ERR_PROTOCOL;
     }
+    r->denial = e == ERR_POLICY && reply != NULL ? reply->number : 0;
     note_lost_handle(r, e);
     r->core_cb(r, e, reply);
 }

@@ -46,6 +46,7 @@ struct request {
     request_outcome_cb outcome_cb;
     request_index_cb index_cb;
     request_cb later_cb;
+    uint64_t denial;  /* policy_denial() behind an ERR_POLICY, or 0 */
     uint64_t awaited; /* strict.c */
     bool counts_uses; /* policy 63 of that keyring */
     uint32_t strict;  /* policy 52 of the session's keyring when the checks were made */

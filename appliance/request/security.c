@@ -123,7 +123,7 @@ void security_report_unreported(struct client *c)
                                        .client = or_none(c->name),
                                        .unreported = c->log_unreported,
                                        .code = err_name(ERR_OK),
-                                       .what = "more lines in a second than one client may have" });
+                                       .what = "client exceeded its log rate limit" });
         c->log_unreported = 0;
     }
 }

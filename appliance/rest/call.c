@@ -15,7 +15,6 @@
 #include <admin.pb-c.h>
 
 #define CHUNK 16384u
-#define SENTENCE 4096u
 
 struct rest_call {
     struct rest *r;
@@ -70,8 +69,9 @@ struct rest_call *rest_ask(struct rest *r,
         e = open_call(r, v, buf_bytes(&frame), &c);
     }
     if (e != ERR_OK) {
-        rest_refuse(e, e == ERR_BUSY ? "too many requests at once: wait for their answers" : wrong,
-                    out);
+        rest_refuse(
+            e, e == ERR_BUSY ? "too many concurrent requests: wait for their responses" : wrong,
+            out);
     }
     return c;
 }
@@ -97,9 +97,7 @@ static void take_reply(const struct rest_call *c, struct bytes payload, struct r
     const Ringkeep__AdminReply *reply = message;
     const enum err e = err_from_wire(reply->error);
     if (e != ERR_OK) {
-        char text[SENTENCE];
-        answer_sentence(e, reply->text, text, sizeof text);
-        rest_refuse(e, text, out);
+        rest_refuse(e, answer_error_text(e, reply->text), out);
         return;
     }
     reply_json(200, answer_json(c->command.command, reply), out);
@@ -129,10 +127,10 @@ bool rest_call_hear(struct rest_call *c, struct rest_answer *out)
         return false;
     }
     if (e != ERR_OK) {
-        rest_refuse(
-            e,
-            "the member ended this without an answer: look what has happened before you repeat it",
-            out);
+        rest_refuse(e,
+                    "the member ended the request without a response: check whether it took effect "
+                    "before you repeat it",
+                    out);
     } else {
         take_reply(c, f.payload, out);
     }

@@ -80,7 +80,7 @@ static enum err add_text(struct form *f, const char *name, const char *text)
 {
     Ringkeep__AdminArgument *a = add(f, name);
     if (a == NULL) {
-        return wrong(f, "too many arguments: %u are the most", ARGUMENTS);
+        return wrong(f, "too many arguments: the limit is %u", ARGUMENTS);
     }
     a->text = wire_text(text);
     return ERR_OK;
@@ -94,7 +94,7 @@ static enum err take_hex(struct form *f,
     const size_t size = text == NULL ? 0 : strlen(text) / 2;
     uint8_t *at = text == NULL || 2 * size != strlen(text) ? NULL : take_space(f, size);
     if (at == NULL || hex_to(text, at, size) != ERR_OK) {
-        return wrong(f, "'%.64s' must be text of hexadecimal digits, two for each byte", name);
+        return wrong(f, "'%.64s' must be a string of hexadecimal digits, two per byte", name);
     }
     *out = wire_array(at, size);
     return ERR_OK;
@@ -104,7 +104,7 @@ static enum err add_hex(struct form *f, const char *name, const char *text)
 {
     Ringkeep__AdminArgument *a = add(f, name);
     if (a == NULL) {
-        return wrong(f, "too many arguments: %u are the most", ARGUMENTS);
+        return wrong(f, "too many arguments: the limit is %u", ARGUMENTS);
     }
     a->has_data = 1;
     return take_hex(f, name, text, &a->data);
@@ -122,13 +122,13 @@ static enum err add_policies(struct form *f, const char *name, const json_t *val
         const json_int_t is = json_integer_value(one);
         if (one != NULL && (!json_is_integer(one) || is < 0 || is > UINT32_MAX ||
                             policy_change_add(&changes, n, (uint32_t)is) != ERR_OK)) {
-            return wrong(f, "policy %u in '%.64s' must have a number", n, name);
+            return wrong(f, "the value of policy %u in '%.64s' must be a number", n, name);
         }
     }
     uint8_t *at = take_space(f, POLICY_CHANGE * changes.count);
     if (a == NULL || at == NULL || changes.count == 0 || changes.count != json_object_size(value)) {
-        return wrong(f, "'%.64s' must be an object of policies by their numbers: {\"33\": 10}",
-                     name);
+        return wrong(
+            f, "'%.64s' must be an object that maps policy numbers to values: {\"33\": 10}", name);
     }
     a->has_data = 1;
     a->data = wire_array(at, policy_change_encode(&changes, at));
@@ -191,7 +191,7 @@ static enum err add_value(struct form *f,
         case ANSWER_VERDICTS:
         default:
             return text != NULL ? add_text(f, name, text)
-                                : wrong(f, "'%.64s' must be a text", name);
+                                : wrong(f, "'%.64s' must be a string", name);
     }
 }
 
@@ -203,8 +203,8 @@ static enum err take_delegation(struct form *f, const char *text, ProtobufCBinar
 {
     uint8_t *at = text == NULL ? NULL : take_space(f, DELEGATION_SIZE);
     if (at == NULL || !delegation_from_text(bytes_of_text(text), at)) {
-        return wrong(f,
-                     "'lent' must be what 'ringkeep po lend' or 'co lend' shows as power: rkl_..");
+        return wrong(f, "'lent' must be a delegation token (rkl_..) from 'ringkeep po delegate' or "
+                        "'co delegate'");
     }
     *out = wire_array(at, DELEGATION_SIZE);
     return ERR_OK;
@@ -221,7 +221,8 @@ static enum err add_login(struct form *f, const json_t *login)
     const bool delegation = json_object_get(login, "lent") != NULL;
     if (json_object_size(login) > (delegation ? 2u : 3u)) {
         return wrong(
-            f, "each of 'logins' has only purpose, challenge and envelope, or purpose and lent");
+            f,
+            "each of 'logins' accepts only purpose, challenge and envelope, or purpose and lent");
     }
     f->envelope[n] = (Ringkeep__AdminEnvelope)RINGKEEP__ADMIN_ENVELOPE__INIT;
     f->envelope[n].purpose = wire_text(purpose);
@@ -261,7 +262,7 @@ static enum err unknown(struct form *f, const char *name)
         const size_t used = strlen(all);
         (void)snprintf(all + used, sizeof all - used, "%s%s", used == 0 ? "" : ", ", n.name);
     }
-    return wrong(f, "'%s' does not take '%.64s', but %s", f->command->command, name,
+    return wrong(f, "'%s' does not take '%.64s'; it takes %s", f->command->command, name,
                  all[0] == '\0' ? "nothing" : all);
 }
 
@@ -307,7 +308,7 @@ static enum err take_query(struct form *f, struct buf *text)
         char *name = (char *)text->data + at, *value = strchr(name, '=');
         at += strlen(name) + 1;
         if (value == NULL) {
-            return wrong(f, "a query is name=value: '%.64s' has no value", name);
+            return wrong(f, "query parameter '%.64s' has no value: write name=value", name);
         }
         *value++ = '\0';
         if (!answer_takes(f->command, name, &n)) {
@@ -339,7 +340,7 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
     }
     *out = json_loadb((const char *)text->data, text->size, JSON_REJECT_DUPLICATES, &error);
     if (*out == NULL) {
-        return wrong(f, "the body is no JSON: %s, in line %d", error.text, error.line);
+        return wrong(f, "the body is not valid JSON: %s, in line %d", error.text, error.line);
     }
     return json_is_object(*out) ? ERR_OK
                                 : wrong(f, "the body must be a JSON object: {\"label\": \"a\"}");

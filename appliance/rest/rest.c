@@ -80,7 +80,7 @@ static void log_refusal(struct rest *r, const char *from, enum err e)
         r->log_lines = 0;
     }
     if (r->log_lines++ < LIMIT_REFUSALS_LOGGED) {
-        log_security("rest", from, "a request of no account", err_name(e));
+        log_security("rest", from, "request without a valid account", err_name(e));
     }
 }
 
@@ -97,15 +97,15 @@ bool rest_who(struct rest *r,
     enum err e = find_account(r, h, who->account);
     if (e == ERR_LOGIN_REQUIRED) {
         rest_refuse(e,
-                    "this needs the header 'Authorization: Bearer TOKEN' with a token of an "
-                    "account, or a client certificate that an account names",
+                    "authentication required: send the header 'Authorization: Bearer TOKEN' with "
+                    "an account's token, or a client certificate registered to an account",
                     out);
         return false;
     }
     if (e == ERR_NOTFOUND) {
         log_refusal(r, who->origin, ERR_IDENTITY);
         rest_refuse(ERR_IDENTITY,
-                    "no account has this token or certificate, or its time is over: see 'ringkeep "
+                    "the token or certificate belongs to no account, or has expired: see 'ringkeep "
                     "account keys'",
                     out);
         return false;
@@ -114,7 +114,7 @@ bool rest_who(struct rest *r,
         e = quota_take(&r->quotas, who->account, clock_mono_ms(r->a->clock));
     }
     if (e != ERR_OK) {
-        rest_refuse(e, e == ERR_BUSY ? "too many requests of this account: wait a second" : NULL,
+        rest_refuse(e, e == ERR_BUSY ? "too many requests from this account: wait a second" : NULL,
                     out);
         out->status = e == ERR_BUSY ? 429 : out->status;
         return false;
@@ -142,7 +142,7 @@ bool rest_meet(struct rest *r,
     }
     if (strncmp(h->path, root, sizeof root - 1) != 0 ||
         !answer_find(h->path + sizeof root - 1, '/', &v->command)) {
-        return refuse(404, ERR_NOTFOUND, "there is no such path: see /api/openapi.json", out);
+        return refuse(404, ERR_NOTFOUND, "no such path: see /api/openapi.json", out);
     }
     if (v->command.read_only ? !h->gets : !h->posts) {
         return refuse(405, ERR_UNSUPPORTED,

@@ -66,7 +66,7 @@ static unsigned seconds(const char *text)
 
 static void on_alert(const struct snmp_alert *a)
 {
-    log_info("alert %s %s", a->name, a->raised ? "raised" : "has passed");
+    log_info("alert %s %s", a->name, a->raised ? "raised" : "has cleared");
     snmp_agent_report(a);
 }
 
@@ -82,7 +82,7 @@ static void look(const struct snmp_source *source, struct buf *page, bool first)
         snmp_numbers_forget(n);
     }
     if (first || was_up != n->up) {
-        log_info("the member %s%s", n->up ? "answers" : "does not answer: ", text);
+        log_info("the member %s%s", n->up ? "answers" : "is not responding: ", text);
     }
     snmp_agent_renew();
     snmp_alerts_check(n, clock_mono_ms(clock_system()), on_alert);
@@ -105,7 +105,7 @@ int main(int argc, char **argv)
     (void)sigaction(SIGTERM, &stop, NULL);
     (void)sigaction(SIGINT, &stop, NULL);
     if (snmp_agent_open(o.socket) != ERR_OK) {
-        log_error("snmpd's library cannot be used");
+        log_error("cannot initialize the net-snmp library");
         return EXIT_RESTART;
     }
     for (uint64_t next_ms = 0; !stopped;) {

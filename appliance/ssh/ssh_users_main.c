@@ -81,8 +81,8 @@ static bool taken(const void *arg, const char *name, unsigned uid)
     (void)arg;
     if (is_other(getpwnam(name))) {
         (void)fprintf(stderr,
-                      "ringkeep-people: %s is a user of this machine: the account of that name "
-                      "gets none (uid %u)\n",
+                      "ringkeep-people: %s is already a user of this machine, so the account of "
+                      "that name has no SSH access here (uid %u)\n",
                       name, uid);
         return true;
     }
@@ -104,12 +104,12 @@ static int write_users(const struct ssh_users_how *how)
     BUF_SCOPED after = { 0 };
     const int directory = open(USERS, O_DIRECTORY | O_CLOEXEC);
     if (directory < 0) {
-        return fail("is libnss-extrausers installed? There is no", USERS);
+        return fail("is libnss-extrausers installed? Cannot find", USERS);
     }
     int code = read_file(USERS "/passwd", &before);
     if (code == 0 && ssh_users_passwd(buf_bytes(&before), &ssh_users, how, &after) != ERR_OK) {
         errno = ENOMEM;
-        code = fail("cannot make", "passwd");
+        code = fail("cannot create", "passwd");
     }
     if (code == 0 && !bytes_equal(buf_bytes(&before), buf_bytes(&after))) {
         code = write_file(directory, "passwd", buf_bytes(&after));
@@ -153,7 +153,7 @@ static int publish(const char *path, struct bytes text, const struct ssh_users_h
 {
     unsigned line = 0;
     if (text.size > 0 && ssh_users_read(text, &ssh_users, &line) != ERR_OK) {
-        (void)fprintf(stderr, "ringkeep-people: %s: line %u is none of ours: nothing is changed\n",
+        (void)fprintf(stderr, "ringkeep-people: %s: line %u is malformed; nothing was changed\n",
                       path, line);
         return 1;
     }
@@ -196,8 +196,8 @@ int main(int argc, char **argv)
     }
     const struct group *group = getgrnam(GROUP);
     if (group == NULL) {
-        (void)fprintf(stderr,
-                      "ringkeep-people: there is no group " GROUP ": systemd-sysusers makes it\n");
+        (void)fprintf(stderr, "ringkeep-people: missing group " GROUP
+                              ": run systemd-sysusers to create it\n");
         return 1;
     }
     const struct ssh_users_how how = { .gid = group->gr_gid, .shell = argv[2], .taken = taken };

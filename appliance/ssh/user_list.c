@@ -80,7 +80,7 @@ void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
         return;
     }
     if (!put_file(n->path, whole)) {
-        log_warn("accounts: %s cannot be written: %s; ssh does not hear of changes", n->path,
+        log_warn("accounts: cannot write %s: %s; changes will not reach SSH", n->path,
                  strerror(errno));
         n->index = 0; /* once more */
         return;

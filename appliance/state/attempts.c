@@ -72,11 +72,11 @@ enum err roles_info(const struct store_view *view,
 static const char *way_out(const Ringkeep__KeyringRow *keyring, unsigned role)
 {
     if (role >= ROLE_LCO) {
-        return "the KRCO sets it anew: ringkeep role set";
+        return "the KRCO can reset it: ringkeep role set";
     }
     return role == ROLE_KRCO && !keyring->one_counter
-               ? "its KRSO may set it anew: ringkeep keyring roles"
-               : "nobody can set it anew";
+               ? "its KRSO may be able to reset it: see ringkeep keyring roles"
+               : "it cannot be reset";
 }
 
 static void put_hindrance(const Ringkeep__KeyringRow *keyring,
@@ -91,7 +91,7 @@ static void put_hindrance(const Ringkeep__KeyringRow *keyring,
                        way_out(keyring, fact->role));
     } else if (fact->wait_s > 0) {
         (void)snprintf(out + used, ROLES_HINDRANCE - used,
-                       "%s%s waits %llu s after wrong passwords", comma, name,
+                       "%s%s is blocked for %llu s after failed logins", comma, name,
                        (unsigned long long)fact->wait_s);
     }
 }

@@ -162,7 +162,7 @@ static void close_handle(struct sessions *s, uint64_t share, uint64_t handle)
     const enum err e = core_call(s->core, &request, LIMIT_CALL_MS, on_closed, NULL);
     if (e != ERR_OK) {
         /* The core drops its oldest idle handle at its bound: nothing leaks for good. */
-        log_debug("a core handle is left to age: %s", err_name(e));
+        log_debug("cannot close a core handle, leaving it to expire: %s", err_name(e));
     }
 }
 

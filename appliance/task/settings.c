@@ -213,10 +213,9 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
     }
     if (s->monitoring_listen[0] != '\0' && !settings_is_local(s->monitoring_listen) &&
         s->monitoring_token[0] == '\0' && s->monitoring_clients[0] == '\0') {
-        (void)snprintf(
-            error, size,
-            "[monitoring] listen is open to other machines: say who may read, by token or "
-            "clients, or listen at 127.0.0.1");
+        (void)snprintf(error, size,
+                       "[monitoring] listen is reachable from other machines: restrict access with "
+                       "token or clients, or listen at 127.0.0.1");
         return ERR_CONFIG;
     }
     return ERR_OK;

@@ -319,7 +319,7 @@ static int answer_page(
     };
     const enum err e = web_answer(d->w, &q, &p->answer);
     if (e != ERR_OK) {
-        log_warn("watch: no answer: %s", err_text(e));
+        log_warn("monitoring: cannot build the response: %s", err_text(e));
         return -1;
     }
     return send_answer(d, wsi, p);
@@ -344,11 +344,12 @@ static int take_request(struct web_listener *d,
         return take_query(wsi, &p->body) ? ask(d, wsi, p) : -1;
     }
     if (h->length[0] == '\0' && h->has_body) {
-        return refuse_body(d, wsi, p, 411,
-                           "the body must come in one piece, with its Content-Length");
+        return refuse_body(
+            d, wsi, p, 411,
+            "the body must have a Content-Length; chunked encoding is not supported");
     }
     if (h->body_size > LIMIT_REST_BODY) {
-        return refuse_body(d, wsi, p, 413, "the body is larger than any request");
+        return refuse_body(d, wsi, p, 413, "the body exceeds the request size limit");
     }
     p->asks = true;
     return h->body_size == 0 ? ask(d, wsi, p) : 0;

@@ -101,7 +101,7 @@ static enum err answer_live(struct web *w, struct web_answer *out)
     if (w->snapshot.reported.reported_ms == 0 || since_ms <= LIMIT_LIVE_MS) {
         return say(out, 200, "live");
     }
-    (void)snprintf(text, sizeof text, "the daemon has not looked up for %llu seconds",
+    (void)snprintf(text, sizeof text, "the daemon's event loop has been stalled for %llu seconds",
                    (unsigned long long)since_ms / 1000);
     return say(out, 503, text);
 }
@@ -176,13 +176,14 @@ enum err web_answer(struct web *w, const struct web_request *q, struct web_answe
 {
     const size_t i = find(q->path);
     if (!web_has(q->path)) {
-        return say(out, 404, "there are /live, /ready and /metrics");
+        return say(out, 404, "not found; the paths are /live, /ready and /metrics");
     }
     if (!q->reads) {
-        return say(out, 405, "only GET and HEAD");
+        return say(out, 405, "only GET and HEAD are allowed");
     }
     if (!pages[i].open && !q->known && !may_read(w->a->settings, q->authorization)) {
-        return say(out, 401, "this needs the header Authorization: Bearer TOKEN");
+        return say(out, 401,
+                   "authentication required: send the header Authorization: Bearer TOKEN");
     }
     return pages[i].answer(w, out);
 }

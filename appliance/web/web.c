@@ -74,8 +74,7 @@ bool web_ready(struct web *w, enum web_site site)
     if (!web_listener_knows(w->a->settings, site)) {
         if (is_to_say(w, site)) {
             log_error(
-                "%s: [monitoring] clients: %s must be a file with the certificate of a CA, in "
-                "PEM; trying on",
+                "%s: [monitoring] clients: %s must be a PEM file with a CA certificate; retrying",
                 names[site], w->a->settings->monitoring_clients);
         }
         return false;
@@ -86,11 +85,11 @@ bool web_ready(struct web *w, enum web_site site)
     const enum err e = web_listen(address, &w->listen_fd[site]);
     if (e != ERR_OK) {
         if (is_to_say(w, site)) {
-            log_error("%s: %s; trying on", names[site], syserr_text(e));
+            log_error("%s: %s; retrying", names[site], syserr_text(e));
         }
         return false;
     }
-    log_info("%s door open address=%s", names[site], address);
+    log_info("%s listener open address=%s", names[site], address);
     return true;
 }
 
@@ -205,8 +204,8 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
     }
     if (e != ERR_OK) {
         (void)snprintf(text, text_size,
-                       "[monitoring] token: %s must be a file with the token, that nobody else may "
-                       "read: chmod 600",
+                       "[monitoring] token: %s must contain the token and be readable only by its "
+                       "owner: run chmod 600",
                        s->monitoring_token);
         return ERR_CONFIG;
     }

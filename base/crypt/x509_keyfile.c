@@ -89,21 +89,25 @@ static const struct {
     const char *begins, *has, *why;
 } others[] = {
     { NULL, "-----BEGIN CERTIFICATE REQUEST",
-      "is a certificate request: a CA makes the certificate of it" },
+      "is a certificate request: have a CA issue a certificate for it" },
     { NULL, "-----BEGIN NEW CERTIFICATE REQUEST",
-      "is a certificate request: a CA makes the certificate of it" },
-    { NULL, "-----BEGIN PGP", "is a PGP file: export its key in another form" },
-    { NULL, "-----BEGIN PKCS7", "is PKCS#7: openssl pkcs7 -print_certs -in FILE -out NEW" },
+      "is a certificate request: have a CA issue a certificate for it" },
+    { NULL, "-----BEGIN PGP", "is a PGP file: export its key in another format" },
+    { NULL, "-----BEGIN PKCS7",
+      "is PKCS#7: convert it with openssl pkcs7 -print_certs -in FILE -out NEW" },
     { NULL, "---- BEGIN SSH2",
-      "is a public key of SSH: ssh-keygen -i -f FILE gives OpenSSH's form, then -e -m PKCS8 the "
-      "one for here" },
-    { "PuTTY-User-Key-File", NULL, "is a key of PuTTY: puttygen FILE -O private-openssh -o NEW" },
-    { "ssh-", NULL, "is a public key of OpenSSH: ssh-keygen -e -m PKCS8 -f FILE > NEW" },
-    { "ecdsa-sha2-", NULL, "is a public key of OpenSSH: ssh-keygen -e -m PKCS8 -f FILE > NEW" },
+      "is an SSH2 public key: convert it with ssh-keygen -i -f FILE, then with ssh-keygen -e -m "
+      "PKCS8" },
+    { "PuTTY-User-Key-File", NULL,
+      "is a PuTTY key: convert it with puttygen FILE -O private-openssh -o NEW" },
+    { "ssh-", NULL,
+      "is an OpenSSH public key: convert it with ssh-keygen -e -m PKCS8 -f FILE > NEW" },
+    { "ecdsa-sha2-", NULL,
+      "is an OpenSSH public key: convert it with ssh-keygen -e -m PKCS8 -f FILE > NEW" },
     { "\xfe\xed\xfe\xed", NULL,
-      "is a Java keystore: keytool -importkeystore -srckeystore FILE -destkeystore NEW.p12 "
-      "-deststoretype PKCS12" },
-    { NULL, "-----BEGIN", "is PEM, but has no key and no certificate that can be read" },
+      "is a Java keystore: convert it with keytool -importkeystore -srckeystore FILE -destkeystore "
+      "NEW.p12 -deststoretype PKCS12" },
+    { NULL, "-----BEGIN", "is PEM, but contains no readable key or certificate" },
 };
 
 static const char *what_else(struct bytes file)
@@ -116,10 +120,10 @@ static const char *what_else(struct bytes file)
             return others[i].why;
         }
     }
-    return "has no key and no certificate (PEM, DER, PKCS#8, PKCS#12 and OpenSSH's own are read)";
+    return "contains no key or certificate (supported formats: PEM, DER, PKCS#8, PKCS#12, OpenSSH)";
 }
 
-#define SINCE "OpenSSL has that since 3.5 (Debian 13)"
+#define SINCE "it requires OpenSSL 3.5 (Debian 13)"
 
 /* Looks for a post-quantum OID under NIST's arc 2.16.840.1.101.3.4: a signature from ML-DSA on, or
  * ML-KEM. */
@@ -279,16 +283,15 @@ static enum err explain(const struct reader *r,
         return a->error;
     }
     if (r->legacy == NULL && a->asked && wants_old_cipher()) {
-        why = "is encrypted in a way that this OpenSSL has no module for: openssl pkcs12 -legacy "
-              "-in FILE -nodes | "
-              "openssl pkcs12 -export -out NEW, where the legacy provider is installed";
+        why = "uses a cipher that this OpenSSL lacks: on a machine with the legacy provider, run "
+              "openssl pkcs12 -legacy -in FILE -nodes | openssl pkcs12 -export -out NEW";
     } else if (a->asked) {
-        why = "is encrypted, and the password does not open it";
+        why = "is encrypted, and the password is wrong";
         e = ERR_PIN_INCORRECT;
     }
     if (e == ERR_DATA_INVALID && is_too_young(file)) {
-        why = "is of ML-KEM, ML-DSA or SLH-DSA, which the OpenSSL of this machine cannot "
-              "read: " SINCE;
+        why =
+            "is an ML-KEM, ML-DSA or SLH-DSA key, which this machine's OpenSSL cannot read: " SINCE;
     }
     (void)snprintf(f->why, sizeof(f->why), "%s", why);
     return e;
@@ -306,7 +309,7 @@ static enum err read_by_openssl(struct bytes file, struct asking *a, struct keyf
     if (e == ERR_DATA_INVALID && is_too_young(file)) {
         (void)snprintf(
             f->why, sizeof(f->why),
-            "has a key without its seed, and the seed is needed: openssl genpkey writes it");
+            "has a key without its seed, which is required: openssl genpkey includes it");
     }
     if (e != ERR_OK) {
         return e;
@@ -396,7 +399,7 @@ enum err x509_keyfile_seed(const char *name, struct bytes seed, struct keyfile *
     const enum err e = keyparts_seeded(name, seed, &f->item[0]);
     if (e == ERR_ALGORITHM) {
         (void)snprintf(f->why, sizeof(f->why),
-                       "the OpenSSL of this machine makes no key of %s from it: " SINCE, name);
+                       "this machine's OpenSSL cannot load it as %s: " SINCE, name);
     }
     return e;
 }

@@ -567,7 +567,7 @@ enum err keyparts_openssh(struct bytes text, struct keyfile *f)
     }
     if (!bytes_equal(head[0], bytes_of_text("none"))) {
         (void)snprintf(f->why, sizeof(f->why),
-                       "is an encrypted OpenSSH key: take the password off a copy of it with "
+                       "is an encrypted OpenSSH key: remove the password from a copy with "
                        "ssh-keygen -p -N '' -f COPY");
         return ERR_UNSUPPORTED;
     }

@@ -12,6 +12,7 @@
 #define TEXT_SIZE 512u
 
 static _Thread_local char last_text[TEXT_SIZE];
+static _Thread_local bool from_member;
 static _Thread_local char errno_text[128];
 
 void client_text_set(const char *format, ...)
@@ -19,17 +20,28 @@ void client_text_set(const char *format, ...)
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(last_text, sizeof(last_text), format, arguments);
+    from_member = false;
     va_end(arguments);
 }
 
 void client_text_set_foreign(const char *text)
 {
     (void)snprintf(last_text, sizeof(last_text), "%s", text);
+    from_member = true;
     for (char *at = last_text; *at != '\0'; at++) {
         if ((unsigned char)*at < ' ' || *at == 0x7f) {
             *at = '?';
         }
     }
+}
+
+bool client_text_states_cause(enum err e)
+{
+    static const char denied[] = "denied by ";
+    if (from_member) {
+        return strncmp(last_text, denied, sizeof denied - 1) == 0;
+    }
+    return last_text[0] != '\0' && err_class_of(e) != ERR_CLASS_RETRY;
 }
 
 void client_text_clear(void)

@@ -7,9 +7,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/err.h"
+
 void client_text_set(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* From a member: control characters become '?'. */
 void client_text_set_foreign(const char *text);
+/* Returns whether the text replaces the general text of `e`. Otherwise it only adds the next step,
+ * or what happened at the last member that was tried. */
+bool client_text_states_cause(enum err e);
 void client_text_clear(void);
 /* "" where there is nothing to say. Valid until this thread's next call. */
 const char *client_text_get(void);

@@ -78,13 +78,14 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
 static enum err seal_all(struct cli *s, const struct cli_ask *ask, struct sealed *x)
 {
     if (command_logins(ask->command, x->login, &x->count) != ERR_OK) {
-        return cli_error(s, ERR_CORRUPT, "the row of '%s' is broken", ask->command->name);
+        return cli_error(s, ERR_CORRUPT, "internal error: the table entry of '%s' is invalid",
+                         ask->command->name);
     }
     if (x->count == 0) {
         return ERR_OK;
     }
     if (crypt_init() != ERR_OK || crypt_random(x->ts, sizeof(x->ts)) != ERR_OK) {
-        return cli_error(s, ERR_CRYPTO, "OpenSSL does not work here");
+        return cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL");
     }
     if (ask->ts != NULL) {
         memcpy(ask->ts, x->ts, sizeof(x->ts));
@@ -116,7 +117,7 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
     size_t known = 0;
     if (command_arguments(ask->command, l->name, &known) != ERR_OK || ask->argument_count > known) {
-        return cli_error(s, ERR_USAGE, "%s: wrong arguments", ask->command->name);
+        return cli_error(s, ERR_USAGE, "%s: invalid arguments", ask->command->name);
     }
     for (size_t i = 0; i < ask->argument_count; i++) {
         l->message[l->count] = empty;

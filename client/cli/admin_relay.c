@@ -90,7 +90,8 @@ enum err cli_relay(struct cli *s)
 {
     int listener = -1;
     if (s->options.via != NULL) {
-        return cli_error(s, ERR_USAGE, "relay is the far end of --via: it takes none itself");
+        return cli_error(s, ERR_USAGE,
+                         "relay is the remote end of --via, so it does not accept --via");
     }
     (void)signal(SIGPIPE, SIG_IGN);
     TRY(admin_socket_reach(s, &listener));

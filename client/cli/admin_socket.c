@@ -25,7 +25,6 @@
 
 #define ANSWER_MS 90000u /* scrypt of three roles and a join take their time */
 #define CHUNK 16384u
-#define SENTENCE 1024u
 
 /* An account has a socket of its own beside root's. */
 bool admin_socket_is_account(void)
@@ -64,7 +63,7 @@ enum err admin_socket_reach(struct cli *s, int *out)
     const char *path = admin_socket_path(s);
     if (strlen(path) >= sizeof(address.sun_path)) {
         return cli_error(s, ERR_USAGE,
-                         "the socket's path is too long, %zu bytes are the most: %.200s",
+                         "the socket path is too long (the limit is %zu bytes): %.200s",
                          sizeof(address.sun_path) - 1, path);
     }
     memcpy(address.sun_path, path, strlen(path) + 1);
@@ -74,9 +73,10 @@ enum err admin_socket_reach(struct cli *s, int *out)
         if (fd >= 0) {
             (void)close(fd);
         }
-        return cli_error(s, ERR_UNREACHABLE,
-                         "%s: %s; is ringkeepd running, and may you use its socket?", path,
-                         strerror(why));
+        return cli_error(
+            s, ERR_UNREACHABLE,
+            "%s: %s; check that ringkeepd is running and that you may access its socket", path,
+            strerror(why));
     }
     *out = fd;
     return admin_socket_is_account() ? say_origin(s, fd) : ERR_OK;
@@ -84,10 +84,11 @@ enum err admin_socket_reach(struct cli *s, int *out)
 
 static enum err say_ended(struct cli *s)
 {
-    return cli_error(s, ERR_UNREACHABLE, "%s ended the connection without an answer: %s",
+    return cli_error(s, ERR_UNREACHABLE, "%s closed the connection without a response: %s",
                      s->options.via != NULL ? "--via" : "the member",
-                     s->options.via != NULL ? "does COMMAND run 'ringkeep relay' beside it?"
-                                            : "see its log");
+                     s->options.via != NULL
+                         ? "check that COMMAND runs 'ringkeep relay' on the member"
+                         : "see its log");
 }
 
 static enum err send_all(struct cli *s, int fd, struct bytes data)
@@ -141,9 +142,9 @@ static enum err receive_more(struct cli *s, int fd, uint64_t deadline_ms, struct
         struct pollfd p = { fd, POLLIN, 0 };
         uint8_t *at = NULL;
         if (now >= deadline_ms || poll(&p, 1, (int)(deadline_ms - now)) == 0) {
-            return cli_error(
-                s, ERR_TIMEOUT,
-                "the member does not answer in time; see ringkeep status before you repeat this");
+            return cli_error(s, ERR_TIMEOUT,
+                             "timed out waiting for the member; see ringkeep status before you "
+                             "repeat the command");
         }
         TRY(frames_reserve(in, CHUNK, &at));
         const ssize_t n = recv(fd, at, CHUNK, MSG_DONTWAIT);
@@ -177,7 +178,7 @@ static enum err receive_reply(
     if (e != ERR_OK) {
         return cli_error(
             s, ERR_PROTOCOL,
-            "the member's answer breaks the protocol: %s; is this the admin socket of a member?",
+            "invalid response from the member: %s; check that this is a member's admin socket",
             err_text(e));
     }
     r->reply = message;
@@ -245,8 +246,7 @@ enum err admin_socket_evaluate(struct cli *s,
     assert(r->reply != NULL);
     const enum err e = err_from_wire(r->reply->error);
     if (e != ERR_OK) {
-        char sentence[SENTENCE];
-        answer_sentence(e, r->reply->text, sentence, sizeof(sentence));
+        const char *sentence = answer_error_text(e, r->reply->text);
         return cli_error(s, e, "%s: %s", answer_public_name(request->command), sentence);
     }
     return ERR_OK;
@@ -297,7 +297,8 @@ enum err admin_socket_lacks(struct cli *s, const char *name)
 {
     return cli_error(
         s, ERR_PROTOCOL,
-        "the member's answer lacks '%s': is its release another one than this command's?", name);
+        "the member's response lacks '%s': check that it runs the same release as this command",
+        name);
 }
 
 enum err admin_socket_bytes(

@@ -5,17 +5,17 @@
 
 static void say_row(struct cli *s, const struct ringkeep_role *r)
 {
-    const char *reset = r->resettable ? "" : "; nobody could reset it";
+    const char *reset = r->resettable ? "" : "; once locked, it cannot be reset";
     if (r->locked) {
         (void)fprintf(s->err, "ringkeep: this role is locked%s\n",
-                      r->resettable ? ": the role above it sets it anew (ringkeep role set)"
-                                    : reset);
+                      r->resettable ? ": a higher role can reset it (ringkeep role set)" : reset);
     } else if (r->wait_s > 0) {
-        (void)fprintf(s->err, "ringkeep: the next try is taken in %llu s, the right password too\n",
+        (void)fprintf(s->err,
+                      "ringkeep: logins are blocked for %llu s, even with the correct password\n",
                       (unsigned long long)r->wait_s);
     } else {
         (void)fprintf(s->err, "ringkeep: %u %s left for this role%s\n", r->tries_left,
-                      r->tries_left == 1 ? "try is" : "tries are", reset);
+                      r->tries_left == 1 ? "attempt" : "attempts", reset);
     }
 }
 

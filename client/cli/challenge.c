@@ -72,9 +72,8 @@ enum err challenge_login_key(struct cli *s, const struct cli_challenge *c, uint8
     if (!known ||
         envelope_login_key_verify(buf_bytes(&c->login_key), c->cluster_id, id_pub) != ERR_OK) {
         return cli_error(s, ERR_IDENTITY,
-                         "the login key that the member shows is not signed by a core known here: "
-                         "give a command with a password at each other member first, which makes "
-                         "its core known");
+                         "the member's login key is not signed by a known core: to pin the other "
+                         "cores, first run a command with a password on each other member");
     }
     memcpy(out, l.lk_pub, 32);
     return ERR_OK;
@@ -127,7 +126,7 @@ enum err challenge_seal(struct cli *s,
     if (login->role >= 5) {
         TRY(challenge_login_key(s, c, recipient));
         if (keyring_id == NULL) {
-            return cli_error(s, ERR_USAGE, "no keyring for the %s", password_name(login));
+            return cli_error(s, ERR_USAGE, "no keyring given for the %s", password_name(login));
         }
     } else {
         memcpy(recipient, c->core.ak_pub, sizeof(recipient));
@@ -145,8 +144,7 @@ enum err challenge_seal(struct cli *s,
         e = envelope_pin_seal(recipient, packed, &pin, out);
     }
     envelope_pin_wipe(&pin);
-    return e == ERR_OK
-               ? e
-               : cli_error(s, e, "%s: cannot be sealed to the core that this member shows: %s",
-                           password_name(login), err_text(e));
+    return e == ERR_OK ? e
+                       : cli_error(s, e, "%s: cannot seal it to this member's core: %s",
+                                   password_name(login), err_text(e));
 }

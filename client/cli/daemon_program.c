@@ -31,7 +31,7 @@ enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
 {
     char self[PATH_MAX] = "", libexec[PATH_MAX + 32];
     const ssize_t size = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    const char *own = size > 0 ? dirname(self) : "this program's folder";
+    const char *own = size > 0 ? dirname(self) : "this executable's directory";
     (void)snprintf(libexec, sizeof(libexec), "%s/../libexec/ringkeep", own);
     if (is_in(own, strlen(own), name, out) || is_in(libexec, strlen(libexec), name, out)) {
         return ERR_OK;
@@ -44,8 +44,8 @@ enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
         at += entry;
     }
     return cli_error(s, ERR_NOTFOUND,
-                     "the program %s is neither in %s, nor in ../libexec/ringkeep from there, nor "
-                     "on the path: install it, or run the ringkeep command that lies beside it",
+                     "cannot find %s in %s, in ../libexec/ringkeep relative to it, or in PATH: "
+                     "install it, or run the ringkeep command installed with it",
                      name, own);
 }
 

@@ -40,7 +40,7 @@ static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory
                    : cli_error(s, ERR_USAGE, "--pins: the path is empty or too long: name a file");
     }
     if (home == NULL || strlen(home) > PATH_MAX - 64) {
-        return cli_error(s, ERR_USAGE, "no home folder: give --pins FILE");
+        return cli_error(s, ERR_USAGE, "no home directory: give --pins FILE");
     }
     (void)snprintf(out, PATH_MAX, "%.*s/.config", PATH_MAX - 64, home);
     if (make_directory) {
@@ -112,7 +112,8 @@ static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *a
             continue;
         }
         if (!parse_line(line, &e)) {
-            return cli_error(s, ERR_CONFIG, "%s: line %u is not a core; repair or remove it", path,
+            return cli_error(s, ERR_CONFIG,
+                             "%s: line %u is not a valid core entry; repair or remove it", path,
                              number);
         }
         if (!cb(arg, &e, line)) {
@@ -201,22 +202,23 @@ enum err known_cores_check(struct cli *s, const struct known_core *core)
     if (!x.found && s->confined && access(path, F_OK) == 0) {
         return cli_error(
             s, ERR_IDENTITY,
-            "this member's core is none of those that root names in %s: no password is sent to it",
+            "this member's core is not among those that root listed in %s; no password was sent",
             path);
     }
     if (!x.found && s->confined) {
         format_fingerprint(core->id_pub, fingerprint);
         (void)fprintf(
             s->err,
-            "ringkeep: note: root has not said in %s which core this member has; it shows %s\n",
+            "ringkeep: note: root has not pinned this member's core in %s; its fingerprint is %s\n",
             path, fingerprint);
         return ERR_OK;
     }
     if (!x.found) {
         format_fingerprint(core->id_pub, fingerprint);
-        (void)fprintf(s->err,
-                      "ringkeep: note: the core behind %s is new here; fingerprint %s kept in %s\n",
-                      socket, fingerprint, path);
+        (void)fprintf(
+            s->err,
+            "ringkeep: note: first contact with the core behind %s; fingerprint %s saved in %s\n",
+            socket, fingerprint, path);
         return known_cores_replace(s, core);
     }
     const struct known_core *k = &x.entry.core;
@@ -224,11 +226,10 @@ enum err known_cores_check(struct cli *s, const struct known_core *core)
         memcmp(k->id_pub, core->id_pub, 32) == 0 && memcmp(k->ak_pub, core->ak_pub, 32) == 0) {
         return ERR_OK;
     }
-    return cli_error(
-        s, ERR_IDENTITY,
-        "the core behind %s is not the one it was: no password is sent to it. If it was set up "
-        "anew, remove its line from %s; if not, somebody stands in its place",
-        socket, path);
+    return cli_error(s, ERR_IDENTITY,
+                     "the identity of the core behind %s has changed; no password was sent. If it "
+                     "was reinitialized, remove its line from %s; otherwise it may be an impostor",
+                     socket, path);
 }
 
 bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32])

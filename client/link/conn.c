@@ -194,7 +194,7 @@ enum err client_conn_begin(struct tls_context *tls, const char *address, struct 
         client_conn_close(c, false);
         return e;
     }
-    (void)snprintf(c->why, sizeof(c->why), "%s: no answer", c->address);
+    (void)snprintf(c->why, sizeof(c->why), "%s: no response", c->address);
     *out = c;
     return ERR_OK;
 }
@@ -387,7 +387,7 @@ enum err client_conn_exchange(struct client_conn *c,
     if (e == ERR_TLS) {
         client_text_set("TLS: %s", tls_reason(c->tls));
     } else if (e == ERR_PROTOCOL) {
-        client_text_set("a member's reply to %s breaks the protocol", frame_name(type));
+        client_text_set("a member returned a malformed reply to %s", frame_name(type));
     }
     return ended(c, e);
 }
@@ -437,7 +437,7 @@ static enum err shake(struct client_conn *c)
         end_dialing(c);
         return pushed;
     }
-    (void)snprintf(c->why, sizeof(c->why), "%s: the connection ended during the TLS handshake",
+    (void)snprintf(c->why, sizeof(c->why), "%s: the connection closed during the TLS handshake",
                    c->address);
     return pulled != ERR_OK ? pulled : pushed;
 }

@@ -118,6 +118,8 @@ enum err client_try_ask(struct client_call *call,
     client_call_note(call->client, t->member, slot->reply);
     if (slot->reply->error != ERR_OK && slot->reply->text != NULL) {
         client_text_set_foreign(slot->reply->text);
+    } else {
+        client_text_clear(); /* what happened at another member does not explain this reply */
     }
     return report(call, t, err_from_wire(slot->reply->error));
 }
@@ -255,7 +257,7 @@ static bool begin_second(struct client_call *call)
         call->second_at_ms = c->now_ms + LIMIT_HEDGE_LAST_MS;
         return false;
     }
-    client_debug("a second try at member %u", member);
+    client_debug("sending a hedged request to member %u", member);
     call->second = (struct client_try){ .begun = true, .member = member };
     return true;
 }

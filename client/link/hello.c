@@ -55,8 +55,7 @@ static enum err take(struct ringkeep_client *c,
 {
     if (is_other_cluster(c, reply)) {
         (void)snprintf(conn->why, sizeof(conn->why),
-                       "%s: the member belongs to another cluster than [cluster] id says",
-                       conn->address);
+                       "%s: the member's cluster does not match [cluster] id", conn->address);
         return ERR_IDENTITY;
     }
     conn->minor = reply->has_minor ? reply->minor : 0;

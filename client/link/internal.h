@@ -6,9 +6,6 @@
 
 #include "client/ringkeep.h"
 
-/* One sentence for people about the last failure in this thread, often with the
- * address; "" for none. Valid until the thread's next call. */
-const char *ringkeep_last_text(void);
 /* Milliseconds for one whole call; LIMIT_CALL_MS at first. */
 void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms);
 /* Role of the login that is held, 0 for none. */

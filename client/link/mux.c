@@ -61,7 +61,7 @@ static void wake_elsewhere(const struct client_sleeper *s)
 {
     const uint64_t one = 1;
     if (write(s->event, &one, sizeof(one)) < 0) {
-        client_debug("a queue could not be woken: %d", errno); /* it looks by itself soon */
+        client_debug("cannot wake a queue: %d", errno); /* it looks by itself soon */
     }
 }
 
@@ -176,10 +176,10 @@ static void end_conn(struct ringkeep_client *c, struct client_conn *conn, enum e
         (void)snprintf(conn->why, sizeof(conn->why), "%s: TLS: %s", conn->address,
                        tls_reason(conn->tls));
     } else if (e == ERR_PROTOCOL) {
-        (void)snprintf(conn->why, sizeof(conn->why), "%s: a member's reply breaks the protocol",
+        (void)snprintf(conn->why, sizeof(conn->why), "%s: the member returned a malformed reply",
                        conn->address);
     } else if (e == ERR_UNREACHABLE) {
-        (void)snprintf(conn->why, sizeof(conn->why), "%s: the connection ended", conn->address);
+        (void)snprintf(conn->why, sizeof(conn->why), "%s: the connection closed", conn->address);
     }
     fail_all(c, conn, e);
 }

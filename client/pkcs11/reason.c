@@ -69,12 +69,13 @@ static bool is_on(const struct look *l, CK_ATTRIBUTE_TYPE type)
 static const char *wrong_form(const struct p11_rule *rule, const CK_ATTRIBUTE *a)
 {
     if (a->pValue == NULL && a->ulValueLen != 0) {
-        return "it has a length and no value";
+        return "it has a length but no value";
     }
     if (rule->form == P11_BOOL && (a->ulValueLen != 1 || *(const CK_BBOOL *)a->pValue > 1)) {
-        return "it is one byte, 0 or 1";
+        return "it must be one byte, 0 or 1";
     }
-    return rule->form == P11_U64 && a->ulValueLen != sizeof(CK_ULONG) ? "it is a CK_ULONG" : NULL;
+    return rule->form == P11_U64 && a->ulValueLen != sizeof(CK_ULONG) ? "it must be a CK_ULONG"
+                                                                      : NULL;
 }
 
 static const char *wrong_usage(const struct look *l, CK_ATTRIBUTE_TYPE type)
@@ -83,10 +84,10 @@ static const char *wrong_usage(const struct look *l, CK_ATTRIBUTE_TYPE type)
     for (size_t i = 0; i < USAGES && is_on(l, type); i++) {
         const CK_ATTRIBUTE_TYPE other = usages[i].type;
         if (other == type && l->class_bit != 0 && (usages[i].classes & l->class_bit) == 0) {
-            return "keys of this class are not for that";
+            return "keys of this class do not support this usage";
         }
         if (wraps && other != CKA_WRAP && other != CKA_UNWRAP && is_on(l, other)) {
-            return "left out: a key that wraps does nothing else";
+            return "ignored: a wrapping key can have no other usage";
         }
     }
     return NULL;
@@ -124,22 +125,22 @@ static const char *wrong(const struct look *l, const CK_ATTRIBUTE *a)
 {
     const struct p11_rule *rule = p11_rule_find(a->type);
     if (p11_attr_find(l->list, l->count, a->type) != a) {
-        return "it is named twice";
+        return "it appears twice";
     }
     if ((l->class_bit & (S | K)) != 0 && p11_material_attribute(a->type)) {
         return wrong_value(l, a);
     }
     if (rule == NULL) {
-        return p11_material_attribute(a->type) ? NULL : "no object here has it";
+        return p11_material_attribute(a->type) ? NULL : "this attribute is not supported";
     }
     if (l->class_bit != 0 && (rule->classes & l->class_bit) == 0) {
-        return "no object of this class has it";
+        return "objects of this class do not have it";
     }
     if (l->asked->change && rule->fixed) {
         return "it cannot be changed";
     }
     if (!rule->given || (a->type == CKA_TRUSTED && is_on(l, a->type))) {
-        return "no template gives it";
+        return "it cannot be set in a template";
     }
     const char *form = wrong_form(rule, a);
     const char *usage = form != NULL ? form : wrong_usage(l, a->type);
@@ -190,7 +191,7 @@ static void report_list(const char *function, const struct look *l)
         const char *rule = l->asked->fills ? NULL : wrong(l, a);
         const bool away = l->asked->fills && a->ulValueLen == CK_UNAVAILABLE_INFORMATION;
         if (l->asked->fills) {
-            (void)snprintf(value, sizeof(value), away ? "not told" : "told");
+            (void)snprintf(value, sizeof(value), away ? "not shown" : "told");
         } else {
             put_value(a, value);
         }

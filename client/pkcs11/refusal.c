@@ -88,16 +88,15 @@ static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM 
 {
     const struct mechanism_row *row = mechanism_find(p11_mechanism_own(m->mechanism));
     if (row == NULL) {
-        client_debug("%s: mechanism 0x%lx, which is none of those for keys", function,
+        client_debug("%s: mechanism 0x%lx is not a supported key mechanism", function,
                      m->mechanism);
         return;
     }
-    const char *rule =
-        rv != CKR_MECHANISM_INVALID ? ""
-        : mechanism_needs(row->number) != 0
-            ? "; not for this function or this key, or a member's OpenSSL lacks it: 3.5 has it "
-              "(Debian 13)"
-            : "; not for this function or this key, or a policy of the keyring forbids it";
+    const char *rule = rv != CKR_MECHANISM_INVALID ? ""
+                       : mechanism_needs(row->number) != 0
+                           ? "; not valid for this function or key, or a member's OpenSSL is older "
+                             "than 3.5 (Debian 13)"
+                           : "; not valid for this function or key, or denied by a keyring policy";
     client_debug("%s: %s, parameter of %lu bytes; for keys of %u to %u%s", function, row->name,
                  m->ulParameterLen, (unsigned)row->minimum, (unsigned)row->maximum, rule);
 }

@@ -16,7 +16,7 @@ static void on_reported(void *arg, enum err e, const struct outcome *outcome)
     c->health->able.busy = false;
     e = e == ERR_OK ? outcome->error : e;
     if (e != ERR_OK && !c->stopped) {
-        log_debug("the members cannot be told yet what this one's core can do: %s", err_text(e));
+        log_debug("cannot announce this core's algorithms yet: %s", err_text(e));
     }
     cluster_release(c);
 }

@@ -50,10 +50,10 @@ static void on_reported(void *arg, enum err e, const struct outcome *outcome)
     c->health->moving.busy = false;
     e = e == ERR_OK ? outcome->error : e;
     if (e == ERR_OK) {
-        log_info("the members know this one's new addresses: %s for members, %s for clients",
+        log_info("announced this member's new addresses: %s for members, %s for clients",
                  c->peer_address, c->client_address);
     } else if (!c->stopped) {
-        log_debug("the members cannot be told this one's new addresses yet: %s", err_text(e));
+        log_debug("cannot announce this member's new addresses yet: %s", err_text(e));
     }
     cluster_release(c);
 }
@@ -112,7 +112,7 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
     m->next_ms = now_ms + AGAIN_MS;
     if (other != NULL) {
         if (!m->warned) {
-            log_error("[member] peer = %s is the address of member %s: give this one another",
+            log_error("[member] peer = %s is the address of member %s: choose another",
                       c->peer_address, other->name);
         }
         m->warned = true;

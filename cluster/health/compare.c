@@ -132,7 +132,7 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
     }
     const enum err e = store_mark_damaged(c->o.store, now_s, why);
     if (e != ERR_OK) {
-        log_error("the state's mark cannot be written: %s", syserr_text(e));
+        log_error("cannot mark the state as damaged: %s", syserr_text(e));
     }
     const uint64_t apart_s = now_s > before_s ? now_s - before_s : before_s - now_s;
     if (c->o.stay_down != NULL && (e != ERR_OK || apart_s < LIMIT_RENEW_AGAIN_S)) {
@@ -142,7 +142,7 @@ bool compare_give_up(struct cluster *c, uint64_t applied, const char *why)
                        why);
         c->o.stay_down(c->o.arg, text);
     }
-    (void)snprintf(text, sizeof text, "%s; it comes back with another member's state", why);
+    (void)snprintf(text, sizeof text, "%s; it will restart and fetch another member's state", why);
     c->o.fatal(c->o.arg, text);
     return true;
 }
@@ -153,8 +153,9 @@ static void say_peers(struct cluster *c, const struct verdict *v)
         struct peer *p = c->peers[i];
         const bool differs = v->peer_at[i] != 0;
         if (differs && !p->differs) {
-            log_error("member %s: its state at index %llu is not the majority's: it is damaged",
-                      p->row.name, (unsigned long long)v->peer_at[i]);
+            log_error(
+                "member %s: its state at index %llu differs from the majority's: it is damaged",
+                p->row.name, (unsigned long long)v->peer_at[i]);
         }
         p->differs = differs;
     }
@@ -166,7 +167,7 @@ static void say_divergence(struct cluster *c, uint64_t index)
     const uint64_t now_ms = cluster_now_ms(c);
     if (index == 0) {
         if (k->divergence) {
-            log_info("the members' states agree again: writes are taken");
+            log_info("the members' states agree again: writes resume");
             replica_refuse(c->replica, ERR_OK);
         }
         k->divergence = false;
@@ -178,10 +179,10 @@ static void say_divergence(struct cluster *c, uint64_t index)
     }
     if (!k->divergence && now_ms - k->divergence_since_ms >= LIMIT_DIVERGENCE_MS) {
         k->divergence = true;
-        log_error("the members' states differ at index %llu and no majority says which is right: "
-                  "no writes are taken; start the members that are down, or run ringkeep check "
-                  "on each",
-                  (unsigned long long)index);
+        log_error(
+            "the members' states have diverged at index %llu, and no majority agrees on one: "
+            "writes are suspended; start the members that are down, or run ringkeep check on each",
+            (unsigned long long)index);
         replica_refuse(c->replica, ERR_DOUBT);
     }
 }
@@ -202,7 +203,7 @@ static void compare_all(struct cluster *c)
     say_divergence(c, v.divergence_at);
     if (v.own_at != 0) {
         char why[CLUSTER_TEXT];
-        (void)snprintf(why, sizeof why, "its state at index %llu is not the majority's",
+        (void)snprintf(why, sizeof why, "its state at index %llu differs from the majority's",
                        (unsigned long long)v.own_at);
         (void)compare_give_up(c, 0, why);
     }

@@ -57,9 +57,9 @@ static void on_handed(void *arg, enum err e, uint64_t index)
     (void)index;
     c->health->leadership.busy = false;
     if (e == ERR_OK) {
-        log_info("leadership was handed over");
+        log_info("leadership transferred");
     } else if (!c->stopped) {
-        log_info("leadership was not handed over: %s", err_text(e));
+        log_info("leadership transfer failed: %s", err_text(e));
     }
     cluster_release(c);
 }
@@ -79,7 +79,7 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
         return e;
     }
     c->health->leadership.busy = true;
-    log_info("leadership is handed over: %s", why);
+    log_info("transferring leadership: %s", why);
     return ERR_OK;
 }
 
@@ -123,9 +123,9 @@ static enum cluster_space evaluate_space(const struct cluster *c, uint64_t left)
 
 static void leadership_space(struct cluster *c)
 {
-    static const char *const texts[] = { "has room again: entries are taken",
-                                         "is nearly full: this member is no choice as leader",
-                                         "is full: no entries are taken until there is room" };
+    static const char *const texts[] = { "has free space again: accepting log entries",
+                                         "is nearly full: this member avoids leadership",
+                                         "is full: refusing log entries until space is freed" };
     const char *dir = NULL;
     uint64_t left = 0;
     if (find_room(c, &left, &dir) != ERR_OK) {
@@ -174,7 +174,7 @@ static const char *unhealthy_to_lead(const struct cluster *c,
     }
     const struct directory_row *own = directory_by_raft_id(&c->directory, c->self.raft_id);
     if (own != NULL && own->non_voting) {
-        return "this member is a reader";
+        return "this member is non-voting";
     }
     if (s->stuck_index != 0) {
         return "this member's state is damaged";
@@ -186,7 +186,7 @@ static const char *unhealthy_to_lead(const struct cluster *c,
         return "this member's clock is ahead of the others'";
     }
     return now_ms - c->health->leadership.fit_ms > LIMIT_CORE_AWAY_MS
-               ? "this member has no core to serve with"
+               ? "this member's core is unavailable"
                : NULL;
 }
 
@@ -215,7 +215,8 @@ void leadership_leave(void *cluster)
     if (c->replica != NULL && !c->stopped) {
         c->health->leadership.stopping = true;
         c->health->leadership.leaving =
-            leadership_hand_over(c, "this member stops") == ERR_OK || c->health->leadership.busy;
+            leadership_hand_over(c, "this member is stopping") == ERR_OK ||
+            c->health->leadership.busy;
     }
 }
 

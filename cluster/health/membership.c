@@ -174,7 +174,7 @@ static enum err add_missing(struct cluster *c, const struct plan *p)
             continue;
         }
         if (s == NULL) {
-            log_info("membership: %s is added to raft", row->name);
+            log_info("membership: adding %s to the Raft configuration", row->name);
             return replica_add(c->replica, row->raft_id, address, on_changed, c);
         }
         if (s->vote == REPLICA_SPARE) {
@@ -189,7 +189,8 @@ static enum err remove_extra(struct cluster *c, const struct plan *p)
     for (unsigned i = 0; i < p->count; i++) {
         const uint64_t raft_id = p->server[i].raft_id;
         if (raft_id != c->self.raft_id && directory_by_raft_id(&c->directory, raft_id) == NULL) {
-            log_info("membership: a server without a member's row is removed from raft");
+            log_info(
+                "membership: removing a server that is not a member from the Raft configuration");
             return replica_remove(c->replica, raft_id, on_changed, c);
         }
     }

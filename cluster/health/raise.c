@@ -26,10 +26,10 @@ static void on_raised(void *arg, enum err e, const struct outcome *outcome)
     c->health->raising.busy = false;
     e = e == ERR_OK ? outcome->error : e;
     if (e == ERR_OK) {
-        log_info("all members are updated: the cluster version is %llu now",
+        log_info("all members are upgraded: the cluster version is now %llu",
                  (unsigned long long)outcome->number);
     } else if (!c->stopped) {
-        log_info("the cluster version does not rise yet: %s", err_text(e));
+        log_info("cannot raise the cluster version yet: %s", err_text(e));
     }
     cluster_release(c);
 }

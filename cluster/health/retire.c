@@ -36,7 +36,7 @@ static void on_erased(void *arg, enum err e, uint64_t number, const struct bytes
     if (r->guest != NULL) {
         log_warn("this member is removed from the cluster: its core %s",
                  e == ERR_OK ? "erased its keys" : err_text(e));
-        answer(c, e, e == ERR_OK ? NULL : "its core did not take the new roster");
+        answer(c, e, e == ERR_OK ? NULL : "its core rejected the new membership list");
     }
     cluster_release(c);
 }
@@ -50,7 +50,7 @@ static void erase(struct cluster *c)
         c->o.core->ask(c->o.core->impl, CORE_MEMBERSHIP_SEEN, 0, 0, &membership, 1, on_erased, c);
     if (e != ERR_OK) {
         cluster_release(c);
-        answer(c, e, "its core does not answer");
+        answer(c, e, "its core is not responding");
         return;
     }
     r->asking = true;
@@ -63,14 +63,14 @@ void retire_frame(struct guest *g, const struct frame *f)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     if (r->guest != NULL || r->asking) {
-        cluster_answer(g->link, f->type, f->request, ERR_BUSY, "it is being removed already");
+        cluster_answer(g->link, f->type, f->request, ERR_BUSY, "it is already being removed");
         return;
     }
     const enum err e =
         message_unpack(&ringkeep__peer_retire__descriptor, f->payload, &arena, &message);
     const Ringkeep__PeerRetire *m = message;
     if (e != ERR_OK || m->membership.len > sizeof r->membership) {
-        link_end(g->link, ERR_MALFORMED, "a retirement that cannot be parsed");
+        link_end(g->link, ERR_MALFORMED, "malformed removal request");
         return;
     }
     memcpy(r->membership, m->membership.data, m->membership.len);
@@ -95,7 +95,7 @@ void retire_tick(struct cluster *c, uint64_t now_ms)
     }
     cluster_raft_status(c, &s);
     if (now_ms >= r->deadline_ms) {
-        answer(c, ERR_TIMEOUT, "it leads and found no member to hand over to");
+        answer(c, ERR_TIMEOUT, "it is the leader and found no member to transfer leadership to");
     } else if (s.role != REPLICA_LEADER) {
         erase(c);
     } else {
@@ -106,7 +106,7 @@ void retire_tick(struct cluster *c, uint64_t now_ms)
 void retire_stop(struct cluster *c)
 {
     if (c->health->retire.guest != NULL) {
-        answer(c, ERR_CANCELLED, "it stops");
+        answer(c, ERR_CANCELLED, "it is stopping");
     }
 }
 

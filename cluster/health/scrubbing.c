@@ -19,7 +19,7 @@ static void show_rows(const struct scrub *g)
     char text[2 * STORE_KEY_MAX + 32];
     for (unsigned i = 0; i < g->damaged && i < LIMIT_SCRUB_ROWS; i++) {
         scrub_row_text(&g->row[i], text, sizeof text);
-        log_error("damaged row of the state: %s", text);
+        log_error("damaged row in the store: %s", text);
     }
 }
 
@@ -42,10 +42,10 @@ static void evaluate(struct cluster *c, bool first)
     }
     (void)snprintf(why, sizeof why, "%llu rows of its state are damaged%s%s",
                    (unsigned long long)g->damaged,
-                   g->differs ? ", the digest of the rows is not the kept one" : "",
+                   g->differs ? ", the digest of the rows does not match the stored digest" : "",
                    g->error != ERR_OK ? ", pages cannot be read" : "");
     if (!compare_give_up(c, 0, why) && first) {
-        log_error("%s; it serves on until the other members suffice without it", why);
+        log_error("%s; it keeps serving until the other members have a quorum without it", why);
     }
 }
 
@@ -61,7 +61,7 @@ static void evaluate_stuck(struct cluster *c)
         return;
     }
     c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
-    (void)snprintf(why, sizeof why, "the command at index %llu met a damaged row of its state",
+    (void)snprintf(why, sizeof why, "the command at index %llu read a damaged row of its state",
                    (unsigned long long)s.stuck_index);
     (void)compare_give_up(c, s.stuck_index, why);
 }

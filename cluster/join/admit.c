@@ -31,7 +31,8 @@ static enum err check_skew(struct cluster *c, uint64_t wall_s, const char **text
 {
     const uint64_t now = clock_wall_s(c->o.clock);
     const uint64_t skew = now > wall_s ? now - wall_s : wall_s - now;
-    *text = "the joiner's clock differs by more than 5 s: check time synchronisation on both";
+    *text =
+        "the joiner's clock differs by more than 5 s: check time synchronization on both machines";
     return skew > LIMIT_JOIN_SKEW_S ? ERR_CLOCK : ERR_OK;
 }
 
@@ -39,7 +40,7 @@ static enum err check_free(struct cluster *c, const struct directory_row *row, c
 {
     const struct directory *dir = &c->directory;
     if (dir->count >= LIMIT_MEMBERS) {
-        *text = "the cluster has as many members as it can have";
+        *text = "the cluster has reached its member limit";
         return ERR_FULL;
     }
     for (unsigned i = 0; i < dir->count; i++) {
@@ -49,15 +50,15 @@ static enum err check_free(struct cluster *c, const struct directory_row *row, c
             return ERR_EXISTS;
         }
     }
-    *text = "this member, or its raft id, is in the cluster already";
+    *text = "this member, or its Raft id, is already in the cluster";
     const bool there = directory_by_member(dir, row->member_id) != NULL ||
                        directory_by_raft_id(dir, row->raft_id) != NULL ||
                        directory_by_hash(dir, row->spki_hash) != NULL;
     return there ? ERR_EXISTS : ERR_OK;
 }
 
-const char admit_too_old[] = "the cluster has gone on with a newer release: install that release "
-                             "on the new member first (make install)";
+const char admit_too_old[] = "the cluster requires a newer release: install that release on the "
+                             "new member first (make install)";
 
 static enum err check_join(struct cluster *c,
                            struct link *l,
@@ -66,22 +67,22 @@ static enum err check_join(struct cluster *c,
                            const char **text)
 {
     uint8_t hash[X509_SPKI_HASH];
-    *text = "the joiner's description cannot be parsed";
+    *text = "the joiner's description is malformed";
     if (b->member == NULL || !read_claim(b->member, &a->member)) {
         return ERR_MALFORMED;
     }
-    *text = "the token is of another cluster";
+    *text = "the invite token belongs to another cluster";
     if (!in_request(a, CLONE_REQUEST_CLUSTER, c->self.cluster_id, ID_SIZE)) {
         return ERR_TOKEN;
     }
-    *text = "the joiner's key, its row and its core's request do not belong together";
+    *text = "the joiner's key, member record and core request do not match";
     if (link_peer_hash(l, hash) != ERR_OK || memcmp(hash, a->member.spki_hash, sizeof hash) != 0 ||
         !in_request(a, CLONE_REQUEST_SPKI, hash, sizeof hash) ||
         !in_request(a, CLONE_REQUEST_JOINER, a->member.member_id, ID_SIZE)) {
         return ERR_IDENTITY;
     }
     TRY(check_skew(c, b->member->wall_s, text));
-    *text = "another member joins here at this moment: try again shortly";
+    *text = "another member is joining: try again shortly";
     if (c->join->donating) {
         return ERR_BUSY;
     }
@@ -96,7 +97,7 @@ static enum err check_join(struct cluster *c,
 
 static enum err check_peer_unseal(const struct applicant *a, const char **text)
 {
-    *text = "the request is not that of the member at this link";
+    *text = "the request does not belong to the member on this connection";
     const bool own = in_request(a, CLONE_REQUEST_JOINER, a->member.member_id, ID_SIZE) &&
                      in_request(a, CLONE_REQUEST_SPKI, a->member.spki_hash, X509_SPKI_HASH);
     return own ? ERR_OK : ERR_IDENTITY;
@@ -110,7 +111,7 @@ enum err admit_check(struct cluster *c,
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    *text = "the request cannot be parsed";
+    *text = "the request is malformed";
     TRY(message_hear(&ringkeep__clone_begin__descriptor, f->payload, &arena, &message));
     const Ringkeep__CloneBegin *b = message;
     const uint32_t purpose = a->join ? CLONE_JOIN : CLONE_PEER_UNSEAL;
@@ -118,15 +119,15 @@ enum err admit_check(struct cluster *c,
         return ERR_MALFORMED;
     }
     memcpy(a->request, b->request.data, sizeof a->request);
-    *text = "this member belongs to no cluster yet: ask another";
+    *text = "the contacted member belongs to no cluster yet: use another";
     if (c->phase != CLUSTER_MEMBER || c->replica == NULL) {
         return ERR_WRONG_STATE;
     }
-    *text = "this member's state is damaged: ask another";
+    *text = "the contacted member's state is damaged: use another";
     if (store_is_damaged(c->o.store)) {
         return ERR_DAMAGED; /* who is a member stands in it */
     }
-    *text = "this member is not authorized: ask another";
+    *text = "the contacted member is not authorized: use another";
     if (!c->o.core->authorized(c->o.core->impl)) {
         return ERR_SEALED;
     }

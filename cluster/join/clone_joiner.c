@@ -90,7 +90,7 @@ static void on_m2(void *arg, enum err e, uint64_t number, const struct bytes *se
     t->spent = true;
     e = send_clone(t, FRAME_CLONE_M2, sections[0]);
     if (e != ERR_OK) {
-        fail(t, e, "the donor went away in the middle of the handshake");
+        fail(t, e, "the donor disconnected during the handshake");
     }
 }
 
@@ -101,7 +101,7 @@ static void log_words(struct bytes words)
     if (size > 0) {
         memcpy(text, words.data, size);
         text[size] = '\0';
-        log_info("this member's core got the SMK: words %s", text);
+        log_info("this member's core received the SMK: fingerprint %s", text);
     }
 }
 
@@ -116,8 +116,8 @@ static void on_m4(void *arg, enum err e, uint64_t number, const struct bytes *se
     t->step = JOINER_ENDED;
     e = send_clone(t, FRAME_CLONE_M4, sections[0]);
     if (e != ERR_OK) {
-        t->o.failed(t->o.arg, e, "the donor went away before it knew that the core has the SMK",
-                    true);
+        t->o.failed(t->o.arg, e,
+                    "the donor disconnected before it learned that the core has the SMK", true);
         return;
     }
     t->o.given(t->o.arg);
@@ -142,7 +142,7 @@ void joiner_reply(struct joiner *t, enum err e, const void *reply)
 {
     const Ringkeep__PeerReply *r = reply;
     if (e != ERR_OK) {
-        fail(t, e, "the donor went away in the middle of the handshake");
+        fail(t, e, "the donor disconnected during the handshake");
         return;
     }
     if (r->error != ERR_OK) {
@@ -151,7 +151,7 @@ void joiner_reply(struct joiner *t, enum err e, const void *reply)
         return;
     }
     if (t->step != JOINER_M1 && t->step != JOINER_M3) {
-        fail(t, ERR_PROTOCOL, "the donor answered out of turn");
+        fail(t, ERR_PROTOCOL, "the donor sent an unexpected message");
         return;
     }
     e = take_message(t, r);

@@ -88,7 +88,7 @@ static void refuse_core(struct donor *d, enum err e)
 static void sent(struct donor *d, enum err e)
 {
     if (e != ERR_OK) {
-        link_close(d->link, ERR_BUSY, "does not read its replies");
+        link_close(d->link, ERR_BUSY, "the peer is not reading its replies");
     }
 }
 
@@ -219,7 +219,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
         e = ask_m1(d, &k);
     }
     known_drop(&k);
-    await(d, e, e == ERR_TOKEN ? "the invite is unknown, expired or spent" : NULL);
+    await(d, e, e == ERR_TOKEN ? "the invite is unknown, expired or already used" : NULL);
 }
 
 static void on_barrier(void *arg, enum err e, uint64_t index)
@@ -231,7 +231,8 @@ static void on_barrier(void *arg, enum err e, uint64_t index)
     if (e == ERR_OK) {
         e = visible_wait(d->c, index, LIMIT_REQUEST_MS, on_visible, d);
     }
-    await(d, e, "no majority of the members answers: the SMK is given away only with one");
+    await(d, e,
+          "no quorum: the donor releases the SMK only when a majority of the voters responds");
 }
 
 /* -- begin ---------------------------------------------------------------------------------- */
@@ -293,7 +294,7 @@ static void on_spent(void *arg, enum err e, const struct outcome *outcome)
     }
     e = e == ERR_OK ? outcome->error : e;
     if (e != ERR_OK) {
-        refuse(d, e, "the invite could not be marked as spent: make a new one");
+        refuse(d, e, "the invite could not be marked as used: create a new one");
         return;
     }
     give(d);
@@ -317,7 +318,7 @@ static void log_words(const struct donor *d, struct bytes words)
         memcpy(text, words.data, size);
     }
     text[size] = '\0';
-    log_info("%s of %s: words %s", class_of(d), d->who.member.name, text);
+    log_info("%s of %s: fingerprint %s", class_of(d), d->who.member.name, text);
 }
 
 static void on_checked(void *arg, enum err e, uint64_t number, const struct bytes *sections)
@@ -363,10 +364,9 @@ static void on_listed(void *arg, enum err e, const struct outcome *outcome)
     if (e != ERR_OK) {
         d->busy = false;
         refuse(d, e,
-               e == ERR_RELEASE
-                   ? admit_too_old /* it did so just now */
-                   : "the roster changed meanwhile or has no quorum: make a new invite and join "
-                     "anew");
+               e == ERR_RELEASE ? admit_too_old /* it did so just now */
+                                : "the membership list changed concurrently, or there is no "
+                                  "quorum: create a new invite and join again");
         return;
     }
     e = visible_wait(d->c, outcome->index, LIMIT_REQUEST_MS, on_row_visible, d);
@@ -378,7 +378,7 @@ static void on_listed(void *arg, enum err e, const struct outcome *outcome)
 static void put_membership(struct donor *d, struct bytes membership)
 {
     await(d, admit_enter(d->c, &d->who, membership, d->membership_version + 1, on_listed, d),
-          "the new roster could not be proposed: make a new invite and join anew");
+          "cannot propose the new membership list: create a new invite and join again");
 }
 
 /* From here on J has the SMK: the link's end changes nothing. */
@@ -397,7 +397,7 @@ static void on_done(void *arg, enum err e, uint64_t number, const struct bytes *
         return;
     }
     log_security("inherit", cluster_hex(d->who.member.member_id, hex),
-                 "got the SMK from this member", err_name(ERR_OK));
+                 "received the SMK from this member", err_name(ERR_OK));
     rest(d);
     if (d->link == NULL) {
         drop(d);
@@ -464,14 +464,14 @@ static void on_m2(struct donor *d, const struct frame *f)
         const struct bytes m2 = bytes_of(d->message, d->message_size);
         e = ask(d, CORE_CLONE_CHECK, d->run, &m2, 1, on_checked);
     }
-    await(d, e, "the second message of the handshake is not in its place");
+    await(d, e, "handshake message 2 is out of sequence");
 }
 
 static void on_m4(struct donor *d, const struct frame *f)
 {
     const enum err e = read_step(d, f, DONOR_M3_SENT);
     if (e != ERR_OK) {
-        refuse(d, e, "the fourth message of the handshake is not in its place");
+        refuse(d, e, "handshake message 4 is out of sequence");
         return;
     }
     if (d->who.join) {
@@ -485,7 +485,7 @@ void donor_frame(struct donor *d, const struct frame *f)
 {
     if (d->busy) {
         cluster_answer(d->link, f->type, f->request, ERR_BUSY,
-                       "one handshake at a time on a connection");
+                       "a handshake is already in progress on this connection");
         return;
     }
     d->type = f->type;

@@ -86,7 +86,7 @@ static void next_address(struct join *j, enum err e, const char *text)
     j->joiner = NULL;
     j->step = JOIN_DIAL;
     j->at++;
-    link_close(j->link, ERR_CANCELLED, "another address is tried");
+    link_close(j->link, ERR_CANCELLED, "trying another address");
 }
 
 static void on_failed(void *arg, enum err e, const char *text, bool spent)
@@ -98,13 +98,13 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
         return;
     }
     /* The donor's core says no more than that to anybody: mostly it is the secret. */
-    (void)snprintf(all, sizeof all, "%s%s", text,
-                   e == ERR_REFUSED
-                       ? ": the domain secret is wrong (it is the one that cluster create "
-                         "showed), or the invite is; five wrong ones end an invite, then "
-                         "make another: ringkeep member invite"
-                   : spent ? "; the invite may be spent: make a new one, ringkeep member invite"
-                           : "");
+    (void)snprintf(
+        all, sizeof all, "%s%s", text,
+        e == ERR_REFUSED
+            ? ": the domain secret (shown by cluster create) or the invite is wrong; five failures "
+              "invalidate an invite, then create another: ringkeep member invite"
+        : spent ? "; the invite may be used up: create a new one with ringkeep member invite"
+                : "");
     finish(j, e, all);
 }
 
@@ -130,12 +130,12 @@ static void on_welcome(struct join *j, const struct frame *f)
     MESSAGE_SCOPED *arena = NULL;
     struct cluster *c = j->c;
     void *message = NULL;
-    char text[CLUSTER_TEXT] = "the donor's welcome cannot be parsed";
+    char text[CLUSTER_TEXT] = "the donor's welcome message is malformed";
     enum err e = message_hear(&ringkeep__join_welcome__descriptor, f->payload, &arena, &message);
     const Ringkeep__JoinWelcome *w = message;
     if (e == ERR_OK && w->error != ERR_OK) {
         finish(j, err_from_wire(w->error),
-               w->text != NULL ? w->text : "the donor refused at the end");
+               w->text != NULL ? w->text : "the donor refused the last step of the join");
         return;
     }
     if (e == ERR_OK) {
@@ -216,7 +216,7 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
         return;
     }
     if (j->joiner == NULL || (f->type & FRAME_REPLY) == 0 || f->request != j->next_frame) {
-        link_close(l, ERR_PROTOCOL, "the donor answered out of turn");
+        link_close(l, ERR_PROTOCOL, "the donor sent an unexpected message");
         return;
     }
     const enum err e =
@@ -238,9 +238,8 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
         next_address(j, e, why);
     } else if (j->step == JOIN_WELCOME) {
         finish(j, ERR_UNKNOWN_OUTCOME,
-               "the donor went away before its welcome: see `ringkeep member list` there; if this "
-               "member is "
-               "not in it, initialise it again and use a new invite");
+               "the donor disconnected before confirming the join: see `ringkeep member list` "
+               "there; if this member is not listed, initialize it again and use a new invite");
     }
 }
 
@@ -272,12 +271,12 @@ static void finish_late(struct join *j)
     transfer_status(j->c, &t);
     if (t.fetching && t.size > 0) {
         (void)snprintf(text, sizeof text,
-                       "joined; its state is on its way, %llu of %llu MiB so far: see `ringkeep "
-                       "status`",
+                       "joined; the state transfer is in progress, %llu of %llu MiB so far: see "
+                       "`ringkeep status`",
                        (unsigned long long)(t.received >> 20), (unsigned long long)(t.size >> 20));
     } else if (t.text[0] != '\0') {
         (void)snprintf(text, sizeof text,
-                       "joined, but its state has not come, which is tried again: %s", t.text);
+                       "joined, but the state transfer failed and is being retried: %s", t.text);
     }
     finish(j, ERR_LAGGING, text);
 }
@@ -343,6 +342,6 @@ enum err join_begin(struct cluster *c,
 void join_stop(struct cluster *c)
 {
     if (c->join->join != NULL) {
-        finish(c->join->join, ERR_CANCELLED, "this member stops");
+        finish(c->join->join, ERR_CANCELLED, "this member is stopping");
     }
 }

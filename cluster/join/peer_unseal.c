@@ -51,7 +51,7 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
         log_security("inherit", cluster_hex(c->self.member_id, hex), text, err_name(e));
     }
     if (!in->refused && !is_authorized(c)) {
-        log_info("this member stays sealed for now; it asks again, or authorize it: ringkeep "
+        log_info("this member is still sealed and will retry; to unseal it now, run ringkeep "
                  "cluster authorize");
     }
     in->refused = true; /* said once */
@@ -63,7 +63,7 @@ static void on_given(void *arg)
     struct cluster *c = arg;
     char hex[CLUSTER_HEX];
     log_security("inherit", cluster_hex(c->self.member_id, hex),
-                 "this member's core inherited the SMK", err_name(ERR_OK));
+                 "this member's core was unsealed from a peer", err_name(ERR_OK));
     c->join->peer_unseal.refused = false;
     end(c, AGAIN_MS);
     if (c->o.on_authorized != NULL) {

@@ -33,8 +33,8 @@ void recover_start(struct cluster *c)
     r->pending = recover_recovery_epoch(c->o.store, r->from) == ERR_OK &&
                  memcmp(r->from, c->self.recovery_epoch, ID_SIZE) != 0;
     if (r->pending) {
-        log_warn("this member was recovered: it begins a new incarnation; other members join "
-                 "anew");
+        log_warn("this member was recovered and starts a new recovery epoch; other members must "
+                 "join again");
     }
 }
 
@@ -47,10 +47,9 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
     if (e == ERR_OK || e == ERR_EXISTS) {
         c->join->recovery.pending = false;
         log_security("cluster", cluster_hex(c->self.recovery_epoch, hex),
-                     "recovered after a lost majority: history goes on as this incarnation",
-                     err_name(ERR_OK));
+                     "recovered after quorum loss: a new recovery epoch starts", err_name(ERR_OK));
     } else if (!c->stopped) {
-        log_error("the new incarnation is not there yet: %s", err_text(e));
+        log_error("the new recovery epoch is not committed yet: %s", err_text(e));
     }
     cluster_release(c);
 }

@@ -13,8 +13,8 @@ enum err start_is_fresh(struct cluster *c)
     char name[LOG_NAME_SIZE];
     const enum err e = log_find_file(c->raft_dir, name);
     if (e == ERR_OK) {
-        log_error("%s holds a log already (%s): empty the data directories first", c->raft_dir,
-                  name);
+        log_error("%s already contains a Raft log (%s): empty the data directories first",
+                  c->raft_dir, name);
     }
     if (e == ERR_IO) {
         return e;
@@ -32,7 +32,7 @@ static void report_role(const struct cluster *c, enum replica_role role)
         log_debug("raft: %s in term %llu", role == REPLICA_CANDIDATE ? "candidate" : "follower",
                   (unsigned long long)s.term);
     } else if (s.leader_ready) {
-        log_info("this member leads, term %llu", (unsigned long long)s.term);
+        log_info("this member is the leader, term %llu", (unsigned long long)s.term);
     }
 }
 
@@ -100,12 +100,12 @@ enum err start_replica(
     (void)snprintf(text, text_size, "raft: %s: cannot be opened: %s", c->raft_dir, syserr_text(e));
     if (e == ERR_OK && first) {
         e = replica_bootstrap(r);
-        (void)snprintf(text, text_size, "raft: %s: holds a log already: empty the data directories",
-                       c->raft_dir);
+        (void)snprintf(text, text_size,
+                       "raft: %s already contains a log: empty the data directories", c->raft_dir);
     }
     if (e == ERR_OK && save) {
         e = local_state_save(c->o.store, &c->self, seeds);
-        (void)snprintf(text, text_size, "store: what this member is could not be saved: %s",
+        (void)snprintf(text, text_size, "store: cannot save this member's identity: %s",
                        syserr_text(e));
     }
     if (e != ERR_OK) {

@@ -55,7 +55,7 @@ static void check_skew(struct cluster *c,
     const uint64_t now = clock_wall_s(c->o.clock);
     const uint64_t skew = now > h->wall_s ? now - h->wall_s : h->wall_s - now;
     if (skew > SKEW_WARN_S) {
-        log_warn("member %s: its clock differs by %llu s: check time synchronisation", row->name,
+        log_warn("member %s: its clock differs by %llu s: check time synchronization", row->name,
                  (unsigned long long)skew);
     }
 }
@@ -67,20 +67,21 @@ enum err greet_check(struct cluster *c,
 {
     const Ringkeep__PeerHello *h = hello;
     if (h->major != PROTOCOL_MAJOR) {
-        return says(why, ERR_UNSUPPORTED, "another protocol version: update the older member");
+        return says(why, ERR_UNSUPPORTED,
+                    "incompatible protocol version: upgrade the older member");
     }
     if (!c->has_facts || !same(h->cluster_id, c->self.cluster_id)) {
         return says(why, ERR_IDENTITY, "member of another cluster");
     }
     if (!same(h->recovery_epoch, c->self.recovery_epoch)) {
-        return says(why, ERR_INCARNATION, "member of another incarnation: it must join anew");
+        return says(why, ERR_INCARNATION, "member of another recovery epoch: it must join again");
     }
     if (!same(h->member_id, row->member_id) || h->raft_id != row->raft_id) {
-        return says(why, ERR_IDENTITY, "its hello names another member than its key");
+        return says(why, ERR_IDENTITY, "its hello and its key identify different members");
     }
     if (row->has_uuid && !same(h->data_uuid, row->data_uuid)) {
         return says(why, ERR_IDENTITY,
-                    "another data directory under the same member: it must join anew");
+                    "this member id is known with another data directory: it must join again");
     }
     return ERR_OK;
 }
@@ -102,7 +103,7 @@ static enum err send_hello(struct greeting *g, struct link *l, char *why)
     Ringkeep__PeerHello h = RINGKEEP__PEER_HELLO__INIT;
     if (link_peer_hash(l, hash) != ERR_OK ||
         memcmp(hash, g->expected.spki_hash, sizeof hash) != 0) {
-        return says(why, ERR_IDENTITY, "the key at this address is not that of the member");
+        return says(why, ERR_IDENTITY, "the key at this address does not belong to the member");
     }
     greet_fill(g->c, g->raft_stream, &h);
     rollback_sync_fill_hello(g->c, g->expected.raft_id, &h);
@@ -125,7 +126,7 @@ static enum err take_hello(struct greeting *g, const struct frame *f, char *why)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     if (g->heard) {
-        return says(why, ERR_PROTOCOL, "a second hello");
+        return says(why, ERR_PROTOCOL, "duplicate hello");
     }
     TRY(message_hear(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     g->heard = true;
@@ -148,12 +149,12 @@ static enum err take_reply(struct greeting *g, const struct frame *f, char *why)
 /* *done: that was the last one. */
 static enum err take_frame(struct greeting *g, const struct frame *f, bool *done, char *why)
 {
-    (void)says(why, ERR_OK, "a message that cannot be parsed");
+    (void)says(why, ERR_OK, "malformed message");
     if (f->type == FRAME_PEER_HELLO) {
         return take_hello(g, f, why);
     }
     if (f->type != (FRAME_PEER_HELLO | FRAME_REPLY)) {
-        return says(why, ERR_PROTOCOL, "another message than a hello");
+        return says(why, ERR_PROTOCOL, "expected a hello");
     }
     *done = true;
     return take_reply(g, f, why);
@@ -182,9 +183,9 @@ enum err greet_answer(struct cluster *c,
     MESSAGE_SCOPED *arena = NULL;
     Ringkeep__PeerHello own = RINGKEEP__PEER_HELLO__INIT;
     void *message = NULL;
-    (void)says(why, ERR_OK, "the hello cannot be parsed");
+    (void)says(why, ERR_OK, "malformed hello");
     if (f->type != FRAME_PEER_HELLO) {
-        return says(why, ERR_PROTOCOL, "another message than a hello");
+        return says(why, ERR_PROTOCOL, "expected a hello");
     }
     TRY(message_hear(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     const Ringkeep__PeerHello *h = message;

@@ -66,7 +66,7 @@ static bool has_another_core(struct cluster *c)
         return false;
     }
     memcpy(c->self.member_id, now.member_id, ID_SIZE);
-    log_info("this member has another core, and goes on as %s", cluster_hex(now.member_id, hex));
+    log_info("this member has a new core, and continues as %s", cluster_hex(now.member_id, hex));
     return true;
 }
 
@@ -82,7 +82,7 @@ void cluster_refresh(struct cluster *c)
         e = directory_load(c->o.store, c->self.member_id, &fresh);
     }
     if (e != ERR_OK) {
-        log_warn("the members' rows cannot be read: %s", err_text(e));
+        log_warn("cannot read the member records: %s", err_text(e));
         return;
     }
     c->stale = false;
@@ -139,7 +139,7 @@ void cluster_link_options(struct cluster *c,
 void cluster_reply(struct link *l, unsigned type, uint64_t request, const void *message)
 {
     if (link_send(l, type | FRAME_REPLY, request, message) == ERR_BUSY) {
-        link_close(l, ERR_BUSY, "does not read its replies");
+        link_close(l, ERR_BUSY, "the peer is not reading its replies");
     }
 }
 

@@ -149,9 +149,9 @@ static void on_deadline(uv_timer_t *timer)
 {
     struct link *l = timer->data;
     if (l->lookup != NULL && l->next_address == 0) {
-        fail_lookup(l, "the name server does not answer");
+        fail_lookup(l, "the name server is not responding");
     } else {
-        fail(l, ERR_TIMEOUT, "no answer in time");
+        fail(l, ERR_TIMEOUT, "timed out");
     }
 }
 
@@ -312,7 +312,7 @@ static enum err take_plain(struct link *l)
         TRY(take_frames(l));
     }
     if (closed) {
-        link_close(l, ERR_UNREACHABLE, "closed by the other side");
+        link_close(l, ERR_UNREACHABLE, "closed by the peer");
     }
     return frames_settle(&l->in);
 }

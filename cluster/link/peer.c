@@ -99,7 +99,7 @@ static void on_reply(struct peer *p, const struct frame *f)
     call->cb(call->arg, e == ERR_OK ? ERR_OK : ERR_UNKNOWN_OUTCOME, e == ERR_OK ? message : NULL);
     free(call);
     if (e != ERR_OK) {
-        link_close(p->link, e, "a reply that cannot be parsed");
+        link_close(p->link, e, "malformed reply");
     }
 }
 
@@ -176,7 +176,7 @@ void peer_send_all(struct cluster *c, unsigned type, const void *message)
     for (unsigned i = 0; i < c->peer_count; i++) {
         struct peer *p = c->peers[i];
         if (is_up(p) && link_send(p->link, type, 0, message) == ERR_BUSY) {
-            link_close(p->link, ERR_BUSY, "does not read what is sent");
+            link_close(p->link, ERR_BUSY, "the peer is not reading");
         }
     }
 }
@@ -203,7 +203,7 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
     struct peer *p = arg;
     if (p->up) {
         if ((f->type & FRAME_REPLY) == 0) {
-            link_close(l, ERR_PROTOCOL, "a request on a link of ours");
+            link_close(l, ERR_PROTOCOL, "unexpected request on an outgoing connection");
             return;
         }
         on_reply(p, f);
@@ -286,7 +286,8 @@ void peer_tick(struct cluster *c, uint64_t now_ms)
         struct peer *p = c->peers[i];
         expire_calls(p, now_ms);
         if (p->up && p->calls > 0 && p->heard && now_ms - p->heard_ms > CLUSTER_ALIVE_MS) {
-            link_close(p->link, ERR_TIMEOUT, "silent: what waits for it is tried elsewhere");
+            link_close(p->link, ERR_TIMEOUT,
+                       "not responding: pending requests are retried on other members");
         }
         if (p->link == NULL && now_ms >= p->retry_at_ms) {
             dial(p);

@@ -102,14 +102,14 @@ static void hear(struct cluster *c,
     if (news == ROLLBACK_WENT_BACK) {
         (void)rollback_sync_rollback(c, row->raft_id, &until);
         log_security("peer", cluster_hex(row->member_id, hex),
-                     "went back in time: its disk is an older one or lost the end of its log; its "
+                     "rollback detected: its disk is an older copy or lost the end of its log; its "
                      "votes do not count until it has caught up",
                      err_name(ERR_CORRUPT));
-        log_warn("member %s went back in time: it has stored %llu and must have %llu before it "
-                 "votes again, in a later term; look at its disk",
+        log_warn("rollback detected on member %s: it has stored %llu and must reach %llu before it "
+                 "votes again, in a later term; check its disk",
                  row->name, (unsigned long long)claim.stored.index, (unsigned long long)until);
     } else if (news == ROLLBACK_OVER) {
-        log_info("member %s has caught up with its own past: its votes count again", row->name);
+        log_info("member %s has caught up after its rollback: its votes count again", row->name);
     }
 }
 
@@ -125,9 +125,9 @@ static void report(struct cluster *c,
     get(known, &most);
     if (replica_reported(c->replica, from->raft_id, known->raft_id, &most) == ROLLBACK_WENT_BACK) {
         (void)rollback_sync_rollback(c, c->self.raft_id, &until);
-        log_error("this member went back in time: %s knows it with entry %llu in term %llu; it "
-                  "takes entries, and votes again in a later term once it has that; was its disk "
-                  "put back, or is it faulty?",
+        log_error("rollback detected on this member: %s has seen it with entry %llu in term %llu; "
+                  "it accepts entries, and votes again in a later term once it has caught up; "
+                  "check whether its disk was restored or is faulty",
                   from->name, (unsigned long long)until, (unsigned long long)most.term);
     }
 }

@@ -152,8 +152,8 @@ static void on_done(void *arg)
     struct cluster *c = j->c;
     c->rollback_sync.writing = false;
     if (j->e != ERR_OK && !c->stopped) {
-        log_warn("%s: cannot be written (%s): after a restart this member may take an old disk of "
-                 "another for a good one",
+        log_warn("cannot write %s (%s): after a restart, this member may miss a rollback of "
+                 "another member's disk",
                  c->rollback_sync.path, strerror(j->code));
     }
     free(j);
@@ -197,6 +197,6 @@ void rollback_sync_keep(void *cluster, struct bytes rollback, bool now)
     fill(c, k->sequence, rollback, slot);
     if (write_locked(c, k->sequence, slot) != ERR_OK) {
         log_error("%s", syserr_text(ERR_IO));
-        c->o.fatal(c->o.arg, "what this member is known to have had cannot be written");
+        c->o.fatal(c->o.arg, "cannot write this member's rollback detection record");
     }
 }

@@ -114,7 +114,7 @@ static void on_pipe_read(uv_stream_t *pipe, ssize_t got, const uv_buf_t *buf)
     const enum err e =
         s->outward ? link_write(s->link, bytes_of(buf->base, (size_t)got)) : ERR_PROTOCOL;
     if (e != ERR_OK) {
-        end(s, ERR_CANCELLED, "raft's bytes cannot be sent");
+        end(s, ERR_CANCELLED, "cannot send Raft data");
         return;
     }
     if (link_queued(s->link) > HIGH) {
@@ -160,7 +160,7 @@ static void on_data(void *arg, struct link *l, struct bytes data)
 {
     struct stream *s = arg;
     if (s->outward || !s->has_pipe || s->pipe_closing) {
-        end(s, ERR_PROTOCOL, "bytes against the direction of a raft stream");
+        end(s, ERR_PROTOCOL, "unexpected data on a one-way Raft stream");
         return;
     }
     struct push *p = malloc(sizeof *p + data.size);
@@ -270,7 +270,7 @@ void stream_accept(struct streams *owner, struct link *l, const struct directory
     s->link = l;
     link_hand_over(l, &handlers, s);
     if (owner->accepted == NULL || owner->c->stopped) {
-        end(s, ERR_CANCELLED, "raft does not run here yet");
+        end(s, ERR_CANCELLED, "Raft is not running on this member yet");
         return;
     }
     const int fd = open_pair(s);
@@ -344,6 +344,6 @@ void stream_sync(struct streams *owner)
 void stream_stop(struct streams *owner)
 {
     for (struct stream *s = LIST_FIRST(&owner->all); s != NULL; s = LIST_NEXT(s, listed)) {
-        end(s, ERR_CANCELLED, "this member stops");
+        end(s, ERR_CANCELLED, "this member is stopping");
     }
 }

@@ -114,7 +114,7 @@ enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS])
 enum err wire_resolve(const char *address, const _Atomic bool *stop, struct lookup_result *out)
 {
     struct lookup *l = NULL;
-    *out = (struct lookup_result){ .count = 1, .error = "the name server does not answer" };
+    *out = (struct lookup_result){ .count = 1, .error = "the name server is not responding" };
     if (link_parse_address(address, &out->address[0]) == ERR_OK) {
         return ERR_OK;
     }

@@ -27,8 +27,8 @@ static void keep(struct cluster *c)
     bool good = f != NULL && fprintf(f, "%llu\n", (unsigned long long)c->log->contact.wall_s) > 0;
     good = f != NULL && fclose(f) == 0 && good;
     if (!good || rename(fresh, path) != 0) {
-        log_warn("%s cannot be written (%s): after a restart this member may hold its state for "
-                 "older",
+        log_warn("cannot write %s (%s): after a restart, this member may consider its state staler "
+                 "than it is",
                  path, strerror(errno));
     }
 }

@@ -75,7 +75,7 @@ static enum err open_file(struct fetch *f, uint64_t size)
     const enum err e = store_stage_begin(f->c->o.store, size, &f->staged);
     if (e != ERR_OK) {
         return says(
-            f, e, e == ERR_FULL ? "this member's disk has no room for the state" : syserr_text(e));
+            f, e, e == ERR_FULL ? "this member's disk has no space for the state" : syserr_text(e));
     }
     f->fd = open(store_stage_path(f->staged), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     f->sha = digest_begin();
@@ -124,13 +124,13 @@ static enum err take_offer(struct fetch *f, const Ringkeep__TransferOffer *o)
     }
     if (!o->has_index || !o->has_size || !o->has_offset || !o->has_sha256 ||
         o->sha256.len != sizeof f->sha256 || o->offset > o->size || o->index < f->state_index) {
-        return says(f, ERR_PROTOCOL, "an offer that makes no sense");
+        return says(f, ERR_PROTOCOL, "invalid transfer offer");
     }
     const bool goes_on = f->staged != NULL && o->offset == atomic_load(&f->received) &&
                          memcmp(o->sha256.data, f->sha256, sizeof f->sha256) == 0;
     if (!goes_on) {
         if (o->offset != 0) {
-            return says(f, ERR_PROTOCOL, "an offer that begins in the middle");
+            return says(f, ERR_PROTOCOL, "the transfer offer starts at an unexpected offset");
         }
         TRY(open_file(f, o->size));
     }
@@ -148,7 +148,7 @@ static enum err receive_offer(struct fetch *f)
     wire_be_patient(f->wire, LIMIT_TRANSFER_COPY_MS);
     TRY(wire_receive_frame(f->wire, &answer));
     if (answer.type != (FRAME_TRANSFER_OPEN | FRAME_REPLY)) {
-        return says(f, ERR_PROTOCOL, "another answer than an offer");
+        return says(f, ERR_PROTOCOL, "expected a transfer offer");
     }
     TRY(message_hear(&ringkeep__transfer_offer__descriptor, answer.payload, &arena, &message));
     return take_offer(f, message);
@@ -174,7 +174,7 @@ static enum err take_end(struct fetch *f)
     if (atomic_load(&f->received) != atomic_load(&f->size) ||
         memcmp(sha256, f->sha256, sizeof sha256) != 0) {
         drop_file(f);
-        return says(f, ERR_CORRUPT, "the file that came is not the one that was offered");
+        return says(f, ERR_CORRUPT, "the received file does not match the offer");
     }
     const enum err reported = wire_send(f->wire, bytes_of(&taken, 1));
     (void)reported; /* else the source keeps its copy for a while in vain */
@@ -189,7 +189,7 @@ static enum err receive_chunks(struct fetch *f, uint8_t *chunk)
         const uint32_t size = get_u32(head), kind = get_u32(head + 4);
         if (size > LIMIT_TRANSFER_CHUNK ||
             (kind == TRANSFER_DATA && size > atomic_load(&f->size) - atomic_load(&f->received))) {
-            return says(f, ERR_PROTOCOL, "a piece that is too large");
+            return says(f, ERR_PROTOCOL, "a chunk is too large");
         }
         TRY(wire_receive(f->wire, chunk, size));
         if (kind == TRANSFER_END) {
@@ -232,7 +232,7 @@ static enum err open_wire(struct fetch *f, const struct sockaddr_storage *at)
     if (memcmp(hash, f->source.spki_hash, sizeof hash) != 0) {
         wire_close(f->wire);
         f->wire = NULL;
-        return says(f, ERR_IDENTITY, "the key there is not that of the member");
+        return says(f, ERR_IDENTITY, "the source's key does not belong to the member");
     }
     return ERR_OK;
 }
@@ -298,11 +298,11 @@ static void run(void *arg)
         f->fd = -1;
     }
     if (f->error == ERR_OK) {
-        log_info("the state from %s has come; it is checked", f->source.name);
+        log_info("received the state from %s; verifying it", f->source.name);
         f->error = store_stage_check(f->staged, f->text, sizeof f->text);
     }
     if (f->error == ERR_OK && store_stage_index(f->staged) != f->index) {
-        f->error = says(f, ERR_CORRUPT, "the state is at another index than was offered");
+        f->error = says(f, ERR_CORRUPT, "the state's index does not match the offer");
     }
     if (f->error != ERR_OK) {
         drop_file(f);
@@ -398,12 +398,13 @@ void fetch_begin(struct cluster *c, uint64_t source_raft_id, const struct replic
     f->said_ms = 0;
     const executor_work_cb work = f->error == ERR_OK ? run : run_nothing;
     if (executor_post(executor_thread_executor(f->thread), work, on_done, f) != ERR_OK) {
-        c->o.fatal(c->o.arg, "the state cannot be fetched: no memory");
+        c->o.fatal(c->o.arg, "cannot fetch the state: out of memory");
     }
     f->busy = true;
     log_info("%s: fetching the state from %s",
-             store_is_damaged(c->o.store) ? "this member's state is damaged"
-                                          : "this member lacks entries that are cut from the log",
+             store_is_damaged(c->o.store)
+                 ? "this member's state is damaged"
+                 : "this member lacks entries that were compacted from the log",
              f->source.name);
 }
 

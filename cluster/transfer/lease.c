@@ -67,7 +67,7 @@ static void go_without(struct lease *l)
 {
     struct replica_status s;
     cluster_raft_status(l->c, &s);
-    log_info("transfer: no majority has taken the lease yet; the state is given without it");
+    log_info("transfer: no quorum has accepted the lease yet; sending the state without it");
     grant(l, s.visible_index);
 }
 
@@ -225,7 +225,7 @@ static void tick(struct lease *l, uint64_t now_ms)
     }
     if (has_caught_up(l) || is_abandoned(l, now_ms) ||
         (l->until_ms != 0 && now_ms >= l->until_ms)) {
-        log_info("transfer: the log is kept no longer, after %llu s",
+        log_info("transfer: log compaction resumes after %llu s",
                  (unsigned long long)((now_ms - l->since_ms) / 1000));
         give_back(l);
     } else if (is_cut(l)) {

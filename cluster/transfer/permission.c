@@ -33,10 +33,9 @@ static void on_granted(void *arg, enum err e, uint64_t index)
     if (e != ERR_OK) {
         s->lease = NULL;
         answer(s, serve_says(s, e,
-                             e == ERR_FULL
-                                 ? "too many transfers are under way, or the last one was too "
-                                   "slow for the writes; it is tried again"
-                                 : err_text(e)));
+                             e == ERR_FULL ? "too many transfers are in progress, or the last one "
+                                             "was too slow for the write rate; retrying"
+                                           : err_text(e)));
         return;
     }
     const uint64_t wanted = s->state_index > index ? s->state_index : index;
@@ -59,8 +58,8 @@ static void on_spent(void *arg)
     const uint64_t ms = cluster_now_ms(s->c) - s->began_ms + 1;
     (void)snprintf(
         s->text, sizeof s->text,
-        "given up: %llu of %llu bytes moved in %llu s while the log grew to its bound; at "
-        "this rate of writes it needs more than %llu bytes a second, it had %llu",
+        "aborted: %llu of %llu bytes sent in %llu s while the log grew to its limit; this write "
+        "rate requires more than %llu bytes per second, and the transfer reached %llu",
         (unsigned long long)sent, (unsigned long long)size, (unsigned long long)(ms / 1000),
         (unsigned long long)(size * 1000 / ms), (unsigned long long)(sent * 1000 / ms));
     log_warn("transfer to %s: %s", s->target.name, s->text);
@@ -123,7 +122,7 @@ static enum err check_open(struct serve *s, char *why)
     cluster_refresh(c);
     const struct directory_row *row = directory_by_hash(&c->directory, s->hash);
     if (row == NULL || row->raft_id == c->self.raft_id) {
-        return serve_says(s, ERR_IDENTITY, "a key that is no member's");
+        return serve_says(s, ERR_IDENTITY, "the key belongs to no member");
     }
     s->target = *row;
     if (store_is_damaged(c->o.store)) {
@@ -155,12 +154,12 @@ void transfer_permission_decide(void *serve)
     s->state_index = open->state_index;
     enum err e = check_open(s, why);
     if (e == ERR_OK && end_older(s)) {
-        e = serve_says(s, ERR_BUSY, "the connection before has not ended yet");
+        e = serve_says(s, ERR_BUSY, "the previous connection is still open");
     }
     if (e == ERR_OK) {
         take_kept_copy(s);
         e = lease_take(c, &s->target, &on, &s->lease);
-        e = e == ERR_OK ? ERR_OK : serve_says(s, e, "the log cannot be kept for this transfer now");
+        e = e == ERR_OK ? ERR_OK : serve_says(s, e, "cannot retain the log for this transfer now");
     }
     if (e != ERR_OK) {
         answer(s, e);

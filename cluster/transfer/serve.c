@@ -89,7 +89,7 @@ static enum err make_copy(struct serve *s)
     enum err e = store_copy_make(s->c->o.store, &s->copy);
     if (e != ERR_OK) {
         return serve_says(s, e,
-                          e == ERR_FULL ? "the source's disk has no room for a copy of its state"
+                          e == ERR_FULL ? "the source's disk has no space for a copy of its state"
                                         : "the source could not copy its state");
     }
     e = hash_file(s, s->copy.path);
@@ -226,12 +226,12 @@ static enum err serve_wire(struct serve *s)
     struct frame f;
     void *message = NULL;
     if (!is_known(s)) {
-        return serve_says(s, ERR_IDENTITY, "a key that is no member's");
+        return serve_says(s, ERR_IDENTITY, "the key belongs to no member");
     }
     atomic_store(&s->shown, true);
     TRY(wire_receive_frame(s->wire, &f));
     if (f.type != FRAME_TRANSFER_OPEN) {
-        return serve_says(s, ERR_PROTOCOL, "another message than a transfer's");
+        return serve_says(s, ERR_PROTOCOL, "expected a transfer message");
     }
     TRY(message_hear(&ringkeep__transfer_open__descriptor, f.payload, &s->arena, &message));
     s->open = message;

@@ -20,7 +20,7 @@ static void log_end(const struct serve *s)
                  (unsigned long long)s->copy.size,
                  (unsigned long long)(cluster_now_ms(s->c) - s->began_ms));
     } else if (s->error != ERR_OK && atomic_load(&s->shown)) {
-        log_info("transfer to %s: broken off: %s", s->target.name,
+        log_info("transfer to %s: interrupted: %s", s->target.name,
                  s->text[0] != '\0' ? s->text : err_text(s->error));
     }
 }
@@ -57,7 +57,7 @@ static enum err begin(struct serve *s, int fd)
     for (unsigned i = 0; i < d->count; i++) {
         memcpy(s->known[i], d->row[i].spki_hash, X509_SPKI_HASH);
     }
-    s->target = (struct directory_row){ .name = "a stranger" };
+    s->target = (struct directory_row){ .name = "an unknown peer" };
     s->text[0] = '\0';
     s->whole = s->between = false;
     atomic_store(&s->spent, false);

@@ -137,7 +137,8 @@ static void end_dumps(void)
     int fd = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
     if (fd >= 0) {
         if (write(fd, "0", 1) != 1) {
-            (void)fprintf(stderr, "core dump filter not set: core dumps are off all the same\n");
+            (void)fprintf(stderr,
+                          "cannot set the core dump filter; core dumps are disabled anyway\n");
         }
         (void)close(fd);
     }

@@ -78,7 +78,7 @@ enum err keymgr_audit_choose(struct keymgr_call *call, struct keymgr_out *out)
     audit_choice_text((unsigned)call->request->number, text);
     r->note_size = strlen(text);
     memcpy(r->note, text, r->note_size);
-    keymgr_note(call->k, "audit", "classes of the audit log chosen", ERR_OK);
+    keymgr_note(call->k, "audit", "audit classes set", ERR_OK);
     return ERR_OK;
 }
 
@@ -181,8 +181,8 @@ enum err keymgr_audit_head(struct keymgr_call *call, struct keymgr_out *out)
     const enum err e = keymgr_events_written(k, audit_log_head(log, &known, line, &size, &since));
     if (e == ERR_REFUSED) {
         keymgr_note(k, "alarm",
-                    "the other members know more of this core's audit log than it does: "
-                    "its file was put back to an older state, and another log begins",
+                    "rollback detected: the other members know more of this core's audit log than "
+                    "its file holds; a new log starts",
                     ERR_CORRUPT);
         TRY(keymgr_events_restart(k));
         return ERR_LAGGING;

@@ -113,8 +113,7 @@ static enum err permit(struct keymgr *k, const struct setting *s, struct bytes w
         return ERR_CONFIRM;
     }
     keymgr_note(k, "admin",
-                s->c.scope == POLICY_OF_HSM ? "policies of the core changed"
-                                            : "policies of a keyring changed",
+                s->c.scope == POLICY_OF_HSM ? "HSM policies changed" : "keyring policies changed",
                 ERR_OK);
     return ERR_OK;
 }
@@ -129,7 +128,7 @@ static enum err check_flags(const struct core_request *q)
 /* The member's keys go with the SMK set; the new values stay, as the model has it. */
 static enum err erase_core(struct keymgr *k, const struct policy_set *policy)
 {
-    keymgr_note(k, "zeroize", "destructive change of a policy of the core", ERR_POLICY);
+    keymgr_note(k, "zeroize", "destructive change of an HSM policy", ERR_POLICY);
     k->state.policy = *policy;
     return keymgr_reset(k, true);
 }
@@ -204,8 +203,7 @@ static enum err change_record(struct keymgr *k,
     TRY(permit(k, &s, q->section[CORE_IN(POLICY_KEYRING, confirmation)]));
     TRY(keymgr_changes_write(&s.c, r));
     if (s.destroys) {
-        keymgr_note(k, "admin", "the keys of a keyring are erased by a change of its policies",
-                    ERR_POLICY);
+        keymgr_note(k, "admin", "a keyring's keys were erased by a policy change", ERR_POLICY);
         erase_keyring(r);
     }
     TRY(keymgr_record_give(k, r, out));

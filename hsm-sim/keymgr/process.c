@@ -61,7 +61,7 @@ static int open_state(struct files *f)
         }
     }
     if (flock(f->state_fd[0], LOCK_EX | LOCK_NB) != 0) {
-        return say(HSM_RESTART, "another keeper runs on this state", names[0]);
+        return say(HSM_RESTART, "another key manager is using this state", names[0]);
     }
     return HSM_STOP;
 }
@@ -113,7 +113,7 @@ static int read_key(struct files *f, int fd, const char *path)
     ssize_t got = read(fd, f->mtk.data, f->mtk.size);
     const bool whole = got == (ssize_t)f->mtk.size && read(fd, &more, 1) == 0;
     if (!whole || bytes_all_zero(secret_bytes(&f->mtk))) {
-        return say(HSM_NO_RESTART, "not a master tamper key: 32 bytes are needed", path);
+        return say(HSM_NO_RESTART, "invalid master tamper key: it must have 32 bytes", path);
     }
     if (fstat(fd, &st) == 0 && !file_is_private(&st)) {
         log_warn("the master tamper key can be read by others: chmod 600 %s", path);
@@ -143,8 +143,8 @@ static int open_key(struct files *f)
     }
     if (state_exists(f)) {
         return say(HSM_NO_RESTART,
-                   "the master tamper key is missing and the core has a state: bring the key back; "
-                   "to give the core up, move core/state.0 and core/state.1 away",
+                   "the master tamper key is missing, but the core has state: restore the key, or "
+                   "abandon the core by moving core/state.0 and core/state.1 away",
                    path);
     }
     return make_key(f, path, false);
@@ -166,12 +166,12 @@ static int open_audit(struct files *f)
         (void)close(f->audit_fd);
         log_error(
             "the audit log is damaged, or was moved here from another core: it is kept as " AUDIT
-            ".damaged, and another one begins");
+            ".damaged, and a new log starts");
         if (rename(AUDIT, AUDIT ".damaged") != 0) {
             return say(HSM_NO_RESTART, strerror(errno), AUDIT);
         }
     }
-    return say(HSM_NO_RESTART, "the audit log cannot be made", AUDIT);
+    return say(HSM_NO_RESTART, "cannot create the audit log", AUDIT);
 }
 
 /* -- the loop --------------------------------------------------------------- */
@@ -198,7 +198,7 @@ static void send_reply(const struct answer_to *to, const struct core_reply *repl
     memcpy(frame, to->head, HEAD);
     core_reply_encode(reply, frame + HEAD);
     if (send(to->fd, frame, size, MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t)size) {
-        log_warn("an answer to a worker was lost: %s", strerror(errno));
+        log_warn("a reply to a worker was lost: %s", strerror(errno));
     }
     bytes_wipe(frame, size);
 }
@@ -333,12 +333,12 @@ static int open_keymgr(struct loop *l, struct files *f, bool isolated)
     };
     enum err e = keymgr_open(&options, &l->keymgr);
     if (e == ERR_CORRUPT) {
-        return say(HSM_NO_RESTART,
-                   "the core's state does not open: it is damaged, or the master tamper key is not "
-                   "its own",
-                   "");
+        return say(
+            HSM_NO_RESTART,
+            "cannot decrypt the core's state: it is damaged, or the master tamper key is wrong",
+            "");
     }
-    return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "the core does not start", syserr_text(e));
+    return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "cannot start the core", syserr_text(e));
 }
 
 static int start(struct loop *l, struct files *f, unsigned workers, bool isolated)
@@ -368,11 +368,12 @@ int hsm_keymgr_run(unsigned workers, bool isolated)
     log_init("keeper", LOG_LEVEL_INFO, false);
     int code = start(&loop, &files, workers, isolated);
     if (code == HSM_STOP) {
-        log_info("keeper ready: %u workers, memory %s, uid %s", workers,
+        log_info("key manager ready: %u workers, memory %s, uid %s", workers,
                  sandbox_locked() ? "locked" : "not locked",
                  isolated ? "its own" : "shared with the daemon");
         if (files.in_state) {
-            log_warn("the master tamper key lies beside the state: a stolen disk has both");
+            log_warn(
+                "the master tamper key is stored next to the state: a stolen disk exposes both");
         }
         code = run_loop(&loop);
     }

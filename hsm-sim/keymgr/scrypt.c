@@ -116,7 +116,7 @@ static void complete(void *impl, executor_done_cb done, void *arg)
     (void)impl;
     (void)done;
     (void)arg;
-    assert(!"not used by the keeper");
+    assert(!"not used by the key manager");
 }
 
 const struct executor *keymgr_scrypt_executor(struct keymgr_scrypt *x)

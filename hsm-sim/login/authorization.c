@@ -78,7 +78,7 @@ enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *o
             keymgr_grants_right(k->grants, &of, clock_boot_ms(k->clock));
             return ERR_OK;
         case KEYMGR_TRY_WRONG:
-            keymgr_note(k, "login", "wrong authorization data of a key", ERR_PIN_INCORRECT);
+            keymgr_note(k, "login", "wrong authorization data for a key", ERR_PIN_INCORRECT);
             return ERR_OK;
         default: return ERR_MALFORMED;
     }

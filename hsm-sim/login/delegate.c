@@ -24,7 +24,7 @@ enum err keymgr_admin_own(struct keymgr *k, uint64_t handle)
     const struct keymgr_handle *h =
         keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
     return h != NULL && h->delegation
-               ? refuse(k, "lent power: this takes the officer's own password", ERR_ROLE)
+               ? refuse(k, "delegation token refused: the officer's password is required", ERR_ROLE)
                : ERR_OK;
 }
 
@@ -52,7 +52,9 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(l.salt, row->salt, sizeof l.salt);
     TRY(delegation_seal(&l, k->set.tk, keymgr_out_space(out, DELEGATION_SIZE)));
     out->number = l.expires;
-    keymgr_note(k, "login", l.role == RECORD_PO ? "power of the PO lent" : "power of the CO lent",
+    keymgr_note(k, "login",
+                l.role == RECORD_PO ? "delegation token issued by the PO"
+                                    : "delegation token issued by the CO",
                 ERR_OK);
     return ERR_OK;
 }
@@ -64,10 +66,10 @@ static enum err check(struct keymgr *k, const struct delegation *l, const struct
     const uint64_t now = keymgr_now_s(k);
     if (!bytes_equal(bytes_of(l->account, sizeof l->account),
                      q->section[CORE_IN(DELEGATION_LOGIN, account)])) {
-        return refuse(k, "power that was lent to another account", ERR_IDENTITY);
+        return refuse(k, "delegation token of another account", ERR_IDENTITY);
     }
     if (l->role != (q->number & 0xffu)) {
-        return refuse(k, "lent power of another officer", ERR_ROLE);
+        return refuse(k, "delegation token of another officer", ERR_ROLE);
     }
     if (l->issued > now && l->issued - now > AHEAD_S) {
         return ERR_CLOCK;
@@ -91,13 +93,14 @@ enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *ou
                                        k->state.cluster_id, &l);
     if (e != ERR_OK) {
         return e == ERR_WRONG_KEY ? ERR_TICKET_EXPIRED
-                                  : keymgr_refuse(k, "login", "lent power not accepted", e);
+                                  : keymgr_refuse(k, "login", "delegation token not accepted", e);
     }
     TRY(check(k, &l, q));
     handle.role = l.role;
     delegation_ts(q->section[CORE_IN(DELEGATION_LOGIN, token)].data, handle.ticket.ts);
     TRY(keymgr_handles_add(k->handles, &handle, clock_boot_ms(k->clock), &added));
-    keymgr_note(k, "login", l.role == RECORD_PO ? "po, by lent power" : "co, by lent power",
+    keymgr_note(k, "login",
+                l.role == RECORD_PO ? "po, by delegation token" : "co, by delegation token",
                 ERR_OK);
     out->number = added->id;
     return ERR_OK;

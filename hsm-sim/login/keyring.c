@@ -50,7 +50,7 @@ static enum err finish_create(struct keymgr_job *job, struct keymgr_out *out)
     TRY(keymgr_record_give(k, &job->record, out));
     out->number = (job->record.state == RECORD_ACTIVE ? CORE_ACTIVE : 0) |
                   keymgr_policies_counting(&job->policy);
-    keymgr_note(k, "admin", "keyring record made", ERR_OK);
+    keymgr_note(k, "admin", "keyring record created", ERR_OK);
     return ERR_OK;
 }
 
@@ -84,8 +84,9 @@ static enum err prepare_create(struct keymgr_call *call,
     TRY(keymgr_section(q, 4, 8));
     if (get_u64(q->section[CORE_IN(KEYRING_CREATE, keyring_count)].data) >=
         k->state.policy.value[POLICY_HSM_KEYRINGS]) {
-        keymgr_note(k, "admin", "policy 33: this core makes no further keyring", ERR_POLICY);
-        return ERR_POLICY;
+        keymgr_note(k, "admin", "HSM policy 33 (keyrings): the keyring limit is reached",
+                    ERR_POLICY);
+        return keymgr_deny(k, POLICY_OF_HSM, POLICY_HSM_KEYRINGS);
     }
     if (q->number > KEYMGR_IDENTITY_DUAL ||
         bytes_all_zero(q->section[CORE_IN(KEYRING_CREATE, keyring_id)])) {
@@ -222,9 +223,9 @@ static enum err prepare(struct keymgr_call *call,
 /* Time has passed on the scrypt thread: what held then must hold now. */
 enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
-    TRY(keymgr_count_end(job, "wrong password of a keyring role", &out->number));
+    TRY(keymgr_count_end(job, "wrong password for a keyring role", &out->number));
     if (job->error != ERR_OK) {
-        return keymgr_refuse(job->k, "login", "the row does not open", job->error);
+        return keymgr_refuse(job->k, "login", "the role's record cannot be decrypted", job->error);
     }
     return keymgr_record_stands(job->k, &job->record);
 }
@@ -380,7 +381,7 @@ static enum err finish_copy(struct keymgr_job *job, struct keymgr_out *out)
     TRY(keymgr_keyring_settle(job, out));
     const enum err e = give_copy(job, &t, out);
     ticket_wipe(&t);
-    keymgr_note(job->k, "backup", "record made for a copy of a keyring", e);
+    keymgr_note(job->k, "backup", "record created for a copy of a keyring", e);
     return e;
 }
 
@@ -396,7 +397,7 @@ static enum err prepare_copy(struct keymgr_call *call,
     }
     if (get_u64(q->section[CORE_IN(KEYRING_COPY, keyring_count)].data) >=
         call->k->state.policy.value[POLICY_HSM_KEYRINGS]) {
-        return ERR_POLICY;
+        return keymgr_deny(call->k, POLICY_OF_HSM, POLICY_HSM_KEYRINGS);
     }
     job->work = work_copy;
     job->finish = finish_copy;

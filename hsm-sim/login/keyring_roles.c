@@ -72,7 +72,7 @@ static enum err check_right(struct keymgr *k,
     const bool has = (h->ticket.flags & TICKET_NO_KK) == 0;
     const bool there = record_row_of(r, role) != NULL;
     if (key && (!has || (there && k->state.policy.value[POLICY_HSM_SO_RESET] == 0))) {
-        return keymgr_refuse(k, "role", "the KRSO may not reset the KRCO: HSM policy 15",
+        return keymgr_refuse(k, "role", "the KRSO may not reset the KRCO: HSM policy 15 (so_reset)",
                              ERR_REFUSED);
     }
     return ERR_OK;
@@ -106,7 +106,7 @@ static enum err finish_set(struct keymgr_job *job, struct keymgr_out *out)
     }
     TRY(keymgr_record_give(job->k, r, out));
     out->number = r->state == RECORD_ACTIVE ? 1 : 0;
-    keymgr_note(job->k, "admin", "a keyring role made or set anew", ERR_OK);
+    keymgr_note(job->k, "admin", "keyring role created or reset", ERR_OK);
     return ERR_OK;
 }
 
@@ -188,7 +188,7 @@ static enum err remove_role(struct keymgr_call *call, struct record *r, struct k
     record_row_remove(r, (unsigned)role);
     r->epoch++;
     TRY(keymgr_record_give(k, r, out));
-    keymgr_note(k, "admin", "a keyring role removed", ERR_OK);
+    keymgr_note(k, "admin", "keyring role removed", ERR_OK);
     return ERR_OK;
 }
 
@@ -233,7 +233,7 @@ static enum err finish_init_token(struct keymgr_job *job, struct keymgr_out *out
     r->state = RECORD_CREATED;
     r->epoch++;
     TRY(keymgr_record_give(job->k, r, out));
-    keymgr_note(job->k, "admin", "keyring begun anew", ERR_OK);
+    keymgr_note(job->k, "admin", "keyring reinitialized", ERR_OK);
     return ERR_OK;
 }
 
@@ -242,8 +242,12 @@ static enum err check_init_token(struct keymgr *k, const struct record *r)
     struct policy_set policies;
     keymgr_policies_of(r, &policies);
     if (policies.value[POLICY_TOKEN_FUNCTIONS] == 0 || r->identity_mode == KEYMGR_IDENTITY_SINGLE) {
-        keymgr_note(k, "role", "no token functions: keyring policy 51, dual identity", ERR_POLICY);
-        return ERR_POLICY;
+        keymgr_note(k, "role",
+                    "C_InitToken requires keyring policy 51 (token_functions) and dual identity",
+                    ERR_POLICY);
+        return policies.value[POLICY_TOKEN_FUNCTIONS] == 0
+                   ? keymgr_deny(k, POLICY_OF_KEYRING, POLICY_TOKEN_FUNCTIONS)
+                   : ERR_POLICY;
     }
     return ERR_OK;
 }

@@ -34,13 +34,13 @@ enum err keymgr_officer_settle_full(struct keymgr *k)
     struct keymgr_state *s = &k->state;
     if (s->state >= CORE_INITIALISED && s->in_flight[RECORD_HSM_SO] == 0 &&
         s->failures[RECORD_HSM_SO] >= s->so.max_fail) {
-        keymgr_note(k, "zeroize", "too many wrong passwords of the HSM SO", ERR_PIN_LOCKED);
+        keymgr_note(k, "zeroize", "too many failed HSM SO logins", ERR_PIN_LOCKED);
         return keymgr_reset(k, true);
     }
     const struct keymgr_counter po = keymgr_officer_counter(k, RECORD_PO);
     if (s->state >= CORE_MEMBER && po.full == KEYMGR_FULL_LOCKS && *po.in_flight == 0 &&
         *po.failures >= po.most) {
-        keymgr_note(k, "zeroize", "too many wrong passwords of the PO", ERR_PIN_LOCKED);
+        keymgr_note(k, "zeroize", "too many failed PO logins", ERR_PIN_LOCKED);
         return keymgr_leave(k);
     }
     return ERR_OK;
@@ -50,7 +50,7 @@ enum err keymgr_officer_settle_full(struct keymgr *k)
 
 enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
-    const enum err e = keymgr_count_end(job, "wrong password of a role of the core", &out->number);
+    const enum err e = keymgr_count_end(job, "wrong password for a role of the core", &out->number);
     TRY(e == ERR_PIN_INCORRECT ? keymgr_officer_settle_full(job->k) : ERR_OK);
     return e == ERR_OK ? job->error : e;
 }
@@ -121,7 +121,7 @@ static enum err use_set(struct keymgr *k, const struct keymgr_job *job, struct s
     const enum err e = smk_set_open(bytes_of(k->state.set, sizeof k->state.set), job->kk,
                                     k->state.cluster_id, set);
     if (e != ERR_OK) {
-        return keymgr_refuse(k, "authorize", "the SMK set does not open", e);
+        return keymgr_refuse(k, "authorize", "the SMK set cannot be decrypted", e);
     }
     if ((job->number & KEYMGR_RENEW) != 0) {
         /* LK stays: clients would take no new one that a single member has signed. */
@@ -140,7 +140,7 @@ static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
         const enum err e = use_set(k, job, &set);
         smk_set_wipe(&set);
         TRY(e);
-        keymgr_note(k, "authorize", "authorized by a Crypto Officer", ERR_OK);
+        keymgr_note(k, "authorize", "authorized by the CO", ERR_OK);
     }
     TRY(keymgr_home_see(k, bytes_of(job->sealed, job->sealed_size), &newer));
     if (newer) {

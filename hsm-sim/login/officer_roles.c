@@ -110,7 +110,7 @@ static enum err finish_init(struct keymgr_job *job, struct keymgr_out *out)
     k->state.label_size = (uint8_t)job->sealed_size;
     memcpy(k->state.label, job->sealed, job->sealed_size);
     k->state.state = CORE_INITIALISED;
-    keymgr_note(k, "admin", "core initialised", ERR_OK);
+    keymgr_note(k, "admin", "core initialized", ERR_OK);
     return keymgr_store(k);
 }
 
@@ -148,7 +148,7 @@ static enum err finish_auditor(struct keymgr_job *job, struct keymgr_out *out)
     }
     TRY(auditor_key_keep(job, true));
     k->state.auditor = job->row;
-    keymgr_note(k, "admin", "auditor made", ERR_OK);
+    keymgr_note(k, "admin", "Auditor created", ERR_OK);
     return keymgr_store(k);
 }
 
@@ -258,7 +258,7 @@ static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
         job->row.flags = (uint8_t)(job->row.flags | RECORD_MUST_CHANGE);
     }
     TRY(give_record(job, out));
-    keymgr_note(job->k, "admin", "password of the CO set by the PO", ERR_OK);
+    keymgr_note(job->k, "admin", "CO password reset by the PO", ERR_OK);
     return ERR_OK;
 }
 
@@ -283,7 +283,8 @@ static enum err prepare_reset(struct keymgr_call *call,
     TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
     TRY(keymgr_admin_own(k, q->handle));
     if (!co_resettable(&k->state) || k->state.policy.value[POLICY_HSM_SO_RESET] == 0) {
-        return keymgr_refuse(k, "role", "the PO may not reset the CO: HSM policy 15", ERR_REFUSED);
+        return keymgr_refuse(k, "role", "the PO may not reset the CO: HSM policy 15 (so_reset)",
+                             ERR_REFUSED);
     }
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(keymgr_set_check(k, handle, &job->pin[0]));

@@ -69,10 +69,12 @@ static enum err check_purpose(struct keymgr *k,
 {
     if (pin->command == ENVELOPE_LOGIN && e->command >= ENVELOPE_ENTER) {
         if (!e->unnamed) {
-            keymgr_note(k, "login", "policy 57: this client does not say what a password is for",
+            keymgr_note(k, "login",
+                        "keyring policy 57 (unnamed_passwords): this client does not state the "
+                        "password's purpose",
                         ERR_POLICY);
         }
-        return e->unnamed ? ERR_OK : ERR_POLICY;
+        return e->unnamed ? ERR_OK : keymgr_deny(k, POLICY_OF_KEYRING, POLICY_UNNAMED_PASSWORDS);
     }
     const bool other_key = pin->command == ENVELOPE_USE &&
                            (e->object_id == NULL || !keymgr_same_id(pin->new_pin, e->object_id));

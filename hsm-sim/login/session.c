@@ -218,7 +218,7 @@ enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out
         return ERR_LOGIN_REQUIRED;
     }
     if (!policy_on(h->policies, POLICY_ACTIVATION)) {
-        return ERR_POLICY;
+        return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_ACTIVATION);
     }
     TRY(keymgr_clock_check(k));
     const uint64_t life_s =

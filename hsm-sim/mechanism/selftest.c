@@ -516,7 +516,7 @@ enum err selftest_alone(unsigned spoiled, unsigned *abilities)
     *abilities = e == ERR_OK ? fastkey_pqc_abilities(m.pqc) : 0;
     mech_close(&m);
     if (e != ERR_OK) {
-        log_error("the self-test failed at %s: nothing but the state is answered", what);
+        log_error("self-test %s failed; the core now accepts only status requests", what);
     }
     return e;
 }

@@ -176,7 +176,8 @@ enum err keymgr_donor_m1(struct keymgr_call *call, struct keymgr_out *out)
         return fail(k, d, "request of a joiner not accepted", e);
     }
     keymgr_note(k, "clone",
-                call->request->number == CLONE_JOIN ? "join begun" : "inheritance begun", ERR_OK);
+                call->request->number == CLONE_JOIN ? "join started" : "unseal from a peer started",
+                ERR_OK);
     keymgr_out_put(out, m1, sizeof m1);
     out->number = d->id;
     return ERR_OK;
@@ -235,7 +236,7 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_donor *d = find_run(k, call->request->number);
     char words[CLONE_FINGERPRINT];
     if (d == NULL || d->checked || invite_is_void(k, d)) {
-        return fail(k, d, "no such run", ERR_NOTFOUND);
+        return fail(k, d, "no such handshake", ERR_NOTFOUND);
     }
     const uint8_t *secret = d->params.purpose == CLONE_JOIN ? d->invite.secret : NULL;
     enum err e = clone_donor_check_m2(&d->donor, call->request->section[CORE_IN(CLONE_CHECK, m2)],
@@ -249,7 +250,7 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
         e = clone_donor_fingerprint(&d->donor, words);
     }
     if (e != ERR_OK) {
-        return fail(k, d, "the joiner breaks a rule", e);
+        return fail(k, d, "the joiner is not permitted", e);
     }
     d->checked = true;
     keymgr_out_put(out, words, strlen(words));
@@ -285,7 +286,7 @@ enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
     uint8_t record[LIMIT_RECORD];
     size_t size = 0;
     if (d == NULL || !d->checked) {
-        return fail(k, d, "no such run", ERR_NOTFOUND);
+        return fail(k, d, "no such handshake", ERR_NOTFOUND);
     }
     enum err e =
         choose_record(k, call->request->section[CORE_IN(CLONE_M3, cluster_record)], record, &size);
@@ -300,11 +301,11 @@ enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
                                 keymgr_out_space(out, CLONE_M3));
     }
     if (e != ERR_OK) {
-        return fail(k, d, "M3 not made", e);
+        return fail(k, d, "cannot create M3", e);
     }
     memcpy(call->act->record.object, d->params.joiner_id, ID_SIZE);
     keymgr_note(k, "clone",
-                d->params.purpose == CLONE_JOIN ? "SMK sent: join" : "SMK sent: inheritance",
+                d->params.purpose == CLONE_JOIN ? "SMK sent: join" : "SMK sent: unseal from a peer",
                 ERR_OK);
     return ERR_OK;
 }
@@ -341,7 +342,7 @@ enum err keymgr_donor_done(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     struct keymgr_donor *d = find_run(k, call->request->number);
     if (d == NULL) {
-        return fail(k, d, "no such run", ERR_NOTFOUND);
+        return fail(k, d, "no such handshake", ERR_NOTFOUND);
     }
     enum err e = clone_donor_check_m4(&d->donor, call->request->section[CORE_IN(CLONE_DONE, m4)]);
     if (e == ERR_OK && d->params.purpose == CLONE_JOIN) {

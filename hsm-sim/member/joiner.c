@@ -152,7 +152,7 @@ enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     struct keymgr_joiner *j = &k->runs.joiner;
     if (j->until_ms == 0 || j->begun) {
-        return fail(k, "no run waits for M1", ERR_NOTFOUND);
+        return fail(k, "no handshake is waiting for M1", ERR_NOTFOUND);
     }
     enum err e = answer_m1(k, call->request->section[CORE_IN(CLONE_M2, m1)],
                            keymgr_out_space(out, CLONE_M2));
@@ -257,7 +257,7 @@ enum err keymgr_joiner_m4(struct keymgr_call *call, struct keymgr_out *out)
     struct key_set g = { 0 };
     char words[CLONE_FINGERPRINT];
     if (k->runs.joiner.until_ms == 0 || !k->runs.joiner.begun) {
-        return fail(k, "no run waits for M3", ERR_NOTFOUND);
+        return fail(k, "no handshake is waiting for M3", ERR_NOTFOUND);
     }
     enum err e = take_key_set(k, call->request->section[CORE_IN(CLONE_M4, m3)], &g, words);
     if (e == ERR_OK) {
@@ -273,6 +273,6 @@ enum err keymgr_joiner_m4(struct keymgr_call *call, struct keymgr_out *out)
         return fail(k, "M3 not accepted", e);
     }
     keymgr_runs_end_joiner(&k->runs.joiner);
-    keymgr_note(k, "clone", "SMK taken, this core is authorized", ERR_OK);
+    keymgr_note(k, "clone", "SMK received, this core is authorized", ERR_OK);
     return ERR_OK;
 }

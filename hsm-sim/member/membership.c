@@ -128,7 +128,7 @@ enum err keymgr_membership_remove(struct keymgr_call *call, struct keymgr_out *o
     }
     keymgr_out_put(out, sealed, size);
     out->number = membership.version;
-    keymgr_note(k, "admin", "member removed from the roster", ERR_OK);
+    keymgr_note(k, "admin", "member removed from the membership list", ERR_OK);
     return ERR_OK;
 }
 
@@ -152,6 +152,6 @@ enum err keymgr_membership_invite(struct keymgr_call *call, struct keymgr_out *o
     keymgr_out_put(out, expiry, sizeof expiry);
     out->number = invite.expiry;
     invite_wipe(&invite);
-    keymgr_note(k, "admin", "invite made", e);
+    keymgr_note(k, "admin", "invite created", e);
     return e;
 }

@@ -50,7 +50,9 @@ static enum err check_proof(struct keymgr *k,
     TRY(migration_proof(h->ticket.ts, said, right));
     const bool same = secret_equal(bytes_of(right, sizeof right), proof);
     bytes_wipe(right, sizeof right);
-    return same ? ERR_OK : keymgr_refuse(k, "house", "not what the officer meant", ERR_REFUSED);
+    return same ? ERR_OK
+                : keymgr_refuse(k, "house", "does not match what the officer confirmed",
+                                ERR_REFUSED);
 }
 
 /* -- here: MIGRATION_SEAL ---------------------------------------------------------------------- */
@@ -73,7 +75,8 @@ static enum err check_record(struct keymgr *k, const struct record *r)
     struct policy_set set;
     keymgr_policies_of(r, &set);
     if (set.value[POLICY_PRIVATE_CLONING] == 0 || set.value[POLICY_SECRET_CLONING] == 0) {
-        keymgr_note(k, "house", "policies 0 and 4: the KRSO has not let the keyring go",
+        keymgr_note(k, "house",
+                    "migration denied by keyring policy 0 (private_cloning) or 4 (secret_cloning)",
                     ERR_POLICY);
         return ERR_POLICY;
     }
@@ -292,6 +295,6 @@ enum err keymgr_migration_take(struct keymgr_call *call, struct keymgr_out *out)
         out->number = run->record.version;
     }
     bytes_wipe(run, sizeof *run);
-    keymgr_note(k, "house", "a keyring of another cluster taken", e);
+    keymgr_note(k, "house", "a keyring of another cluster imported", e);
     return e;
 }

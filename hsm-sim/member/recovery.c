@@ -96,7 +96,7 @@ enum err keymgr_recovery_key(struct keymgr_call *call, struct keymgr_out *out)
     const enum err e = give_key(call, &membership, &m, out);
     bytes_wipe(&m, sizeof m);
     if (e == ERR_OK) {
-        keymgr_note(k, "backup", "recovery key made, its shares given out", ERR_OK);
+        keymgr_note(k, "backup", "recovery key created, its shares issued", ERR_OK);
     }
     return e;
 }
@@ -189,7 +189,7 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
     recovery_box_wipe(&box);
     TRY(e);
     keymgr_out_put(out, front, clear + head.box_size);
-    keymgr_note(k, "backup", "a backup begins", ERR_OK);
+    keymgr_note(k, "backup", "backup started", ERR_OK);
     return ERR_OK;
 }
 

@@ -182,7 +182,7 @@ enum err keymgr_restore_open(struct keymgr_call *call, struct keymgr_out *out)
     const enum err e = open_backup(call, o, out);
     if (e != ERR_OK) {
         bytes_wipe(o->r, sizeof *o->r);
-        keymgr_note(k, "backup", "a backup that does not open", e);
+        keymgr_note(k, "backup", "a backup could not be opened", e);
         return e;
     }
     keymgr_note(k, "backup", "a backup opened with its shares", ERR_OK);
@@ -222,7 +222,7 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
     record_wipe(&home);
     TRY(e);
     bytes_wipe(r, sizeof *r);
-    keymgr_note(k, "backup", "restored: the first member of the cluster anew", ERR_OK);
+    keymgr_note(k, "backup", "restored as the first member of the cluster", ERR_OK);
     return ERR_OK;
 }
 

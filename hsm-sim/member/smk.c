@@ -91,7 +91,7 @@ enum err keymgr_smk_backup(struct keymgr_call *call, struct keymgr_out *out)
     keymgr_out_put(out, sealed, size);
     keymgr_out_put(out, file, sizeof file);
     out->number = membership.version;
-    keymgr_note(k, "backup", "the SMK was given to a Backup HSM", ERR_OK);
+    keymgr_note(k, "backup", "the SMK was exported to a Backup HSM", ERR_OK);
     return ERR_OK;
 }
 
@@ -187,9 +187,8 @@ static enum err finish_open(struct keymgr_job *job, struct keymgr_out *out)
     if (e != ERR_OK) {
         bytes_wipe(&k->runs.restore, sizeof k->runs.restore);
     }
-    keymgr_note(
-        k, "backup",
-        e == ERR_OK ? "a backup of the SMK opened" : "a backup of the SMK that does not open", e);
+    keymgr_note(k, "backup",
+                e == ERR_OK ? "an SMK backup was opened" : "an SMK backup could not be opened", e);
     return e;
 }
 

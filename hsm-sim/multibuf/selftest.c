@@ -212,7 +212,7 @@ unsigned multibuf_selftest(struct multibuf *l, unsigned spoiled)
     for (unsigned i = 0; i < MULTIBUF_KINDS; i++) {
         const char *answer = answers[i == spoiled ? (i + 1) % MULTIBUF_KINDS : i];
         if (!passes(l, &kinds[i], answer, (void *)room.data)) {
-            log_error("the self-test of %s in lanes failed: it is computed one by one",
+            log_error("the multi-buffer self-test of %s failed; falling back to single operations",
                       kinds[i].name);
             l->failed |= UINT32_C(1) << i;
             failed++;

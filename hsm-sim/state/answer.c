@@ -57,6 +57,12 @@ enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *wha
     return cause == ERR_IO || cause == ERR_NOMEM || cause == ERR_CRYPTO ? cause : ERR_REFUSED;
 }
 
+enum err keymgr_deny(struct keymgr *k, enum policy_scope scope, enum policy policy)
+{
+    k->denial = policy_denial(scope, policy);
+    return ERR_POLICY;
+}
+
 void keymgr_out_send(struct keymgr_out *out,
                      struct keymgr *k,
                      struct keymgr_act *act,
@@ -68,8 +74,12 @@ void keymgr_out_send(struct keymgr_out *out,
     e = keymgr_act_end(k, act, e);
     const bool says = e == ERR_OK || e == ERR_PIN_WAIT || e == ERR_PIN_INCORRECT;
     struct core_reply reply = { .error = e, .number = says ? out->number : 0 };
+    if (e == ERR_POLICY) {
+        reply.number = k->denial;
+    }
+    k->denial = 0;
     if (keymgr_is_refusal(e) && !k->noted) {
-        keymgr_note(k, "refused", row == NULL ? "no such verb" : row->name, e);
+        keymgr_note(k, "refused", row == NULL ? "unknown operation" : row->name, e);
     }
     if (e == ERR_OK) {
         memcpy(reply.section, out->section, sizeof reply.section);

@@ -5,6 +5,7 @@
 #define RINGKEEP_HSM_SIM_STATE_ANSWER_H
 
 #include "proto/core.h"
+#include "proto/policy.h"
 
 struct keymgr;
 struct keymgr_act;
@@ -45,6 +46,8 @@ enum err keymgr_section(const struct core_request *q, unsigned i, size_t size) M
 /* One error to the outside; the true one goes to the security log. */
 enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *what, enum err cause);
 void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enum err code);
+/* Returns ERR_POLICY, and makes the reply identify the policy. */
+enum err keymgr_deny(struct keymgr *k, enum policy_scope scope, enum policy policy) MUST_USE;
 
 /* The handlers of all rows that the keeper answers. */
 typedef enum err (*keymgr_handler)(struct keymgr_call *call, struct keymgr_out *out);

@@ -157,7 +157,7 @@ enum err keymgr_renew_set(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct
     }
     end_all(k);
     TRY(keymgr_store(k));
-    keymgr_note(k, "authorize", "a new ticket key: all logins of before end", ERR_OK);
+    keymgr_note(k, "authorize", "new ticket key: all earlier logins are revoked", ERR_OK);
     return ERR_OK;
 }
 

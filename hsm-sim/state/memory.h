@@ -30,8 +30,9 @@ struct keymgr {
     unsigned abilities;  /* enum pqc_ability */
     unsigned test_log_n; /* hsm-sim/keymgr/test.h */
     unsigned scrypt_waiting;
-    uint64_t op; /* of the request under way, as the daemon says (struct core_origin) */
-    bool noted;  /* the request under way has its line in the security log */
+    uint64_t op;     /* of the request under way, as the daemon says (struct core_origin) */
+    bool noted;      /* the request under way has its line in the security log */
+    uint64_t denial; /* policy_denial() for the next reply, or 0 */
     uint64_t notes, refusals; /* lines since the start */
     uint64_t started_s;       /* when this keeper was opened */
     uint64_t abandoned_s;     /* the latest time that CLOCK_ACCEPT has left behind */

@@ -56,7 +56,8 @@ enum err keymgr_policies_clone(struct keymgr *k)
     if (value[POLICY_HSM_CLONING] != 0 && value[POLICY_HSM_NETWORK_REPLICATION] != 0) {
         return ERR_OK;
     }
-    keymgr_note(k, "clone", "policy 7 or 16 of this core does not let the SMK be cloned",
+    keymgr_note(k, "clone",
+                "cloning the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)",
                 ERR_POLICY);
     return ERR_POLICY;
 }

@@ -33,12 +33,13 @@ static enum err open_record(struct keymgr *k,
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, out->owner_id);
     if (f != NULL && record_floor_check(out, f->version, f->epoch) != ERR_OK) {
         record_wipe(out);
-        return keymgr_refuse(k, "record", "keyring record below the floor", ERR_LAGGING);
+        return keymgr_refuse(k, "record", "keyring record older than the minimum version",
+                             ERR_LAGGING);
     }
     digest_sha256(&sealed, 1, digest);
     if (f != NULL && !fits_digest(f, out, digest)) {
         record_wipe(out);
-        return keymgr_refuse(k, "record", "another keyring record of the version seen",
+        return keymgr_refuse(k, "record", "conflicting keyring record with a known version",
                              ERR_REFUSED);
     }
     return ERR_OK;
@@ -158,7 +159,7 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
     }
     if (r.version == k->state.home.version && !keymgr_state_same_home(&r, &k->state.home)) {
         record_wipe(&r);
-        return keymgr_refuse(k, "record", "another cluster record of the version seen",
+        return keymgr_refuse(k, "record", "conflicting cluster record with a known version",
                              ERR_REFUSED);
     }
     if (r.version > k->state.home.version) {
@@ -209,14 +210,16 @@ enum err keymgr_membership_see(struct keymgr *k, struct bytes sealed, struct mem
     struct membership own;
     enum err e = membership_open(sealed, k->state.cluster_id, &k->opener[SMK_MEMBERSHIP], out);
     if (e != ERR_OK) {
-        return keymgr_refuse(k, "roster", "roster not accepted", e);
+        return keymgr_refuse(k, "roster", "membership list not accepted", e);
     }
     TRY(keymgr_state_membership(&k->state, &own));
     if (out->version < own.version) {
-        return keymgr_refuse(k, "roster", "roster below the highest seen", ERR_LAGGING);
+        return keymgr_refuse(k, "roster", "membership list older than the newest seen",
+                             ERR_LAGGING);
     }
     if (out->version == own.version && !membership_same(out, &own)) {
-        return keymgr_refuse(k, "roster", "another roster of the version seen", ERR_REFUSED);
+        return keymgr_refuse(k, "roster", "conflicting membership list with a known version",
+                             ERR_REFUSED);
     }
     if (out->version > own.version) {
         memcpy(k->state.membership, sealed.data, sealed.size);

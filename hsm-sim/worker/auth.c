@@ -137,7 +137,7 @@ static enum err may_assign(const struct key_use *u)
         return ERR_KEY_TYPE;
     }
     return worker_policy_check(u->keys->session_info.policies, &asked,
-                               worker_now_s(u->worker, u->keys));
+                               worker_now_s(u->worker, u->keys), &u->worker->denial);
 }
 
 static enum err set_data(struct key_info *k, struct bytes data)

@@ -203,7 +203,7 @@ static enum err may_copy(struct key_use *use)
         return ERR_PROHIBITED; /* its owner authorizes one key */
     }
     return worker_policy_check(use->keys->session_info.policies, &asked,
-                               worker_now_s(use->worker, use->keys));
+                               worker_now_s(use->worker, use->keys), &use->worker->denial);
 }
 
 enum err worker_copy(struct worker *w, const struct core_request *r, struct answer *a)
@@ -246,7 +246,7 @@ static enum err may_reveal(struct key_use *use)
     }
     if ((k->flags & SEAL_SENSITIVE) != 0 || (k->flags & SEAL_EXTRACTABLE) == 0 ||
         worker_policy_check(use->keys->session_info.policies, &asked,
-                            worker_now_s(use->worker, use->keys)) != ERR_OK) {
+                            worker_now_s(use->worker, use->keys), &use->worker->denial) != ERR_OK) {
         return ERR_SENSITIVE;
     }
     return ERR_OK;
@@ -321,7 +321,8 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
         .mechanism = WORKER_NO_MECHANISM,
         .other = use.info,
     };
-    TRY(worker_policy_check(use.keys->session_info.policies, &asked, worker_now_s(w, use.keys)));
+    TRY(worker_policy_check(use.keys->session_info.policies, &asked, worker_now_s(w, use.keys),
+                            &w->denial));
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }

@@ -73,11 +73,12 @@ enum err worker_guess_failed(const struct key_use *u, enum err e)
         g->wait_until_ms = now + wait_of(g->count);
     }
     if (g->count >= LIMIT_GUESSES && g->count % LIMIT_GUESSES == 0) {
-        worker_note(
-            u->worker, "alarm", hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
-            "one login gave this key many wrong paddings or wrapped keys: for some seconds "
-            "it decrypts with CBC_PAD and unwraps nothing; damaged data, another key or a guess",
-            ERR_THROTTLED);
+        worker_note(u->worker, "alarm",
+                    hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
+                    "too many padding or unwrap failures with this key in one login: CBC_PAD "
+                    "decryption and unwrapping are blocked for some seconds; the cause is damaged "
+                    "data, a wrong key or an attack",
+                    ERR_THROTTLED);
     }
     return e;
 }

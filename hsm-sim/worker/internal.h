@@ -51,6 +51,7 @@ struct worker {
     struct core_origin origin; /* of the request under work */
     uint64_t log_s;            /* second of the refusals counted in log_lines */
     unsigned log_lines;
+    uint64_t denial;        /* policy_denial() of the current request, or 0 */
     struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
     struct secret material; /* a key being made or imported */
     struct secret scratch;  /* LIMIT_KEYMGR_FRAME: answers of the keeper; a key being unwrapped */

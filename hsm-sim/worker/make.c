@@ -75,7 +75,8 @@ static enum err may_make(struct worker *w, const struct session_keys *keys, cons
         .other = &info,
     };
     object_info(o, 0, &info);
-    return worker_policy_check(keys->session_info.policies, &asked, worker_now_s(w, keys));
+    return worker_policy_check(keys->session_info.policies, &asked, worker_now_s(w, keys),
+                               &w->denial);
 }
 
 /* Seals and answers [blob][attributes]. */

@@ -162,7 +162,7 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
                                         .mechanism = r->mechanism,
                                         .key = u->info };
     TRY(worker_policy_check(u->keys->session_info.policies, &asked,
-                            worker_now_s(u->worker, u->keys)));
+                            worker_now_s(u->worker, u->keys), &u->worker->denial));
     if (u->info->class != SEAL_CLASS_SECRET || (u->info->usage & (SEAL_WRAP | SEAL_UNWRAP)) != 0) {
         return ERR_KEY_INDIGESTIBLE;
     }

@@ -161,12 +161,16 @@ static const struct rule {
 };
 #define RULES (sizeof rules / sizeof rules[0])
 
-enum err worker_policy_check(uint64_t policies, const struct worker_asked *asked, uint64_t now_s)
+enum err worker_policy_check(uint64_t policies,
+                             const struct worker_asked *asked,
+                             uint64_t now_s,
+                             uint64_t *denial)
 {
     for (size_t i = 0; i < RULES; i++) {
         const struct rule *r = &rules[i];
         if ((r->acts & 1u << asked->act) != 0 &&
             policy_on(policies, r->policy) == (r->refuses == ON) && r->holds(asked, now_s)) {
+            *denial = policy_denial(POLICY_OF_KEYRING, r->policy);
             return r->error;
         }
     }

@@ -40,7 +40,8 @@ struct worker_asked {
 /* policies: of the handle's keys (keeper_keys.policies). ERR_POLICY; ERR_KEY_DATE. */
 enum err worker_policy_check(uint64_t policies,
                              const struct worker_asked *asked,
-                             uint64_t now_s) MUST_USE;
+                             uint64_t now_s,
+                             uint64_t *denial /* set on refusal: policy_denial() */) MUST_USE;
 
 /* For tests and docs/reference/policies.md: some rule of the table reads this policy. */
 bool worker_policy_reads(enum policy policy);

@@ -138,7 +138,7 @@ enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c)
         memcpy(w->faulty[w->faulty_count++ % LIMIT_FAULTY_KEYS], u->opened.header.object_id,
                ID_SIZE);
         worker_note(w, "fault", hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
-                    "a result failed its own check: key set aside until this worker ends", e);
+                    "a result failed verification: key disabled until this worker exits", e);
     }
     return e;
 }
@@ -264,7 +264,8 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
         .key = u->info,
         .other = act->other,
     };
-    return worker_policy_check(policies, &asked, worker_now_s(u->worker, u->keys));
+    return worker_policy_check(policies, &asked, worker_now_s(u->worker, u->keys),
+                               &u->worker->denial);
 }
 
 enum err key_use_check(struct key_use *u, const struct key_act *act)
@@ -367,7 +368,8 @@ static enum err may_change(const struct key_use *use, uint64_t now_s)
         .mechanism = WORKER_NO_MECHANISM,
         .other = use->info,
     };
-    return worker_policy_check(use->keys->session_info.policies, &asked, now_s);
+    return worker_policy_check(use->keys->session_info.policies, &asked, now_s,
+                               &use->worker->denial);
 }
 
 enum err worker_set_attributes(struct worker *w, const struct core_request *r, struct answer *a)

@@ -91,7 +91,7 @@ static enum err open_parts(struct worker *w)
     TRY(secret_alloc(&w->scratch, LIMIT_KEYMGR_FRAME));
     TRY(warm_up(w));
     if (selftest_run(&w->mech, SELFTEST_NONE, &what) != ERR_OK) {
-        log_error("the self-test failed at %s: this worker serves nothing", what);
+        log_error("self-test %s failed; this worker is out of service", what);
         w->unhealthy = true;
     }
     return ERR_OK;
@@ -181,6 +181,7 @@ void worker_answer(struct worker *w,
     enum err e = ERR_PROTOCOL;
     memset(reply, 0, sizeof *reply);
     w->origin = request->origin;
+    w->denial = 0;
     if (worker_multibuf_answer(w, request, &a)) {
         const enum err noted = worker_uses_note(w, request, ERR_OK);
         if (noted != ERR_OK) {
@@ -207,6 +208,7 @@ void worker_answer(struct worker *w,
     if (e != ERR_OK) {
         memset(reply, 0, sizeof *reply);
         wipe_partial(request, out, out_size);
+        reply->number = e == ERR_POLICY ? w->denial : 0;
     }
     reply->error = e;
 }

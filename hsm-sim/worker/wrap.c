@@ -372,8 +372,8 @@ static enum err may_arrive(struct worker *w, const struct key_use *use, const st
         .other = &made,
     };
     object_info(o, 0, &made);
-    return worker_policy_check(use->keys->session_info.policies, &asked,
-                               worker_now_s(w, use->keys));
+    return worker_policy_check(use->keys->session_info.policies, &asked, worker_now_s(w, use->keys),
+                               &w->denial);
 }
 
 enum err worker_unwrap(struct worker *w, const struct core_request *r, struct answer *a)

@@ -80,7 +80,7 @@ static enum err check_cluster(struct walk *w, struct bytes key, struct bytes val
     TRY(rows_unpack(STORE_CLUSTER, value, &row));
     if (blob_membership_parse(bytes_of(row->membership.data, row->membership.len), &h) != ERR_OK ||
         h.version != row->membership_version) {
-        return problem_at(w, STORE_CLUSTER, key, "the roster is not the one that the row names");
+        return problem_at(w, STORE_CLUSTER, key, "the membership list does not match the row");
     }
     return ERR_OK;
 }
@@ -112,7 +112,8 @@ static enum err check_member(struct walk *w, struct bytes key, struct bytes valu
     const struct bytes membership = bytes_of(cluster->membership.data, cluster->membership.len);
     if (!same_id(row->member_id, key) ||
         !membership_has(membership, key, bytes_of(row->spki_hash.data, row->spki_hash.len))) {
-        return problem_at(w, STORE_MEMBERS, key, "no active row of the roster has this id and key");
+        return problem_at(w, STORE_MEMBERS, key,
+                          "no active entry of the membership list has this id and key");
     }
     return ERR_OK;
 }
@@ -143,7 +144,7 @@ static enum err check_count(struct walk *w, struct bytes key, const Ringkeep__Ke
     if (!same_id(row->keyring_id, key) || count != row->object_count) {
         return problem_at(w, STORE_KEYRINGS, key, "the count of objects is wrong");
     }
-    return need_absent(w, STORE_PURGING, key, "is destroyed and there");
+    return need_absent(w, STORE_PURGING, key, "is destroyed but still present");
 }
 
 static enum err check_keyring(struct walk *w, struct bytes key, struct bytes value)
@@ -152,7 +153,7 @@ static enum err check_keyring(struct walk *w, struct bytes key, struct bytes val
     TRY(need_size(w, STORE_KEYRINGS, key, ID_SIZE));
     TRY(rows_unpack(STORE_KEYRINGS, value, &row));
     TRY(need_index(w, STORE_LABELS, bytes_of_text(row->label), key));
-    TRY(need_absent(w, STORE_SOFT_DELETED, key, "is deleted and there"));
+    TRY(need_absent(w, STORE_SOFT_DELETED, key, "is deleted but still present"));
     return check_count(w, key, row);
 }
 
@@ -240,10 +241,10 @@ static enum err check_object(struct walk *w, struct bytes key, struct bytes valu
     if (blob_parse(bytes_of(row->blob.data, row->blob.len), &h) != ERR_OK ||
         memcmp(h.keyring_id, key.data, ID_SIZE) != 0 ||
         memcmp(h.object_id, object_id.data, ID_SIZE) != 0) {
-        return problem_at(w, STORE_OBJECTS, key, "the blob is not this object's");
+        return problem_at(w, STORE_OBJECTS, key, "the blob belongs to another object");
     }
     if (w->has_kk_id && h.kind == BLOB_TOKEN && memcmp(h.kk_id, w->kk_id, ID_SIZE) != 0) {
-        return problem_at(w, STORE_OBJECTS, key, "lies under another key than its keyring's");
+        return problem_at(w, STORE_OBJECTS, key, "is not sealed under its keyring's key");
     }
     if (w->purging) {
         return ERR_OK;
@@ -254,7 +255,7 @@ static enum err check_object(struct walk *w, struct bytes key, struct bytes valu
     TRY(e == ERR_CORRUPT ? problem_at(w, STORE_OBJECTS, key, "is missing from the index") : e);
     return row->handle < w->next_handle
                ? ERR_OK
-               : problem_at(w, STORE_OBJECTS, key, "the handle was not given yet");
+               : problem_at(w, STORE_OBJECTS, key, "the handle has not been allocated");
 }
 
 static enum err check_handle(struct walk *w, struct bytes key, struct bytes value)
@@ -266,7 +267,7 @@ static enum err check_handle(struct walk *w, struct bytes key, struct bytes valu
         return ERR_OK;
     }
     if (value.size != ID_SIZE) {
-        return problem_at(w, STORE_HANDLES, key, "the value is no object id");
+        return problem_at(w, STORE_HANDLES, key, "the value is not an object id");
     }
     const struct rows_key object = rows_key_pair(keyring_id, value);
     TRY(need(w, rows_get_object(w->v, rows_key_bytes(&object), &row), STORE_HANDLES, key,
@@ -327,7 +328,7 @@ static enum err check_assignment(struct walk *w, struct bytes key, struct bytes 
     TRY(need(w, keyring_known(w, keyring_id), STORE_ASSIGNMENTS, key, "there is no such keyring"));
     return row->slot < client->next_slot
                ? ERR_OK
-               : problem_at(w, STORE_ASSIGNMENTS, key, "the slot was not given yet");
+               : problem_at(w, STORE_ASSIGNMENTS, key, "the slot has not been allocated");
 }
 
 static enum err check_affinity(struct walk *w, struct bytes key, struct bytes value)
@@ -341,11 +342,11 @@ static enum err check_affinity(struct walk *w, struct bytes key, struct bytes va
     for (size_t i = 0; i < row->n_members; i++) {
         const ProtobufCBinaryData id = row->members[i]->member_id;
         TRY(need(w, rows_exist(w->v, STORE_MEMBERS, bytes_of(id.data, id.len)), STORE_AFFINITY, key,
-                 "names a member that is not there"));
+                 "refers to a member that does not exist"));
     }
     return rows_get_be64(key.data) < cluster->next_affinity
                ? ERR_OK
-               : problem_at(w, STORE_AFFINITY, key, "the number was not given yet");
+               : problem_at(w, STORE_AFFINITY, key, "the number has not been allocated");
 }
 
 static enum err check_account(struct walk *w, struct bytes key, struct bytes value)
@@ -361,7 +362,7 @@ static enum err check_account(struct walk *w, struct bytes key, struct bytes val
     }
     return row->number < cluster->next_account
                ? ERR_OK
-               : problem_at(w, STORE_ACCOUNTS, key, "the number was not given yet");
+               : problem_at(w, STORE_ACCOUNTS, key, "the number has not been allocated");
 }
 
 static enum err check_login(struct walk *w, struct bytes key, struct bytes value)
@@ -380,7 +381,7 @@ static enum err check_outcome(struct walk *w, struct bytes key, struct bytes val
     TRY(rows_unpack(STORE_OUTCOMES, value, &row));
     const struct rows_key order = rows_key_order(row->index, key);
     if (row->index > w->v->index) {
-        return problem_at(w, STORE_OUTCOMES, key, "was made by a command that is not applied");
+        return problem_at(w, STORE_OUTCOMES, key, "was created by a command that is not applied");
     }
     return need_index(w, STORE_OUTCOME_ORDER, rows_key_bytes(&order), bytes_of(NULL, 0));
 }
@@ -434,7 +435,7 @@ static enum err check_counts(struct walk *w)
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
         if (store_count(w->v, pairs[i][0]) != store_count(w->v, pairs[i][1])) {
             return problem_at(w, pairs[i][0], bytes_of(NULL, 0),
-                              "the table and its mirror differ in number");
+                              "the table and its mirror have different row counts");
         }
     }
     return ERR_OK;
@@ -449,7 +450,7 @@ static enum err walk_all(struct walk *w)
     TRY(check_counts(w));
     if (memcmp(w->digest, w->v->digest, DIGEST_SIZE) != 0) {
         return problem_at(w, STORE_META, bytes_of(NULL, 0),
-                          "the digest of the rows is not the kept one");
+                          "the digest of the rows does not match the stored digest");
     }
     return ERR_OK;
 }

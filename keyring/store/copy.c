@@ -50,7 +50,7 @@ static enum err write_copy(struct store_env *v, const char *path)
     }
     int code = mdb_env_copyfd2(v->env, fd, MDB_CP_COMPACT);
     if (code != MDB_SUCCESS && code != ENOSPC) {
-        log_warn("the state is copied with its free pages, since LMDB cannot leave them out: %s",
+        log_warn("copying the state with its free pages, because LMDB cannot compact it: %s",
                  mdb_strerror(code));
         code = copy_plain(v, fd);
     }

@@ -40,7 +40,7 @@ static enum err take_alone(struct audit_check *c, uint64_t n, struct bytes line)
 {
     if (c->waiting > 0) {
         return say(c, n,
-                   "this does not begin where a log can be read from: begin with the whole file, "
+                   "the input does not start at a verifiable point: start with the complete file, "
                    "or with the one before it");
     }
     audit_leaf(line, c->climbed);
@@ -57,13 +57,13 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
         return take_alone(c, n, line);
     }
     if (n > expected) {
-        return say(c, expected, "record %llu is missing: record %llu stands in its place",
-                   N(expected), N(n));
+        return say(c, expected, "record %llu is missing: found record %llu instead", N(expected),
+                   N(n));
     }
     if (n < expected) {
         return say(c, n,
-                   "record %llu comes a second time: the log was put back to there and went on "
-                   "differently, or lines were moved",
+                   "record %llu appears twice: the log was rolled back to that point and diverged, "
+                   "or lines were moved",
                    N(n));
     }
     if (c->waiting == LIMIT_AUDIT_BATCH) {
@@ -85,7 +85,7 @@ static enum err take_path(struct audit_check *c, struct bytes line)
     const char *at = (const char *)line.data + sizeof head - 1;
     const char *end = (const char *)line.data + line.size;
     if (c->begun || c->waiting != 1 || c->proof) {
-        return say(c, c->at, "a proof is a record, its path and a seal, and nothing else");
+        return say(c, c->at, "a proof must consist of exactly one record, its path and a seal");
     }
     while (end - at >= (ptrdiff_t)(3 + 2 * AUDIT_HASH) && at[0] == '"') {
         char hex[2 * AUDIT_HASH + 1];
@@ -121,8 +121,7 @@ static enum err stand_alone(struct audit_check *c, struct bytes line, const stru
     }
     (void)hex_from(bytes_of(s->core, ID_SIZE), core);
     if (!c->identity(c->arg, s->core, id)) {
-        return say(c, s->count, "nobody here knows the core %s: give the heads of its cluster",
-                   core);
+        return say(c, s->count, "the core %s is unknown: give the heads of its cluster", core);
     }
     return audit_seal_by_core(line, s, id) == ERR_OK
                ? ERR_OK
@@ -132,7 +131,7 @@ static enum err stand_alone(struct audit_check *c, struct bytes line, const stru
 static enum err end_proof(struct audit_check *c, const struct audit_seal *s)
 {
     if (!bytes_equal(bytes_of(c->climbed, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
-        return say(c, c->at, "record %llu does not stand in the log of this seal", N(c->at));
+        return say(c, c->at, "record %llu is not in the log of this seal", N(c->at));
     }
     c->waiting = 0;
     c->records = 1;
@@ -144,15 +143,15 @@ static enum err begin_log(struct audit_check *c, const struct audit_seal *s)
     uint8_t root[AUDIT_HASH];
     if (c->waiting > 0 || !s->mark) {
         return say(c, s->count,
-                   "this does not begin where a log can be read from: its beginning was cut off");
+                   "the input does not start at a verifiable point: its beginning was cut off");
     }
     if (audit_tree_of_peaks(s->count, bytes_of(s->peak, (size_t)s->shorts * AUDIT_HASH),
                             &c->tree) != ERR_OK) {
-        return say(c, s->count, "the peaks of seal %llu are not those of its count", N(s->number));
+        return say(c, s->count, "the peaks of seal %llu do not match its count", N(s->number));
     }
     audit_tree_root(&c->tree, root);
     if (!bytes_equal(bytes_of(root, AUDIT_HASH), bytes_of(s->root, AUDIT_HASH))) {
-        return say(c, s->count, "the peaks of seal %llu do not give its root", N(s->number));
+        return say(c, s->count, "the peaks of seal %llu do not match its root", N(s->number));
     }
     c->begun = true;
     c->logs++;
@@ -194,7 +193,7 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
 {
     struct audit_seal s;
     if (audit_seal_read(line, &s) != ERR_OK) {
-        return say(c, c->begun ? first_open(c) : 0, "the seal behind record %llu cannot be read",
+        return say(c, c->begun ? first_open(c) : 0, "the seal after record %llu cannot be read",
                    N(c->tree.count));
     }
     const bool again = c->begun && c->waiting == 0 && s.number == 0 && s.count == 0 &&
@@ -207,8 +206,8 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
         TRY(c->proof ? end_proof(c, &s) : begin_log(c, &s));
     } else if (!follows(c, &s)) {
         return say(c, first_open(c),
-                   "seal %llu stands where %llu belongs: lines are missing, or the log "
-                   "went on differently from record %llu on",
+                   "found seal %llu instead of %llu: lines are missing, or the log diverged at "
+                   "record %llu",
                    N(s.number), N(c->last.number + 1), N(first_open(c)));
     } else if (audit_seal_by_chain(line, &s, c->last.next) != ERR_OK) {
         return say(c, first_open(c), "the seal over the records from %llu on is forged",
@@ -232,7 +231,7 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
 {
     const uint64_t n = audit_record_number(line);
     if (line.size >= LIMIT_AUDIT_LINE) {
-        return say(c, c->tree.count + 1, "the line behind record %llu is too long",
+        return say(c, c->tree.count + 1, "the line after record %llu is too long",
                    N(c->tree.count));
     }
     if (n != 0) {
@@ -244,8 +243,7 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
     return begins(line, "{\"seal\":")
                ? take_seal(c, line)
                : say(c, c->tree.count + 1,
-                     "the line behind record %llu is neither a record nor a seal",
-                     N(c->tree.count));
+                     "the line after record %llu is neither a record nor a seal", N(c->tree.count));
 }
 
 enum err audit_check_end(struct audit_check *c)

@@ -313,8 +313,8 @@ static enum err take_again(struct audit_order *o, const struct run *r, struct pe
     if (!has_line(r, seal)) {
         memcpy(o->result.core, s.core, ID_SIZE);
         return say(o, s.count,
-                   "there are two different seals %llu: the log was put back and went "
-                   "on differently, or a copy of it was edited",
+                   "there are two different seals %llu: the log was rolled back and diverged, or a "
+                   "copy of it was edited",
                    N(s.number));
     }
     (void)gather(o, seal, &s, record, &moved);
@@ -335,8 +335,7 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
     struct pending *p = NULL;
     if (audit_seal_read(line, &s) != ERR_OK) {
         return say(o, o->last_record + 1,
-                   "the line behind record %llu is neither a record nor a "
-                   "seal that can be read",
+                   "the line after record %llu is neither a record nor a seal that can be read",
                    N(o->last_record));
     }
     TRY(hold(o, line, &s, relayed, &p));
@@ -374,7 +373,7 @@ enum err audit_order_line(struct audit_order *o, struct bytes line, bool relayed
         return checked(o, &o->proof.check, audit_proof_line(&o->proof, line));
     }
     if (line.size >= LIMIT_AUDIT_LINE) {
-        return say(o, o->last_record + 1, "the line behind record %llu is too long",
+        return say(o, o->last_record + 1, "the line after record %llu is too long",
                    N(o->last_record));
     }
     if (n == 0) {
@@ -404,8 +403,8 @@ static enum err settle_seal(struct audit_order *o, struct pending *seal)
     if (r == NULL) {
         memcpy(o->result.core, seal->tag + ID_SIZE, ID_SIZE);
         return say(o, 0,
-                   "seal %llu does not begin where a log can be read from: its beginning "
-                   "was cut off; give the file before it, too",
+                   "seal %llu does not start at a verifiable point: its beginning was cut off; "
+                   "give the file before it, too",
                    N(seal->number));
     }
     /* After a gap, the run's check names the first missing record. */
@@ -425,7 +424,7 @@ static enum err settle_record(struct audit_order *o, struct pending *p)
                    N(p->number));
     }
     if (!p->relayed) {
-        return say(o, p->number, "record %llu comes a second time", N(p->number));
+        return say(o, p->number, "record %llu appears twice", N(p->number));
     }
     drop(o, p);
     o->result.repeated++;

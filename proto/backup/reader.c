@@ -11,7 +11,7 @@
 #include "proto/backup/migration.h"
 
 #define LAST_BIT (UINT32_C(1) << 31)
-#define CUT "it is cut off: copy it anew, or take another one"
+#define CUT "it is truncated: copy it again, or use another one"
 
 struct backup_reader {
     int fd;
@@ -52,8 +52,9 @@ static enum err read_front(struct backup_reader *r, const char **why)
     const enum err e = backup_head_parse(bytes_of(r->front, got), &r->head);
     if (e != ERR_OK) {
         return say(why, ERR_DATA_INVALID,
-                   e == ERR_UNSUPPORTED ? "it is of a newer release: take that one's ringkeep"
-                                        : "it is no backup of Ringkeep");
+                   e == ERR_UNSUPPORTED
+                       ? "it comes from a newer release: use that release's ringkeep"
+                       : "it is not a Ringkeep backup");
     }
     const size_t rest = (size_t)r->head.share_manifest_size + r->head.box_size;
     TRY(read_exactly(r, r->front + BACKUP_HEAD, rest, why));
@@ -64,7 +65,7 @@ static enum err read_front(struct backup_reader *r, const char **why)
     if ((r->head.migration
              ? migration_request_read(share_manifest, &request)
              : backup_share_manifest_parse(share_manifest, &r->share_manifest)) != ERR_OK) {
-        return say(why, ERR_DATA_INVALID, "its beginning was changed");
+        return say(why, ERR_DATA_INVALID, "its header was modified");
     }
     digest_add(r->hash, backup_reader_front(r));
     return ERR_OK;
@@ -74,7 +75,7 @@ enum err backup_reader_open(int fd, struct backup_reader **out, const char **why
 {
     struct backup_reader *r = calloc(1, sizeof(*r));
     if (r == NULL) {
-        return say(why, ERR_NOMEM, "there is too little memory for it");
+        return say(why, ERR_NOMEM, "there is not enough memory to process it");
     }
     r->fd = fd;
     r->hash = digest_begin();
@@ -127,16 +128,17 @@ static enum err read_end(struct backup_reader *r, const char **why)
         return say(why, ERR_IO, "it cannot be read");
     }
     if (got != BACKUP_END) {
-        return say(why, ERR_DATA_INVALID, got < BACKUP_END ? CUT : "something follows its end");
+        return say(why, ERR_DATA_INVALID, got < BACKUP_END ? CUT : "it has trailing data");
     }
     if (backup_end_verify(&r->head, bytes_of(end, BACKUP_END), &r->end) != ERR_OK) {
-        return say(why, ERR_DATA_INVALID, "its signature is not of the core that it names");
+        return say(why, ERR_DATA_INVALID, "its signature does not match the core that it names");
     }
     const bool whole =
         r->end.chunks == r->chunks &&
         bytes_equal(bytes_of(hash, sizeof(hash)), bytes_of(r->end.hash, sizeof(hash)));
-    return whole ? ERR_NOTFOUND
-                 : say(why, ERR_DATA_INVALID, "it was changed since it was made, or damaged");
+    return whole
+               ? ERR_NOTFOUND
+               : say(why, ERR_DATA_INVALID, "it was modified after it was created, or is damaged");
 }
 
 enum err backup_reader_next(struct backup_reader *r,
@@ -151,7 +153,7 @@ enum err backup_reader_next(struct backup_reader *r,
     TRY(read_exactly(r, head, sizeof(head), why));
     const uint32_t size = get_u32(head) & ~LAST_BIT;
     if (size > LIMIT_BACKUP_CHUNK) {
-        return say(why, ERR_DATA_INVALID, "it was changed since it was made, or damaged");
+        return say(why, ERR_DATA_INVALID, "it was modified after it was created, or is damaged");
     }
     TRY(read_exactly(r, r->chunk, size + CRYPT_TAG, why));
     *sealed = bytes_of(r->chunk, size + CRYPT_TAG);

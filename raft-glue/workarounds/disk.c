@@ -60,8 +60,8 @@ static bool indexes_are_right(struct workarounds *f,
     for (size_t i = 0; i < count; i++) {
         if (!workarounds_index_is_right(&entries[i], start + i) &&
             workarounds_act(f, WORKAROUND_INDEX_LOAD)) {
-            (void)snprintf(f->text, sizeof(f->text), "raft log: entry %llu carries another index",
-                           start + i);
+            (void)snprintf(f->text, sizeof(f->text),
+                           "raft log: entry %llu contains a different index", start + i);
             return false;
         }
     }
@@ -94,7 +94,7 @@ static bool term_is_possible(struct workarounds *f,
         return true;
     }
     (void)snprintf(f->text, sizeof(f->text),
-                   "raft: no cluster comes to term %llu: this disk was changed", term);
+                   "raft: term %llu is implausibly high: this disk was modified", term);
     return false;
 }
 
@@ -132,7 +132,7 @@ int workarounds_set_term(struct raft_io *io, raft_term term)
 {
     struct workarounds *f = of(io);
     if (term < f->vote_term) {
-        workarounds_die(f, "raft: the term would go back");
+        workarounds_die(f, "raft: the term would decrease");
     }
     if (!mutant(term_forgotten) && f->inner.set_term(io, term) != 0) {
         workarounds_die_of_disk(f, "raft: the term could not be written", RAFT_IOERR);
@@ -278,7 +278,7 @@ int workarounds_append(struct raft_io *io,
     a->cut = f->cut;
     f->cut = 0;
     if (a->last != raft_last_index(f->raft)) {
-        workarounds_die(f, "raft: the log on disk and in memory have different ends");
+        workarounds_die(f, "raft: the logs on disk and in memory end at different indexes");
     }
     f->next_index += count;
     *f->appends_end = a;
@@ -338,6 +338,6 @@ void workarounds_watch_disk(struct workarounds *f)
     const bool put = f->put_original != NULL && f->awake_ms - f->put_since_ms > LIMIT_DISK_STALL_MS;
     if ((put || oldest_write_ms(f) > LIMIT_DISK_STALL_MS) &&
         workarounds_act(f, WORKAROUND_DISK_STALL)) {
-        workarounds_die(f, "raft: the disk does not answer");
+        workarounds_die(f, "raft: the disk is not responding");
     }
 }

@@ -84,7 +84,8 @@ static bool is_still_referenced(const struct raft *r, const struct raft_append_e
 static void drop_other_indexes(struct workarounds *f, struct raft_append_entries *a)
 {
     if (!indexes_are_right(a) && workarounds_act(f, WORKAROUND_INDEX_RECV)) {
-        log_error("raft: dropped entries after %llu that carry other indexes", a->prev_log_index);
+        log_error("raft: dropped entries after %llu that contain different indexes",
+                  a->prev_log_index);
         workarounds_strip(a);
     }
 }

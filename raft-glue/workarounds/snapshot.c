@@ -36,7 +36,7 @@ int workarounds_put_snapshot(struct raft_io *io,
 {
     struct workarounds *f = (struct workarounds *)(void *)io;
     if (f->put_original != NULL) {
-        workarounds_die(f, "raft: a second snapshot is written at a time");
+        workarounds_die(f, "raft: two snapshots are being written at once");
     }
     if (trailing == 0) {
         f->next_index = snapshot->index + 1;

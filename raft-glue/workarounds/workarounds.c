@@ -212,7 +212,7 @@ static bool has_tail_in_flight(struct workarounds *f)
 static void check_engine(struct workarounds *f)
 {
     if (f->raft->state == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
-        workarounds_die(f, "raft: the engine gave up");
+        workarounds_die(f, "raft: libraft became unavailable");
     }
 }
 

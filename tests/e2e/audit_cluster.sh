@@ -35,14 +35,14 @@ t "so are two" refused_text 2 'give member= once' admin m1 audit search member=m
 t "a last record" note m1 latest
 t "is exported" admin m1 audit export --out "$DIR/m1.log"
 cut_before "$DIR/m1.log" latest >"$DIR/m1.cut"
-t "cutting the last second is found" refused_text 1 'the end was cut off.*\(m1\)' admin m2 audit verify --in "$DIR/m1.cut"
-t "older heads say how far they vouch" refused_text 0 'up to record .*a cut there would not show' by_heads heads m1.log
+t "cutting the last second is found" refused_text 1 '(the log is truncated|the end was cut off).*\(m1\)' admin m2 audit verify --in "$DIR/m1.cut"
+t "older heads say how far they vouch" refused_text 0 'up to record .*truncation there would not be detected' by_heads heads m1.log
 t "and --check fails with them" refused 8 by_heads heads m1.log --check
 t "newer heads are saved" save_heads heads2
 for first in m1.cut m2.log; do
     rm -rf "$DIR/mixed" && mkdir "$DIR/mixed" && cp "$DIR/m1.cut" "$DIR/mixed/b.log" && cp "$DIR/m2.log" "$DIR/mixed/c.log"
     [ "$first" = m1.cut ] || mv "$DIR/mixed/c.log" "$DIR/mixed/a.log"
-    t "a cut log is found beside another, $first first" refused_text 1 'the end was cut off.*\(m1\)' by_heads heads2 mixed
+    t "a cut log is found beside another, $first first" refused_text 1 '(the log is truncated|the end was cut off).*\(m1\)' by_heads heads2 mixed
 done
 
 # -- proofs -----------------------------------------------------------------------------------------
@@ -53,7 +53,7 @@ t "the newest heads are saved" save_heads heads3
 for heads in heads2 heads3; do
     t "$heads vouch for it" by_heads "$heads" proof --check
     spoil "$heads" root >"$DIR/wrong"
-    t "with another root they do not" refused_text 1 'know another log' by_heads wrong proof
+    t "with another root they do not" refused_text 1 'recorded a different log' by_heads wrong proof
 done
 spoil heads3 log >"$DIR/wrong"
 t "nor do heads of another log" refused_text 1 'other logs of this core' by_heads wrong proof
@@ -65,7 +65,7 @@ t "which verifies" refused_text 0 'extends the head of' by_heads heads grew --ch
 sed -E '1s/\["[0-9a-f]{8}/["00000000/' "$DIR/grew" >"$DIR/grew.bad"
 t "unless a hash is changed" refused_text 1 'does not lead to the root' by_heads heads grew.bad
 t "a number is ambiguous among members" refused_text 2 'the input has the logs of several members' offline audit prove 1 --in "$DIR/all"
-t "a member must be known" refused_text 5 'the heads name no member' offline audit prove 1 m2 --in "$DIR/all"
+t "a member must be known" refused_text 5 'the heads contain no member' offline audit prove 1 m2 --in "$DIR/all"
 
 # -- files out of order -----------------------------------------------------------------------------
 (umask 077 && echo password-of-the-auditor >"$(pin auditor)")
@@ -109,9 +109,9 @@ done
 t "the cluster's logs are encrypted" admin m1 audit export --all-members --encrypt-to ec.pub --out now.cms
 openssl pkey -in ec.key -aes256 -passout "file:$(pin auditor)" -out locked.key
 t "and searched with a protected key" refused_text 0 '"three"' offline audit search three --in now.cms --decrypt-key locked.key --file-pin-file "$(pin auditor)"
-t "not with a wrong password" refused_text 4 'the password does not open this key' offline audit search --in now.cms --decrypt-key locked.key --file-pin-file "$(pin po)"
+t "not with a wrong password" refused_text 4 'wrong password for this key' offline audit search --in now.cms --decrypt-key locked.key --file-pin-file "$(pin po)"
 t "not without a key" refused_text 2 'is encrypted: give the private key' offline audit search --in now.cms
-unreadable='it is for another key, or it was changed or cut'
+unreadable='it is for another key, or it was modified or truncated'
 t "not with another key" refused_text 1 "$unreadable" offline audit search --in now.cms --decrypt-key rsa.key
 flip_byte now.cms 2000
 t "not after a change" refused_text 1 "$unreadable" offline audit search --in now.cms --decrypt-key ec.key
@@ -156,8 +156,8 @@ flip_byte "$newest" $((at + 1))
 t "one member's edit is named" refused_text 1 "not every member's log verifies.*was edited \(m2\)" admin m1 audit verify --all-members
 flip_byte "$newest" $((at + 1))
 t "m2 stops" stop_member m2
-t "verify names it" refused_text 3 'did not answer with their audit log: m2$' admin m1 audit verify --all-members
-t "search says why" refused_text 3 'm2: no answer: start it, or read its files' admin m1 audit search --all-members three
+t "verify names it" refused_text 3 'did not return their audit log: m2$' admin m1 audit verify --all-members
+t "search says why" refused_text 3 'm2: not responding: start it, or read its files' admin m1 audit search --all-members three
 t "export does, too" refused 3 admin m1 audit export --all-members --out "$DIR/partial"
 t "and keeps the others' logs" grep -q '"three"' "$DIR/partial"
 t "its files verify, with a caveat" refused_text 0 'later records' admin m1 audit verify --in "$DIR/m2/audit"
@@ -168,10 +168,10 @@ t "and is removed" wait_ok 60 "the cluster is settled" admin m1 member remove m3
 cat "$DIR"/m3/audit/*.log >"$DIR/m3.log"
 t "its files verify" refused_text 0 '^m3, log .*vouched for by the heads' admin m1 audit verify --in "$DIR/m3.log"
 cut_before "$DIR/m3.log" farewell >"$DIR/m3.cut"
-t "a cut in them is found" refused_text 1 'the end was cut off.*\(m3\)' admin m1 audit verify --in "$DIR/m3.cut"
+t "a cut in them is found" refused_text 1 '(the log is truncated|the end was cut off).*\(m3\)' admin m1 audit verify --in "$DIR/m3.cut"
 t "the cluster's report lists it" refused_text 0 '^m3, .*NOT verified.*was removed' admin m1 audit verify --all-members
 mv "$DIR/m2/audit" "$DIR/m2/moved" && touch "$DIR/m2/audit"
-t "a member without files is named" refused_text 3 'm2: there is no such file of the audit log here' admin m1 audit verify --all-members
+t "a member without files is named" refused_text 3 'm2: this member has no such audit log file' admin m1 audit verify --all-members
 
 if [ -n "${FULL:-}" ]; then
     t "the cluster stops" "$here/deploy/down.sh"

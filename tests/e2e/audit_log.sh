@@ -10,7 +10,7 @@ t "a member is up" up
 t "an auditor is made" admin m1 auditor init --auditor-pin-file "$(pin auditor)"
 auditor() { admin m1 "$@" --auditor-pin-file "$(pin auditor)"; }
 t "he chooses what is recorded" auditor audit classes access,manage,keymanage,first,external,failure,success
-t "a word that is no class is refused" refused_text 2 "'uses' is no class: give some of" auditor audit classes uses
+t "a word that is no class is refused" refused_text 2 "'uses' is not an audit class: choose from" auditor audit classes uses
 t "nobody else chooses" refused 4 admin m1 audit classes none --auditor-pin-file "$(pin po)"
 
 search() { admin m1 audit search "$@"; }
@@ -21,7 +21,7 @@ sign() { client sign demo 01 --pin-file "$(pin demo)" --in "$DIR/data" --out "$D
 t "it signs, three times" eval 'sign 1 && sign 2 && sign 3'
 t "a note with a line end and a quote" admin m1 audit note 'a "note"
 {"n":1}'
-t "a note that is too long is refused" refused_text 1 'a note has 1 to 256 bytes' admin m1 audit note "$(printf '%300s' x)"
+t "a note that is too long is refused" refused_text 1 'a note must have 1 to 256 bytes' admin m1 audit note "$(printf '%300s' x)"
 t "the key's making shows" wait_ok 20 "it is exported" has class=keymanage "what=key pair made"
 t "so does its first use" wait_ok 20 "it is exported" has class=first what=signed
 t "once" is "$(search class=first what=signed | wc -l)" 1
@@ -53,7 +53,7 @@ head -n 3 "$DIR/log" >"$DIR/short"
 heads_are_there() { admin m1 --json audit heads | json 'd["rows"][0]["count"] > 2' | grep -q True; }
 t "the other members get the head" wait_ok 60 "it is replicated" heads_are_there
 t "they are asked" eval "admin m1 --json audit heads >'$DIR/heads'"
-t "an end that was cut off is found" refused_text 1 "the end was cut off" offline "$DIR/short"
+t "an end that was cut off is found" refused_text 1 "the log is truncated|the end was cut off" offline "$DIR/short"
 t "a second implementation finds the edited one" refused_text 1 "was edited" python3 "$here/tests/e2e/audit.py" "$identity" "$DIR/edited"
 
 # -- files ------------------------------------------------------------------------------------------

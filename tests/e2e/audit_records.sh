@@ -79,7 +79,7 @@ few=access,manage,logmanage,failure,success
 t "both members have the same auditor" eval 'auditor m1 auditor init && auditor m2 auditor init'
 t "one command sets the classes" auditor m1 audit classes "$few"
 t "of the other member, too" classes_are m2 "$few"
-t "a note says that its class is off" refused_text 1 "the note was not recorded: it needs the audit classes" admin m2 audit note lost
+t "a note says that its class is off" refused_text 1 "the note was not recorded: it requires the audit classes" admin m2 audit note lost
 t "a stray word is refused" refused_text 2 "only 'local' may follow them" auditor m1 audit classes access manage
 t "one member is set alone" auditor m2 audit classes "$few,external" local
 t "status warns" wait_ok 20 "the warning" warns m1 m2
@@ -91,7 +91,7 @@ if [ -n "${FULL:-}" ]; then
 fi
 
 # -- a full log --------------------------------------------------------------------------------------
-t "the auditor holds the log" auditor m1 audit classes "$few,external,hold" local
+t "the Auditor holds the log" auditor m1 audit classes "$few,external,hold" local
 t "it fills" table fill
 t "no command of the table succeeds" table full
 t "nor does a deletion with its password" refused_text 3 "did not run.*audit log is full" admin m1 keyring delete demo destroy "${co[@]}"

@@ -21,10 +21,10 @@ t "there is an account" admin m1 account create kim monitor --po-pin-file "$(pin
 t "and another keyring" admin m1 keyring create spare --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 t "which is deleted, and can be taken back" admin m1 keyring delete spare delete --co-pin-file "$(pin co)"
 t "without a recovery key there is no backup" refused_text 5 'ringkeep backup key' admin m1 backup create --out "$file"
-t "more shares than holders" refused_text 2 'how many shares' admin m1 backup key 3 alice,bob --po-pin-file "$(pin po)"
+t "more shares than holders" refused_text 2 'number of shares' admin m1 backup key 3 alice,bob --po-pin-file "$(pin po)"
 printf 'a PIN for bob\n' >"$DIR/pin.bob" && chmod 600 "$DIR/pin.bob"
 t "a recovery key is made in three shares" refused_text 0 'give each share to its holder' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
-t "another key takes no folder with shares" refused_text 6 'name a new folder with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
+t "another key takes no folder with shares" refused_text 6 'give a new directory with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "a program signs" sign demo first
 heard() { sign demo first && has_pinned_recovery_key; }
 t "and hears of the recovery key" wait_ok 20 "the client to pin it" heard
@@ -32,11 +32,11 @@ cp "$DIR/signature" "$DIR/before"
 ln -s one.rkbackup "$DIR/newest"
 t "a backup goes to a file, through a link" admin m1 backup create --out "$DIR/newest"
 t "which stays a link" test -L "$DIR/newest"
-t "a second one stays in the member's folder" admin m1 backup create
+t "a second one also remains in the member's backup directory" admin m1 backup create
 listed() { [ "$(admin m1 --json backup list | json 'len(d["rows"])')" -eq 1 ]; }
 t "which lists it" listed
 to_full() { admin m1 backup create --out - >/dev/full; }
-t "what cannot be written is said" refused_text 1 'the backup cannot be written: No space left on device' to_full
+t "what cannot be written is said" refused_text 1 'cannot write the backup: No space left on device' to_full
 t "it is whole" admin m1 backup verify "$file"
 t "a second implementation reads it" python3 "$here/tests/lib/backup.py" "$file" "$shares/share-1.txt" "$shares/share-3.txt"
 
@@ -60,20 +60,20 @@ runs() { [ -n "$(find "$DIR/drills" -name run.pid)" ]; }
 t "another one is under way" wait_ok 20 "its member" runs
 kill -TERM "$half" && kill -CONT "$half"
 t "and is ended: nothing of it stays" wait_ok 20 "no folder" gone_again
-t "a password wants its keyring" refused_text 2 'is the password of a keyring' drill --pin-file "$(pin demo)"
-t "a drill wants room" refused_text 2 'no folder for the drill can be made in' drill --dir "$DIR/nowhere" --share "$shares/share-2.txt" --share "$shares/share-3.txt"
+t "a password wants its keyring" refused_text 2 'gives a keyring password' drill --pin-file "$(pin demo)"
+t "a drill wants room" refused_text 2 'cannot create a directory for the drill in' drill --dir "$DIR/nowhere" --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 rm "$DIR/bin/ringkeep-run"
-t "and the programs of a member" refused_text 1 'the member of the drill does not start' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
+t "and the programs of a member" refused_text 1 'the temporary member for the drill did not start' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 
 # -- files that are not right ---------------------------------------------------------------------------
 size=$(stat -c %s "$file")
 head -c $((size - 300)) "$file" >"$DIR/cut"
 cp "$file" "$DIR/edited" && flip_byte "$DIR/edited" $((size / 2))
 { cat "$file"; echo; } >"$DIR/longer"
-t "one that is cut off" refused_text 1 'it is cut off' admin m1 backup verify "$DIR/cut"
-t "one that was edited" refused_text 1 'changed since it was made' admin m1 backup verify "$DIR/edited"
-t "one with something behind it" refused_text 1 'something follows' admin m1 backup verify "$DIR/longer"
-t "another file" refused_text 1 'no backup of Ringkeep' admin m1 backup verify "$BUILD/ringkeep"
+t "one that is cut off" refused_text 1 'it is truncated' admin m1 backup verify "$DIR/cut"
+t "one that was edited" refused_text 1 'modified after it was created' admin m1 backup verify "$DIR/edited"
+t "one with something behind it" refused_text 1 'trailing data' admin m1 backup verify "$DIR/longer"
+t "another file" refused_text 1 'not a Ringkeep backup' admin m1 backup verify "$BUILD/ringkeep"
 t "a whole one is not restored over a cluster" refused_text 1 'belongs to a cluster' admin m1 backup restore "$file" \
     --share "$shares/share-1.txt" --share "$shares/share-2.txt" --so-pin-file "$(pin so-m1)"
 
@@ -84,7 +84,7 @@ t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$
 t "no key is left" refused_text 5 'no keyring' client key list demo --pin-file "$(pin demo)"
 back() { admin m1 backup restore "$file" --keyring demo --share "$shares/share-3.txt" --share "$shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
 t "it comes back" back
-t "once" refused_text 6 'the keyring is there' back
+t "once" refused_text 6 'the keyring already exists' back
 t "it is given to its client" admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)"
 t "its key signs" sign demo first
 t "what was destroyed stays destroyed" is "$(key_id gone)" ""
@@ -98,7 +98,7 @@ t "and is authorized" admin m1 cluster authorize --co-pin-file "$(pin co)"
 mv "$DIR/ringkeep-run" "$DIR/bin"
 whole=$file file=$DIR/broken.rkbackup
 t "nobody sees it in a backup" admin m1 backup create --out "$file"
-t "a drill with the keyring's password names the key" refused_text 1 'keyring demo: the object first, [0-9a-f]* does not open' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt" --keyring demo --pin-file "$(pin demo)"
+t "a drill with the keyring's password names the key" refused_text 1 'keyring demo: the object first, [0-9a-f]* cannot be decrypted' drill --share "$shares/share-2.txt" --share "$shares/share-3.txt" --keyring demo --pin-file "$(pin demo)"
 t "it opened all others" drilled 'FAILED, 2 of 3'
 file=$whole
 
@@ -115,11 +115,11 @@ t "its core is new" admin m1 init m1 --so-pin-file "$(pin so-m1)"
 restore() { admin m1 backup restore "$file" --so-pin-file "$(pin so-m1)" "$@"; }
 tr '[:lower:]' '[:upper:]' <"$shares/share-2.txt" | sed 's/$/\r/' >"$DIR/typed"
 sed '/^#/!s/a/i/' "$shares/share-2.txt" >"$DIR/misread"
-t "one share is too few" refused_text 2 '2 shares open this backup' restore --share "$shares/share-1.txt"
-t "a letter for another" refused_text 1 'a letter is wrong' restore --share "$DIR/misread" --share "$shares/share-1.txt"
-t "another file" refused_text 1 'a share has 22 words' restore --share "$(pin po)" --share "$shares/share-1.txt"
+t "one share is too few" refused_text 2 'this backup requires 2 shares' restore --share "$shares/share-1.txt"
+t "a letter for another" refused_text 1 'has a typo: compare the words' restore --share "$DIR/misread" --share "$shares/share-1.txt"
+t "another file" refused_text 1 'a share must have 22 words' restore --share "$(pin po)" --share "$shares/share-1.txt"
 t "the same share twice" refused_text 2 'share of alice is given twice' restore --share "$shares/share-1.txt" --share "$shares/share-1.txt"
-t "a share of another key names its holder" refused_text 4 'the share of bob is not' restore --share "$shares/share-1.txt" --share <(python3 "$here/tests/lib/backup.py" --wrong "$shares/share-2.txt")
+t "a share of another key names its holder" refused_text 4 'the share of bob does not belong' restore --share "$shares/share-1.txt" --share <(python3 "$here/tests/lib/backup.py" --wrong "$shares/share-2.txt")
 still_empty() { member_is m1 initialised; }
 cp -p "$DIR"/newer/*.rkbackup "$DIR/m1/backup"
 t "an older one than the member has" refused_text 1 'a newer backup of the cluster' restore --share "$shares/share-1.txt" --share "$shares/share-2.txt"

@@ -34,7 +34,7 @@ t "and another" destroy demo two
 t "a key is made after the backup" make_key later
 
 # -- single keys ----------------------------------------------------------------------------------
-t "a plain restore names the choices" refused_text 6 'add destroyed keys to it with --key' restore --keyring demo
+t "a plain restore names the choices" refused_text 6 'restore its destroyed keys with --key' restore --keyring demo
 t "no key returns without the KRCO" refused_text 6 'its KRCO must consent' restore --keyring demo --key one
 before=$(tries)
 t "nor with a wrong password" refused_text 4 'the KRCO login to keyring demo failed' restore --keyring demo --key one --pin-file "$(pin po)"
@@ -49,7 +49,7 @@ t "it verifies its old signature" verify demo one
 t "and signs" sign demo one
 
 # -- a copy ---------------------------------------------------------------------------------------
-t "a copy needs a free label" refused_text 6 'give a free one by --label' restore --keyring demo --label demo "${krco[@]}"
+t "a copy needs a free label" refused_text 6 'choose an unused one with --label' restore --keyring demo --label demo "${krco[@]}"
 t "and a valid one" refused_text 2 '1 to 32 bytes' restore --keyring demo --label "$(printf '%033d' 0)" "${krco[@]}"
 t "and the KRCO" refused_text 6 'its KRCO must consent' restore --keyring demo --label copy
 t "a copy is restored" refused_text 0 'keyring copy is a new copy with 4 objects' restore --keyring demo --label copy "${krco[@]}"
@@ -60,12 +60,12 @@ t "what the original's verifies" verify demo one
 
 # -- rename ---------------------------------------------------------------------------------------
 t "a label is not taken twice" refused_text 6 'another keyring has this label' admin m1 keyring rename demo copy "${co[@]}"
-t "a label has a limit" refused_text 2 'has 1 to 32 bytes' admin m1 keyring rename demo "$(printf '%033d' 0)" "${co[@]}"
+t "a label has a limit" refused_text 2 'must have 1 to 32 bytes' admin m1 keyring rename demo "$(printf '%033d' 0)" "${co[@]}"
 t "an unknown keyring is not renamed" refused_text 5 'keyring' admin m1 keyring rename none other "${co[@]}"
 t "a keyring is renamed" admin m1 keyring rename demo web "${co[@]}"
 t "it keeps its slot" is "$(slot web)" "$slot"
 t "its old label is gone" refused_text 5 'no keyring' keys demo
-t "a restore tells the new label" refused_text 6 'is now labelled web' restore --keyring demo --with-destroyed "${krco[@]}"
+t "a restore tells the new label" refused_text 6 'is now labeled web' restore --keyring demo --with-destroyed "${krco[@]}"
 t "under which all destroyed keys return" refused_text 0 'restored into keyring web: 2' restore --keyring web --with-destroyed "${krco[@]}"
 t "and sign" sign web two
 t "it gets its label back" admin m1 keyring rename web demo "${co[@]}"
@@ -76,7 +76,7 @@ t "it takes no single keys" refused_text 5 'adds keys to a live keyring' restore
 t "nor all destroyed ones" refused_text 6 'is in its grace period' restore --keyring demo --with-destroyed
 file=$DIR/grace.rkbackup
 t "a backup is made meanwhile" admin m1 backup create --out "$file"
-t "a restore undeletes it" refused_text 0 'back from its grace period' restore --keyring demo
+t "a restore undeletes it" refused_text 0 'recovered from its grace period' restore --keyring demo
 t "a key is destroyed after that backup" destroy demo two
 t "the keyring is deleted again" admin m1 keyring delete demo delete "${co[@]}"
 t "and destroyed" admin m1 keyring delete demo destroy "${co[@]}"
@@ -89,7 +89,7 @@ t "without the destroyed key" is "$(labels demo)" "kept kept later later one one
 # -- a key that was revived before the backup is not left out -------------------------------------
 t "the client loses the keyring" admin m1 keyring unassign demo demo-client "${po[@]}"
 t "which is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
-t "and restored with its destroyed key" refused_text 0 'with 8 objects; give it to its clients' restore --keyring demo --with-destroyed
+t "and restored with its destroyed key" refused_text 0 'with 8 objects; assign it to its clients' restore --keyring demo --with-destroyed
 t "the client does not get it back" is "$(slot demo)" "[]"
 file=$DIR/revived.rkbackup
 t "a backup has the revived key" admin m1 backup create --out "$file"

@@ -97,7 +97,7 @@ unknown_job() { rest 'backup/progress?job_id=0123' | grep 'knows no job with thi
 t "an unknown id is refused" unknown_job
 at_once() { # each waits for its turn, and ends with a file of its own
     local n pids=()
-    create() { until admin m1 backup create --out "$DIR/at-once-$1" 2>"$DIR/err-$1"; do grep -q 'under way' "$DIR/err-$1" || return; done; }
+    create() { until admin m1 backup create --out "$DIR/at-once-$1" 2>"$DIR/err-$1"; do grep -q 'in progress' "$DIR/err-$1" || return; done; }
     for n in 1 2 3 4; do create $n & pids+=($!); done
     for n in "${pids[@]}"; do wait "$n" || { cat "$DIR"/err-*; return 1; }; done
     is "$(sha256sum "$DIR"/at-once-? | cut -c1-64 | sort -u | wc -l)" 4
@@ -112,13 +112,13 @@ t "so there was none" status_has '^last_drill +none'
 # -- names and standard input -------------------------------------------------------------------
 t "verify takes a listed name" admin m1 backup verify "$first"
 t "a name that is nowhere" refused_text 2 'the member has no backup of this name' admin m1 backup verify nothing.rkbackup
-t "or at no member" refused_text 2 'no member answers that could have' "$BUILD/ringkeep" --socket "$DIR/nowhere" backup verify nothing.rkbackup
+t "or at no member" refused_text 2 'no member is reachable to look for' "$BUILD/ringkeep" --socket "$DIR/nowhere" backup verify nothing.rkbackup
 piped() { admin m1 backup create --out - | admin m1 backup verify - "$@"; }
 t "verify reads a pipe, also to open the backup" piped "${share[@]}" "${so[@]}"
 t "a pipe with a name" admin m1 backup verify <(cat "$DIR/two.rkbackup")
 cut_off() { head -c -200 "$DIR/two.rkbackup" | admin m1 backup verify -; }
-t "a stream that is cut off" refused_text 1 'standard input: .*cut off' cut_off
-t "an endless stream of something else" refused_text 1 'no backup of Ringkeep' admin m1 backup verify /dev/zero
+t "a stream that is cut off" refused_text 1 'standard input: .*truncated' cut_off
+t "an endless stream of something else" refused_text 1 'not a Ringkeep backup' admin m1 backup verify /dev/zero
 from_file() { admin m1 backup "$@" <"$DIR/two.rkbackup"; }
 t "standard input serves once" refused_text 2 'is a terminal or carries a share' from_file verify - --share -
 TMPDIR=$DIR/nowhere t "the copy needs a directory" refused_text 70 'cannot make a temporary copy of standard input' from_file verify -
@@ -136,7 +136,7 @@ t "the doctor passes the client that can log in" wait_ok 30 "the doctor" client 
 t "which does" client key list demo --pin-file "$(pin demo)"
 unaware() { "$BUILD/ringkeep" --config "$DIR/unaware/ringkeep.conf" "$@"; }
 t "the other copy cannot" refused_text 4 'register this client again' unaware key list demo --pin-file "$(pin demo)"
-t "the doctor fails it" refused_text 4 'FAIL +login +programs cannot log in' unaware client doctor
+t "the doctor fails it" refused_text 4 'FAIL +login +applications cannot log in' unaware client doctor
 t "and names the remedy" refused_text 4 'client revoke NAME; ringkeep client register NAME' unaware client doctor
 remedy() {
     rm -r "$DIR/unaware" && admin m1 client revoke demo-client "${po[@]}" &&

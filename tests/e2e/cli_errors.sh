@@ -50,7 +50,7 @@ token() { admin m1 --json member invite --po-pin-file "$(pin po)" | json 'd["tok
 token=$(token)
 join() { at_m2 member join "$token" --so-pin-file "$DIR/new.pin" --domain-pin-file "$1"; }
 printf 'word-word-word-word-word-word-word-word\n' >"$DIR/wrong" && chmod 600 "$DIR/wrong"
-t "a wrong domain secret is named" refused_text 1 'domain secret is wrong' join "$DIR/wrong"
+t "a wrong domain secret is named" refused_text 1 'the domain secret .* or the invite is wrong' join "$DIR/wrong"
 t "the right one is taken afterwards, with the same invite" join "$(pin domain)"
 
 new_client() {
@@ -87,52 +87,52 @@ cases() {
     done
 }
 cases <<'EOF'
-6|this core is initialised|init again --so-pin-file $(pin so-m1)
-1|belongs to a cluster already|cluster create other --so-pin-file $(pin so-m1) --po-pin-file $(pin po) --co-pin-file $(pin co)
-6|may use this keyring already|keyring assign demo demo-client --po-pin-file $(pin po)
+6|this core is already initialized|init again --so-pin-file $(pin so-m1)
+1|already belongs to a cluster|cluster create other --so-pin-file $(pin so-m1) --po-pin-file $(pin po) --co-pin-file $(pin co)
+6|is already assigned to this client|keyring assign demo demo-client --po-pin-file $(pin po)
 6|another keyring has this label|keyring create demo --co-pin-file $(pin co) --password-pin-file $DIR/new.pin
-6|another client has this name|client register demo-client --out $DIR/third --po-pin-file $(pin po)
+6|a client with this name or key is already registered|client register demo-client --out $DIR/third --po-pin-file $(pin po)
 5|no such client: see ringkeep client list|keyring assign demo nobody --po-pin-file $(pin po)
 5|no such keyring: see ringkeep keyring list|keyring assign nothing demo-client --po-pin-file $(pin po)
-5|the client does not have this keyring|keyring unassign second demo-client --po-pin-file $(pin po)
-2|name has 1 to 64|client register '' --out $DIR/fourth --po-pin-file $(pin po)
+5|the keyring is not assigned to this client|keyring unassign second demo-client --po-pin-file $(pin po)
+2|name must have 1 to 64|client register '' --out $DIR/fourth --po-pin-file $(pin po)
 2|Is a directory|client register x $DIR --po-pin-file $(pin po)
 2|No such file|keyring assign demo demo-client --po-pin-file $DIR/nothing
 4|wrong password; .* left,|keyring assign demo demo-client --po-pin-file $DIR/new.pin
 1|nothing to set back|cluster clock --co-pin-file $(pin co)
-5|no member of this name|member remove m9 --po-pin-file $(pin po)
+5|no member has this name|member remove m9 --po-pin-file $(pin po)
 2|must be host:port|member address m2 nowhere
 2|ringkeepd.conf|member address m1 127.0.0.1:1
-1|with the word: delete|keyring delete demo nothing --co-pin-file $(pin co)
-1|To destroy it now, for good, use the word: destroy|keyring delete demo other --co-pin-file $(pin co)
-5|no such keyring was deleted, or its time is over|keyring undelete nothing --co-pin-file $(pin co)
-4|begins with rk1-|member join rk1-nonsense --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)
+1|add the argument: delete|keyring delete demo nothing --co-pin-file $(pin co)
+1|To destroy it immediately and permanently, add: destroy|keyring delete demo other --co-pin-file $(pin co)
+5|no such deleted keyring, or its grace period has expired|keyring undelete nothing --co-pin-file $(pin co)
+4|starting with rk1-|member join rk1-nonsense --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)
 2|requires a subcommand|member
-2|give a label of 1 to 32|init '' --so-pin-file $(pin so-m1)
-2|give a label of 1 to 32|cluster create '' --so-pin-file $(pin so-m1) --po-pin-file $(pin po) --co-pin-file $(pin co)
-2|give a label of 1 to 32|keyring create '' --co-pin-file $(pin co) --password-pin-file $DIR/new.pin
-2|identity: single .* or dual|keyring create k --identity triple --co-pin-file $(pin co) --password-pin-file $DIR/new.pin
-1|belongs to a cluster already|member join $(token) --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)
-1|its policies stay. Confirm it with the word: zeroize|hsm zeroize nothing --so-pin-file $(pin so-m1)
-1|and the policies of this core. Confirm it with the word: factory-reset|hsm factory-reset nothing --so-pin-file $(pin so-m1)
-2|sessions: give 'end'|hsm password now --so-pin-file $(pin so-m1) --new-pin-file $DIR/new.pin
+2|the label must have 1 to 32|init '' --so-pin-file $(pin so-m1)
+2|the label must have 1 to 32|cluster create '' --so-pin-file $(pin so-m1) --po-pin-file $(pin po) --co-pin-file $(pin co)
+2|the label must have 1 to 32|keyring create '' --co-pin-file $(pin co) --password-pin-file $DIR/new.pin
+2|identity must be single .* or dual|keyring create k --identity triple --co-pin-file $(pin co) --password-pin-file $DIR/new.pin
+1|already belongs to a cluster|member join $(token) --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)
+1|its policies are kept. To confirm, add the argument: zeroize|hsm zeroize nothing --so-pin-file $(pin so-m1)
+1|and the policies of this core. To confirm, add the argument: factory-reset|hsm factory-reset nothing --so-pin-file $(pin so-m1)
+2|sessions must be 'end'|hsm password now --so-pin-file $(pin so-m1) --new-pin-file $DIR/new.pin
 4|then this core is zeroized|hsm clock --so-pin-file $DIR/new.pin
-4|then the role takes no try for ten minutes|auditor status --auditor-pin-file $DIR/new.pin
-4|then each further try waits, .* the cluster partition here|keyring assign demo demo-client --po-pin-file $DIR/new.pin
-4|then each further try waits, .* the role is locked here|cluster clock --co-pin-file $DIR/new.pin
-6|this core has its auditor|auditor init --auditor-pin-file $DIR/new.pin
-2|name the keyring by its label|keyring assign '' demo-client --po-pin-file $(pin po)
-2|name the client by its name|keyring assign demo '' --po-pin-file $(pin po)
-2|give a name of 1 to 64|affinity create '' --po-pin-file $(pin po)
-2|name the affinity group|affinity delete '' --po-pin-file $(pin po)
+4|then the role is blocked for ten minutes|auditor status --auditor-pin-file $DIR/new.pin
+4|then further attempts are delayed, .* this core's cluster partition|keyring assign demo demo-client --po-pin-file $DIR/new.pin
+4|then further attempts are delayed, .* the role is locked on this core|cluster clock --co-pin-file $DIR/new.pin
+6|this core already has an Auditor|auditor init --auditor-pin-file $DIR/new.pin
+2|give the keyring's label|keyring assign '' demo-client --po-pin-file $(pin po)
+2|give the client's name|keyring assign demo '' --po-pin-file $(pin po)
+2|the name must have 1 to 64|affinity create '' --po-pin-file $(pin po)
+2|give the name of the affinity group|affinity delete '' --po-pin-file $(pin po)
 5|no such affinity group|affinity delete nothing --po-pin-file $(pin po)
 6|another affinity group has this name|affinity create near --po-pin-file $(pin po)
 6|another affinity group has this name|affinity rename far near --po-pin-file $(pin po)
-2|only the word standby may follow|affinity add near m1 now --po-pin-file $(pin po)
+2|only 'standby' may follow|affinity add near m1 now --po-pin-file $(pin po)
 5|the member is not in this group|affinity remove near m1 --po-pin-file $(pin po)
 2|only 'off' may follow|cluster pair on --po-pin-file $(pin po)
-1|a member is removed at another one|member remove m1 --po-pin-file $(pin po)
-1|it answers: run ringkeep member remove|member delete m2 --po-pin-file $(pin po)
+1|a member cannot remove itself|member remove m1 --po-pin-file $(pin po)
+1|the member is still running: use ringkeep member remove|member delete m2 --po-pin-file $(pin po)
 5|no keyring 'nothing' for this client|key list nothing --pin-file $(pin demo)
 5|no object 'nothing' in this keyring|key destroy demo nothing --pin-file $(pin demo)
 2|'twin' names several keys|key export-public demo twin --pin-file $(pin demo)
@@ -141,28 +141,28 @@ cases <<'EOF'
 6|the keyring already contains this object, with CKA_ID|key import demo $DIR/key.pem --pin-file $(pin demo)
 1|has certificates, but no key|key import demo $DIR/client/client.crt --pin-file $(pin demo)
 1|has no certificate|cert import demo $DIR/key.pem --pin-file $(pin demo)
-1|HSM policy 57 = 0: |policy set --policy 57=0 --so-pin-file $(pin so-m1)
-1|this destroys keys: see what with --dry-run|policy set --policy 15=1 --so-pin-file $(pin so-m1)
-4|tries are left for this role|key list demo --pin-file $DIR/new.pin
+1|cannot set HSM policy 57 .host_time. to 0: |policy set --policy 57=0 --so-pin-file $(pin so-m1)
+1|this change destroys keys: review it with --dry-run|policy set --policy 15=1 --so-pin-file $(pin so-m1)
+4|attempts left for this role|key list demo --pin-file $DIR/new.pin
 0|is ready .* give the client a keyring|client register fifth --out $DIR/fifth --po-pin-file $(pin po)
-1|the new password must be another one|po password --po-pin-file $(pin po) --new-pin-file $(pin po)
-1|HSM policy 15 was off when the cluster was made|co reset --po-pin-file $(pin po) --co-pin-file $DIR/new.pin
+1|the new password must differ|po password --po-pin-file $(pin po) --new-pin-file $(pin po)
+1|HSM policy 15 .so_reset., which was off when the cluster was created|co reset --po-pin-file $(pin po) --co-pin-file $DIR/new.pin
 1|the new password must differ from the current one|keyring passwd demo --pin-file $(pin demo) --new-pin-file $(pin demo)
 0|existing keys stay at risk|keyring passwd demo --pin-file $(pin demo) --new-pin-file $DIR/new.pin
 EOF
 last_try() {
     for _ in $(seq 1 20); do
-        admin m1 auditor status --auditor-pin-file "$DIR/new.pin" 2>&1 | grep -F '1 try is left' && return
+        admin m1 auditor status --auditor-pin-file "$DIR/new.pin" 2>&1 | grep -F '1 attempt left' && return
     done
 }
 t "the auditor has one try left" last_try
 t "m2 becomes a reader" po member demote m2
 t "and knows it" wait_ok 20 "votes" votes m2 "m2 reader"
 cases <<'EOF'
-4|it was the last try|auditor status --auditor-pin-file $DIR/new.pin
+4|that was the last attempt|auditor status --auditor-pin-file $DIR/new.pin
 4|: [0-9]+ seconds|auditor status --auditor-pin-file $DIR/new.pin
-1|it is the only member that is no reader|member demote m1 --po-pin-file $(pin po)
-1|all others are readers: promote one first|--socket $socket member remove m1 --po-pin-file $(pin po)
+1|this is the only member that can vote|member demote m1 --po-pin-file $(pin po)
+1|all other members are non-voting: promote one first|--socket $socket member remove m1 --po-pin-file $(pin po)
 EOF
 t "m2 votes again" po member promote m2
 if [ "$(id -u)" -eq 0 ]; then
@@ -183,14 +183,14 @@ t "the summary says when it was last seen" refused_text 0 'm2 .* unknown +[0-9]+
 next_names() { admin m1 --json status | json 'any("m2" in s and "do not answer" in s for s in d["next_steps"])' | grep -q True; }
 t "and the next steps name it" next_names
 cases <<'EOF'
-1|it does not answer: start it|member remove m2 --po-pin-file $(pin po)
+1|the member is not responding: start it|member remove m2 --po-pin-file $(pin po)
 EOF
 
 # -- the daemon's program, once installed ------------------------------------------------------------
 mkdir -p "$DIR/any/bin" "$DIR/any/libexec/ringkeep"
 cp "$BUILD/ringkeep" "$DIR/any/bin" && cp "$BUILD/ringkeepd" "$DIR/any/libexec/ringkeep"
 t "an installed command checks a member's folder" "$DIR/any/bin/ringkeep" check "$DIR/m2"
-t "and looks at what could be recovered" refused_text 1 'answers at' "$DIR/any/bin/ringkeep" cluster recover "$DIR/m2/ringkeepd.conf"
+t "and looks at what could be recovered" refused_text 1 'responds at' "$DIR/any/bin/ringkeep" cluster recover "$DIR/m2/ringkeepd.conf"
 start_member m2
 
 # -- many keyrings ------------------------------------------------------------------------------------

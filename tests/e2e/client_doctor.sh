@@ -34,7 +34,7 @@ t "the same as JSON" as_json
 # The key exchange is the best that OpenSSL here has.
 group=X25519
 ! openssl list -kem-algorithms | grep -q X25519MLKEM768 || group=X25519MLKEM768
-group_is_told() { [ "$(doctor "$well" | grep -c "^ok .*answers, key exchange $group\$")" -eq 3 ]; }
+group_is_told() { [ "$(doctor "$well" | grep -c "^ok .*responds, key exchange $group\$")" -eq 3 ]; }
 t "the doctor tells the key exchange, $group" group_is_told
 links() { is "$(admin "$1" status --json | json '[r["links"] for r in d["rows"]]')" "['$group', '$group', '$group']"; }
 t "a member tells that of all links" wait_ok 30 "they are there" links m1
@@ -48,24 +48,24 @@ rm "$sick/client.key"
 t "a key that is not there" says 2 'client.key cannot be read'
 fresh
 chmod 644 "$sick/client.key"
-t "a key that others can read is a warning" warns '^warn .*can be used by others'
+t "a key that others can read is a warning" warns '^warn .*is accessible to other users'
 fresh
 openssl ecparam -name prime256v1 -genkey -noout -out "$sick/client.key" 2>/dev/null
-t "a key of another certificate" says 2 'do not belong together'
+t "a key of another certificate" says 2 'do not match'
 fresh
 echo nothing >"$sick/client.crt"
-t "a certificate that is none" says 2 'is no certificate'
+t "a certificate that is none" says 2 'is not a certificate'
 fresh
 rm "$sick/login.state"
-t "lost pins are named" says 2 '^warn .*login.state is not there'
-t "and fail the check" says 2 'programs cannot log in'
+t "lost pins are named" says 2 '^warn .*login.state does not exist'
+t "and fail the check" says 2 'applications cannot log in'
 t "because no program can log in" refused_text 2 'login.state' "$BUILD/ringkeep" --config "$sick/ringkeep.conf" key list demo --pin-file "$(pin demo)"
 fresh
 sed -i 's/^id = ..../id = 0000/' "$sick/ringkeep.conf"
-t "a member of another cluster" says 4 'another cluster'
+t "a member of another cluster" says 4 'another cluster|does not match .cluster. id'
 fresh
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$sick/other.key" -out "$sick/ca.crt" -subj /CN=other -days 900 2>/dev/null
-t "a CA that is not the cluster's" says 3 'ca.crt is not that of this cluster'
+t "a CA that is not the cluster's" says 3 'ca.crt does not belong to this cluster'
 fresh
 sed -i 's/^member = .*/member = 127.0.0.1:9/; 0,/127.0.0.1:9/!{/127.0.0.1:9/d}' "$sick/ringkeep.conf"
 t "nobody at the address" says 3 'none of 1 can be used'
@@ -87,7 +87,7 @@ both_are_renewed() {
 }
 t "certificates of both are renewed" both_are_renewed
 echo nothing >"$sick/other/client.crt"
-t "a certificate of the second cluster" says 2 'other/client.crt is no certificate'
+t "a certificate of the second cluster" says 2 'other/client.crt is not a certificate'
 two_clusters
 sed -i '/^\[cluster 1\]/,${s/^member = .*/member = 127.0.0.1:9/}' "$sick/ringkeep.conf"
 sed -i '0,/127.0.0.1:9/b; /127.0.0.1:9$/d' "$sick/ringkeep.conf"
@@ -97,7 +97,7 @@ po() { admin m1 "$@" --po-pin-file "$(pin po)"; }
 t "a second client is registered" po client register second --out "$DIR/second"
 anew() {
     echo '# what people wrote' >>"$DIR/second/ringkeep.conf"
-    refused_text 0 'second/ringkeep.conf names this cluster already and stays as it is' po client register second --out "$DIR/second" &&
+    refused_text 0 'second/ringkeep.conf already refers to this cluster and is unchanged' po client register second --out "$DIR/second" &&
         grep -q '^# what people wrote' "$DIR/second/ringkeep.conf"
 }
 t "registered anew it keeps its configuration" anew
@@ -138,8 +138,8 @@ t "a clock can be set wrong" gcc -shared -fPIC -o "$DIR/skew.so" "$DIR/skew.c" -
 t "a clock that is ahead" skewed 900 1 ' s ahead of the member.*may seem out of date'
 t "a clock that is behind" skewed -20 0 ' s behind the member'
 ends_s=$(date -d "$(openssl x509 -noout -enddate -in "$well/client.crt" | cut -d= -f2)" +%s)
-t "a certificate that ends soon" skewed $((ends_s - $(date +%s) - 900000)) 3 'client.crt ends in 10 days'
-t "a certificate that has ended" skewed 100000000 2 'client.crt ended .* days ago'
+t "a certificate that ends soon" skewed $((ends_s - $(date +%s) - 900000)) 3 'client.crt expires in 10 days'
+t "a certificate that has ended" skewed 100000000 2 'client.crt expired .* days ago'
 t "a certificate that is still to come" skewed $((1700000000 - $(date +%s))) 2 'not valid for another'
 
 fresh
@@ -156,7 +156,7 @@ try_wrong() { client key list waits --pin-file "$DIR/wrong.pin" >/dev/null 2>&1;
 pause_it() { # each further one makes it longer: on a busy machine the first ones are over soon
     for _ in $(seq 1 12); do try_wrong; done
     for _ in 1 2 3 4 5 6; do
-        warns '^warn .*waits .*takes no try for' && return
+        warns '^warn .*waits .*is blocked for' && return
         try_wrong
     done
     return 1
@@ -164,7 +164,7 @@ pause_it() { # each further one makes it longer: on a busy machine the first one
 t "many wrong passwords make it wait" pause_it
 one_wrong() { refused 4 client key list demo --pin-file "$DIR/wrong.pin"; }
 t "a wrong password is tried" one_wrong
-t "a try is a warning, with what is left" warns '^warn .*demo .*tries are left'
+t "a try is a warning, with what is left" warns '^warn .*demo .*attempts left'
 t "where passwords lock instead of waiting" krso --policy 50=0
 lock_it() {
     for _ in $(seq 1 12); do client key list demo --pin-file "$DIR/wrong.pin" >/dev/null 2>&1; done
@@ -176,7 +176,7 @@ t "a login says so, too" refused_text 4 'this role is locked' client key list de
 third=$(member_pid m3)
 stop_one() { kill -STOP "$third" && kill -KILL "$(daemon_pid m3)"; }
 t "a member is away" stop_one
-away() { doctor | grep -E '^warn .*does not answer'; }
+away() { doctor | grep -E '^warn .*is not responding'; }
 t "which is a warning while others serve" away
 kill -CONT "$third"
 

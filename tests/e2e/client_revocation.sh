@@ -69,7 +69,7 @@ t "it stops a day from now at the latest" tomorrow
 closed_at() {
     local line=
     port_of "$1" >&8 && read -r -t 90 line <&7 && is "$line" closed &&
-        wait_ok 10 "a line of the log" grep -h 'revoked: its connection is closed' "$DIR/$1"/log/*.log
+        wait_ok 10 "a line of the log" grep -h 'client revoked: connection closed' "$DIR/$1"/log/*.log
 }
 for m in m1 m2; do
     t "$m closed its connections" closed_at "$m"

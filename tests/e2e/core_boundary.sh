@@ -72,11 +72,11 @@ starts_not() {
         logs m1 "$1" && wait_ok 30 "its end" no_daemon m1 && stop_member m1
 }
 link_key() { mv "$DIR/m1/tls/member.key" "$DIR/key.aside" && ln -s "$DIR/key.aside" "$DIR/m1/tls/member.key"; }
-t "a configuration that everybody may write is refused" starts_not 'ringkeepd.conf: everybody may write' chmod o+w "$DIR/m1/ringkeepd.conf"
+t "a configuration that is world-writable is refused" starts_not 'ringkeepd.conf: it is world-writable' chmod o+w "$DIR/m1/ringkeepd.conf"
 chmod o-w "$DIR/m1/ringkeepd.conf"
-t "so is a folder" starts_not 'tls: everybody may write' chmod o+w "$DIR/m1/tls"
+t "so is a folder" starts_not 'tls: it is world-writable' chmod o+w "$DIR/m1/tls"
 chmod o-w "$DIR/m1/tls"
-t "so is a key that others can read" starts_not 'others can read this key' chmod g+r "$DIR/m1/tls/member.key"
+t "so is a key that others can read" starts_not 'other users can read this key' chmod g+r "$DIR/m1/tls/member.key"
 chmod g-r "$DIR/m1/tls/member.key"
 t "so is a link in the key's place" starts_not 'not a link' link_key
 mv "$DIR/key.aside" "$DIR/m1/tls/member.key"

@@ -128,7 +128,7 @@ stop
 : >"$m/log/ringkeepd.log"
 start
 check a_core_that_fails_its_self_test_says_so_in_status until_seen ringkeepd.log 'unfit=1'
-check and_in_its_log until_seen keeper.log 'the self-test failed at SHA-256'
+check and_in_its_log until_seen keeper.log 'self-test SHA-256 failed'
 check and_answers_nothing_else until_seen ringkeepd.log 'SELF_TEST'
 stop
 m=$usual
@@ -142,7 +142,7 @@ keymgr=$(pid_of 'ringkeep-hsm keeper') daemon=$(pid_of 'ringkeepd ') worker=$(pi
 mv "$m/log/run.log" "$m/log/run.log.1"
 mv "$m/log/keeper.log" "$m/log/keeper.log.1"
 kill -HUP "$launcher"
-check a_hangup_opens_the_logs_anew until_seen run.log 'opened its logs anew'
+check a_hangup_opens_the_logs_anew until_seen run.log 'reopened its logs'
 check the_children_s_too test -e "$m/log/keeper.log"
 kill -USR1 "$launcher"
 kill -HUP "$daemon"
@@ -151,7 +151,7 @@ second_start() { # prints what it says
     echo "exit $?"
 }
 said=$(second_start)
-check a_second_launcher_is_refused grep -q 'runs already' <<<"$said"
+check a_second_launcher_is_refused grep -q 'is already running' <<<"$said"
 check with_the_code_of_a_configuration grep -q 'exit 2' <<<"$said"
 check the_member_lives_on same "$keymgr $daemon" "$(pid_of 'ringkeep-hsm keeper') $(pid_of 'ringkeepd ')"
 cat "$m/log/run.log.1" >>"$m/log/run.log"
@@ -204,7 +204,7 @@ m=$work/m1
 # -- exit codes of the daemon ----------------------------------------------------
 echo 78 >"$m/exit"
 start
-check exit_78_is_left_down until_seen run.log 'left down.*ringkeepd 78'
+check exit_78_is_left_down until_seen run.log 'not restarted.*ringkeepd 78'
 check the_core_stays_for_the_next_start test -n "$(pid_of 'ringkeep-hsm keeper')"
 stop
 echo 0 >"$m/exit"
@@ -215,7 +215,7 @@ rm -f "$m/exit"
 # -- the master tamper key -------------------------------------------------------
 mv "$m/core/mtk" "$work/mtk.aside"
 start
-check a_missing_mtk_is_refused until_seen run.log 'left down.*keeper 78'
+check a_missing_mtk_is_refused until_seen run.log 'not restarted.*keeper 78'
 check in_words says keeper.log 'master tamper key is missing'
 check the_state_is_untouched test -s "$m/core/state.0"
 check no_new_key_is_made never test -e "$m/core/mtk"
@@ -223,11 +223,11 @@ stop
 head -c 32 /dev/urandom >"$m/core/mtk"
 chown --reference="$m/core/state.0" "$m/core/mtk" && chmod 600 "$m/core/mtk"
 start
-check a_foreign_mtk_is_refused until_seen keeper.log 'does not open'
+check a_foreign_mtk_is_refused until_seen keeper.log 'cannot decrypt the core.s state'
 stop
 head -c 31 /dev/urandom >"$m/core/mtk"
 start
-check a_short_mtk_is_refused until_seen keeper.log '32 bytes are needed'
+check a_short_mtk_is_refused until_seen keeper.log 'it must have 32 bytes'
 stop
 cp "$work/mtk.aside" "$work/elsewhere.key"
 chown "$core_user" "$work/elsewhere.key" 2>/dev/null

@@ -53,10 +53,10 @@ before=$(daemon_pid m1)
 page() { curl -sf "http://127.0.0.1:$port/metrics"; }
 kill -HUP "$(member_pid m1)"
 t "SIGHUP opens the metrics' page" wait_ok 10 "the page" page
-t "and names what takes a restart" logs m1 '\[raft\] transfer_rate has another value now: it takes a restart'
+t "and names what takes a restart" logs m1 '\[raft\] transfer_rate has changed, which requires a restart'
 echo 'no setting' >>"$DIR/m1/ringkeepd.conf"
 kill -HUP "$(member_pid m1)"
-t "a file with an error changes nothing" wait_ok 10 "the error" grep 'all stays as it was' "$log/ringkeepd.log"
+t "a file with an error changes nothing" wait_ok 10 "the error" grep 'keeping the previous settings' "$log/ringkeepd.log"
 sed -i '$d' "$DIR/m1/ringkeepd.conf"
 the_same() { page >/dev/null && is "$(daemon_pid m1)" "$before"; }
 t "in the same process" the_same
@@ -83,6 +83,6 @@ t "the list and the status say how long it can come back" listed
 t "it comes back" officer undelete demo
 t "with its keys, and the program that had it goes on" wait_ok 10 "a signature" use
 t "it is deleted for good" officer delete demo destroy
-t "and does not come back" refused_text 5 'no such keyring was deleted' officer undelete demo
+t "and does not come back" refused_text 5 'no such deleted keyring' officer undelete demo
 
 e2e_finish

@@ -39,7 +39,7 @@ t "a key is made" make_key before
 t "all have it" digests_agree
 
 # -- one disk is put back ---------------------------------------------------------------
-no_alarm() { ! grep -q 'went back in time' "$DIR"/m?/log/ringkeepd.log; }
+no_alarm() { ! grep -q 'rollback detected' "$DIR"/m?/log/ringkeepd.log; }
 t "$back is stopped" stop_member "$back"
 t "its disk is copied" aside "$back"
 start_member "$back"
@@ -53,8 +53,8 @@ t "its old disk is put back" put_back "$back"
 start_member "$back"
 t "$first finds it out" wait_ok 60 "quarantine" votes "$first" "$back" "no: quarantine until entry"
 t "so does $back itself" wait_ok 60 "quarantine" votes "$back" "$back" "no: quarantine until entry"
-t "the log of $back says it" logs "$back" 'this member went back in time'
-t "the security log of $first says it" logs "$first" 'security.*went back in time'
+t "the log of $back says it" logs "$back" 'rollback detected on this member'
+t "the security log of $first says it" logs "$first" 'security.*rollback detected'
 t "the two elect nobody" no_leader_for 6
 t "status says what to do" status_has "$first" "members whose disks were rolled back are in quarantine"
 
@@ -74,7 +74,7 @@ without_majority() {
     out=$("$@" 2>&1)
     got=$?
     echo "exit $got: $out"
-    [[ $got = 3 || $got = 7 ]] && grep -qE 'majority|in time|unknown|reached' <<<"$out"
+    [[ $got = 3 || $got = 7 ]] && grep -qE 'majority|in time|timed out|unknown|reached' <<<"$out"
 }
 po() { admin "$first" "$@" --po-pin-file "$(pin po)"; }
 power invite po member invite

@@ -40,7 +40,7 @@ t "keyring unassign" would "demo-client from using keyring demo" admin m1 keyrin
 t "client revoke" would "demo-client permanently" admin m1 client revoke demo-client "${po[@]}"
 t "member remove" would "m2 .*erase its keys" admin m1 member remove m2 "${po[@]}"
 t "member remove --for-cause" would "m2 .*keep the SMK" admin m1 member remove m2 --for-cause
-t "member delete fails as the command would" refused_text 1 "it answers" admin m1 member delete m2 --dry-run
+t "member delete fails as the command would" refused_text 1 "is still running" admin m1 member delete m2 --dry-run
 t "affinity delete" would north admin m1 affinity delete north
 t "affinity remove" would "m1 from affinity group north" admin m1 affinity remove north m1
 t "affinity remove of a member that is not in the group" refused 5 admin m1 affinity remove north m2 --dry-run

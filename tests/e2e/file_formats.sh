@@ -130,13 +130,13 @@ t "as many as --type says" refused_text 1 'requires exactly 16 bytes' import byt
 
 # -- what is no such file ------------------------------------------------------------------------
 printf wrong >no
-t "a wrong password of the file" refused_text 4 'password does not open it' import web.p12 --file-pin-file no
+t "a wrong password of the file" refused_text 4 'the password is wrong' import web.p12 --file-pin-file no
 t "a request is no certificate" refused_text 1 'certificate request' client cert import demo web.csr --pin-file "$(pin demo)"
 t "a public key of OpenSSH: what converts it" refused_text 1 'ssh-keygen -e -m PKCS8' import s.pub
 ssh-keygen -q -N secret1 -t ed25519 -f locked
 t "an encrypted key of OpenSSH: what opens it" refused_text 1 'ssh-keygen -p' import locked
 t "a certificate alone is no key" refused_text 1 'cert import' import ca.crt
-t "text" refused_text 1 'no key and no certificate' import small
+t "text" refused_text 1 'no key or certificate' import small
 t "nothing" refused_text 1 'is empty' import /dev/null
 t "no such file" refused_text 2 'No such file' import nowhere
 t "no such key" refused_text 5 'no object' ring key export-public nobody

@@ -45,26 +45,26 @@ half_way() { # half_way FILE BYTES FILLER COMMAND...
     return "$code"
 }
 nothing_left() { rm -f "$full" && ! find "$DIR/m1/backup" -type f | grep .; }
-t "a backup whose disk is full half-way says so" refused_text 1 'the disk of the backups is full' half_way "$DIR/m1/backup/create.part" 3000000 "$full" admin m1 backup create --out "$DIR/one.rkbackup"
+t "a backup whose disk is full half-way says so" refused_text 1 'the backup disk is full' half_way "$DIR/m1/backup/create.part" 3000000 "$full" admin m1 backup create --out "$DIR/one.rkbackup"
 t "and leaves nothing" nothing_left
 t "with room it is made" admin m1 backup create --out "$DIR/one.rkbackup"
-t "it is no keyring for another cluster" refused_text 2 'is no exported keyring, but a backup' admin m1 keyring import "$DIR/one.rkbackup"
+t "it is no keyring for another cluster" refused_text 2 'is a backup, not an exported keyring' admin m1 keyring import "$DIR/one.rkbackup"
 t "the keyring may move" krso --policy private_cloning=1 --policy secret_cloning=1
 words=$(python3 "$here/tests/lib/migration.py" request "$DIR/request" "$DIR/keys")
 export_it() { admin m1 keyring export demo --to "$DIR/request" --core "$words" --out "$DIR/demo.keyring" --co-pin-file "$(pin co)"; }
-t "a keyring for another cluster, too" refused_text 1 'the disk of the backups is full' half_way "$DIR/m1/backup/create.part" 3000000 "$full" export_it
+t "a keyring for another cluster, too" refused_text 1 'the backup disk is full' half_way "$DIR/m1/backup/create.part" 3000000 "$full" export_it
 t "leaves nothing" nothing_left
 t "with room it is exported" export_it
 
 # -- a restore ------------------------------------------------------------------------------------------
 t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
 back() { admin m1 backup restore "$DIR/one.rkbackup" --keyring demo --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"; }
-t "a file that does not fit on its way to the member" refused_text 1 'room' half_way "$DIR/m1/backup/upload.part" 3000000 "$full" back
+t "a file that does not fit on its way to the member" refused_text 1 'free up space|No space left on device' half_way "$DIR/m1/backup/upload.part" 3000000 "$full" back
 t "leaves nothing" nothing_left
 gone() { ! admin m1 keyring list | grep -w demo; }
 next=$(find "$DIR/m1/raft" -name 'open-*' | sed 's/.*-//' | sort -n | tail -n 1)
 LEFT=50000000 # the member's own disk: below its floor, with room for what is under way
-t "the member's own disk is full half-way" refused_text 1 "a member's disk is full, and nothing was brought back" half_way "$DIR/m1/raft/open-$((next + 1))" 1 "$DIR/m1/filler" back
+t "the member's own disk is full half-way" refused_text 1 "a member's disk is full, and nothing was restored" half_way "$DIR/m1/raft/open-$((next + 1))" 1 "$DIR/m1/filler" back
 t "the keyring is not there" gone
 rm -f "$DIR/m1/filler"
 t "with room the keyring comes back" wait_ok 30 "restored" back
@@ -78,7 +78,7 @@ t "and begins empty" wait_ok 20 "door of m1" admin m1 --json status
 t "with a new core" admin m1 init m1 --so-pin-file "$(pin so-m1)"
 restore() { admin m1 backup restore "$DIR/one.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"; }
 is_empty() { member_is m1 initialised && ! find "$DIR/m1/raft" "$DIR/m1/store" -name 'open-*' -o -name 'restore.*' | grep .; }
-t "its disk is full half-way" refused_text 1 'the disk is full, and nothing was brought back: make room' half_way "$DIR/m1/raft/open-4" 1 "$DIR/m1/filler" restore
+t "its disk is full half-way" refused_text 1 'the disk is full, and nothing was restored: free up space' half_way "$DIR/m1/raft/open-4" 1 "$DIR/m1/filler" restore
 t "it is as empty as before" wait_ok 20 "an empty member" is_empty
 rm -f "$DIR/m1/filler"
 daemon=$(daemon_pid m1)

@@ -32,13 +32,13 @@ t "the other cluster asks for a keyring" there admin m1 keyring request --out "$
 words=$(there admin m1 --json keyring request --out "$DIR/second" | json 'd["core"]')
 export_to() { admin m1 keyring export demo --to "$1" --out "$file" --core "$2" --co-pin-file "$(pin co)"; }
 cp "$request" "$DIR/edited" && flip_byte "$DIR/edited" 140
-t "a request that was edited" refused_text 1 'it was changed since it was made' export_to "$DIR/edited" "$words"
-t "another file" refused_text 1 'it is no request of' export_to "$pin" "$words"
-t "another core than the CO was told of" refused_text 4 'and not that of --core: nothing was done' export_to "$request" lusab-babad
-t "nobody is asked without a terminal" refused_text 2 'no terminal to ask at: give --core' setsid -w "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" keyring export demo --to "$request" --out "$file" --co-pin-file "$(pin co)"
+t "a request that was edited" refused_text 1 'it was modified after it was created' export_to "$DIR/edited" "$words"
+t "another file" refused_text 1 'it is not a request from' export_to "$pin" "$words"
+t "another core than the CO was told of" refused_text 4 'which does not match --core; nothing was done' export_to "$request" lusab-babad
+t "nobody is asked without a terminal" refused_text 2 'no terminal for confirmation: give --core' setsid -w "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" keyring export demo --to "$request" --out "$file" --co-pin-file "$(pin co)"
 t "no core of the same cluster" admin m1 keyring request --out "$DIR/own"
-t "takes it" refused_text 6 'the core that made the request is of this cluster' admin m1 keyring export demo --to "$DIR/own" --out "$file" --co-pin-file "$(pin co)"
-t "its own officer has not let it go" refused_text 1 'its KRSO has not let it go' export_to "$request" "$words"
+t "takes it" refused_text 6 'the request comes from this cluster' admin m1 keyring export demo --to "$DIR/own" --out "$file" --co-pin-file "$(pin co)"
+t "its own officer has not let it go" refused_text 1 'denied by keyring policy 0' export_to "$request" "$words"
 t "the KRSO does" krso --policy private_cloning=1 --policy secret_cloning=1
 by_hand=$(python3 "$here/tests/lib/migration.py" request "$DIR/by-hand" "$DIR/by-hand.keys")
 t "a second implementation asks" export_to "$DIR/by-hand" "$by_hand"
@@ -57,8 +57,8 @@ own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-word
 t "an export shows this core's fingerprint" own_words
 t "nothing of it stays with the member" left "$DIR"
 t "the CO lends his power" admin m1 co lend root --out "$DIR/power" --co-pin-file "$(pin co)"
-t "it exports no keyring" refused_text 1 "officer's own password" admin m1 keyring export demo --to "$request" --core "$words" --out "$DIR/lent" --co-pin-file "$DIR/power"
-t "it is no backup" refused_text 2 'is no backup, but a keyring for another cluster' admin m1 backup verify "$file"
+t "it exports no keyring" refused_text 1 "requires the officer's password" admin m1 keyring export demo --to "$request" --core "$words" --out "$DIR/lent" --co-pin-file "$DIR/power"
+t "it is no backup" refused_text 2 'is an exported keyring, not a backup' admin m1 backup verify "$file"
 
 # -- there --------------------------------------------------------------------------------------------------
 here_words=$(admin m1 --json keyring request --out "$DIR/own2" | json 'd["core"]')
@@ -67,12 +67,12 @@ import() { there admin m1 keyring import "$1" --core "$here_words" --co-pin-file
 size=$(stat -c %s "$file")
 head -c $((size - 300)) "$file" >"$DIR/cut"
 cp "$file" "$DIR/edited" && flip_byte "$DIR/edited" $((size / 2))
-t "a file that is cut off" refused_text 1 'it is cut off' import "$DIR/cut"
-t "one that was edited" refused_text 1 'changed since it was made' import "$DIR/edited"
-t "a label that is taken" refused_text 6 'give --label' import "$file"
+t "a file that is cut off" refused_text 1 'it is truncated' import "$DIR/cut"
+t "one that was edited" refused_text 1 'modified after it was created' import "$DIR/edited"
+t "a label that is taken" refused_text 6 'another keyring has this label.*--label' import "$file"
 t "the cluster that it comes from does not take it" refused_text 1 'sealed to the core' admin m1 keyring import "$file" --co-pin-file "$(pin co)"
 t "the keyring is imported" import "$file" --label moved
-t "once" refused_text 6 'taken once' import "$file" --label again
+t "once" refused_text 6 'already imported' import "$file" --label again
 own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-words" --core "$words" --co-pin-file "$(pin co)" | grep -E "^fingerprint +$(member_field m1 fingerprint) "; }
 t "an export shows this core's fingerprint" own_words
 t "nothing of it stays with the member there" left "$NEW"

@@ -16,14 +16,14 @@ stop_leader() {
     from=$(($(cut -d' ' -f1 /proc/uptime | tr -d .) * 10))
     stop_member "$m" || return 1
     maker_end
-    tail -n 12 "$DIR/$m/log/ringkeepd.log" | grep 'handed over'
+    tail -n 12 "$DIR/$m/log/ringkeepd.log" | grep 'leadership transfer\|transferring leadership'
     tail -n 1 "$DIR/$m/log/ringkeepd.log" >>"$DIR/last-lines"
     # The longest time between two acknowledgements from just before the stop on.
     grep '^acked' "$DIR/made" | cut -d' ' -f3 | sort -n |
         awk -v from="$from" '$1 >= from - 100 { if (last && $1 - last > most) most = $1 - last; last = $1 } END { print most + 0 }' >>"$DIR/gaps"
     start_member "$m"
     wait_ok 30 "$m back" member_is "$m" authorized || return 1
-    tail -n 40 "$DIR/$m/log/ringkeepd.log" | grep -q 'leadership was handed over' || return 1
+    tail -n 40 "$DIR/$m/log/ringkeepd.log" | grep -q 'leadership transferred' || return 1
     maker_well
 }
 for n in 1 2 3; do t "stop $n: the leader hands over and no creation fails" stop_leader; done

@@ -23,7 +23,7 @@ second=$(others "$first" | head -n 1)
 third=$(others "$first" | tail -n 1)
 
 # -- what is refused ------------------------------------------------------------------
-t "no member removes itself" refused_text 1 'another one' po "$first" member remove "$first"
+t "no member removes itself" refused_text 1 'cannot remove itself' po "$first" member remove "$first"
 t "a name that no member has" refused_text 5 'member list' po "$first" member remove m9
 t "a living member is not deleted" refused_text 1 'member remove' po "$first" member delete "$second"
 t "without the PO nobody is removed" refused_text 4 . admin "$second" member remove "$third" --po-pin-file "$(pin co)"
@@ -85,7 +85,7 @@ t "a silent member cannot leave by itself" refused_text 1 'member delete' po "$r
 t "the others delete it" po "$rest" member delete "$dead"
 t "one of two votes" wait_ok 20 "one voter" voters "$rest" 1
 start_member "$dead"
-t "it comes back and the others refuse its key" wait_ok 20 "refused" log_has "$rest" 'a key that is no member'
+t "it comes back and the others refuse its key" wait_ok 20 "refused" log_has "$rest" 'the key belongs to no member'
 t "it stays sealed" sealed_for_good "$dead"
 t "the others do not show it" gone "$rest" "$dead"
 t "and serve" client key list demo --pin-file "$(pin demo)"

@@ -95,7 +95,7 @@ renewed() { touch "$DIR/m2/tls/server.crt" && with_token; }
 t "a renewed certificate is taken up" renewed
 open_to_all() {
     sed 's/^listen = 127.0.0.1:/listen = 0.0.0.0:/' "$DIR/m1/ringkeepd.conf" >"$DIR/open.conf"
-    grep -q "^listen = 0.0.0.0:" "$DIR/open.conf" && refused_text 2 "say who may read" "$BIN/ringkeepd" --config "$DIR/open.conf" --workers 1
+    grep -q "^listen = 0.0.0.0:" "$DIR/open.conf" && refused_text 2 "restrict access" "$BIN/ringkeepd" --config "$DIR/open.conf" --workers 1
 }
 t "a door that all could read does not open" open_to_all
 

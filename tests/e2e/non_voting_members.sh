@@ -105,7 +105,7 @@ t "all cores have new ticket and login keys" wait_ok 60 "new keys" renewed
 t "a client that knew the old ones logs in" wait_ok 30 "a login" serves "$one" renewal
 t "it is stopped" stop_member m5
 start_member m5
-t "it comes back and is refused" wait_ok 60 "refused" log_has "$one" 'a key that is no member'
+t "it comes back and is refused" wait_ok 60 "refused" log_has "$one" 'the key belongs to no member'
 sealed() { sleep 3; ! member_is m5 authorized; }
 t "it inherits nothing" sealed
 e2e_finish

@@ -20,10 +20,10 @@ while_making true
 bad=$(await_role follower)
 first=$bad
 before=$(member_field "$bad" id)
-damage() { stop_member "$bad" && breaks "$bad" apply && start_member "$bad" && wait_ok 60 "it says so" log_has "$bad" 'not the majority' && wait_ok 90 "$bad" member_is "$bad" authorized; }
+damage() { stop_member "$bad" && breaks "$bad" apply && start_member "$bad" && wait_ok 60 "it says so" log_has "$bad" 'differs from the majority' && wait_ok 90 "$bad" member_is "$bad" authorized; }
 t "one object differs at a follower: it comes back, and no creation fails meanwhile" while_making damage
-t "it says that it ended, and why" logs "$bad" 'this member stops: its state at index [0-9]* is not the majority'
-t "it took over another member's state" logs "$bad" "took over another member's state"
+t "it says that it ended, and why" logs "$bad" 'this member is stopping: its state at index [0-9]* differs from the majority'
+t "it installed another member's state" logs "$bad" "installed another member's state"
 t "it has its own id still" test "$(member_field "$bad" id)" = "$before"
 t "all show its copy as sound" wait_ok 20 "sound" copy_is "$bad" sound
 t "digests agree" digests_agree
@@ -37,22 +37,22 @@ part() { stop_member "$bad" && breaks "$bad" apply && stop_member "$third" && st
 t "one is down when another comes back damaged" part
 in_doubt() { local m; for m in "$one" "$bad"; do WHERE=$m copy_is "$m" 'in doubt' || return 1; done; } # either may lead
 t "the two that are left say that they differ" wait_ok 60 "doubt" in_doubt
-refused() { ! client key generate demo --type ec:P-256 --label doubtful --pin-file "$(pin demo)" >"$DIR/out" 2>&1 && grep -q 'DOUBT\|states differ' "$DIR/out"; }
-t "no writes are taken" refused
+refused() { ! client key generate demo --type ec:P-256 --label doubtful --pin-file "$(pin demo)" >"$DIR/out" 2>&1 && grep -q 'DOUBT\|states have diverged' "$DIR/out"; }
+t "writes are suspended" refused
 start_member "$third"
 t "the third decides: all serve again" wait_ok 120 "all" all_authorized
 t "digests agree at last" digests_agree
 t "keys are made" while_making true
 
 # -- bit rot: no digest that is kept knows, the walk over the store does ------------------------
-rot_ends='this member stops: 1 rows of its state are damaged, the digest of the rows is not the kept one'
+rot_ends='this member stops: 1 rows of its state are damaged, the digest of the rows does not match the stored digest'
 rots() { # it may serve on for some seconds first, until the others suffice without it
     stop_member "$one" && breaks "$one" frame && start_member "$one" &&
-        wait_ok 90 "it says so" log_has "$one" 'damaged row of the state: objects' &&
+        wait_ok 90 "it says so" log_has "$one" 'damaged row in the store: objects' &&
         wait_ok 90 "it ends" log_has "$one" "$rot_ends" && wait_ok 90 "$one" member_is "$one" authorized
 }
 t "a byte rots in the file of the third: it is found and comes back, and no creation fails meanwhile" while_making rots
-t "it took over a sound state" logs "$one" "took over another member's state"
+t "it took over a sound state" logs "$one" "installed another member's state"
 scrubbed() { [ "$(member_field "$one" scrub)" = sound ]; }
 t "the next walk finds nothing" wait_ok 90 "a walk" scrubbed
 t "digests agree still" digests_agree
@@ -61,10 +61,10 @@ t "digests agree still" digests_agree
 bad=$first
 again() { stop_member "$one" && stop_member "$bad" && breaks "$bad" frame && start_member "$bad"; }
 t "damaged again while another member is down" again
-t "it serves on, since it is needed" wait_ok 60 "it says so" log_has "$bad" 'it serves on until the other members suffice'
+t "it serves on, since it is needed" wait_ok 60 "it says so" log_has "$bad" 'it keeps serving until the other members have a quorum'
 start_member "$one"
 t "it goes when the other is back, and stays down" wait_ok 60 "it is down" no_daemon "$bad"
-t "and says what to do" logs "$bad" 'stays down: .*test this machine'
+t "and says what to do" logs "$bad" 'will not be restarted: .*test this machine'
 by_hand() { stop_member "$bad" && start_member "$bad"; }
 t "it is started by hand" by_hand
 t "started by hand it comes back the same way" wait_ok 90 "$bad" member_is "$bad" authorized
@@ -90,7 +90,7 @@ breaks "$first" frame
 t "a byte in a head: the row is named" checks 1 'damaged row: objects'
 rm -rf "${DIR:?}/$first" && cp -a "$DIR/kept" "$DIR/$first"
 breaks "$first" rot
-t "a byte in a sealed part: the digest" checks 1 'the digest of the rows is not the kept one'
+t "a byte in a sealed part: the digest" checks 1 'the digest of the rows does not match the stored digest'
 rm -rf "${DIR:?}/$first" && cp -a "$DIR/kept" "$DIR/$first"
 newest=$(find "$DIR/$first/raft" -name 'open-*' -size +0 | sort -V | head -n 1)
 flip_byte "$newest" 2000

@@ -26,9 +26,9 @@ t "fills the counter" refused_text 4 'login: wrong password' wrong
 # The first pause is two seconds. Where it is over before it was seen, the next wrong password doubles it.
 in_pause() { wrong; "$@"; }
 shown() { admin m1 --json keyring roles two | json "[r['state'] == 'waits' and r['wait_s'] > $1 for r in d['rows'] if r['role'] == 'krco'][0]" | grep -x True; }
-t "then the next waits" wait_ok 30 "a pause" refused_text 4 'wait before the next try' wrong
+t "then the next waits" wait_ok 30 "a pause" refused_text 4 'the next attempt is delayed' wrong
 t "keyring roles says so" wait_ok 30 "a pause" in_pause shown 0
 t "after the pause one more is taken" wait_ok 30 "its end" refused_text 4 'login: wrong password' wrong
 t "and the pause is longer" wait_ok 30 "a longer pause" in_pause shown 2
-t "in which the next waits again" wait_ok 30 "a pause" refused_text 4 'wait before the next try' wrong
+t "in which the next waits again" wait_ok 30 "a pause" refused_text 4 'the next attempt is delayed' wrong
 e2e_finish

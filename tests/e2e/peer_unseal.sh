@@ -33,7 +33,7 @@ for m in sys.argv[1:]:
 t "m1 shows that it lost m3" wait_ok 15 "m3 lost" lost m1 m3
 start_member m3
 t "m3 comes back authorized by itself" wait_ok 30 "m3 authorized" member_is m3 authorized
-t "its log says that it inherited" logs m3 'inherited the SMK'
+t "its log says that it inherited" logs m3 'was unsealed from a peer'
 t "the program signed all the while" says '^ok signs .* [0-9]{2,}$'
 t "digests agree" digests_agree
 
@@ -57,7 +57,7 @@ t "and goes on" asked "signs 5" '^ok signs .* [0-9]{2,}$'
 t "a creation there fails and says why" asked create '^error (13|14) '
 t "status shows that m1 and m2 do not answer" lost m3 m1 m2
 t "and still that there is no majority" status_has m3 "no majority"
-t "a login there fails and says why" refused_text 3 'majority|answer|unknown' client key list demo --pin-file "$(pin demo)"
+t "a login there fails and says why" refused_text 3 'majority|answer|response|timed out|unknown' client key list demo --pin-file "$(pin demo)"
 t "it is no leader" no_leader
 
 for m in m1 m2; do start_member "$m"; done
@@ -71,7 +71,7 @@ t "status warns of an MTK beside the state" status_has m2 "$mtk_text"
 t "m2 is stopped" stop_member m2
 mv "$DIR/m2/core/mtk" "$DIR/mtk.aside"
 start_member m2
-t "a core without its MTK stays down" logs m2 'left down.* keeper 78' run
+t "a core without its MTK stays down" logs m2 'not restarted.* keeper 78' run
 t "its log says why" logs m2 'master tamper key is missing' keeper
 t "status says that the core does not answer" wait_ok 15 "status" status_has m2 "core does not answer"
 no_new_key() { [ ! -e "$DIR/m2/core/mtk" ]; }

@@ -22,16 +22,16 @@ t "the HSM SO sets two at once" so m1 --policy 16,33 --value 1,1
 t "the list shows it" is "$(value_of value 33 admin m1 policy list)" 1
 create() { admin "$1" keyring create "$2" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo-first)" "${@:3}"; }
 new_pin demo-first.pin
-t "m1 makes no second keyring" refused_text 1 "policy" create m1 second
+t "m1 makes no second keyring" refused_text 1 "denied by HSM policy 33 .keyrings." create m1 second
 t "m2, whose policy 33 is as it was, makes it" create m2 second
 differs() { admin m2 --json status | json "[r['policies'] for r in d['rows'] if r['name'] == 'm1'][0]" | grep -qx differ; }
 t "status of m2 shows that m1 differs" wait_ok 10 "m1 to differ" differs
 t "m1 takes it back" so m1 --policy 33=3500
 t "what no core can is refused, and why" refused_text 1 "not supported" so m1 --policy 50=1
 t "a value out of its bounds is refused, and which are possible" refused_text 1 "1..3500" so m1 --policy 33=0
-t "an unknown policy is refused" refused_text 2 "no policy" so m1 --policy noise=1
+t "an unknown policy is refused" refused_text 2 "is not a policy" so m1 --policy noise=1
 t "the wrong password sets nothing" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
-dry_says() { so m3 --policy 15=1 --dry-run | tee /dev/stderr | grep -q "2 other members answer and hold the SMK"; }
+dry_says() { so m3 --policy 15=1 --dry-run | tee /dev/stderr | grep -q "2 other members respond and hold the SMK"; }
 t "a dry run says what a destructive change destroys" dry_says
 t "without its word it is refused" refused_text 1 "dry-run" so m3 --policy 15=1
 t "it changed nothing" is "$(value_of value 15 admin m3 policy list)" 0
@@ -43,14 +43,14 @@ t "a program logs in" ready
 t "the KRSO forbids the making of keys" krso --policy key_management=0
 seen_at() { is "$(value_of value 28 admin "$1" policy list demo)" 0; }
 for m in m1 m2 m3; do t "the list at $m shows it" wait_ok 5 "$m to see it" seen_at "$m"; done
-no_key() { refused_text 1 "policy" make_key "$1"; }
+no_key() { refused_text 1 "^ringkeep: [^;]*: denied by keyring policy 28 .key_management." make_key "$1"; }
 t "no key is made" no_key after
 t "nor by a program that was logged in before" asked create '^error .*policy'
 t "it still signs" asked sign '^ok '
 t "an unsupported policy is refused" refused_text 1 "not supported" krso --policy 37=1
 t "looser than the core's is refused" refused_text 1 "always 0" krso --policy 34=1
 word=$(krso --policy 28=1 --dry-run --json | json "d['word']")
-says_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring, [1-9]'; }
+says_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring .currently [1-9]'; }
 t "a dry run counts the objects" says_objects
 t "without the word it is refused" refused_text 1 "dry-run" krso --policy 28=1
 t "another word is refused" refused 1 krso --policy 28=1 --confirm 00000000

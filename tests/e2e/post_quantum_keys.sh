@@ -36,7 +36,7 @@ if ! openssl list -kem-algorithms | grep -q ML-KEM; then
     t "a key that the member's OpenSSL lacks" refused_text 1 'OpenSSL' make ml-dsa:65 ca
     t "and since when there is one" refused_text 1 '3\.5 \(Debian 13\)' make ml-kem:768 kem
     printf '%064d' 1 >seed
-    t "a seed that this machine's OpenSSL makes no key of" refused_text 1 'since 3\.5 \(Debian 13\)' key import seed --type ml-dsa:65
+    t "a seed that this machine's OpenSSL makes no key of" refused_text 1 'requires OpenSSL 3\.5 \(Debian 13\)' key import seed --type ml-dsa:65
     skip "ML-DSA, SLH-DSA and ML-KEM" "OpenSSL has them since 3.5, in Debian 13"
     e2e_finish
 fi
@@ -83,7 +83,7 @@ seed() {
 t "a key of a seed" seed
 seedless() {
     OPENSSL_CONF=/dev/null openssl pkey -provparam ml-dsa.output_formats=priv-only -in alien.key -out bare.key &&
-        refused_text 1 'the seed is needed' key import bare.key --label bare
+        refused_text 1 'its seed, which is required' key import bare.key --label bare
 }
 t "a key whose seed is lost" seedless
 

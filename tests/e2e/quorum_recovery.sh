@@ -15,7 +15,7 @@ set +e +o pipefail
 
 has_key() { client --json key list demo --pin-file "$(pin demo)" | tee /dev/stderr | grep -q "\"$1\""; }
 recover() { "$BUILD/ringkeep" cluster recover "$DIR/$1/ringkeepd.conf" ${2:+"$2"}; }
-word_of() { recover "$1" | sed -n "s/.*To go on.* \([0-9a-f]\{16\}\)\$/\1/p"; }
+word_of() { recover "$1" | sed -n "s/.*To continue.* \([0-9a-f]\{16\}\)\$/\1/p"; }
 po() { admin "$@" --po-pin-file "$(pin po)"; }
 token() { # the same through the module
     coproc token { RINGKEEP_CONF=$RINGKEEP_CONF "$BUILD/tests/standalone/p11_stays" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" 2>&1; }
@@ -40,9 +40,9 @@ t "it signs" token_asked sign 0x0
 t "a key is made" make_key before
 t "all have it" digests_agree
 was=$(member_field m3 incarnation)
-t "a member that runs is not recovered" refused_text 1 'runs: stop it' recover m3
+t "a member that runs is not recovered" refused_text 1 'is running: stop it' recover m3
 t "m3 is stopped" stop_member m3
-t "nor one while others answer" refused_text 1 'answers at' recover m3
+t "nor one while others answer" refused_text 1 'responds at' recover m3
 cp -a "$DIR/m1" "$DIR/image-m1"
 t "a key is made that m3 does not have" make_key lost
 for m in m1 m2; do t "$m is stopped" stop_member "$m"; done
@@ -54,7 +54,7 @@ dry() { recover m3 | tee /dev/stderr | grep -q 'last entry'; }
 t "the dry run says what m3 has" dry
 untouched() { local a b; a=$(word_of m3); b=$(word_of m3); [ -n "$a" ] && [ "$a" = "$b" ]; }
 t "and changes nothing" untouched
-t "another word is refused" refused_text 1 'not the word of' recover m3 0123456789abcdef
+t "another word is refused" refused_text 1 'confirmation code does not match' recover m3 0123456789abcdef
 # m2, whose disk is aside, has more: that is told to whoever looks at it.
 mv "$DIR/m2" "$DIR/m2.wiped" && cp -a "$DIR/image-m2" "$DIR/m2"
 entry() { recover "$1" | sed -n 's/^member .* last entry \([0-9]*\) of term .*/\1/p'; }
@@ -67,13 +67,13 @@ t "m3 is recovered" recover m3 "$(word_of m3)"
 start_member m3
 t "m3 leads" wait_ok 60 "a leader" leader
 renamed() { local now; now=$(member_field m3 incarnation); [ -n "$now" ] && [ "$now" != "$was" ]; }
-t "under a new incarnation" wait_ok 20 "a new incarnation" renamed
-t "the security log says it" logs m3 'recovered after a lost majority'
+t "under a new recovery epoch" wait_ok 20 "a new recovery epoch" renamed
+t "the security log says it" logs m3 'recovered after quorum loss'
 t "it knows that logins of before must end" test -s "$DIR/m3/raft/renew"
 t "the Crypto Officer authorizes it" admin m3 cluster authorize --co-pin-file "$(pin co)"
 t "it is authorized" wait_ok 20 "authorized" member_is m3 authorized
 t "they have ended" test ! -e "$DIR/m3/raft/renew"
-t "the security log says that, too" logs m3 'tickets of before have ended'
+t "the security log says that, too" logs m3 'earlier tickets are revoked'
 t "its keys are there" wait_ok 60 "the key" has_key before
 lost() { ! has_key lost; }
 t "what it never had is lost, as was said" lost
@@ -90,8 +90,8 @@ t "it says that the lost ones are away" status_has m3 'm1'
 # -- an old disk comes back --------------------------------------------------------------
 mv "$DIR/m1" "$DIR/m1.wiped" && cp -a "$DIR/image-m1" "$DIR/m1"
 start_member m1
-t "an old member is refused in words" wait_ok 60 "refused" log_has m3 'another incarnation'
-t "it is told so itself" wait_ok 60 "told" log_has m1 'another incarnation: it must join anew'
+t "an old member is refused in words" wait_ok 60 "refused" log_has m3 'another recovery epoch'
+t "it is told so itself" wait_ok 60 "told" log_has m1 'another recovery epoch: it must join again'
 stays_out() { sleep 3; ! member_is m1 authorized; }
 t "it gets no SMK" stays_out
 t "m1 is stopped" stop_member m1

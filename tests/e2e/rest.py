@@ -88,15 +88,15 @@ def questions(doc, jsonschema):
 REFUSED = (
     # what, method, path, token, body, type, status, name of the error, words of its text
     ("who has no token", "GET", "/api/v1/status", None, None, "", 401, "LOGIN_REQUIRED", "Authorization: Bearer"),
-    ("a wrong token", "GET", "/api/v1/status", "rkt_" + "0" * 64, None, "", 401, "IDENTITY", "no account has this token"),
+    ("a wrong token", "GET", "/api/v1/status", "rkt_" + "0" * 64, None, "", 401, "IDENTITY", "belongs to no account"),
     ("a role that may not", "POST", "/api/v1/member/promote", MONITOR, '{"member": "m1"}', "application/json", 403, "ROLE", "operator"),
     ("no such path", "GET", "/api/v1/member/nonsense", ADMIN, None, "", 404, "NOTFOUND", "openapi.json"),
     ("a verb of the client", "POST", "/api/v1/key/generate", ADMIN, "{}", "application/json", 404, "NOTFOUND", "no such path"),
     ("a change by GET", "GET", "/api/v1/member/invite", ADMIN, None, "", 405, "UNSUPPORTED", "takes POST"),
     ("a question by POST", "POST", "/api/v1/status", ADMIN, "{}", "application/json", 405, "UNSUPPORTED", "takes GET"),
     ("a form of another site", "POST", "/api/v1/cluster/inherit", ADMIN, "{}", "text/plain", 415, "UNSUPPORTED", "Content-Type"),
-    ("no JSON", "POST", "/api/v1/member/promote", ADMIN, "{", "application/json", 400, "USAGE", "no JSON"),
-    ("an unknown argument", "POST", "/api/v1/member/promote", ADMIN, '{"name": "m1"}', "application/json", 400, "USAGE", "but member"),
+    ("no JSON", "POST", "/api/v1/member/promote", ADMIN, "{", "application/json", 400, "USAGE", "not valid JSON"),
+    ("an unknown argument", "POST", "/api/v1/member/promote", ADMIN, '{"name": "m1"}', "application/json", 400, "USAGE", "it takes member"),
     ("no password", "POST", "/api/v1/member/promote", ADMIN, '{"member": "m1"}', "application/json", 400, "USAGE", "envelope"),
     ("an unknown name", "GET", "/api/v1/keyring/roles?keyring=none", ADMIN, None, "", 404, "NOTFOUND", "no such keyring"),
     ("a body of 1 MB", "POST", "/api/v1/member/promote", ADMIN, " " * 1000000, "application/json", 413, "TOO_LARGE", "larger"),

@@ -46,7 +46,7 @@ t "a sealed password is taken" invite
 again() { ask member/invite "$DIR/body" | tail -n 1 | grep -qx 409; }
 t "once" again
 (umask 077 && echo not-the-password >"$DIR/wrong" && echo the-first-password >"$DIR/first")
-wrong() { seal 1 member invite --po-pin-file "$DIR/wrong" && ask member/invite "$DIR/body" | tee /dev/stderr | grep -q 'wrong password.*tries are left'; }
+wrong() { seal 1 member invite --po-pin-file "$DIR/wrong" && ask member/invite "$DIR/body" | tee /dev/stderr | grep -q 'wrong password.*attempts left'; }
 t "a wrong one is refused and counted" wrong
 create() {
     seal 2 keyring create payments --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" && ask keyring/create "$DIR/body" | tail -n 1 | grep -qx 200 &&

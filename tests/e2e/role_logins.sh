@@ -30,7 +30,7 @@ as() { # ROLE PIN VERB..
 }
 
 # -- dual identity ---------------------------------------------------------------
-t "a dual keyring is made, with a warning" refused_text 0 'policy 15 is off.*KRSO' keyring two dual first
+t "a dual keyring is made, with a warning" refused_text 0 'policy 15 .so_reset. is off.*KRSO' keyring two dual first
 t "it has no KRCO yet" is "$(field two krco state)" none
 t "the KRSO's first password opens nothing" refused_text 4 'changed first' as krso first role set two krco --new-pin-file "$(pin co2)"
 t "the KRSO changes it" client keyring passwd two --role krso --pin-file "$(pin first)" --new-pin-file "$(pin so2)"
@@ -39,7 +39,7 @@ t "who must change its password" is "$(field two krco state)" "must change its p
 t "and does" client keyring passwd two --pin-file "$(pin first)" --new-pin-file "$(pin co2)"
 t "the KRCO makes a key" client key generate two --pin-file "$(pin co2)" --type ec:P-256 --label k --id 01
 t "the KRSO makes none" refused 1 as krso so2 key generate two --type ec:P-256 --label k --id 02
-t "the KRSO cannot reset the KRCO: HSM policy 15 was off" refused 1 client role set two krco --pin-file "$(pin so2)" --new-pin-file "$(pin first)"
+t "the KRSO cannot reset the KRCO: HSM policy 15 .so_reset., which was off" refused 1 client role set two krco --pin-file "$(pin so2)" --new-pin-file "$(pin first)"
 for role in lco cu; do
     t "the KRCO makes the $role" client role set two "$role" --pin-file "$(pin co2)" --new-pin-file "$(pin first)"
     t "the $role changes its password" client keyring passwd two --role "$role" --pin-file "$(pin first)" --new-pin-file "$(pin "${role}2")"
@@ -90,7 +90,7 @@ cleared() {
     return 1
 }
 t "for both" cleared
-compares() { cat "$DIR"/m*/log/*.log | grep -c 'wrong password of a keyring role'; }
+compares() { cat "$DIR"/m*/log/*.log | grep -c 'wrong password for a keyring role'; }
 patient() { # a busy machine may answer "later", never "wrong" or "locked"
     local out
     for _ in 1 2 3 4 5; do
@@ -123,7 +123,7 @@ last_two() {
 t "nine wrong, then two at once: never an eleventh comparison" last_two
 t "it is locked for both roles" refused_text 4 locked client key list one --role krso --pin-file "$(pin own1)"
 in_list() { admin m1 keyring list | grep -qE "$1"; }
-t "keyring list says so, and what there is to do" in_list 'one .*krco locked, nobody can set it anew'
+t "keyring list says so, and what there is to do" in_list 'one .*krco locked, it cannot be reset'
 t "status, too" refused_text 0 'keyring one: krco locked' admin m1 status --verbose
 
 # -- a new keyring ----------------------------------------------------------------
@@ -133,7 +133,7 @@ server_with_an_old_file() {
 }
 t "a web server with an old PIN file starts ten times" server_with_an_old_file
 t "and the right password is taken after a pause" wait_ok 40 "the right password" client key list demo --pin-file "$(pin demo)"
-t "a wrong one says how many tries are left" refused_text 4 'left for this role|next try is taken' client key list demo --pin-file "$(pin wrong)"
+t "a wrong one says how many attempts are left" refused_text 4 'left for this role|logins are blocked' client key list demo --pin-file "$(pin wrong)"
 crlf() { (umask 077 && printf '\xef\xbb\xbf%s\r\n' "$(cat "$(pin demo)")" >"$DIR/crlf.pin"); client key list demo --pin-file "$DIR/crlf.pin"; }
 t "a PIN file with a mark and CRLF is the same password" crlf
 
@@ -186,7 +186,7 @@ t "the CO changes its password" admin m1 co password --co-pin-file "$(pin co)" -
 t "the PO too" admin m2 po password --po-pin-file "$(pin po)" --new-pin-file "$(pin po-second)"
 start_member m3
 t "m3 is back" wait_ok 60 "m3 authorized" member_is m3 authorized
-t "where the old one is wrong now" refused_text 4 'tries are left' admin m3 cluster authorize --co-pin-file "$(pin co)"
+t "where the old one is wrong now" refused_text 4 'attempts left' admin m3 cluster authorize --co-pin-file "$(pin co)"
 t "and the new one right" admin m3 cluster authorize --co-pin-file "$(pin co-second)"
 t "the old PO makes no invite" refused 4 admin m1 member invite --po-pin-file "$(pin po)"
 t "the new one does" admin m1 member invite --po-pin-file "$(pin po-second)"
@@ -197,11 +197,11 @@ so=$(pin so) && [ -e "$so" ] || so=$(pin so-m3)
 t "the auditor is made" admin m3 auditor init --auditor-pin-file "$(pin first)"
 t "once" refused 6 admin m3 auditor init --auditor-pin-file "$(pin first)"
 t "and reads its core's log status" refused_text 0 'refusals' admin m3 auditor status --auditor-pin-file "$(pin first)"
-t "a wrong password of the HSM SO warns" refused_text 4 '2 tries are left, then this core is zeroized' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
-t "and again" refused_text 4 '1 try is left, then this core is zeroized' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
+t "a wrong password of the HSM SO warns" refused_text 4 '2 attempts left, then this core is zeroized' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
+t "and again" refused_text 4 '1 attempt left, then this core is zeroized' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
 t "the right one is taken and clears the count" admin m3 hsm password --so-pin-file "$so" --new-pin-file "$(pin first)"
 t "hsm roles shows them" refused_text 0 'hsm-so.*ready' admin m3 hsm roles
-t "the HSM SO takes the present time" refused_text 0 'present time' admin m3 hsm clock --so-pin-file "$(pin first)"
+t "the HSM SO takes the present time" refused_text 0 'current time' admin m3 hsm clock --so-pin-file "$(pin first)"
 t "zeroize wants its word" refused_text 1 'zeroize' admin m3 hsm zeroize yes --so-pin-file "$(pin first)"
 t "and its SO" refused 4 admin m3 hsm zeroize zeroize --so-pin-file "$(pin wrong)"
 t "zeroize" admin m3 hsm zeroize zeroize --so-pin-file "$(pin first)"

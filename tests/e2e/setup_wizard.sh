@@ -110,7 +110,7 @@ stops() { stop_member m1 && hears STOPPING=1; }
 t "and that it stops" stops
 ends() {
     NOTIFY_SOCKET=$DIR/manager timeout 60 "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/m1.mtk"
-    is $? 2 && hears "STATUS=ringkeepd is left down: its log says why"
+    is $? 2 && hears "STATUS=ringkeepd was not restarted: see its log"
 }
 cp "$DIR/m1/ringkeepd.conf" "$DIR/right.conf"
 echo nonsense >>"$DIR/m1/ringkeepd.conf"

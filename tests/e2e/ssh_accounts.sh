@@ -32,16 +32,16 @@ t "a private key is none" refused_text 2 'private key' po m1 account add-key ali
 noted_key() { ssh_users_noted alice && grep -q '^key ssh-ed25519 ' "$DIR/m1/ctl/people"; }
 wait_ok 20 "the daemon has written it down" noted_key
 as_user() { setpriv --reuid "$1" --regid "$2" --clear-groups "$DIR/own/bin/ringkeep-shell" -c whoami; }
-t "her uid is no account before SSH is set up" refused_text 4 'no account for this user' as_user 80000 79999
+t "her uid is no account before SSH is set up" refused_text 4 'this user has no account' as_user 80000 79999
 t "it becomes a user of this machine" ssh_users_users
-t "another user with her uid is no account" refused_text 4 'no account for this user' as_user 80000 80000
+t "another user with her uid is no account" refused_text 4 'this user has no account' as_user 80000 80000
 t "with a number of its own" is "$(id -u alice)" 80000
 shell() { by_ssh -tt alice@127.0.0.1 2>&1; }
 lines() { printf 'mem li\rwhoami\rnonsense\rexit\r' | shell | tee /dev/stderr | grep -q 'alice@m1> '; }
 t "ssh alice@m1 opens the shell" lines
 listed() { by_ssh alice@127.0.0.1 member list | grep -q m3; }
 t "ssh alice@m1 member list runs one command" listed
-t "its exit code comes back: refused" refused_text 1 'takes the role operator' by_ssh alice@127.0.0.1 affinity create x
+t "its exit code comes back: refused" refused_text 1 'requires the role operator' by_ssh alice@127.0.0.1 affinity create x
 t "wrong usage" refused 2 by_ssh alice@127.0.0.1 no such verb
 t "not found" refused 5 by_ssh alice@127.0.0.1 keyring roles nothing
 for what in 'status --via id' 'status --socket /etc/passwd' 'policy list --config /etc/passwd' 'sign a b' '/bin/sh' 'setup' 'smk list /tmp'; do
@@ -51,7 +51,7 @@ t "no port goes through" refused 255 by_ssh -W 127.0.0.1:$((BASE + 1792)) alice@
 t "no other user is let in by her key" refused 255 by_ssh root@127.0.0.1 id
 at_desk() { ssh_users_desk alice "$@"; }
 t "ringkeep --member does the same from her desk" at_desk member list
-t "which asks for no password where her role may not" refused_text 1 'takes the role operator' at_desk affinity create x
+t "which asks for no password where her role may not" refused_text 1 'requires the role operator' at_desk affinity create x
 told() { by_ssh alice@127.0.0.1 affinity create x --json | grep -q '"error": "ROLE"'; }
 t "programs are told the same by ssh" told
 t "what would be an option to ssh is no host" refused 2 "$BUILD/ringkeep" --member -oProxyCommand=id status
@@ -104,22 +104,22 @@ t "and it connects again" is "$? $(grep -c '^m3 ' "$DIR/own/shown")" '0 1'
 
 # -- more power ---------------------------------------------------------------------------------------
 t "she becomes an administrator" po m1 account role alice admin
-t "no file of the member is hers even then" refused_text 2 'this is for files of your own machine' by_ssh alice@127.0.0.1 smk backup /tmp/hers
-t "nor does the member read one for her" refused_text 2 'the file is of your own machine' by_ssh alice@127.0.0.1 keyring import /etc/hostname
+t "no file of the member is hers even then" refused_text 2 'this command uses local files' by_ssh alice@127.0.0.1 smk backup /tmp/hers
+t "nor does the member read one for her" refused_text 2 'this command uses a local file' by_ssh alice@127.0.0.1 keyring import /etc/hostname
 t "another role binds at once" po m1 account role alice operator
 t "with the PO's password, sealed at her desk" at_desk affinity create north --po-pin-file "$(pin po)"
 t "and typed into ssh" by_ssh alice@127.0.0.1 affinity create south --po-pin-fd 0 <"$(pin po)"
 t "the PO lends her his power" po m1 po delegate alice --for 1h --out "$DIR/own/power"
 t "it stands for his password" at_desk affinity delete north --po-pin-file "$DIR/own/power"
-t "for her alone" refused_text 4 'lent to another account' admin m2 affinity delete south --po-pin-file "$DIR/own/power"
-t "it makes no invite" refused_text 1 "officer's own password" at_desk member invite --po-pin-file "$DIR/own/power"
+t "for her alone" refused_text 4 'issued to another account' admin m2 affinity delete south --po-pin-file "$DIR/own/power"
+t "it makes no invite" refused_text 1 "requires the officer's password" at_desk member invite --po-pin-file "$DIR/own/power"
 po m1 po delegate root --for 1h --out "$DIR/own/roots" >/dev/null
 lent() { admin m1 "$@" --po-pin-file "$DIR/own/roots"; }
-t "it creates no account" refused_text 1 "officer's own password" lent account create eve admin
-t "changes no account's role" refused_text 1 "officer's own password" lent account role alice admin
-t "adds no token" refused_text 1 "officer's own password" lent account add-token alice 3650
-t "adds no key" refused_text 1 "officer's own password" lent account add-key alice "$(cat "$DIR/own/carol.pub")"
-t "defines no role" refused_text 1 "officer's own password" lent account define-role all account
+t "it creates no account" refused_text 1 "requires the officer's password" lent account create eve admin
+t "changes no account's role" refused_text 1 "requires the officer's password" lent account role alice admin
+t "adds no token" refused_text 1 "requires the officer's password" lent account add-token alice 3650
+t "adds no key" refused_text 1 "requires the officer's password" lent account add-key alice "$(cat "$DIR/own/carol.pub")"
+t "defines no role" refused_text 1 "requires the officer's password" lent account define-role all account
 t "the CO lends root his" admin m1 co delegate root --out "$DIR/own/co" --co-pin-file "$(pin co)"
 printf 'password-of-lent-1\n' >"$DIR/own/first" && chmod 600 "$DIR/own/first"
 t "a keyring is made by it" admin m2 keyring create lent --co-pin-file "$DIR/own/co" --password-pin-file "$DIR/own/first"
@@ -137,7 +137,7 @@ who=$(name)
 printf '\xef\xbb\xbfweb1 \r\nweb2\r\n\r\nnobody\r\n' >"$DIR/own/names"
 two() { for n in web1 web2; do po m1 client register "$n" --out "$DIR/own/$n" || return 1; done; }
 t "two more clients" two
-t "a file of names gets a keyring, but for one" refused_text 5 'clients did not get the keyring' po m1 keyring assign demo --clients "$DIR/own/names"
+t "a file of names gets a keyring, but for one" refused_text 5 'clients listed above' po m1 keyring assign demo --clients "$DIR/own/names"
 t "again it changes nothing" refused_text 0 'there_already +3' po m1 keyring assign demo "$who" web1 web2
 users() { is "$(admin m1 --json keyring clients demo | json 'sorted(r["name"] for r in d["rows"])')" "['$who', 'web1', 'web2']"; }
 t "who may use it" users
@@ -173,7 +173,7 @@ wait_ok 20 "the daemon has written it down" noted_key
 ssh_users_users
 t "the old connection is not the new account" refused 4 held alice whoami
 kill "$holder"
-t "the old account's power is void" refused_text 4 'deleted one of this name' at_desk affinity delete south --po-pin-file "$DIR/own/power"
+t "the old account's power is void" refused_text 4 'deleted account of the same name' at_desk affinity delete south --po-pin-file "$DIR/own/power"
 t "a new one is lent" po m1 po delegate alice --out "$DIR/own/power2"
 t "and works" at_desk affinity delete south --po-pin-file "$DIR/own/power2"
 t "a lent power can take access away" lent account delete alice

@@ -144,7 +144,7 @@ upgrade() {
     while kill -0 $! 2>/dev/null; do signs || return 1; n=$((n + 1)); done
     wait $! || { cat "$DIR/upgrade"; return 1; }
     echo "$n signatures meanwhile"
-    on "$m" journalctl -u ringkeep --no-pager | grep 'handed over' && wait_ok 60 "$m authorized" all_well "$m" &&
+    on "$m" journalctl -u ringkeep --no-pager | grep 'leadership transfer\|transferring leadership' && wait_ok 60 "$m authorized" all_well "$m" &&
         on "$m" dpkg -s ringkeep | grep 'Version: .*-2~'
 }
 t "the leader is upgraded while keys are used, and hands over first" upgrade
@@ -273,7 +273,7 @@ for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): its data go on
 
 if [ -n "${WHOLE:-}" ]; then
     t "one more account" type_line m1 "ringkeep account create bob monitor"
-    t "is a user" wait_ok 20 "a user" on m1 id bob
+    t "is already a user" wait_ok 20 "a user" on m1 id bob
     purged() { on m1 apt-get purge ringkeep && ! on m1 id bob && ! on m1 systemctl is-active ringkeep-people.path; }
     t "until the packages are purged" purged
 fi

@@ -36,7 +36,7 @@ t "the key's entry is edited in the log of $bad, with right sums" edited
 sound() { "$BUILD/ringkeep" check "$DIR/$bad"; }
 t "nothing is wrong with the folder by itself" sound
 start_member "$bad"
-t "the others' digests find it out, and it stops" wait_ok 90 "the comparison" log_has "$bad" 'this member stops: its state at index [0-9]* is not the majority'
+t "the others' digests find it out, and it stops" wait_ok 90 "the comparison" log_has "$bad" 'this member is stopping: its state at index [0-9]* differs from the majority'
 t "it comes back with the others' state" is_level
 t "under its own id" test "$(member_field "$bad" id)" = "$before"
 
@@ -44,7 +44,7 @@ t "under its own id" test "$(member_field "$bad" id)" = "$before"
 term=$(member_field "$bad" term)
 forgets() { stop_member "$bad" && "$edit" term "$DIR/$bad/raft" $((term - 1)) 0; }
 t "the term of $bad is set back, its vote taken out" forgets
-known() { cat "$DIR"/m*/log/ringkeepd.log | grep "member $bad went back in time"; }
+known() { cat "$DIR"/m*/log/ringkeepd.log | grep "rollback detected on member $bad"; }
 # On a busy machine it may hear of the present term before it has said what it has. That is seen by
 # its vote alone, and harms nobody where it had given none: then once more.
 found_out() {
@@ -60,14 +60,14 @@ t "it serves, and may vote in later terms only" is_level
 t "$bad is stopped" stop_member "$bad"
 aside
 t "its term is set to the last there is" "$edit" term "$DIR/$bad/raft" 0xffffffffffffffff 0
-t "it does not start" starts_not 'no cluster comes to term'
+t "it does not start" starts_not 'is implausibly high'
 t "it is stopped" stop_member "$bad"
 t "its disk is put back" put_back
 
 # -- the snapshot ---------------------------------------------------------------------------
 aside
 t "its snapshot speaks of more than there is" "$edit" snapshot "$DIR/$bad/raft" 1000000
-t "it does not start" starts_not 'no manifest of ours\|lies behind the log'
+t "it does not start" starts_not 'not a Ringkeep manifest\|is behind the log'
 t "it is stopped" stop_member "$bad"
 t "its disk is put back" put_back
 start_member "$bad"

@@ -62,7 +62,7 @@ if [ "$(id -u)" -eq 0 ]; then
         unshare -m sh -c 'mount --bind -o ro "$0" "$0" && exec "$@"' "$DIR/client" \
             "$rk" --config "$DIR/client/ringkeep.conf" client doctor | tee "$DIR/doctor"
         grep -q '^warn.*login.state and the member list cannot be saved: Read-only file system' "$DIR/doctor" &&
-            grep -q '^warn.*client.crt cannot be replaced by a renewed certificate' "$DIR/doctor" && ! grep 'can be used by others' "$DIR/doctor"
+            grep -q '^warn.*client.crt cannot be replaced by a renewed certificate' "$DIR/doctor" && ! grep 'is accessible to other users' "$DIR/doctor"
     }
     t "doctor says what a read-only client cannot save" read_only
 else

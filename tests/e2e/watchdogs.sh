@@ -16,7 +16,7 @@ hung=$(await_role leader)
 # shellcheck disable=SC2046
 hang() { kill -STOP $(core_of "$hung") && wait_ok 15 "another leader" moved "$hung"; }
 t "the leader's core hangs: leadership moves and no creation fails" while_making hang
-t "its log says why" logs "$hung" 'no core to serve with'
+t "its log says why" logs "$hung" 'core is unavailable'
 # shellcheck disable=SC2046
 kill -CONT $(core_of "$hung")
 t "it serves again" wait_ok 30 "authorized" member_is "$hung" authorized

@@ -23,7 +23,7 @@ e2e_tell() {
     local m
     for m in $(members); do
         echo "# $m"
-        grep -h -E ' (error|warn) ' "$DIR/$m"/log/*.log 2>/dev/null | grep -v 'lies beside the state' | tail -n 6
+        grep -h -E ' (error|warn) ' "$DIR/$m"/log/*.log 2>/dev/null | grep -v 'is stored next to the state' | tail -n 6
         tail -n 6 "$DIR/$m/log/ringkeepd.log" 2>/dev/null
     done
 }

@@ -66,6 +66,7 @@ check answers tests/lint/answers.py
 check workarounds tests/lint/workarounds.py
 check paths tests/lint/paths.py
 check policy-page tests/lint/policy_page.py
+check error-page tests/lint/error_page.py
 check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check attacks tests/attacks/catalogue.py

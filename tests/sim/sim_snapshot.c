@@ -95,7 +95,7 @@ int sim_snapshot_put(struct raft_io *io,
     p->snapshot.conf_index = snapshot->configuration_index;
     sim_snapshot_of(&p->snapshot, &snapshot->configuration);
     if (snapshot->n_bufs != 1 || snapshot->bufs[0].len != MANIFEST_SIZE) {
-        sim_violation("m%u: a snapshot that is no manifest", m->slot);
+        sim_violation("m%u: a snapshot that is not a manifest", m->slot);
     }
     memcpy(p->snapshot.data, snapshot->bufs[0].base, MANIFEST_SIZE);
     sim_trace("%s snapshot %llu", trailing == 0 ? "installs" : "takes", snapshot->index);

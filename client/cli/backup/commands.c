@@ -21,7 +21,7 @@
 static enum err write_all(struct cli *s, int file, struct bytes data)
 {
     const enum err e = file_write(file, data);
-    return e == ERR_OK ? e : cli_error(s, e, "the backup cannot be written: %s", strerror(errno));
+    return e == ERR_OK ? e : cli_error(s, e, "cannot write the backup: %s", strerror(errno));
 }
 
 enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
@@ -59,8 +59,7 @@ static enum err fetch_whole(struct cli *s, int fd, const char *name, const char 
     enum err e = backup_fetch(s, fd, name, file);
     const bool kept = fsync(file) == 0;
     if (close(file) != 0 || !kept || (e == ERR_OK && rename(part, path) != 0)) {
-        e = e != ERR_OK ? e
-                        : cli_error(s, ERR_IO, "the backup cannot be written: %s", strerror(errno));
+        e = e != ERR_OK ? e : cli_error(s, ERR_IO, "cannot write the backup: %s", strerror(errno));
     }
     if (e != ERR_OK) {
         (void)unlink(part);
@@ -98,17 +97,17 @@ static enum err clear_away(struct cli *s, int fd, const char *name)
     const enum err e = admin_socket_ask_at(&aside, fd, &l.m, &r);
     if (e == ERR_ROLE) {
         (void)fprintf(s->err,
-                      "ringkeep: %s stays in the member's folder, too: your account may not delete "
-                      "it there\n",
+                      "ringkeep: %s also remains in the member's backup directory: your account "
+                      "may not delete it\n",
                       name);
         return ERR_OK;
     }
-    return r.reply != NULL ? admin_socket_evaluate(s, &l.m, &r)
-                           : cli_error(s, e,
-                                       "the file is written, but the member did not answer, and %s "
-                                       "may still lie in its "
-                                       "folder: ringkeep backup delete %s",
-                                       name, name);
+    return r.reply != NULL
+               ? admin_socket_evaluate(s, &l.m, &r)
+               : cli_error(s, e,
+                           "the file is written, but the member did not respond, so %s may remain "
+                           "in its backup directory: ringkeep backup delete %s",
+                           name, name);
 }
 
 enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
@@ -174,11 +173,11 @@ static const char *signer(const struct cli *s, const struct backup_head *h)
 {
     uint8_t id_pub[32];
     if (!known_cores_has(s, h->core_id, id_pub)) {
-        return "a core that is not known here: the shares tell whether it is the cluster's";
+        return "an unknown core: the shares will show whether it belongs to the cluster";
     }
     return bytes_equal(bytes_of(id_pub, 32), bytes_of(h->id_pub, 32))
-               ? "a core that is known here"
-               : "NOT the core that is known here by this id";
+               ? "a known core"
+               : "NOT the core that is pinned under this id";
 }
 
 enum err cli_backup_verify(struct cli *s)

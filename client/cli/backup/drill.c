@@ -159,7 +159,7 @@ enum err cli_backup_drill(struct cli *s)
     struct drill d;
     if (s->options.keyring == NULL && options_source(&s->options, "") != NULL) {
         return cli_error(s, ERR_USAGE,
-                         "--pin-file is the password of a keyring: name it by --keyring");
+                         "--pin-file gives a keyring password: select the keyring with --keyring");
     }
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
@@ -178,11 +178,11 @@ enum err cli_backup_drill(struct cli *s)
     backup_says_number(&a, "opened", x.opened);
     backup_says_text(
         &a, "result",
-        "restored, compared and removed: this backup and these shares bring the cluster back");
+        "restored, compared and removed: this backup and these shares can restore the cluster");
     if (x.opened < x.objects) {
         backup_says_text(&a, "next",
-                         "the other objects open with the passwords of their keyrings: --keyring "
-                         "NAME tries those of one");
+                         "the other objects require their keyrings' passwords: test one keyring "
+                         "with --keyring NAME");
     }
     return backup_says_show(s, &a);
 }

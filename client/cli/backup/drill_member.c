@@ -57,7 +57,7 @@ static enum err make_directory(struct cli *s, struct drill *d)
     if (mkdtemp(d->dir) == NULL) {
         const int why = errno;
         d->dir[0] = '\0';
-        return cli_error(s, ERR_USAGE, "no folder for the drill can be made in %s: %s", where,
+        return cli_error(s, ERR_USAGE, "cannot create a directory for the drill in %s: %s", where,
                          strerror(why));
     }
     (void)snprintf(d->socket, sizeof(d->socket), "%s/ctl/admin.sock", d->dir);
@@ -69,7 +69,7 @@ static enum err write_settings(struct cli *s, const struct drill *d)
     unsigned port[3];
     char text[512], path[PATH_MAX + 32];
     if (chmod(d->dir, 0711) != 0 || find_ports(port) != ERR_OK) {
-        return cli_error(s, ERR_IO, "no port of this machine is free for the drill");
+        return cli_error(s, ERR_IO, "no free port on this machine for the drill");
     }
     (void)snprintf(path, sizeof(path), "%s/ringkeepd.conf", d->dir);
     (void)snprintf(
@@ -169,7 +169,7 @@ enum err drill_begin(struct cli *s, struct drill *d)
     if (d->keymgr < 0) {
         remove_directory(d);
         drill_end(d);
-        return cli_error(s, ERR_NOMEM, "no process can be started for the drill");
+        return cli_error(s, ERR_NOMEM, "cannot start a process for the drill");
     }
     const enum err e = write_settings(s, d);
     if (e != ERR_OK) {
@@ -219,6 +219,7 @@ enum err drill_start(struct cli *s, struct drill *d)
         d->keymgr = lives ? d->keymgr : 0;
         (void)poll(NULL, 0, POLL_MS);
     }
-    return cli_error(s, ERR_REFUSED,
-                     "the member of the drill does not start: run this as root where members run");
+    return cli_error(
+        s, ERR_REFUSED,
+        "the temporary member for the drill did not start: run this as root on a member's machine");
 }

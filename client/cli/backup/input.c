@@ -91,15 +91,13 @@ static enum err copy_from_member(struct cli *s, struct backup_input *in)
     backup_line_text(&l, "offset", "0");
     if (admin_socket_hold(&silent, &listener) != ERR_OK) {
         return cli_error(s, ERR_USAGE,
-                         "%s: %s, and no member answers that could have a backup of "
-                         "this name",
+                         "%s: %s, and no member is reachable to look for a backup of this name",
                          in->name, strerror(ENOENT));
     }
     enum err e = admin_socket_ask_at(&silent, listener.fd, &l.m, &r);
     if (e == ERR_NOTFOUND) {
         e = cli_error(s, ERR_USAGE,
-                      "%s: %s, and the member has no backup of this name: "
-                      "ringkeep backup list",
+                      "%s: %s, and the member has no backup of this name: see ringkeep backup list",
                       in->name, strerror(ENOENT));
     } else { /* any other error comes again, with its message */
         e = open_temporary(s, in);

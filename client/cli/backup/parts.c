@@ -30,7 +30,7 @@ enum err backup_line_begin(struct cli *s, struct backup_line *l, const char *com
     l->m.arguments = l->arguments;
     l->m.envelopes = l->envelopes;
     const bool works = crypt_init() == ERR_OK && crypt_random(l->ts, sizeof(l->ts)) == ERR_OK;
-    return works ? ERR_OK : cli_error(s, ERR_CRYPTO, "OpenSSL does not work here");
+    return works ? ERR_OK : cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL");
 }
 
 static Ringkeep__AdminArgument *add(struct backup_line *l, const char *name)
@@ -203,10 +203,9 @@ enum err backup_inspect(struct cli *s, const struct backup_input *in, struct bac
 {
     TRY(look(s, in, out));
     return out->head.migration
-               ? cli_error(
-                     s, ERR_USAGE,
-                     "%s is no backup, but a keyring for another cluster: ringkeep keyring import",
-                     in->name)
+               ? cli_error(s, ERR_USAGE,
+                           "%s is an exported keyring, not a backup: use ringkeep keyring import",
+                           in->name)
                : ERR_OK;
 }
 
@@ -218,7 +217,7 @@ enum err backup_inspect_migration(struct cli *s,
     return out->head.migration
                ? ERR_OK
                : cli_error(s, ERR_USAGE,
-                           "%s is no exported keyring, but a backup: ringkeep backup restore",
+                           "%s is a backup, not an exported keyring: use ringkeep backup restore",
                            in->name);
 }
 
@@ -240,7 +239,7 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
         offset += (uint64_t)n;
         (void)progress_show(&progress, offset);
     }
-    return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "the backup cannot be read: %s", strerror(errno));
+    return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "cannot read the backup: %s", strerror(errno));
 }
 
 /* -- opened by a core

@@ -101,7 +101,8 @@ static enum err make_file(struct cli *s, size_t x)
     if (access(path, F_OK) == 0) {
         return cli_error(
             s, ERR_EXISTS,
-            "%s is there, and may be a share of another key: name a new folder with --out", path);
+            "%s already exists, and may be a share of another key: give a new directory with --out",
+            path);
     }
     return cli_file_write(s, path, bytes_of(blank, sizeof(blank)), 0600, false);
 }
@@ -140,7 +141,7 @@ static enum err open_shares(struct cli *s,
     if (size == 0 || size > sizeof(g->sent) ||
         envelope_reveal_open(client_pb_bytes(f->data), ts, g->request, g->sent) != ERR_OK) {
         return cli_error(s, ERR_IDENTITY,
-                         "the shares are not from the core that was asked: make another key");
+                         "the shares did not come from the expected core: create another key");
     }
     return ERR_OK;
 }
@@ -153,7 +154,7 @@ static enum err put_pin(struct cli *s, const struct given *g, size_t i, struct b
         pin->size == 0 ? ERR_OK : backup_share_turn(share, bytes_of(pin->data, pin->size));
     return e == ERR_OK
                ? e
-               : cli_error(s, e, "share %u is given without its PIN: %s", share->x, err_text(e));
+               : cli_error(s, e, "share %u is issued without its PIN: %s", share->x, err_text(e));
 }
 
 static enum err fill_file(const char *path, struct bytes text)
@@ -180,7 +181,7 @@ static enum err put_share(struct cli *s, unsigned x, const char *text)
             return ERR_OK;
         }
         e = cli_error(s, ERR_IO,
-                      "%s: %s; share %u is shown instead, this once: write it down for its holder",
+                      "%s: %s; share %u is shown instead, only once: write it down for its holder",
                       path, strerror(errno), x);
     }
     (void)fprintf(s->out, "%s%s", x == 1 ? "" : "\n", text);
@@ -223,15 +224,14 @@ static enum err give_all(struct cli *s, const struct given *g)
     }
     if (fflush(s->out) != 0 || ferror(s->out) != 0) {
         return cli_error(s, ERR_IO,
-                         "standard output cannot be written, and shares are lost: make another key "
-                         "before the next "
-                         "backup, or nobody can open that");
+                         "cannot write to standard output, so shares are lost: create another key "
+                         "before the next backup, or that backup cannot be opened");
     }
-    (void)fprintf(s->err,
-                  "ringkeep: give each share to its holder and keep none together: %u of them and "
-                  "a backup are the whole "
-                  "cluster; backups that were made before want the shares of before\n",
-                  g->needed);
+    (void)fprintf(
+        s->err,
+        "ringkeep: give each share to its holder and store them separately: any %u of them and a "
+        "backup expose the entire cluster; earlier backups still require the earlier shares\n",
+        g->needed);
     return worst;
 }
 
@@ -247,9 +247,9 @@ static enum err ask_key(struct cli *s, struct given *g)
     if (e == ERR_OK) {
         e = open_shares(s, &r, ts, g);
     } else if (cli_reply_unsure(&r, e)) {
-        (void)fprintf(s->err, "ringkeep: the key may be made all the same, and nobody has its "
-                              "shares: make another one before "
-                              "the next backup, or nobody can open that\n");
+        (void)fprintf(
+            s->err, "ringkeep: the key may have been created although nobody has its shares: "
+                    "create another key before the next backup, or that backup cannot be opened\n");
     }
     bytes_wipe(ts, sizeof(ts));
     return e;
@@ -261,9 +261,8 @@ enum err cli_backup_key(struct cli *s)
     const size_t count = count_holders(g.holders);
     if (s->seals) {
         return cli_error(s, ERR_USAGE,
-                         "the shares are sealed to the command that asks for them, and this one "
-                         "would end before "
-                         "they come: run ringkeep backup key");
+                         "the shares are sealed to the process that requests them, and this one "
+                         "would exit before they arrive: run ringkeep backup key");
     }
     TRY(read_pins(s, &g));
     TRY(make_files(s, count));
@@ -300,12 +299,11 @@ static enum err read_one(struct cli *s,
     const enum err e = backup_share_read((const char *)text.data, out);
     const char *which = i < s->options.share_count ? s->options.share[i] : name;
     if (e == ERR_DATA_INVALID) {
-        return cli_error(
-            s, e, "%s: a letter is wrong: compare the words with those that were given out", which);
+        return cli_error(s, e, "%s has a typo: compare the words with the original", which);
     }
-    return e == ERR_OK
-               ? e
-               : cli_error(s, ERR_DATA_INVALID, "%s: a share has 22 words of five letters", which);
+    return e == ERR_OK ? e
+                       : cli_error(s, ERR_DATA_INVALID,
+                                   "%s: a share must have 22 words of five letters", which);
 }
 
 static enum err take_pin(struct cli *s, size_t i, struct backup_share *share)
@@ -334,7 +332,7 @@ enum err backup_shares(struct cli *s, const struct backup_looked *b, struct cli_
     if (given > 0 && given < b->share_manifest.needed) {
         return cli_error(
             s, ERR_USAGE,
-            "%u shares open this backup, and %zu are given: ask %s and the other holders",
+            "this backup requires %u shares, and %zu were given: ask %s and the other holders",
             b->share_manifest.needed, given, holder_of(b, b->share_manifest.count));
     }
     for (size_t i = 0; i < b->share_manifest.needed; i++) {

@@ -31,8 +31,8 @@ enum err cli_smk_backup(struct cli *s)
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
     TRY(smk_location_put(s, &place, f == NULL ? bytes_of(NULL, 0) : client_pb_bytes(f->data)));
-    (void)fprintf(s->err, "ringkeep: the domain secret and the CO's present password open it: keep "
-                          "both, and not beside it\n");
+    (void)fprintf(s->err, "ringkeep: restoring it requires the domain secret and the current CO "
+                          "password: keep both, separately from the backup\n");
     if (s->options.json) {
         output_json(s, json_pack("{s:b,s:s}", "ok", 1, "backup", s->argument[0]));
     } else {
@@ -128,7 +128,7 @@ enum err cli_smk_list(struct cli *s)
     BUF_SCOPED all = { 0 };
     struct smk_location place;
     TRY(smk_location_parse(s, s->argument[0], true, &place));
-    TRY(crypt_init() == ERR_OK ? ERR_OK : cli_error(s, ERR_CRYPTO, "OpenSSL does not work here"));
+    TRY(crypt_init() == ERR_OK ? ERR_OK : cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL"));
     TRY(smk_location_list(s, &place, &all));
     show(s, &all);
     return ERR_OK;
@@ -139,8 +139,9 @@ enum err cli_smk_delete(struct cli *s)
     struct smk_location place;
     TRY(smk_location_parse(s, s->argument[0], false, &place));
     if (place.host[0] != '\0') {
-        return cli_error(s, ERR_REFUSED,
-                         "a Backup HSM at another place deletes nothing from afar: do it there");
+        return cli_error(
+            s, ERR_REFUSED,
+            "SMK backups cannot be deleted remotely: run this command on the Backup HSM's machine");
     }
     return smk_slots_delete(s, place.directory, place.name);
 }

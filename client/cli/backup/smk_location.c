@@ -22,8 +22,8 @@ static enum err take_name(struct cli *s, const char *text, bool list, struct smk
 {
     if (list ? text[0] != '\0' : !smk_slots_is_name(text)) {
         return cli_error(s, ERR_USAGE,
-                         list ? "to list a Backup HSM, give its folder or USER@HOST:"
-                              : "name a slot: FOLDER/SLOT or USER@HOST:SLOT, of letters, digits, "
+                         list ? "to list a Backup HSM, give its directory or USER@HOST:"
+                              : "give a slot as DIR/SLOT or USER@HOST:SLOT, using letters, digits, "
                                 "'.', '_' and '-'");
     }
     (void)snprintf(out->name, sizeof(out->name), "%s", text);
@@ -35,9 +35,9 @@ enum err smk_location_parse(struct cli *s, const char *text, bool list, struct s
     const char *colon = strchr(text, ':'), *slash = strrchr(text, '/');
     memset(out, 0, sizeof(*out));
     if (s->confined) {
-        return cli_error(
-            s, ERR_USAGE,
-            "this is for files of your own machine: there, 'ringkeep --member HOST' takes them");
+        return cli_error(s, ERR_USAGE,
+                         "this command uses local files: run it on your own machine with 'ringkeep "
+                         "--member HOST'");
     }
     if (strlen(text) >= sizeof(out->directory)) {
         return cli_error(s, ERR_USAGE, "the path is too long");
@@ -46,7 +46,8 @@ enum err smk_location_parse(struct cli *s, const char *text, bool list, struct s
         const size_t size = (size_t)(colon - text);
         (void)snprintf(out->host, sizeof(out->host), "%.*s", (int)(size < 255 ? size : 255), text);
         if (size > 255 || !options_is_host(out->host)) {
-            return cli_error(s, ERR_USAGE, "'%.64s' is no host: give USER@HOST:SLOT", out->host);
+            return cli_error(s, ERR_USAGE, "'%.64s' is not a valid host: give USER@HOST:SLOT",
+                             out->host);
         }
         return take_name(s, colon + 1, list, out);
     }
@@ -92,8 +93,8 @@ static enum err ask(struct cli *s,
     const enum err e = exchange(ssh.fd, file, &answer);
     admin_relay_close(&ssh);
     if (e != ERR_OK || answer.size < OK_SIZE || memcmp(answer.data, OK, OK_SIZE) != 0) {
-        return cli_error(s, ERR_UNREACHABLE,
-                         "the Backup HSM at %s did not do it: what it said stands above", p->host);
+        return cli_error(s, ERR_UNREACHABLE, "the Backup HSM at %s failed: see its message above",
+                         p->host);
     }
     return buf_append(out, bytes_of(answer.data + OK_SIZE, answer.size - OK_SIZE), ANSWER);
 }
@@ -146,8 +147,9 @@ static enum err serve(struct cli *s, const char *action, const char *name, struc
         TRY(cli_file_read(s, "-", SMK_BACKUP + 1, &file));
         return smk_slots_put(s, directory, name, buf_bytes(&file));
     }
-    return cli_error(s, ERR_USAGE,
-                     "this key is for a Backup HSM: ringkeep smk backup USER@HOST:SLOT");
+    return cli_error(
+        s, ERR_USAGE,
+        "this SSH key is only for Backup HSM access: use ringkeep smk backup USER@HOST:SLOT");
 }
 
 enum err cli_smk_serve(struct cli *s)

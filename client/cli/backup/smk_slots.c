@@ -26,8 +26,8 @@ static enum err path_of(struct cli *s, const char *directory, const char *name, 
     if (!smk_slots_is_name(name)) {
         return cli_error(
             s, ERR_USAGE,
-            "'%.64s' names no slot: letters, digits, '.', '_' and '-', %u of them at most", name,
-            LIMIT_SMK_NAME);
+            "'%.64s' is not a valid slot name: use at most %u letters, digits, '.', '_' and '-'",
+            name, LIMIT_SMK_NAME);
     }
     const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
     return n > 0 && n < PATH_MAX ? ERR_OK : cli_error(s, ERR_USAGE, "the path is too long");
@@ -45,7 +45,8 @@ enum err smk_slots_free(struct cli *s, const char *directory, const char *name)
     if (access(path, F_OK) == 0) {
         return cli_error(
             s, ERR_EXISTS,
-            "%s is there: choose another name, or delete it first (ringkeep smk delete)", path);
+            "%s already exists: choose another name, or delete it first (ringkeep smk delete)",
+            path);
     }
     if (all.size >= LIST_MAX) {
         return cli_error(s, ERR_FULL, "%s has %u backups: delete one first (ringkeep smk delete)",
@@ -63,15 +64,15 @@ static enum err check(struct cli *s, const char *what, struct bytes file)
     return e == ERR_OK
                ? e
                : cli_error(s, ERR_DATA_INVALID, "%s %s", what,
-                           e == ERR_BAD_TAG       ? "was changed since it was made"
-                           : e == ERR_UNSUPPORTED ? "is of another release's format"
-                                                  : "is no backup of an SMK, or it is cut off");
+                           e == ERR_BAD_TAG       ? "was modified after it was created"
+                           : e == ERR_UNSUPPORTED ? "has the format of another release"
+                                                  : "is not an SMK backup, or is truncated");
 }
 
 enum err smk_slots_put(struct cli *s, const char *directory, const char *name, struct bytes file)
 {
     char path[PATH_MAX];
-    TRY(check(s, "what was sent", file));
+    TRY(check(s, "the uploaded file", file));
     TRY(smk_slots_free(s, directory, name));
     TRY(path_of(s, directory, name, path));
     return cli_file_write(s, path, file, 0600, false);
@@ -101,7 +102,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
                                      : cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno));
         }
     }
-    return cli_error(s, ERR_NOTFOUND, "%s is no backup of an SMK: ringkeep smk list %s", path,
+    return cli_error(s, ERR_NOTFOUND, "%s is not an SMK backup: see ringkeep smk list %s", path,
                      directory);
 }
 

@@ -13,7 +13,7 @@ static enum err add(struct cli *s, struct buf *names, struct bytes more)
 {
     if (buf_append(names, more, NAMES) != ERR_OK ||
         buf_append(names, bytes_of_text("\n"), NAMES) != ERR_OK) {
-        return cli_error(s, ERR_TOO_LARGE, "that is too many clients at once: 1000 are the most");
+        return cli_error(s, ERR_TOO_LARGE, "too many clients at once: the limit is 1000");
     }
     return ERR_OK;
 }
@@ -53,7 +53,7 @@ enum err cli_assign(struct cli *s)
                            .argument_count = s->argument_count };
     if (s->argument_count < 2 && s->options.clients == NULL) {
         return cli_error(s, ERR_USAGE,
-                         "name the clients, or give --clients FILE with a name each line");
+                         "name the clients, or give --clients FILE with one name per line");
     }
     if (s->argument_count > 2 || s->options.clients != NULL) {
         TRY(gather(s, &names));
@@ -66,7 +66,7 @@ enum err cli_assign(struct cli *s)
     const uint64_t lacking = number(&r, "not_assigned");
     return lacking == 0 ? ERR_OK
                         : cli_error(s, ERR_NOTFOUND,
-                                    "%llu clients did not get the keyring: they are listed, and "
-                                    "the others have it",
+                                    "the keyring was not assigned to the %llu clients listed "
+                                    "above; the others have it",
                                     (unsigned long long)lacking);
 }

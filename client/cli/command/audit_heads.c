@@ -124,7 +124,7 @@ enum err audit_heads_read(struct cli *s, bool refresh, struct audit_known_heads 
     json_decref(all);
     return taken ? ERR_OK
                  : cli_error(s, ERR_DATA_INVALID,
-                             "%s: not what 'ringkeep audit heads --json' writes", path);
+                             "%s is not the output of 'ringkeep audit heads --json'", path);
 }
 
 const struct audit_known_head *audit_heads_of_core(const struct audit_known_heads *heads,

@@ -195,10 +195,10 @@ static enum err prove(struct cli *s, struct proving *p)
     if (s->argument_count > 1) {
         const struct audit_known_head *h = audit_heads_named(p->heads[0], s->argument[1]);
         if (h == NULL) {
-            return cli_error(s, ERR_NOTFOUND,
-                             "the heads name no member '%s': see ringkeep audit "
-                             "heads, or give --heads",
-                             s->argument[1]);
+            return cli_error(
+                s, ERR_NOTFOUND,
+                "the heads contain no member '%s': see ringkeep audit heads, or give --heads",
+                s->argument[1]);
         }
         p->core = h->core;
         from.member = h->member;
@@ -219,12 +219,11 @@ static enum err prove(struct cli *s, struct proving *p)
         return ERR_OK;
     }
     return p->wanted == 0 ? cli_error(s, ERR_NOTFOUND,
-                                      "the input has no log that passes one of these heads "
-                                      "and goes on after it%s%s",
+                                      "the input has no log that contains one of these heads and "
+                                      "continues past it%s%s",
                                       damage[0] == '\0' ? "" : "; ", damage)
                           : cli_error(s, ERR_NOTFOUND,
-                                      "record %s does not stand in this log, or has no seal "
-                                      "yet%s%s",
+                                      "record %s is not in this log, or is not sealed yet%s%s",
                                       s->argument[0], damage[0] == '\0' ? "" : "; ", damage);
 }
 
@@ -235,8 +234,7 @@ enum err cli_audit_prove(struct cli *s)
     const uint64_t wanted = strtoull(s->argument[0], &rest, 10);
     if (!consistency && (*rest != '\0' || wanted == 0)) {
         return cli_error(s, ERR_USAGE,
-                         "'%s' is no number of a record: 'ringkeep audit search' "
-                         "shows it as n",
+                         "'%s' is not a record number: 'ringkeep audit search' shows it as n",
                          s->argument[0]);
     }
     struct proving *p = calloc(1, sizeof *p);

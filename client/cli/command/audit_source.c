@@ -30,7 +30,7 @@ enum err audit_source_key(struct cli *s,
     TRY(key_file_read(s, path, &file));
     const enum err e = cms_key_load(secret_bytes(&file), is_private, key_file_password, s, out);
     if (e == ERR_PIN_INCORRECT) {
-        return cli_error(s, e, "%s: the password does not open this key", path);
+        return cli_error(s, e, "%s: wrong password for this key", path);
     }
     if (e == ERR_DATA_INVALID || e == ERR_ALGORITHM) {
         return cli_error(s, ERR_DATA_INVALID,
@@ -77,11 +77,12 @@ static enum err decrypt(
     TRY(buf_append(&message, start, most));
     TRY(buf_read(&message, fd, most));
     const enum err e = cms_decrypt(&from->key, &message, pass_on, to);
-    return e != ERR_BAD_TAG ? e
-                            : cli_error(s, ERR_DATA_INVALID,
-                                        "cannot decrypt %s: it is for another "
-                                        "key, or it was changed or cut",
-                                        path);
+    return e != ERR_BAD_TAG
+               ? e
+               : cli_error(
+                     s, ERR_DATA_INVALID,
+                     "cannot decrypt %s: it is for another key, or it was modified or truncated",
+                     path);
 }
 
 /* -- files ------------------------------------------------------------------------------------ */
@@ -203,10 +204,9 @@ static enum err copy_directory(struct audit_source *from, struct relay *to)
 {
     struct dirent **entry = NULL;
     const int count = scandir(from->in, &entry, is_log, alphasort);
-    const enum err e = count > 0
-                           ? copy_entries(from, entry, (size_t)count, to)
-                           : cli_error(from->s, ERR_NOTFOUND,
-                                       "%s: no file of an audit log (*.log) is there", from->in);
+    const enum err e = count > 0 ? copy_entries(from, entry, (size_t)count, to)
+                                 : cli_error(from->s, ERR_NOTFOUND,
+                                             "%s contains no audit log files (*.log)", from->in);
     for (int i = 0; i < count; i++) {
         free(entry[i]);
     }
@@ -252,7 +252,7 @@ static enum err copy_member(struct audit_source *from, const struct relay *to)
         const Ringkeep__AdminField *text = admin_socket_field(&r, "text");
         if (next == NULL || next->text == NULL || at == NULL || text == NULL || !text->has_data) {
             return cli_error(from->s, ERR_PROTOCOL,
-                             "the member's answer lacks a piece of the audit log");
+                             "the member's response lacks a chunk of the audit log");
         }
         TRY(to->cb(to->arg, text->data.len > 0 ? client_pb_bytes(text->data) : END_OF_FILE));
         (void)snprintf(file, sizeof file, "%s", next->text);
@@ -294,11 +294,12 @@ enum err audit_source_members(struct audit_source *from, enum err (*cb)(void *ar
         }
     }
     from->unread = used > 0;
-    return used == 0 ? ERR_OK
-                     : cli_error(from->s, ERR_UNREACHABLE,
-                                 "the result is incomplete; these "
-                                 "members did not answer with their audit log: %s",
-                                 silent);
+    return used == 0
+               ? ERR_OK
+               : cli_error(
+                     from->s, ERR_UNREACHABLE,
+                     "the result is incomplete; these members did not return their audit log: %s",
+                     silent);
 }
 
 /* -- lines ------------------------------------------------------------------------------------ */
@@ -318,9 +319,9 @@ static enum err give_line(struct splitter *p, struct bytes line)
         line.size--;
     }
     if (line.size >= 2 && line.data[0] >= 0xfe && (line.data[0] ^ line.data[1]) == 1) {
-        return cli_error(p->s, ERR_DATA_INVALID,
-                         "the audit log was saved as UTF-16: save it as "
-                         "UTF-8, or take the file as it was");
+        return cli_error(
+            p->s, ERR_DATA_INVALID,
+            "the audit log was saved as UTF-16: save it as UTF-8, or use the original file");
     }
     if (begin == NULL) {
         return line.size == 0 ? ERR_OK : p->cb(p->arg, line, false);
@@ -339,10 +340,10 @@ static enum err give_rest(struct splitter *p)
 static enum err keep(struct splitter *p, struct bytes part)
 {
     const enum err e = buf_append(&p->rest, part, CHUNK);
-    return e != ERR_TOO_LARGE ? e
-                              : cli_error(p->s, ERR_DATA_INVALID,
-                                          "this is no audit log: "
-                                          "it has a line of more than 64 KiB");
+    return e != ERR_TOO_LARGE
+               ? e
+               : cli_error(p->s, ERR_DATA_INVALID,
+                           "this is not an audit log: it has a line of more than 64 KiB");
 }
 
 static enum err take_chunk(void *arg, struct bytes chunk)

@@ -81,7 +81,8 @@ static enum err compare(struct verifying *v,
             continue;
         }
         if (memcmp(h->root, root, AUDIT_HASH) != 0) {
-            return fail(v, count, "the other members know another log up to this record", h->core);
+            return fail(v, count, "the other members recorded a different log up to this record",
+                        h->core);
         }
         v->seen[i] = true;
     }
@@ -153,16 +154,15 @@ static enum err evaluate_log(struct verifying *v, const struct audit_span *span)
     for (size_t i = 0; i < v->heads->count; i++) {
         const struct audit_known_head *h = &v->heads->row[i];
         if (is_of_log(h, span->log) && h->count > span->count) {
-            (void)snprintf(what, sizeof what,
-                           "the end was cut off: the other members know more "
-                           "records, %llu as of %s",
-                           N(h->count), h->sealed);
+            (void)snprintf(
+                what, sizeof what,
+                "the log is truncated: the other members know of more records, %llu as of %s",
+                N(h->count), h->sealed);
             return fail(v, span->count + 1, what, h->core);
         }
         if (is_of_log(h, span->log) && !v->seen[i] && h->count > span->before) {
             return fail(v, h->count,
-                        "the head that the other members know does not stand in this "
-                        "log",
+                        "the head that the other members recorded is not part of this log",
                         h->core);
         }
     }
@@ -329,17 +329,17 @@ static void print_reach(FILE *out, const struct verified *f)
         (void)fprintf(out, "records %llu to %llu; ", N(f->span.before + 1), N(last_of(f)));
     }
     if (h == NULL || (f->is_proof && !is_vouched(f))) {
-        (void)fprintf(out,
-                      "NOT vouched for by these heads: only the core's own signature stands%s\n",
-                      f->is_proof ? "; use the heads that the proof was made for"
-                                  : ", and a cut end would not show");
+        (void)fprintf(
+            out, "NOT vouched for by these heads: only the core's own signature was verified%s\n",
+            f->is_proof ? "; use the heads that the proof was made for"
+                        : ", and truncation would not be detected");
         return;
     }
     (void)fprintf(out, "vouched for by the heads up to record %llu (sealed %s)", N(h->count),
                   h->sealed);
     if (!f->is_proof && h->count < f->span.count) {
-        (void)fputs("; later records have only the core's signature, and a cut there would not "
-                    "show",
+        (void)fputs("; later records have only the core's signature, and truncation there would "
+                    "not be detected",
                     out);
     } else if (!is_vouched(f)) {
         (void)fputs("; the member did not confirm that this is its newest head, so later records "

@@ -26,7 +26,7 @@ static enum err renew_one(struct cli *s, struct ringkeep_client *c)
     e = x509_cert_write(path, bytes_of(der, size));
     if (e != ERR_OK) {
         return cli_error(s, e,
-                         "%s cannot be written: run this as its owner, where it is writable (%s)",
+                         "cannot write %s: run this as its owner, in a writable location (%s)",
                          path, syserr_text(e));
     }
     const uint64_t now_s = clock_wall_s(clock_system());

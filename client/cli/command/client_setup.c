@@ -30,7 +30,7 @@ static enum err in_directory(struct cli *s,
     const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
     return n > 0 && n < PATH_MAX
                ? ERR_OK
-               : cli_error(s, ERR_USAGE, "the folder's path is too long: %.200s", directory);
+               : cli_error(s, ERR_USAGE, "the directory path is too long: %.200s", directory);
 }
 
 /* -- the key --------------------------------------------------------------------------- */
@@ -42,13 +42,13 @@ static enum err check_name(struct cli *s, const char *name)
     for (size_t i = 0; i < size; i++) {
         if ((unsigned char)name[i] < ' ' || name[i] == 0x7f) {
             return cli_error(s, ERR_USAGE,
-                             "the client's name holds a control character: type it anew");
+                             "the client name contains a control character: type it again");
         }
     }
     return size > 0 && size <= LIMIT_NAME
                ? ERR_OK
-               : cli_error(s, ERR_USAGE, "a client's name has 1 to %u bytes, not %zu", LIMIT_NAME,
-                           size);
+               : cli_error(s, ERR_USAGE, "a client name must have 1 to %u bytes, not %zu",
+                           LIMIT_NAME, size);
 }
 
 /* Why a file of the folder cannot be read or written, in words that help. */
@@ -56,13 +56,13 @@ static enum err say_file(struct cli *s, const char *path, enum err e)
 {
     struct stat info;
     if (e != ERR_IO) {
-        return cli_error(s, e, "%s: the client's key cannot be made or read: %s", path,
-                         e == ERR_MALFORMED ? "it is no key in PEM" : err_text(e));
+        return cli_error(s, e, "%s: cannot create or read the client key: %s", path,
+                         e == ERR_MALFORMED ? "it is not a PEM key" : err_text(e));
     }
     if (stat(path, &info) == 0 && access(path, R_OK) != 0) {
         return cli_error(s, ERR_USAGE,
                          "%s belongs to user %u and you may not read it: run this as that user, or "
-                         "name another folder",
+                         "choose another directory",
                          path, (unsigned)info.st_uid);
     }
     e = syserr_classify(e);
@@ -107,11 +107,12 @@ enum err cli_client_init(struct cli *s)
         output_json(s, object);
         return ERR_OK;
     }
-    (void)fprintf(s->out,
-                  "key hash  %s\nnext      where a member runs: ringkeep client register NAME "
-                  "'%s/client.spki' --out '%s'\n"
-                  "next      from afar the same with --via 'ssh HOST ringkeep relay'\n",
-                  hex, s->argument[0], s->argument[0]);
+    (void)fprintf(
+        s->out,
+        "key hash  %s\n"
+        "next      on a member: ringkeep client register NAME '%s/client.spki' --out '%s'\n"
+        "next      or remotely, by adding --via 'ssh HOST ringkeep relay'\n",
+        hex, s->argument[0], s->argument[0]);
     return ERR_OK;
 }
 
@@ -171,11 +172,10 @@ static enum err add_members(struct cli *s,
         }
         TRY(buf_append(out, bytes_of_text(line), 16384));
     }
-    return members->count > 0
-               ? ERR_OK
-               : cli_error(s, ERR_PROTOCOL,
-                           "the member names no address for clients: see [member] client in "
-                           "its ringkeepd.conf");
+    return members->count > 0 ? ERR_OK
+                              : cli_error(s, ERR_PROTOCOL,
+                                          "the member reports no client address: see [member] "
+                                          "client in its ringkeepd.conf");
 }
 
 /* Is `named` the file of this name beside the configuration, whatever path leads there? */
@@ -205,8 +205,8 @@ static bool is_of_cluster(const char *path,
     }
     const bool same = memcmp(old->cluster_id, cluster_id, ID_SIZE) == 0;
     (void)snprintf(why, 512,
-                   same ? "it names a certificate, key, ca or state of another folder"
-                        : "it is of another cluster");
+                   same ? "it refers to a certificate, key, ca or state in another directory"
+                        : "it belongs to another cluster");
     return same && is_beside(path, "client.crt", old->certificate) &&
            is_beside(path, "client.key", old->key) && is_beside(path, "ca.crt", old->ca) &&
            is_beside(path, "login.state", old->state);
@@ -241,7 +241,7 @@ enum err client_setup_config(struct cli *s,
         if (is_of_cluster(path, cluster_id, &old, why)) {
             /* Those that the file names may all be gone. */
             client_memory_save(old.members_file, members->address, members->count);
-            (void)fprintf(s->err, "ringkeep: %s names this cluster already and stays as it is\n",
+            (void)fprintf(s->err, "ringkeep: %s already refers to this cluster and is unchanged\n",
                           path);
             return ERR_OK;
         }
@@ -308,7 +308,7 @@ enum err cli_client_register(struct cli *s)
     const char *directory = s->options.out;
     if (s->argument_count < 2 && directory == NULL) {
         return cli_error(s, ERR_USAGE,
-                         "give --out DIR to make the client's key here, or its spki file");
+                         "give --out DIR to generate the client's key here, or give its spki file");
     }
     TRY(check_name(s, s->argument[0]));
     if (s->argument_count >= 2) {

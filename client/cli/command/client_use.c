@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
@@ -28,6 +29,9 @@ void client_use_close(struct ringkeep_client **c)
 enum err client_use_fail(struct cli *s, enum err e, const char *what)
 {
     const char *more = ringkeep_last_text();
+    if (client_text_states_cause(e)) {
+        return cli_error(s, e, "%s: %s", what, more);
+    }
     const bool said = more[0] == '\0' || strcmp(more, err_text(e)) == 0;
     return cli_error(s, e, "%s: %s%s%s", what, err_text(e), said ? "" : "; ", said ? "" : more);
 }

@@ -11,7 +11,8 @@ enum err cli_delegate(struct cli *s)
                            .argument = s->argument,
                            .argument_count = s->argument_count };
     if (s->options.lasting != NULL && s->argument_count > 1) {
-        return cli_error(s, ERR_USAGE, "the duration is given twice: as an argument and by --for");
+        return cli_error(s, ERR_USAGE,
+                         "the duration is given twice: as an argument and with --for");
     }
     if (s->options.lasting != NULL) {
         ask.extra[0] = (struct cli_extra){ "for", { NULL, 0 }, s->options.lasting };
@@ -24,7 +25,7 @@ enum err cli_delegate(struct cli *s)
         return output_reply(s, &r);
     }
     if (power == NULL || power->text == NULL) {
-        return cli_error(s, ERR_PROTOCOL, "the member's answer lacks the power");
+        return cli_error(s, ERR_PROTOCOL, "the member's response lacks the delegation token");
     }
     TRY(cli_file_write(s, s->options.out, bytes_of_text(power->text), 0600, true));
     (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out,

@@ -27,8 +27,9 @@
 #define REGISTER_ADVICE                                                                            \
     "correct the file, or register this client: ringkeep client register NAME --out DIR"
 #define REGISTER_AGAIN_ADVICE                                                                      \
-    "register this client again, at a member: ringkeep client revoke NAME; ringkeep client "       \
-    "register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the files in DIR"
+    "register this client again, on a member: ringkeep client revoke NAME; ringkeep "              \
+    "client register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the "          \
+    "files in DIR"
 
 static const char *const grades[] = {
     [DOCTOR_OK] = "ok", [DOCTOR_WARN] = "warn", [DOCTOR_FAIL] = "FAIL"
@@ -91,8 +92,9 @@ static void check_key_mode(struct doctor *d)
 {
     struct stat info;
     if (stat(d->config.key, &info) == 0 && !file_is_private(&info)) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, "key", "chmod 600 it; who can read it is this client",
-                    "%s can be used by others (mode %03o)", d->config.key,
+        doctor_find(d, DOCTOR_WARN, ERR_OK, "key",
+                    "run chmod 600 on it; anyone who can read it can act as this client",
+                    "%s is accessible to other users (mode %03o)", d->config.key,
                     (unsigned)info.st_mode & 0777u);
     }
 }
@@ -103,16 +105,16 @@ struct remedy {
 };
 static const struct remedy own = {
     "certificate", "run: ringkeep client renew",
-    "register this client again; if it was not so long ago, look at this machine's clock",
+    "register this client again; if it was registered recently, check this machine's clock",
     "check this machine's clock; if it is right, run: ringkeep client renew"
 };
 static const struct remedy authority = {
     "CA",
-    "a cluster's CA cannot be renewed: make a new cluster before that day, and move the keyrings "
-    "there (ringkeep keyring export)",
-    "a cluster's CA cannot be renewed: make a new cluster, and move the keyrings there (ringkeep "
-    "keyring export); if it was not so long ago, look at this machine's clock",
-    "check this machine's clock; if it is right, replace the file by tls/ca.crt of a member"
+    "a cluster's CA cannot be renewed: create a new cluster before that day, and migrate the "
+    "keyrings (ringkeep keyring export)",
+    "a cluster's CA cannot be renewed: create a new cluster, and migrate the keyrings (ringkeep "
+    "keyring export); if the cluster is recent, check this machine's clock",
+    "check this machine's clock; if it is right, replace the file with a member's tls/ca.crt"
 };
 
 static void check_dates(struct doctor *d,
@@ -129,19 +131,20 @@ static void check_dates(struct doctor *d,
         doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, "register this client again",
                     "the dates in %s cannot be read", path);
     } else if (since < 0 && now >= LIMIT_CLOCK_EARLIEST_S) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->early,
-                    "%s is dated %lld minutes ahead; Ringkeep accepts that, other programs do not",
-                    path, (long long)(1 - since / 60));
+        doctor_find(
+            d, DOCTOR_WARN, ERR_OK, what, r->early,
+            "%s is dated %lld minutes ahead; Ringkeep accepts that, other applications do not",
+            path, (long long)(1 - since / 60));
     } else if (since < 0) {
         minutes = 1 - since / 60;
         doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what,
                     "set this machine's clock; if it is right, register this client again",
                     "%s is not valid for another %lld minutes", path, minutes);
     } else if (left <= 0) {
-        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, r->over, "%s ended %lld days ago", path,
+        doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, what, r->over, "%s expired %lld days ago", path,
                     (long long)(-left / DAY_S));
     } else if (left < SOON_S) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->soon, "%s ends in %lld days", path,
+        doctor_find(d, DOCTOR_WARN, ERR_OK, what, r->soon, "%s expires in %lld days", path,
                     (long long)(left / DAY_S));
     } else {
         doctor_find(d, DOCTOR_OK, ERR_OK, what, "", "%s is valid for another %lld days", path,
@@ -154,7 +157,7 @@ static bool check_certificate(struct doctor *d, const struct remedy *r, const ch
     BUF_SCOPED der = { 0 };
     if (x509_cert_read(path, &der) != ERR_OK) {
         doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, r->what, "register this client again",
-                    "%s is no certificate", path);
+                    "%s is not a certificate", path);
         return false;
     }
     check_dates(d, r, path, buf_bytes(&der));
@@ -171,8 +174,8 @@ static bool check_pair(struct doctor *d)
         return true;
     }
     doctor_find(d, DOCTOR_FAIL, ERR_CONFIG, "key",
-                "put back the key that belongs to the certificate, or register this client again",
-                "%s and %s do not belong together", d->config.key, d->config.certificate);
+                "restore the key that matches the certificate, or register this client again",
+                "%s and %s do not match", d->config.key, d->config.certificate);
     return false;
 }
 
@@ -182,12 +185,11 @@ static void check_pins(struct doctor *d)
     const enum err e = client_pins_load(d->config.state, &pins);
     if (e == ERR_NOTFOUND) {
         doctor_find(d, DOCTOR_WARN, ERR_OK, "login key", "copy login.state from the registration",
-                    "%s is not there", d->config.state);
+                    "%s does not exist", d->config.state);
     } else if (e != ERR_OK) {
-        doctor_find(
-            d, DOCTOR_FAIL, e, "login key",
-            "copy login.state from the registration; it must be writable by its owner alone",
-            "%s: %s", d->config.state, syserr_text(e));
+        doctor_find(d, DOCTOR_FAIL, e, "login key",
+                    "copy login.state from the registration; only its owner may have write access",
+                    "%s: %s", d->config.state, syserr_text(e));
     }
 }
 
@@ -216,23 +218,22 @@ static void check_role(struct doctor *d,
 {
     const char *name = role_name(r->role);
     if (r->locked) {
-        doctor_find(
-            d, DOCTOR_FAIL, ERR_PIN_LOCKED, slot->label,
-            r->resettable
-                ? "set it anew: ringkeep role set"
-                : "it cannot be set anew: the keyring's policy did not allow it when it was made",
-            "the password of %s is locked", name);
+        doctor_find(d, DOCTOR_FAIL, ERR_PIN_LOCKED, slot->label,
+                    r->resettable ? "reset it: ringkeep role set"
+                                  : "it cannot be reset: the policy did not allow resets when the "
+                                    "keyring was created",
+                    "the password of %s is locked", name);
     } else if (r->wait_s > 0) {
-        doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label,
-                    "wait, then log in with the right password", "%s takes no try for %llu s", name,
-                    (unsigned long long)r->wait_s);
+        doctor_find(
+            d, DOCTOR_WARN, ERR_OK, slot->label, "wait, then log in with the correct password",
+            "%s is blocked for %llu s after failed logins", name, (unsigned long long)r->wait_s);
     } else if (r->must_change) {
         doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label, "change it: ringkeep keyring passwd",
                     "the password of %s must be changed before its first use", name);
     } else if (r->tried) {
         doctor_find(d, DOCTOR_WARN, ERR_OK, slot->label,
-                    "log in with the right one: that clears the count",
-                    "%s: a wrong password was tried, %u tries are left", name, r->tries_left);
+                    "log in with the correct password to clear the count",
+                    "%s: a login failed, %u attempts left", name, r->tries_left);
     }
 }
 
@@ -246,7 +247,7 @@ static void check_slot(struct doctor *d,
     const enum err e = (enum err)ringkeep_roles(c, slot->keyring_id, roles, 8, &count);
     if (e != ERR_OK) {
         doctor_find(d, DOCTOR_WARN, e, slot->label, "see the members above",
-                    "its roles cannot be seen: %s", err_text(e));
+                    "cannot read its roles: %s", err_text(e));
         return;
     }
     for (size_t i = 0; i < count && i < 8; i++) {
@@ -271,7 +272,7 @@ static void check_login(struct doctor *d,
     }
     const char *advice =
         e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE : "see the members above";
-    doctor_find(d, DOCTOR_FAIL, e, "login", advice, "programs cannot log in: %s",
+    doctor_find(d, DOCTOR_FAIL, e, "login", advice, "applications cannot log in: %s",
                 why[0] != '\0' ? why : err_text(e));
 }
 
@@ -294,7 +295,7 @@ static void check_slots_of_one(struct doctor *d,
     }
     if (!any && !cut && d->served[d->cluster]) {
         doctor_find(d, DOCTOR_FAIL, ERR_NOTFOUND, "keyrings",
-                    "have one assigned, at a member: ringkeep keyring assign KEYRING CLIENT",
+                    "assign one, on a member: ringkeep keyring assign KEYRING CLIENT",
                     "none is assigned to this client");
     }
 }
@@ -306,7 +307,8 @@ static void check_slots(struct doctor *d, struct ringkeep_client *c)
     const enum err e = (enum err)ringkeep_slots(c, slots, DOCTOR_KEYRINGS, &count);
     if (e != ERR_OK) {
         doctor_find(d, DOCTOR_FAIL, e, "keyrings", "see the members above",
-                    "cannot be listed: %s %s", err_text(e), ringkeep_last_text());
+                    "cannot be listed: %s%s%s", err_text(e),
+                    ringkeep_last_text()[0] != '\0' ? "; " : "", ringkeep_last_text());
         return;
     }
     const size_t shown = count < DOCTOR_KEYRINGS ? count : DOCTOR_KEYRINGS;

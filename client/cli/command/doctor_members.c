@@ -40,23 +40,24 @@ static const char *advise_tls(const char *reason)
     static const struct {
         const char *word, *advice;
     } table[] = {
-        { "not yet valid", "set this machine's clock, and the member's" },
-        { "expired", "look at this machine's clock; if it is right, the certificate ended: "
+        { "not yet valid", "check the clocks of this machine and the member" },
+        { "expired", "check this machine's clock; if it is right, the certificate has expired: "
                      "register this client again" },
-        { "unknown ca", "the member does not know this client's CA: it is of another cluster; "
-                        "register this client there" },
-        { "self-signed", "ca.crt is not that of this cluster: register this client again" },
-        { "self signed", "ca.crt is not that of this cluster: register this client again" },
-        { "issuer", "ca.crt is not that of this cluster: register this client again" },
-        { "signature", "ca.crt is not that of this cluster: register this client again" },
-        { "wrong version", "no Ringkeep client door is at this port: by default it is 1792" },
+        { "unknown ca", "the member does not trust this client's CA, so it belongs to another "
+                        "cluster; register this client there" },
+        { "self-signed", "ca.crt does not belong to this cluster: register this client again" },
+        { "self signed", "ca.crt does not belong to this cluster: register this client again" },
+        { "issuer", "ca.crt does not belong to this cluster: register this client again" },
+        { "signature", "ca.crt does not belong to this cluster: register this client again" },
+        { "wrong version", "this port is not a Ringkeep client listener: the default is 1792" },
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
         if (strstr(reason, table[i].word) != NULL) {
             return table[i].advice;
         }
     }
-    return "is it this cluster's client door (port 1792)? Then register this client again";
+    return "check that this is the cluster's client listener (port 1792); if so, register this "
+           "client again";
 }
 
 static void report_unreached(struct doctor *d, enum err e, const char *address)
@@ -66,8 +67,8 @@ static void report_unreached(struct doctor *d, enum err e, const char *address)
         doctor_find(d, DOCTOR_FAIL, e, address, advise_tls(text), "%s", text);
     } else {
         doctor_find(d, DOCTOR_WARN, ERR_UNREACHABLE, address,
-                    "start the member, or open the way to it; others serve meanwhile",
-                    "does not answer: %s", text[0] == '\0' ? err_text(e) : text);
+                    "start the member, or repair the network; other members serve in the meantime",
+                    "is not responding: %s", text[0] == '\0' ? err_text(e) : text);
     }
 }
 
@@ -82,7 +83,7 @@ static void check_clock(struct doctor *d, const char *address, const Ringkeep__R
     if (skew > SKEW_WARN_S) {
         const bool fatal = skew > SKEW_FAIL_S;
         doctor_find(d, fatal ? DOCTOR_FAIL : DOCTOR_WARN, fatal ? ERR_REFUSED : ERR_OK, address,
-                    "set the clock of this machine, or of the member, by NTP",
+                    "synchronize the clocks of this machine and the member with NTP",
                     "this machine's clock is %llu s %s the member's%s", (unsigned long long)skew,
                     ahead ? "ahead of" : "behind",
                     fatal ? ": certificates and new login keys may seem out of date" : "");
@@ -93,7 +94,7 @@ static void check_version(struct doctor *d, const char *address, const Ringkeep_
 {
     if (reply->software != NULL && strcmp(reply->software, RINGKEEP_VERSION) != 0) {
         doctor_find(d, DOCTOR_WARN, ERR_OK, address,
-                    "bring both to the same version when that can be done",
+                    "upgrade both to the same version when possible",
                     "runs Ringkeep %.32s, this is %s", reply->software, RINGKEEP_VERSION);
     }
 }
@@ -138,12 +139,12 @@ static void take_hello(struct visit *v,
     check_version(d, address, reply);
     if (sealed) {
         doctor_find(d, DOCTOR_WARN, ERR_SEALED, address,
-                    "at that member: ringkeep cluster authorize",
-                    "%.64s answers, but is not authorized to use keys", own->name);
+                    "on that member, run: ringkeep cluster authorize",
+                    "%.64s responds, but is not authorized to use keys", own->name);
         return;
     }
     v->served++;
-    doctor_find(d, DOCTOR_OK, ERR_OK, address, "", "%.64s answers, key exchange %s%s%.64s",
+    doctor_find(d, DOCTOR_OK, ERR_OK, address, "", "%.64s responds, key exchange %s%s%.64s",
                 own == NULL ? "a member" : own->name, group,
                 reply->map != NULL && reply->map->affinity != NULL
                     ? (own != NULL && own->preferred ? ", of the affinity group "
@@ -171,12 +172,11 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
     e = err_from_wire(reply->error);
     if (e == ERR_IDENTITY) {
         doctor_find(v->d, DOCTOR_FAIL, e, address,
-                    "register this client, at a member: ringkeep client register NAME --out DIR",
+                    "register this client, on a member: ringkeep client register NAME --out DIR",
                     "does not know this client's certificate, or it was revoked");
     } else if (e == ERR_UNSUPPORTED) {
         doctor_find(v->d, DOCTOR_FAIL, e, address, "install the library of the cluster's version",
-                    "speaks another version of the protocol than %u.%u", PROTOCOL_MAJOR,
-                    PROTOCOL_MINOR);
+                    "uses a protocol version other than %u.%u", PROTOCOL_MAJOR, PROTOCOL_MINOR);
     } else if (e != ERR_OK) {
         doctor_find(v->d, DOCTOR_WARN, e, address, reply->text == NULL ? "" : reply->text, "%s",
                     err_text(e));

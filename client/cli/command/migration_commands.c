@@ -36,30 +36,32 @@ static enum err confirm(struct cli *s,
     uint8_t known[32];
     format_fingerprint(id_pub, shown);
     if (known_cores_has(s, core_id, known)) {
-        return memcmp(known, id_pub, 32) == 0
-                   ? ERR_OK
-                   : cli_error(s, ERR_IDENTITY,
-                               "the core at the other end is NOT the one that is known here by "
-                               "this id: nothing was done");
+        return memcmp(known, id_pub, 32) == 0 ? ERR_OK
+                                              : cli_error(s, ERR_IDENTITY,
+                                                          "the other cluster's core is NOT the one "
+                                                          "pinned under this id; nothing was done");
     }
     if (s->options.core != NULL) {
         return is_reported(s->options.core, shown)
                    ? ERR_OK
                    : cli_error(s, ERR_IDENTITY,
-                               "the core at the other end is %s, and not that of --core: nothing "
-                               "was done",
+                               "the other cluster's core is %s, which does not match --core; "
+                               "nothing was done",
                                shown);
     }
     (void)snprintf(prompt, sizeof(prompt),
-                   "The keyring %s cluster %s, core\n  %s\nAsk somebody there for these words, by "
-                   "a way that you trust. Are they the same? [yes/no]: ",
+                   "The keyring %s cluster %s, core\n"
+                   "  %s\n"
+                   "Confirm this fingerprint with that cluster's operator over a trusted channel. "
+                   "Does it match? [yes/no]: ",
                    what, cluster, shown);
     if (readpassphrase(prompt, answer, sizeof(answer), RPP_ECHO_ON | RPP_REQUIRE_TTY) == NULL) {
         return cli_error(s, ERR_USAGE,
-                         "no terminal to ask at: give --core WORDS, as somebody at the other "
-                         "cluster has told them to you");
+                         "no terminal for confirmation: give --core WORDS, the fingerprint from "
+                         "the other cluster's operator");
     }
-    return strcasecmp(answer, "yes") == 0 ? ERR_OK : cli_error(s, ERR_REFUSED, "nothing was done");
+    return strcasecmp(answer, "yes") == 0 ? ERR_OK
+                                          : cli_error(s, ERR_REFUSED, "canceled; nothing was done");
 }
 
 /* The CO's password, and the proof that he means what was confirmed. */
@@ -72,7 +74,7 @@ static enum err authorize(struct cli *s,
     TRY(password_get(s, "co", "CO password", false, &co));
     TRY(backup_line_seal(s, l, "co", 4, false, &co));
     if (migration_proof(l->ts, said, proof) != ERR_OK) {
-        return cli_error(s, ERR_CRYPTO, "OpenSSL does not work here");
+        return cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL");
     }
     backup_line_data(l, "proof", bytes_of(proof, MIGRATION_PROOF));
     return ERR_OK;
@@ -89,13 +91,13 @@ enum err cli_keyring_request(struct cli *s)
     struct migration_request q;
     char core[FINGERPRINT_TEXT];
     if (s->options.out == NULL) {
-        return cli_error(s, ERR_USAGE, "say where the request goes: --out FILE");
+        return cli_error(s, ERR_USAGE, "give an output file for the request: --out FILE");
     }
     TRY(backup_line_begin(s, &l, "keyring request"));
     TRY(admin_socket_ask(s, &l.m, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "request");
     if (f == NULL || migration_request_read(client_pb_bytes(f->data), &q) != ERR_OK) {
-        return cli_error(s, ERR_PROTOCOL, "the member's request breaks the protocol");
+        return cli_error(s, ERR_PROTOCOL, "the member returned a malformed request");
     }
     TRY(cli_file_write(s, s->options.out, client_pb_bytes(f->data), 0644, false));
     format_fingerprint(q.id_pub, core);
@@ -105,8 +107,8 @@ enum err cli_keyring_request(struct cli *s)
     backup_says_number(&a, "until", q.until);
     backup_says_text(
         &a, "next",
-        "send the file to the other cluster, and tell its CO these words by a way that both trust; "
-        "there: ringkeep keyring export KEYRING --to FILE --out FILE");
+        "send the file to the other cluster, and give its CO this fingerprint over a trusted "
+        "channel; there, run: ringkeep keyring export KEYRING --to FILE --out FILE");
     return backup_says_show(s, &a);
 }
 
@@ -118,17 +120,18 @@ static enum err read_request(struct cli *s, struct buf *file, struct migration_r
     if (s->options.to == NULL || s->options.out == NULL) {
         return cli_error(
             s, ERR_USAGE,
-            "give the other cluster's request and where the keyring goes: --to FILE --out FILE");
+            "give the other cluster's request and an output file: --to FILE --out FILE");
     }
     TRY(cli_file_read(s, s->options.to, (size_t)LIMIT_TEMPLATE, file));
     const enum err e =
         crypt_init() == ERR_OK ? migration_request_read(buf_bytes(file), q) : ERR_CRYPTO;
-    return e == ERR_OK ? e
-                       : cli_error(s, ERR_DATA_INVALID, "%s: %s", s->options.to,
-                                   e == ERR_BAD_TAG ? "it was changed since it was made"
-                                   : e == ERR_UNSUPPORTED
-                                       ? "it is of a newer release: take that one's ringkeep"
-                                       : "it is no request of 'ringkeep keyring request'");
+    return e == ERR_OK
+               ? e
+               : cli_error(s, ERR_DATA_INVALID, "%s: %s", s->options.to,
+                           e == ERR_BAD_TAG ? "it was modified after it was created"
+                           : e == ERR_UNSUPPORTED
+                               ? "it comes from a newer release: use that release's ringkeep"
+                               : "it is not a request from 'ringkeep keyring request'");
 }
 
 static enum err export_keyring(struct cli *s,
@@ -157,8 +160,8 @@ static enum err export_keyring(struct cli *s,
     backup_says_text(&a, "core", core);
     backup_says_text(&a, "fingerprint", fingerprint);
     backup_says_text(&a, "next",
-                     "tell the other cluster's CO this fingerprint; there, at the member that made "
-                     "the request: ringkeep keyring import FILE");
+                     "give the other cluster's CO this fingerprint; there, on the member that "
+                     "created the request, run: ringkeep keyring import FILE");
     return backup_says_show(s, &a);
 }
 
@@ -214,8 +217,8 @@ enum err cli_keyring_import(struct cli *s)
     struct admin_relay listener;
     if (s->confined) {
         return cli_error(s, ERR_USAGE,
-                         "the file is of your own machine: there, 'ringkeep --member HOST keyring "
-                         "import' takes it");
+                         "this command uses a local file: run 'ringkeep --member HOST keyring "
+                         "import' on your own machine");
     }
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect_migration(s, &in, &b));

@@ -97,7 +97,7 @@ static void list_json(struct cli *s, const struct values *v)
         if (hsm == v->has_keyring) {
             continue;
         }
-        policy_text_name(row, name);
+        policy_name(row, name);
         (void)json_array_append_new(
             rows,
             json_pack("{ss,si,ss,sI,sI,sI,sI,sI,ss,ss,ss}", "scope", hsm ? "hsm" : "keyring",
@@ -120,7 +120,7 @@ static void put_row(const struct policy_row *row, const struct values *v, char o
 {
     const bool hsm = row->scope == POLICY_OF_HSM;
     char name[LIMIT_NAME];
-    policy_text_name(row, name);
+    policy_name(row, name);
     (void)snprintf(out[0], CELL, "%u", row->number);
     (void)snprintf(out[1], CELL, "%s", name);
     (void)snprintf(out[2], CELL, "%u", (hsm ? &v->core : &v->keyring)->value[row->number]);
@@ -217,13 +217,12 @@ static enum err ask_keyring(struct cli *s, struct setting *x, bool dry_run, stru
         (enum err)ringkeep_set_policies(x->client, x->keyring_id, changes, x->changes.count,
                                         dry_run ? NULL : s->options.confirm, dry_run, &j);
     if (e == ERR_TOO_LARGE) {
-        return cli_error(s, e, "one command takes away at most %u objects: destroy others first",
+        return cli_error(s, e, "one command can destroy at most %u objects: destroy some first",
                          LIMIT_RESET_OBJECTS);
     }
     if (e == ERR_REFUSED) {
-        return cli_error(
-            s, e,
-            "the keyring's record was changed by somebody else meanwhile: look, and try again");
+        return cli_error(s, e,
+                         "the keyring was changed concurrently: check its policies, and try again");
     }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "policies");
@@ -270,7 +269,7 @@ static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct
     const struct Ringkeep__AdminField *done = admin_socket_field(r, "done");
     if (verdicts == NULL || word == NULL || word->data.len > POLICY_CONFIRM_CODE ||
         policy_change_decode_verdicts(client_pb_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
-        return cli_error(s, ERR_PROTOCOL, "the member's verdict on policies cannot be read");
+        return cli_error(s, ERR_PROTOCOL, "the member's policy evaluation is malformed");
     }
     if (word->data.len > 0) {
         memcpy(out->word, word->data.data, word->data.len);
@@ -308,8 +307,14 @@ static enum err say_faults(struct cli *s, const struct setting *x, const struct 
         char why[LIMIT_NAME + 64];
         if (v->error != ERR_OK) {
             policy_text_reason(x->scope, v, why);
-            first = cli_error(s, ERR_POLICY, "%s policy %u = %u: %s",
-                              x->scope == POLICY_OF_HSM ? "HSM" : "keyring", v->number, v->to, why);
+            const struct policy_row *row = policy_find(x->scope, v->number);
+            char name[LIMIT_NAME] = "unknown";
+            if (row != NULL) {
+                policy_name(row, name);
+            }
+            first = cli_error(s, ERR_POLICY, "cannot set %s policy %u (%s) to %u: %s",
+                              x->scope == POLICY_OF_HSM ? "HSM" : "keyring", v->number, name, v->to,
+                              why);
         }
     }
     return first;
@@ -337,24 +342,26 @@ static void show_loss(struct cli *s, const struct setting *x, const struct evalu
     if (x->scope == POLICY_OF_KEYRING) {
         (void)fprintf(
             s->out,
-            "This destroys all keys and objects of the keyring, %llu now; LCO and CU go, and the\n"
-            "officers' passwords have to be changed or set anew before new keys are made.\n",
+            "This destroys all keys and objects of the keyring (currently %llu) and removes the "
+            "LCO and CU.\n"
+            "The officers' passwords must be changed or reset before new keys are created.\n",
             (unsigned long long)j->loss);
         if (j->loss > LIMIT_RESET_OBJECTS) {
-            (void)fprintf(s->out, "One command takes away at most %u: destroy others first.\n",
+            (void)fprintf(s->out,
+                          "One command can destroy at most %u objects: destroy some first.\n",
                           LIMIT_RESET_OBJECTS);
         }
         return;
     }
-    (void)fprintf(s->out, "This zeroizes the core: it forgets the SMK, its roles and its identity, "
+    (void)fprintf(s->out, "This zeroizes the core: it erases the SMK, its roles and its identity, "
                           "and keeps its policies.\n"
-                          "The member must be initialised and join again as a new one.\n");
+                          "The member must be initialized and join again as a new member.\n");
     (void)fprintf(
         s->out,
-        j->loss > 0
-            ? "%llu other members answer and hold the SMK: the keys stay with them.\n"
-            : "%llu other members answer and hold the SMK: THE KEYS OF THE CLUSTER WOULD BE LOST,\n"
-              "unless there is a backup: see smk_backup and recovery_key in 'ringkeep status'.\n",
+        j->loss > 0 ? "%llu other members respond and hold the SMK, so the keys remain available.\n"
+                    : "%llu other members respond and hold the SMK: THE KEYS OF THE CLUSTER WOULD "
+                      "BE LOST,\n"
+                      "unless there is a backup: see the backups in 'ringkeep status'.\n",
         (unsigned long long)j->loss);
 }
 
@@ -397,9 +404,9 @@ static enum err set_all(struct cli *s, struct setting *x)
     TRY(x->scope == POLICY_OF_HSM ? evaluate_core(s, x, &j) : evaluate_keyring(s, x, &j));
     TRY(say_faults(s, x, &j));
     if (!j.done && !s->options.dry_run) {
-        return cli_error(
-            s, ERR_CONFIRM,
-            "this destroys keys: see what with --dry-run, then give its word with --confirm");
+        return cli_error(s, ERR_CONFIRM,
+                         "this change destroys keys: review it with --dry-run, then pass the "
+                         "confirmation code with --confirm");
     }
     show(s, x, &j);
     return ERR_OK;
@@ -411,7 +418,7 @@ static enum err set_keyring(struct cli *s, struct setting *x)
     PASSWORD_SCOPED p = { .size = 0 };
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->options.keyring, x->keyring_id));
-    TRY(password_get(s, "", "keyring Security Officer's password", false, &p));
+    TRY(password_get(s, "", "KRSO password", false, &p));
     const enum err e =
         (enum err)ringkeep_login(c, x->keyring_id, RINGKEEP_ROLE_KRSO, p.data, p.size);
     if (e != ERR_OK) {

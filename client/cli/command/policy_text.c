@@ -13,16 +13,6 @@
 #define WORD_MAX 64u
 #define TEMPLATE_LINE 256u
 
-void policy_text_name(const struct policy_row *row, char out[LIMIT_NAME])
-{
-    const char *name = strncmp(row->name, "HSM_", 4) == 0 ? row->name + 4 : row->name;
-    size_t i = 0;
-    for (; name[i] != '\0' && i + 1 < LIMIT_NAME; i++) {
-        out[i] = (char)tolower((unsigned char)name[i]);
-    }
-    out[i] = '\0';
-}
-
 const char *policy_text_json_name(const char *name)
 {
     static const struct {
@@ -46,11 +36,11 @@ void policy_text_reason(enum policy_scope scope,
     } else if (!row->acts) {
         (void)snprintf(out, LIMIT_NAME + 64, "not supported here, always %u", row->initial);
     } else if (v->to < row->least || v->to > row->most) {
-        (void)snprintf(out, LIMIT_NAME + 64, "%u..%u is possible", row->least, row->most);
+        (void)snprintf(out, LIMIT_NAME + 64, "the allowed range is %u..%u", row->least, row->most);
     } else if (v->number == POLICY_PIN_MIN || v->number == POLICY_PIN_MAX) {
-        (void)snprintf(out, LIMIT_NAME + 64, "the least length would be above the greatest");
+        (void)snprintf(out, LIMIT_NAME + 64, "the minimum length would exceed the maximum");
     } else {
-        (void)snprintf(out, LIMIT_NAME + 64, "looser than the core's own policy");
+        (void)snprintf(out, LIMIT_NAME + 64, "more permissive than the HSM policy");
     }
 }
 
@@ -75,7 +65,7 @@ static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *nu
         return *number < POLICY_NUMBERS;
     }
     for (size_t i = 0; i < count; i++) {
-        policy_text_name(&rows[i], name);
+        policy_name(&rows[i], name);
         if (rows[i].scope == scope &&
             (strcasecmp(name, text) == 0 || strcasecmp(policy_text_json_name(name), text) == 0)) {
             *number = rows[i].number;
@@ -117,14 +107,13 @@ static enum err add_chunk(struct cli *s,
         return cli_error(s, ERR_USAGE, "policy %s: no value; write --policy %s=1", chunk, chunk);
     }
     if (!parse_policy(scope, chunk, &number)) {
-        return cli_error(s, ERR_USAGE, "'%s' is no policy: see 'ringkeep policy list'", chunk);
+        return cli_error(s, ERR_USAGE, "'%s' is not a policy: see 'ringkeep policy list'", chunk);
     }
     if (!parse_number(given, &to)) {
-        return cli_error(s, ERR_USAGE, "policy %s: '%s' is no value: give a number", chunk, given);
+        return cli_error(s, ERR_USAGE, "policy %s: '%s' is not a number", chunk, given);
     }
     const enum err e = policy_change_add(out, number, to);
-    return e == ERR_OK ? e
-                       : cli_error(s, ERR_USAGE, "policy %s is given twice: leave one away", chunk);
+    return e == ERR_OK ? e : cli_error(s, ERR_USAGE, "policy %s is given twice: remove one", chunk);
 }
 
 /* One --policy. */
@@ -152,7 +141,7 @@ enum err policy_text_options(struct cli *s, enum policy_scope scope, struct poli
     }
     if (out->count == 0) {
         return cli_error(s, ERR_USAGE,
-                         "say which policies: --policy 33=10, or --policy 33,37 --value 10,0");
+                         "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
     }
     return *values == '\0'
                ? ERR_OK
@@ -183,7 +172,7 @@ static void take_header(struct template_reader *t, const char *text)
     t->in_section = hsm || strcasecmp(text, "[keyring]") == 0;
     t->section = hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING;
     if (!t->in_section) {
-        fault(t, text, "a template has [hsm] and [keyring]");
+        fault(t, text, "a template has only the sections [hsm] and [keyring]");
     }
 }
 
@@ -205,7 +194,7 @@ static const char *parse_setting(const struct template_reader *t,
         return "no such policy in this section";
     }
     v->number = (uint8_t)number;
-    return parse_number(given, &v->to) ? NULL : "the value is no number";
+    return parse_number(given, &v->to) ? NULL : "the value is not a number";
 }
 
 static void take_setting(struct template_reader *t, const char *text)
@@ -226,7 +215,7 @@ static void take_setting(struct template_reader *t, const char *text)
         policy_text_reason(t->section, &v, reason);
         fault(t, text, reason);
     } else if (t->section == t->scope && policy_change_add(t->out, v.number, v.to) != ERR_OK) {
-        fault(t, text, "stands there twice: leave one away");
+        fault(t, text, "appears twice: remove one");
     }
 }
 
@@ -238,7 +227,7 @@ static void take_line(struct template_reader *t, char *text)
     if (text[0] == '[') {
         take_header(t, text);
     } else if (text[0] != '\0' && !t->in_section) {
-        fault(t, text, "stands before [hsm] or [keyring]");
+        fault(t, text, "appears before [hsm] or [keyring]");
     } else if (text[0] != '\0') {
         t->settings++;
         t->own_settings += t->section == t->scope ? 1 : 0;
@@ -270,10 +259,9 @@ enum err policy_text_template(struct cli *s,
         (void)fprintf(s->err, "ringkeep: note: %s has no settings under %s: the defaults apply\n",
                       path, section);
     }
-    return t.faults == 0
-               ? ERR_OK
-               : cli_error(s, ERR_POLICY, "%s: %u lines cannot be; nothing was done: correct them",
-                           path, t.faults);
+    return t.faults == 0 ? ERR_OK
+                         : cli_error(s, ERR_POLICY, "%s: %u lines are invalid; nothing was done",
+                                     path, t.faults);
 }
 
 static enum err export_row(const struct policy_row *row,
@@ -281,7 +269,7 @@ static enum err export_row(const struct policy_row *row,
                            struct buf *out)
 {
     char line[2 * LIMIT_NAME], name[LIMIT_NAME];
-    policy_text_name(row, name);
+    policy_name(row, name);
     (void)snprintf(line, sizeof(line), "%u = %u  # %s%s\n", row->number, set->value[row->number],
                    name, row->acts ? "" : ", not supported here");
     return buf_append(out, bytes_of_text(line), TEMPLATE_MAX);

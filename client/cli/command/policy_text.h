@@ -25,8 +25,6 @@ enum err policy_text_given(struct cli *s,
 enum err policy_text_export(const struct policy_set *hsm,
                             const struct policy_set *keyring,
                             struct buf *out) MUST_USE;
-/* "raw_rsa" of RAW_RSA; without HSM_. */
-void policy_text_name(const struct policy_row *row, char out[LIMIT_NAME]);
 /* The name in JSON: a renamed policy keeps its former name there. Both are accepted as input. */
 const char *policy_text_json_name(const char *name);
 /* Why a change cannot be: "out of 1..10", "not supported here", .. */

@@ -28,7 +28,7 @@ enum err cli_seal(struct cli *s)
         return options_unknown(s, s->argument, s->argument_count);
     }
     if (command_admin(inner.command->name) == NULL) {
-        return cli_error(s, ERR_USAGE, "'%s' is no request to a member, and REST does not have it",
+        return cli_error(s, ERR_USAGE, "'%s' runs locally and has no REST route",
                          inner.command->name);
     }
     inner.argument_count = s->argument_count - used;

@@ -353,8 +353,9 @@ Test(accounts, a_role_that_changes_binds_with_the_next_request_and_one_that_ends
     become(k, "alice");
     const Ringkeep__AdminReply *reply = ASK("account delete", "account", "boss");
     cr_expect_eq(reply->error, ERR_ROLE);
-    cr_expect_not_null(strstr(reply->text, "your role is monitor; it takes the role admin"), "%s",
-                       reply->text);
+    cr_expect_not_null(
+        strstr(reply->text, "your role is monitor, and this command requires the role admin"), "%s",
+        reply->text);
     const int alice = k->fd;
     k->fd = -1;
     become(k, "boss");
@@ -547,10 +548,10 @@ static const struct refusal {
     const char *words, *command, *argument[5];
 } refusals[] = {
     { ERR_USAGE,
-      "an account's name has",
+      "an account name must have",
       "account create",
       { "account", "Alice", "role", "monitor" } },
-    { ERR_USAGE, "a role's name has", "account create", { ALICE, "role", "no role" } },
+    { ERR_USAGE, "a role name must have", "account create", { ALICE, "role", "no role" } },
     { ERR_NOTFOUND,
       "no such role: see ringkeep account roles",
       "account role",
@@ -560,33 +561,39 @@ static const struct refusal {
     { ERR_NOTFOUND, "no such account: see ringkeep account list", "po lend", { NOBODY } },
     { ERR_USAGE, "the key is missing", "account add-key", { ALICE } },
     { ERR_USAGE,
-      "is a private key: give the public one",
+      "is a private key: give the public key",
       "account add-key",
       { ALICE, "key", "-BEGIN PRIVATE KEY-" } },
-    { ERR_USAGE, "days: a number from 1 to 3650", "account add-token", { ALICE, "days", "soon" } },
-    { ERR_USAGE, "name the key by its id, or how that begins", "account remove-key", { ALICE } },
+    { ERR_USAGE,
+      "days must be a number from 1 to 3650",
+      "account add-token",
+      { ALICE, "days", "soon" } },
+    { ERR_USAGE, "give the key's id, or a prefix of it", "account remove-key", { ALICE } },
     { ERR_NOTFOUND,
-      "no key's id begins so, or several do",
+      "this id prefix matches no key, or more than one",
       "account remove-key",
       { ALICE, "id", "x" } },
     { ERR_USAGE,
-      "'fly' is no verb of a member: see ringkeep help",
+      "'fly' is not a command that a member runs: see ringkeep help",
       "account define-role",
       { "role", "x", "verbs", "fly" } },
     { ERR_USAGE,
-      "say what the role may do: verbs with commas",
+      "list the commands that the role may run",
       "account define-role",
       { "role", "x" } },
-    { ERR_USAGE, "say which account gets it", "po lend", { NULL } },
+    { ERR_USAGE, "name the account that receives the delegation token", "po lend", { NULL } },
     { ERR_USAGE,
-      "for how long: 30m, 8h or 2d, a week at most",
+      "give a duration of at most one week, such as 30m, 8h or 2d",
       "po lend",
       { ALICE, "for", "8 days" } },
     { ERR_USAGE,
-      "clients: names of clients, a line each",
+      "clients must list one client name per line",
       "keyring assign",
       { "keyring", "one", "clients", "\n" } },
-    { ERR_USAGE, "ending: within how many days, such as 30", "client list", { "ending", "soon" } },
+    { ERR_USAGE,
+      "ending must be a number of days, such as 30",
+      "client list",
+      { "ending", "soon" } },
 };
 
 Test(accounts, each_refusal_says_what_to_do, .timeout = 60)

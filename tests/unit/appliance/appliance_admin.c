@@ -169,7 +169,7 @@ Test(admin, what_decides_about_resets_says_so_before_it_is_too_late, .timeout = 
         FIXTURE;
         struct ask a;
         uint8_t id[ID_SIZE];
-        const char *said = on == 1 ? "policy 15 is on" : "policy 15 is off";
+        const char *said = on == 1 ? "policy 15 (so_reset) is on" : "policy 15 (so_reset) is off";
         k->resets = on == 1;
         k->state = CORE_UNINITIALISED;
         begin(&a, "init");
@@ -321,13 +321,14 @@ Test(admin, what_exists_already_is_said_for_each_command, .timeout = 60)
     seal(&a, "po", ENVELOPE_PIN);
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_EXISTS);
-    cr_expect_not_null(strstr(reply->text, "may use this keyring already"), "%s", reply->text);
+    cr_expect_not_null(strstr(reply->text, "is already assigned to this client"), "%s",
+                       reply->text);
     begin(&a, "init");
     argue(&a, "label", "core", none());
     seal(&a, "so", ENVELOPE_PIN);
     k->answer[CORE_INIT] = ERR_EXISTS;
     reply = run(k, &a);
-    cr_expect_not_null(strstr(reply->text, "initialised"), "%s", reply->text);
+    cr_expect_not_null(strstr(reply->text, "already initialized"), "%s", reply->text);
     cr_expect_null(strstr(reply->text, "another name"));
 }
 
@@ -426,7 +427,7 @@ Test(admin, a_list_says_when_it_is_of_this_member_alone, .timeout = 60)
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_assert_eq(reply->error, ERR_OK);
     cr_assert_not_null(field(reply, "as_of"));
-    cr_expect_not_null(strstr(field_text(reply, "as_of"), "no majority"));
+    cr_expect_not_null(strstr(field_text(reply, "as_of"), "no quorum"));
     cr_expect_eq(reply->n_rows, 1, "what it has is shown");
 }
 

@@ -286,7 +286,7 @@ Test(ready, says_what_is_missing, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     fixture_start(&fixture);
-    cr_expect_str_eq(monitoring_unready(&fixture.a), "the client door is not open yet");
+    cr_expect_str_eq(monitoring_unready(&fixture.a), "the client listener is not open yet");
     fixture.state = CORE_MEMBER;
     core_port_refresh(fixture.a.port, NULL, NULL);
     fixture_spin(&fixture);

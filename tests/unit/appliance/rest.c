@@ -118,12 +118,13 @@ Test(rest, a_wrong_body_is_reported_what_is_wrong, .timeout = 60)
     static const struct {
         const char *command, *body, *says;
     } rows[] = {
-        { "member remove", "{\"member\": ", "the body is no JSON: " },
+        { "member remove", "{\"member\": ", "the body is not valid JSON: " },
         { "member remove", "[]", "the body must be a JSON object" },
         { "member remove", "{\"member\": \"a\", \"member\": \"b\"}", "duplicate" },
         { "member remove", "{}", "'member remove' needs 'member'" },
-        { "member remove", "{\"name\": \"m2\"}", "does not take 'name', but member, for_cause" },
-        { "member remove", "{\"member\": 2}", "'member' must be a text" },
+        { "member remove", "{\"name\": \"m2\"}",
+          "does not take 'name'; it takes member, for_cause" },
+        { "member remove", "{\"member\": 2}", "'member' must be a string" },
         { "member remove", "{\"member\": \"m2\", \"for_cause\": \"yes\"}",
           "'for_cause' must be true or false" },
         { "member remove", "{\"member\": \"m2\", \"logins\": {}}", "'logins' must be a list" },
@@ -131,14 +132,13 @@ Test(rest, a_wrong_body_is_reported_what_is_wrong, .timeout = 60)
           "needs purpose, challenge and envelope" },
         { "member remove",
           "{\"member\": \"m2\", \"logins\": [{\"purpose\": \"po\", \"challenge\": \"0\"}]}",
-          "'challenge' must be text of hexadecimal digits" },
-        { "cluster inherit", "{\"logins\": []}", "does not take 'logins', but nothing" },
+          "'challenge' must be a string of hexadecimal digits" },
+        { "cluster inherit", "{\"logins\": []}", "does not take 'logins'; it takes nothing" },
         { "keyring create", "{\"label\": \"a\", \"keyring_id\": \"xy\"}",
-          "'keyring_id' must be text of hexadecimal digits" },
+          "'keyring_id' must be a string of hexadecimal digits" },
         { "policy set", "{\"changes\": {\"strict\": 1}}",
-          "must be an object of policies by their numbers" },
-        { "policy set", "{\"changes\": {\"33\": -1}}",
-          "policy 33 in 'changes' must have a number" },
+          "must be an object that maps policy numbers" },
+        { "policy set", "{\"changes\": {\"33\": -1}}", "policy 33 in 'changes' must be a number" },
         { "keyring batch", "{\"keyring\": []}", "must be a list of objects with label and id" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

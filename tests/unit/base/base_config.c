@@ -115,7 +115,7 @@ Test(config, an_unknown_key_or_section_is_an_error, .timeout = 20)
 
 Test(config, a_key_twice_is_an_error, .timeout = 20)
 {
-    expect_error("[member]\nport = 1\n[log]\n[member]\nport = 1\n", 5, "'port' stands twice");
+    expect_error("[member]\nport = 1\n[log]\n[member]\nport = 1\n", 5, "'port' appears twice");
 }
 
 Test(config, a_bad_number_is_an_error, .timeout = 20)
@@ -141,7 +141,7 @@ Test(config, other_lines_are_errors, .timeout = 20)
 {
     expect_error("[log]\njson = maybe\n", 2, "true or false");
     expect_error("[member]\nname = 12345678\n", 2, "longer than 7");
-    expect_error("[member]\nname\n", 2, "neither a section");
+    expect_error("[member]\nname\n", 2, "expected a section");
     expect_error("[member]\nname =  # nothing\n", 2, "has no value");
     expect_error("[member]\n= x\n", 2, "without a key");
     expect_error("[member\n", 1, "must end with ']'");
@@ -157,7 +157,7 @@ Test(config, long_lines_and_zero_bytes_are_errors, .timeout = 20)
     cr_expect_eq(read_bytes(&t, text, sizeof(text)), ERR_CONFIG);
     cr_expect_not_null(strstr(error, ":1: line is longer"), "%s", error);
     cr_expect_eq(read_bytes(&t, "# a\0b\n", 6), ERR_CONFIG);
-    cr_expect_not_null(strstr(error, ":1: a control character"), "%s", error);
+    cr_expect_not_null(strstr(error, ":1: control character"), "%s", error);
 }
 
 Test(config, a_missing_file_is_reported_apart, .timeout = 20)

@@ -618,7 +618,7 @@ Test(client_call, a_member_of_another_cluster_is_refused, .timeout = 60)
     open_all(1, 1);
     f.cluster_id[3] ^= 1;
     cr_expect_eq(ringkeep_random(c, out, 4), ERR_IDENTITY);
-    cr_expect_not_null(strstr(ringkeep_last_text(), "another cluster"));
+    cr_expect_not_null(strstr(ringkeep_last_text(), "does not match [cluster] id"));
     close_all();
 }
 

@@ -202,7 +202,7 @@ Test(cluster_listeners, a_stranger_at_the_peer_listener_is_closed)
     leave(&v);
     stranger_key(&k, dir, sizeof dir);
     visit(&v, &k, dir, k.member[0].peer);
-    cr_expect(wait_for(&v, &v.closed, 3000), "a key that is no member's");
+    cr_expect(wait_for(&v, &v.closed, 3000), "the key belongs to no member");
     cr_expect_eq(v.frames, 0u);
     leave(&v);
     must_serve_on(&k, 1);

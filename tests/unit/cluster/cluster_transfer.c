@@ -52,7 +52,7 @@ static bool has_received(void *arg)
 static bool is_given_up(void *arg)
 {
     const struct at *a = arg;
-    return strstr(transfer_of(a->k, a->i).text, "given up") != NULL;
+    return strstr(transfer_of(a->k, a->i).text, "aborted") != NULL;
 }
 
 static struct replica_status status_of(struct cluster_fixture *k, unsigned i)
@@ -307,7 +307,7 @@ Test(cluster_transfer, one_that_is_too_slow_is_given_up_and_writes_go_on)
         cluster_fixture_run(&k, 500);
     }
     cr_assert(is_given_up(&at), "%s", transfer_of(&k, 1).text);
-    cr_expect(strstr(transfer_of(&k, 1).text, "bytes a second") != NULL);
+    cr_expect(strstr(transfer_of(&k, 1).text, "bytes per second") != NULL);
     must_write(&k, 0, 1000, 1060);
     struct at most = { .k = &k, .i = 0, .number = 30 + THRESHOLD + TRAILING + 60 };
     cr_expect(cluster_fixture_until(&k, log_is_short, &most, 5000));
@@ -330,7 +330,7 @@ Test(cluster_transfer, one_that_is_too_slow_for_heavy_writes_is_given_up)
     cr_assert(cluster_fixture_until(&k, has_received, &at, 20000));
     must_write(&k, 0, 151, 250); /* 800,000 bytes, less entries than a lease allows */
     cr_assert(cluster_fixture_until(&k, is_given_up, &at, 20000), "%s", transfer_of(&k, 1).text);
-    cr_expect(strstr(transfer_of(&k, 1).text, "bytes a second") != NULL);
+    cr_expect(strstr(transfer_of(&k, 1).text, "bytes per second") != NULL);
     cr_expect_leq(status_of(&k, 0).log_bytes, k.log_bytes);
     cluster_fixture_close(&k);
 }
@@ -474,7 +474,7 @@ Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_consistent_
         m->may_end = true;
         (void)cluster_fixture_must_write(&k, (bad.i + 1) % 3, 2);
         cr_assert(cluster_fixture_until(&k, has_ended, &bad, 20000));
-        cr_expect(strstr(m->ended, "met a damaged row") != NULL, "%s", m->ended);
+        cr_expect(strstr(m->ended, "read a damaged row") != NULL, "%s", m->ended);
         must_come_back_consistent(&k, bad.i, 3);
         m->may_end = false;
         m->ended[0] = '\0';

@@ -345,7 +345,7 @@ static enum err check_read(void)
     };
     return worker_policy_check(
         policy_bound(policy_bits(&fixture.keyring_policy), &fixture.hsm_policy), &asked,
-        fixture.wall_s);
+        fixture.wall_s, &(uint64_t){ 0 });
 }
 
 static enum err digest_key(void)

@@ -603,7 +603,7 @@ Test(check, finds_what_is_planted, .timeout = 60)
         { lose_handle, "count of objects" },
         { extra_handle, "count of objects" },
         { wrong_count, "count of objects" },
-        { handle_not_given, "not given yet" },
+        { handle_not_given, "has not been allocated" },
         { lose_client, "no such client" },
         { lose_name, "names" },
         { lose_membership_row, "roster" },

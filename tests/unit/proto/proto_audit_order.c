@@ -176,7 +176,7 @@ Test(audit_order, edits_swaps_and_insertions_are_named, .init = write_logs)
 {
     static const char edited[] = "{\"n\":4,\"what\":\"y\"}";
     static const char *const said[] = { "record 4 was edited", "record 5 was moved",
-                                        "record 4 comes a second time", "record 4 has no seal",
+                                        "record 4 appears twice", "record 4 has no seal",
                                         "record 4 has no seal" };
     for (unsigned k = 0; k < 5; k++) {
         struct input in = { .count = 0 };

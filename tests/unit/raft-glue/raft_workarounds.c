@@ -250,7 +250,7 @@ Test(raft_workarounds, a_stalled_disk_is_fatal_after_its_limit)
     start(5);
     receive_entries(OTHER, 2, 5, 1, 1, 2, 0);
     tick_through(LIMIT_DISK_STALL_MS);
-    EXPECT_FATAL(tick(1), "disk does not answer");
+    EXPECT_FATAL(tick(1), "disk is not responding");
 }
 
 /* After SIGSTOP or a container's pause the first tick comes before the ends of the writes. */
@@ -275,14 +275,14 @@ Test(raft_workarounds, a_snapshot_that_is_never_written_is_fatal_after_the_same_
     receive_snapshot(50, 2);
     cr_assert_not_null(s.put);
     tick_through(LIMIT_DISK_STALL_MS);
-    EXPECT_FATAL(tick(1), "disk does not answer");
+    EXPECT_FATAL(tick(1), "disk is not responding");
 }
 
 Test(raft_workarounds, an_engine_that_gave_up_is_fatal)
 {
     start(5);
     s.raft.state = RAFT_UNAVAILABLE;
-    EXPECT_FATAL(tick(1), "gave up");
+    EXPECT_FATAL(tick(1), "became unavailable");
 }
 
 /* -- B8, B11: no candidate with a tail that is not on disk
@@ -603,7 +603,7 @@ Test(raft_workarounds, b6_an_old_tail_behind_a_snapshot_is_found_at_load)
     }
     prepare();
     cr_expect_eq(raft_start(&s.raft), RAFT_CORRUPT);
-    cr_expect(strstr(s.workarounds.text, "another index") != NULL);
+    cr_expect(strstr(s.workarounds.text, "a different index") != NULL);
 }
 
 Test(raft_workarounds, c5_a_store_behind_the_snapshot_does_not_start)
@@ -766,8 +766,7 @@ Test(raft_workarounds, b23_an_edited_term_is_found_at_load)
     prepare();
     s.term = UINT64_MAX;
     cr_assert_eq(raft_start(&s.raft), RAFT_CORRUPT);
-    cr_assert_not_null(strstr(s.workarounds.text, "no cluster comes to term"), "%s",
-                       s.workarounds.text);
+    cr_assert_not_null(strstr(s.workarounds.text, "is implausibly high"), "%s", s.workarounds.text);
 }
 
 /* It has no election timer: its old leader would be the reason to refuse for ever. */

@@ -211,7 +211,7 @@ Test(cli_line, no_daemon_is_unreachable, .timeout = 60)
     cr_expect_eq(run("ringkeep --socket /nonexistent/admin.sock status --json"), 3);
     cr_expect_not_null(strstr(out_text, "\"ok\": false"));
     cr_expect_not_null(strstr(out_text, "\"error\": \"UNREACHABLE\""));
-    cr_expect_not_null(strstr(err_text_said, "is ringkeepd running"));
+    cr_expect_not_null(strstr(err_text_said, "check that ringkeepd is running"));
 }
 
 /* -- passwords ------------------------------------------------------------------------------ */
@@ -348,7 +348,7 @@ Test(shell_cores,
     struct known_core a = core_of(1), b = core_of(2);
     s.options.pins = in_directory("cores");
     s.options.socket = "/run/m1.sock";
-    cr_expect_eq(known_cores_check(&s, &a), ERR_OK, "new here");
+    cr_expect_eq(known_cores_check(&s, &a), ERR_OK, "first contact");
     cr_expect_eq(known_cores_check(&s, &a), ERR_OK);
     cr_assert_eq(stat(in_directory("cores"), &info), 0);
     cr_expect_eq(info.st_mode & 0777, 0600);
@@ -356,7 +356,7 @@ Test(shell_cores,
     struct known_core changed = a;
     changed.ak_pub[5] ^= 1;
     cr_expect_eq(known_cores_check(&s, &changed), ERR_IDENTITY, "same core, another AK");
-    cr_expect_not_null(strstr(cli_last_error(), "no password is sent"));
+    cr_expect_not_null(strstr(cli_last_error(), "no password was sent"));
     s.options.socket = "/run/m2.sock";
     cr_expect_eq(known_cores_check(&s, &b), ERR_OK, "another member");
     s.options.socket = "/run/m1.sock";
@@ -482,8 +482,8 @@ Test(shell_client,
     expect_content("ringkeep.conf.2", broken);
     rewind(s.err);
     err_text_said[fread(err_text_said, 1, sizeof(err_text_said) - 1, s.err)] = '\0';
-    cr_expect_not_null(strstr(err_text_said, "names this cluster already and stays as it is"));
-    cr_expect_not_null(strstr(err_text_said, "ringkeep.conf.1: it is of another cluster"));
+    cr_expect_not_null(strstr(err_text_said, "already refers to this cluster and is unchanged"));
+    cr_expect_not_null(strstr(err_text_said, "ringkeep.conf.1: it belongs to another cluster"));
     cr_expect_not_null(strstr(err_text_said, "the old configuration is kept as"));
     end_shell(&s);
 }
@@ -872,12 +872,12 @@ Test(shell_client,
      .timeout = 60)
 {
     (void)run_at("client doctor");
-    const char *own = strstr(out_text, "client.crt ends in "),
-               *ca = strstr(out_text, "ca.crt ends in ");
+    const char *own = strstr(out_text, "client.crt expires in "),
+               *ca = strstr(out_text, "ca.crt expires in ");
     cr_assert(own != NULL && ca != NULL, "%s", out_text);
     own = strstr(own, "-> ");
     ca = strstr(ca, "-> ");
     cr_expect_eq(strncmp(own, "-> run: ringkeep client renew\n", 30), 0, "%s", out_text);
-    cr_expect_eq(strncmp(ca, "-> a cluster's CA cannot be renewed: make a new cluster", 55), 0,
+    cr_expect_eq(strncmp(ca, "-> a cluster's CA cannot be renewed: create a new cluster", 55), 0,
                  "%s", out_text);
 }

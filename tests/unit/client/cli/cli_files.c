@@ -124,7 +124,7 @@ Test(cli_files, a_wrong_file_is_reported_why)
         int code;
     } rows[] = {
         { "key import", "", NULL, NULL, "is empty", 1 },
-        { "key import", "hello", NULL, NULL, "no key and no certificate", 1 },
+        { "key import", "hello", NULL, NULL, "no key or certificate", 1 },
         { "key import", "PuTTY-User-Key-File-3: ssh-ed25519", NULL, NULL, "puttygen", 1 },
         { "key import", "ssh-rsa AAAA", NULL, NULL, "ssh-keygen -e -m PKCS8", 1 },
         { "cert import", "-----BEGIN CERTIFICATE REQUEST-----\n", NULL, NULL, "certificate request",

@@ -65,13 +65,13 @@ Test(cli_policies, what_cannot_be_read_is_said)
     static const struct {
         const char *given[3], *values, *words;
     } bad[] = {
-        { { NULL }, NULL, "say which policies" },
+        { { NULL }, NULL, "no policy given" },
         { { "33" }, NULL, "no value" },
-        { { "33=" }, NULL, "no value" },
-        { { "33=-1" }, NULL, "no value" },
-        { { "33=99999999999" }, NULL, "no value" },
-        { { "64=1" }, NULL, "no policy" },
-        { { "noise=1" }, NULL, "no policy" },
+        { { "33=" }, NULL, "not a number" },
+        { { "33=-1" }, NULL, "not a number" },
+        { { "33=99999999999" }, NULL, "not a number" },
+        { { "64=1" }, NULL, "not a policy" },
+        { { "noise=1" }, NULL, "not a policy" },
         { { "33=1", "33=0" }, NULL, "twice" },
         { { "33" }, "1,2", "more values" },
     };
@@ -143,10 +143,13 @@ Test(cli_policies, a_template_that_does_not_fit_says_every_line)
                        "noise = 1\n"
                        "18\n"
                        "[other]\n";
-    static const char *const lines[] = {
-        ":3: 33 = 0: 1..3500", ":4: 50 = 1: not supported", ":7: raw_rsa = 2: 0..1", ":8: ", ":9: ",
-        ":10: [other]",        "6 lines cannot be"
-    };
+    static const char *const lines[] = { ":3: 33 = 0: the allowed range is 1..3500",
+                                         ":4: 50 = 1: not supported",
+                                         ":7: raw_rsa = 2: the allowed range is 0..1",
+                                         ":8: ",
+                                         ":9: ",
+                                         ":10: [other]",
+                                         "6 lines are invalid" };
     cr_expect_eq(read_template(text, POLICY_OF_HSM, &c), ERR_POLICY);
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         cr_expect_not_null(strstr(said, lines[i]), "%s is missing in: %s", lines[i], said);

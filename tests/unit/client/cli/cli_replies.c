@@ -199,8 +199,9 @@ Test(replies, a_backup_is_made_by_who_may_not_delete_it)
     (void)snprintf(line, sizeof line, "backup create --out %s/mine", member.directory);
     cr_expect_eq(run(line), 0, "%s", err_said);
     cr_expect_not_null(strstr(out_text, "/mine"), "%s", out_text);
-    cr_expect_not_null(strstr(err_said, "one.rkbackup stays in the member's folder"), "%s",
-                       err_said);
+    cr_expect_not_null(
+        strstr(err_said, "one.rkbackup also remains in the member's backup directory"), "%s",
+        err_said);
     (void)snprintf(line, sizeof line, "%s/mine", member.directory);
     cr_expect_eq(unlink(line), 0);
     close_member();
@@ -219,8 +220,8 @@ Test(replies, a_lost_last_answer_of_a_backup_says_what_to_do)
     open_member(hang_up_at_last);
     (void)snprintf(line, sizeof line, "backup create --out %s/mine", member.directory);
     cr_expect_eq(run(line), 3, "%s", err_said);
-    cr_expect_not_null(strstr(err_said, "the file is written, but the member did not answer"), "%s",
-                       err_said);
+    cr_expect_not_null(strstr(err_said, "the file is written, but the member did not respond"),
+                       "%s", err_said);
     cr_expect_not_null(strstr(err_said, "ringkeep backup delete one.rkbackup"), "%s", err_said);
     (void)snprintf(line, sizeof line, "%s/mine", member.directory);
     cr_expect_eq(unlink(line), 0);
@@ -478,7 +479,7 @@ Test(replies, what_its_surroundings_lack_is_named)
     begin_errors();
     open_member(has_core);
     cr_assert_eq(unsetenv("HOME"), 0);
-    expect_error("cluster authorize --co-pin-file @/pin", 2, "no home folder: give --pins FILE");
+    expect_error("cluster authorize --co-pin-file @/pin", 2, "no home directory: give --pins FILE");
     cr_assert(full != NULL && err != NULL);
     cr_expect_eq(cli_main(2, argv, full, err), 1);
     read_back(err, err_said, sizeof err_said);
@@ -669,7 +670,7 @@ static void expect_remote(const char *line, int code, const char *words, const c
 
 #define NO_TERMINAL                                                                                \
     "ringkeep: cannot prompt for a password without a terminal; use --po-pin-file FILE\n"
-#define NOT_HIS "the role that is logged in may not do this; your role is helpdesk"
+#define NOT_HIS "your role is helpdesk"
 
 Test(replies, who_may_not_hears_it_before_a_password_is_asked_for)
 {

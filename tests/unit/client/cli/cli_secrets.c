@@ -167,7 +167,7 @@ Test(secrets, no_recovery_key_is_made_whose_shares_have_no_place)
         const char *line, *words;
         int code;
     } rows[] = {
-        { KEY "--out @/shares", "name a new folder", 6 },
+        { KEY "--out @/shares", "give a new directory", 6 },
         { KEY "--out @/pin", "pin/share-1.txt: Not a directory", 70 },
         { KEY "--out @/new --share-pin-file @/none", "none: No such file", 2 },
         { KEY "--out @/new --share-pin-file @/pin --share-pin-file @/open", "others may read it",

@@ -107,8 +107,8 @@ Test(p11_reported, a_refused_template_gave_no_reason)
     cr_expect_neq(refused(&p), CKR_OK);
     listen_end();
     cr_expect(has("C_CreateObject: CKR_ATTRIBUTE_TYPE_INVALID"), "%s", said);
-    cr_expect(has("CKA_MODULUS_BITS = 31: no object of this class has it"), "%s", said);
-    cr_expect(has("CKA_ENCRYPT = 3 bytes: it is one byte, 0 or 1"), "%s", said);
+    cr_expect(has("CKA_MODULUS_BITS = 31: objects of this class do not have it"), "%s", said);
+    cr_expect(has("CKA_ENCRYPT = 3 bytes: it must be one byte, 0 or 1"), "%s", said);
     cr_expect(has("CKA_LABEL = 'a\\x0a\\x1b[2Jb'"), "text stays text: %s", said);
     cr_expect(has("CKA_VALUE = 16 bytes") && !has("SECRET-"), "no secret: %s", said);
     cr_assert_eq(unsetenv("RINGKEEP_DEBUG"), 0);

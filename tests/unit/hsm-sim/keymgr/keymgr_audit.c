@@ -259,7 +259,7 @@ Test(keymgr_audit, another_core_cannot_have_written_it)
     cr_expect_not_null(strstr(found.said, "was not signed by the core"));
     c.status.core_id[0] ^= 1;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_not_null(strstr(found.said, "nobody here knows the core"));
+    cr_expect_not_null(strstr(found.said, "is unknown: give the heads"));
     fixture_drop(&c);
 }
 

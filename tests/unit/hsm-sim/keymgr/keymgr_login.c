@@ -628,7 +628,7 @@ Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
     cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
                  ERR_TICKET_EXPIRED);
     cr_expect_eq(keymgr_fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
-                 "below the floor");
+                 "older than the minimum version");
     restart(&w);
     cr_expect_eq(keymgr_fixture_open(&w.c, &old, w.ticket, fixture_spki, &handle), ERR_REFUSED,
                  "also after a restart");
