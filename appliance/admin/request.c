@@ -393,7 +393,7 @@ static void fail_password(struct admin_request *r, enum err e, uint64_t number)
     char text[256];
     const unsigned long long n = number;
     if (e == ERR_PIN_WAIT) {
-        (void)snprintf(text, sizeof text, "%s (%llu seconds)", err_text(e), n);
+        (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
     } else if (number == 0) {
         (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles",
                        err_text(e));
