@@ -259,7 +259,7 @@ static void normalize_domain(struct cli_password *p)
 
 enum err password_generate(struct cli *s, const char *what, struct cli_password *out)
 {
-    _Static_assert(sizeof(out->data) >= ENVELOPE_DOMAIN_TEXT, "the words fit a password");
+    _Static_assert(LIMIT_PASSWORD >= ENVELOPE_DOMAIN_TEXT, "the words fit a password");
     enum err e = crypt_init();
     if (e == ERR_OK) {
         e = envelope_domain_secret((char *)out->data);

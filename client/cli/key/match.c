@@ -68,7 +68,7 @@ static void show_uses(const struct key_listing *l, const struct ringkeep_object 
     }
     const struct ringkeep_use_count use = key_uses_of(l->uses, o->object_id);
     last_use(&use, last);
-    if (row == NULL) {
+    if (l->rows == NULL) {
         (void)fprintf(l->s->out, "  uses=%llu last=%s", (unsigned long long)use.count, last);
         return;
     }
