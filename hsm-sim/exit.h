@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Exit codes of a member's processes, as their launcher takes them: it starts again what ended
- * otherwise than with HSM_CONFIG or HSM_NO_RESTART. */
+/* Exit codes of a member's processes. The launcher restarts a process unless it exits with
+ * HSM_CONFIG or HSM_NO_RESTART. */
 #ifndef RINGKEEP_HSM_SIM_EXIT_H
 #define RINGKEEP_HSM_SIM_EXIT_H
 

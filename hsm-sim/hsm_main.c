@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep-hsm, the core: `keeper --workers N [--isolated]` or `worker --index I [--lanes HOW]`.
- * Started by ringkeep-run alone, which gives the descriptors (hsm-sim/keymgr/process.h; of a
- * worker: 3 keeper, 4 ring, 5 and 6 its eventfds, 7 the library for lanes where HOW is given;
- * yes: the system's, no: none). */
+/* The entry point of ringkeep-hsm, the core: `keeper --workers N [--isolated]` runs the key
+ * manager, and `worker --index I [--lanes HOW]` runs a worker. Only ringkeep-run starts it, and
+ * passes the descriptors (for the key manager, see hsm-sim/keymgr/process.h). A worker gets 3 (key
+ * manager socket), 4 (ring), and 5 and 6 (its eventfds). HOW selects the multi-buffer library:
+ * `given` for descriptor 7, `yes` for the system's, `no` for none. */
 #include <limits.h>
 #include <signal.h>
 #include <stdbool.h>

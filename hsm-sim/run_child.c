@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What happens to a child of the launcher before it is another program: it gets
- * its descriptors and no others, its uid and never more rights (the daemon's too:
- * a set-uid program is no way out), the right to lock memory, the wish to die with
- * the launcher. Runs between fork and exec in a single-threaded process.
- */
+/* Prepares a child of the launcher between fork and exec, in a single-threaded process. The child
+ * gets only its own descriptors, its uid, the right to lock memory, and a signal when the launcher
+ * dies. It can never gain privileges, so that not even the daemon can escape through a set-uid
+ * executable. */
 #include "hsm-sim/run_child.h"
 
 #include <errno.h>

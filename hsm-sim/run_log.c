@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The pipes between the children and their log files. One thread. */
+/* Copies the output of the launcher's children from pipes to their log files. One thread. */
 #include "hsm-sim/run_log.h"
 
 #include <errno.h>

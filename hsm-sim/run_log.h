@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the children say, on its way into their log files. Each writes into a pipe, and the
- * launcher appends that to the file: so a file that was moved away can be replaced by a new
- * one (SIGHUP) though no child can open any. Where the log is standard error, children have
- * that itself. Only run_main.c uses it. */
+/* Copies the output of the launcher's children to their log files. Each child writes to a pipe that
+ * the launcher appends to the file, so the launcher can reopen a rotated file on SIGHUP although no
+ * child can open files. If the log is standard error, the children write to it directly. Only
+ * run_main.c uses this. */
 #ifndef RINGKEEP_HSM_SIM_RUN_LOG_H
 #define RINGKEEP_HSM_SIM_RUN_LOG_H
 
@@ -16,7 +16,7 @@ struct run_log {
 void run_log_open(const struct run_setup *s, const char *name, struct run_log *out);
 /* Appends what waits in the pipe; never waits. What cannot be written is lost. */
 void run_log_pass(const struct run_log *l);
-/* False: there is no usable new file, the old one goes on. */
+/* False: the new file is unusable, and the old one stays in use. */
 bool run_log_reopen(const struct run_setup *s, struct run_log *l);
 
 #endif

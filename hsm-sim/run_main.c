@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The launcher: makes rings and sockets, starts keeper, workers and daemon, each
- * under its own uid with an empty environment and only the descriptors it needs,
- * and starts again what died. Sees no key and no client. One thread; children
- * are ended by the pids kept here alone. Lives in mN, which only it may write. */
+/* ringkeep-run, the launcher. It creates the rings and sockets, starts the key manager, workers and
+ * daemon, and restarts any that die. Each runs under its own uid with an empty environment and only
+ * the descriptors that it needs. The launcher never handles keys or clients, and signals only the
+ * pids that it has recorded. It runs in the member's directory, which only it may write. One
+ * thread. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>

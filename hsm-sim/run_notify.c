@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Datagrams to the service manager, and the daemon's heartbeat. */
+/* Sends status datagrams to the service manager, and feeds its watchdog from the daemon's
+ * heartbeat. */
 #include "hsm-sim/run_notify.h"
 
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the service manager that started the launcher is told, by sd_notify(3)'s datagrams:
- * a few lines here instead of libsystemd and its libraries in the one process that is root.
- * Without NOTIFY_SOCKET nobody is told. Only run_main.c uses it. */
+/* Notifies the service manager with sd_notify(3) datagrams. It is implemented here to keep
+ * libsystemd and its dependencies out of the only process that runs as root. Does nothing without
+ * NOTIFY_SOCKET. Only run_main.c uses it. */
 #ifndef RINGKEEP_HSM_SIM_RUN_NOTIFY_H
 #define RINGKEEP_HSM_SIM_RUN_NOTIFY_H
 
@@ -9,9 +9,10 @@
 
 #include "hsm-sim/run_setup.h"
 
-/* Takes what the manager has set out of the environment. False: there is no manager. */
+/* Reads the manager's variables and removes them from the environment. False: there is no
+ * manager. */
 bool run_notify_open(void);
-/* "READY=1", "STATUS=..", lines of it. */
+/* Sends lines such as "READY=1" and "STATUS=..". */
 void run_notify(const char *state);
 
 /* -- the daemon's heartbeat (appliance/heartbeat.h), only under a manager --------------------- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the launcher finds and makes before it starts anything. The member's
- * directory is the caller's; core/ is the core's alone, store, raft, tls and log
- * are the daemon's. One thread, once. */
+/* Prepares the member's directory before the launcher starts anything. The caller owns that
+ * directory, the core alone owns core/, and the daemon owns store, raft, tls and log. Runs once, on
+ * one thread. */
 #include "hsm-sim/run_setup.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The launcher's command line, users, folders, programs and log files: all that
- * is found once, before the first child. Refuses with a sentence and exit 2.
- * Only run_main.c uses it. */
+/* The launcher's setup before it starts the first child: command line, users, directories,
+ * executables and log files. On error it prints a message and exits with 2. Only run_main.c uses
+ * it. */
 #ifndef RINGKEEP_HSM_SIM_RUN_SETUP_H
 #define RINGKEEP_HSM_SIM_RUN_SETUP_H
 
@@ -18,11 +18,12 @@ struct run_setup {
     gid_t gid[2];
     int bin_fd[2];    /* O_PATH: service users need no way to the binaries */
     char multibuf[4]; /* "yes" or "no" */
-    int multibuf_fd;  /* the library for them, where it lies beside the programs; or -1 */
+    int multibuf_fd;  /* the multi-buffer library if it is beside the executables, or -1 */
 };
-/* Reads the arguments, changes to the member's directory and makes its folders. */
+/* Parses the arguments, changes to the member's directory and creates its subdirectories. */
 void run_setup(struct run_setup *s, int argc, char **argv);
-/* Opens a log file in s->log for appending. _try: -1 with errno instead of an end. */
+/* Opens a log file in s->log for appending. The _try variant returns -1 and sets errno instead of
+ * exiting. */
 int run_setup_log(const struct run_setup *s, const char *name);
 int run_setup_log_try(const struct run_setup *s, const char *name);
 bool run_setup_logs_to_stderr(const struct run_setup *s);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log's file (log.h). What a crash leaves at any step: the slot of before, whose batch is
- * whole, or the new one. A slot names the hash of its batch, so that one whose text did not reach
- * the disk does not count. */
+/* Reads and writes the core's audit log file. A crash at any step leaves either the previous slot,
+ * with its complete batch, or the new one. A slot holds the hash of its batch, so it is ignored if
+ * the batch's text did not reach the disk. */
 #include "hsm-sim/audit/log.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A record as a line of text: JSON in a fixed order, so that it can be hashed as it stands, read by
- * people, and searched by any program (record.h). */
+/* Formats an audit record as one line of JSON. The field order is fixed, so that the line can be
+ * hashed as is, read by people and searched with ordinary tools. */
 #include "hsm-sim/audit/record.h"
 
 #include <arpa/inet.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the audit log says of one act or of several equal uses, and what it is told of each verb
- * (proto/table/audit.def). Pure. */
+/* Defines the audit record for one event or for several identical uses, and which fields are
+ * recorded for each core operation (proto/table/audit.def). Pure. */
 #ifndef RINGKEEP_HSM_SIM_AUDIT_RECORD_H
 #define RINGKEEP_HSM_SIM_AUDIT_RECORD_H
 
 #include "proto/audit/audit.h"
 #include "proto/core.h"
 
-/* Where a fact stands in the request. */
+/* Where each field is found in the request. */
 #define AUDIT_NO 0xffu
 struct audit_act {
     unsigned class;
@@ -15,7 +15,7 @@ struct audit_act {
     uint8_t owner, client, object, note; /* sections; AUDIT_NO: not there */
     const char *text;
 };
-const struct audit_act *audit_act_of(unsigned command); /* NULL: not recorded but when refused */
+const struct audit_act *audit_act_of(unsigned command); /* NULL: recorded only when refused */
 
 /* How much of a nearly full log a record may use. */
 enum audit_priority {
@@ -24,22 +24,22 @@ enum audit_priority {
     AUDIT_RECOVERY  /* what frees the log, and admitted commands: all of it */
 };
 
-/* Zero is left out. */
+/* Fields that are zero are omitted. */
 struct audit_record {
     unsigned class;
     const char *what;
     enum audit_priority priority;
     enum err result;
     unsigned role;
-    uint32_t times; /* that it happened, where more than one are told together */
+    uint32_t times; /* number of occurrences, if several are combined */
     uint64_t time_s, operation, mechanism;
     uint8_t address[16], account[LIMIT_ACCOUNT], client[32], keyring[ID_SIZE], object[ID_SIZE];
     size_t note_size;
-    uint8_t note[LIMIT_AUDIT_TEXT]; /* as people gave it */
+    uint8_t note[LIMIT_AUDIT_TEXT]; /* free text from a user */
 };
-/* Its line, without its end. Returns the size. */
+/* Formats the record as a line without a newline. Returns the size. */
 size_t audit_record_line(const struct audit_record *r, uint64_t number, char out[LIMIT_AUDIT_LINE]);
-/* The 16 bytes that name an object: of an id, or in a blob's head. */
+/* Extracts the 16-byte object id from a section that holds an id or a blob. */
 void audit_object_of(struct bytes section, uint8_t out[ID_SIZE]);
 
 #endif

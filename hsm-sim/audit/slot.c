@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Slots of the audit log (slot.h): the frame is that of the core's state, under another key.
+/* Seals and opens the audit log's metadata slots. They use the frame of the core's state, under
+ * another key.
  *
  * Body, little-endian: u32 form 1, u32 choice, log id 16, key 32, u64 from, u64 to, u64 seals, u64
  * sealed, u64 lost, u32 size and SHA-256 of the last batch, root of the last seal 32, u32 heads,
- * the tree of all records and one from each head on: u64 from, u64 count, u8 nodes, nodes {u8
- * level, hash 32} Form 2 appends u64 generation and the auditor key 32 (struct audit_shared). */
+ * then the tree of all records and one tree from each head on: u64 from, u64 count, u8 nodes, nodes
+ * {u8 level, hash 32}. Form 2 appends u64 generation and the auditor key 32 (struct
+ * audit_shared). */
 #include "hsm-sim/audit/slot.h"
 
 #include <assert.h>

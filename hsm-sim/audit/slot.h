@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the audit log remembers beside its text, sealed under the MTK: format to the byte in
- * docs/internals/audit-format.md. Pure. */
+/* The audit log's metadata, sealed under the MTK. docs/internals/audit-format.md specifies the byte
+ * format. Pure. */
 #ifndef RINGKEEP_HSM_SIM_AUDIT_SLOT_H
 #define RINGKEEP_HSM_SIM_AUDIT_SLOT_H
 
@@ -22,17 +22,17 @@ struct audit_slot {
     uint8_t core[ID_SIZE], log[ID_SIZE];
     uint8_t key[32];        /* signs the next seal */
     uint64_t from, to;      /* the text that is kept */
-    uint64_t seals, sealed; /* so many; records under the last one */
-    uint64_t lost;          /* records since there was no room */
-    uint32_t choice;        /* of the Auditor */
+    uint64_t seals, sealed; /* number of seals; records covered by the last one */
+    uint64_t lost;          /* records dropped since the log filled up */
+    uint32_t choice;        /* the Auditor's class selection */
     bool stores_shared;     /* form 2: the cluster version allows it */
     struct audit_shared shared;
     uint32_t last_size; /* of the last batch; 0: nothing to check */
     uint8_t last_hash[AUDIT_HASH];
     uint8_t root[AUDIT_HASH]; /* of the last seal */
     struct audit_tree tree;
-    /* What was added since each head that the other members may have: the first is the one that
-     * they are known to have had, the others were given out after it. */
+    /* What was added since each head that the other members may have. They are known to have the
+     * first; the others were handed out later. */
     unsigned heads;
     struct audit_tree since[AUDIT_HEADS];
 };

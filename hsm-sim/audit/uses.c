@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counted uses (uses.h). */
+/* Aggregates identical key uses and refusals into counted rows for the audit log, and encodes the
+ * rows that workers report. */
 #include "hsm-sim/audit/uses.h"
 
 #include <string.h>

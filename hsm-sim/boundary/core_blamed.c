@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests that ended a worker, known by a hash (core_blamed.h). */
+/* Remembers the hashes of requests that crashed a worker, so that they are refused for a while. */
 #include "hsm-sim/boundary/core_blamed.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests that ended a worker, and are refused for a while: the latest LIMIT_QUARANTINE of them.
- * A request is given as it lies in the ring. */
+/* Quarantines requests that crashed a worker: the latest LIMIT_QUARANTINE of them are refused for a
+ * while. Requests are passed in their ring encoding. */
 #ifndef RINGKEEP_HSM_SIM_BOUNDARY_CORE_BLAMED_H
 #define RINGKEEP_HSM_SIM_BOUNDARY_CORE_BLAMED_H
 
@@ -14,7 +14,7 @@ struct core_blamed {
         uint64_t until_ms;
     } one[LIMIT_QUARANTINE];
     unsigned next;
-    uint64_t until_ms; /* none is in force after this */
+    uint64_t until_ms; /* no entry is in force after this */
 };
 
 void core_blamed_add(struct core_blamed *b, struct bytes request, uint64_t now_ms);

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The daemon's side of the core over rings. Everything here runs on the thread of
- * one uv loop; struct core_rings owns the rings and every call that is not yet
- * answered. The core's programs never link this file (libuv).
+/* The daemon's client of the core, over ring buffers. Everything runs on the thread of one libuv
+ * loop. struct core_rings owns the rings and every unanswered call. The core's executables never
+ * link this file, because it uses libuv.
  *
- * A call is in one place: waiting for its client's turn (base/fair_queue.h), or in the lane of
- * one worker, where little lies ahead of the worker, so that the turns decide who is served.
- * A call whose time ran out in a lane has lost its callback, but keeps its slot until the
- * worker is done with it. */
+ * A call is either in the fair queue (base/fair_queue.h) or in one worker's queue. Worker queues
+ * are kept short, so that fair scheduling decides who is served. A call that times out in a
+ * worker's queue loses its callback, but keeps its slot until the worker is done with it. */
 #include "hsm-sim/boundary/core_client.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Classes of calls, and a moving mean of each (core_costs.h). */
+/* Classifies core calls and keeps a moving average of each class's cost. */
 #include "hsm-sim/boundary/core_costs.h"
 
 #include "base/limits.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which calls are tried again after a worker's end, and which are to blame. */
+/* Decides which calls are retried after a worker dies, and which are blamed for the crash. */
 #include "hsm-sim/boundary/core_deaths.h"
 
 #define ALWAYS CORE_SECTIONS

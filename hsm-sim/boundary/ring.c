@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The ring between one door thread of the daemon and one worker (ring.h).
+/* The shared-memory ring buffer between one daemon thread and one worker.
  *
- * Entries of both queues are words: slot number, epoch of the daemon and epoch of
- * the worker that the writer believed in. A word of another life of either side is
- * passed over, so a slot that is used anew never gets a dead worker's reply, and a
- * dead daemon's request is never answered. What either side needs to be sure of it
- * keeps in its own memory (struct ring); the shared words are hints to be checked.
+ * Each queue entry is one machine word: the slot number, and the daemon and worker epochs that the
+ * writer knew. Entries from another epoch of either side are skipped, so a reused slot never gets a
+ * dead worker's reply, and a dead daemon's request is never answered. Each side keeps what it must
+ * rely on in private memory (struct ring), and validates all shared values.
  *
- * Wake-ups: the side that wants to sleep raises its flag, passes a full fence and
- * looks once more; the side that gives work stores it, passes a full fence and takes
- * the flag down. One of the two sees the other. All waits are bounded nevertheless. */
+ * Wakeups: a side that is about to sleep sets its flag, issues a full memory barrier and checks
+ * again. The producer stores the work, issues a full barrier and clears the flag. At least one of
+ * them sees the other's write. All waits are bounded nevertheless. */
 #include "hsm-sim/boundary/ring.h"
 
 #include <assert.h>

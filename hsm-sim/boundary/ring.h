@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The ring between one door thread of the daemon and one worker of the core: a
- * memfd of fixed size, sealed against shrinking, growing and further seals, and
- * two eventfds. LIMIT_RING_SMALL_SLOTS slots of 4 KiB, LIMIT_RING_LARGE_SLOTS of
- * 128 KiB; one submission queue of slot numbers (daemon to worker) and one
- * completion queue back, each single producer, single consumer.
+/* The ring buffer between one daemon thread and one core worker. It consists of a fixed-size memfd,
+ * sealed against shrinking, growing and further seals, and two eventfds. It has
+ * LIMIT_RING_SMALL_SLOTS slots of 4 KiB and LIMIT_RING_LARGE_SLOTS of 128 KiB, a submission queue
+ * of slot numbers (daemon to worker) and a completion queue. Each queue has one producer and one
+ * consumer.
  *
- * Neither side trusts the other's words: indexes are read once and masked; the worker copies
- * the whole request out before it looks at a byte, and the reply in after the last check, and
- * never reads what it wrote, since the other side may change it at any moment. A slot's bytes
- * are reached only through ring_slot_copy_*: no pointer into the ring leaves ring.c.
+ * Neither side trusts the other, which may change the shared memory at any moment. Indexes are read
+ * once and masked. The worker copies the complete request out before it examines it, copies the
+ * reply in after the last check, and never reads back what it wrote. Slot contents are accessed
+ * only through ring_slot_copy_*: no pointer into the ring leaves ring.c.
  *
- * epoch: raised by each worker that starts on the ring. The daemon that sees it
- * change starts anew. The launcher says earlier that a worker ended, and how. */
+ * Each worker that starts on the ring increments the epoch, and the daemon resets its side when it
+ * sees the change. Before that, the launcher reports that the previous worker ended, and how. */
 #ifndef RINGKEEP_HSM_SIM_BOUNDARY_RING_H
 #define RINGKEEP_HSM_SIM_BOUNDARY_RING_H
 
@@ -22,26 +22,26 @@ struct ring;
 /* Launcher: makes the memfd (sealed) and both eventfds. fds: ring, to worker, to daemon. */
 enum err ring_create(int fds[3]) MUST_USE;
 
-/* How the worker of a ring ended. OTHERWISE: not by a fault of its own, as far as one can
- * see: killed from outside, or it left. KEEPER: with its keeper, which ended so. */
+/* How a ring's worker ended. OTHERWISE: apparently not by its own fault; it was killed externally
+ * or exited. KEYMGR_*: it ended because the key manager ended in that way. */
 enum ring_end {
-    RING_END_NONE, /* it lives */
+    RING_END_NONE, /* still running */
     RING_END_UNREPORTED,
     RING_END_CRASH,
     RING_END_OTHERWISE,
     RING_END_KEYMGR_CRASH,
     RING_END_KEYMGR_OTHERWISE
 };
-/* Launcher, once the worker is gone and before the next: tells and wakes the daemon. fds: as
- * ring_create gave them. */
+/* Launcher: notifies and wakes the daemon, after a worker has ended and before the next one starts.
+ * fds: as returned by ring_create. */
 void ring_report_end(const int fds[3], enum ring_end how);
 
-/* Either side maps the descriptors; takes them over. Checks size and seals. */
+/* Either side: checks the size and seals, and maps the ring. Takes ownership of the descriptors. */
 enum err ring_attach(const int fds[3], bool worker, struct ring **out) MUST_USE;
 void ring_detach(struct ring *r);
-/* Either side may let what it gives share a wake-up: between ring_defer and ring_kick it lies
- * in the queue, where the other side sees it if it is awake, but wakes nobody. The number
- * that wait for a kick is ring_deferred. */
+/* Either side may batch wakeups. Between ring_defer and ring_kick, entries are queued, and seen by
+ * the other side if it is awake, but cause no wakeup. ring_deferred counts the entries that wait
+ * for a kick. */
 void ring_defer(struct ring *r);
 void ring_kick(struct ring *r);
 unsigned ring_deferred(const struct ring *r);
@@ -57,16 +57,16 @@ enum err ring_submit_sized(struct ring *r,
 /* Next finished slot; the reply is copied to out (cleared first), the slot is free
  * again. ERR_NOTFOUND: none. ERR_PROTOCOL: the worker's side is broken. */
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
-/* What that reply took the worker, in ns; 0: it does not say. A hint: the worker's word. */
+/* The worker's time for that reply in ns, or 0 if not reported. An untrusted hint. */
 uint32_t ring_last_cost(const struct ring *r);
-/* How many requests its worker computes at once; 0: it does not say. */
+/* The worker's multi-buffer batch size, or 0 if not reported. */
 unsigned ring_worker_multibuf(const struct ring *r);
-/* Whether the worker that was asked so far has ended. What it finished can be completed still. */
+/* Whether and how the current worker has ended. Its finished replies can still be collected. */
 enum ring_end ring_worker_end(const struct ring *r);
 /* True once after a new worker has come; all slots are free then. */
 bool ring_worker_changed(struct ring *r);
-/* What the worker did with a request that it has not answered, for who must judge its end.
- * UNDER_WORK: one at most. SET_ASIDE: begun, and it waits for something. */
+/* The worker's progress on an unanswered request, used to attribute a crash. UNDER_WORK: executing,
+ * at most one. SET_ASIDE: started and waiting. */
 enum ring_mark { RING_NOT_BEGUN, RING_UNDER_WORK, RING_SET_ASIDE };
 enum ring_mark ring_marked(const struct ring *r, unsigned slot);
 /* Eventfd to poll for completions; clear with ring_clear_event. */
@@ -74,8 +74,8 @@ int ring_event_fd(const struct ring *r);
 void ring_clear_event(struct ring *r);
 /* 0: no worker has come yet (ring_submit answers ERR_BUSY). */
 uint32_t ring_worker_epoch(const struct ring *r);
-/* To be asked now and then: true, and counted, when a completion lies there for
- * which no wake-up was sent. */
+/* Call periodically. Returns true, and counts it, if a completion is waiting for which no wakeup
+ * was sent. */
 bool ring_find_lost(struct ring *r);
 
 /* -- worker ---------------------------------------------------------------- */
@@ -89,11 +89,13 @@ enum err ring_take(struct ring *r, uint8_t *buffer, size_t *size, unsigned *slot
  * ERR_NOTFOUND: the daemon that asked is gone, the reply was dropped. */
 enum err ring_reply(struct ring *r, unsigned slot, struct bytes reply) MUST_USE;
 void ring_mark(struct ring *r, unsigned slot, enum ring_mark mark);
-/* The worker before this one crashed: perhaps by one of several requests that it had begun. */
+/* True if the previous worker crashed, possibly because of one of several requests it had
+ * started. */
 bool ring_follows_crash(const struct ring *r);
-/* How many requests it computes at once, 1 at least. Who says so marks what it begins. */
+/* Reports the multi-buffer batch size, at least 1. A worker that reports it must mark the requests
+ * that it starts. */
 void ring_report_multibuf(struct ring *r, unsigned multibuf);
-/* What the next reply took, for ring_last_cost. */
+/* Reports the cost of the next reply, for ring_last_cost. */
 void ring_report_cost(struct ring *r, uint32_t ns);
 bool ring_has_requests(struct ring *r);
 /* Waits at most LIMIT_RING_WAIT_MS for requests; counts waits that timed out
@@ -105,7 +107,7 @@ void ring_wait(struct ring *r);
 bool ring_sleep_begin(struct ring *r);
 int ring_wake_fd(const struct ring *r);
 void ring_sleep_end(struct ring *r, bool timed_out);
-/* On the daemon's side both sides' counts together. */
+/* On the daemon's side, returns the sum of both sides' counts. */
 uint64_t ring_lost_wakeups(const struct ring *r);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The walls of a core process, so that no key gets into swap, a dump or a file: locked memory
- * that is in no dump, an OpenSSL that wipes what it frees and reads no file, a seccomp filter
- * that answers EPERM to all that is not on the list. Main thread, at start only.
+/* Sandboxes a core process so that no key reaches swap, a core dump or a file. Memory is locked and
+ * excluded from dumps, OpenSSL wipes what it frees and reads no files, and a seccomp filter returns
+ * EPERM for any system call that is not on the allowlist. Main thread, at startup only.
  *
- * A build with RINGKEEP_ASAN keeps neither lock nor filter nor the closed dumps:
- * sanitizers map terabytes and open /proc. */
+ * A build with RINGKEEP_ASAN omits the lock, the filter and the dump protection, because sanitizers
+ * map terabytes and open /proc. */
 #include "hsm-sim/boundary/sandbox.h"
 
 #include <errno.h>

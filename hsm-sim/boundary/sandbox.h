@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a core process may do, in three steps: sandbox_begin before anything
- * else, sandbox_lock once its size is known, sandbox_seal when every thread
- * runs and every descriptor is open. After sandbox_seal there is no way to the
- * network, to another file or to another program. */
+/* Confines a core process in three steps: sandbox_begin before anything else, sandbox_lock once its
+ * size is known, and sandbox_seal when all threads are running and all descriptors are open. After
+ * sandbox_seal the process cannot reach the network, open a file or run a program. */
 #ifndef RINGKEEP_HSM_SIM_BOUNDARY_SANDBOX_H
 #define RINGKEEP_HSM_SIM_BOUNDARY_SANDBOX_H
 
@@ -12,11 +11,12 @@
  * gives OpenSSL an allocator that wipes at free and no configuration file. Must
  * come before the first use of OpenSSL. */
 enum err sandbox_begin(int first_free_fd) MUST_USE;
-/* Locks all memory, now and later. need: what the process may come to hold.
- * ERR_CONFIG: it cannot be locked; `why` then says in one sentence what to do. */
+/* Locks all current and future memory. need: the process's maximum size. ERR_CONFIG: locking
+ * failed, and `why` tells the operator what to do. */
 enum err sandbox_lock(size_t need, char *why, size_t why_size) MUST_USE;
 bool sandbox_locked(void);
-/* The filter, for all threads. Forces what OpenSSL and libc do lazily first. */
+/* Installs the seccomp filter on all threads, after forcing the lazy initialization of OpenSSL and
+ * libc. */
 enum err sandbox_seal(void) MUST_USE;
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The verbs of the audit log: read and released by the daemon, chosen by the Auditor, added to by
- * applications and workers. The keeper's thread. */
+/* The core operations on the audit log: the daemon reads and releases it, the Auditor selects its
+ * classes, and applications and workers add records. Key manager thread. */
 #include <string.h>
 
 #include "hsm-sim/login/session.h"

@@ -3,7 +3,7 @@
  *
  * Officers can add a member and create its auditor, so membership alone must not be enough to stop
  * another auditor's log. A core that has an auditor therefore applies a setting in full only if it
- * was issued under the same auditor password; from any other it only adds classes. The keeper's
+ * was issued under the same auditor password; from any other it only adds classes. Key manager
  * thread. */
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The keeper as a table walk: verb, state, sizes, role, handler, answer; and the verbs that are
- * about the core as a whole. One thread. */
+/* The key manager's dispatcher: looks up the operation, checks the core's state, the section sizes
+ * and the role, runs the handler and replies. Also implements the core-wide operations. One
+ * thread. */
 #include "hsm-sim/keymgr/keymgr.h"
 
 #include <assert.h>

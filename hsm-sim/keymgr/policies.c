@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies shown and set: the core's own by its HSM SO, a keyring's by its KRSO in
- * a new record. A destructive change wants the word of its dry run, which is bound
- * to what is changed. The keeper's thread. */
+/* Shows and sets policies. The HSM SO sets the core's; the KRSO sets a keyring's, which produces a
+ * new record. A destructive change requires the confirmation code from its dry run, which is bound
+ * to that change. Key manager thread. */
 #include <string.h>
 
 #include "base/crypt/digest.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Test hook: what the keeper could do if its code were somebody else's, one line
- * each. Only in the build with RINGKEEP_TEST_HOOKS; tests/attacks reads the lines. */
+/* Test hook: reports what a compromised key manager could do, one line per attempt. Built only with
+ * RINGKEEP_TEST_HOOKS; tests/attacks reads the output. */
 #include "base/bytes.h"
 
 #ifdef RINGKEEP_TEST_HOOKS

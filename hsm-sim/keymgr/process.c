@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The keeper's process: reads the MTK, opens the state slots, seals the sandbox
- * and serves its workers' frames until it is told to stop. Says in words on
- * stderr why it will not start. One thread besides the scrypt threads. */
+/* The key manager process: reads the MTK, opens the state slots, seals the sandbox, and serves its
+ * workers' frames until it is told to stop. Explains startup failures on stderr. One thread besides
+ * the scrypt threads. */
 #include "hsm-sim/keymgr/process.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The keeper as a process: its files, its loop over the workers' sockets. Only
+/* Runs the key manager as a process: opens its files and serves the workers' sockets. Only
  * hsm-sim/hsm_main.c uses it. */
 #ifndef RINGKEEP_HSM_SIM_KEYMGR_PROCESS_H
 #define RINGKEEP_HSM_SIM_KEYMGR_PROCESS_H

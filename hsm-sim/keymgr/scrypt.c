@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Threads for scrypt. A job goes round three lists under one lock: free, waiting,
- * finished. Jobs are LIMIT_SCRYPT_QUEUE nodes made at the start, so posting takes
- * no memory. Owner's thread: open, post, run, close. */
+/* The thread pool for scrypt. A job moves through three lists under one lock: free, waiting,
+ * finished. LIMIT_SCRYPT_QUEUE nodes are preallocated, so posting a job allocates nothing. Open,
+ * post, run and close are called on the owner's thread. */
 #include "hsm-sim/keymgr/scrypt.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives and stores the auditor key (auditor_key.h). */
+/* Derives the auditor key from the Auditor's password and stores it. The key authenticates
+ * cluster-wide audit class settings. */
 #include "hsm-sim/login/auditor_key.h"
 
 #include <string.h>

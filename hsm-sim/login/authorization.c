@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys that want more than a login: authorizations, which workers ask for and spend, this core's
- * count of wrong tries at a key, and the public keys that a KRSO trusts to wrap others. The
- * keeper's thread. */
+/* Operations for keys that need more than a login: the authorizations that workers request and
+ * consume, this core's count of failed attempts per key, and the public keys that a KRSO trusts for
+ * wrapping. Key manager thread. */
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Powers that the PO or the CO lends to an account, and logins by them. What would outlast the time
- * that was lent is not done by such a login: keymgr_admin_own. The keeper's thread. */
+/* Issues the delegation tokens that the PO or CO gives to an account, and logs in with them. Such a
+ * login cannot do anything that would outlast the delegation (keymgr_admin_own). Key manager
+ * thread. */
 #include <string.h>
 
 #include "hsm-sim/login/session.h"

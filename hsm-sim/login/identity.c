@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Login key and identities, signed (identity.h). */
+/* Signs and returns the login key and the members' identities, which clients need before a
+ * login. */
 #include "hsm-sim/login/identity.h"
 
 #include <string.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a core says of itself and of the cluster to whoever logs in: the login key L and the
- * identities I of all members. The keeper's thread. */
+/* The signed data that a core presents before a login: the login key L and the identities I of all
+ * members. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_LOGIN_IDENTITY_H
 #define RINGKEEP_HSM_SIM_LOGIN_IDENTITY_H
 
 #include "proto/envelope.h"
 
 struct keymgr;
-/* L, signed anew where it is old; ERR_SEALED. */
+/* Returns L, signing it again if the signature is old. ERR_SEALED. */
 enum err keymgr_login_key(struct keymgr *k, uint8_t l[ENVELOPE_LOGIN_KEY]) MUST_USE;
 enum err keymgr_identities(struct keymgr *k,
                            uint8_t i[ENVELOPE_IDENTITIES_MAX],

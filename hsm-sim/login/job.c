@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Jobs and counters (job.h). */
+/* Runs password operations as jobs on the scrypt threads, and maintains the failed attempt
+ * counters. */
 #include "hsm-sim/login/job.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Verbs that take a password: the core's own count of wrong ones, and jobs for the scrypt
- * threads. A job lives in secret memory, since it holds passwords and keys. All is done on the
- * keeper's thread but a job's `work`, which touches the job alone. */
+/* Support for operations that take a password: the core's own failure counters, and jobs for the
+ * scrypt threads. A job lives in secret memory, because it holds passwords and keys. Everything
+ * runs on the key manager thread except a job's `work`, which touches only the job. */
 #ifndef RINGKEEP_HSM_SIM_LOGIN_JOB_H
 #define RINGKEEP_HSM_SIM_LOGIN_JOB_H
 
@@ -12,11 +12,11 @@
 #include "sks/clone.h"
 #include "sks/record.h"
 
-/* So long after its reservation a login may still be compared. */
+/* How long after its reservation a login's password may still be checked. */
 #define KEYMGR_LOGIN_AGE_MS (UINT64_C(1000) * LIMIT_LOGIN_AGE_S)
 
-/* What a full counter does: no further try; one after each longer pause; no try for
- * LIMIT_AUDITOR_LOCK_S, then it starts anew. */
+/* The effect of a full counter. LOCKS: no more attempts. DELAYS: one attempt after each, ever
+ * longer, delay. PAUSES: no attempt for LIMIT_AUDITOR_LOCK_S, then the counter resets. */
 enum keymgr_full { KEYMGR_FULL_LOCKS, KEYMGR_FULL_DELAYS, KEYMGR_FULL_PAUSES };
 struct keymgr_counter {
     uint8_t *failures, *in_flight;
@@ -39,10 +39,10 @@ struct keymgr_job {
     uint64_t life;
     const struct clock *clock;
     unsigned test_log_n;
-    bool compared, matched;        /* work came as far as comparing; it was right */
-    bool proven;                   /* by an equal login of just before: hsm-sim/state/proof.h */
+    bool compared, matched;        /* `work` reached the comparison; the password matched */
+    bool proven;                   /* matched a recent identical login: hsm-sim/state/proof.h */
     struct keymgr_counter counter; /* failures NULL: nothing counted */
-    /* what the handlers put in and get out */
+    /* Inputs and outputs of the handlers. */
     uint64_t number, reserved_ms, now_s;
     uint64_t op;
     struct keymgr_act act; /* of the request */
@@ -66,26 +66,27 @@ struct keymgr_job {
     uint8_t sealed[LIMIT_RECORD];
 };
 
-/* Checks a request and fills its job in, `work` and `finish` too. */
+/* Validates a request and fills in its job, including `work` and `finish`. */
 typedef enum err (*keymgr_prepare_cb)(struct keymgr_call *call,
                                       struct keymgr_out *out,
                                       struct keymgr_job *job);
-/* A whole verb: prepares a job and gives it to a scrypt thread, which then answers the call. One
- * that is proven is finished at once. ERR_BUSY: too many wait. */
+/* Runs an operation: prepares a job and queues it for a scrypt thread; the call is answered when
+ * the job is done. A proven job finishes at once. ERR_BUSY: the queue is full. */
 enum err keymgr_job_run(struct keymgr_call *call,
                         struct keymgr_out *out,
                         keymgr_prepare_cb prepare) MUST_USE;
 
-/* Own counter: +1, and the pause that a failure would bring, on disk before a
- * comparison. Where it is full: ERR_PIN_LOCKED, ERR_PIN_WAIT with *wait_s, ERR_BUSY
- * where comparisons under way may still clear it. */
+/* Before a comparison, increments the core's own counter and stores it on disk, with the delay that
+ * a failure would cause. If the counter is full: ERR_PIN_LOCKED, ERR_PIN_WAIT with *wait_s, or
+ * ERR_BUSY if comparisons in progress may still clear it. */
 enum err keymgr_count_begin(struct keymgr_job *job,
                             struct keymgr_counter counter,
                             uint64_t *wait_s) MUST_USE;
-/* After it: right clears all but what is under way; one that was never made gives its count
- * back, and its error. ERR_PIN_INCORRECT with *left tries, and `what` in the security log. */
+/* After a comparison. A match clears the counter, except for comparisons in progress. If no
+ * comparison took place, undoes the increment and returns the job's error. A mismatch returns
+ * ERR_PIN_INCORRECT with the remaining attempts in *left, and writes `what` to the security log. */
 enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left) MUST_USE;
-/* A role as daemons see it. flags: enum core_role_flag, what the caller knows besides. */
+/* Describes a role for the daemon. flags: additional enum core_role_flag values from the caller. */
 struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct keymgr_counter *counter,
                                        const struct record_row *row,
@@ -93,10 +94,10 @@ struct core_role keymgr_count_describe(struct keymgr *k,
 
 /* For `work`. Compares one row with pin[0]; kk gets what the row wraps. */
 enum err keymgr_job_compare(struct keymgr_job *job) MUST_USE;
-/* Another KK for the job's record. */
+/* Generates a new KK for the job's record. */
 enum err keymgr_job_generate_kk(struct keymgr_job *job) MUST_USE;
 enum err keymgr_job_domain_key(struct keymgr_job *job, const struct envelope_pin *pin) MUST_USE;
-/* What scrypt costs for a row: log_n, but in tests. */
+/* The scrypt cost for a row: log_n, unless a test overrides it. */
 uint8_t keymgr_job_log_n(const struct keymgr_job *job, unsigned log_n);
 
 #endif

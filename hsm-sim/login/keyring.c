@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Passwords of keyrings: the first one, login, change (keyring.h). */
+/* Creates and copies keyrings, and handles their logins and password changes. */
 #include "hsm-sim/login/keyring.h"
 
 #include <string.h>

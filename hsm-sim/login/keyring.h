@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The roles of keyrings: KRSO, KRCO, LCO and CU. What their verbs share. Envelopes are under LK.
- * The keeper's thread. */
+/* Helpers shared by the operations on keyring roles: KRSO, KRCO, LCO and CU. Their envelopes are
+ * sealed to LK. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_LOGIN_KEYRING_H
 #define RINGKEEP_HSM_SIM_LOGIN_KEYRING_H
 
@@ -9,7 +9,7 @@
 struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record *r,
                                              const struct record_row *row);
-/* After a comparison. ERR_OK: it was right, and what held before it still does. */
+/* Call after a comparison. ERR_OK: the password matched, and the earlier checks still hold. */
 enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
 
 #endif

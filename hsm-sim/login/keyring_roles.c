@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles of a keyring, made, reset and removed by the role above them: KRSO over the
- * KRCO, KRCO over LCO and CU. Each act makes the record's next version; it counts
- * once it is committed and seen again. The keeper's thread, but for the work_* functions. */
+/* Creates, resets and removes a keyring's roles. The KRSO manages the KRCO, and the KRCO manages
+ * the LCO and CU. Each change produces the record's next version, which takes effect once it is
+ * committed and presented to the core again. Key manager thread, except for the work_*
+ * functions. */
 #include <string.h>
 
 #include "hsm-sim/login/keyring.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins of the core's roles, and what their full counters do (officer.h). */
+/* Logs in the core's own roles (HSM SO, Auditor, PO, CO), and applies the consequences of a full
+ * failure counter. */
 #include "hsm-sim/login/officer.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's roles, made, changed and reset. A changed cluster record counts once it is
- * committed and seen again (CLUSTER_RECORD_SEEN). The keeper's thread, but for the work_*
- * functions. */
+/* Creates the core's own roles, and changes and resets their passwords. A changed cluster record
+ * takes effect once it is committed and presented to the core again (CLUSTER_RECORD_SEEN). Key
+ * manager thread, except for the work_* functions. */
 #include <string.h>
 
 #include "hsm-sim/login/auditor_key.h"

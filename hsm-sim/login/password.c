@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Challenges, envelopes and new passwords (password.h). */
+/* Issues login challenges, opens password envelopes and validates new passwords. */
 #include "hsm-sim/login/password.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles in use (session.h): opened by ticket or publicly, renewed, ended; and what the workers
- * ask of them. Every check of a ticket is here. */
+/* Opens handles, by ticket or as public sessions, renews and closes them, and answers the workers'
+ * queries about them. All ticket checks are in this file. */
 #include "hsm-sim/login/session.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles in use: logins to keyrings, public sessions and logins to the core itself. The
- * keeper's thread. A handle is valid until another one is added or ends. */
+/* Looks up and checks handles: keyring logins, public sessions and logins to the core itself. A
+ * handle pointer is valid until any handle is added or dropped. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_LOGIN_SESSION_H
 #define RINGKEEP_HSM_SIM_LOGIN_SESSION_H
 
@@ -14,18 +14,19 @@ struct core_command_row;
 enum err keymgr_session_may(struct keymgr *k,
                             const struct core_command_row *row,
                             uint64_t handle) MUST_USE;
-/* A login to the core of this role, made less than ten minutes ago: using it does
- * not lengthen it. ERR_LOGIN_REQUIRED. */
+/* Finds a login to the core with this role that is less than ten minutes old. Using it does not
+ * extend it. ERR_LOGIN_REQUIRED. */
 enum err keymgr_admin(struct keymgr *k,
                       uint64_t handle,
                       unsigned role,
                       struct keymgr_handle **out) MUST_USE;
-/* ERR_ROLE: the login is by a lent power, and what is asked for would outlast it. */
+/* Guards operations whose effect would outlast a delegation. ERR_ROLE: the login used a delegation
+ * token. */
 enum err keymgr_admin_own(struct keymgr *k, uint64_t handle) MUST_USE;
 /* Login or public session, ticket not expired. */
 enum err keymgr_session(struct keymgr *k, uint64_t handle, struct keymgr_handle **out) MUST_USE;
-/* The same with the record of its keyring, which is to be changed: as new as the core has seen.
- * Seeing it may end the handle. */
+/* Like keymgr_session, and also opens the keyring's record for a change. The record must be the
+ * newest that the core has seen. Seeing it may invalidate the handle. */
 enum err keymgr_session_record(struct keymgr *k,
                                uint64_t handle,
                                struct bytes sealed,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-GCM (SP 800-38D) and AES-CCM (SP 800-38C). The result is the ciphertext, the
- * tag and, where the core made it, the IV. Nothing is given out before the tag is
- * right; a plaintext that it does not cover is wiped. */
+/* AES-GCM (SP 800-38D) and AES-CCM (SP 800-38C). The output is the ciphertext, the tag, and the IV
+ * if the core generated it. No plaintext is released before the tag is verified; unauthenticated
+ * plaintext is wiped. */
 #include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derivations: ECDH with or without a KDF of ANSI X9.63, HKDF (RFC 5869), SP 800-108
- * in counter and feedback mode. The KDFs are OpenSSL's; this file gives them their
- * parameters. mech_run holds the least and largest size of a result. */
+/* Key derivation: ECDH with or without the ANSI X9.63 KDF, HKDF (RFC 5869), and SP 800-108 in
+ * counter and feedback mode. OpenSSL implements the KDFs; this file sets their parameters. mech_run
+ * enforces the minimum and maximum result size. */
 #include <openssl/core_names.h>
 #include <openssl/kdf.h>
 #include <openssl/params.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys from raw numbers straight into OpenSSL's RSA and EC_KEY, without decoder and without
- * EVP_PKEY (those cost more than the operation: docs/internals/decisions/0008-fastkey.md). The only
- * users of deprecated OpenSSL calls; their types stay in fastkey_*.c. */
+/* Loads keys from raw numbers directly into OpenSSL's RSA and EC_KEY. It avoids the decoder and
+ * EVP_PKEY, which cost more than the operation (docs/internals/decisions/0008-fastkey.md). Only
+ * fastkey_*.c use deprecated OpenSSL calls and their types. */
 #ifndef RINGKEEP_HSM_SIM_MECHANISM_FASTKEY_H
 #define RINGKEEP_HSM_SIM_MECHANISM_FASTKEY_H
 
@@ -10,8 +10,8 @@
 #include "proto/key/pqc.h"
 #include "sks/smk/seal.h"
 
-/* Tests alone: with RINGKEEP_TEST_HOOKS a planted fault changes one bit of a signature
- * before its check, as a fault of the machine would. */
+/* Tests only: with RINGKEEP_TEST_HOOKS, an injected fault flips one bit of a signature before it is
+ * checked, as a hardware fault would. */
 #ifdef RINGKEEP_TEST_HOOKS
 void fastkey_fault_plant(unsigned signatures);
 void fastkey_fault(uint8_t *signature, size_t size);
@@ -67,17 +67,17 @@ enum err fastkey_rsa_unpad_oaep(struct rsa_st *rsa,
                                 const uint8_t *em,
                                 uint8_t *out,
                                 size_t *size) MUST_USE;
-/* PKCS#1 v1.5 (type 2) with implicit rejection (fastkey_implicit.c): never tells
- * whether em was right. in: the ciphertext, em: what it decrypts to, `size` bytes
- * each. key: class PRIVATE. */
+/* Removes PKCS#1 v1.5 type 2 padding with implicit rejection (fastkey_implicit.c), never revealing
+ * whether it was valid. in: the ciphertext; em: its raw decryption; `size` bytes each. key: class
+ * PRIVATE. */
 enum err fastkey_rsa_unpad_type2(const struct key_info *key,
                                  const uint8_t *in,
                                  const uint8_t *em,
                                  uint8_t *out,
                                  size_t *size) MUST_USE;
-/* out: K material of a private key, FASTKEY_RSA_MATERIAL bytes at most. go_on is asked
- * at each candidate and each round of its test (of 8192 bits some tenths of a second):
- * ERR_TIMEOUT where it says no. Any thread. */
+/* out: the K material of a private key, at most FASTKEY_RSA_MATERIAL bytes. go_on is called for
+ * each prime candidate and each test round (a few tenths of a second apart at 8192 bits); if it
+ * returns false, the result is ERR_TIMEOUT. Any thread. */
 struct fastkey_patience {
     bool (*go_on)(void *arg);
     void *arg;
@@ -94,7 +94,7 @@ enum err fastkey_rsa_check(const struct key_info *key) MUST_USE;
  * one vendor's chips made (ROCA, CVE-2017-15361). ERR_ATTRIBUTE. */
 enum err fastkey_rsa_check_public(struct bytes n) MUST_USE;
 
-/* -- SHA-1 and SHA-2 whose state can be kept ---------------------------------- */
+/* -- SHA-1 and SHA-2 with exportable state -- */
 /* One digest at a time: begin, add.., then end or take; or put, add .., end or take.
  * size: of the digest: 20, 28, 32, 48, 64; ERR_MECHANISM for another. A state is a
  * secret where what was hashed is one. One per thread. */
@@ -107,7 +107,7 @@ enum err fastkey_digest_begin(struct fastkey_digest *d, size_t size) MUST_USE;
 enum err fastkey_digest_add(struct fastkey_digest *d, struct bytes data) MUST_USE;
 enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out) MUST_USE;
 void fastkey_digest_take(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE]);
-/* ERR_BAD_CONTENT for what no data lead to. */
+/* ERR_BAD_CONTENT for a state that no input could produce. */
 enum err fastkey_digest_put(struct fastkey_digest *d,
                             size_t size,
                             const uint8_t state[FASTKEY_DIGEST_STATE]) MUST_USE;
@@ -154,8 +154,8 @@ enum err fastkey_ec_derive(struct fastkey_ec *f,
 /* -- Ed25519, Ed448 (RFC 8032, pure), X25519, X448 (RFC 7748) ----------------- */
 #define FASTKEY_ECX_MATERIAL 114u
 #define FASTKEY_ED_SIGNATURE 114u
-/* EVP keys from both raw halves: the public part is taken as it is, so it must come
- * from an authenticated blob (a foreign one would give the key away). One a thread. */
+/* EVP keys built from both raw halves. The public half is not checked, so it must come from an
+ * authenticated blob: signing with a wrong one would reveal the key. One per thread. */
 struct fastkey_ecx;
 enum err fastkey_ecx_open(struct fastkey_ecx **out) MUST_USE;
 void fastkey_ecx_close(struct fastkey_ecx *f);
@@ -165,8 +165,8 @@ enum err fastkey_ecx_public(struct fastkey_ecx *f,
                             unsigned curve,
                             struct bytes private,
                             uint8_t *out) MUST_USE;
-/* A public key as it may be imported: of the right size (whether an Ed point lies on the
- * curve shows when it verifies: then nothing does). ERR_ATTRIBUTE. */
+/* Checks the size of an imported public key. An Ed point that is not on the curve is accepted, but
+ * verifies nothing. ERR_ATTRIBUTE. */
 enum err fastkey_ecx_check_point(struct fastkey_ecx *f,
                                  unsigned curve,
                                  struct bytes point) MUST_USE;
@@ -198,8 +198,8 @@ enum err fastkey_ecx_derive(struct fastkey_ecx *f,
                             uint8_t *out) MUST_USE;
 
 /* -- ML-KEM, ML-DSA, SLH-DSA (proto/key/pqc.h) --------------------------------------- */
-/* ERR_ALGORITHM from each of these where OpenSSL lacks the set. Private and public keys as K has
- * them. One a thread. */
+/* Each function returns ERR_ALGORITHM if OpenSSL lacks the parameter set. Keys are encoded as in K.
+ * One per thread. */
 struct fastkey_pqc;
 enum err fastkey_pqc_open(struct fastkey_pqc **out) MUST_USE;
 void fastkey_pqc_close(struct fastkey_pqc *f);
@@ -208,8 +208,8 @@ enum err fastkey_pqc_generate(struct fastkey_pqc *f,
                               const struct pqc_row *row,
                               uint8_t *private,
                               uint8_t *public) MUST_USE;
-/* Of a foreign private key, which is checked as far as it can be wrong: ERR_KEY_SIZE,
- * ERR_ATTRIBUTE. */
+/* Computes the public key of an imported private key, which is validated as far as possible:
+ * ERR_KEY_SIZE, ERR_ATTRIBUTE. */
 enum err fastkey_pqc_public(struct fastkey_pqc *f,
                             const struct pqc_row *row,
                             struct bytes private,
@@ -220,7 +220,7 @@ enum err fastkey_pqc_check_public(struct fastkey_pqc *f,
                                   struct bytes public) MUST_USE;
 struct fastkey_pqc_text {
     struct bytes data, context;
-    bool bare; /* data are signed as they are: the caller put them together */
+    bool bare; /* sign the data as is: the caller has encoded it */
     bool deterministic;
 };
 /* Checked before it is given out, as above: ERR_FAULT. out: row->result_size bytes. */
@@ -241,7 +241,7 @@ enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
                                  struct bytes public,
                                  uint8_t *sent,
                                  uint8_t secret[PQC_SECRET]) MUST_USE;
-/* ERR_DATA_LENGTH. What was not made for this key gives a secret that nobody else has. */
+/* ERR_DATA_LENGTH. A ciphertext that was not made for this key yields an unrelated secret. */
 enum err fastkey_pqc_decapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes private,

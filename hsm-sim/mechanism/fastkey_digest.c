@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SHA-1 and SHA-2 whose state can be taken out and put back (FIPS 180-4): OpenSSL 3.0's EVP has
- * no such call, its older structs are plain. */
+/* SHA-1 and SHA-2 (FIPS 180-4) with a state that can be exported and restored. OpenSSL 3.0's EVP
+ * interface cannot do that, so this file uses the older, transparent structs. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* EC keys by templates: one EC_KEY per curve whose private number is set for one
- * signature and cleared after it (fastkey.h). One thread. */
+/* EC operations on reusable key templates: one EC_KEY per curve, whose private scalar is set for
+ * one signature and then cleared. One thread. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A planted fault for the builds of tests (fastkey.h): the real core has none of
- * this. */
+/* Injects a signature fault in test builds. The production core contains none of this code. */
 #include "hsm-sim/mechanism/fastkey.h"
 
 #ifdef RINGKEEP_TEST_HOOKS

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* PKCS#1 v1.5 decryption with implicit rejection: draft-irtf-cfrg-rsa-guidance and OpenSSL 3.2,
- * which this follows byte for byte (docs/internals/decisions/0021-implicit-rejection.md). A
- * ciphertext that is not right gives a message too, always the same one, that depends on the key:
- * nobody without the key can tell it from a right one (Bleichenbacher).
+/* PKCS#1 v1.5 decryption with implicit rejection, matching draft-irtf-cfrg-rsa-guidance and OpenSSL
+ * 3.2 byte for byte (docs/internals/decisions/0021-implicit-rejection.md). An invalid ciphertext
+ * yields a deterministic message that depends on the key, so an attacker without the key cannot
+ * distinguish it from a valid one (Bleichenbacher).
  *
- * em is secret. No branch and no address depends on it until the size of the message
- * is known, and that is told to the caller anyway. */
+ * `em` is secret. No branch or address depends on it until the message size is known, which the
+ * caller learns anyway. */
 #include "hsm-sim/mechanism/fastkey.h"
 
 #include <assert.h>

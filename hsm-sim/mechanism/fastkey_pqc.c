@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ML-KEM, ML-DSA and SLH-DSA (FIPS 203 to 205) by EVP_PKEY_fromdata (fastkey.h). OpenSSL has them
- * since 3.5: what there is is found out when the worker starts, so one build serves all. Names of
- * parameters that older headers lack are written out. */
+/* ML-KEM, ML-DSA and SLH-DSA (FIPS 203 to 205) through EVP_PKEY_fromdata. OpenSSL has them since
+ * 3.5. The worker detects them at startup, so one build works with every version. Parameter names
+ * that older headers lack are spelled out. */
 #include <assert.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RSA from raw numbers by RSA_set0_* (fastkey.h). Stock blinding; the primes and
- * d are needed both: OpenSSL 3.0 ignores the primes where d is absent. */
+/* RSA operations on keys built from raw numbers with RSA_set0_*, with OpenSSL's standard blinding.
+ * Both the primes and d are needed, because OpenSSL 3.0 ignores the primes if d is absent. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-GCM (SP 800-38D) over data that come in pieces. OpenSSL's GCM gives its state to nobody,
- * so a piece is its CTR mode and its GMAC: GHASH is linear, and what GMAC puts behind the
- * hashed blocks (their length, times H) is taken off with OpenSSL's field arithmetic. */
+/* AES-GCM (SP 800-38D) over data that arrives in chunks. OpenSSL cannot export its GCM state, so
+ * each chunk is processed with CTR mode and GMAC. GHASH is linear, so the term that GMAC appends to
+ * the hashed blocks (their length times H) is removed with OpenSSL's field arithmetic. */
 #include <assert.h>
 #include <openssl/bn.h>
 #include <openssl/evp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the mech_*.c files share; besides them only tests of known answers include it.
- * After each AES operation another key takes the place of the used one: no schedule
- * stays. */
+/* Declarations shared by the mechanism implementations; otherwise only known-answer tests include
+ * this. After each AES operation the context's key is overwritten, so that no key schedule
+ * remains. */
 #ifndef RINGKEEP_HSM_SIM_MECHANISM_INTERNAL_H
 #define RINGKEEP_HSM_SIM_MECHANISM_INTERNAL_H
 
@@ -9,7 +9,7 @@
 
 #define MECH_BLOCK 16u
 
-/* The functions behind each word of the column `use` in proto/table/mechanism.def. */
+/* The functions that each value of the `use` column in proto/table/mechanism.def requires. */
 #define USE_SIGNS(does, DO) DO(does, SIGN, sign) DO(does, VERIFY, verify)
 #define USE_VERIFIES(does, DO) DO(does, VERIFY, verify)
 #define USE_CIPHERS(does, DO) DO(does, ENCRYPT, encrypt) DO(does, DECRYPT, decrypt)
@@ -21,7 +21,7 @@
 #define USE_ENCAPSULATES(does, DO)                                                                 \
     DO(does, ENCAPSULATE, encapsulate) DO(does, DECAPSULATE, decapsulate)
 
-/* mech_<does>_sign and so on, for each row: several rows name the same. */
+/* Declares mech_<does>_sign and so on for each row. Several rows may name the same function. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wredundant-decls"
 #define DECLARE(does, op, name)                                                                    \
@@ -42,7 +42,7 @@ enum err mech_aes_context(struct mech *m,
 void mech_aes_forget(EVP_CIPHER_CTX **ctx);
 #define MECH_AES_SCOPED __attribute__((cleanup(mech_aes_forget))) EVP_CIPHER_CTX
 
-/* Data as a number of k bytes, zeros before it; 1..k bytes: ERR_DATA_LENGTH. */
+/* Left-pads the data with zeros to k bytes. ERR_DATA_LENGTH unless it has 1..k bytes. */
 enum err mech_rsa_number(struct bytes data, size_t k, uint8_t *out) MUST_USE;
 
 /* The KDF of ANSI X9.63 over an agreed secret z; p has its hash and shared info. */

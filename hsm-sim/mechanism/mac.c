@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* HMAC (FIPS 198-1) and AES-CMAC (SP 800-38B), whole or truncated (_GENERAL). After
- * each use another key takes the place of the used one in the kept context. */
+/* HMAC (FIPS 198-1) and AES-CMAC (SP 800-38B), full-length or truncated (_GENERAL). After each use
+ * the key in the reusable context is overwritten. */
 #include <openssl/evp.h>
 #include <string.h>
 

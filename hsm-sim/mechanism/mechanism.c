@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Kept contexts of the worker, and what holds for every mechanism (mechanism.h). */
+/* Manages a worker's reusable OpenSSL contexts, and implements the checks common to all
+ * mechanisms. */
 #include "hsm-sim/mechanism/mechanism.h"
 
 #include <openssl/core_names.h>

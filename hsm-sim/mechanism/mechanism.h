@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a worker can do with an opened key: one row a mechanism (proto/table/mechanism.def), with
- * the function for each operation that it offers. The functions get an opened K, whose rules were
- * checked, and private memory only. struct mech holds the fetched algorithms and kept contexts of
- * one worker thread. */
+/* The operations that a worker can perform with an unsealed key. Each mechanism has one row
+ * (proto/table/mechanism.def) with a function for each operation. The functions receive an unsealed
+ * K whose rules have been checked, and use only private memory. struct mech holds one worker
+ * thread's fetched algorithms and reusable contexts. */
 #ifndef RINGKEEP_HSM_SIM_MECHANISM_MECHANISM_H
 #define RINGKEEP_HSM_SIM_MECHANISM_MECHANISM_H
 
@@ -62,16 +62,14 @@ struct mech_row;
 struct mech_call {
     const struct mech_row *row;
     const struct key_info *key;
-    bool check;     /* ECDSA signatures too are checked before they leave */
-    bool continued; /* struct mech's digest holds what came before data */
-    struct job
-        *job; /* its arithmetic is done with others' (hsm-sim/multibuf/multibuf.h); NULL: alone */
+    bool check;      /* ECDSA signatures too are checked before they leave */
+    bool continued;  /* struct mech's digest holds what came before data */
+    struct job *job; /* its multi-buffer job (hsm-sim/multibuf/multibuf.h); NULL: not batched */
     struct bytes parameter, data, signature;
-    size_t wanted; /* of what makes a secret: bytes of the result; 0: what the mechanism gives by
-                      itself */
+    size_t wanted; /* size of a resulting secret; 0: the mechanism's natural size */
     uint8_t *out;  /* private memory of the worker */
     size_t capacity, size;
-    uint8_t *sent; /* ENCAPSULATE: room for PQC_SENT_MAX bytes */
+    uint8_t *sent; /* ENCAPSULATE: space for PQC_SENT_MAX bytes */
     size_t sent_size;
 };
 typedef enum err (*mech_cb)(struct mech *m, struct mech_call *c);
@@ -92,24 +90,25 @@ unsigned mech_key_family(unsigned key_type);
 enum err mech_check_value(struct mech *m,
                           const struct key_info *key,
                           uint8_t out[MECH_CHECK_VALUE]) MUST_USE;
-/* Its error says whether a padding was right: an oracle to whoever may ask often. */
+/* True if the operation's error reveals whether the padding was valid, making it a padding
+ * oracle. */
 bool mech_reports_padding(const struct mech_row *row, enum mech_op op);
 
-/* One operation of c->row, which must offer it, with the checks that hold for
- * every mechanism: the type of the key, the least size of a derived secret. On an error
- * nothing stays in c->out. ERR_MECHANISM, ERR_KEY_SIZE, ERR_MECHANISM_PARAM,
- * ERR_DATA_LENGTH, ERR_DATA_INVALID, ERR_SIGNATURE_*, ERR_FAULT: a result did not
- * pass its own check, the key must not be used again. */
+/* Runs one operation of c->row, which must offer it, with the checks common to all mechanisms: the
+ * key type and the minimum size of a derived secret. On error nothing remains in c->out.
+ * ERR_MECHANISM, ERR_KEY_SIZE, ERR_MECHANISM_PARAM, ERR_DATA_LENGTH, ERR_DATA_INVALID,
+ * ERR_SIGNATURE_*. ERR_FAULT: a result failed its own check, and the key must not be used again. */
 enum err mech_run(struct mech *m, enum mech_op op, struct mech_call *c) MUST_USE;
 
-/* struct mech's digest begins a signature or HMAC in parts (hash_continues): an HMAC with its key.
- */
+/* Starts a multi-part signature or HMAC (hash_continues) in struct mech's digest. An HMAC starts
+ * with its key. */
 enum err mech_begin(struct mech *m,
                     const struct mech_row *row,
                     const struct key_info *key) MUST_USE;
 
-/* hsm-sim/mechanism/gcm_stream.c: AES-GCM in pieces. begin: c has key and parameter; pieces are
- * whole blocks but for the last: c->data -> c->out. The tag is 16 bytes, of which w->tag count. */
+/* Chunked AES-GCM (hsm-sim/mechanism/gcm_stream.c). For begin, c holds the key and parameter. Each
+ * chunk maps c->data to c->out, and all but the last consist of complete blocks. The tag has 16
+ * bytes, of which the first w->tag are used. */
 struct mech_gcm_stream {
     bool decrypts;  /* set by the caller */
     bool own_iv;    /* the core made it */
@@ -131,8 +130,8 @@ enum err mech_gcm_stream_tag(struct mech *m,
 #define MECH_DERIVE_MIN 16u
 #define MECH_DERIVE_MAX 512u
 
-/* What a policy check asks (hsm-sim/worker/policy.h). Whether FIPS approves a mechanism for one
- * CKF_ flag of proto/table/mechanism.def (CKF_GENERATE.. too) and a key of `bits` (of n or
+/* For policy checks (hsm-sim/worker/policy.h): whether FIPS approves a mechanism for one CKF_ flag
+ * of proto/table/mechanism.def (including CKF_GENERATE..) with a key of `bits` (the size of n or of
  * the secret, or the curve). */
 bool mech_approved(uint64_t mechanism, uint32_t flag, unsigned key_type, unsigned bits);
 bool mech_approved_key(unsigned key_type, unsigned bits);
@@ -140,7 +139,7 @@ bool mech_approved_use(const struct mech_row *row,
                        enum mech_op op,
                        const struct key_info *key,
                        struct bytes parameter);
-/* An encryption whose IV the caller brings where the core could make it. */
+/* True for an encryption whose IV the caller supplies although the core could generate it. */
 bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
 
 /* The row's hash over data; or data itself where the row has none, which then
@@ -151,8 +150,9 @@ enum err mech_digest(struct mech *m,
                      uint8_t *room,
                      struct bytes *out) MUST_USE;
 
-/* Material of a private key whose modulus has k bytes, laid out as for IMPORT: parts that are
- * zero are computed from the others (e: 65537), if these belong together. ERR_ATTRIBUTE. */
+/* Completes the material of a private key whose modulus has k bytes, laid out as for IMPORT. Parts
+ * that are zero are computed from the others (e defaults to 65537), if those are consistent.
+ * ERR_ATTRIBUTE. */
 enum err mech_rsa_complete(uint8_t *material, size_t k) MUST_USE;
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ML-DSA and SLH-DSA, pure and over a digest, and ML-KEM. OpenSSL has the pure forms alone: what
- * is signed of a digest is put together here (FIPS 204, 5.4; FIPS 205, 10.2). */
+/* ML-DSA and SLH-DSA, pure and pre-hashed, and ML-KEM. OpenSSL has only the pure forms, so this
+ * file encodes the message for the pre-hashed ones (FIPS 204, 5.4; FIPS 205, 10.2). */
 #include <openssl/evp.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's mechanisms: what has no row in proto/table/mechanism.def cannot be asked for. What
- * attacks 22 and 23 use (EXTRACT_KEY_FROM_KEY, XOR_BASE_AND_DATA, CONCATENATE, ENCRYPT_DATA) has
- * none and gets none. */
+/* The worker's mechanism table. A mechanism without a row in proto/table/mechanism.def cannot be
+ * requested. Those that attacks 22 and 23 use (EXTRACT_KEY_FROM_KEY, XOR_BASE_AND_DATA,
+ * CONCATENATE, ENCRYPT_DATA) must never get one. */
 #include "hsm-sim/mechanism/internal.h"
 #include "proto/key/pkcs11_numbers.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts of an imported RSA key that its template lacked (hsm-sim/mechanism/mechanism.h): primes
- * from n, e and d (SP 800-56B, appendix C), the rest from the primes. What came is not believed
- * here: the whole is checked by fastkey_rsa_check afterwards. */
+/* Computes the parts that an imported RSA key's template lacks: the primes from n, e and d (SP
+ * 800-56B, appendix C), and the rest from the primes. The input is untrusted; fastkey_rsa_check
+ * validates the complete key afterwards. */
 #include <openssl/bn.h>
 
 #include "hsm-sim/mechanism/mechanism.h"

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers at start (selftest.h): of FIPS 180-4, 197, SP 800-38A to D, 800-108, RFC 3394,
- * 3610, 4231, 5869, 6979, 7748, 8032, C2SP's XAES, NIST's ECDH, the draft that
- * fastkey_implicit.c names; scrypt and X9.63 computed by another implementation. ML-KEM, ML-DSA
- * and SLH-DSA, where OpenSSL has them: of its command line, from seeds that count. */
+/* The known-answer tests that the core runs at startup. The vectors come from FIPS 180-4 and 197,
+ * SP 800-38A to D and 800-108, RFC 3394, 3610, 4231, 5869, 6979, 7748 and 8032, C2SP's XAES, NIST's
+ * ECDH, and the draft that fastkey_implicit.c cites. Those for scrypt and X9.63 were computed by
+ * another implementation. Those for ML-KEM, ML-DSA and SLH-DSA, which run if OpenSSL has them, come
+ * from OpenSSL's command line, with seeds of counting bytes. */
 #include "hsm-sim/mechanism/selftest.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's own test before it serves: one short known answer a family of
- * primitives, and whether the generator of chance works. Keeper and workers run it
- * once, before their sandbox is sealed; who fails answers STATUS alone. Some
- * milliseconds; nothing stays behind. One thread. */
+/* The core's power-on self-test: one short known-answer test per family of primitives, and a check
+ * of the random generator. The key manager and each worker run it once, before their sandbox is
+ * sealed. A process that fails answers only STATUS. It takes a few milliseconds and leaves no
+ * state. One thread. */
 #ifndef RINGKEEP_HSM_SIM_MECHANISM_SELFTEST_H
 #define RINGKEEP_HSM_SIM_MECHANISM_SELFTEST_H
 
@@ -13,8 +13,8 @@
 #define SELFTEST_NONE UINT32_MAX
 enum err selftest_run(struct mech *m, unsigned spoiled, const char **what) MUST_USE;
 unsigned selftest_rows(void);
-/* The same with contexts of its own, and a line in the log where it fails; for a
- * process that does not hold a struct mech. abilities: enum pqc_ability, as far as it passed. */
+/* Like selftest_run, for a process without a struct mech: uses its own contexts and logs a failure.
+ * abilities: the enum pqc_ability values that passed. */
 enum err selftest_alone(unsigned spoiled, unsigned *abilities) MUST_USE;
 
 #endif

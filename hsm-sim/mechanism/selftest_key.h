@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The published RSA key of draft-irtf-cfrg-rsa-guidance as K material, and a ciphertext
- * under it whose padding is wrong: for the self-test alone, no secret. */
+/* The published RSA key of draft-irtf-cfrg-rsa-guidance as K material, and a ciphertext for it with
+ * invalid padding. Used only by the self-test; not secret. */
 #ifndef RINGKEEP_HSM_SIM_MECHANISM_SELFTEST_KEY_H
 #define RINGKEEP_HSM_SIM_MECHANISM_SELFTEST_KEY_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The making of a cluster: its keys, its first roster, and the record with the passwords of PO
- * and CO. The keeper's thread, but for work_create. */
+/* Creates a cluster: its keys, its first membership list, and the record with the PO and CO
+ * passwords. Key manager thread, except for work_create. */
 #include <string.h>
 
 #include "hsm-sim/login/job.h"

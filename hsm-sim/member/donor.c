@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The donor's side of clone runs: join and inherit, in the four messages of sks/clone.h. To the
- * outside every failure is ERR_REFUSED; the true cause is in the security log and the run is
- * wiped. The keeper's thread. */
+/* The donor's side of the four-message clone handshake (sks/clone.h), for a join or for unsealing
+ * from a peer. Every failure returns ERR_REFUSED and wipes the handshake; the real cause goes to
+ * the security log. Key manager thread. */
 #include <string.h>
 
 #include "hsm-sim/state/answer.h"

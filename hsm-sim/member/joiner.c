@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The joiner's side of a clone run: one at a time, for a join (invite and domain secret) or an
- * inheritance (roster and domain key), in the four messages of sks/clone.h. To the outside every
- * failure is ERR_REFUSED and ends the run. The keeper's thread, but for work_join. */
+/* The joiner's side of the four-message clone handshake (sks/clone.h), one at a time. A join uses
+ * an invitation and the domain secret; unsealing from a peer uses the membership list and the
+ * domain key. Every failure returns ERR_REFUSED and ends the handshake. Key manager thread, except
+ * for work_join. */
 #include <string.h>
 
 #include "hsm-sim/login/job.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The roster as this core sees and changes it, its beacon, and invites. The keeper's thread. */
+/* Verifies and changes the membership list, and issues signed heartbeats and invitations. Key
+ * manager thread. */
 #include <string.h>
 
 #include "hsm-sim/login/session.h"

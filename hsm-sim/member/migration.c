@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A keyring moves to another cluster. The core there names itself in a request; the core here seals
- * the keyring's record to it, with the share of this SMK that its objects lie under. They stay as
- * they are, and the keyring's key stays wrapped by its passwords. The core there takes the keyring
- * once, as a version above all that any core has seen. The keeper's thread. */
+/* Migrates a keyring to another cluster. The destination core identifies itself in a request. The
+ * source core seals the keyring's record to it, together with the share of the source SMK that
+ * seals the keyring's objects. The objects are unchanged, and the keyring's key stays wrapped by
+ * its passwords. The destination accepts the keyring once, with a version above any that a core has
+ * seen. Key manager thread. */
 #include <string.h>
 
 #include "hsm-sim/login/session.h"

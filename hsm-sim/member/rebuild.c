@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See rebuild.h. */
+/* Builds the membership list, keys and successor list with which a restored core restarts a cluster
+ * as its only member. */
 #include "hsm-sim/member/rebuild.h"
 
 #include <string.h>

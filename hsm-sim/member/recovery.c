@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The recovery key, and the part of the core in a backup: what a core needs is sealed to that key
- * here, and the whole is signed. Rows come sealed from the daemon's store and stay with it. The
- * keeper's thread. */
+/* Handles the recovery key and the core's part of a backup: seals what a core needs to that key,
+ * and signs the backup. The rows are already sealed in the daemon's store and do not pass through
+ * the core. Key manager thread. */
 #include <string.h>
 
 #include "base/crypt/digest.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A cluster begins anew from a backup. First the shares open it, which changes nothing: the daemon
- * gets the key of its rows and what its log will begin with. Once all rows are in its store, this
- * core becomes the first member, with ticket and login keys that never were before. The keeper's
+/* Restores a cluster from a backup. First the shares open the backup, which changes nothing: the
+ * daemon receives the key for the rows and the data that starts its log. Once all rows are in the
+ * store, this core becomes the first member, with fresh ticket and login keys. Key manager
  * thread. */
 #include <string.h>
 

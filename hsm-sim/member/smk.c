@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The SMK by itself to a Backup HSM, which stores it and never uses it, and back into a core that
- * lost it, while the data of its cluster are there. Domain secret and the Crypto Officer's password
- * open it; rosters of before end, and no ticket or login key comes back. The keeper's thread, but
- * for work_open. */
+/* Backs up the SMK alone to a Backup HSM, which stores it but never uses it, and restores it into a
+ * core that has lost it but whose cluster data survives. Opening it requires the domain secret and
+ * the CO password. Earlier membership lists become invalid, and ticket and login keys are not
+ * restored. Key manager thread, except for work_open. */
 #include <string.h>
 
 #include "base/crypt/digest.h"

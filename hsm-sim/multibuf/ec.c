@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* P-256, P-384 and P-521 in lanes: ECDSA, ECDH, new pairs.
+/* ECDSA, ECDH and key generation for P-256, P-384 and P-521 in multi-buffer batches.
  *
- * A nonce hangs on key and digest as OpenSSL's do, and on fresh bytes, which are drawn for all
- * lanes at once: SHA-512 of them gives candidates, and the first from 1 to the order less 1 is
- * taken (FIPS 186-5, A.3.2), so that none is more likely than another. */
+ * As in OpenSSL, a nonce depends on the key, the digest and fresh random bytes, which are generated
+ * for the whole batch at once. SHA-512 of these yields candidates, and the first in the range 1 to
+ * order - 1 is used (FIPS 186-5, A.3.2), so that nonces are unbiased. */
 #include <string.h>
 
 #include "base/crypt/crypt.h"

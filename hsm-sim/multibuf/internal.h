@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this room share. The numbers of a request lie in its lane as the library
- * wants them: words of 64 bits, the least first. */
+/* Declarations shared by the files of multibuf/. A job holds its request's numbers in the library's
+ * format: 64-bit words, least significant first. */
 #ifndef RINGKEEP_HSM_SIM_MULTIBUF_INTERNAL_H
 #define RINGKEEP_HSM_SIM_MULTIBUF_INTERNAL_H
 
@@ -12,13 +12,14 @@
 #define MULTIBUF_EC_WORDS 9u
 #define MULTIBUF_RSA_BYTES 512u
 #define MULTIBUF_RSA_WORDS 64u
-#define MULTIBUF_SCRATCH ((size_t)128 * 1024) /* more than the library wants for any modulus */
+#define MULTIBUF_SCRATCH ((size_t)128 * 1024) /* more than the library needs for any modulus */
 
 struct job_ec {
     uint64_t scalar[MULTIBUF_EC_WORDS], nonce[MULTIBUF_EC_WORDS], x[MULTIBUF_EC_WORDS],
         y[MULTIBUF_EC_WORDS];
     uint8_t key[MULTIBUF_EC_BYTES], digest[MULTIBUF_EC_BYTES];
-    uint8_t out[FASTKEY_EC_MATERIAL]; /* a signature, also one to verify; a shared number; a pair */
+    uint8_t
+        out[FASTKEY_EC_MATERIAL]; /* a signature (made or to verify), shared secret or key pair */
 };
 struct job_rsa {
     uint64_t n[MULTIBUF_RSA_WORDS];
@@ -33,7 +34,7 @@ struct job {
     struct multibuf *owner;
     bool check;
     enum err error;   /* KNOWN: ERR_OK or ERR_FAULT */
-    struct bytes out; /* where the result lies; empty of a verification */
+    struct bytes out; /* points to the result; empty for a verification */
     size_t used;      /* bytes of what follows */
     union {
         struct job_ec ec;
@@ -45,14 +46,14 @@ struct multibuf_kind {
     const char *name;
     enum multibuf_op op;
     uint16_t type, bits;
-    uint8_t least; /* fewer cost less one by one */
+    uint8_t least; /* smallest batch that beats single operations */
     uint8_t which; /* of the library's curves or moduli */
-    /* Takes the numbers in; false: not for the lanes. */
+    /* Copies the request's numbers in. False: it cannot be batched. */
     bool (*note)(struct job *l, const struct multibuf_request *q);
-    /* Draws what is left to chance; NULL: nothing. */
+    /* Generates the random inputs; NULL if there are none. */
     enum err (*generate)(struct job *const job[MULTIBUF_WIDTH]);
-    /* Sets each lane's error; what is left at ERR_NOTFOUND is computed alone. Eight lanes: behind
-     * the last the first is repeated, to the same result. */
+    /* Sets each job's error; a job left at ERR_NOTFOUND is computed individually. There are always
+     * eight jobs: unused positions repeat the first, with the same result. */
     void (*compute)(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH]);
 };
 
@@ -60,14 +61,14 @@ struct multibuf {
     struct multibuf_library library;
     struct fastkey_digest *digest;
     struct secret memory;
-    struct job *job;  /* LANES */
+    struct job *job;  /* MULTIBUF_WIDTH */
     uint8_t *scratch; /* MULTIBUF_SCRATCH */
     uint32_t failed;  /* kinds, a bit each */
 };
 
 const struct multibuf_kind *multibuf_kinds(size_t *count);
 
-/* The eight pointers that the library wants: `member` of each lane. */
+/* The eight pointers that the library takes: `member` of each job. */
 #define MULTIBUF_EACH(job, member)                                                                 \
     {                                                                                              \
         (job)[0]->of.member, (job)[1]->of.member, (job)[2]->of.member, (job)[3]->of.member,        \

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the library and its functions (library.h). */
+/* Loads Intel's crypto-mb library at run time and resolves its functions. */
 #include "hsm-sim/multibuf/library.h"
 
 #include <dlfcn.h>

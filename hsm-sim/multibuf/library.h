@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Intel's crypto-mb, loaded where it is there: what the other files of this room call, by its
- * own names less their beginnings. Declared here, so that nothing is needed to build. Each call
- * takes eight pointers of a kind and gives a status of four bits a lane, 0 where all was well.
- * Numbers are words of 64 bits, the least first; bytes are big-endian. */
+/* Loads Intel's crypto-mb at run time, if it is installed. The functions are declared here, under
+ * their own names without the prefix, so that the build does not need the library. Each takes
+ * arrays of eight pointers and returns four status bits per job, 0 for success. Numbers are 64-bit
+ * words, least significant first; byte strings are big-endian. */
 #ifndef RINGKEEP_HSM_SIM_MULTIBUF_LIBRARY_H
 #define RINGKEEP_HSM_SIM_MULTIBUF_LIBRARY_H
 

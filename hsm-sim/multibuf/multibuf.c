@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of kinds, and the way of a request through its lane (multibuf.h). */
+/* The table of operations that can be batched, and the life cycle of a multi-buffer job. */
 #include "hsm-sim/multibuf/internal.h"
 
 #include <endian.h>

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Up to eight operations for the price of two or three. Each has a lane of the processor's
- * 512-bit registers (AVX-512 IFMA), by Intel's crypto-mb. Keys and data are independent of each
- * other; curve or size of the modulus must be the same. Where the library or such a processor is
- * missing there are no lanes, and all is computed one by one.
+/* Multi-buffer batches: up to eight operations for the cost of two or three, computed side by side
+ * in 512-bit registers (AVX-512 IFMA) by Intel's crypto-mb. Keys and data are independent, but the
+ * curve or modulus size must be the same. Without the library or such a processor, operations are
+ * computed one at a time.
  *
- * A request is run twice. The first time its arithmetic is only noted (multibuf_job_run says
- * ERR_BUSY); then that of all is done at once; the second time multibuf_job_run has the result.
- * Whatever the lanes cannot do or do not get right is computed alone, so that nobody sees another
- * error than alone.
+ * A request is run twice. The first run only records its arithmetic (multibuf_job_run returns
+ * ERR_BUSY). The batch is then computed, and in the second run multibuf_job_run returns the result.
+ * Anything that the batch cannot do, or gets wrong, is computed individually, so batching never
+ * changes the error that a caller sees.
  *
- * One thread. All numbers lie in locked memory and are wiped by multibuf_job_end. */
+ * One thread. All numbers are kept in locked memory and wiped by multibuf_job_end. */
 #ifndef RINGKEEP_HSM_SIM_MULTIBUF_MULTIBUF_H
 #define RINGKEEP_HSM_SIM_MULTIBUF_MULTIBUF_H
 
@@ -18,15 +18,16 @@
 #define MULTIBUF_WIDTH 8u
 
 struct multibuf;
-/* library: a descriptor of its file, not taken over; MULTIBUF_OF_SYSTEM: the system's own.
- * ERR_UNSUPPORTED: not here. Loads code: before the sandbox is sealed. */
+/* library: a borrowed descriptor of the library file, or MULTIBUF_OF_SYSTEM for the system's copy.
+ * ERR_UNSUPPORTED: not available on this machine. This loads code, so call it before the sandbox is
+ * sealed. */
 #define MULTIBUF_OF_SYSTEM (-1)
 enum err multibuf_open(int library, struct multibuf **out) MUST_USE;
 void multibuf_close(struct multibuf *l); /* wipes; NULL is fine */
 
 /* -- one request ------------------------------------------------------------------------ */
 struct job;
-struct job *multibuf_job_at(struct multibuf *l, unsigned index); /* below LANES */
+struct job *multibuf_job_at(struct multibuf *l, unsigned index); /* below MULTIBUF_WIDTH */
 void multibuf_job_begin(struct job *l);
 void multibuf_job_end(struct job *l);
 
@@ -50,22 +51,22 @@ struct multibuf_request {
     struct bytes input, signature;
     bool check;
 };
-/* lane: NULL for a request that is computed alone. ERR_NOTFOUND: compute it alone. ERR_BUSY: noted.
- * Else the result, once. */
+/* l: NULL for a request that is not batched. ERR_NOTFOUND: compute it individually. ERR_BUSY: it
+ * was recorded for the batch. Otherwise returns the result, once. */
 enum err multibuf_job_run(struct job *l, const struct multibuf_request *q, uint8_t *out) MUST_USE;
 
-/* -- all of them ------------------------------------------------------------------------ */
-/* Computes what was noted, kind by kind; a kind of which there is too little is left to be computed
- * alone. */
+/* -- the batch -- */
+/* Computes the recorded jobs, kind by kind. A kind with too few jobs is left to be computed
+ * individually. */
 void multibuf_compute(struct multibuf *l);
-/* Noted, and not computed yet. */
+/* True if the job is recorded but not yet computed. */
 bool multibuf_job_waits(const struct job *l);
-/* The result before it is fetched: false where the request must be run again. */
+/* Reads the result without fetching it. False: the request must be run again. */
 bool multibuf_job_result(const struct job *l, enum multibuf_op op, struct bytes *out);
 
-/* Known answers at the edges of each kind; one that fails is not used from then on, and the log
- * says so. `spoiled`: one whose answer is made wrong first, for tests; MULTIBUF_KINDS: none. Gives
- * how many failed. */
+/* Runs edge-case known-answer tests for each kind. A kind that fails is logged and disabled.
+ * `spoiled`: a kind whose answer is corrupted first, for tests, or MULTIBUF_KINDS for none. Returns
+ * the number of failures. */
 #define MULTIBUF_KINDS 18u
 unsigned multibuf_selftest(struct multibuf *l, unsigned spoiled);
 

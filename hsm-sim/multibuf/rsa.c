@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RSA of 2048, 3072 and 4096 bits in lanes. A signature is made by the Chinese remainder theorem
- * in constant time and without blinding, and opened again with the public key before it leaves:
- * one faulty half would give a prime away. */
+/* RSA with 2048, 3072 and 4096 bits in multi-buffer batches. Signing uses the Chinese remainder
+ * theorem in constant time, without blinding. Each signature is verified with the public key before
+ * it is released, because a fault in one half would reveal a prime. */
 #include <string.h>
 
 #include "hsm-sim/multibuf/internal.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers of each kind: keys, nonces and data at the edges, one and two, the order less
- * one, runs of zeros and of ones. Each answer is the SHA-256 of what eight lanes gave, computed by
- * big integers alone (tests/vectors/multibuf.py). */
+/* Known-answer tests for each kind of multi-buffer batch, with edge-case keys, nonces and data:
+ * one, two, the order minus one, and runs of zeros and ones. Each expected value is the SHA-256 of
+ * the eight results, computed with plain big integers (tests/vectors/multibuf.py). */
 #include <openssl/bn.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bounds of hsm-sim/object/bounds.h. */
+/* Enforces the limits on object templates: exclusive usages, size, key strength and nested
+ * templates. */
 #include "hsm-sim/object/bounds.h"
 
 #include "hsm-sim/object/rules.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From a template to an object (object.h), by the table of hsm-sim/object/rules.c. */
+/* Builds an object from a template, following the attribute table in hsm-sim/object/rules.c. */
 #include "hsm-sim/object/object.h"
 
 #include <assert.h>

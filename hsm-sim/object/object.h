@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From a template to an object: which attributes may be given, what follows when
- * they are not, and what section A and the flags of K say in the end. No key
- * material here, no chance, no clock.
+/* Builds an object from a template: checks which attributes may be given, applies defaults, and
+ * produces section A and the flags of K. It uses no key material, randomness or clock.
  *
- * Order: object_begin with the template, then the key's own numbers
- * (object_put_*), then object_info for K (all but the material). A of the object
- * is object.a. */
+ * Call object_begin with the template, then object_put_* with the key's own numbers, then
+ * object_info for K (without the material). Section A is object.a. */
 #ifndef RINGKEEP_HSM_SIM_OBJECT_OBJECT_H
 #define RINGKEEP_HSM_SIM_OBJECT_OBJECT_H
 
@@ -15,8 +13,8 @@ enum object_origin {
     OBJECT_GENERATED,
     OBJECT_IMPORTED,
     OBJECT_CREATED,
-    OBJECT_UNWRAPPED, /* never readable, never leaves again */
-    OBJECT_DERIVED    /* of base_flags; readable: a policy lets its value out */
+    OBJECT_UNWRAPPED, /* never readable or extractable */
+    OBJECT_DERIVED    /* inherits base_flags; readable: a policy allows reading its value */
 };
 
 struct object {
@@ -28,7 +26,7 @@ struct object {
     uint8_t id[ID_SIZE];
     struct bytes template; /* borrowed from the request */
     struct buf a;          /* owned */
-    bool private;          /* CKA_PRIVATE: lies under the keyring's own key */
+    bool private;          /* CKA_PRIVATE: sealed under the keyring's own key */
     bool readable;
     uint32_t base_flags;
     uint32_t usage, usage_given, flags, flags_given;
@@ -48,13 +46,13 @@ enum err object_put_rsa(struct object *o, struct bytes n, struct bytes e) MUST_U
 enum err object_put_ec(struct object *o, unsigned curve, struct bytes point) MUST_USE;
 /* set: CKP_; public: of a public key. */
 enum err object_put_pqc(struct object *o, unsigned set, struct bytes public) MUST_USE;
-/* check_value: of mech_check_value; a template that names another one is wrong (ERR_ATTRIBUTE),
- * one that names an empty one wants none. */
+/* check_value: from mech_check_value. A different value in the template gives ERR_ATTRIBUTE, and an
+ * empty one omits the attribute. */
 enum err object_put_secret(struct object *o, size_t size, struct bytes check_value) MUST_USE;
 /* K without material. bits: of the key, or its curve. */
 void object_info(const struct object *o, unsigned bits, struct key_info *out);
 
-/* For kind 4: K's words as A says them, so that one check serves all keys. */
+/* For kind 4: fills in K's fields from A, so that one check serves all keys. */
 enum err object_info_from_public(struct bytes a, struct key_info *out) MUST_USE;
 
 /* hsm-sim/object/change.c. Both write into a copy of A, and into info (NULL for kind 4); usage
@@ -67,10 +65,10 @@ enum err object_copy(struct bytes template,
                      struct buf *a,
                      struct key_info *info) MUST_USE;
 
-/* Of the object that this template will make: CKA_PRIVATE, or what follows without it. */
+/* The CKA_PRIVATE value, explicit or default, of the object that this template will create. */
 bool object_private_of(struct bytes template, unsigned class);
-/* Next entry of a template with its rule: ascending, once each, known, of good form.
- * ERR_NOTFOUND at the end. */
+/* Returns a template's next entry and its rule. Entries must be ascending, unique, known and
+ * well-formed. ERR_NOTFOUND at the end. */
 struct template_entry;
 struct object_rule;
 enum err object_next(struct bytes template,
@@ -82,7 +80,8 @@ enum err object_class_of(struct bytes template, uint64_t *class) MUST_USE;
 enum err object_type_of(struct bytes template, uint64_t *type) MUST_USE;
 /* CKA_EC_PARAMS: a named curve by its DER object identifier. ERR_CURVE. */
 enum err object_curve_of(struct bytes template, unsigned *curve) MUST_USE;
-/* CKA_PARAMETER_SET, for a key of this type. ERR_TEMPLATE: not said; ERR_ATTRIBUTE: none of it. */
+/* Reads CKA_PARAMETER_SET for a key of this type. ERR_TEMPLATE: it is missing. ERR_ATTRIBUTE: it is
+ * invalid for the type. */
 struct pqc_row;
 enum err object_set_of(struct bytes template,
                        uint64_t key_type,

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The attribute table of the core (hsm-sim/object/rules.h): what is not here cannot be
- * given. Pure. */
+/* The core's attribute table. A template may contain only the attributes listed here. Pure. */
 #include "hsm-sim/object/rules.h"
 
 #include <time.h>

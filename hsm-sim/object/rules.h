@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The attribute table of the core: one row a type (hsm-sim/object/rules.c), read by
- * object.c alone. */
+/* The core's attribute table, with one row per attribute type (hsm-sim/object/rules.c). Only
+ * object.c reads it. */
 #ifndef RINGKEEP_HSM_SIM_OBJECT_RULES_H
 #define RINGKEEP_HSM_SIM_OBJECT_RULES_H
 
@@ -10,7 +10,7 @@ enum object_form { OBJECT_BOOL, OBJECT_U64, OBJECT_RAW, OBJECT_DATE, OBJECT_MECH
 /* What a given value does when an object is made. */
 enum object_take {
     OBJECT_STORE,    /* goes into A */
-    OBJECT_CLASS_IS, /* must say what the request says */
+    OBJECT_CLASS_IS, /* must match the request */
     OBJECT_TOKEN_IS,
     OBJECT_PRIVATE_IS,
     OBJECT_TYPE_IS,
@@ -19,7 +19,7 @@ enum object_take {
     OBJECT_DATES,
     OBJECT_ALLOWED,
     OBJECT_LIST,       /* a template for other keys: into A, K says that there is one */
-    OBJECT_FALSE_ONLY, /* a power that no template gives */
+    OBJECT_FALSE_ONLY, /* a privilege that no template can grant */
     OBJECT_COMPUTED,   /* never given */
     OBJECT_PARAMETER   /* read by whoever makes or checks the key */
 };
@@ -35,7 +35,7 @@ enum object_change_rule { OBJECT_FIXED, OBJECT_FREE, OBJECT_ONLY_DOWN, OBJECT_ON
 struct object_rule {
     uint32_t type; /* CKA_ */
     uint8_t form, take, change;
-    uint8_t classes; /* where it may stand */
+    uint8_t classes; /* the classes that may have it */
     uint32_t flag;   /* OBJECT_FLAG: of K */
     uint32_t limit;  /* bytes */
 };

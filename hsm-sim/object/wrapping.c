@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* DER of private keys, written from the end to the start and read with every length
- * checked (wrapping.h). */
+/* Encodes and decodes keys for wrapping. DER is written from the end backward, and read with every
+ * length checked. */
 #include "hsm-sim/object/wrapping.h"
 
 #include <string.h>

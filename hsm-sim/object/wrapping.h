@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A key as bytes that another key can wrap: a secret's value, a private key's PKCS#8 with
- * its usage (RFC 5208, 5915, 8017, 8410, 9881, 9909, 9935; keyUsage of RFC 5280 as attribute), or
- * for CKM_RINGKEEP_KEY_WRAP all of section K. And back, strictly: DER in its one form, nothing
- * behind it. Material is laid out as for IMPORT. Pure; the caller wipes. */
+/* Encodes keys for wrapping: a secret key's value, a private key's PKCS#8 with its usage (RFC 5208,
+ * 5915, 8017, 8410, 9881, 9909, 9935; RFC 5280 keyUsage as an attribute), or all of section K for
+ * CKM_RINGKEEP_KEY_WRAP. Decoding is strict: canonical DER with no trailing bytes. Material is laid
+ * out as for IMPORT. Pure; the caller wipes. */
 #ifndef RINGKEEP_HSM_SIM_OBJECT_WRAPPING_H
 #define RINGKEEP_HSM_SIM_OBJECT_WRAPPING_H
 
@@ -26,7 +26,7 @@ enum err wrapping_decode_private(struct bytes in,
                                  size_t *size,
                                  struct wrapping_private *found) MUST_USE;
 
-/* The whole form: "RKW1" || u32 size || K || zeros to a multiple of 8. */
+/* The complete form: "RKW1" || u32 size || K || zeros to a multiple of 8. */
 enum err wrapping_encode_whole(const struct key_info *key,
                                uint8_t *out,
                                size_t capacity,

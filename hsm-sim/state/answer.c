@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers and lines of the security log (answer.h). */
+/* Builds and sends the key manager's replies, and writes security log lines. */
 #include "hsm-sim/state/answer.h"
 
 #include <assert.h>

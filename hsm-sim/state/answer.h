@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One request and its answer under construction; what is said of them in the security log. The
- * keeper's thread. */
+/* Builds the key manager's reply to a request, and writes the related security log lines. Key
+ * manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_ANSWER_H
 #define RINGKEEP_HSM_SIM_STATE_ANSWER_H
 
@@ -21,10 +21,11 @@ struct keymgr_out {
 };
 void keymgr_out_begin(struct keymgr_out *out);
 void keymgr_out_put(struct keymgr_out *out, const void *data, size_t size);
-/* Room for a section that the caller fills at once. */
+/* Reserves a section that the caller must fill at once. */
 uint8_t *keymgr_out_space(struct keymgr_out *out, size_t size);
-/* Answers the request of this act, once its record is on disk where it must be, and notes a refusal
- * that has no line yet with the verb's name. Sections leave with ERR_OK alone. */
+/* Sends the reply, after the event's audit record is on disk if that is required. Logs a refusal
+ * under the operation's name unless it has been logged already. Sections are sent only with
+ * ERR_OK. */
 void keymgr_out_send(struct keymgr_out *out,
                      struct keymgr *k,
                      struct keymgr_act *act,
@@ -35,21 +36,21 @@ void keymgr_out_send(struct keymgr_out *out,
 struct keymgr_call {
     struct keymgr *k;
     const struct core_request *request;
-    struct keymgr_act *act; /* what the audit log will say of it */
+    struct keymgr_act *act; /* its audit record */
     keymgr_reply_cb cb;
     void *arg;
-    bool later; /* a job took the answer over */
+    bool later; /* a job will send the reply */
 };
 /* Section i has exactly this size. */
 enum err keymgr_section(const struct core_request *q, unsigned i, size_t size) MUST_USE;
 
-/* One error to the outside; the true one goes to the security log. */
+/* Returns one generic error for the caller, and writes the real cause to the security log. */
 enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *what, enum err cause);
 void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enum err code);
 /* Returns ERR_POLICY, and makes the reply identify the policy. */
 enum err keymgr_deny(struct keymgr *k, enum policy_scope scope, enum policy policy) MUST_USE;
 
-/* The handlers of all rows that the keeper answers. */
+/* Declares the handlers of all operations that the key manager answers. */
 typedef enum err (*keymgr_handler)(struct keymgr_call *call, struct keymgr_out *out);
 #define DECLARE_KEYMGR(handler) enum err handler(struct keymgr_call *call, struct keymgr_out *out);
 #define DECLARE_INTERNAL(handler) DECLARE_KEYMGR(handler)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Admission and records of administrative commands (commands.h). */
+/* Reserves audit log space for administrative commands, and records their outcomes. */
 #include "hsm-sim/state/commands.h"
 
 #include <stdio.h>

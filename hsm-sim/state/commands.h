@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Audit records of administrative commands. Most commands are decided by the daemon, so it asks the
- * core twice: before the command, to reserve space for its record, and afterwards, with the
- * outcome. If the outcome never arrives, the core records it as unknown. The keeper's thread. */
+/* Audit records of administrative commands. Most commands are decided by the daemon, so it calls
+ * the core twice: before the command, to reserve space for its record, and afterwards, with the
+ * outcome. If the outcome never arrives, the core records it as unknown. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_COMMANDS_H
 #define RINGKEEP_HSM_SIM_STATE_COMMANDS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Acts and uses on their way into the audit log (events.h). */
+/* Writes the key manager's operations and the workers' key uses to the audit log. */
 #include "hsm-sim/state/events.h"
 
 #include <string.h>

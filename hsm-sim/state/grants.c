@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tables of grants.h. The place of an authorization and whose core it is of stand in its id,
- * so that a search is one look. */
+/* The tables of per-key authorizations and failed attempts. An authorization's id encodes its table
+ * position and its core, so a lookup takes constant time. */
 #include "hsm-sim/state/grants.h"
 
 #include <stdlib.h>

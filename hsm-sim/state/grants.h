@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys that a login may use besides: an authorization is 16 bytes that this core made
- * after a comparison, for one login, one key, for a time or for one use. They live in
- * memory alone, so one core remembers, and a second use is refused whatever a daemon
- * does; at another core they are ERR_KEY_AUTH_ELSEWHERE. Beside them, this core's own
- * count of wrong tries at a key. Bounded tables: where one is full, the keyring that has the most
- * gives up an authorization, or has tries at its keys counted together. The keeper's thread. */
+/* Per-key authorizations. An authorization is 16 bytes that this core issues after a password
+ * check, for one login and one key, valid for a time or for one use. They exist only in this core's
+ * memory, so a second use is refused whatever a daemon does; another core returns
+ * ERR_KEY_AUTH_ELSEWHERE. This module also keeps the core's own count of failed attempts per key.
+ *
+ * The tables are bounded. When one is full, the keyring with the most entries loses an
+ * authorization, or has the attempts on its keys counted together. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_GRANTS_H
 #define RINGKEEP_HSM_SIM_STATE_GRANTS_H
 
@@ -25,18 +26,19 @@ enum err keymgr_grants_make(struct keymgr_grants *g,
                             const struct keymgr_grant_of *of,
                             uint64_t now_ms,
                             uint8_t id[KEYMGR_GRANT_ID]) MUST_USE;
-/* Spends it where it is for one use. ERR_KEY_AUTH, ERR_KEY_AUTH_ELSEWHERE. */
+/* Checks an authorization, and consumes it if it is single-use. ERR_KEY_AUTH,
+ * ERR_KEY_AUTH_ELSEWHERE. */
 enum err keymgr_grants_use(struct keymgr_grants *g,
                            const struct keymgr_grant_of *of,
                            const uint8_t id[KEYMGR_GRANT_ID],
                            uint64_t now_ms) MUST_USE;
-/* Of this login; absent is fine. ERR_KEY_AUTH_ELSEWHERE. */
+/* Revokes an authorization of this login; it need not exist. ERR_KEY_AUTH_ELSEWHERE. */
 enum err keymgr_grants_end(struct keymgr_grants *g,
                            const struct keymgr_grant_of *of,
                            const uint8_t id[KEYMGR_GRANT_ID]) MUST_USE;
 
-/* +1 before a comparison. ERR_PIN_LOCKED where that many failed here within
- * LIMIT_GRANT_S. */
+/* Counts an attempt before a comparison. ERR_PIN_LOCKED if `limit` attempts have failed on this
+ * core within LIMIT_GRANT_S. */
 enum err keymgr_grants_try(struct keymgr_grants *g,
                            const struct keymgr_grant_of *of,
                            uint64_t limit,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles: an open hash table of pointers (linear probing, no tombstones: the
- * cluster behind a removed entry is moved up) and a list by last use. The
- * keeper's thread. */
+/* The table of handles: an open-addressing hash table of pointers (linear probing with
+ * backward-shift deletion) and a list ordered by last use. Key manager thread. */
 #include "hsm-sim/state/handles.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The keeper's table of handles: logins by ticket, public sessions and logins to
- * the core itself. 64 random bits each, at most LIMIT_HANDLES, the oldest idle one
- * is dropped. One thread. A handle is valid until the next call of _add or _drop. */
+/* The key manager's table of handles: logins by ticket, public sessions and logins to the core
+ * itself. Each id is 64 random bits. Above LIMIT_HANDLES, the longest idle handle is dropped. A
+ * handle pointer is valid until the next _add or _drop. One thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_HANDLES_H
 #define RINGKEEP_HSM_SIM_STATE_HANDLES_H
 
@@ -10,7 +10,7 @@
 struct keymgr_handle {
     uint64_t id;
     bool admin;            /* login to the core: role HSM SO, PO, CO */
-    bool delegation;       /* by a power that the officer lent (sks/delegation.h) */
+    bool delegation;       /* logged in with a delegation token (sks/delegation.h) */
     uint8_t role;          /* 0: public session */
     uint64_t used_ms;      /* boot clock; of a login to the core: when it was made */
     struct ticket ticket;  /* keyring_id alone in a public session; ts alone if admin */
@@ -25,7 +25,7 @@ struct keymgr_handles;
 
 enum err keymgr_handles_open(struct keymgr_handles **out) MUST_USE;
 void keymgr_handles_close(struct keymgr_handles *h); /* wipes; NULL is fine */
-/* Copies *from (secrets stay the caller's), draws an id. */
+/* Copies *from and generates an id. The caller still owns its copy of the secrets. */
 enum err keymgr_handles_add(struct keymgr_handles *h,
                             const struct keymgr_handle *from,
                             uint64_t now_ms,
@@ -43,7 +43,7 @@ void keymgr_handles_set_policies(struct keymgr_handles *h,
                                  uint64_t policies);
 /* Ends the logins to the core of these roles, a set of proto/role.h. */
 void keymgr_handles_end_admin(struct keymgr_handles *h, uint32_t roles);
-/* Ends the tickets of a keyring for whose role this says no. */
+/* Drops the keyring's ticket handles for which `keep` returns false. */
 typedef bool (*keymgr_handles_keep_cb)(const void *arg, const struct keymgr_handle *h);
 void keymgr_handles_end_roles(struct keymgr_handles *h,
                               const uint8_t keyring_id[ID_SIZE],

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The steps of a core (memory.h). */
+/* The core's life cycle: loading and storing its state, resetting, joining and leaving a cluster,
+ * and authorizing. */
 #include "hsm-sim/state/memory.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* All that the keeper has in memory, in one locked piece, and the steps of a core: new,
- * initialised, of a cluster, authorized, and back. What outlives a restart is in `state`. The
- * keeper's thread. */
+/* The key manager's entire memory, in one locked allocation, and the core's life cycle: new,
+ * initialized, cluster member, authorized, and back. `state` holds what survives a restart. Key
+ * manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_MEMORY_H
 #define RINGKEEP_HSM_SIM_STATE_MEMORY_H
 
@@ -17,7 +17,7 @@
 struct keymgr_challenge {
     uint8_t value[ID_SIZE];
     uint64_t until_ms; /* boot clock; 0: free */
-    uint64_t owner;    /* for whom it was asked, as the daemon says; 0: the local door */
+    uint64_t owner;    /* the requester, according to the daemon; 0: the local listener */
 };
 
 #define KEYMGR_MARKER 32u /* test hook */
@@ -34,8 +34,8 @@ struct keymgr {
     bool noted;      /* the request under way has its line in the security log */
     uint64_t denial; /* policy_denial() for the next reply, or 0 */
     uint64_t notes, refusals; /* lines since the start */
-    uint64_t started_s;       /* when this keeper was opened */
-    uint64_t abandoned_s;     /* the latest time that CLOCK_ACCEPT has left behind */
+    uint64_t started_s;       /* when this key manager started */
+    uint64_t abandoned_s;     /* the latest time that CLOCK_ACCEPT has abandoned */
     uint64_t life;            /* raised when the state is wiped under running jobs */
     struct keymgr_events acts;
     struct keymgr_slots slots;
@@ -50,7 +50,7 @@ struct keymgr {
     uint8_t smk_id[ID_SIZE], lk_pub[32];
     struct smk_opener opener[SMK_USES];
     uint8_t list_signature[ENVELOPE_IDENTITIES_SIGNATURE];
-    uint64_t list_version; /* of the roster whose I that signs; 0: none */
+    uint64_t list_version; /* version of the membership list whose I it signs; 0: none */
     uint8_t login_key[ENVELOPE_LOGIN_KEY];
     uint64_t login_key_s;
     uint64_t stored_latest_s;   /* the latest time seen, as on disk */
@@ -68,7 +68,7 @@ enum err keymgr_memory_open(struct keymgr *k) MUST_USE;
 void keymgr_memory_close(struct keymgr *k); /* wipes *k, too */
 
 enum core_state keymgr_state_now(const struct keymgr *k);
-/* Puts the state on disk; a failure makes the keeper unfit for good. */
+/* Writes the state to disk. After a failure the key manager is permanently broken. */
 enum err keymgr_store(struct keymgr *k) MUST_USE;
 /* A new core: core_id, ID, AK; everything else zero but, if kept, its policies. Writes
  * both slots. */
@@ -76,24 +76,24 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies) MUST_USE;
 /* The cluster partition is zeroized: the core is of no cluster any more, its HSM SO and
  * Auditor stay. Writes both slots. */
 enum err keymgr_leave(struct keymgr *k) MUST_USE;
-/* Takes the use of the SMK; the state must be a member's. */
+/* Puts the SMK into use. The core must be a cluster member. */
 enum err keymgr_authorize(struct keymgr *k,
                           const uint8_t cuk[CRYPT_KEY],
                           const struct smk_set *set) MUST_USE;
-/* Draws the set's TK anew. On disk before anything is served under it; nothing that lives by
- * the old one stays: handles, logins, runs that would hand the old set to another core. The
- * core is not authorized afterwards. */
+/* Generates a new TK for the set, and stores it before anything is served under it. Drops
+ * everything that depends on the old one: handles, logins, and clone handshakes that would pass on
+ * the old set. The core is not authorized afterwards. */
 enum err keymgr_renew_set(struct keymgr *k,
                           const uint8_t cuk[CRYPT_KEY],
                           struct smk_set *set) MUST_USE;
-/* What a cluster's creation, a join or an inheritance makes of the core. */
+/* What a core receives by creating a cluster, joining one, or unsealing from a peer. */
 struct keymgr_membership {
     const uint8_t *cluster_id, *domain_id, *dk, *cuk;
     const struct smk_set *set;
     const struct record *home;
     struct bytes membership; /* sealed and verified */
 };
-/* Authorizes too; on disk when it returns. */
+/* Also authorizes the core. The state is on disk on return. */
 enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *m) MUST_USE;
 
 #endif

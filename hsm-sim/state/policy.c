@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies of cores and records (policy.h). */
+/* Reads HSM and keyring policies, and validates changes to them. */
 #include "hsm-sim/state/policy.h"
 
 #include "base/crypt/digest.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies as the core reads them, its own from its state, a keyring's from the record; and
- * changes of them, judged. The keeper's thread. */
+/* Reads HSM policies from the core's state and keyring policies from a record, and validates
+ * changes to them. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_POLICY_H
 #define RINGKEEP_HSM_SIM_STATE_POLICY_H
 
@@ -8,27 +8,30 @@
 #include "sks/record.h"
 
 struct keymgr;
-/* What a record says, over the initial values. */
+/* Returns the record's policies, with defaults for those that it does not set. */
 void keymgr_policies_of(const struct record *r, struct policy_set *out);
-/* The word of a handle; the core's own bound it when workers ask (KEYS). */
+/* The policy bits for a handle. The HSM policies restrict them when a worker requests the keys
+ * (KEYS). */
 uint64_t keymgr_policies_bits(const struct record *r);
 /* For the daemon, which reserves logins: see CORE_DELAYS. */
 uint64_t keymgr_policies_counting(const struct policy_set *set);
-/* Does the keyring take passwords of release 1, which do not say what for, for this verb? */
+/* True if the keyring accepts, for this envelope command, release 1 password envelopes, which do
+ * not name their purpose. */
 bool keymgr_policies_unnamed(const struct record *r, unsigned command);
-/* A number of the core's policies, to compare members by. */
+/* A summary of the core's policies, for comparing members. */
 uint64_t keymgr_policies_number(const struct keymgr *k);
-/* The SMK may leave or come: policies 7 and 16 of the core. ERR_POLICY. */
+/* Checks that the SMK may be cloned in or out: HSM policies 7 (cloning) and 16 (network
+ * replication). ERR_POLICY. */
 enum err keymgr_policies_clone(struct keymgr *k) MUST_USE;
 
-/* Changes of one core or record. Until `now` the caller fills it in. */
+/* Policy changes for one core or record. The caller fills in the fields up to `now`. */
 struct keymgr_changes {
     enum policy_scope scope;
     const struct policy_set *hsm; /* NULL: the core's own */
     struct policy_set now, after;
     struct policy_changes changes;
     struct policy_verdicts verdicts;
-    enum err error; /* of the first that is not possible */
+    enum err error; /* of the first change that is not allowed */
 };
 /* ERR_MALFORMED. */
 enum err keymgr_changes_evaluate(struct keymgr_changes *c, struct bytes changes) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Proofs of right passwords (proof.h). */
+/* Caches recently verified keyring passwords, so that identical logins skip scrypt. */
 #include "hsm-sim/state/proof.h"
 
 #include <string.h>

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The last right password of a keyring's role, for LIMIT_PROOF_MS after its comparison: a
- * digest under a key of this process, beside the keyring's key that it opened. Equal logins of
- * that time cost no scrypt. It is good for the same record and salt alone, and looked at only
- * behind the count (keymgr_count_begin), so that a guess costs a try here as everywhere.
- * In locked memory; the keeper's thread. */
+/* Caches the last correct password of a keyring role for LIMIT_PROOF_MS, so that identical logins
+ * skip scrypt. An entry is a digest under a per-process key, plus the keyring key that the password
+ * unwrapped. It is valid only for the same record and salt. It is consulted only after
+ * keymgr_count_begin, so a guess still costs an attempt. Locked memory; key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_PROOF_H
 #define RINGKEEP_HSM_SIM_STATE_PROOF_H
 
@@ -19,12 +18,13 @@ struct keymgr_proofs;
 enum err keymgr_proofs_open(struct keymgr_proofs **out) MUST_USE;
 void keymgr_proofs_close(struct keymgr_proofs *p); /* wipes; NULL is fine */
 void keymgr_proofs_clear(struct keymgr_proofs *p);
-/* The password was right, in the form in which it is given here, and opened kk. */
+/* Records that this exact password was correct and unwrapped kk. */
 void keymgr_proofs_keep(struct keymgr_proofs *p,
                         const struct keymgr_proof_of *of,
                         const uint8_t kk[CRYPT_KEY],
                         uint64_t now_ms);
-/* The password is the one of a proof: it is as if it had been compared, and gives kk. */
+/* Returns true and kk if the password matches a cached entry, which counts as a successful
+ * comparison. */
 bool keymgr_proofs_find(const struct keymgr_proofs *p,
                         const struct keymgr_proof_of *of,
                         uint64_t now_ms,

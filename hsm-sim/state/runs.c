@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The ends of clone runs (runs.h). */
+/* Wipes clone handshakes when they end or expire. */
 #include "hsm-sim/state/runs.h"
 
 void keymgr_runs_end_donor(struct keymgr_donor *d)

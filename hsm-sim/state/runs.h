@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clone runs under way, as donor of the SMK and as joiner. A run is wiped at its end, and where
- * the next message does not come in time. The keeper's thread. */
+/* The clone handshakes in progress, as donor of the SMK and as joiner. Each is wiped when it ends
+ * or its next message times out. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_RUNS_H
 #define RINGKEEP_HSM_SIM_STATE_RUNS_H
 
@@ -18,7 +18,7 @@ struct keymgr_donor {
     struct clone_donor donor;
     struct clone_params params;
     struct invite invite;        /* join */
-    uint64_t signed_heartbeat_s; /* inherit: last beacon of the joiner */
+    uint64_t signed_heartbeat_s; /* unseal from a peer: the joiner's last signed heartbeat */
     bool checked;                /* M2 was right; a join's invite is spent on disk */
 };
 
@@ -31,8 +31,8 @@ struct keymgr_joiner {
     struct clone_joiner joiner;
 };
 
-/* A backup that was opened with its shares, and what this core would become by it: one at a
- * time. */
+/* A backup that was opened with its shares, and the state that this core would take from it. One at
+ * a time. */
 struct keymgr_restore {
     uint64_t id; /* 0: none */
     uint64_t until_ms;
@@ -60,7 +60,7 @@ struct keymgr_runs {
 };
 void keymgr_runs_end_donor(struct keymgr_donor *d);
 void keymgr_runs_end_joiner(struct keymgr_joiner *j);
-/* Those whose time is over. */
+/* Wipes the expired ones. */
 void keymgr_runs_sweep(struct keymgr_runs *r, uint64_t now_ms);
 void keymgr_runs_clear(struct keymgr_runs *r);
 

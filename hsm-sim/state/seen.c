@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the replicated state shows (seen.h). */
+/* Verifies the keyring records, cluster records and membership lists that the daemon presents, and
+ * refuses older versions. */
 #include "hsm-sim/state/seen.h"
 
 #include <string.h>

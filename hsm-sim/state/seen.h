@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the replicated state shows to the core: keyring records, the cluster
- * record, the roster. Each is authentic or refused, none goes back in version, one
- * version has one content, and a newer one is on disk before anything follows from it.
- * Cores make more than one successor of a version, of which one is committed: the others
- * are as authentic, and name who was removed since. And how a new keyring record leaves.
- * The keeper's thread. */
+/* Verifies the replicated data that the daemon presents to the core: keyring records, the cluster
+ * record and the membership list. Each must be authentic, versions never decrease, and one version
+ * has one content. A newer version is on disk before it takes effect. The content check is needed
+ * because cores may produce several successors of a version, of which only one is committed; the
+ * others are equally authentic but may name someone who has since been removed. This module also
+ * issues new keyring records. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_SEEN_H
 #define RINGKEEP_HSM_SIM_STATE_SEEN_H
 
@@ -16,17 +16,17 @@
 enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
 /* The same, and raises the floor on disk, ends handles of an older epoch. */
 enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
-/* Of a record that was seen before a comparison: it is still the newest. ERR_SEALED,
+/* Checks that a record seen before a password comparison is still the newest. ERR_SEALED,
  * ERR_LAGGING. */
 enum err keymgr_record_stands(struct keymgr *k, const struct record *r) MUST_USE;
-/* Makes the record's next version and answers with it and, behind it, the id of the keyring's
- * key: what the cluster's state knows blobs by. */
+/* Replies with the record's next version, followed by the id of the keyring's key, by which the
+ * replicated state identifies blobs. */
 enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_out *out) MUST_USE;
-/* The replicated cluster record, if it is newer than the one at home: takes it.
- * Authorized only; size 0 is fine. */
+/* Adopts the replicated cluster record if it is newer than the core's own copy. The core must be
+ * authorized. `sealed` may be empty. */
 enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer) MUST_USE;
-/* Verifies a roster, refuses one below the highest seen, keeps a newer one. ERR_SEALED: it
- * removes this core, whose keys are erased. */
+/* Verifies a membership list, refuses one older than the highest seen, and stores a newer one.
+ * ERR_SEALED: the list removes this core, whose keys have been erased. */
 enum err keymgr_membership_see(struct keymgr *k,
                                struct bytes sealed,
                                struct membership *out) MUST_USE;

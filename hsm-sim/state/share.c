@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One walk counts the entries of each owner, by its first entry; a second one finds the oldest
- * of the greediest. */
+/* Chooses the entry to evict from a full shared table. One pass counts each owner's entries, and a
+ * second finds the oldest entry of the owner with the most. */
 #include "hsm-sim/state/share.h"
 
 #include <assert.h>

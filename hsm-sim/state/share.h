@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who gives way in a full table that many share: whoever has the most in it. So nobody's entry
- * goes for another one's crowd. Pure; any thread. */
+/* Chooses the entry to evict from a full shared table: one of the owner with the most entries, so
+ * that no owner can crowd out the others. Pure; any thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_SHARE_H
 #define RINGKEEP_HSM_SIM_STATE_SHARE_H
 
@@ -13,7 +13,7 @@ struct keymgr_share {
     uint64_t owner; /* of a random id or a hash: equal for equal owners */
     uint64_t age;   /* the lowest is the oldest */
 };
-/* The oldest entry of the owner with the most; count: 1..KEEPER_SHARE_MOST. */
+/* Returns the oldest entry of the owner with the most entries. count: 1..KEYMGR_SHARE_MOST. */
 unsigned keymgr_share_victim(const struct keymgr_share *entry, unsigned count);
 
 #endif

@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's state: body format (version 4), the two slots, floors and invites.
- * Called by the keeper's thread alone.
+/* The core's persistent state: the body format (version 4), the two slots, floors and invitations.
+ * Key manager thread only.
  *
- * Version 3 is that of release 1: the same without that id, and without digests and salts in
- * its floors. A state that was read in it is written in it until no member of that release is
- * left, so that a member can go back to it.
+ * Version 3, that of release 1, lacks the renewal member id and the digests and salts in the
+ * floors. A state that was read in version 3 is written in version 3 until no release 1 member is
+ * left, so that a member can be downgraded.
  *
  * Body, little-endian, in order:
  *   u32 version, u8 state, u8 label size, label 32, core id 16, ID 32, AK 32,
- *   HSM SO row 112 (zero while uninitialised), Auditor's row 112 (zero: none),
- *   u32 HSM policies {number u8, value u32}, failures of roles 1..4 (4), until when they
- *   wait u64 (4), lk_version u64, latest time u64, uses u64,
- *   as member: cluster id 16, domain id 16, DK 32, set, home record, u32 size of
- *   roster, roster, id of the member whose removal draws new keys 16;
+ *   HSM SO row 112 (zero while uninitialized), Auditor's row 112 (zero: none),
+ *   u32 HSM policies {number u8, value u32}, failures of roles 1..4 (4), their
+ *   wait_until u64 (4), lk_version u64, latest time u64, uses u64,
+ *   as member: cluster id 16, domain id 16, DK 32, set, home record, u32 size of the
+ *   membership list, the list, id of the member whose removal renews the keys 16;
  *   u32 invites {id 16, expiry u64, spent u8, failures u8},
  *   u32 floors {keyring 16, version u64, epoch u64, used u64, failures 4,
- *   until when they wait u64 (4), SHA-256 of the sealed record 32, salts 8 (4)}
- * home record: version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
+ *   wait_until u64 (4), SHA-256 of the sealed record 32, salts 8 (4)}
+ * Home record:
+ *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
  *   {number u8, value u32}, rows u8 {112} */
 #include "hsm-sim/state/state.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a core remembers, and its two slots on disk (docs/internals/formats.md 1): body of this
- * file's own format, sealed under STK. Only the keeper includes it.
+/* The core's persistent state and its two slots on disk (docs/internals/formats.md 1). The body has
+ * this module's own format and is sealed under STK. Only the key manager includes this header.
  *
- * struct keymgr_state holds keys: keep it in secret memory, wipe it. No function
- * here looks at a clock. One thread. */
+ * struct keymgr_state holds keys: keep it in secret memory and wipe it. No function here reads a
+ * clock. One thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_STATE_H
 #define RINGKEEP_HSM_SIM_STATE_STATE_H
 
@@ -36,9 +36,9 @@ struct keymgr_floor {
     uint8_t failures[KEYMGR_KEYRING_ROLES];    /* of KRSO, KRCO, LCO, CU, here */
     uint8_t in_flight[KEYMGR_KEYRING_ROLES];   /* comparisons under way; not on disk */
     uint64_t wait_until[KEYMGR_KEYRING_ROLES]; /* where a full counter delays; Unix s */
-    /* Whose failures those are: the beginning of each row's salt; zero: not known. */
+    /* The first bytes of each row's salt, which tie the failures to a password; zero: unknown. */
     uint8_t salt[KEYMGR_KEYRING_ROLES][KEYMGR_SALT];
-    /* Of other SMKs that its objects lie under, as its record says; not on disk. */
+    /* Shares of other SMKs that seal some of its objects, from its record; not on disk. */
     uint8_t share_count;
     struct record_share share[SMK_SHARES];
 };
@@ -51,7 +51,7 @@ struct keymgr_invite {
     uint8_t failures;
 };
 
-/* Forms of the body. Cores of release 1 open none but the first. */
+/* Versions of the body format. Cores of release 1 read only the first. */
 enum keymgr_form { KEYMGR_FORM_1 = 3, KEYMGR_FORM_2 = 4 };
 
 struct keymgr_state {
@@ -64,14 +64,14 @@ struct keymgr_state {
     struct record_row auditor; /* role 0: there is none yet */
     struct policy_set policy;  /* of the HSM */
     uint8_t failures[5];       /* by role 1..4 */
-    uint64_t wait_until[5];    /* no try of the role before; Unix s */
+    uint64_t wait_until[5];    /* no attempt before this time; Unix s */
     uint8_t in_flight[5];      /* not on disk */
     /* from MEMBER on */
     uint8_t cluster_id[ID_SIZE], domain_id[ID_SIZE], dk[CRYPT_KEY];
     size_t membership_size;
     uint8_t membership[LIMIT_MEMBERSHIP]; /* sealed; its version is the highest seen */
     uint8_t set[SMK_SET_SEALED];          /* under CUK */
-    uint8_t renew_for[ID_SIZE]; /* once it is removed TK and LK are drawn anew; zero: nobody */
+    uint8_t renew_for[ID_SIZE]; /* the member whose removal renews TK and LK; zero: none */
     struct record home;         /* the cluster record */
     uint64_t lk_version;        /* highest seen */
     uint64_t latest_s;          /* latest time seen */
@@ -105,9 +105,9 @@ struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
                                         const uint8_t invite_id[ID_SIZE],
                                         uint64_t expiry,
                                         uint64_t now);
-/* Two cluster records that say the same, whoever sealed them. */
+/* True if two cluster records have the same content, whichever core sealed them. */
 bool keymgr_state_same_home(const struct record *a, const struct record *b);
-/* Reads the clear part of the roster copy. ERR_NOTFOUND before there is one. */
+/* Reads the cleartext part of the stored membership list. ERR_NOTFOUND if there is none yet. */
 enum err keymgr_state_membership(const struct keymgr_state *s, struct membership *out) MUST_USE;
 
 #endif

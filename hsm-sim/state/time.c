@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's time, and how an HSM SO sets it back (time.h). */
+/* Keeps the core's time from going backward, and lets the HSM SO set it back explicitly. */
 #include "hsm-sim/state/time.h"
 
 #include "hsm-sim/state/answer.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's time. It follows the host's wall clock forwards and never back: whoever holds that
- * clock back, or sets it back, gains no tickets, pauses or dates of keys. The keeper's thread. */
+/* The core's time. It follows the host's wall clock forward but never back, so that stopping or
+ * rewinding that clock cannot affect tickets, lockout delays or key validity dates. Key manager
+ * thread. */
 #ifndef RINGKEEP_HSM_SIM_STATE_TIME_H
 #define RINGKEEP_HSM_SIM_STATE_TIME_H
 
@@ -8,12 +9,12 @@
 
 #include "base/err.h"
 
-/* So far, in seconds, the wall clock may be behind, and what is on disk of the latest time. */
+/* How far, in seconds, the wall clock and the stored time may lag behind the core's time. */
 #define KEYMGR_CLOCK_BACK_S 300u
 
 struct keymgr;
 uint64_t keymgr_now_s(struct keymgr *k);
-/* Time goes on from now_s. */
+/* Restarts the core's time from now_s. */
 void keymgr_time_begin(struct keymgr *k, uint64_t now_s);
 /* ERR_CLOCK: the wall clock is more than five minutes behind. */
 enum err keymgr_clock_check(struct keymgr *k) MUST_USE;

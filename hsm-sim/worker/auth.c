@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys that want more than a login (docs/reference/objects.md): their own authorization data,
- * or the login's password once more for each use. Data travel in an envelope that a
- * core alone opens; what was right lives in this core's keeper, as an authorization of
- * 16 bytes for one login, one key, for a time or for one use. */
+/* Authorizes keys that need more than a login (docs/reference/objects.md): their own authorization
+ * data, or the login's password again for each use. The data arrives in an envelope that only a
+ * core can open. On success this core's key manager stores a 16-byte authorization for one login
+ * and one key, valid for a time or for one use. */
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster's certificate authority: a P-256 key as SYS object (kind 5), a
- * self-signed certificate, and short-lived client and server certificates. Not on
- * the path of an operation, so plain EVP. A daemon may ask for a server's
- * certificate; a client's needs the PO's handle. The key leaves the core only sealed. */
+/* The cluster's certificate authority: a P-256 key stored as a SYS object (kind 5), a self-signed
+ * certificate, and short-lived client and server certificates. This is not a hot path, so it uses
+ * plain EVP. A daemon may request a server certificate; a client certificate requires the PO's
+ * handle. The key leaves the core only sealed. */
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/param_build.h>

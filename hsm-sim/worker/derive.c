@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Verbs that make an object from another, and two that look at one: derive, encapsulate and
- * decapsulate, copy, reveal a value, may it be destroyed. */
+/* Operations that create an object from another (derive, encapsulate, decapsulate, copy), and two
+ * that inspect one: revealing its value, and checking whether it may be destroyed. */
 #include <assert.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>

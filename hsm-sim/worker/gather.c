@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What was taken out of the ring, in order (gather.h). */
+/* Queues the requests that a worker has taken from its ring, and groups them into multi-buffer
+ * batches. */
 #include "hsm-sim/worker/gather.h"
 
 #include <p11-kit/pkcs11.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-GCM over more data than one request carries (docs/internals/formats.md 9): each piece is
- * a call of any member's core, what goes between two is a sealed continuation. Whoever has one
- * can show it again and again, so it binds what may come of it:
+/* AES-GCM over more data than fits in one request (docs/internals/formats.md 9). Any member's core
+ * can process each chunk, and a sealed continuation carries the state between chunks. A
+ * continuation can be replayed, so it restricts what can be derived from it:
  *
- * - An encryption is told the digest of all its pieces when it begins, and gives a tag for these
- *   alone. Two tags under one IV would give away the key that authenticates.
- * - A decryption gives each piece under a key of its own that only a right tag releases, and only
- *   after as many bytes as were said at the beginning: what the same key covers besides are other
- *   bytes at the places of the right ones, which tell nothing more. */
+ *   - An encryption commits to the digest of all its chunks at the start, and produces a tag only
+ *     for those. Two tags under one IV would reveal the authentication key.
+ *   - A decryption returns each chunk under a separate key, which is released only after a valid
+ *     tag and the number of bytes declared at the start. Anything else under that key is other
+ *     data at the same positions as the authentic data, which reveals nothing more. */
 #include <string.h>
 
 #include "base/crypt/digest.h"

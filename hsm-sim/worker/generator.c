@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's second thread (hsm-sim/worker/generator.h). It sees sizes and gives numbers: no
- * request, no template, no key of anybody's. */
+/* The worker's thread for RSA key generation. It receives only sizes and returns numbers; it sees
+ * no request, template or existing key. */
 #include "hsm-sim/worker/generator.h"
 
 #include <assert.h>

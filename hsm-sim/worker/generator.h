@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One thread of a worker that makes RSA keys which take seconds, so that the worker goes on
- * with others' requests meanwhile. One key at a time, until LIMIT_KEYGEN_MS.
- * Everything but the thread itself runs on the worker's thread. */
+/* A worker's thread for slow RSA key generation, which lets the worker serve other requests
+ * meanwhile. It generates one key at a time, for at most LIMIT_KEYGEN_MS. Call all functions from
+ * the worker's thread. */
 #ifndef RINGKEEP_HSM_SIM_WORKER_GENERATOR_H
 #define RINGKEEP_HSM_SIM_WORKER_GENERATOR_H
 
@@ -16,11 +16,11 @@ struct worker_generator;
 /* Starts the thread, which takes no signals: before the sandbox is sealed. */
 enum err worker_generator_open(const struct clock *clock, struct worker_generator **out) MUST_USE;
 void worker_generator_close(
-    struct worker_generator *m); /* gives up what is being made, wipes; NULL is fine */
+    struct worker_generator *m); /* aborts the generation, wipes; NULL is fine */
 /* Readable once a key is done, until worker_generator_forget. */
 int worker_generator_fd(const struct worker_generator *m);
-/* Begins a key and says ERR_BUSY, as it does to whoever else asks until that one is forgotten.
- * After worker_generator_claim: the key that was made, ERR_TIMEOUT, ERR_CRYPTO. out: as
+/* Starts generating a key and returns ERR_BUSY, as do all calls until worker_generator_forget.
+ * After worker_generator_claim, returns the generated key, ERR_TIMEOUT or ERR_CRYPTO. out: as for
  * fastkey_rsa_generate. */
 enum err worker_generator_rsa(struct worker_generator *m,
                               unsigned bits,
@@ -29,9 +29,10 @@ enum err worker_generator_rsa(struct worker_generator *m,
 /* True once after a call of _rsa that began one. */
 bool worker_generator_began(struct worker_generator *m);
 bool worker_generator_done(struct worker_generator *m);
-/* What asks next is the request that began the key which is done: no other one may have it. */
+/* Declares that the next _rsa call is for the request that started the finished key. No other
+ * request may receive it. */
 void worker_generator_claim(struct worker_generator *m);
-/* Wipes what was made and makes room for the next. */
+/* Wipes the generated key and frees the thread for the next one. */
 void worker_generator_forget(struct worker_generator *m);
 /* For tests: another deadline, ms. */
 void worker_generator_deadline(struct worker_generator *m, uint64_t ms);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Some errors are an answer to who asks often: which bytes unwrap to a key, which have a
- * right padding. Legal use fails seldom, so a login that fails often is made to wait, and the
- * security log says so. It waits for right data, too: an answer for these alone would be the
- * oracle. The first waits are short, so that a program with some damaged data goes on by itself;
- * who goes on guessing waits longer. */
+/* Throttles oracle attacks. Repeated errors reveal which bytes unwrap to a key or have valid
+ * padding. Legitimate use rarely fails, so a login that fails often must wait, and this is noted in
+ * the security log. The wait applies to valid data too, since answering only that would be an
+ * oracle. The first waits are short, so that an application with some damaged data recovers; they
+ * grow if the failures continue. */
 #include <string.h>
 
 #include "hsm-sim/state/share.h"

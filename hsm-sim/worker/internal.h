@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of the worker share; nobody else includes it. One thread. */
+/* Declarations private to the worker's files. One thread. */
 #ifndef RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
 #define RINGKEEP_HSM_SIM_WORKER_INTERNAL_H
 
@@ -18,7 +18,7 @@ struct session_keys {
     struct xaes *ck; /* owned */
 };
 
-/* Of one login: what did not unwrap or had no right padding. */
+/* Counts one login's failed unwraps and padding errors. */
 #define WORKER_GUESSERS 64u
 struct guesses {
     uint8_t family[ID_SIZE];
@@ -27,13 +27,13 @@ struct guesses {
     uint64_t last_ms, wait_until_ms;
 };
 
-/* What the keeper has not been told yet (uses.c). */
+/* Audit data not yet reported to the key manager (uses.c). */
 struct worker_audit {
     struct audit_uses *uses; /* owned */
     uint64_t *first;         /* owned: uses that were seen */
-    uint64_t run;            /* drawn at the start */
+    uint64_t run;            /* random, chosen at startup */
     uint64_t reported_ns;
-    bool holds; /* the keeper knows that there may be some */
+    bool holds; /* the key manager knows that uses may be pending */
 };
 
 struct worker {
@@ -41,24 +41,24 @@ struct worker {
     struct worker_audit audit;
     struct keymgr_link link;
     struct mech mech;
-    struct worker_generator *generator; /* borrowed; NULL: keys are made in the verb */
+    struct worker_generator *generator; /* borrowed; NULL: keys are generated inline */
     struct multibuf *multibuf;          /* borrowed */
-    struct job *job;                    /* of the request under work; NULL: it is computed alone */
-    bool unhealthy;                     /* the self-test failed: every verb is refused */
+    struct job *job;                    /* of the current request; NULL: not batched */
+    bool unhealthy;                     /* the self-test failed: all operations are refused */
     struct session_keys *cache;         /* LIMIT_KEY_CACHE */
-    unsigned latest;                    /* the one that was asked for last */
+    unsigned latest;                    /* the most recently used entry */
     uint64_t uses;
-    struct core_origin origin; /* of the request under work */
+    struct core_origin origin; /* of the current request */
     uint64_t log_s;            /* second of the refusals counted in log_lines */
     unsigned log_lines;
     uint64_t denial;        /* policy_denial() of the current request, or 0 */
     struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
     struct secret material; /* a key being made or imported */
-    struct secret scratch;  /* LIMIT_KEYMGR_FRAME: answers of the keeper; a key being unwrapped */
+    struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
     struct guesses guesses[WORKER_GUESSERS];
     /* Keys with a result that failed its own check: not used again by this worker. */
     uint8_t faulty[LIMIT_FAULTY_KEYS][ID_SIZE];
-    unsigned faulty_count; /* ever; the oldest goes first */
+    unsigned faulty_count; /* total so far; the oldest entry is replaced */
 };
 
 /* Where a reply is put together. Sections are added in order. */
@@ -75,32 +75,32 @@ enum err answer_copy(struct answer *a, struct bytes b) MUST_USE;
 /* hsm-sim/worker/keys.c */
 enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out) MUST_USE;
 void worker_keys_drop(struct worker *w);
-/* The core's time for what this login does: the wall clock, never behind the keeper's. */
+/* The core's time for this login: the wall clock, but never behind the key manager's time. */
 uint64_t worker_now_s(const struct worker *w, const struct session_keys *k);
-/* Asks the keeper; sections lie in w->scratch until worker_scratch_wipe. */
+/* Calls the key manager. The reply's sections are in w->scratch until worker_scratch_wipe. */
 enum err worker_ask(struct worker *w,
                     const struct core_request *request,
                     struct core_reply *reply) MUST_USE;
 void worker_scratch_wipe(struct worker *w);
-/* A line of the security log about the request under work. */
+/* Writes a security log line about the current request. */
 void worker_note(
     const struct worker *w, const char *class_name, const char *who, const char *what, enum err e);
 /* The row's roles against the handle's: ERR_LOGIN_REQUIRED, ERR_ROLE. */
 enum err worker_keys_may(struct worker *w,
                          const struct core_command_row *row,
                          uint64_t handle) MUST_USE;
-/* It holds the keyring's key, so that it can seal. ERR_LOGIN_REQUIRED. */
+/* Checks that the handle has the keyring's key, which sealing requires. ERR_LOGIN_REQUIRED. */
 enum err worker_may_make(const struct session_keys *keys) MUST_USE;
 
-/* The keys of a handle as they were asked for last; NULL: not known. */
+/* Returns a handle's cached keys, or NULL. */
 struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
 
-/* hsm-sim/worker/uses.c: once for each answer, before it is given. An error is the answer then. */
+/* hsm-sim/worker/uses.c: call once before each reply. If it fails, its error becomes the reply. */
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
 enum err worker_uses_open(struct worker *w) MUST_USE;
 void worker_uses_close(struct worker *w);
 
-/* hsm-sim/worker/multibuf.c: true where the lane's result is all of the answer. */
+/* hsm-sim/worker/multibuf.c: true if the batch result is the complete reply. */
 bool worker_multibuf_answer(const struct worker *w, const struct core_request *r, struct answer *a);
 
 /* hsm-sim/worker/use.c: a blob opened for one use, wiped at the end of its scope. */
@@ -126,9 +126,10 @@ enum err key_use_open_for(struct key_use *u,
                           const struct core_request *r,
                           enum mech_op op) MUST_USE;
 void key_use_end(struct key_use *u);
-/* mech_run on an opened key: one whose result fails its check (ERR_FAULT) is set aside. */
+/* Calls mech_run on an opened key. A key whose result fails its check (ERR_FAULT) is not used
+ * again. */
 enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c) MUST_USE;
-/* One error for whatever is wrong with a blob or an envelope. */
+/* Maps every fault in a blob or an envelope to one error. */
 enum err worker_blob_error(enum err e);
 
 /* The handlers of all rows that workers answer. */
@@ -147,8 +148,8 @@ typedef enum err (*worker_handler)(struct worker *w,
 #undef DECLARE_INTERNAL
 #undef DECLARE_WORKER
 
-/* hsm-sim/worker/tags.c: adds the search tags to the answer of a verb that sealed stored objects.
- */
+/* hsm-sim/worker/tags.c: adds the search tags to the reply of an operation that sealed stored
+ * objects. */
 enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
 
 /* hsm-sim/worker/gcm_stream.c: ENCRYPT or DECRYPT of more data than one request carries. */
@@ -171,20 +172,20 @@ struct key_act {
     uint64_t mechanism;
     const struct mech_row *row;
     struct bytes parameter;
-    struct bytes authorization;   /* 16 bytes of the keeper's, or none */
+    struct bytes authorization;   /* 16 bytes from the key manager, or empty */
     const struct key_info *other; /* wrapped, unwrapped, derived; may be NULL */
 };
 /* hsm-sim/worker/use.c: class, usage, mechanisms, policies, and the key's own authorization,
  * which is spent where it is good for one use. */
 enum err key_use_check(struct key_use *u, const struct key_act *act) MUST_USE;
-/* The same but for the authorization: what begins a multi-part operation. */
+/* The same without the authorization, for the start of a multi-part operation. */
 enum err key_use_rules(struct key_use *u, const struct key_act *act) MUST_USE;
 bool key_use_takes(const struct key_info *k, uint64_t mechanism); /* CKA_ALLOWED_MECHANISMS */
 /* For mech_run. */
 void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
 
-/* hsm-sim/worker/part.c: what PART hashed before these last data, into the mechanisms' digest; an
- * empty continuation: nothing. ERR_CONTINUATION. */
+/* hsm-sim/worker/part.c: restores the hash state of earlier PART calls into the mechanism's digest.
+ * Does nothing if the continuation is empty. ERR_CONTINUATION. */
 enum err worker_part_resume(const struct key_use *u,
                             const struct key_act *act,
                             struct bytes continuation,
@@ -195,13 +196,13 @@ enum err worker_auth_use(struct key_use *u, struct bytes authorization) MUST_USE
 /* For changes and destruction of an assigned key. */
 enum err worker_auth_owner(struct key_use *u, struct bytes authorization) MUST_USE;
 
-/* hsm-sim/worker/guess.c: a login that tries bytes to learn from the answers must wait:
+/* hsm-sim/worker/guess.c: throttles a login that may be using errors as an oracle.
  * ERR_THROTTLED. */
 enum err worker_guess_may(const struct key_use *u) MUST_USE;
 enum err worker_guess_failed(const struct key_use *u, enum err e) MUST_USE; /* gives e */
 
-/* hsm-sim/worker/make.c: parts of making an object, for the verbs that make one from another.
- * Material lies in w->material and is wiped at the end of the scope. */
+/* hsm-sim/worker/make.c: steps of object creation, for operations that create one object from
+ * another. The material is in w->material and is wiped at the end of the scope. */
 void worker_material_wipe(struct worker **w);
 #define MATERIAL_SCOPED __attribute__((cleanup(worker_material_wipe), unused)) struct worker
 enum err worker_kind_of(const struct core_request *r, unsigned *kind) MUST_USE;
@@ -209,7 +210,8 @@ enum err worker_kind_of(const struct core_request *r, unsigned *kind) MUST_USE;
 enum err worker_secret_size(uint64_t type, uint64_t size) MUST_USE;
 /* Sets class and type by the template; ERR_TEMPLATE for what cannot be made from bytes. */
 enum err worker_make_kind(struct object *o) MUST_USE;
-/* Where policy 43 is off: a key of a kind that FIPS does not approve. */
+/* True if keyring policy 43 (non-FIPS algorithms) is off and FIPS does not approve this kind of
+ * key. */
 bool worker_not_approved(const struct session_keys *keys, const struct object *o);
 /* From `size` bytes of w->material, laid out as for IMPORT, after object_begin: checks the
  * key, seals, answers [blob][attributes]. */
@@ -228,7 +230,7 @@ enum err worker_finish(struct session_keys *keys,
                        unsigned bits,
                        struct bytes material,
                        struct answer *a) MUST_USE;
-/* The import envelope for this template: *size bytes of w->material. */
+/* Opens the import envelope for this template into w->material, and sets *size. */
 enum err worker_envelope_open(struct worker *w,
                               uint64_t handle,
                               struct bytes template,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's cache of keyring keys, by handle: the least recently used one goes
- * first, and each is asked for anew after LIMIT_KEY_CHECK_MS, so that a closed
- * handle ends here too. Only AES schedules are kept, in contexts that wipe. */
+/* The worker's LRU cache of keyring keys, by handle. Each entry is fetched again after
+ * LIMIT_KEY_CHECK_MS, so that a closed handle also expires here. Only AES key schedules are kept,
+ * in contexts that are wiped when freed. */
 #include <assert.h>
 #include <string.h>
 

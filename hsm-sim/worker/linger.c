@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When waiting awake pays (linger.h). */
+/* Decides whether an idle worker polls briefly for the next request before it sleeps. */
 #include "hsm-sim/worker/linger.h"
 
 #include "base/limits.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether a worker without work stays awake for a moment. A program that makes one call after the
- * other is back sooner than a processor falls asleep and is woken. Many calls at once share their
- * wake-ups anyway, and rare ones are not worth the wait. Times: ns of the monotonic clock. */
+/* Decides whether an idle worker polls briefly before it sleeps. An application that makes
+ * sequential calls sends the next one sooner than a processor can sleep and wake. Polling does not
+ * help concurrent calls, which share wakeups, or infrequent ones. Times are in ns of the monotonic
+ * clock. */
 #ifndef RINGKEEP_HSM_SIM_WORKER_LINGER_H
 #define RINGKEEP_HSM_SIM_WORKER_LINGER_H
 
@@ -12,12 +13,12 @@
 struct lingering {
     unsigned calls;      /* since the worker last had nothing to do */
     bool soon;           /* the first of them came soon after that */
-    uint64_t idle_ns;    /* since when it has nothing to do, or had */
-    uint64_t crowded_ns; /* until then others want the processor */
+    uint64_t idle_ns;    /* start of the current or last idle period */
+    uint64_t crowded_ns; /* until then other processes need the processor */
 };
 
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns);
-/* The work is done. True: look for more while linger_on says so, then sleep. */
+/* Call when the work is done. True: poll while linger_on returns true, then sleep. */
 bool linger_begin(struct lingering *l, uint64_t now_ns);
 bool linger_on(struct lingering *l, uint64_t now_ns);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The loop of a worker process (hsm-sim/worker/loop.h). Requests are copied out of the ring into
- * private memory as a whole before anything looks at them, replies are made in private memory
- * and copied in when they are finished: the daemon may change the ring at any moment. */
+/* The main loop of a worker process. The daemon may change the ring at any moment, so each request
+ * is copied completely into private memory before it is examined, and each reply is built in
+ * private memory and then copied in. */
 #include "hsm-sim/worker/loop.h"
 
 #include <assert.h>

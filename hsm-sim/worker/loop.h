@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The loop of a worker process: its ring, and a socket to the keeper with frames as proto/core.h
- * has them. A worker's sequence starts at a random number, so that an answer to its dead
- * predecessor meets nobody.
+/* The main loop of a worker process. It serves the worker's ring and a socket to the key manager,
+ * with the frames of proto/core.h. Sequence numbers start at a random value, so that a reply meant
+ * for a dead predecessor matches no request.
  *
- * KEEPER verbs are passed on and answered when the keeper is done (scrypt takes
- * long), meanwhile the worker goes on with others. A broken ring frame, or the
- * keeper's end of the socket closed, ends the loop. One thread, and one more that makes
- * long RSA keys (hsm-sim/worker/generator.h). */
+ * KEYMGR operations are relayed and answered when the key manager is done (scrypt is slow); the
+ * worker serves other requests meanwhile. The loop ends on a malformed ring frame or when the key
+ * manager closes the socket. One thread, plus one for large RSA keys
+ * (hsm-sim/worker/generator.h). */
 #ifndef RINGKEEP_HSM_SIM_WORKER_LOOP_H
 #define RINGKEEP_HSM_SIM_WORKER_LOOP_H
 
@@ -20,8 +20,8 @@ enum err worker_loop_open(const struct clock *clock,
                           const int ring_fds[3],
                           int keymgr_fd,
                           struct worker_loop **out) MUST_USE;
-/* From then on requests that wait together are computed together (hsm-sim/multibuf/multibuf.h).
- * False: not on this machine. Before the sandbox is sealed. */
+/* Enables multi-buffer batches (hsm-sim/multibuf/multibuf.h). False: not available on this machine.
+ * Call before the sandbox is sealed. */
 bool worker_loop_use_multibuf(struct worker_loop *l, int library);
 /* Announces itself on the ring and works. Returns enum hsm_exit. */
 int worker_loop_run(struct worker_loop *l);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The verbs that make objects: generate, import, public objects. Key material lies
- * in w->material alone, and is wiped whatever the end is. */
+/* The operations that create objects: generate, import, and create a public object. Key material is
+ * kept only in w->material, and is wiped on every path. */
 #include <string.h>
 
 #include "base/crypt/digest.h"

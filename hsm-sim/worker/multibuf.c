@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests whose arithmetic is done at once (hsm-sim/multibuf/multibuf.h), each by its own verb
- * with all of its checks. */
+/* Runs a worker's requests in multi-buffer batches (hsm-sim/multibuf/multibuf.h). Each request
+ * still goes through its own handler and all of its checks. */
 #include "hsm-sim/multibuf/multibuf.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/policy.h"

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multi-part operations: what was hashed so far leaves as a sealed continuation, which this or
- * another member's core goes on with. A key is looked at when its operation begins, to say
- * early what cannot be, and at the end, which is what counts; its authorization is spent at the
- * end. */
+/* Multi-part operations. The hash state is returned as a sealed continuation, which any member's
+ * core can resume. The key is checked at the start, to fail early, and again at the end, which is
+ * the check that counts. Its authorization is consumed at the end. */
 #include <openssl/evp.h>
 #include <string.h>
 

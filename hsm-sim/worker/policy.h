@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a keyring's policies (proto/table/policy.def) say about one act with a key: one
- * table of policy, acts and a predicate, asked before each use and each making.
- * Whoever adds a verb or a mechanism fills struct worker_asked and asks here.
- * Pure; any thread; nothing is owned. */
+/* Enforces a keyring's policies (proto/table/policy.def) on an action with a key. A table of
+ * policy, actions and predicate is consulted before each key use and creation. A new operation or
+ * mechanism must fill in struct worker_asked and call this check. Pure; any thread; owns
+ * nothing. */
 #ifndef RINGKEEP_HSM_SIM_WORKER_POLICY_H
 #define RINGKEEP_HSM_SIM_WORKER_POLICY_H
 
@@ -22,7 +22,7 @@ enum worker_act {
     WORKER_MAKE, /* generated, imported, created */
     WORKER_CHANGE,
     WORKER_DESTROY,
-    WORKER_READ, /* a value leaves in a reveal */
+    WORKER_READ, /* a key value is revealed */
     WORKER_EVENTS
 };
 #define WORKER_NO_MECHANISM UINT64_MAX
@@ -37,7 +37,7 @@ struct worker_asked {
                                      Of one to be made: class, usage and flags suffice */
 };
 
-/* policies: of the handle's keys (keeper_keys.policies). ERR_POLICY; ERR_KEY_DATE. */
+/* policies: from the handle's keys (keymgr_keys.policies). ERR_POLICY, ERR_KEY_DATE. */
 enum err worker_policy_check(uint64_t policies,
                              const struct worker_asked *asked,
                              uint64_t now_s,

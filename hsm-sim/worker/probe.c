@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Test hook: what this process could do if its code were somebody else's. Only in
- * the build with RINGKEEP_TEST_HOOKS; tests/attacks compares the lines. */
+/* Test hook: reports what a compromised worker could do. Built only with RINGKEEP_TEST_HOOKS;
+ * tests/attacks compares the output. */
 #include "base/bytes.h"
 
 #ifdef RINGKEEP_TEST_HOOKS

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The verbs that use a key: sign, verify, encrypt, decrypt, read and change
- * attributes. What a key may do is read from what was sealed with it, at every
- * use. */
+/* The operations that use a key: sign, verify, encrypt, decrypt, and read or change attributes. On
+ * every use, the key's permissions are read from the data sealed with it. */
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What this worker did with keys, for the audit log (docs/internals/audit-format.md). Uses are
- * counted and told to the keeper each second; what makes or changes a key is told before its
- * answer. While it holds uses the keeper knows of it, so that the end of this worker shows in the
- * log. */
+/* Reports this worker's key uses for the audit log (docs/internals/audit-format.md). Uses are
+ * counted and sent to the key manager every second; a key creation or change is sent before its
+ * reply. The key manager knows when a worker holds unreported uses, so that the worker's death
+ * shows in the log. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's table of verbs and what it keeps from one to the next: contexts,
- * keyring keys by handle, three pieces of locked memory. One thread; one operation
- * at a time. Everything that a client can influence ends as an error in the reply. */
+/* The worker's dispatcher and long-lived state: contexts, keyring keys by handle, and three locked
+ * buffers. One thread and one operation at a time. Any failure that a client can cause becomes an
+ * error in the reply. */
 #include "hsm-sim/worker/worker.h"
 
 #include <assert.h>

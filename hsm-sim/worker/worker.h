@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker: one operation at a time: unseal, check, use once, wipe. It asks the
- * keeper for a handle's keys, keeps them for LIMIT_KEY_CHECK_MS, and relays KEEPER
- * verbs untouched. Single thread, contexts and algorithms made at the start. */
+/* The worker runs one operation at a time: it unseals the key, checks it, uses it once and wipes
+ * it. It fetches a handle's keys from the key manager, caches them for LIMIT_KEY_CHECK_MS, and
+ * relays KEYMGR operations unchanged. Single-threaded; contexts and algorithms are created at
+ * startup. */
 #ifndef RINGKEEP_HSM_SIM_WORKER_WORKER_H
 #define RINGKEEP_HSM_SIM_WORKER_WORKER_H
 
@@ -10,8 +11,8 @@
 
 struct worker;
 
-/* Asks the keeper and waits for its answer; sections of *reply point into
- * `scratch`, which the callee fills and the worker wipes. */
+/* Calls the key manager and waits for its reply. The sections of *reply point into `scratch`, which
+ * the callee fills and the worker wipes. */
 struct keymgr_link {
     enum err (*ask)(void *impl,
                     const struct core_request *request,
@@ -25,26 +26,26 @@ enum err worker_open(const struct clock *clock,
                      const struct keymgr_link *link,
                      struct worker **out) MUST_USE;
 void worker_close(struct worker *w);
-/* Answers a WORKER verb; sections of *reply point into `out`. Everything a
- * client can influence is an error in the reply. */
+/* Answers a WORKER operation. The sections of *reply point into `out`. Any failure that a client
+ * can cause becomes an error in the reply. */
 void worker_answer(struct worker *w,
                    const struct core_request *request,
                    uint8_t *out,
                    size_t out_size,
                    struct core_reply *reply);
 
-/* To be called every second: the keeper is told what was counted. now_ns: monotonic. */
+/* Call every second: reports the counted key uses to the key manager. now_ns: monotonic. */
 void worker_tick(struct worker *w, uint64_t now_ns);
 
-/* Long keys are made by this one, beside other work. Then worker_answer may end with
- * ERR_BUSY and worker_generator_began(): ask the same request again once its key is done. */
+/* Generates large keys in the background with `generator`. worker_answer may then return ERR_BUSY
+ * with worker_generator_began() true: repeat the request once its key is done. */
 struct worker_generator;
 void worker_use_generator(struct worker *w, struct worker_generator *generator);
 
-/* Requests whose arithmetic is done at once (hsm-sim/worker/multibuf.c). Each is begun in a lane
- * and given to worker_answer; where worker_multibuf_waits then, there is no reply yet: after
- * worker_multibuf_compute it is resumed and given to worker_answer once more. worker_multibuf_end
- * wipes its lane. */
+/* Multi-buffer batches (hsm-sim/worker/multibuf.c). Begin each request in a job and pass it to
+ * worker_answer. If worker_multibuf_waits is then true, there is no reply yet: after
+ * worker_multibuf_compute, resume the request and pass it to worker_answer again.
+ * worker_multibuf_end wipes its job. */
 struct multibuf;
 void worker_use_multibuf(struct worker *w, struct multibuf *multibuf); /* borrowed */
 void worker_multibuf_begin(struct worker *w, unsigned job, const struct core_request *r);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Wrap and unwrap (docs/reference/objects.md). A standard form carries a secret's bytes, or a
- * private key with its usage, and no more: so it takes no key of which more is to be kept, a secret
- * comes out of it as what it went in as, and what comes out is never readable and never leaves
- * again. CKM_RINGKEEP_KEY_WRAP carries all that K says. */
+/* Wraps and unwraps keys (docs/reference/objects.md). A standard format carries only a secret's
+ * bytes, or a private key and its usage. It is therefore refused for keys with further properties
+ * to preserve, a secret must be unwrapped as what it was wrapped as, and an unwrapped key is never
+ * readable or extractable. CKM_RINGKEEP_KEY_WRAP carries all of section K. */
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
