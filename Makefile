@@ -13,9 +13,9 @@ WARN_gcc := -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Warith-conver
   -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wnull-dereference -Wswitch-enum -Wimplicit-fallthrough=5 \
   -Wlogical-op -Wduplicated-cond -Wduplicated-branches -Wdouble-promotion -Wredundant-decls \
   -Wnested-externs -Wstringop-overflow=4 -Werror
-# gcc judges warnings; clang builds the fuzzers only.
+# Warnings are checked with gcc; clang builds only the fuzzers.
 WARN_clang := -Wall -Wextra -Wno-c2x-extensions -Wno-missing-field-initializers -Werror
-# MODE=dev has judged what TSan's code is made of.
+# MODE=dev has already checked the warnings of the code that TSan builds.
 WARN := $(if $(filter tsan,$(MODE)),-w,$(WARN_$(if $(filter fuzz,$(MODE)),clang,gcc)))
 MACHINE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64 := -fcf-protection=full
@@ -24,7 +24,7 @@ HARDEN := -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection 
   -ftrivial-auto-var-init=zero
 OPT_dev := -O2 $(HARDEN)
 OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
-# `make test` fuzzes for seconds, which compiling would outlast (tests/e2e/fuzz_short.sh).
+# `make test` fuzzes for only seconds, so compile time matters more (tests/e2e/fuzz_short.sh).
 FUZZ_LEVEL ?= -O1
 OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
@@ -33,7 +33,7 @@ RAFT := build/borrowed/raft
 # The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
-# Only libraft calls raft-glue/log_files.c, and comes after it: so -u asks for it.
+# Only libraft calls raft-glue/log_files.c, and it is linked later, so -u forces that object in.
 LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
   -isystem $(RAFT)/usr/include -isystem /usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
@@ -132,12 +132,12 @@ sim:
 	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \
 	  $(if $(filter command line,$(origin MEMBERS)),--members=$(MEMBERS)) $(if $(MUTANT),--mutant=$(MUTANT)) \
 	  $(if $(WITH),--with=$(WITH)) $(if $(ONLY),--only=$(ONLY))
-# The log of this build's command version anew: never once that version is released.
+# Records the golden log of this build's command version. Never do so once that version is released.
 record-log:
 	@$(MAKE) -s $(BUILD)/tests/unit/keyring_log
 	@RINGKEEP_LOG=tests/vectors/log-v$$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$$/\1/p' keyring/store/store.h) $(BUILD)/tests/unit/keyring_log
 .PHONY: record-log
-# What no seed finds is a fence, and its unit tests fail without it.
+# A mutant that no seed finds must be a libraft workaround whose unit tests fail without it.
 mutants:
 	@$(MAKE) -s $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim --mutants
@@ -149,7 +149,7 @@ models:
 	@deploy/install.sh test
 	@WIDE=1 tests/e2e/spin_models.sh
 .PHONY: models
-# Go only for the checker of histories: without it all else runs, and the exit is 3.
+# Only the history checker needs Go. Without it everything else runs, and the exit status is 3.
 chaos:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) tests-build
@@ -248,8 +248,8 @@ clean:
 	rm -rf build
 
 PREFIX ?= /usr/local
-# Where p11-kit looks: the distribution's folders for PREFIX=/usr, the administrator's for
-# /usr/local. Below any other PREFIX all stays there, and p11-kit does not look.
+# Where p11-kit looks: the distribution's directories for PREFIX=/usr, the administrator's for
+# /usr/local. With any other PREFIX the files stay below it, where p11-kit does not look.
 ifeq ($(PREFIX),/usr)
 P11_MODULES ?= $(shell pkg-config --variable=p11_module_path p11-kit-1)
 P11_CONFIGS ?= $(shell pkg-config --variable=p11_module_configs p11-kit-1)
@@ -257,7 +257,7 @@ else
 P11_MODULES ?= $(PREFIX)/lib/pkcs11
 P11_CONFIGS ?= $(if $(filter /usr/local,$(PREFIX)),/etc,$(PREFIX)/etc)/pkcs11/modules
 endif
-# For programs, and for what the service manager reads.
+# For applications and for the service manager.
 LIBDIR ?= $(PREFIX)/lib
 UNITS ?= $(PREFIX)/lib/systemd/system
 DOCS := $(PREFIX)/share/doc/ringkeep
@@ -296,7 +296,7 @@ install: programs
 	install -m 644 deploy/package/rsyslog/*.conf $(DESTDIR)$(DOCS)/examples/rsyslog
 	$(if $(MONITORING),install -m 644 $(MONITORING) $(DESTDIR)$(DOCS)/examples)
 	$(if $(SNMP),$(MAKE) -s install-snmp)
-# Where its libraries are: build.mk.
+# Only if its libraries are installed (see build.mk).
 install-snmp:
 	install -d $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/share/snmp/mibs $(DESTDIR)$(DOCS)/examples $(DESTDIR)$(PREFIX)/share/man/man8
 	install -m 644 deploy/package/ringkeep-snmp.8 $(DESTDIR)$(PREFIX)/share/man/man8

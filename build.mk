@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-# Rules behind the Makefile: one archive per folder and the rooms in it, one object per source.
+# The Makefile's build rules: one archive per directory with its subdirectories, one object per source.
 # A file named *_main.c is a program's main and stays out of its archive.
 
 FOLDERS := base proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 bench
 PROTOS := $(wildcard proto/table/*.proto)
 GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
-# What no source of ours compiles without, and no folder of ours holds.
+# Prerequisites of every object that are not in the source directories.
 MADE := $(GEN_H) $(GEN)/command_ops.def $(RAFT)/rows
 
-# Of a folder and its rooms, but for those that are archives of their own.
+# Covers a directory and its subdirectories, except those that have their own archive.
 sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_main.c,$(call sources,$(1))))
 archive = $(BUILD)/lib$(subst /,-,$(1)).a
@@ -40,12 +40,12 @@ $(BUILD)/gen/%.o: $(GEN)/%.c
 $(BUILD)/%.o: %.c Makefile build.mk | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) $(CFLAGS_EXTRA) -c $< -o $@
-# The files of the page are a part of it. Their sum is for compiler caches, which do not see what the
-# assembler reads.
+# The status page's files are embedded. Their checksum is for compiler caches, which do not see the
+# files that the assembler includes.
 PAGE := $(wildcard appliance/rest/page/*)
 $(BUILD)/appliance/rest/page.o: $(PAGE)
 $(BUILD)/appliance/rest/page.o: CFLAGS_EXTRA = -DPAGE_SUM=$(firstword $(shell cat $(PAGE) | cksum))
-# The core once more with its test hooks (tests only): PROBE, crash and planted faults.
+# A second build of the core, for tests only, with hooks: PROBE, crashes and injected faults.
 $(BUILD)/hooks/%.o: %.c Makefile build.mk | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DRINGKEEP_TEST_HOOKS -c $< -o $@
@@ -54,7 +54,7 @@ A = $(foreach f,$(1),$(call archive,$(f)))
 CORE_LIBS := $(call A,hsm-sim sks proto base)
 DAEMON_LIBS := $(call A,appliance cluster raft-glue keyring hsm-sim sks proto base)
 CLIENT_LIBS := $(call A,client proto base)
-# What tests are linked with. The programs of MODE=fuzz and MODE=tsan use less, which is not built.
+# The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
 UNUSED_fuzz := cluster raft-glue client-cli
 UNUSED_tsan := client-cli client-pkcs11 appliance
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
@@ -62,7 +62,7 @@ ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance cluster raft-glue 
 group = -Wl,--start-group $(1) -Wl,--end-group
 
 PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUILD)/ringkeep $(BUILD)/ringkeep-people
-# Where the libraries of net-snmp and curl are; the member does not need it.
+# Built only if the net-snmp and curl libraries are installed; a member does not need it.
 PROGRAMS += $(if $(wildcard /usr/include/net-snmp/agent/*.h),$(if $(wildcard /usr/include/*/curl/curl.h),$(BUILD)/ringkeep-snmp))
 LIBRARIES := $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so
 
@@ -70,10 +70,10 @@ $(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 $(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/hsm_main.o $(CORE_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
-# Scripts log in thousands of times, and would spend most of their processor time on it.
+# Test scripts log in thousands of times, which would otherwise take most of their CPU time.
 QUICK_O := $(BUILD)/tests/lib/quick_core.o
 QUICK_CORE := $(BUILD)/tests/quick/ringkeep-hsm
-# After the one that ships: tests/lib/e2e.sh takes no older one.
+# Built after the production binary, because tests/lib/e2e.sh rejects an older one.
 $(QUICK_CORE): $(BUILD)/hsm-sim/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)/ringkeep-hsm
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -Wl,--wrap=keymgr_open -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
@@ -96,13 +96,13 @@ $(BUILD)/libringkeep-pkcs11.so: $(call A,client/pkcs11) $(CLIENT_LIBS) client/pk
 	$(CC) $(filter-out -pie,$(LDFLAGS)) -shared -Wl,--version-script=client/pkcs11/export.map \
 	  -o $@ -Wl,--whole-archive $(call archive,client/pkcs11) -Wl,--no-whole-archive $(call group,$(CLIENT_LIBS)) $(LIBS_CLIENT)
 
-# Measuring (bench/lib.sh): a client program like any other.
+# The benchmark driver (bench/lib.sh), an ordinary client application.
 $(BUILD)/ringkeep-bench: $(BUILD)/bench/bench_main.o $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT)
-# A loop through any PKCS#11 module.
+# The benchmark for any PKCS#11 module.
 $(BUILD)/ringkeep-bench-p11: $(BUILD)/bench/p11_loop_main.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,base)) -lssl -lcrypto -lpthread -ldl
-# The peers, apart since they need nghttp2.
+# The SoftHSM and etcd benchmarks, separate because they need nghttp2.
 PEERS_O := $(patsubst %.c,$(BUILD)/%.o,$(wildcard bench/peers/*.c))
 $(BUILD)/ringkeep-bench-peers: $(PEERS_O) $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $(PEERS_O) $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT) -lnghttp2 -lpthread -ldl
@@ -115,9 +115,9 @@ unit_object = $(patsubst %.c,$(BUILD)/%.o,$(filter %/$(1).c,$(UNIT_SOURCES)))
 .SECONDEXPANSION:
 STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wildcard tests/standalone/*.c))
 LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv -lwebsockets -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
-# Some 180 programs: mold, where it is, links each in an eighth of the time.
+# There are about 180 test programs. mold, if installed, links each in an eighth of the time.
 LIBS_TEST += $(if $(shell command -v mold),-fuse-ld=mold)
-# What is tested is optimized. Its tests need not be, and compile in half the time.
+# The code under test is optimized. The tests are not, which halves their compile time.
 ifeq ($(MODE),dev)
 $(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
 endif
@@ -132,23 +132,23 @@ $(UNIT): $(BUILD)/tests/unit/%: $$(call unit_object,$$*) $(TEST_LIB) $(ALL_LIBS)
 $(BUILD)/tests/standalone/%: $(BUILD)/tests/standalone/%.o $(TEST_LIB) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
-# Asks the hook verbs of a core, so it is linked with the core's hook objects.
+# Calls the core's test operations, so it is linked with the core's hook objects.
 $(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/boundary/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_TEST)
-# Plants faults, so it is linked with them too.
+# Injects faults, so it is linked with the hook objects too.
 $(BUILD)/tests/standalone/fault_hook.o: CFLAGS_EXTRA += -DRINGKEEP_TEST_HOOKS
 $(BUILD)/tests/standalone/fault_hook: $(BUILD)/tests/standalone/fault_hook.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(TEST_LIB) $(call A,proto base)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(TEST_LIB) $(call A,proto base)) $(LIBS_TEST)
 
-# What the simulator has with seeded bugs in it (base/mutant.h). A file that names none is compiled once, for
-# the product; where a header names one, every file may have it.
+# The simulator's objects with seeded bugs (base/mutant.h). A file without any is compiled only once, for
+# the product. If a header has one, every file may be affected.
 SEEDABLE := $(call sources,raft-glue) $(call sources,keyring) $(addprefix cluster/link/,directory.c local_state.c greet.c internal.c) $(addprefix cluster/log/,answer.c forward.c reads.c use_lease.c visible.c)
 SEEDED := $(if $(shell grep -rli --include='*.h' mutant raft-glue keyring cluster proto),$(SEEDABLE),$(shell grep -li mutant $(SEEDABLE)))
 seeded_objects = $(patsubst %.c,$(BUILD)/sim/%.o,$(filter $(SEEDED),$(1))) $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(SEEDED),$(1)))
 
-# These take fences out, so they are linked with raft-glue as the simulator has it: what does
+# These disable libraft workarounds, so they link the simulator's build of raft-glue: the tests that do
 # real damage, and the unit tests that raft-glue/workarounds/workarounds.def names (tests/lib/raft/workaround_switch.h).
 SWITCHABLE_LIBS := $(call seeded_objects,$(call sources,raft-glue)) $(TEST_LIB) $(call A,keyring sks proto base)
 $(BUILD)/tests/standalone/provoke_%: $(BUILD)/tests/standalone/provoke_%.o $(SWITCHABLE_LIBS)
@@ -161,15 +161,15 @@ $(BUILD)/tests/workarounds/%: $$(call unit_object,$$*) $(SWITCHABLE_LIBS)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_TEST) -lcriterion
 
-# What has threads, for TSan (MODE=tsan, tests/run/tsan.sh). No Criterion program: its
-# arena wants an address that TSan has taken.
+# The threaded tests, for TSan (MODE=tsan, tests/run/tsan.sh). Criterion programs are excluded,
+# because Criterion's arena needs an address that TSan occupies.
 TSAN := $(addprefix $(BUILD)/tests/standalone/,client_threads cluster_threads raft_threads store_swaps)
 .PHONY: tsan-build tsan-list
 tsan-build: $(TSAN)
 tsan-list:
 	@printf '%s\n' $(TSAN)
 
-# The attack catalogue over both faces (tests/attacks).
+# The attack tests, through both client interfaces (tests/attacks).
 ATTACKS := $(BUILD)/tests/attacks/attacks
 $(ATTACKS): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/attacks/*.c)) $(TEST_LIB) $(ALL_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
@@ -179,8 +179,8 @@ CONFORMANCE := $(BUILD)/tests/conformance/conformance
 $(CONFORMANCE): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/conformance/*.c))
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) -lpthread -ldl
 
-# Real processes under faults (tests/chaos): the load, and the daemon with a disk and a
-# wall clock that go wrong when told to.
+# Real processes under faults (tests/chaos): the load generator, and a daemon with
+# fault injection for its disk and wall clock.
 CHAOS := $(BUILD)/tests/chaos/chaos_client $(BUILD)/tests/chaos/bin/ringkeepd
 $(BUILD)/tests/chaos/chaos_client: $(BUILD)/tests/chaos/chaos_client.o $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(CLIENT_LIBS)) $(LIBS_CLIENT) -lpthread
@@ -189,7 +189,7 @@ $(BUILD)/tests/chaos/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)
 	$(CC) $(LDFLAGS) -rdynamic -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON) -ldl
 	@ln -sf ../../quick/ringkeep-hsm $(@D)/ringkeep-hsm
 
-# The daemon as a release that knows one version of commands less.
+# A daemon that acts as an older release, supporting one command version less.
 OLDER := $(BUILD)/tests/older/ringkeepd
 OLDER_VERSION = $(shell awk '/^.define COMMAND_VERSION/ { print $$3 - 1 }' keyring/store/store.h)
 $(BUILD)/tests/older/old_store.o: keyring/store/store.c Makefile build.mk | $(MADE)

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-audit`: what the audit log costs. Signatures a second of a three-member cluster without
-# records of uses, with first uses, and with every use, in turns, so that other load meets all alike.
-# Variables: bench/lib.sh, ROUNDS, and WORK, one of `ringkeep-bench works`.
+# `make bench-audit`: measures the cost of the audit log. Compares signatures per second on a three-member cluster
+# that records no key uses, first uses, and every use. The settings alternate, so that background load affects them
+# equally. Variables: those of bench/lib.sh, ROUNDS, and WORK (one of `ringkeep-bench works`).
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 ROUNDS=${ROUNDS:-5} WORK=${WORK:-p256_sign}

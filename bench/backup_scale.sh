@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make backup-scale OBJECTS=896000`: a backup of so many objects while keys are made, then all is
-# lost and comes back from it. The objects are put into the store before, offline. One line at the
-# end: the file's bytes, the seconds of backup, check and restore, and the longest time without a new key.
+# `make backup-scale OBJECTS=896000`: backs up that many objects while keys are being created, then discards the
+# cluster and restores it. The objects are loaded into the store offline beforehand. The last line gives the file
+# size, the seconds for backup, check and restore, and the longest pause in key creation.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/scale.sh

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What the bare machine does, for the scripts of bench/: each figure is a ratio to it.
+# Measures the machine's baseline performance. The scripts of bench/ report each result as a ratio to it.
 
 # Each work's algorithm of openssl speed, and its goal.
 works() {

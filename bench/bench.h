@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the measuring program's files share. One thread; times in microseconds of
- * the monotonic clock unless the name says otherwise. A failure prints a sentence
- * and ends the program: a measurement with a hole in it is none. */
+/* Declarations shared by the files of ringkeep-bench. One thread. Times are microseconds of the
+ * monotonic clock unless the name says otherwise. Any failure prints a message and exits, because
+ * an incomplete measurement is useless. */
 #ifndef RINGKEEP_BENCH_BENCH_H
 #define RINGKEEP_BENCH_BENCH_H
 
@@ -28,10 +28,10 @@ struct bench_figure {
     const char *name;
     double seconds;
     uint64_t ops, errors;
-    uint32_t *latency; /* one each, up to a bound */
+    uint32_t *latency; /* one per operation, up to a limit */
     size_t kept;
     double last_us, gap_us; /* the last good result; the longest time without one */
-    char share[256];        /* what each member answered: "m1:1000,m2:1010" */
+    char share[256];        /* requests answered per member: "m1:1000,m2:1010" */
     struct bench_cpu cpu;
 };
 double bench_now_us(void);
@@ -40,9 +40,9 @@ void bench_pids_read(const char *text, int *out, unsigned *count);
 void bench_cpu_read(const struct bench_pids *pids, struct bench_cpu *out);
 void bench_figure_begin(struct bench_figure *f, const char *name);
 void bench_figure_note(struct bench_figure *f, double latency_us, bool good);
-/* One "figure" line for the script, which knows what it is a ratio to. */
+/* Prints one "figure" line. The calling script computes the ratio to the baseline. */
 void bench_figure_print(struct bench_figure *f);
-/* Appends 4 KiB and calls fdatasync, again and again; prints the rate. */
+/* Repeatedly appends 4 KiB and calls fdatasync, then prints the rate. */
 void bench_fdatasync(const char *dir, double seconds);
 
 /* -- bench_work.c ------------------------------------------------------------------ */
@@ -54,8 +54,8 @@ struct bench_options {
 };
 void bench_work_run(const struct bench_options *o);
 
-/* -- bench_verify.c: OpenSSL's verdict -------------------------------------------------- */
-/* Attributes as ringkeep_object has them, of the public key. */
+/* -- bench_verify.c: checking results with OpenSSL -- */
+/* A public key, parsed from the attributes of a ringkeep_object. */
 struct bench_public {
     uint8_t bytes[1024]; /* EC: the point, RSA: n and e */
     size_t size, n_size;
@@ -72,9 +72,10 @@ bool bench_verify_rsa(const struct bench_public *key,
                       size_t data_size,
                       const uint8_t *signature,
                       size_t size);
-/* A key of P-256 is made and kept; its point comes out. */
+/* Generates and keeps a P-256 key, and returns its public point. */
 bool bench_ecdh_point(uint8_t point[65]);
-/* Is `sealed` the block under AES-256 with the secret of that key and this one? */
+/* Checks that `sealed` is `block` encrypted with AES-256 under the ECDH secret of `key` and the
+ * kept key. */
 bool bench_verify_ecdh(const struct bench_public *key,
                        const uint8_t block[16],
                        const uint8_t sealed[16]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The measuring program of bench/lib.sh; prints "figure" lines for it.
+/* ringkeep-bench, the load generator that bench/lib.sh runs. It prints "figure" lines.
  *   ringkeep-bench fdatasync DIR SECONDS
  *   ringkeep-bench WORK CONF KEYRING PIN_FILE SECONDS DEPTH MEMBERS DAEMON_PIDS CORE_PIDS */
 #include <stdlib.h>

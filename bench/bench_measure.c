@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clocks, processor time of processes, latencies, and what the disk can do. */
+/* Measures elapsed time, the CPU time of processes, latencies and the disk's fdatasync rate. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>

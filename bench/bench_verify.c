@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What came back, judged by OpenSSL with the public key or the known key. */
+/* Verifies benchmark results with OpenSSL, using the public key or a known secret key. */
 #include <string.h>
 
 #include <openssl/core_names.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The work that is measured: `depth` calls in flight through a queue of libringkeep
- * for so many seconds. Keys take turns, so that none stays in a cache; every 61st
- * result is kept and judged when the clock has stopped. */
+/* The benchmark workloads. Each keeps `depth` calls in flight through a libringkeep queue for a
+ * given time. Keys are rotated so that none stays cached. Every 61st result is kept and verified
+ * after the measurement. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compose-bench`: clients in containers of their own sign on clusters of one, two, three
-# and four members in containers. Each client prefers an affinity group of its own; in a second
-# run a member is killed half-way. Fails on any error or wrong result, never on a figure.
-#   SIZES="1 2 3 4" CLIENTS=2 WORK=p256_sign SECONDS_EACH=10 DEPTH=64 (calls in flight a client)
-# A line a run, then bench/scale.md and bench/scale.svg; PAGE= writes neither.
+# `make compose-bench`: measures signing on containerized clusters of one to four members. Each client has its own
+# container and prefers its own affinity group. A second run kills a member halfway. The script fails on any error or
+# wrong result, never on a measurement.
+#   SIZES="1 2 3 4" CLIENTS=2 WORK=p256_sign SECONDS_EACH=10 DEPTH=64 (calls in flight per client)
+# Prints one line per run, then writes bench/scale.md and bench/scale.svg unless PAGE is set to empty.
 repo=$(cd "$(dirname "$0")/.." && pwd)
 export DIR
 DIR=$(mktemp -d "${TMPDIR:-/tmp}/ringkeep-bench.XXXXXX")

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-index [OBJECTS=1000000] [LISTED=100000]`: what a new process needs to find a key and
-# sign among OBJECTS objects, and to list LISTED objects, as ratios to a keyring of two in the same
-# run. OBJECTS are put into the store offline; LISTED are real keys. Fails above the goal of 1.5.
+# `make bench-index [OBJECTS=1000000] [LISTED=100000]`: measures how long a new process takes to find a key among
+# OBJECTS objects and sign, and to list LISTED objects, as ratios to a keyring of two objects in the same run.
+# OBJECTS are loaded into the store offline; LISTED are real keys. Fails above the goal of 1.5.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/scale.sh

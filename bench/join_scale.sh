@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make join-scale OBJECTS=896000`: a fourth member joins a cluster of so many objects
-# while keys are made. The objects are put into the three stores before, offline
-# (tests/standalone/store_filler.c); the fourth gets them over the network. One line at the
-# end: bytes and seconds of the join, keys made meanwhile, the longest time without one.
+# `make join-scale OBJECTS=896000`: a fourth member joins a cluster with that many objects while keys are being
+# created. The objects are loaded into the three stores offline beforehand (tests/standalone/store_filler.c), and the
+# fourth member fetches them over the network. The last line gives the bytes and seconds of the join, the keys
+# created meanwhile, and the longest pause in key creation.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/scale.sh

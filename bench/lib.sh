@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For bench/*.sh: a cluster of their own, taken down at the end whatever the end is.
+# Helpers for bench/*.sh: starts a private cluster, and stops it however the script exits.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 BUILD=${BUILD:-$here/build/dev}
 case $BUILD in /*) ;; *) BUILD=$here/$BUILD ;; esac

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One loop through a PKCS#11 module: P-256 signatures (CKM_ECDSA, 32 bytes) with one key of
- * the token, a session a thread. Prints signatures a second, and the median and the 99th
- * percentile of the time that one took, in microseconds.
+/* Benchmarks any PKCS#11 module with P-256 signatures (CKM_ECDSA, 32 bytes), using one key of the
+ * token and one session per thread. Prints signatures per second, and the median and 99th
+ * percentile latency in microseconds.
  *
- * ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS */
+ *   ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-peers`: the work of bench-quick, then the same on SoftHSM in process (two
-# threads, token objects) and on a three-member etcd of Debian (puts as large as what a
-# creation writes), each in the same run. Lines as in bench-quick, then a table.
+# `make bench-peers`: runs the workloads of bench-quick, then the same on in-process SoftHSM (two threads, token
+# objects) and on a three-member cluster of Debian's etcd (puts of the size that a key creation writes). Prints lines
+# as bench-quick does, then a table.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 SOFTHSM=${SOFTHSM:-/usr/lib/softhsm/libsofthsm2.so}

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# docs/reference/bench.svg from the lines of a run of bench/peers.sh, by bench/plot.sh:
+# Draws docs/reference/bench.svg from the results of bench/peers.sh. bench/plot.sh runs it:
 #   gnuplot -e "data='FILE'; title='MACHINE, DATE'; picture='docs/reference/bench.svg'" bench/plot.gp
-# FILE: work; operations a second of ringkeep, softhsm, etcd; processor microseconds an
-# operation of openssl, ringkeep (client, daemons and cores together), softhsm, etcd; "?"
-# for none.
+# Columns of FILE: workload; operations per second of ringkeep, softhsm, etcd; CPU microseconds per
+# operation of openssl, ringkeep (client, daemons and cores together), softhsm, etcd. "?" marks a
+# missing value.
 set terminal svg size 1100,440 font "sans,12" background "white"
 set output picture
 set bmargin 4

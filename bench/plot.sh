@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-plot`: runs bench/peers.sh, keeps its lines in bench/results.txt and draws
-# them as docs/reference/bench.svg. DRAW_ONLY=1: draws the lines that are there.
+# `make bench-plot`: runs bench/peers.sh, saves its output in bench/results.txt and draws docs/reference/bench.svg.
+# DRAW_ONLY=1 draws the existing results.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ -z "${DRAW_ONLY:-}" ]; then

@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make bench-quick`: figures through libringkeep, TLS, daemon, ring and core of
-# a three-member cluster, each beside what the bare machine does in the same minute:
-# openssl speed on two processes, or fdatasync. Fails on any error or wrong result,
-# never on a goal.
-# Then a PKCS#11 loop of 1, 4 and 16 threads beside the same on SoftHSM in process.
-# Variables: bench/lib.sh, FIGURES, and P11_THREADS.
+# `make bench-quick`: measures a three-member cluster end to end (libringkeep, TLS, daemon, ring, core). Each result
+# is shown beside a baseline from the same minute: openssl speed on two processes, or fdatasync. It then compares a
+# PKCS#11 loop of 1, 4 and 16 threads with in-process SoftHSM. The script fails on any error or wrong result, never
+# on a missed goal. Variables: those of bench/lib.sh, FIGURES and P11_THREADS.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 FIGURES=${FIGURES:-$(works | cut -d" " -f1)}

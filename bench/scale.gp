@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# bench/scale.svg, by bench/compose.sh:
+# Draws bench/scale.svg. bench/compose.sh runs it:
 #   gnuplot -e "data='FILE'; title='MACHINE, DATE'; picture='bench/scale.svg'" bench/scale.gp
-# FILE: members; operations a second here; the same on machines of their own.
+# Columns of FILE: members; operations per second on this machine; the same on separate machines.
 set terminal svg size 700,380 font "sans,12" background "white"
 set output picture
 set title title noenhanced font "sans,12"

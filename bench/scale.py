@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Makes bench/scale.md out of the lines of bench/compose.sh.
+"""Generates bench/scale.md from the output of bench/compose.sh.
 
-scale.py HOW: reads the lines, writes the page; HOW says what ran where and when.
-"""
+scale.py HOW: reads the result lines and writes the page. HOW describes what ran where and when."""
 
 import sys
 

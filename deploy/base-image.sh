@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Makes the base image of deploy/Dockerfile, debian:bookworm-slim say, out of Debian packages
-# (debootstrap, variant minbase) for machines that reach Debian's mirror but no image
-# registry. An image of that name, made here or pulled, is left alone.
-# RELEASE: 12 or 13, else this machine's; DEBIAN_MIRROR: another mirror than the one apt uses here.
+# Builds the base image of deploy/Dockerfile, such as debian:bookworm-slim, from Debian packages (debootstrap,
+# variant minbase), for machines that can reach a Debian mirror but no image registry. An existing image of that name
+# is left alone. RELEASE: 12 or 13, by default this machine's. DEBIAN_MIRROR: overrides the mirror that apt uses.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/compose/engine.sh

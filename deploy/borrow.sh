@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# borrow.sh NAME [ARCHITECTURE]: the packages that deploy/borrowed.txt lists by that name, of
-# whatever Debian release, unpacked under build/borrowed/NAME. Nothing is installed, and apt's
-# own sources and lists stay as they are. What is there already is not fetched again.
+# borrow.sh NAME [ARCHITECTURE]: downloads the packages that deploy/borrowed.txt lists under NAME, from any Debian
+# release, and unpacks them in build/borrowed/NAME. It installs nothing, leaves apt's sources and lists unchanged,
+# and skips what is already there.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/debian.sh

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Debian's releases by number, and where this machine's apt takes them from. After lib.sh, but
-# for debian_release.
-# Whose names of packages fit this machine: what is not Debian 12 is taken for 13.
+# Helpers for Debian release numbers and for the mirror that this machine's apt uses. Source it after lib.sh, unless
+# only debian_release is needed. That function selects the package names for this machine, and treats anything other
+# than Debian 12 as 13.
 debian_release() {
     # shellcheck source=/dev/null
     (. /etc/os-release && [ "${ID:-} ${VERSION_ID:-}" = "debian 12" ] && echo 12) || echo 13

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The programs of the demos, after lib.sh: a CA and a server certificate by the
-# openssl command line and its PKCS#11 engine, four `openssl s_server` whose key lies
-# in the keyring, and a load of TLS handshakes on them.
+# The steps that the demos share: creating a CA and a server certificate with the openssl command and its PKCS#11
+# engine, running four `openssl s_server` processes with a key in the keyring, and loading them with TLS handshakes.
+# Source it after lib.sh.
 work=$(mktemp -d)
 pids=()
 load=

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make down`: ends exactly the launchers that `make up` started here (each ends its
-# own daemon, workers and keeper); the data stays.
+# `make down`: stops only the launchers that `make up` started here, and keeps the data. Each launcher stops its own
+# daemon, workers and key manager.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 pids=()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs what is missing of deploy/packages.txt for the given purposes, and says
-# what it installs. Usage: install.sh build run test lint
+# Installs the missing packages of deploy/packages.txt for the given purposes, and lists them. Usage: install.sh
+# build run test lint
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=deploy/debian.sh

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What up.sh, down.sh, status.sh and demo.sh share. Reads DIR, BUILD, BIN.
+# Helpers shared by up.sh, down.sh, status.sh and demo.sh. Reads DIR, BUILD and BIN.
 set -euo pipefail
 repo=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 DIR=${DIR:-run}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make status`: members, roles, indexes, digests, what to do next.
+# `make status`: shows the status of the cluster that `make up` started, and what to do next.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 [ -n "$(members)" ] || { say "no cluster in $DIR: run make up"; exit 0; }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# From members that answer to a cluster that serves: what up.sh and compose/up.sh
-# share, after lib.sh. Each step is left out where an earlier run has done it.
+# The setup steps that turn running members into a serving cluster, shared by up.sh and compose/up.sh. Steps that an
+# earlier run completed are skipped. Source it after lib.sh.
 
 INHERIT_SECONDS=${INHERIT_SECONDS:-15} # that a member has before it is authorized by itself
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""TLS handshakes against servers on loopback, counted and timed.
+"""Counts and times TLS handshakes against servers on loopback.
 
-tls_load.py CA.pem SECONDS PORT...: one client a port, a full handshake and one
-request each time, then REST_MS (environment; 0) without any. SIGTERM ends the load early and well. Last line: handshakes=N errors=N
-longest_gap_ms=N longest_gap_end=HH:MM:SS, where the gap is the longest time in which
-one client finished no handshake.
-"""
+tls_load.py CA.pem SECONDS PORT...: runs one client per port. Each iteration is a full handshake and one request,
+followed by a pause of REST_MS (environment; default 0). SIGTERM ends the load early without an error. The last
+line is
+  handshakes=N errors=N longest_gap_ms=N longest_gap_end=HH:MM:SS
+where the gap is the longest time in which one client completed no handshake."""
 import os
 import signal
 import socket

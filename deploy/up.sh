@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make up`: a cluster of MEMBERS members on loopback with a client and a keyring
-# `demo`. Run again it starts what is down and authorizes; it never makes anew.
+# `make up`: starts a cluster of MEMBERS members on loopback, with a client and the keyring `demo`. When run again,
+# it starts and authorizes the members that are down; it never recreates the cluster.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/steps.sh

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps 64 signatures in flight from one thread, with callbacks: submit until the queue
- * is full, poll, go on. The key is a session object, held by this program as a blob. */
+/* Keeps 64 signatures in flight from one thread, using callbacks: submit until the queue is full,
+ * poll, repeat. The key is a session object, which the application holds as a blob. */
 #include "common.h"
 
 struct work {

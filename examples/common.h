@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the examples share: opening, the keyring by its label, login with a PIN that is
- * read from a file, and a template for a P-256 key. Programs of your own would have their
- * own ways. */
+/* Helpers shared by the examples: opening the client, finding a keyring by label, logging in with a
+ * PIN from a file, and generating a P-256 key. A real application would have its own versions. */
 #ifndef RINGKEEP_EXAMPLES_COMMON_H
 #define RINGKEEP_EXAMPLES_COMMON_H
 
@@ -61,8 +60,8 @@ static inline void login(struct ringkeep_client *c,
     }
 }
 
-/* EXAMPLE KEYRING PIN_FILE: opens the configuration that RINGKEEP_CONF or the usual places
- * name, and logs in. */
+/* Parses the arguments KEYRING PIN_FILE, opens the configuration from RINGKEEP_CONF or the default
+ * locations, and logs in. */
 static inline struct ringkeep_client *begin(int argc, char **argv, unsigned char id[16])
 {
     struct ringkeep_client *c = NULL;
@@ -80,7 +79,7 @@ static inline struct ringkeep_client *begin(int argc, char **argv, unsigned char
     return c;
 }
 
-/* For what makes one key: its id. */
+/* A key generation callback that stores the private key's id. */
 static inline bool keep_id(void *arg, const struct ringkeep_object *object)
 {
     if (object->is_private) {
@@ -89,8 +88,8 @@ static inline bool keep_id(void *arg, const struct ringkeep_object *object)
     return true;
 }
 
-/* Makes a P-256 pair: stored in the keyring, or with token false a session object, whose
- * private key comes to cb as a blob. */
+/* Generates a P-256 key pair in the keyring. If `token` is false it is a session object instead,
+ * and cb receives the private key as a blob. */
 static inline void make_key(struct ringkeep_client *c,
                             const unsigned char id[16],
                             bool token,

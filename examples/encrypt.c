@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An AES key that never leaves the cores: encrypts with GCM, decrypts, and refuses what
- * was changed on the way. */
+/* Encrypts and decrypts with AES-GCM, using a key that never leaves the cores, and shows that
+ * tampered data is rejected. */
 #include "common.h"
 
 static void make_aes_key(struct ringkeep_client *c,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists what a keyring holds, and where this client's requests would go. */
+/* Lists the objects in a keyring, and the members to which this client would send requests. */
 #include "common.h"
 
 static bool show(void *arg, const struct ringkeep_object *object)

@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Lets clients use a keyring, by REST. Those that may already are left as they are, so it can be given again.
-
-    rest.py https://192.0.2.1:8443 ca.crt token power payments web-1 web-2 ..
-
-token: a file with a token of an account whose role is operator. power: what `ringkeep po lend ACCOUNT --out power`
-wrote, which stands for the PO's password.
-"""
+"""Gives clients access to a keyring through the REST API. Clients that already have access are skipped, so it is safe
+to run again.
+    rest.py https://192.0.2.1:8443 ca.crt token delegation payments web-1 web-2 ..
+token: a file with the API token of an account with the operator role. delegation: the delegation token that
+`ringkeep po delegate ACCOUNT --out delegation` wrote, which replaces the PO's password."""
 import json
 import ssl
 import sys

@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# What is wrong with a cluster, and what to do: asks one member by REST, with curl alone. Exits 1 where there is
-# something to do, so that cron or a monitor tells.
+# Reports a cluster's problems and how to fix them, by querying one member's REST API with curl. Exits with 1 if
+# action is needed, so that cron or a monitoring system raises an alert.
 #
 #   rest.sh https://192.0.2.1:8443 ca.crt token
 #
-# token: a file with a token of an account; the role monitor will do.
+# token: a file with the API token of an account; the monitor role is sufficient.
 set -eu
 [ $# -eq 3 ] || { echo "usage: rest.sh URL CA-FILE TOKEN-FILE" >&2; exit 2; }
 # The token is no argument of curl's, which others on this machine could read.

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* etcd's own protocol without etcd's client: KV.Put as gRPC (a POST with a length
- * before the message) on streams of one HTTP/2 connection an endpoint. Many streams
- * share a connection as calls share ours; what is asked in one turn is sent in one
- * write. One thread. */
+/* Benchmarks etcd without its client library. Sends KV.Put as gRPC (a POST with a length-prefixed
+ * message) over one HTTP/2 connection per endpoint. As in Ringkeep's client, many calls share a
+ * connection, and the requests of one loop iteration go out in one write. One thread. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SoftHSM's module in this process, driven as a program would: token objects found
- * once, C_SignInit and C_Sign (or C_Encrypt) by handle, a session a thread. No network,
- * no other process: what it is spared is what ours pays. */
+/* Benchmarks SoftHSM's module in process, as an application would use it: finds the token objects
+ * once, then calls C_SignInit and C_Sign (or C_Encrypt) by handle, with one session per thread.
+ * Unlike Ringkeep, it has no network or interprocess cost. */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The same work on systems of others. Each prints a "figure" line as ringkeep-bench
- * does, and ends the program where anything fails. */
+/* Runs the same workloads on other systems, for comparison. Each function prints a "figure" line as
+ * ringkeep-bench does, and exits on any failure. */
 #ifndef RINGKEEP_BENCH_PEERS_PEERS_H
 #define RINGKEEP_BENCH_PEERS_PEERS_H
 

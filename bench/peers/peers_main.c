@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*   ringkeep-bench-peers softhsm MODULE PIN WORK SECONDS
+/* ringkeep-bench-peers, which benchmarks SoftHSM and etcd for comparison.
+ *   ringkeep-bench-peers softhsm MODULE PIN WORK SECONDS
  *   ringkeep-bench-peers etcd SECONDS DEPTH SIZE PIDS PORT... */
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# What a container of deploy/Dockerfile runs. `container NAME HOST [WORKERS]`:
-# the member of that name, reached at that DNS name or IP address, its data in /var/lib/ringkeep.
-# RINGKEEP_CLIENT_HOST: where clients reach it, if that is another host.
-# `container healthy`: does it serve? (the health check)
+# The entry point of deploy/Dockerfile.
+#
+# `container NAME HOST [WORKERS]` runs the member NAME, reachable at the DNS name or IP address HOST, with its data
+# in /var/lib/ringkeep. RINGKEEP_CLIENT_HOST: the host for clients, if it differs. `container healthy` is the health
+# check: it succeeds if the member is serving.
 set -eu
 data=/var/lib/ringkeep
 conf=$data/ringkeepd.conf

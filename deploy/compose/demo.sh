@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compose-demo`: make demo's certificates and TLS servers on the cluster of
-# containers; under their load the leader's container is killed and started again, the
-# next leader is cut off its network and connected again, and m4 joins. Bounded: each
-# wait by its own seconds, the load by 300 s. PAUSE (5): seconds between the acts.
+# `make compose-demo`: runs the certificates and TLS servers of `make demo` on the containerized cluster. Under load,
+# it kills and restarts the leader's container, disconnects and reconnects the next leader, and joins m4. Every wait
+# has a timeout, and the load lasts at most 300 s. PAUSE (5): seconds between steps.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
 PAUSE=${PAUSE:-5}

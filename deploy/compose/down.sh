@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compose-down`: removes containers and network of this DIR; the volumes stay.
-# With --volumes (make compose-clean): the volumes and DIR too.
+# `make compose-down`: removes the containers and network of this DIR, and keeps the volumes. With --volumes (`make
+# compose-clean`), also removes the volumes and DIR.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
 need_compose

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The container engine, after lib.sh. Where none answers: a sentence, exit 3.
+# Finds the container engine. If none responds, prints a message and exits with 3. Source it after lib.sh.
 no_engine() { printf 'error: %s\n' "$*" >&2; exit 3; }
 
 need_engine() {

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prints the first three bytes of a free /24 in 10.89.0.0/16.
 
-free_net.py SEED: reads taken subnets (a.b.c.d/n a line) and /proc/net/route from
-standard input; SEED says where to begin, so that two callers rarely meet.
-"""
+free_net.py SEED: reads the subnets in use (one a.b.c.d/n per line) and /proc/net/route from standard input. SEED
+selects where the search starts, so that two callers rarely collide."""
 import hashlib
 import ipaddress
 import sys

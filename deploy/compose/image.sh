@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Builds the image of one member, ringkeep:VERSION; prints its id as the last line.
-# The build reaches Debian's mirror over the host's network. RELEASE: of Debian, 12 or 13, else
-# this machine's; with it, or FROM_SOURCES=yes, the programs are compiled in the image's own Debian.
+# Builds the member image ringkeep:VERSION, and prints its id as the last line. The build reaches the Debian mirror
+# over the host's network. RELEASE: Debian 12 or 13, by default this machine's. With RELEASE or FROM_SOURCES=yes,
+# Ringkeep is compiled inside the image's own Debian.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=deploy/compose/engine.sh

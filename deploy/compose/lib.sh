@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What the scripts of this folder share: ../lib.sh for members in containers. DIR holds secrets,
-# the client and compose.env; the members' data lies in volumes. The project's name comes from
-# DIR, so that clusters of several directories stand side by side.
+# Helpers for the Compose scripts: ../lib.sh adapted to members in containers. DIR holds the secrets, the client and
+# compose.env; the members' data is in volumes. The project name is derived from DIR, so that clusters in different
+# directories can run side by side.
 DIR=${DIR:-run-compose}
 # shellcheck source=deploy/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"

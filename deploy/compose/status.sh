@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compose-status`: the containers' health and the status of the first that answers.
+# `make compose-status`: shows the containers' health, and the cluster status from the first member that responds.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
 need_engine

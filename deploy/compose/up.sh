@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compose-up`: the cluster of make up in containers, one a member. Run again it
-# starts what is down and authorizes; a new image replaces the containers, not the data.
+# `make compose-up`: starts the cluster of `make up` with one container per member. When run again, it starts and
+# authorizes the members that are down. A new image replaces the containers but keeps the data.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/steps.sh

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make deb`: the Debian packages of this release of Debian, in build/deb. dpkg wants a folder
-# `debian` at the top of the sources; that top is made there, of links to what is here, so what
-# `make programs` has compiled is not compiled again.
-# REVISION: of the package, for another one of the same VERSION.
+# `make deb`: builds the packages for this Debian release in build/deb. dpkg requires a `debian` directory at the top
+# of the source tree, so the script assembles such a tree there from links. That also reuses what `make programs` has
+# compiled. REVISION: the package revision, for another package of the same VERSION.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=deploy/debian.sh
