@@ -39,6 +39,6 @@ base_cpu_of() {
     awk -v rate="$(speed "$1" -seconds 1)" 'BEGIN { printf "%.2f", (rate > 0 ? 1e6 / rate : 0) }'
 }
 
-# With the load average of the last minute: others may use the machine. Lanes: how many requests
-# a worker of the core computes at once.
+# Describes the machine. Includes the one-minute load average, because others may be using it, and the multi-buffer
+# batch size of the core's workers.
 machine() { printf '%s, %s processors at load %s, Debian %s, %s, lanes %s' "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)" "$(nproc)" "$(cut -d' ' -f1 /proc/loadavg)" "$(cat /etc/debian_version)" "$(openssl version | cut -d' ' -f1-2)" "$(member_field m1 lanes)"; }

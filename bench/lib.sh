@@ -32,7 +32,7 @@ cluster_up() {
     rm -f "$DIR.log"
 }
 
-# Numbers of the members' daemons, and of their keepers and workers: "1,2,3".
+# The pids of the members' daemons, and of their key managers and workers: "1,2,3".
 daemon_pids() { for m in $(members); do daemon_pid "$m"; done | paste -sd, -; }
 core_pids() {
     local run parents

@@ -23,8 +23,8 @@ softhsm_figure() { # beside the base that our figure of this run was a ratio to
     line "softhsm_$1" "$base" "${cpu:-0}" "$figure" -
 }
 
-# Its defaults, but for where it lies: each put is in the write-ahead log of a majority,
-# by fdatasync, before it is answered.
+# etcd runs with its defaults, except for its location: each put is synced to the write-ahead log of a majority with
+# fdatasync before it is acknowledged.
 etcd_up() {
     local i cluster=""
     for i in 0 1 2; do cluster+="e$i=http://127.0.0.1:$((BASE + 80 + i)),"; done

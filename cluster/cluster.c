@@ -11,7 +11,7 @@
 #include "cluster/listener.h"
 #include "cluster/outside.h"
 
-/* All of a member's state, in one piece. */
+/* All of a member's state, in one allocation. */
 struct whole {
     struct cluster cluster; /* first: it is freed by this address */
     struct log_state log;
@@ -21,7 +21,7 @@ struct whole {
     struct listeners listeners;
 };
 
-/* -- what the rooms below tell ---------------------------------------------------------- */
+/* -- events from the lower modules -- */
 
 static void on_rows(struct cluster *c, struct directory *rows)
 {

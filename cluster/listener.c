@@ -192,8 +192,8 @@ static const struct link_handlers handlers = { .on_ready = on_ready,
 
 /* -- the listener -------------------------------------------------------------------------- */
 
-/* Those who have not shown a member's key may not keep members out: there are few of
- * them at a time, and the oldest makes room (a member is known in milliseconds). */
+/* Unauthenticated connections must not lock members out. Only a few are allowed at a time, and the
+ * oldest is evicted; a member authenticates within milliseconds. */
 static void make_space(struct listener *d)
 {
     struct guest *oldest = NULL;

@@ -94,8 +94,9 @@ enum err cluster_check(struct store *store,
     return recover_check(raft_dir, store_view_logged(view), &out->last, text, text_size);
 }
 
-/* The mark before all: it is of the new incarnation and says nothing without it. Then the
- * facts: with them alone the member finds no majority and nobody talks to it. */
+/* Write the renewal marker first: it names the new recovery epoch and has no effect without it.
+ * Then write the local state: with that alone, the member finds no majority and no peer talks to
+ * it. */
 enum err cluster_recover(struct store *store,
                          const char *raft_dir,
                          const uint8_t recovery_epoch[ID_SIZE],

@@ -21,7 +21,7 @@ if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null || { echo "error: not root and no sudo here; run as root: apt-get install ${missing[*]}" >&2; exit 1; }
     sudo=sudo
 fi
-# Only the programs of these are wanted: their services start neither now nor with the machine.
+# Only the binaries of these packages are needed, so their services start neither now nor at boot.
 for service in prometheus snmpd snmptrapd; do
     [[ " ${missing[*]} " != *" $service "* ]] || [ -e "/etc/systemd/system/$service.service" ] ||
         { $sudo mkdir -p /etc/systemd/system && $sudo ln -s /dev/null "/etc/systemd/system/$service.service"; }

@@ -13,9 +13,9 @@ export DIR BUILD BIN
 say() { printf '%s\n' "$*"; }
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
-# How a member's admin socket is reached: sets DOOR.
+# Sets DOOR to the options that reach a member's admin socket.
 door() { DOOR=(--socket "$1/ctl/admin.sock"); }
-# The administrator's command line at one member: admin m1 VERB ...
+# Runs an admin command at one member: admin m1 COMMAND ...
 admin() {
     local DOOR
     door "$1"
@@ -52,8 +52,8 @@ nap() {
     [ -n "${nap_pipe:-}" ] || exec {nap_pipe}<> <(:)
     read -r -t "$1" -u "$nap_pipe" || true
 }
-# wait_for SECONDS WHAT COMMAND...: tries every 0.2 s, says what it waits for. Tests give
-# it WAIT_FACTOR times as long.
+# wait_for SECONDS WHAT COMMAND...: retries every 0.2 s, and prints what it is waiting for. Tests multiply the
+# timeout by WAIT_FACTOR.
 wait_for() {
     local seconds=$(($1 * ${WAIT_FACTOR:-1})) what=$2 end
     shift 2

@@ -40,9 +40,9 @@ next_step() {
 has_a_core() { [[ $(next_step "$1") =~ ^(join|none)$ ]]; }
 has_joined() { [ "$(next_step "$1")" = none ]; }
 
-# ask_patiently DONE MEMBER VERB...: the core hashes passwords, and on a busy machine its answer may come
-# too late. Without an answer (exit 3) it is asked again, three times in all, unless `DONE MEMBER` says
-# that it is done.
+# ask_patiently DONE MEMBER COMMAND...: the core hashes passwords, so on a busy machine it may answer too late.
+# Without an answer (exit 3) the command is retried, for three attempts in all, unless `DONE MEMBER` reports that it
+# took effect.
 ask_patiently() {
     local is_done=$1 try code
     shift
@@ -110,7 +110,7 @@ authorize_one() {
     admin m1 cluster authorize --co-pin-file "$(pin co)" >/dev/null
 }
 
-# The others inherit the master key, but for those that were away for more than two hours.
+# The other members unseal from a peer, except those that were down for more than two hours.
 authorize_left() {
     local m since
     for m in $(members); do

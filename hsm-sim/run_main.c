@@ -36,7 +36,7 @@ struct child {
     char name[24];
     pid_t pid; /* 0: not running */
     bool down; /* left down for good */
-    bool core; /* keeper or worker */
+    bool core; /* key manager or worker */
     uint64_t born_ms, due_ms, backoff_ms;
     struct run_log log;
     unsigned stop_ms; /* patience after SIGTERM */
@@ -44,8 +44,8 @@ struct child {
 
 static struct {
     struct run_setup setup;
-    unsigned count;                                     /* children: keeper, workers, daemon */
-    int ring[LIMIT_WORKERS][3], pair[LIMIT_WORKERS][2]; /* keeper's end first */
+    unsigned count;                                     /* children: key manager, workers, daemon */
+    int ring[LIMIT_WORKERS][3], pair[LIMIT_WORKERS][2]; /* key manager's end first */
     struct child child[LIMIT_WORKERS + 2];
     FILE *log_file;
     bool managed; /* by a service manager, which is told */
@@ -216,7 +216,7 @@ static bool has_crashed(int code)
     return code != -SIGKILL && code != -SIGTERM && code != HSM_STOP && code != HSM_RESTART;
 }
 
-/* Workers end with their keeper. */
+/* Workers exit with their key manager. */
 static void report_end(unsigned index, int code)
 {
     const bool crashed = has_crashed(code);

@@ -42,7 +42,7 @@ bool run_setup_logs_to_stderr(const struct run_setup *s)
     return strcmp(s->log, "-") == 0;
 }
 
-/* The daemon owns the folder: nothing but a plain file of our own is taken. */
+/* The daemon owns the directory, so accept only a regular file that we own. */
 static int open_file(const char *path)
 {
     struct stat st;
@@ -107,7 +107,8 @@ static void open_binaries(struct run_setup *s)
     }
 }
 
-/* Debian 12 has no package of it: beside the programs, or borrowed for the folder of a build. */
+/* Debian 12 has no package for the library. Look beside the executables, or among the borrowed
+ * packages of a build directory. */
 static void open_multibuf(struct run_setup *s)
 {
     static const char *const places[2] = {
@@ -194,7 +195,7 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
     }
 }
 
-/* A log folder given relative to the caller's directory is meant so. */
+/* A relative log directory is resolved against the caller's working directory. */
 static void settle_log(struct run_setup *s)
 {
     char given[sizeof s->log];

@@ -18,7 +18,7 @@ bool leadership_core_is_healthy(const struct cluster *c)
     return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
 }
 
-/* A target is alive and has room; one with the use of the SMK comes before one without. */
+/* A target must be alive and have disk space. One whose core has the SMK is preferred. */
 static bool is_fit(struct cluster *c, uint64_t raft_id, bool authorized)
 {
     const struct peer *p = peer_find(c, raft_id);

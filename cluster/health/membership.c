@@ -15,9 +15,9 @@
 #define RETRY_MS 1000u
 #define CAUGHT_UP 1000u /* entries behind the leader */
 
-/* A member that is being removed or has become a reader does not count, though it votes
- * still: another takes its place before it goes (the only voter of two could not hand
- * over). */
+/* A member that is being removed or has become non-voting is not counted, although it still votes.
+ * Another is promoted before it leaves, since the only voter of two could not transfer
+ * leadership. */
 struct plan {
     bool leaving; /* this member */
     struct replica_server server[LIMIT_MEMBERS];
@@ -127,7 +127,8 @@ static const struct replica_server *surplus_of(struct cluster *c, const struct p
     return best;
 }
 
-/* A reader that votes still; we ourselves hand over first (leadership.c). */
+/* Finds a non-voting member that is still a Raft voter. If that is this member, it transfers
+ * leadership first (leadership.c). */
 static const struct replica_server *voting_reader(const struct cluster *c, const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {

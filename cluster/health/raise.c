@@ -9,7 +9,7 @@
 
 #define POLL_MS 1000u
 
-/* What all members know, readers and standbys too. */
+/* The highest version that all members support, including non-voting members and Raft standbys. */
 static uint32_t known_to_all(struct cluster *c)
 {
     uint32_t least = UINT32_MAX;

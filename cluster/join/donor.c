@@ -338,8 +338,8 @@ static void on_checked(void *arg, enum err e, uint64_t number, const struct byte
 
 /* -- M4 -------------------------------------------------------------------------------------- */
 
-/* The row stands in the log; that it is readable here spares J a refusal at our
- * peer door, no more: a late applier is no failure of the join. */
+/* The row is committed. Waiting until it is visible here only spares the joiner a refusal at our
+ * peer listener, so a slow applier does not fail the join. */
 static void on_row_visible(void *arg, enum err e, uint64_t index)
 {
     struct donor *d = arg;
@@ -416,14 +416,14 @@ static void finish(struct donor *d)
 static void on_membership_seen(void *arg, enum err e, uint64_t number, const struct bytes *sections)
 {
     struct donor *d = arg;
-    (void)e; /* an equal or older roster is no failure here */
+    (void)e; /* an equal or older membership list is not a failure here */
     (void)number;
     (void)sections;
     d->busy = false;
     finish(d);
 }
 
-/* The core adds J to the newest roster that it knows: make that ours. */
+/* The core adds the joiner to the newest membership list that it knows, so give it ours. */
 static void show_membership(struct donor *d)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;

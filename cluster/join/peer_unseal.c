@@ -71,7 +71,7 @@ static void on_given(void *arg)
     }
 }
 
-/* M4 has no taker any more when its answer comes. */
+/* The joiner is already closed when the answer to M4 arrives. */
 static void on_reply(void *arg, enum err e, const void *reply)
 {
     struct cluster *c = arg;

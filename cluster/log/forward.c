@@ -66,7 +66,7 @@ static void report(struct proposal *p, enum err e, const struct outcome *outcome
     }
 }
 
-/* -- tries ------------------------------------------------------------------------------ */
+/* -- attempts -- */
 
 static bool was_not_logged(enum err e)
 {

@@ -34,7 +34,7 @@ static void list(struct reads_batch *b)
     cluster_hold(b->c);
 }
 
-/* The batch ends; its readers are told. */
+/* Ends the batch and notifies its callers. */
 static void end(struct reads_batch *b, enum err e, uint64_t index)
 {
     struct cluster *c = b->c;

@@ -39,8 +39,8 @@ static void on_asked(struct cluster *c, enum err e)
     cluster_release(c);
 }
 
-/* The view may be the first that says that this member is a reader, and those who wait
- * for an index hear of it before on_applied. */
+/* This view may be the first in which this member is non-voting, and index waiters are notified
+ * before on_applied. */
 static void on_lease_visible(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;

@@ -45,8 +45,8 @@ static void report_spent(const struct lease *l)
     }
 }
 
-/* No majority has answered, or so much waits for one that the lease was not even proposed. A state
- * that is in doubt stays here: its copy would count as a second voice for it. */
+/* No majority has answered, or so many proposals are waiting that the lease was not even proposed.
+ * A diverged state is not transferred, because its copy would count as a second vote for it. */
 static bool may_go_without(const struct lease *l, enum err e)
 {
     return (e == ERR_NO_QUORUM || e == ERR_UNKNOWN_OUTCOME || e == ERR_BUSY) &&

@@ -101,8 +101,8 @@ static void take_kept_copy(struct serve *s)
     }
 }
 
-/* Below twice the floor a member is no source, where another is as far and has room: it would
- * copy its whole store to that disk. */
+/* With less than twice the disk floor free, a member declines to be the source if another is
+ * equally current and has space, because it would have to copy its entire store to that disk. */
 static bool another_has_room(const struct serve *s)
 {
     const struct cluster *c = s->c;

@@ -18,8 +18,8 @@ ids=$(mktemp -d)
 context=$repo
 trap 'rm -rf "$log" "$ids"; [ "$context" = "$repo" ] || rm -rf "$context"' EXIT
 
-# The programs of this machine run in its own release: the last stage of deploy/Dockerfile takes
-# them from a folder instead of the stage that compiles.
+# Binaries built on this machine run on the same Debian release, so the last stage of deploy/Dockerfile copies them
+# from a directory instead of from the build stage.
 take_programs() {
     context=$(mktemp -d)
     make -s -C "$repo" install "DESTDIR=$context/out" PREFIX=/usr >"$log" 2>&1 || { cat "$log" >&2; fail "make install"; }

@@ -122,7 +122,7 @@ static enum err load(struct audit_log *l)
     return l->slot.sequence > 0 ? ERR_OK : empty == 2 ? ERR_NOTFOUND : ERR_CORRUPT;
 }
 
-/* All of its room at once: a full disk later takes none of it. */
+/* Allocates the entire file at once, so that a full disk cannot affect it later. */
 static enum err take_space(struct audit_log *l, size_t size)
 {
     l->size = size;
@@ -218,7 +218,7 @@ static uint64_t used_of(const struct audit_log *l)
     return l->slot.to - l->slot.from + l->used + (uint64_t)l->reserved * LIMIT_AUDIT_LINE;
 }
 
-/* Room for one more line and the seal behind it. */
+/* Checks for space for one more line and the seal after it. */
 static bool has_space(const struct audit_log *l, uint64_t size)
 {
     return used_of(l) + (size_t)3 * LIMIT_AUDIT_LINE <= size;
@@ -262,7 +262,7 @@ static void fill_seal(struct audit_log *l, bool mark, uint64_t now_s, struct aud
     }
 }
 
-/* The next key is drawn, the seal names it, and the old one signs for the last time. */
+/* Generates the next key, names it in the seal, and signs with the old key for the last time. */
 static enum err sign_batch(struct audit_log *l, bool mark, uint64_t now_s)
 {
     struct audit_slot *slot = &l->slot;

@@ -40,7 +40,7 @@ struct call {
     unsigned class; /* of its cost */
     bool own;       /* the member's, not a client's */
     bool is_large;
-    bool in_worker; /* its verb runs in the worker, not in the keeper */
+    bool in_worker; /* the operation runs in the worker, not the key manager */
     bool repeats;   /* may be done twice */
     bool tried;     /* a worker ended that had perhaps begun it */
     bool rides;     /* its like may be computed with it, at the price of one */
@@ -168,7 +168,7 @@ static enum err call_make(struct core_rings *r,
     c->class = core_costs_class(request);
     c->turn.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_LITTLE;
     if (request->command == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
-        c->turn.cost_ns = HEAVY_NS; /* the one kind of which chance decides how long it takes */
+        c->turn.cost_ns = HEAVY_NS; /* the only kind whose duration is random */
     }
     c->turn.kind = kind_of(request, c);
     c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
@@ -178,7 +178,7 @@ static enum err call_make(struct core_rings *r,
     return ERR_OK;
 }
 
-/* -- lanes ------------------------------------------------------------------------------- */
+/* -- worker queues -- */
 
 static void on_kick(uv_idle_t *kick)
 {
@@ -217,8 +217,8 @@ static bool job_has_company(const struct job *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;
     const unsigned multibuf = ring_worker_multibuf(l->ring);
-    const bool brief =
-        c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US / 4; /* also with lanes half empty */
+    const bool brief = c->turn.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
+                                             4; /* even in a half-empty multi-buffer batch */
     const unsigned rounds =
         multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
     return alike > 0 && alike < rounds * multibuf &&
@@ -256,7 +256,7 @@ static bool is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
             has_short_calls(r));
 }
 
-/* The least loaded lane that has a slot. */
+/* Submits to the least loaded worker that has a free slot. */
 static enum err submit_somewhere(struct core_rings *r, struct call *c)
 {
     uint32_t tried = 0;
@@ -308,7 +308,7 @@ static void finish_refused(struct core_rings *r, enum err e)
     }
 }
 
-/* A kind of calls that finds no room now holds up no other. */
+/* A kind of call that finds no free slot does not block the others. */
 static void pump(struct core_rings *r)
 {
     unsigned kinds = (1u << FAIR_QUEUE_KINDS) - 1;
@@ -366,7 +366,8 @@ static unsigned suspicion(const struct call *c)
     return c->in_worker ? (c->turn.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
 }
 
-/* What it was at is the oldest unanswered one of those; the keeper's are all passed on. */
+/* The worker was executing the oldest of its own unanswered calls; calls for the key manager are
+ * only relayed. */
 static struct call *job_suspect(const struct job *l, enum ring_end end)
 {
     const bool by_keymgr = core_deaths_by_keymgr(end);
@@ -410,7 +411,7 @@ static enum core_place place_of(const struct call *c, const struct call *suspect
     return in_order && c->order > suspect->order ? CORE_NOT_BEGUN : CORE_BESIDE;
 }
 
-/* It waits for its turn anew. */
+/* Puts the call back into the fair queue. */
 static enum err call_again(struct core_rings *r, struct call *c, bool tried)
 {
     if (c->cb == NULL) {
@@ -693,7 +694,7 @@ static enum err job_open(struct core_rings *r,
     return uv_poll_start(&l->poll, UV_READABLE, on_event) == 0 ? ERR_OK : ERR_IO;
 }
 
-/* Descriptors of lanes that were not opened any more are closed here. */
+/* Closes the descriptors of any rings that were not opened. */
 static enum err multibuf_open(struct core_rings *r,
                               struct uv_loop_s *loop,
                               const int *fds,

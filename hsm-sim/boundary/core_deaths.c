@@ -4,8 +4,8 @@
 
 #define ALWAYS CORE_SECTIONS
 
-/* Verbs that may be done twice: ALWAYS, or where the section of that number is empty, which
- * else holds an authorization that counts once. All others leave something behind. */
+/* The operations that are safe to repeat: ALWAYS, or only if the section with that number is empty,
+ * since it would hold a single-use authorization. All others have side effects. */
 static const uint8_t repeats[] = {
     [CORE_STATUS] = ALWAYS,
     [CORE_CHALLENGE] = ALWAYS,

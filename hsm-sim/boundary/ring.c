@@ -57,7 +57,7 @@ struct ring_shared {
     alignas(LINE) _Atomic uint32_t worker_epoch;
     _Atomic uint32_t daemon_epoch;
     _Atomic uint64_t worker_lost;
-    _Atomic uint32_t worker_defers; /* replies lie there whose wake-up is still to come */
+    _Atomic uint32_t worker_defers; /* replies are queued whose wakeup is deferred */
     _Atomic uint64_t worker_end;    /* the launcher's word: epoch of the worker, enum ring_end */
     alignas(LINE) _Atomic uint32_t worker_sleeps;
     _Atomic uint32_t daemon_defers; /* the same of requests; an older daemon leaves 0 */
@@ -118,7 +118,7 @@ static void ring_slot_copy_in(struct ring *r, unsigned slot, struct bytes from)
     atomic_store_explicit(&r->shared->size[slot], (uint32_t)from.size, memory_order_relaxed);
 }
 
-/* The fence keeps the compiler from reading the slot again in place of the copy. */
+/* The barrier keeps the compiler from reading the slot again instead of the copy. */
 static void ring_slot_copy_out(struct ring *r, unsigned slot, uint8_t *to, size_t size)
 {
     assert(size <= slot_capacity(slot));

@@ -14,7 +14,7 @@
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/state/policy.h"
 
-/* -- the small verbs -------------------------------------------------------- */
+/* -- simple operations -- */
 
 enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
 {

@@ -125,7 +125,8 @@ static enum err check_flags(const struct core_request *q)
 
 /* -- POLICY_CORE ------------------------------------------------------------ */
 
-/* The member's keys go with the SMK set; the new values stay, as the model has it. */
+/* The member's keys are erased with the SMK set. The new policy values stay, as on a Thales Luna
+ * 7. */
 static enum err erase_core(struct keymgr *k, const struct policy_set *policy)
 {
     keymgr_note(k, "zeroize", "destructive change of an HSM policy", ERR_POLICY);
@@ -157,9 +158,9 @@ enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *o
 
 /* -- POLICY_KEYRING --------------------------------------------------------- */
 
-/* Without KK no blob of before opens, whoever kept one: the keyring is as it was
- * made. The next change of a password in a row that may hold a wrap draws a new KK;
- * where that is the KRSO's (resettable), the KRCO is made anew by it. */
+/* Without KK no earlier blob can be opened, whoever kept one, so the keyring is as new. The next
+ * password change in a row that may hold a wrap generates a new KK. If that is the KRSO's row
+ * (resettable), the KRSO then recreates the KRCO. */
 static void erase_keyring(struct record *r)
 {
     const bool krso_generates = r->identity_mode != KEYMGR_IDENTITY_DUAL;

@@ -33,7 +33,7 @@
 
 #define FIRST_FD 3
 #define TICK_MS 5000
-/* Two scrypts of 2^17 and what the keeper itself comes to hold. */
+/* Two scrypt runs with N = 2^17, plus the key manager's own maximum. */
 #define MEMORY ((size_t)384 * 1024 * 1024)
 #define HEAD CORE_FRAME_HEAD
 
@@ -210,8 +210,8 @@ static void on_reply(void *arg, const struct core_reply *reply)
     free(to);
 }
 
-/* One frame of a worker. A broken one is answered as such: the keeper outlives
- * whatever a worker says. */
+/* Handles one frame from a worker. A malformed frame gets an error reply: nothing that a worker
+ * sends may stop the key manager. */
 static void serve(struct loop *l, int fd, size_t size)
 {
     struct core_request request;

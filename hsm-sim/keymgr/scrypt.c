@@ -110,7 +110,7 @@ static enum err post(void *impl, executor_work_cb work, executor_done_cb done, v
     return n != NULL ? ERR_OK : ERR_BUSY;
 }
 
-/* The keeper's jobs complete once, at their end. */
+/* The key manager's jobs complete once, at their end. */
 static void complete(void *impl, executor_done_cb done, void *arg)
 {
     (void)impl;

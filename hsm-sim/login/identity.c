@@ -10,7 +10,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
 
-#define LOGIN_KEY_S 3600u /* a statement older than this is signed anew */
+#define LOGIN_KEY_S 3600u /* an older statement is signed again */
 
 enum err keymgr_login_key(struct keymgr *k, uint8_t l[ENVELOPE_LOGIN_KEY])
 {
@@ -37,7 +37,7 @@ enum err keymgr_identities(struct keymgr *k, uint8_t i[ENVELOPE_IDENTITIES_MAX],
     return ERR_OK;
 }
 
-/* Of I as it is; Ed25519 once for each roster. */
+/* Signs the current I, with one Ed25519 signature per membership list. */
 static enum err sign_identities(struct keymgr *k,
                                 struct bytes i,
                                 uint8_t out[ENVELOPE_IDENTITIES_SIGNATURE])

@@ -112,7 +112,7 @@ static uint64_t wait_of(struct keymgr *k, uint64_t wait_until)
     return wait_until > now ? wait_until - now : 0;
 }
 
-/* Tries before the counter is full, as of now; 0 where it is. */
+/* The attempts left until the counter is full; 0 if it is full. */
 static unsigned left_of(const struct keymgr_counter *c)
 {
     return *c->failures < c->most ? c->most - *c->failures : 0;

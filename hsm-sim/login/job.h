@@ -33,7 +33,7 @@ struct keymgr_job {
     void *arg;
     /* On a scrypt thread. */
     enum err (*work)(struct keymgr_job *job);
-    /* On the keeper's thread, with the outcome of work in job->error. */
+    /* On the key manager thread, with the result of `work` in job->error. */
     enum err (*finish)(struct keymgr_job *job, struct keymgr_out *out);
     enum err error;
     uint64_t life;

@@ -14,7 +14,7 @@
 
 /* -- KEYRING_ROLES ------------------------------------------------------------ */
 
-/* KRSO of its own, with a wrap of KK: it can set the KRCO's password anew. */
+/* A separate KRSO with a wrap of KK can reset the KRCO's password. */
 static bool krco_resettable(const struct record *r)
 {
     const struct record_row *so = record_row_of(r, RECORD_KRSO);
@@ -79,8 +79,8 @@ static enum err check_right(struct keymgr *k,
     return ERR_OK;
 }
 
-/* KK is the handle's; where the keyring has none yet, the role's own first change draws
- * it, or this, where no change is forced. */
+/* KK comes from the handle. If the keyring has none yet, the role's first password change generates
+ * it, or this function does if no change is forced. */
 static enum err work_set(struct keymgr_job *job)
 {
     struct record *r = &job->record;

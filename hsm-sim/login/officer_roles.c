@@ -28,7 +28,7 @@ static bool destroys(const struct keymgr_counter *c, unsigned role)
     return role == RECORD_HSM_SO || (role == RECORD_PO && c->full == KEYMGR_FULL_LOCKS);
 }
 
-/* The CO's password can be set anew by a PO whose row wraps CUK. */
+/* A PO whose row wraps CUK can reset the CO's password. */
 static bool co_resettable(const struct keymgr_state *s)
 {
     const struct record_row *po = own_row(s, RECORD_PO);

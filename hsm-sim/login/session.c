@@ -227,7 +227,7 @@ enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out
     return ticket_seal(&h->ticket, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
-/* Objects that came with the keyring from another cluster lie under the SMK there. */
+/* Objects that migrated with the keyring are sealed under the source cluster's SMK. */
 static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct keymgr_out *out)
 {
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);

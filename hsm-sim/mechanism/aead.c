@@ -17,7 +17,7 @@
 #define CORE_IV 12u
 #define CCM_NONCE_MIN 7u
 #define CCM_NONCE_MAX 13u
-#define CCM_SIZE_MAX 65535u /* what a nonce of 13 bytes leaves room for */
+#define CCM_SIZE_MAX 65535u /* the maximum with a 13-byte nonce */
 
 struct aead {
     struct mechanism_gcm p;

@@ -8,7 +8,7 @@
 
 #define KW_MIN 16u
 #define KW_STEP 8u
-#define COUNTER_BITS_ENOUGH 20u /* no piece of data has 2^20 blocks */
+#define COUNTER_BITS_ENOUGH 20u /* no request has 2^20 blocks */
 
 enum mech_aes_size mech_aes_size(size_t bytes)
 {
@@ -122,8 +122,8 @@ enum err mech_ecb_decrypt(struct mech *m, struct mech_call *c)
 
 /* -- CTR ---------------------------------------------------------------------------- */
 
-/* Whether `blocks` values of the counter, the lowest `bits` bits of the block, fit
- * before it begins anew: then counting in 128 bits is the same. */
+/* True if the counter, the lowest `bits` bits of the block, does not wrap within `blocks` values.
+ * Counting in 128 bits is then equivalent. */
 static bool counter_lasts(const struct mechanism_ctr *p, size_t blocks)
 {
     size_t left = 0;

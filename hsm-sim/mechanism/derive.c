@@ -84,7 +84,7 @@ static struct bytes point_of(const struct key_info *k, struct bytes value)
     return value.size == seal_curve_public_size(k->bits) ? value : object_point_of(value);
 }
 
-/* The lanes believe that the point is one. */
+/* The multi-buffer code does not validate the point. */
 static enum err agree_in_job(struct mech *m,
                              const struct mech_call *c,
                              struct bytes point,

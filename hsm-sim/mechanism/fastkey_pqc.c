@@ -258,7 +258,7 @@ enum err fastkey_pqc_verify(struct fastkey_pqc *f,
 
 /* -- encapsulation -------------------------------------------------------------------- */
 
-/* OpenSSL draws the secret from the generator of what others may see. */
+/* OpenSSL takes the secret from its public random generator. */
 enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
                                  const struct pqc_row *row,
                                  struct bytes public,

@@ -260,8 +260,8 @@ enum err fastkey_rsa_generate(unsigned bits,
 
 enum err fastkey_rsa_check_public(struct bytes n)
 {
-    /* Primes for which 65537 generates a small group only (Nemec and others, CCS 2017):
-     * every number of that form lies in it for all of them, another one by chance with
+    /* Primes modulo which 65537 generates only a small subgroup (Nemec et al., CCS 2017). A modulus
+     * of the vulnerable form is in that subgroup for all of them; any other with probability
      * 2^-27. */
     static const unsigned reporting[] = { 11, 13, 17,  19,  37,  53,  61,  71, 73,
                                           79, 97, 103, 107, 109, 127, 151, 157 };

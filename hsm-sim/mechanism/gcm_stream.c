@@ -185,7 +185,7 @@ static void count(uint8_t block[MECH_BLOCK], uint32_t by)
     }
 }
 
-/* The 32 bits of the counter begin anew where OpenSSL's CTR mode would carry. */
+/* The 32-bit counter wraps where OpenSSL's CTR mode would carry. */
 static enum err run_ctr(struct mech *m,
                         const struct mech_call *c,
                         uint8_t counter[MECH_BLOCK],

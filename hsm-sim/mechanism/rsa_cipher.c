@@ -35,8 +35,8 @@ static enum err encrypt_em(struct rsa_st *rsa, struct mech_call *c, const struct
     return ERR_OK;
 }
 
-/* What the ciphertext stands for. Whether it has the right size and lies below n
- * everybody can see; nothing else of it is told. */
+/* Decrypts to the encoded message. Errors reveal only public facts: whether the ciphertext has the
+ * right size and is below n. */
 static enum err decrypt_em(struct rsa_st *rsa, const struct mech_call *c, struct em *em)
 {
     if (c->data.size != fastkey_rsa_size(rsa)) {
@@ -120,7 +120,7 @@ enum err mech_rsa_oaep_decrypt(struct mech *m, struct mech_call *c)
 /* -- a key under an AES key, which goes under the RSA key (PKCS#11 2.40, 2.1.21) ----------- */
 
 struct between {
-    uint8_t b[FASTKEY_RSA_BYTES]; /* room for what OAEP opens */
+    uint8_t b[FASTKEY_RSA_BYTES]; /* buffer for the OAEP plaintext */
     struct key_info key;
 };
 static void wipe_between(struct between *x)

@@ -8,7 +8,7 @@
 
 #define E_SIZE 8u
 #define E_USUAL 65537u
-#define ATTEMPTS 32u /* each finds the primes of a right key with chance 1/2 at least */
+#define ATTEMPTS 32u /* each finds a valid key's primes with probability 1/2 or more */
 
 enum part { N, E, D, P, Q, DP, DQ, QI, PARTS };
 

@@ -417,7 +417,7 @@ static enum err slh_dsa(struct mech *m, struct answer_room *out)
     return fastkey_pqc_public(m->pqc, set, bytes_of(private, sizeof private), out->bytes);
 }
 
-/* -- chance ---------------------------------------------------------------------------------- */
+/* -- randomness -- */
 
 static enum err randomness(struct mech *m, struct answer_room *out)
 {

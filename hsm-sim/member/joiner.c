@@ -202,7 +202,8 @@ static bool goes_on(const struct keymgr_state *s,
             (g->home.version == home->version && keymgr_state_same_home(&g->home, home)));
 }
 
-/* Nothing goes back: roster, record and login key are not below what was seen. */
+/* Prevents rollback: the membership list, record and login key must not be older than those
+ * seen. */
 static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p, struct key_set *g)
 {
     uint8_t cuk_id[ID_SIZE];

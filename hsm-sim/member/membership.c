@@ -55,8 +55,8 @@ static enum err generate_keys(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], st
     return keymgr_authorize(k, cuk, set);
 }
 
-/* Who was removed for cause has TK and LK: the core that made that roster draws others once the
- * roster holds, and the others take them from it. */
+/* A member that was removed as compromised knows TK and LK. The core that made that membership list
+ * generates new ones once the list is committed, and the others fetch them from it. */
 static enum err renew_where_removed(struct keymgr *k, const struct membership *seen)
 {
     uint8_t *id = k->state.renew_for;

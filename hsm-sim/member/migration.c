@@ -39,7 +39,7 @@ enum err keymgr_migration_request(struct keymgr_call *call, struct keymgr_out *o
                                    keymgr_out_space(out, MIGRATION_REQUEST));
 }
 
-/* What the officer's program has shown to him is what the daemon brings. */
+/* Checks that the daemon presents the same data that the officer's client displayed. */
 static enum err check_proof(struct keymgr *k,
                             uint64_t handle,
                             struct bytes said,

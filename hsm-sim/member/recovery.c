@@ -144,7 +144,7 @@ static enum err fill_head(struct keymgr *k,
     return ERR_OK;
 }
 
-/* The key's row in the newest roster, and the sheet that it names. */
+/* Checks the key's row in the newest membership list, and the share manifest that it names. */
 static enum err check_key(const struct membership *membership,
                           struct bytes share_manifest,
                           const struct blob_membership_row **out)

@@ -101,7 +101,8 @@ static enum err take_shares(struct keymgr_call *call, struct opening *o, uint64_
 /* -- what the box holds --------------------------------------------------------------------------
  */
 
-/* The roster is of that SMK, and names the recovery key, its sheet and the core that signed. */
+/* The membership list must belong to that SMK, and name the recovery key, its share manifest and
+ * the signing core. */
 static enum err check_box(struct opening *o, struct bytes end)
 {
     const struct recovery_box *b = &o->r->box;

@@ -67,7 +67,7 @@ static enum err make_file(struct keymgr *k,
     TRY(crypt_random(successor, sizeof successor));
     enum err e = ed25519_public(successor, successor_pub);
     e = e == ERR_OK ? fill_box(k, successor, file) : e;
-    bytes_wipe(successor, sizeof successor); /* it lies in the file alone */
+    bytes_wipe(successor, sizeof successor); /* it is stored only in the file */
     TRY(e);
     const struct bytes whole = bytes_of(file, SMK_BACKUP);
     digest_sha256(&whole, 1, hash);
@@ -112,8 +112,8 @@ static enum err work_open(struct keymgr_job *job)
     return keymgr_job_compare(job);
 }
 
-/* The roster of the data knows who made the file. This core is new, or lost its keys and no more:
- * one that was removed stays out. */
+/* The membership list in the data must name the file's creator. This core must be new or have
+ * merely lost its keys; a removed core stays out. */
 static enum err check_membership(const struct keymgr *k,
                                  const struct smk_backup *h,
                                  struct membership *r)

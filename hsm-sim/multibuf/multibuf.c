@@ -157,7 +157,7 @@ bool multibuf_job_result(const struct job *l, enum multibuf_op op, struct bytes 
 
 /* -- all of them ------------------------------------------------------------------------ */
 
-/* Those of the kind of lane `first`, which is the first of them. */
+/* Computes all jobs of the same kind as job `first`, which is the first of them. */
 static void compute_kind(struct multibuf *all, unsigned first)
 {
     const struct multibuf_kind *kind = all->job[first].kind;

@@ -99,7 +99,7 @@ static void set_question(const struct multibuf_kind *k,
     }
 }
 
-/* In place of chance. */
+/* Fixed values replace the random ones. */
 static void set_generated(struct job *l, unsigned i)
 {
     const struct multibuf_kind *k = l->kind;

@@ -44,8 +44,8 @@ static bool may_wrap(const struct object *o)
     if (o->class == SEAL_CLASS_PRIVATE) {
         return o->type == SEAL_KEY_RSA && made_here;
     }
-    /* A public one is used only while the KRSO trusts it, and lies under the keyring's own key:
-     * who holds the SMK cannot put another in its place. */
+    /* A public key is used only while the KRSO trusts it, and is sealed under the keyring's own
+     * key, so that a holder of the SMK cannot substitute another. */
     return o->type == SEAL_KEY_RSA && o->private;
 }
 

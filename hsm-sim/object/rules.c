@@ -9,7 +9,7 @@
 #include "sks/smk/seal.h"
 
 #define TEXT 1024u
-#define NUMBER 1024u /* bytes of an RSA number or an EC point, with room for zeros */
+#define NUMBER 1024u /* bytes of an RSA number or EC point, allowing for zeros */
 #define D OBJECT_IN_DATA
 #define C OBJECT_IN_CERT
 #define P OBJECT_IN_PUBLIC

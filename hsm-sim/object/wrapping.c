@@ -40,7 +40,7 @@ static const struct {
 /* -- writing ---------------------------------------------------------------------------- */
 
 struct writer {
-    uint8_t *start, *at, *end; /* what is written lies in at..end */
+    uint8_t *start, *at, *end; /* the output occupies at..end */
     bool full;
 };
 

@@ -28,7 +28,7 @@ struct grant {
     unsigned kind;           /* 0: free */
     uint64_t until_ms, made; /* made: their order */
 };
-/* Wrong tries at one key, or at all keys of the keyring that have no row (object_id zero). */
+/* Failed attempts on one key, or on all of the keyring's keys that have no row (object_id zero). */
 struct attempts {
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
     uint64_t count, last_ms;
@@ -157,7 +157,7 @@ enum err keymgr_grants_end(struct keymgr_grants *g,
     return ERR_OK;
 }
 
-/* -- tries --------------------------------------------------------------------------- */
+/* -- attempts -- */
 
 static const uint8_t all_others[ID_SIZE];
 

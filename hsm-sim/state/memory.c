@@ -94,7 +94,8 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     return keymgr_events_begin(k);
 }
 
-/* Of comparisons under way nobody hears any more (login/job.c): those tries do not count. */
+/* The results of comparisons in progress are discarded (login/job.c), so those attempts do not
+ * count. */
 static void drop_attempts(struct keymgr_state *s)
 {
     for (unsigned role = 1; role < sizeof s->failures; role++) {

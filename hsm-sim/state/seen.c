@@ -190,8 +190,8 @@ enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* Only a core with the PO logged in makes a roster in which a member is removed. Its row may
- * have gone since. Who joins is in none yet. */
+/* Only a core with the PO logged in can make a membership list that removes a member. The member's
+ * row may have been deleted since. A joiner is not in any list yet. */
 static enum err leave_where_removed(struct keymgr *k,
                                     const struct membership *before,
                                     const struct membership *seen)

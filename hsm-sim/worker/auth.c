@@ -132,7 +132,7 @@ static enum err may_assign(const struct key_use *u)
         .mechanism = WORKER_NO_MECHANISM,
         .other = u->info,
     };
-    /* Its tries are counted in the replicated state: a session key has no place there. */
+    /* Attempts are counted in the replicated state, which does not contain session keys. */
     if (!key || u->opened.header.kind != BLOB_TOKEN) {
         return ERR_KEY_TYPE;
     }

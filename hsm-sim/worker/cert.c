@@ -65,7 +65,7 @@ static void free_bn(BIGNUM **n)
 
 /* -- keys ------------------------------------------------------------------------------ */
 
-/* The keeper judges whether this handle may have the key for this. */
+/* The key manager decides whether this handle may have the key for this purpose. */
 static enum err system_ring(struct worker *w,
                             uint64_t handle,
                             enum keymgr_sys what,

@@ -228,8 +228,8 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
 
 /* -- reveal ------------------------------------------------------------------------------- */
 
-/* Values of keys: what was made to be told, where a policy lets it. What lies private beside
- * keys belongs to whoever is logged in. */
+/* A key's value is revealed only if it was created to be readable and a policy allows it. Private
+ * objects other than keys are readable by any login. */
 static enum err may_reveal(struct key_use *use)
 {
     const struct key_info *k = use->info;

@@ -21,8 +21,8 @@ struct gather {
 
 /* -- families --------------------------------------------------------------------------- */
 
-/* Requests that may meet in the lanes: the same verb, keys of the same type. What the size of the
- * key is shows once it is opened. */
+/* Requests may share a multi-buffer batch if they have the same operation and key type. The key
+ * size is known only after the key is unsealed. */
 static unsigned family_of(const struct core_request *r)
 {
     const struct mech_row *row = mech_find(r->mechanism);

@@ -19,8 +19,8 @@
 #define SAID_TOTAL 8u
 #define ROOM_BEHIND 32u /* a tag and an IV */
 
-/* In the continuation's state: u8 tag, u8 own iv, 6 zero, iv 12, 4 zero, first counter 16,
- * hash 16, u64 additional, done, total, digest so far 32, digest said or key of the pieces 32. */
+/* The continuation's state: u8 tag, u8 own iv, 6 zero, iv 12, 4 zero, first counter 16, hash 16,
+ * u64 additional, done, total, digest so far 32, declared digest or chunk key 32. */
 enum {
     AT_TAG,
     AT_OWN_IV,
@@ -38,7 +38,7 @@ struct state {
     struct mech_gcm_stream whole;
     uint64_t total;
     uint8_t so_far[DIGEST_SIZE];
-    uint8_t secret[CRYPT_KEY]; /* encryption: the digest that was said; decryption: of the pieces */
+    uint8_t secret[CRYPT_KEY]; /* encryption: the declared digest; decryption: the chunk key */
 };
 static void wipe_state(struct state *s)
 {
@@ -110,7 +110,7 @@ static enum err begin(struct worker *w,
     return mech_gcm_stream_begin(&w->mech, call, &s->whole);
 }
 
-/* -- pieces ------------------------------------------------------------------------ */
+/* -- chunks -- */
 
 static enum err encrypt_chunk(struct worker *w, struct mech_call *call, struct state *s)
 {
@@ -132,7 +132,7 @@ static enum err decrypt_chunk(struct worker *w, struct mech_call *call, struct s
     return ERR_OK;
 }
 
-/* Behind the last piece: the tag, and the IV where the core made it. */
+/* After the last chunk, appends the tag, and the IV if the core generated it. */
 static enum err end_encryption(struct worker *w, struct mech_call *call, const struct state *s)
 {
     uint8_t tag[16];
@@ -149,7 +149,7 @@ static enum err end_encryption(struct worker *w, struct mech_call *call, const s
     return ERR_OK;
 }
 
-/* Before the last piece: the key of all of them, for a right tag. */
+/* If the tag is valid, puts the key for all chunks before the last chunk. */
 static enum err end_decryption(struct worker *w,
                                const struct mech_call *call,
                                const struct state *s,
@@ -170,7 +170,7 @@ static enum err end_decryption(struct worker *w,
     return ERR_OK;
 }
 
-/* -- the verbs --------------------------------------------------------------------- */
+/* -- the operations -- */
 
 static enum err go_on(const struct key_use *use,
                       const struct core_request *r,

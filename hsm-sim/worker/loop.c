@@ -27,7 +27,7 @@
 #define RELAY_MS LIMIT_ADMIN_MS
 #define HEAD CORE_FRAME_HEAD
 
-/* A verb that was passed on to the keeper. */
+/* An operation that was relayed to the key manager. */
 struct pending {
     bool used;
     unsigned slot; /* the ring's token */
@@ -82,7 +82,7 @@ static void reply_bytes(struct worker_loop *l, unsigned slot, struct bytes encod
     }
 }
 
-/* -- the keeper ------------------------------------------------------------------------ */
+/* -- the key manager -- */
 
 static enum err send_frame(struct worker_loop *l,
                            uint64_t sequence,
@@ -146,7 +146,7 @@ static void pending_end(struct worker_loop *l, struct pending *p)
     l->pending_count--;
 }
 
-/* An answer to a verb that was passed on goes to its slot; any other meets nobody. */
+/* Delivers the reply to a relayed operation to its slot. Any other reply is dropped. */
 static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
 {
     struct pending *p = find_pending(l, sequence);
@@ -162,7 +162,7 @@ static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
     }
 }
 
-/* Takes what the keeper has sent, up to the answer to `wanted` (0: everything). */
+/* Reads the key manager's replies, up to the one for `wanted` (0: all). */
 static enum err drain_keymgr(struct worker_loop *l, uint64_t wanted, struct bytes *answer)
 {
     for (;;) {
@@ -303,7 +303,7 @@ static void kick_in_time(struct worker_loop *l)
     }
 }
 
-/* The verb asked for a key that takes long: its request waits for it. */
+/* Parks a request until its slow key generation is done. */
 static void keep(struct worker_loop *l, unsigned slot, struct bytes frame)
 {
     assert(l->kept.size == 0 && frame.size <= l->kept.request.size);
@@ -334,7 +334,7 @@ static void work(struct worker_loop *l,
         return;
     }
     size = core_reply_size(&reply);
-    /* Sections lie in order behind the head already: only the head is written. */
+    /* The sections are already in order after the header, so only the header is written. */
     core_reply_encode_head(&reply, at);
     ring_report_cost(l->ring, lap(l) + l->share_ns);
     reply_bytes(l, slot, bytes_of(at, size));
@@ -422,7 +422,7 @@ static void handle_together(struct worker_loop *l,
     kick_in_time(l);
 }
 
-/* Meanwhile the keeper may have answered what was passed on. */
+/* The key manager may have answered a relayed operation meanwhile. */
 static enum err glance_at_keymgr(struct worker_loop *l)
 {
     struct bytes ignored;
@@ -464,7 +464,7 @@ static enum err drain_ring(struct worker_loop *l)
     return e;
 }
 
-/* Not while the keeper owes an answer: that would not be seen. */
+/* Do not poll while a key manager reply is outstanding, because polling would not see it. */
 static void stay_awake(struct worker_loop *l)
 {
     bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0;
@@ -474,7 +474,7 @@ static void stay_awake(struct worker_loop *l)
     }
 }
 
-/* Says whether the keeper may have something. */
+/* Returns true if the key manager may have sent something. */
 static bool sleep_a_while(struct worker_loop *l)
 {
     struct pollfd p[] = { { .fd = ring_wake_fd(l->ring), .events = POLLIN },

@@ -124,7 +124,7 @@ enum err worker_secret_size(uint64_t type, uint64_t size)
     return ERR_TEMPLATE;
 }
 
-/* What the key's bytes tell of it; they lie in w->material. */
+/* Sets the attributes that follow from the key's bytes in w->material. */
 static enum err put_secret(struct worker *w, struct object *o, size_t size)
 {
     const struct key_info key = { .class = SEAL_CLASS_SECRET,
@@ -458,7 +458,7 @@ static bool import_reply_fits(const struct core_reply *reply, const uint8_t hash
                        bytes_of(hash, DIGEST_SIZE));
 }
 
-/* The envelope's key comes from the keeper, the material is seen here alone. */
+/* The envelope's key comes from the key manager; only the worker sees the material. */
 enum err worker_envelope_open(struct worker *w,
                               uint64_t handle,
                               struct bytes template,
@@ -583,7 +583,7 @@ static enum err import_secret(struct worker *w, struct imported *i)
     return put_secret(w, &i->object, i->material.size);
 }
 
-/* A certificate or datum that is private: its value came in the envelope, lies in K. */
+/* A private certificate or data object: its value arrived in the envelope and is stored in K. */
 static enum err import_value(struct worker *w, struct imported *i)
 {
     (void)w;

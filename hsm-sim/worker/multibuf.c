@@ -10,7 +10,8 @@ void worker_use_multibuf(struct worker *w, struct multibuf *multibuf)
     w->multibuf = multibuf;
 }
 
-/* Who does not let keys of several keyrings lie in clear at once has a lane to himself: none. */
+/* If the policies forbid having keys of several keyrings in cleartext at once, the request is not
+ * batched. */
 static bool may_share(struct worker *w, const struct core_request *r)
 {
     struct session_keys *keys = NULL;

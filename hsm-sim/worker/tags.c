@@ -23,7 +23,8 @@ static enum err tags_of(const struct seal_key *key, struct bytes attributes, uin
     return ERR_OK;
 }
 
-/* How many objects the verb's answer begins with: their blobs, then their attributes. */
+/* The number of objects at the start of the operation's reply: their blobs, then their
+ * attributes. */
 static unsigned objects_in_answer(unsigned command)
 {
     switch (command) {

@@ -314,7 +314,7 @@ static enum err decode_whole(struct worker *w, struct bytes plain, struct arrivi
     return bound_usage(&v->template, k.class, k.usage);
 }
 
-/* The plain form lies in w->scratch from mech_run until here alone. */
+/* The plaintext is in w->scratch only from mech_run until here. */
 static enum err unwrap_bytes(struct key_use *use,
                              const struct key_act *act,
                              struct bytes wrapped,
