@@ -28,7 +28,7 @@ OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit
 FUZZ_LEVEL ?= -O1
 OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
-# The same libraft on every release of Debian (docs/internals/raft-engine.md).
+# The same libraft on every release of Debian (docs/internals/libraft-workarounds.md).
 RAFT := build/borrowed/raft
 # The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb

@@ -46,9 +46,9 @@ def taken_out():
 
 
 def where(row, faces, others):
-    parts = ["both faces"] if row in faces else []
+    parts = ["client"] if row in faces else []
     for number, _, kind, what, _ in others:
-        text = f"not: {what}" if kind == "skip" else f"{kind} {what}"
+        text = f"not: {what}" if kind == "skip" else what
         if int(number) == row and text not in parts:
             parts.append(text)
     return ", ".join(parts)

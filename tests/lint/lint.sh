@@ -64,6 +64,7 @@ check terms tests/lint/terms.py
 check functions tests/lint/functions.py
 check answers tests/lint/answers.py
 check workarounds tests/lint/workarounds.py
+check stored-strings tests/lint/stored_strings.py
 check paths tests/lint/paths.py
 check policy-page tests/lint/policy_page.py
 check error-page tests/lint/error_page.py

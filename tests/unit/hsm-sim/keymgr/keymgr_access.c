@@ -394,66 +394,102 @@ Test(keymgr_access, the_krso_uses_and_sees_no_private_key_and_the_cu_makes_none)
 /* -- docs/internals/permissions.md
  * ----------------------------------------------------------------- */
 
-static void put_cells(FILE *out, uint32_t roles)
+#define GRANTS 256
+
+/* A request and who may send it. Requests with equal `who` share one row of the page. */
+struct grant {
+    const char *name;
+    char who[160];
+};
+struct grants {
+    struct grant row[GRANTS];
+    size_t count;
+};
+
+static struct grant *add_grant(struct grants *all, const char *name)
 {
-    for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
-        const bool yes = roles == ROLES_ANYONE || (roles & UINT32_C(1) << role) != 0;
-        fprintf(out, " %s |", roles == ROLES_ANYONE ? "any" : yes ? "x" : "");
-    }
-    fputc('\n', out);
+    cr_assert_lt(all->count, GRANTS);
+    struct grant *g = &all->row[all->count++];
+    *g = (struct grant){ .name = name };
+    return g;
 }
 
-static void put_head(FILE *out, const char *what)
+static void append_who(struct grant *g, const char *separator, const char *text)
 {
-    fprintf(out, "| %s |", what);
-    for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
-        fprintf(out, " %s |", role_name(role));
-    }
-    fprintf(out, "\n|---|");
-    for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
-        fprintf(out, "---|");
-    }
-    fputc('\n', out);
+    const size_t used = strlen(g->who), space = sizeof g->who - used;
+    const int n = snprintf(g->who + used, space, "%s%s", used == 0 ? "" : separator, text);
+    cr_assert(n >= 0 && (size_t)n < space);
 }
 
-static void put_accounts(FILE *out, unsigned may)
+static void add_roles(struct grants *all, const char *name, uint32_t roles)
 {
+    struct grant *g = add_grant(all, name);
+    if (roles == ROLES_ANYONE) {
+        append_who(g, "", "any");
+        return;
+    }
+    for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
+        if ((roles & UINT32_C(1) << role) != 0) {
+            append_who(g, ", ", role_name(role));
+        }
+    }
+}
+
+static void add_accounts(struct grants *all, const char *name, unsigned may, const char *logins)
+{
+    struct grant *g = add_grant(all, name);
     for (unsigned role = 0; role < ACCOUNT_ROLES; role++) {
-        fprintf(out, " %s |", (may & 1u << role) != 0 ? "x" : "");
+        if ((may & 1u << role) != 0) {
+            append_who(g, ", ", account_role_name((enum account_role)role));
+        }
     }
+    append_who(g, " | ", logins[0] == '\0' ? "none" : logins);
+}
+
+/* Prints a row for each distinct `who`, in order of first appearance, and empties `all`. */
+static void put_table(FILE *out, const char *head, struct grants *all)
+{
+    bool printed[GRANTS] = { false };
+    (void)fputs(head, out);
+    for (size_t i = 0; i < all->count; i++) {
+        if (printed[i]) {
+            continue;
+        }
+        fprintf(out, "| %s | %s", all->row[i].who, all->row[i].name);
+        for (size_t k = i + 1; k < all->count; k++) {
+            if (strcmp(all->row[k].who, all->row[i].who) == 0) {
+                fprintf(out, ", %s", all->row[k].name);
+                printed[k] = true;
+            }
+        }
+        (void)fputs(" |\n", out);
+    }
+    all->count = 0;
 }
 
 static char *make_tables(void)
 {
+    static struct grants all;
     char *text = NULL;
     size_t size = 0, count = 0;
     FILE *out = open_memstream(&text, &size);
     const struct core_command_row *rows = core_command_rows(&count);
     cr_assert_not_null(out);
-    put_head(out, "verb of the core");
     for (size_t i = 0; i < count; i++) {
         if (strncmp(rows[i].name, "PROBE", 5) != 0) {
-            fprintf(out, "| %s |", rows[i].name);
-            put_cells(out, rows[i].roles);
+            add_roles(&all, rows[i].name, rows[i].roles);
         }
     }
-    fputc('\n', out);
-    put_head(out, "request of the client door");
+    put_table(out, "| Roles | Core operations |\n|---|---|\n", &all);
 #define OP(frame, handler, roles, state, audit, deadline, largest)                                 \
-    fprintf(out, "| %s |", #frame);                                                                \
-    put_cells(out, ROLES_##roles);
+    add_roles(&all, #frame, ROLES_##roles);
 #include "appliance/request/ops.def"
 #undef OP
-    fprintf(out, "\n| verb of the admin doors |");
-    for (unsigned role = 0; role < ACCOUNT_ROLES; role++) {
-        fprintf(out, " %s |", account_role_name((enum account_role)role));
-    }
-    fprintf(out, " passwords that it takes |\n|---|---|---|---|---|---|\n");
+    put_table(out, "\n| Roles | Client requests |\n|---|---|\n", &all);
 #define ADMIN(command, handler, state, may, logins, ...)                                           \
-    fprintf(out, "| %s |", (command));                                                             \
-    put_accounts(out, ACCESS_##may);                                                               \
-    fprintf(out, " %s |\n", (logins)[0] == '\0' ? "none" : (logins));
+    add_accounts(&all, (command), ACCESS_##may, (logins));
 #include "proto/table/admin.def"
+    put_table(out, "\n| Account roles | Passwords | Admin commands |\n|---|---|---|\n", &all);
     (void)fclose(out);
     return text;
 }
