@@ -41,4 +41,4 @@ base_cpu_of() {
 
 # Describes the machine. Includes the one-minute load average, because others may be using it, and the multi-buffer
 # batch size of the core's workers.
-machine() { printf '%s, %s processors at load %s, Debian %s, %s, lanes %s' "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)" "$(nproc)" "$(cut -d' ' -f1 /proc/loadavg)" "$(cat /etc/debian_version)" "$(openssl version | cut -d' ' -f1-2)" "$(member_field m1 lanes)"; }
+machine() { printf '%s, %s processors at load %s, Debian %s, %s, multi-buffer batch size %s' "$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)" "$(nproc)" "$(cut -d' ' -f1 /proc/loadavg)" "$(cat /etc/debian_version)" "$(openssl version | cut -d' ' -f1-2)" "$(member_field m1 lanes)"; }

@@ -26,7 +26,7 @@ security=${security:-http://deb.debian.org/debian-security}
 command -v debootstrap >/dev/null || PATH=$PATH:/usr/sbin:/sbin
 command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
 
-say "making $image by debootstrap from $mirror (once; 'docker pull $image' before takes the published one)"
+say "building $image with debootstrap from $mirror (needed once; to use the published image, run 'docker pull $image' first)"
 root=$(mktemp -d)
 log=$(mktemp)
 finish() {
@@ -43,7 +43,7 @@ show() {
 }
 if ! as_root /usr/bin/env ${proxy:+"http_proxy=$proxy"} debootstrap --variant=minbase "$name" "$root" "$mirror" 2>&1 | tee "$log" | show; then
     tail -n 3 "$log" >&2
-    fail "debootstrap could not make a Debian out of $mirror; is the mirror in reach? (DEBIAN_MIRROR=URL names another)"
+    fail "debootstrap failed with the mirror $mirror; check that it is reachable, or set DEBIAN_MIRROR=URL"
 fi
 as_root sh -c '
 set -e
@@ -59,7 +59,7 @@ rm -f etc/resolv.conf etc/hostname
 say "  importing .."
 # Tagged only once it is whole.
 if ! id=$(as_root tar -C "$root" -c . | docker import --change 'CMD ["bash"]' --message "debootstrap minbase $name" -); then
-    fail "the engine could not import the image; is there room? (docker system df)"
+    fail "the container engine could not import the image; check the free disk space (docker system df)"
 fi
 docker tag "$id" "$image"
 say "$image is made: $(docker image inspect -f '{{.Size}}' "$image" | awk '{ printf "%d MB", $1 / 1000000 }')"

@@ -47,7 +47,7 @@ END
 fetch() { # apt's words only where it fails
     apt-get -c "$work/conf" -qq "$@" >log 2>&1 </dev/null && return 0
     tail -n 5 log >&2
-    fail "apt could not fetch $name from $mirror; is it in reach? (DEBIAN_MIRROR=URL names another)"
+    fail "apt could not fetch $name from $mirror; check that it is reachable, or set DEBIAN_MIRROR=URL"
 }
 say "fetching $(awk '{ print $3 " " $4 " of Debian " $2 }' <<<"$rows" | paste -sd, | sed 's/,/, /g')"
 fetch update

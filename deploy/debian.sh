@@ -12,7 +12,7 @@ debian_name() { # 12
     case $1 in
         12) echo bookworm ;;
         13) echo trixie ;;
-        *) fail "Debian '$1' is not known here: 12 or 13" ;;
+        *) fail "Debian '$1' is not supported: use 12 or 13" ;;
     esac
 }
 

@@ -61,7 +61,7 @@ wait_for() {
     until "$@" >/dev/null 2>&1; do
         [ "$EPOCHSECONDS" -lt "$end" ] || {
             last_errors >&2 || true # none is no reason to end without words
-            fail "timed out after ${seconds} s: $what; look into $(where_logs)"
+            fail "timed out after ${seconds} s: $what; see $(where_logs)"
         }
         nap 0.2
     done

@@ -106,7 +106,7 @@ authorize_one() {
     for m in $(members); do
         if member_is "$m" authorized; then return 0; fi
     done
-    say "authorizing m1 with the Crypto Officer's password"
+    say "authorizing m1 with the CO's password"
     admin m1 cluster authorize --co-pin-file "$(pin co)" >/dev/null
 }
 

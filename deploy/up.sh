@@ -21,7 +21,7 @@ if [ "$(id -u)" -eq 0 ]; then
 else
     limit=$(ulimit -l)
     if [ "$limit" != unlimited ] && [ "$limit" -lt 450000 ]; then
-        fail "the core locks its memory, and RLIMIT_MEMLOCK allows $limit KiB of the 450000 it wants here: run 'sudo make up', or give this user 'memlock unlimited' in /etc/security/limits.conf"
+        fail "the core must lock 450000 KiB of memory, but RLIMIT_MEMLOCK allows only $limit KiB: run 'sudo make up', or give this user 'memlock unlimited' in /etc/security/limits.conf"
     fi
     say "not root: daemon and core share your uid, so the core is not isolated from the daemon"
 fi

@@ -32,7 +32,7 @@ if [ -z "${RELEASE:-}${FROM_SOURCES:-}" ]; then
     say "building $name"
     take_programs
 else
-    say "building $name (the first time some minutes: packages, then the programs)"
+    say "building $name (the first build takes a few minutes)"
 fi
 file=$context/Dockerfile
 [ "$context" != "$repo" ] || file=$repo/deploy/Dockerfile
@@ -41,6 +41,6 @@ file=$context/Dockerfile
 show() { grep --line-buffered -E '^Step [0-9]+/|^#[0-9]+ \[' | sed -u -E 's/^#[0-9]+ //; s/^(.{100}).*/  \1/; s/^(Step|\[)/  \1/'; true; }
 if ! docker build --network=host --build-arg "BASE=$base" --iidfile "$ids/id" ${proxy:+--build-arg "http_proxy=$proxy"} -f "$file" -t "$name" "$context" 2>&1 | tee "$log" | show; then
     tail -n 25 "$log" >&2
-    fail "the image could not be built; its last words stand above"
+    fail "the image could not be built; the end of the build output is shown above"
 fi
 cat "$ids/id" && echo

@@ -44,7 +44,7 @@ stale() {
     return 1
 }
 if stale; then
-    say "image or compose.yaml changed: making the containers anew, the data stays"
+    say "image or compose.yaml changed: recreating the containers and keeping the data"
     compose down
 fi
 say "starting ${names[*]} at $(address m1) and on"
@@ -52,6 +52,6 @@ compose up -d --no-build --no-recreate "${names[@]}"
 # Of a remote engine, or of one in a virtual machine, the members' network is not here.
 listens() { timeout 2 bash -c "</dev/tcp/$(address m1)/1795"; }
 ( wait_for 20 "m1 to listen" listens ) 2>/dev/null ||
-    no_engine "the members run, but their network $RINGKEEP_NET.0/24 cannot be reached from here (a remote engine, or one in a virtual machine?): run this where the engine runs; look into $(where_logs)"
+    no_engine "the members run, but their network $RINGKEEP_NET.0/24 cannot be reached from here (a remote engine, or one in a virtual machine?): run this where the engine runs; see $(where_logs)"
 serve
 tell compose-

@@ -20,7 +20,7 @@ printf 'ringkeep (%s) unstable; urgency=medium\n\n  * See /usr/share/doc/ringkee
 cd "$to/tree"
 if ! DEB_BUILD_OPTIONS="noautodbgsym${DEB_BUILD_OPTIONS:+ $DEB_BUILD_OPTIONS}" dpkg-buildpackage -b -uc -us >"$to/build.log" 2>&1; then
     tail -n 20 "$to/build.log" >&2
-    fail "the packages could not be built; build/deb/build.log has all"
+    fail "the packages could not be built; see build/deb/build.log"
 fi
 cd "$to" && rm -rf tree ./*.buildinfo ./*.changes
 ls -1 "$to"/*.deb

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# One member: the first of the play makes the cluster, another one joins it. Passwords lie on the machine only while
+# Sets up one member: the play's first host creates the cluster, and the others join it. Passwords are on the machine only while
 # it is set up, and never in a command line.
 - name: Set up the member
   vars:
