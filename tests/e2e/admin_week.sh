@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A week of administration by command line, SSH and REST, with each refusal, counted at its end. CELLS=all, as
-# `make admin-test` has it: also each role with each verb, over REST, by ssh and
-# from a person's desk.
+# Simulates a week of administration over the command line, SSH and REST, including the refusals, and counts them at
+# the end. CELLS=all (`make admin-test`) also runs every command with every role over REST, over SSH and from an
+# administrator's workstation.
 # shellcheck source=tests/lib/ssh_users.sh
 . "$(dirname "$0")/../lib/ssh_users.sh"
 ssh_users_alone "$0" "$@"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What is made of the table of metrics is as the table says, and promtool takes it: each alert comes
-# when it should and not before, and the dashboard asks what can be asked.
+# Checks that the files generated from the metrics table match it and pass promtool: each alert fires when it should
+# and no earlier, and the dashboard's queries are valid.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/lib/tally.sh

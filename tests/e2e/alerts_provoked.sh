@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Alerts on living members: Prometheus reads their metrics and judges them by the rules that ship, but
-# without their patience, while one thing after the other goes wrong. docs/internals/testing.md names the alerts
-# that no test provokes here, and why.
+# Triggers alerts on running members, one fault at a time. Prometheus scrapes the members and evaluates the shipped
+# rules with their delays removed. docs/internals/testing.md lists the alerts that are not triggered here, and why.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

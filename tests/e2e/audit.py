@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""An audit log read from docs/internals/audit-format.md alone: a second implementation, that a mistake in the
-first one cannot share. audit.py IDENTITY FILE..: checks the files, one after the other, against the
-Ed25519 key of the core, in hex. Prints how many records they have, or what is wrong."""
+"""An independent audit log verifier, written from docs/internals/audit-format.md alone so that it cannot share a bug
+with the product.
+
+audit.py IDENTITY FILE..: verifies the files in order against the core's Ed25519 key (hex). Prints the number of
+records, or the error."""
 import hashlib
 import json
 import re

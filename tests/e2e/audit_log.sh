@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The audit log with real processes: what is done shows in it, its files are checked by the command
-# line, by a second implementation, and without a member; what was done to them is found.
+# Tests the audit log with real processes. Actions are recorded; the files verify with the command line, with an
+# independent implementation and offline; and tampering is detected.
 MEMBERS=1
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"

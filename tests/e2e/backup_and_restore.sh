@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A cluster is lost with all its disks. A backup and two of three shares bring it back on another core:
-# the same client signs with the same keys. What is wrong with a file or a share is said, and changes
-# nothing. A deleted keyring comes back into a living cluster; what was destroyed in it stays destroyed.
+# Loses a cluster with all its disks and restores it on another core from a backup and two of three shares; the same
+# client then signs with the same keys. A bad file or share is reported and changes nothing. Also restores a deleted
+# keyring into a running cluster, where its destroyed keys stay destroyed.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 MEMBERS=1 t "a cluster of one is up" up

@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Bad HTTP at the doors of [watch] and [rest]: whoever sends it is answered with an error or let go, and
-others read the metrics meanwhile. Prints a line a try, exits 1 where one went wrong.
-
-bad_http.py PORT: of a door on loopback that speaks HTTP.
-bad_http.py PORT CA TOKEN: of one that speaks HTTPS, and of somebody who may read its metrics.
-"""
+"""Sends malformed HTTP to the [monitoring] and [rest] listeners. The sender must get an error or be disconnected,
+while other clients can still read the metrics. Prints one line per check and exits 1 if any fails.
+  bad_http.py PORT            for an HTTP listener on loopback
+  bad_http.py PORT CA TOKEN   for an HTTPS listener; TOKEN must be allowed to read the metrics"""
 import concurrent.futures
 import os
 import resource

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A short form of make bench-quick: that it measures, that no call fails and that
-# every sampled result is right. Speed is not judged here: others share the machine.
+# Short form of `make bench-quick`. Checks that it produces measurements, that no call fails and that every sampled
+# result is correct. Speed is not checked, because the machine may be shared.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 figures="p256_sign p384_sign rsa2048_sign ecdh_p256 aes_gcm_1k create_p256" # the longer RSA keys take their time to be made

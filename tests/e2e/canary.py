@@ -1,22 +1,19 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Looks for secrets where they must not be. For tests/e2e/secret_leaks.sh; as root.
-
-  hold FILE..             holds the secrets of these files in its own memory until
-                          stdin ends: what a search must find
-  cipher FILE             holds ciphers of libcrypto that encrypt and decrypt with the
-                          AES key in this file, but not the key, until stdin ends
-  needles FILE            from a file of AES keys, a line of hex each: NEEDLES with the
-                          keys and what ciphers keep of them (encryption, decryption)
-  smk PID                 the 32 bytes after the marker in a keeper's memory, hex
-  memory NEEDLES PID..    which needles are in the readable memory of a process
-  files NEEDLES PATH..    which are in these files and folders
-  capture OUT FIRST LAST  TCP on the loopback between these ports, until SIGTERM
-  streams NEEDLES FILE    which are in a capture; prints also "ports A B .."
-
-NEEDLES is a JSON object: name to hex bytes. A line "NAME WHERE" for each find. The
-search itself is tests/standalone/needles, fast enough for thousands of secrets.
-RINGKEEP_TEST_BUILD names its build."""
+"""Searches for leaked secrets on behalf of tests/e2e/secret_leaks.sh. Run it as root.
+  hold FILE..             keeps the secrets in these files in memory until stdin closes (positive control)
+  cipher FILE             keeps libcrypto encryption and decryption contexts for the AES key in FILE,
+                          but not the key itself, until stdin closes
+  needles FILE            turns AES keys (one hex line each) into NEEDLES: the keys and their
+                          encryption and decryption key schedules
+  smk PID                 prints the 32 bytes after the marker in a key manager's memory, in hex
+  memory NEEDLES PID..    searches the readable memory of processes
+  files NEEDLES PATH..    searches files and directories
+  capture OUT FIRST LAST  captures loopback TCP in this port range until SIGTERM
+  streams NEEDLES FILE    searches a capture; also prints "ports A B .."
+NEEDLES is a JSON object that maps names to hex bytes. Each match prints a line "NAME WHERE". The search itself is
+done by tests/standalone/needles, which is fast enough for thousands of secrets. RINGKEEP_TEST_BUILD names its
+build."""
 import ctypes
 import json
 import os

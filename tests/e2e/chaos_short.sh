@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A short `make chaos` with a seed of its own, and that its checks see what is wrong: the
-# same record with one acknowledged write taken away, one object twice, one stale read.
+# Runs a short `make chaos` with its own seed. Then proves that the checkers work by corrupting the recorded history
+# with a lost acknowledged write, a duplicated object and a stale read.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 if [[ $BUILD == */asan ]]; then

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What the command line says: each refusal names what is wrong and what to do, and each next
-# step that is printed works when it is typed. An installed command finds the daemon's
-# program; many keyrings are made in one act.
+# Tests command-line error messages: each names the problem and the next step, and every suggested command works as
+# printed. Also checks that an installed CLI finds the daemon's executable, and that one command can create many
+# keyrings.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 MEMBERS=1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# ringkeep client doctor: each thing that can be wrong with a client is made wrong, and
-# the doctor says so in words, with what to do and the exit code of its kind.
+# Tests `ringkeep client doctor`. Breaks a client in each possible way and checks that the doctor describes the
+# problem, suggests a fix and returns the matching exit code.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 t "a cluster of three is up" up

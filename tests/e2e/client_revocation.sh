@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A client whose key was stolen is revoked: the reply says which members have confirmed and
-# until when one that is cut off may go on; programs with open connections and tickets, and
-# resumed TLS sessions, are refused at each member that has heard of it.
+# Revokes a compromised client. The reply lists the members that confirmed, and says how long a disconnected member
+# may keep serving the client. Every member that knows of the revocation refuses open connections, existing tickets
+# and resumed TLS sessions.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 t "a cluster of three is up" up

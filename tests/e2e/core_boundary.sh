@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What the core's processes may do, and what the daemon's user may do to them.
+# Checks what the core's processes are allowed to do, and what the daemon's user can do to them.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 if [[ $BUILD == */asan ]]; then

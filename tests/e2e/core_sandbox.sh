@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Launcher, keeper and workers as processes, without a cluster: core_probe stands in
-# for ringkeepd. Who runs as whom, what the sandbox lets through, who is started
-# again when, what a missing or foreign master tamper key does.
+# Runs the launcher, key manager and workers as processes without a cluster; core_probe replaces ringkeepd. Checks
+# each process's user, what the sandbox allows, when processes are restarted, and the effect of a missing or foreign
+# master tamper key.
 set -uo pipefail
 build=${RINGKEEP_TEST_BUILD:-$PWD/build/dev}
 asan=no

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What an administrator sees and does day by day: one operation can be followed by its number through
-# client, daemon and core, and each key that is made, changed or destroyed has its line in the
-# security log, or is counted by a later one; uses of keys are counted; settings are read again; a
-# keyring that was deleted by mistake comes back.
+# Tests routine administration. An operation can be traced by its number through client, daemon and core. Every key
+# creation, change and destruction has a line in the security log or is counted in a later line. Key uses are
+# counted, the configuration can be reloaded, and an accidentally deleted keyring can be recovered.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# deploy/borrow.sh and install.sh in a folder of their own with an apt-get that hands out a
-# package made here: what is fetched and when, that nothing is used that is not as
-# deploy/borrowed.txt says, and that each release gets the packages that it has. Then what the
-# package does when it is purged, with a root folder and a debconf of its own.
+# Runs deploy/borrow.sh and install.sh in a scratch directory with a mock apt-get that serves a locally built
+# package. Checks what is fetched and when, that only packages matching deploy/borrowed.txt are used, and that each
+# Debian release gets packages that exist in it. Then tests purging the package, with a private root directory and
+# debconf.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 mkdir -p "$DIR/deploy" "$DIR/package/DEBIAN" "$DIR/package/usr/lib" "$DIR/bin"

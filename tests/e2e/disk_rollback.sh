@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A member whose disk was put back to an older image does not help to elect a leader
-# without the writes that it had acknowledged: it is in quarantine until it has caught up.
-# Where two of three were put back nobody is elected, and status says what to do.
+# Tests rollback detection. A member whose disk was reverted to an older image must not help elect a leader that
+# lacks writes it had acknowledged, so it is quarantined until it catches up. If two of three members are reverted,
+# no leader is elected and `status` says what to do.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 t "a cluster of three is up" up

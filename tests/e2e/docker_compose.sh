@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The cluster in containers, short: image, make compose-up, what the containers may do, the
-# demo (a leader killed, a leader cut off, a fourth member) while keys are made, a whole
-# restart, what is refused. Needs a container engine; what it makes there has the name
-# of this test's directory and goes at the end. JUDGE_SPEED=yes (make soak): a stop is quick, too.
+# Short test of a cluster in containers: the image, `make compose-up`, container privileges, the demo (leader killed,
+# leader partitioned, fourth member added) during key creation, a full restart, and refusals. Requires a container
+# engine. Everything created there is named after this test's directory and removed at the end. JUDGE_SPEED=yes (make
+# soak) also requires a fast shutdown.
 here=$(cd "$(dirname "$0")/../.." && pwd)
 BUILD=${RINGKEEP_TEST_BUILD:-$here/build/dev}
 if [[ $BUILD == */asan ]]; then

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The reply of a creation cut off, before or after its commit, then the same creation
-# at another member and after the leader's death: one key each, the same everywhere.
+# Drops the reply to a key creation, before or after the commit, and retries the request at another member and after
+# the leader dies. Each request must create exactly one key, identical on all members.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

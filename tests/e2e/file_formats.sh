@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Files that people have, with openssl as the judge: keys and certificates of every form are
-# imported, files of any size are signed, public keys come out; wrong files are told why.
+# Tests common file formats against openssl: importing keys and certificates in every format, signing files of any
+# size, and exporting public keys. Invalid files are rejected with a reason.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export MEMBERS=1

@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Fills the client doors of three members and keeps them full until the slow ones are
-gone; prints a line for each thing that must be so, exits 1 where one is not.
+"""Saturates the client listeners of three members until the slow connections have been dropped. Prints one line per
+check and exits 1 if any fails.
 
-flood.py DIR BASE FILES: DIR as made by `make up`, BASE added to the members' ports, FILES
-the descriptors that each daemon may have.
+flood.py DIR BASE FILES: DIR was created by `make up`, BASE is the members' port offset, and FILES is each daemon's
+file descriptor limit.
 
-Strangers: twice FILES connections a member that say nothing, made again when dropped.
-A greedy client (DIR/greedy): as many as it can get. Slow ones: a byte now and then of a
-handshake, of a frame's head and of a frame's body.
-"""
+Unauthenticated peers hold twice FILES silent connections per member and reconnect when dropped. A greedy client
+(DIR/greedy) opens as many connections as it can. Slow peers trickle a handshake, a frame header or a frame body
+one byte at a time."""
 import resource
 import socket
 import ssl

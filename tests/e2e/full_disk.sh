@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Disks that are full half-way: of a backup, of a keyring on its way to another cluster, of what is
-# restored. Each is refused with the reason, leaves nothing behind, and works once there is room.
+# Fills the disk in the middle of a backup, a keyring migration and a restore. Each operation fails with the reason,
+# leaves nothing behind, and succeeds once space is free.
 if [ -z "${OWN_MOUNTS:-}" ]; then
     if [ "$(id -u)" -ne 0 ] || ! unshare -m true 2>/dev/null; then
         echo "skip full disks: small disks of its own take root and a mount namespace"

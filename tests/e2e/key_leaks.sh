@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# 1,000 keys whose bytes the test knows, imported and made in the core, in use while
-# they are looked for: no daemon, launcher, client or file has one, nor the wire, nor a
-# worker once it rests, nor what a client, a daemon or a worker leaves that crashes. Looked for
-# are the keys and what AES makes of them. secret_leaks has the search's own twins for passwords
-# and the SMK; here a planted key is found too. Backups are searched by secret_leaks.
+# Searches for 1,000 keys with known values, imported or created in the core, while they are in use. Neither the keys
+# nor their AES key schedules may appear in a daemon, launcher, client, file, network traffic or idle worker, or in
+# what a crashed client, daemon or worker leaves behind. A planted key is the positive control. secret_leaks.sh has
+# the controls for passwords and the SMK, and searches backups.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Keys from keys, private data, always-authenticate, keys with data of their own: through
-# the module, on a cluster of three.
+# Tests keys created from other keys, private data objects, always-authenticate keys and per-key authorization data,
+# through the PKCS#11 module on a three-member cluster.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

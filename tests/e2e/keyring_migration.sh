@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A keyring moves house: another cluster's core asks for it, its KRSO lets it go, the CO seals it to that core, and
-# there the same password opens the same keys. What is wrong with request, words or file is said, and
-# changes nothing; a file is good once.
+# Migrates a keyring to another cluster: the target's core requests it, the KRSO approves, and the CO seals it to
+# that core, where the same password opens the same keys. A bad request, confirmation code or file is reported and
+# changes nothing. Each file can be used only once.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 NEW=$DIR/there

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The leader is stopped in an orderly way three times while keys are made: it hands
-# over first, and no creation fails. JUDGE_SPEED=yes (make soak): and nothing is written for
-# at most one election timeout.
+# Stops the leader gracefully three times during key creation. It must hand over leadership first, and no creation
+# may fail. JUDGE_SPEED=yes (make soak) also limits the pause in writes to one election timeout.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

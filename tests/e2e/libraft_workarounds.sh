@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A fence that can be taken out and nothing fails is a fence that nobody tests. Each one of
-# raft-glue/workarounds/workarounds.def is taken out in turn, and the unit tests that it names must fail.
-# ONLY=NAME: that fence alone.
+# Proves that every libraft workaround is tested. Disables each entry of raft-glue/workarounds/workarounds.def in
+# turn and requires the unit tests that it names to fail. ONLY=NAME tests a single workaround.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 programs=${RINGKEEP_TEST_BUILD:-$PWD/build/dev}/tests/workarounds

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Strangers and broken frames at every door; the cluster serves on meanwhile and
-# afterwards, and each refusal is in the security log.
+# Connects unauthorized peers and sends malformed frames to every listener. The cluster must keep serving during and
+# after this, and record each refusal in the security log.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# All client doors are full: daemons with 256 descriptors, twice as many connections at
-# each, a client that takes what it gets, others that send a byte now and then. Healthy
-# clients are served meanwhile, old and new ones, and nothing is started again.
+# Saturates all client listeners. Each daemon has 256 file descriptors and faces twice as many connections, a greedy
+# client, and clients that trickle single bytes. Existing and new well-behaved clients must still be served, and no
+# process may restart.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Bad input at every door of one member, and a greeting that is right in every byte, which
-only those for whom the door is there get an answer to; prints a line a try, exits 1 where
-one went wrong.
+"""Sends bad input to every listener of one member, and also a valid greeting that must be answered only for peers
+authorized on that listener. Prints one line per check and exits 1 if any fails.
 
-listeners.py DIR BASE: DIR as made by `make up`, BASE added to the ports of member 1.
-"""
+listeners.py DIR BASE: DIR was created by `make up`; BASE is the port offset of member 1."""
 import os
 import socket
 import ssl

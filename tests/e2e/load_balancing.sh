@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Signing while members are paused, killed and cut off one after the other: no call
-# fails, and the longest call is printed for each. The goal is 200 ms on an idle
-# machine; JUDGE_SPEED=yes (make soak) fails at 3 s. Then affinity groups: where the
-# requests of a running client go.
+# Signs while members are paused, killed and partitioned in turn. No call may fail, and the longest call is printed
+# for each fault. The goal is 200 ms on an idle machine; JUDGE_SPEED=yes (make soak) fails at 3 s. Then checks how
+# affinity groups route the requests of a running client.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

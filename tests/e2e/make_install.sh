@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# make install into a folder of its own; the examples are compiled against what is there,
-# by pkg-config and nothing else, and run on a cluster; p11-kit finds the module.
+# Runs `make install` into a scratch directory, builds the examples against the result using only pkg-config, and
+# runs them on a cluster. Also checks that p11-kit finds the module.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 root=$DIR/root

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Each member's daemon is killed with SIGKILL in turn while keys are made: every
-# acknowledged key is on all three members, and the digests agree. Then everything
-# is restarted: sealed until one act of the Crypto Officer.
+# Kills each member's daemon in turn with SIGKILL during key creation. Every acknowledged key must be on all three
+# members, and their digests must agree. After a full restart, the cluster stays sealed until the CO unseals it with
+# one command.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Members leave: one in an orderly way while it leads, one that is dead, each while keys
-# are made; the others refuse them at once. A dead one is replaced under a new id, and a
-# wiped one does not come back under its old.
+# Removes a running leader and a dead member, each during key creation; the other members refuse them immediately. A
+# dead member is replaced under a new id, and a wiped member cannot return under its old id.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

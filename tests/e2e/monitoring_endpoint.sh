@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A member that is watched: its metrics count what happened, /ready says what is missing, bad HTTP
-# costs its clients nothing, and from elsewhere only those read who prove who they are.
+# Tests the monitoring endpoint: metrics count what happened, /ready reports what is missing, malformed HTTP does not
+# affect clients, and remote access requires authentication.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Operations in parts that go on when the member that began them is killed, digests over a
-# key (keyring policy 9), and a long RSA key made while others sign.
+# Tests multi-part operations that continue after the member that started them is killed, digests of a key (keyring
+# policy 9), and generating a large RSA key while other clients sign.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Who votes: a fourth member is a standby and takes the place of a voter that is
-# removed; a reader signs and forwards writes and never votes, not when voters die
-# either; members are made readers and voters again, the leader among them.
+# Tests which members vote. A fourth member is a standby voter and replaces a removed voter. A non-voting member
+# signs and forwards writes but never votes, even when voters die. Members, including the leader, can be made
+# non-voting and voting again.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh

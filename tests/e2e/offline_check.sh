@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A member whose copy of the state is damaged: the others see it, it stops, comes back with
-# their state under its own id, and no client notices. Where no majority says who is right
-# everybody says so and no writes are taken.
+# Damages one member's copy of the state. The others detect it; the member stops and then rejoins under the same id
+# with their state, unnoticed by clients. If no majority agrees on the state, all members report this and refuse
+# writes.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Debian 12 and 13: the other release than this machine's is made in a folder of its own
-# (tests/lib/release_root.sh) and Ringkeep is built there, a key signs, nginx serves with keys of a
-# keyring. Then the members of a running cluster are replaced by members of that release, one by
-# one, and go back, while keys are made and used. `make test-release` runs every test there; here
-# the unit tests are left out and the compiler optimises nothing, since that takes most of the time.
+# Tests Debian 12 and 13 together. Installs the release that the host does not run into a directory
+# (tests/lib/release_root.sh), builds Ringkeep there, signs, and serves nginx with keys from a keyring. Then switches
+# the members of a running cluster to that build one by one, and back, while keys are created and used. `make
+# test-release` runs every test in that release; to save time, this script skips the unit tests and compiles without
+# optimization.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/release_root.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Roles through the module: C_Login of every user type, C_InitPIN, C_SetPIN, C_InitToken,
-# their error codes; a full counter that delays.
+# Tests roles through the PKCS#11 module: C_Login for every user type, C_InitPIN, C_SetPIN, C_InitToken, their error
+# codes, and the delay once the failed-login counter reaches its limit.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

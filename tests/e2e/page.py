@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The page of a member in headless Chromium, as a person uses it: by keyboard, at three widths. Prints a
-line a try, exits 1 where one went wrong.
+"""Drives a member's web page in headless Chromium, by keyboard and at three widths. Prints one line per check and
+exits 1 if any fails.
 
-page.py CHROMIUM URL TOKEN FOLDER: the pictures go to FOLDER.
-"""
+page.py CHROMIUM URL TOKEN FOLDER: screenshots are written to FOLDER."""
 import base64
 import itertools
 import json

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Members stopped whole and started again: one inherits the SMK while others serve; one
-# alone stays sealed until the Crypto Officer's act, then signs but writes nothing. A
-# core without its master tamper key stays down; with the key elsewhere it serves.
+# Stops members completely and restarts them. While others are serving, a member unseals from a peer. A lone member
+# stays sealed until the CO unseals it, and then signs but cannot write. A core does not start without its master
+# tamper key, but serves when the key is stored elsewhere.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What applications need of the PKCS#11 module: the recipes of the documentation, run as printed;
-# daemons; CKA_PUBLIC_KEY_INFO; mechanism parameters; the key schedule of TLS 1.3; debug lines.
+# Tests what applications need from the PKCS#11 module: the documented examples, run as printed; daemons;
+# CKA_PUBLIC_KEY_INFO; mechanism parameters; the TLS 1.3 key schedule; and debug output.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export MEMBERS=1 RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Policies of a core and of a keyring: listed, set, refused, judged by a dry run, and
-# what a destructive change takes away, seen at every member.
+# Tests HSM and keyring policies: listing, setting, refusals and dry runs. Checks on every member what a destructive
+# change removes.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh

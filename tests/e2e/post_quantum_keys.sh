@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# ML-DSA, SLH-DSA and ML-KEM by the command line, with plain openssl as the judge: signatures, a CA
-# whose key never leaves the keyring, keys that come from files, a secret for two. Debian 12 has no
-# OpenSSL for it: there it shows what is said instead.
+# Tests ML-DSA, SLH-DSA and ML-KEM from the command line against stock openssl: signatures, a CA whose key never
+# leaves the keyring, imported keys and a shared secret. Debian 12's OpenSSL lacks these algorithms, so there the
+# script checks the error messages instead.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export MEMBERS=1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# ML-KEM, ML-DSA and SLH-DSA in a cluster: signatures of up to 49,856 bytes on their whole way, and
-# where OpenSSL lacks them a refusal. other_debian.sh has a cluster of both kinds of members.
+# Tests ML-KEM, ML-DSA and SLH-DSA in a cluster: signatures of up to 49,856 bytes end to end, or a refusal if OpenSSL
+# lacks the algorithms. other_debian.sh tests a cluster that mixes both kinds of member.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Two of three members are lost for good: the third one is recovered into a new
-# incarnation, with a dry run that says what may be lost, and its keys sign; logins of before
-# have ended; the lost ones join anew under new ids; an old disk that comes back is refused.
+# Permanently loses two of three members and recovers the third into a new recovery epoch. A dry run reports what may
+# be lost. Afterward the keys sign, earlier logins are invalid, the lost members rejoin under new ids, and a member
+# with an old disk is refused.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh

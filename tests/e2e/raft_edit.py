@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Edits the raft folder of a member that does not run, as somebody who writes its disk
-and knows the format: every sum is right afterwards. Prints what it changed.
-
-  entry DIR           a byte in the middle of the newest object that was made
-  term DIR TERM VOTE  the term, and who got this member's vote in it
-  snapshot DIR INDEX  the index up to which the newest snapshot says that a store must be
-"""
+"""Edits the Raft directory of a stopped member like an attacker who has disk access and knows the format: all
+checksums remain valid. Prints what it changed.
+  entry DIR           changes a byte in the middle of the most recently created object
+  term DIR TERM VOTE  sets the term and this member's vote in it
+  snapshot DIR INDEX  sets the index that the newest snapshot requires the store to have reached"""
 import pathlib
 import struct
 import sys

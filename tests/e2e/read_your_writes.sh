@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What one member acknowledged another shows to who knows its index: keys are made at one,
-# found and used at another, never missed. ROUNDS=10000 for the long form.
+# Tests read-your-writes across members. A client that knows the log index of a key created on one member must always
+# find and use it on another. Set ROUNDS=10000 for the long form.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 ROUNDS=${ROUNDS:-200}

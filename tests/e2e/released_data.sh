@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What users of each release have (tests/vectors/release-*, by tests/run/record_release.sh):
-# their data open and their keys work, through their own PKCS#11 module and through this one. From
-# 4db5461 on also accounts, a deleted keyring, backups, an export, the audit log and the command line.
+# Tests compatibility with the data of each release (tests/vectors/release-*, recorded by
+# tests/run/record_release.sh). The data must open and the keys must work through both the released and the current
+# PKCS#11 module. Recordings from 4db5461 on also cover accounts, a deleted keyring, backups, an export, the audit
+# log and the command line.
 CORE=shipped
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The REST door of a member as programs meet it. Prints a line a try, exits 1 where one went wrong.
+"""Tests a member's REST listener as an application would use it. Prints one line per check and exits 1 if any fails.
 
-rest.py PORT FOLDER ADMIN MONITOR: FOLDER has the client's files with ca.crt; then the tokens of two accounts.
-Where Debian's openapi-specification is installed, the document is checked against its schema.
-"""
+rest.py PORT FOLDER ADMIN MONITOR: FOLDER holds the client's files, including ca.crt; ADMIN and MONITOR are the
+tokens of two accounts. If Debian's openapi-specification is installed, the OpenAPI document is validated against
+its schema."""
 import concurrent.futures
 import http.client
 import json

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# REST: accounts do by HTTPS what the command line can, with passwords sealed on their machines; bad
-# HTTP costs nobody anything; the page in the browser, where there is a Chromium.
+# Tests the REST API. Accounts can do over HTTPS what the command line does, with passwords sealed on their own
+# machines, and malformed HTTP does not affect other clients. Also tests the web page if Chromium is installed.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 PORT=$((8443 + BASE)) URL=https://127.0.0.1:$((8443 + BASE))

@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Open connections and resumed TLS sessions at the client doors, before and after something happened.
+"""Probes open connections and resumed TLS sessions on the client listeners, before and after an event.
 
-resumed.py CLIENT_DIR PORT..: says hello at each port with this client's certificate and
-keeps the connection and its TLS session; prints "ready"; then answers each line of input.
-  again   resumes every session and prints "PORT resumed|whole ERROR" a port, with the hello's
-          answer (base/err.h, or "closed"), then "done"
-  PORT    waits a minute for the end of the connection that it kept: "closed" or "open"
-"""
+resumed.py CLIENT_DIR PORT..: sends a hello to each port with this client's certificate, keeps the connection and
+its TLS session, prints "ready", and then answers each input line:
+  again   resumes every session and prints "PORT resumed|whole ERROR" for each port, where ERROR is
+          the reply to the hello (base/err.h, or "closed"); then prints "done"
+  PORT    waits up to a minute for the kept connection to close; prints "closed" or "open""""
 import socket
 import ssl
 import struct

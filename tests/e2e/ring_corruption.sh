@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A thread flips bytes in the ring while requests run: never an accepted wrong result
-# in 10^7 operations (a tenth of a million under sanitizers). Its control reads in place
-# twice, as no core may, and must accept a wrong result, else the test proves nothing. It
-# goes on until it sees one, two minutes at most: on a busy machine the threads are rarely
-# at work together, and a flip that was pending when the text was laid down had spoilt it
-# for good.
+# Flips bytes in the ring buffer from another thread while requests run. No wrong result may be accepted in 10^7
+# operations (10^5 under sanitizers).
+#
+# The control reads the shared memory twice in place, which a core must never do, and has to accept a wrong result;
+# otherwise the test proves nothing. It runs until that happens, for at most two minutes. On a busy machine the
+# threads rarely run simultaneously, and a flip that was pending while the input was written could corrupt that input
+# permanently.
 set -uo pipefail
 build=${RINGKEEP_TEST_BUILD:-$PWD/build/dev}
 operations=10000000

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Roles with real processes: dual identity, LCO and CU, locks and pauses over all
-# members, passwords of PO and CO, and kill -9 between count and comparison.
+# Tests roles with real processes: dual identity, LCO and CU, cluster-wide lockouts and login delays, PO and CO
+# passwords, and kill -9 between counting an attempt and checking the password.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A rolling update to this release from the one before (RINGKEEP_TEST_RELEASED: a folder with
-# its ringkeepd and ringkeep-hsm; without it this build, knowing one version of commands less):
-# members of both work in one cluster while keys are made, and no creation sees an error; the
-# cluster version rises with the last one and not before; the old release then refuses the
-# store, and says what to do, instead of being started again and again.
+# Tests a rolling upgrade from the previous release. RINGKEEP_TEST_RELEASED names a directory with that release's
+# ringkeepd and ringkeep-hsm; by default, this build stands in with its command version lowered by one. Both releases
+# work in one cluster, and no key creation fails. The cluster version rises only when the last member is upgraded.
+# The old release then refuses the store and says what to do, instead of restarting in a loop.
 [ -z "${RINGKEEP_TEST_RELEASED:-}" ] || CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"

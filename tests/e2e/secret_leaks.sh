@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Secrets are never where they must not be. Under load and while a member joins: each
-# password, the SMK and an imported key's bytes are in no daemon's, launcher's or
-# worker's memory, in no log, store or raft file, and not on the wire. The same search
-# finds each of them where it is.
+# Searches for leaked secrets under load and while a member joins. No password, SMK or imported key may appear in the
+# memory of a daemon, launcher or worker, in a log, store or Raft file, or in network traffic. As a control, the same
+# search must find each secret where it does belong.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 if [ "$(id -u)" -ne 0 ]; then

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `ringkeep setup` where no service manager is: the options alone, the MTK elsewhere, a second
-# member; and what the launcher tells a manager. systemd_service has the same under systemd.
+# Tests `ringkeep setup` without a service manager: setup from options alone, an MTK stored elsewhere, and a second
+# member. Also checks the launcher's notifications to a service manager. systemd_service.sh covers the same under
+# systemd.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 chmod 711 "$DIR"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The deterministic simulator: many seeds without a violation, a seed run twice is
-# the same run, and seeded bugs that few seeds must find are found. The same seeds
-# every time; `make sim` takes others, `make mutants` hunts for all bugs.
+# Runs the deterministic simulator. Many seeds must pass without a violation, a repeated seed must reproduce the same
+# run, and injected bugs that need only a few seeds must be found. The seeds are fixed; `make sim` uses others, and
+# `make mutants` searches for all injected bugs.
 set -uo pipefail
 sim=$RINGKEEP_TEST_BUILD/ringkeep-sim
 seeds=1000

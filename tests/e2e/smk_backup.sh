@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# No core of a cluster has the SMK any more, but a member's data are there. A backup of the SMK, the domain
-# secret and the Crypto Officer's password bring it back; the same program signs with the same key, and
-# another member joins. What is wrong is said, and changes nothing. The Backup HSM is a folder, or a user
-# at another machine.
+# Recovers a cluster in which every core has lost the SMK but one member's data survives. An SMK backup, the domain
+# secret and the CO's password restore it; the same application then signs with the same key, and another member
+# joins. Bad input is reported and changes nothing. The Backup HSM is either a directory or a user on another
+# machine.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 t "a cluster of three is up" up

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# make up twice, status, keys, the module under pkcs11-tool, wrong input.
+# Smoke test: runs `make up` twice, then checks status, keys, the module under pkcs11-tool, and invalid input.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A member by SNMP v3: snmpd, set up here, is told by ringkeep-snmp. All objects are walked under the
-# names of RINGKEEP-MIB, and an alert comes as a trap.
+# Monitors a member over SNMPv3, with ringkeep-snmp feeding a private snmpd. Walks all objects by their RINGKEEP-MIB
+# names and checks that an alert arrives as a trap.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 [ -x "$BUILD/ringkeep-snmp" ] || { skip "snmp" "ringkeep-snmp is not built: deploy/install.sh test"; e2e_finish; }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Spin walks through every state of the models in tests/models and finds none that is forbidden.
-# With each bug that a model lists it must find one. WIDE=1 (make models): more states, for some
-# minutes. The steps to a forbidden state stand above its "not ok": D_STEPn is line n of the model.
+# Checks the models in tests/models exhaustively with Spin. No forbidden state may be reachable, and each bug that a
+# model lists must make one reachable. WIDE=1 (make models) explores more states and takes several minutes. A
+# counterexample is printed above its "not ok" line; D_STEPn refers to line n of the model.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 command -v spin >/dev/null || { echo "skip models: no spin here"; exit 0; }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# People with accounts, by a real sshd on loopback: the shell, one command and its exit code, what a
-# role may not, lent powers, an account that ends, also while a member is cut off. The machine's
-# users, groups and /run are this script's own (a mount namespace).
+# Tests SSH users against a real sshd on loopback: the shell, a single command and its exit code, role restrictions,
+# delegation tokens, and ending an account, including while a member is partitioned. A mount namespace gives the
+# script its own users, groups and /run.
 # shellcheck source=tests/lib/ssh_users.sh
 . "$(dirname "$0")/../lib/ssh_users.sh"
 ssh_users_alone "$0" "$@"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# State moves between members while keys are made: a fourth member joins 20,000
-# objects behind a cut log; a member that was away for longer than the log comes
-# back, with its own daemon killed in the middle, then the source's.
+# Tests state transfer during key creation. A fourth member joins a cluster with 20,000 objects and a truncated log.
+# A member that fell behind the start of the log catches up, even when its own daemon and then the source's are
+# killed mid-transfer.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh

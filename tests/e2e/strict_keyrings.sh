@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A strict keyring (policy 52): no member uses a key after its destruction was
-# acknowledged anywhere, also while the leader is stopped and goes on; without a
-# majority it is not used at all, where another keyring is; becoming strict needs
-# every member.
+# Tests strict keyrings (policy 52). No member uses a key after any member has acknowledged its destruction, even if
+# the leader is paused and resumed. Without a majority, a strict keyring is unusable while other keyrings still work.
+# Making a keyring strict requires every member.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A strict keyring under leases (policy 52, value 1): uses ask nobody while the lease
-# lives; no member uses a key after its destruction was acknowledged, also a member that
-# was stopped before it and while leaders are; without a majority the lease runs out.
+# Tests strict keyrings with leases (policy 52, value 1). While its lease is valid, a member uses keys without
+# contacting others. No member uses a key after its destruction is acknowledged, even if that member was paused
+# beforehand or leaders are paused. Without a majority, the lease expires.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The packages on three bare machines with systemd (tests/lib/service.sh): the commands of
-# docs/operations/install.md make a cluster that signs, typed as they stand there. Then an upgrade while keys are
-# used, removal, purge, and the data of a released version. `make service-test` makes the
-# machines' root; without one this is skipped. RELEASE: of Debian, else this machine's.
+# Installs the packages on three minimal systemd machines (tests/lib/service.sh). The commands in
+# docs/operations/install.md, run verbatim, must produce a cluster that signs. Then tests an upgrade while keys are
+# in use, removal, purge, and data from a released version. Skipped unless `make service-test` has built the
+# machines' root file system. RELEASE selects the Debian release (default: the host's).
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export SERVICE_NET=192.0.2 # as in the page

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Somebody who writes the disk of a stopped member, and knows the format, edits its log, its
-# term and vote, and its snapshot, all sums made right again. The log has no MAC: what finds
-# it out is the other members (docs/internals/attack-tests.md, row 66).
+# Edits the Raft log, term, vote and snapshot of a stopped member and repairs all checksums, as an attacker with disk
+# access could. The log has no MAC, so detection relies on the other members (docs/internals/attack-tests.md, row
+# 66).
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh

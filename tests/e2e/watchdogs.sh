@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A leader that is alive for raft and dead for work: its core hangs, then dies, while keys
-# are made. Leadership moves, no creation fails. One member's disk fills up: the others
-# write on, and it comes back once there is room.
+# Tests a leader that still takes part in Raft but cannot serve: its core hangs and then dies during key creation.
+# Leadership must move, and no creation may fail. Then fills one member's disk: the others keep writing, and it
+# recovers once space is free.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Workers are killed from outside, as by the kernel for want of memory, while five clients are
-# busy at the one member there is: each goes on, and nobody is refused or blamed. JUDGE_SPEED=yes
-# (make soak): and nobody waits for five seconds.
+# Kills workers externally, as the OOM killer would, while five clients are busy on a single member. Every client
+# continues, and none is refused or blamed. JUDGE_SPEED=yes (make soak) also requires every wait to be under five
+# seconds.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export MEMBERS=1

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A cluster is made, and later runs, under a wrong clock. Once the clock is right and the commands
-# of docs/operations/troubleshooting.md are given, clients work and nothing is lost; until then
-# `status --check` fails.
+# Creates a cluster, and later runs one, with a wrong clock. After the clock is corrected and the commands in
+# docs/operations/troubleshooting.md are run, clients work and nothing is lost. Until then, `status --check` fails.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
