@@ -26,7 +26,7 @@ write_conf m1 1
 MEMBERS=1 WORKERS=1 "$here/deploy/up.sh" >"$DIR/up.log" 2>&1 || fail "the member did not come up: $(tail -n 3 "$DIR/up.log")"
 admin m1 keyring create bulk --co-pin-file "$secrets/co.pin" --password-pin-file "$secrets/demo.pin" >/dev/null
 fill_members bulk "$OBJECTS" || fail "the store could not be filled"
-wait_for 60 "the admin door" admin m1 --json status
+wait_for 60 "the admin socket" admin m1 --json status
 admin m1 cluster authorize --co-pin-file "$secrets/co.pin" >/dev/null
 wait_for 60 "m1 to be authorized" member_is m1 authorized
 served() { "$BUILD/ringkeep" slots | grep -qw demo; }
@@ -51,7 +51,7 @@ say "3. all is lost, and comes back"
 end_member m1 || fail "m1 does not stop"
 rm -rf "$DIR/m1"/{store,raft,core,tls,backup,audit,log,ctl,run.pid} "$secrets/cores"
 run_member m1
-wait_for 30 "the admin door" admin m1 --json status
+wait_for 30 "the admin socket" admin m1 --json status
 admin m1 init m1 --so-pin-file "$secrets/so-m1.pin" >/dev/null
 restored=$(seconds admin m1 backup restore "$file" --share "$DIR/shares/share-1.txt" --so-pin-file "$secrets/so-m1.pin")
 [ "$(objects)" -eq "$OBJECTS" ] || fail "$(objects) objects came back"

@@ -14,13 +14,13 @@ say() { printf '%s\n' "$*"; }
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
 # Sets DOOR to the options that reach a member's admin socket.
-door() { DOOR=(--socket "$1/ctl/admin.sock"); }
+admin_options() { ADMIN_OPTIONS=(--socket "$1/ctl/admin.sock"); }
 # Runs an admin command at one member: admin m1 COMMAND ...
 admin() {
-    local DOOR
-    door "$1"
+    local ADMIN_OPTIONS
+    admin_options "$1"
     shift
-    (cd "$DIR" && "$BUILD/ringkeep" "${DOOR[@]}" --pins "$DIR/secrets/cores" "$@")
+    (cd "$DIR" && "$BUILD/ringkeep" "${ADMIN_OPTIONS[@]}" --pins "$DIR/secrets/cores" "$@")
 }
 
 # Members of this directory, in order: m1 m2 ...

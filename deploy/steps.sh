@@ -130,7 +130,7 @@ authorize_left() {
 # The members m1 .. run and have their secrets: the cluster, its client, its keyring.
 serve() {
     local m
-    for m in $(members); do wait_for 20 "the admin door of $m" admin "$m" --json status; done
+    for m in $(members); do wait_for 20 "the admin socket of $m" admin "$m" --json status; done
     for m in $(members); do
         case $m/$(next_step "$m") in
             m1/init | m1/join) make_cluster ;;

@@ -105,10 +105,10 @@ static inline void make_key(struct ringkeep_client *c,
     error =
         error == RINGKEEP_OK ? ringkeep_put(&public_list, CKA_EC_PARAMS, p256, sizeof p256) : error;
     if (error == RINGKEEP_OK) {
-        const struct ringkeep_keygen_params recipe = { CKM_EC_KEY_PAIR_GEN, private_list.data,
+        const struct ringkeep_keygen_params params = { CKM_EC_KEY_PAIR_GEN, private_list.data,
                                                        private_list.size,   public_list.data,
                                                        public_list.size,    token };
-        error = ringkeep_generate_with(c, id, &recipe, cb, arg);
+        error = ringkeep_generate_with(c, id, &params, cb, arg);
     }
     ringkeep_data_free(&private_list);
     ringkeep_data_free(&public_list);

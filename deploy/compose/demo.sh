@@ -93,7 +93,7 @@ else
     make_secrets 4
     compose up -d --no-build --no-recreate m4
     mkdir "$DIR/m4"
-    wait_for 20 "the admin door of m4" admin m4 --json status
+    wait_for 20 "the admin socket of m4" admin m4 --json status
     wait_for 20 "a leader" leads_beside m4
     join_member m4 "$new"
     wait_back m4

@@ -44,7 +44,7 @@ volumes() { docker volume ls -q --filter "label=com.docker.compose.project=$PROJ
 containers() { docker ps -aq --filter "label=com.docker.compose.project=$PROJECT"; }
 
 # -- in place of lib.sh's: passwords are sealed before they pass the engine --
-door() { DOOR=(--via "docker exec -i -u ringkeep $(container "$1") ringkeep relay"); }
+admin_options() { ADMIN_OPTIONS=(--via "docker exec -i -u ringkeep $(container "$1") ringkeep relay"); }
 last_errors() {
     local m
     for m in $(members); do docker logs --tail 1000 "$(container "$m")" 2>&1 | grep ' error ' | tail -n 2 | sed "s/^/$m: /"; done

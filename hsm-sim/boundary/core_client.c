@@ -48,7 +48,7 @@ struct call {
 };
 
 /* One worker: its ring and what is in flight there. */
-struct job {
+struct channel {
     struct core_rings *owner;
     struct ring *ring;
     uv_poll_t poll;
@@ -62,8 +62,8 @@ struct job {
 
 struct core_rings {
     struct core seam;
-    struct job job[LIMIT_WORKERS];
-    unsigned multibuf, open_handles;
+    struct channel channel[LIMIT_WORKERS];
+    unsigned channels, open_handles;
     struct fair_queue *fair_queue;
     struct fair_queue_call
         *refused; /* to be told; they waited while the same request ended a worker */
@@ -183,14 +183,14 @@ static enum err call_make(struct core_rings *r,
 static void on_kick(uv_idle_t *kick)
 {
     struct core_rings *r = kick->data;
-    for (unsigned i = 0; i < r->multibuf; i++) {
-        ring_kick(r->job[i].ring);
+    for (unsigned i = 0; i < r->channels; i++) {
+        ring_kick(r->channel[i].ring);
     }
     (void)uv_idle_stop(kick);
 }
 
 /* A worker that was woken for the first call of a turn would sleep again before the second. */
-static enum err job_submit(struct job *l, struct call *c)
+static enum err channel_submit(struct channel *l, struct call *c)
 {
     unsigned slot = 0;
     ring_defer(l->ring);
@@ -213,7 +213,7 @@ static enum err job_submit(struct job *l, struct call *c)
 /* Its worker may compute it with calls like it that are there (hsm-sim/multibuf/multibuf.h). What
  * it costs is known, and not much. While nobody else waits, the next computation is filled before
  * it begins. */
-static bool job_has_company(const struct job *l, const struct call *c)
+static bool channel_has_company(const struct channel *l, const struct call *c)
 {
     const unsigned alike = c->rides ? l->alike[c->class] : 0;
     const unsigned multibuf = ring_worker_multibuf(l->ring);
@@ -227,12 +227,12 @@ static bool job_has_company(const struct job *l, const struct call *c)
 
 /* Clients' calls wait in their turns while the worker has enough to do, and leave slots to
  * the member's own. */
-static bool job_takes(const struct job *l, const struct call *c)
+static bool channel_takes(const struct channel *l, const struct call *c)
 {
     const bool shared = fair_queue_shared(l->owner->fair_queue);
     const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
     return !l->broken && !l->over &&
-           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || job_has_company(l, c)) &&
+           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || channel_has_company(l, c)) &&
                        l->in_flight < SLOTS_OF_CLIENTS &&
                        (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
 }
@@ -249,10 +249,10 @@ static bool has_short_calls(const struct core_rings *r)
 static bool is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
 {
     const unsigned most =
-        r->multibuf > 1 && fair_queue_shared(r->fair_queue) ? r->multibuf - 1 : r->multibuf;
+        r->channels > 1 && fair_queue_shared(r->fair_queue) ? r->channels - 1 : r->channels;
     return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
            (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= most) ||
-           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= most && most < r->multibuf &&
+           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= most && most < r->channels &&
             has_short_calls(r));
 }
 
@@ -263,12 +263,12 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
     if (is_held_back(r, c->turn.kind)) {
         return ERR_BUSY;
     }
-    for (unsigned n = 0; n < r->multibuf; n++) {
+    for (unsigned n = 0; n < r->channels; n++) {
         unsigned best = LIMIT_WORKERS;
-        for (unsigned i = 0; i < r->multibuf; i++) {
-            const struct job *l = &r->job[i];
-            const bool usable = (tried & 1u << i) == 0 && job_takes(l, c);
-            if (usable && (best == LIMIT_WORKERS || l->load_ns < r->job[best].load_ns)) {
+        for (unsigned i = 0; i < r->channels; i++) {
+            const struct channel *l = &r->channel[i];
+            const bool usable = (tried & 1u << i) == 0 && channel_takes(l, c);
+            if (usable && (best == LIMIT_WORKERS || l->load_ns < r->channel[best].load_ns)) {
                 best = i;
             }
         }
@@ -276,7 +276,7 @@ static enum err submit_somewhere(struct core_rings *r, struct call *c)
             return ERR_BUSY;
         }
         tried |= 1u << best;
-        if (job_submit(&r->job[best], c) == ERR_OK) {
+        if (channel_submit(&r->channel[best], c) == ERR_OK) {
             return ERR_OK;
         }
     }
@@ -330,7 +330,7 @@ static void pump(struct core_rings *r)
 }
 
 /* cost_ns: 0 where the worker did not say. */
-static struct call *job_release(struct job *l, unsigned slot, uint32_t cost_ns)
+static struct call *channel_release(struct channel *l, unsigned slot, uint32_t cost_ns)
 {
     struct core_rings *r = l->owner;
     struct call *c = l->call[slot];
@@ -368,7 +368,7 @@ static unsigned suspicion(const struct call *c)
 
 /* The worker was executing the oldest of its own unanswered calls; calls for the key manager are
  * only relayed. */
-static struct call *job_suspect(const struct job *l, enum ring_end end)
+static struct call *channel_suspect(const struct channel *l, enum ring_end end)
 {
     const bool by_keymgr = core_deaths_by_keymgr(end);
     struct call *suspect = NULL;
@@ -385,13 +385,13 @@ static struct call *job_suspect(const struct job *l, enum ring_end end)
     return suspect;
 }
 
-static void job_fail(struct job *l, enum err e)
+static void channel_fail(struct channel *l, enum err e)
 {
     struct call *failed[SLOTS];
     unsigned count = 0;
     for (unsigned i = 0; i < SLOTS; i++) {
         if (l->call[i] != NULL) {
-            failed[count++] = job_release(l, i, 0);
+            failed[count++] = channel_release(l, i, 0);
         }
     }
     for (unsigned i = 0; i < count; i++) {
@@ -441,7 +441,7 @@ static bool is_refused_now(const struct call *c, const struct call *suspect, enu
 
 /* What the worker marked as under work. Where it had several aside, for one computation, it may
  * have been any of them: they are tried again, and the next worker takes them one by one. */
-static struct call *job_marked(const struct job *l)
+static struct call *channel_marked(const struct channel *l)
 {
     struct call *aside = NULL;
     unsigned count = 0;
@@ -460,11 +460,11 @@ static struct call *job_marked(const struct job *l)
 }
 
 /* Callbacks come last: they may add calls. */
-static void job_died(struct job *l, enum ring_end end)
+static void channel_died(struct channel *l, enum ring_end end)
 {
     struct core_rings *r = l->owner;
     const bool marked = ring_worker_multibuf(l->ring) > 0 && !core_deaths_by_keymgr(end);
-    const struct call *suspect = marked ? job_marked(l) : job_suspect(l, end);
+    const struct call *suspect = marked ? channel_marked(l) : channel_suspect(l, end);
     struct call *failed[SLOTS];
     enum core_fate fate[SLOTS];
     enum err error[SLOTS];
@@ -482,7 +482,7 @@ static void job_died(struct job *l, enum ring_end end)
             core_blamed_add(&r->blamed, request_of(c), now_ms());
             r->stats.quarantined++;
         }
-        failed[count++] = job_release(l, i, 0);
+        failed[count++] = channel_release(l, i, 0);
     }
     for (unsigned i = 0; i < count; i++) {
         error[i] = call_outlive(r, failed[i], fate[i]);
@@ -496,13 +496,13 @@ static void job_died(struct job *l, enum ring_end end)
 
 /* A worker that breaks the protocol is not asked again; nothing of what it may
  * still say counts. */
-static void job_break(struct job *l)
+static void channel_break(struct channel *l)
 {
     l->broken = true;
-    job_fail(l, ERR_WORKER_DIED);
+    channel_fail(l, ERR_WORKER_DIED);
 }
 
-static void job_drain(struct job *l)
+static void channel_drain(struct channel *l)
 {
     struct core_rings *r = l->owner;
     while (!l->broken && !r->closing) {
@@ -514,27 +514,27 @@ static void job_drain(struct job *l)
         }
         if (e != ERR_OK || l->call[slot] == NULL ||
             core_reply_decode(buf_bytes(&r->reply), &reply) != ERR_OK) {
-            job_break(l);
+            channel_break(l);
             return;
         }
-        call_finish(job_release(l, slot, ring_last_cost(l->ring)), reply.error, &reply);
+        call_finish(channel_release(l, slot, ring_last_cost(l->ring)), reply.error, &reply);
     }
 }
 
-static void job_check(struct job *l)
+static void channel_check(struct channel *l)
 {
     struct core_rings *r = l->owner;
     const uint32_t before = ring_worker_epoch(l->ring);
     const enum ring_end end =
         ring_worker_end(l->ring); /* first: all that it finished is there then */
-    job_drain(l);
+    channel_drain(l);
     if (r->closing || end == RING_END_NONE) {
         return;
     }
     if (!l->over) {
         l->over = true;
         r->stats.worker_deaths += before != 0;
-        job_died(l, end);
+        channel_died(l, end);
     }
     if (r->closing || !ring_worker_changed(l->ring)) {
         return;
@@ -547,11 +547,11 @@ static void job_check(struct job *l)
 
 static void on_event(uv_poll_t *poll, int status, int events)
 {
-    struct job *l = poll->data;
+    struct channel *l = poll->data;
     (void)status;
     (void)events;
     ring_clear_event(l->ring);
-    job_check(l);
+    channel_check(l);
     pump(l->owner);
     finish_refused(l->owner, ERR_QUARANTINED);
 }
@@ -569,7 +569,7 @@ static void finish_waiting(struct core_rings *r, uint64_t until_ms, enum err e)
     }
 }
 
-static void job_expire(struct job *l, uint64_t now)
+static void channel_expire(struct channel *l, uint64_t now)
 {
     for (unsigned i = 0; i < SLOTS; i++) {
         struct call *c = l->call[i];
@@ -584,8 +584,8 @@ static void job_expire(struct job *l, uint64_t now)
 static bool is_idle(const struct core_rings *r)
 {
     unsigned busy = fair_queue_waiting(r->fair_queue);
-    for (unsigned i = 0; i < r->multibuf; i++) {
-        busy += r->job[i].in_flight;
+    for (unsigned i = 0; i < r->channels; i++) {
+        busy += r->channel[i].in_flight;
     }
     return busy == 0;
 }
@@ -594,10 +594,10 @@ static void on_timer(uv_timer_t *timer)
 {
     struct core_rings *r = timer->data;
     uint64_t now = now_ms();
-    for (unsigned i = 0; i < r->multibuf && !r->closing; i++) {
-        (void)ring_find_lost(r->job[i].ring);
-        job_check(&r->job[i]);
-        job_expire(&r->job[i], now);
+    for (unsigned i = 0; i < r->channels && !r->closing; i++) {
+        (void)ring_find_lost(r->channel[i].ring);
+        channel_check(&r->channel[i]);
+        channel_expire(&r->channel[i], now);
     }
     if (r->closing) {
         return;
@@ -657,8 +657,8 @@ static enum err rings_call(void *impl,
 
 static void rings_free(struct core_rings *r)
 {
-    for (unsigned i = 0; i < r->multibuf; i++) {
-        ring_detach(r->job[i].ring);
+    for (unsigned i = 0; i < r->channels; i++) {
+        ring_detach(r->channel[i].ring);
     }
     fair_queue_close(r->fair_queue);
     buf_drop(&r->reply);
@@ -671,21 +671,21 @@ static void on_closed(uv_handle_t *handle)
     if (handle->type != UV_POLL) {
         r = handle->data;
     } else {
-        r = ((struct job *)handle->data)->owner;
+        r = ((struct channel *)handle->data)->owner;
     }
     if (--r->open_handles == 0) {
         rings_free(r);
     }
 }
 
-static enum err job_open(struct core_rings *r,
-                         struct job *l,
-                         struct uv_loop_s *loop,
-                         const int fds[3])
+static enum err channel_open(struct core_rings *r,
+                             struct channel *l,
+                             struct uv_loop_s *loop,
+                             const int fds[3])
 {
     l->owner = r;
     TRY(ring_attach(fds, false, &l->ring));
-    r->multibuf++;
+    r->channels++;
     if (uv_poll_init(loop, &l->poll, ring_event_fd(l->ring)) != 0) {
         return ERR_IO;
     }
@@ -695,7 +695,7 @@ static enum err job_open(struct core_rings *r,
 }
 
 /* Closes the descriptors of any rings that were not opened. */
-static enum err multibuf_open(struct core_rings *r,
+static enum err channels_open(struct core_rings *r,
                               struct uv_loop_s *loop,
                               const int *fds,
                               unsigned workers)
@@ -703,7 +703,7 @@ static enum err multibuf_open(struct core_rings *r,
     enum err e = ERR_OK;
     for (unsigned i = 0; i < workers; i++) {
         if (e == ERR_OK) {
-            e = job_open(r, &r->job[i], loop, fds + (size_t)3 * i);
+            e = channel_open(r, &r->channel[i], loop, fds + (size_t)3 * i);
             continue;
         }
         for (unsigned k = 0; k < 3; k++) {
@@ -734,7 +734,7 @@ enum err core_rings_open(struct uv_loop_s *loop,
     (void)uv_idle_init(loop, &r->kick);
     r->timer.data = r->kick.data = r;
     r->open_handles = 2;
-    e = multibuf_open(r, loop, fds, workers);
+    e = channels_open(r, loop, fds, workers);
     if (e == ERR_OK) {
         e = buf_reserve(&r->reply, LIMIT_RING_LARGE, LIMIT_RING_LARGE, &room);
     }
@@ -759,10 +759,10 @@ void core_rings_close(struct core_rings *c)
     }
     assert(!c->closing);
     c->closing = true;
-    for (unsigned i = 0; i < c->multibuf; i++) {
-        job_fail(&c->job[i], ERR_CANCELLED);
-        if (c->job[i].poll.data != NULL) {
-            uv_close((uv_handle_t *)&c->job[i].poll, on_closed);
+    for (unsigned i = 0; i < c->channels; i++) {
+        channel_fail(&c->channel[i], ERR_CANCELLED);
+        if (c->channel[i].poll.data != NULL) {
+            uv_close((uv_handle_t *)&c->channel[i].poll, on_closed);
         }
     }
     finish_waiting(c, UINT64_MAX, ERR_CANCELLED);
@@ -775,10 +775,10 @@ struct core_rings_stats core_rings_stats(const struct core_rings *c)
 {
     struct core_rings_stats s = c->stats;
     s.in_flight = fair_queue_waiting(c->fair_queue);
-    for (unsigned i = 0; i < c->multibuf; i++) {
-        s.in_flight += c->job[i].in_flight;
-        s.lost_wakeups += ring_lost_wakeups(c->job[i].ring);
-        const unsigned multibuf = ring_worker_multibuf(c->job[i].ring);
+    for (unsigned i = 0; i < c->channels; i++) {
+        s.in_flight += c->channel[i].in_flight;
+        s.lost_wakeups += ring_lost_wakeups(c->channel[i].ring);
+        const unsigned multibuf = ring_worker_multibuf(c->channel[i].ring);
         s.multibuf = multibuf > s.multibuf ? multibuf : s.multibuf;
     }
     return s;

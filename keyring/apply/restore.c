@@ -104,8 +104,8 @@ static enum err take_plain(
 }
 
 /* Tables whose rows need more than being stored: a check, or rows derived from them. */
-typedef enum err (*joiner)(struct apply *a, struct bytes key, struct bytes value, bool write);
-static const joiner joiners[STORE_TABLES] = {
+typedef enum err (*restorer)(struct apply *a, struct bytes key, struct bytes value, bool write);
+static const restorer restorers[STORE_TABLES] = {
     [STORE_CLIENTS] = take_client,
     [STORE_OBJECTS] = take_object,
     [STORE_SOFT_DELETED] = take_soft_deleted,
@@ -121,8 +121,9 @@ static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write
         key.size > kind->key_max) {
         return ERR_MALFORMED;
     }
-    const enum err e = joiners[kind->table] != NULL ? joiners[kind->table](a, key, value, write)
-                                                    : take_plain(a, kind->table, key, value, write);
+    const enum err e = restorers[kind->table] != NULL
+                           ? restorers[kind->table](a, key, value, write)
+                           : take_plain(a, kind->table, key, value, write);
     return !write && (e == ERR_CORRUPT || e == ERR_VERSION) ? ERR_MALFORMED : e;
 }
 

@@ -33,12 +33,14 @@ struct run {
     bool stalled;              /* its next seal is here and lacks records */
 };
 
+LIST_HEAD(bucket, pending);
+
 struct audit_order {
     audit_identity_cb identity;
     audit_order_cb cb;
     void *arg;
     TAILQ_HEAD(pending_list, pending) waiting;
-    LIST_HEAD(, pending) buckets[BUCKETS];
+    struct bucket buckets[BUCKETS];
     size_t waiting_bytes;
     uint64_t position, file, sealed_position, last_record;
     struct run *run[LIMIT_AUDIT_RUNS];

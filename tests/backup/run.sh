@@ -60,7 +60,7 @@ for m in m1 m2 m3; do lose "$m"; done
 rm -f "$DIR/secrets/cores"
 begin_anew() {
     run_member m1
-    wait_for 30 "the door of m1" admin m1 --json status
+    wait_for 30 "the admin socket of m1" admin m1 --json status
 }
 restore_at() { admin "$1" backup restore "$file" --share "$shares/share-1.txt" --share "$shares/share-3.txt" --so-pin-file "$(pin "so-$1")" "${@:2}"; }
 restore() { restore_at m1; }

@@ -13,7 +13,7 @@ rm -f "$DIR/secrets/cores" # the new core has a name that is known with another 
 delete() { admin "$2" member delete "$1" --po-pin-file "$(pin po)"; }
 wait_for 30 "$1 to be deleted" delete "$1" "$2"
 begin_member "${1#m}" "${3:-}"
-wait_for 20 "the admin door of $1" admin "$1" --json status
+wait_for 20 "the admin socket of $1" admin "$1" --json status
 join_member "$1" "$2"
 # The next fault finds a whole cluster again.
 all_vote() {

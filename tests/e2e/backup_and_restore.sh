@@ -93,7 +93,7 @@ t "what was destroyed stays destroyed" is "$(key_id gone)" ""
 t "the member is stopped" stop_member m1
 t "one byte of a key changes, as a fault of a program would do it" "$BUILD/tests/standalone/store_breaker" "$DIR/m1/store" key
 start_member m1
-t "it starts" wait_ok 20 "door of m1" admin m1 --json status
+t "it starts" wait_ok 20 "the admin socket of m1" admin m1 --json status
 t "and is authorized" admin m1 cluster authorize --co-pin-file "$(pin co)"
 mv "$DIR/ringkeep-run" "$DIR/bin"
 whole=$file file=$DIR/broken.rkbackup
@@ -109,7 +109,7 @@ t "the member is stopped" stop_member m1
 printf '[backup]\nevery_hours = 1\nkeep = 2\n' >>"$DIR/m1/ringkeepd.conf"
 rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid}
 start_member m1
-t "it starts empty" wait_ok 20 "door of m1" admin m1 --json status
+t "it starts empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
 rm -f "$DIR/secrets/cores"
 t "its core is new" admin m1 init m1 --so-pin-file "$(pin so-m1)"
 restore() { admin m1 backup restore "$file" --so-pin-file "$(pin so-m1)" "$@"; }

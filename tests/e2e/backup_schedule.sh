@@ -129,7 +129,7 @@ t "one copy of the client learns the recovery key" wait_ok 20 "the client to pin
 t "the member is lost" stop_member m1
 rm -rf "$DIR"/m1/{store,raft,core,tls,log,ctl,run.pid} "${folder:?}"/* "$DIR/secrets/cores"
 start_member m1
-t "it starts empty" wait_ok 20 "door of m1" admin m1 status
+t "it starts empty" wait_ok 20 "the admin socket of m1" admin m1 status
 t "its core is new" admin m1 init m1 "${so[@]}"
 t "restore reads standard input" from_file restore - "${share[@]}" "${so[@]}"
 t "the doctor passes the client that can log in" wait_ok 30 "the doctor" client client doctor

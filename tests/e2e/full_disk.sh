@@ -74,7 +74,7 @@ back_again() { admin m1 keyring list | grep -w "$OBJECTS"; }
 t "the member is lost" stop_member m1
 rm -rf "$DIR"/m1/{store,raft,core,tls,audit,ctl,run.pid} "$DIR/secrets/cores"
 start_member m1
-t "and begins empty" wait_ok 20 "door of m1" admin m1 --json status
+t "and begins empty" wait_ok 20 "the admin socket of m1" admin m1 --json status
 t "with a new core" admin m1 init m1 --so-pin-file "$(pin so-m1)"
 restore() { admin m1 backup restore "$DIR/one.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"; }
 is_empty() { member_is m1 initialised && ! find "$DIR/m1/raft" "$DIR/m1/store" -name 'open-*' -o -name 'restore.*' | grep .; }

@@ -95,7 +95,7 @@ replace() { # m1 m2
     find "$DIR/$1" -mindepth 1 ! -name ringkeepd.conf -delete
     rm -f "$DIR/secrets/cores" # the new core has a name that is known with another key
     start_there "$1"
-    wait_ok 30 "the admin door of $1" admin "$1" --json status && join_member "$1" "$2" && wait_ok 60 "three voters" voters "$2" 3 && runs_there "$1"
+    wait_ok 30 "the admin socket of $1" admin "$1" --json status && join_member "$1" "$2" && wait_ok 60 "three voters" voters "$2" 3 && runs_there "$1"
 }
 t "m2 gives way to one of Debian $other" replace m2 m1
 t "no key of ML-DSA is made that some member cannot use" quantum

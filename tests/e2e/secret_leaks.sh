@@ -22,7 +22,7 @@ join_m3() {
         -e "s/:$((1805 + BASE))/:$((1815 + BASE))/" "$DIR/m2/ringkeepd.conf" >"$DIR/m3/ringkeepd.conf"
     new_secret so-m3
     start_member m3
-    wait_ok 20 "door of m3" admin m3 --json status || return 1
+    wait_ok 20 "the admin socket of m3" admin m3 --json status || return 1
     admin m3 init m3 --so-pin-file "$(pin so-m3)" || return 1
     admin m1 --json member invite --po-pin-file "$(pin po)" | python3 -c 'import json,sys; print(json.load(sys.stdin)["token"])' >"$DIR/token"
     admin m3 member join "$(cat "$DIR/token")" --so-pin-file "$(pin so-m3)" --domain-pin-file "$(pin domain)" || return 1

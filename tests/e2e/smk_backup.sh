@@ -93,11 +93,11 @@ t "the same program finds its key and signs" wait_ok 20 "a signature" sign
 # -- and goes on ---------------------------------------------------------------------------------------------------
 t "m1 is stopped" stop_member m1
 start_member m1
-t "it starts" wait_ok 20 "door of m1" admin m1 --json status
+t "it starts" wait_ok 20 "the admin socket of m1" admin m1 --json status
 t "and is authorized by its officer" admin m1 cluster authorize --co-pin-file "$(pin co)"
 rm -rf "$DIR/m2/store" "$DIR/m2/raft"
 start_member m2
-t "m2 starts empty" wait_ok 20 "door of m2" admin m2 --json status
+t "m2 starts empty" wait_ok 20 "the admin socket of m2" admin m2 --json status
 t "and joins anew" join_member m2 m1
 t "the digests agree" eval 'rm -rf "$DIR/m3"; digests_agree'
 t "keys sign" wait_ok 20 "a signature" sign

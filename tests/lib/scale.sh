@@ -41,7 +41,7 @@ fill_members() {
 begin_join() {
     [ -s "$DIR/secrets/so-$1.pin" ] || (umask 077 && head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$DIR/secrets/so-$1.pin")
     run_member "$1"
-    wait_for 20 "the admin door of $1" admin "$1" --json status
+    wait_for 20 "the admin socket of $1" admin "$1" --json status
     admin "$1" init "$1" --so-pin-file "$DIR/secrets/so-$1.pin" >/dev/null
     (umask 077; admin m1 --json member invite --po-pin-file "$DIR/secrets/po.pin" | python3 -c 'import json,sys; print(json.load(sys.stdin)["token"])' >"$DIR/secrets/token.$1")
     admin "$1" member join "$(cat "$DIR/secrets/token.$1")" --so-pin-file "$DIR/secrets/so-$1.pin" --domain-pin-file "$DIR/secrets/domain.pin" "${@:2}"

@@ -19,7 +19,7 @@ ban "memcmp leaks time on secrets: secret_equal or bytes_equal" '\bmemcmp\s*\(' 
 ban "output belongs to programs: log.h" '(?<![a-z_])(printf|puts|perror)\s*\(' base proto sks keyring raft-glue cluster appliance
 ban "no clock or chance in the replicated state" '\b(time|clock_gettime|gettimeofday|RAND_[a-z_]+|getrandom|random_[a-z0-9]+)\s*\(' keyring
 ban "time comes from clock.h" '\b(clock_gettime|gettimeofday|uv_now|uv_hrtime)\s*\(' raft-glue cluster appliance
-ban "name the section: CORE_IN or CORE_OUT (proto/core.h)" '\bsection\[\d' "${product[@]}"
+ban "name the section: CORE_IN or CORE_OUT (proto/core.h)" '[.>]section\[\d+\]' "${product[@]}"
 ban "asserts stay on" '-DNDEBUG' Makefile build.mk deploy
 ban "nonces are drawn singly, never from a pool" '\bRAND_(bytes|pseudo_bytes)\s*\(' sks
 exit $status
