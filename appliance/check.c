@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The offline check of a member's folders; see check.h. The store is read in a process
- * of its own: a file whose pages lead nowhere ends its reader. */
+/* Checks a stopped member's configuration and directories (`ringkeepd --check`). A separate process
+ * reads the store, because a file with corrupt pages can crash its reader. */
 #include "appliance/check.h"
 
 #include <fcntl.h>

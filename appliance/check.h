@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `ringkeepd --check PATH [--json]`: a configuration file, or the directory of a member that does
- * not run (its ringkeepd.conf, store, log and core), read and not changed. */
+/* `ringkeepd --check PATH [--json]` checks a configuration file, or the directory of a stopped
+ * member (ringkeepd.conf, store, log and core). It changes nothing. */
 #ifndef RINGKEEP_APPLIANCE_CHECK_H
 #define RINGKEEP_APPLIANCE_CHECK_H
 
 #include <stdbool.h>
 
-/* Exit code: 0 sound; 1 damaged; 2 the configuration is not valid; 3 the member runs, or a folder
- * cannot be read; 5 there is no member at path. Writes to standard output. */
+/* Writes to standard output. Returns the exit code: 0 consistent; 1 damaged; 2 invalid
+ * configuration; 3 the member is running or a directory is unreadable; 5 no member at path. */
 int check_main(const char *path, bool json);
 
 /* Whoever can write the configuration or a directory controls the member. A sticky directory such

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The daemon's heartbeat; see heartbeat.h. */
+/* Sends the launcher a periodic heartbeat while both event loops are running. */
 #include "appliance/heartbeat.h"
 
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See recover.h. Prints for people; libraft is not closed, so it ends by _exit. */
+/* Implements `ringkeepd --recover`, which continues a cluster from one member after permanent loss
+ * of the quorum. It exits with _exit because libraft is not closed. */
 #include "appliance/recover.h"
 
 #include <errno.h>

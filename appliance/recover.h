@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeepd --config FILE --recover [WORD]: a cluster whose majority is lost for good goes on
- * from this member, which does not run (docs/operations/disaster-recovery.md).
- * Without the word nothing is changed: it says what may be lost and which word goes on. */
+/* `ringkeepd --config FILE --recover [CODE]` continues a cluster from this stopped member after
+ * permanent loss of the quorum (docs/operations/disaster-recovery.md). Without the confirmation
+ * code it changes nothing, and prints what may be lost and the code to proceed. */
 #ifndef RINGKEEP_APPLIANCE_RECOVER_H
 #define RINGKEEP_APPLIANCE_RECOVER_H
 
 #include "appliance/task/settings.h"
 
-/* The working directory is the file's folder. word may be NULL. Ends the process: 0, 1
- * refused, 70 failed. */
+/* The working directory must be the configuration file's. word, the confirmation code, may be NULL.
+ * Exits with 0, 1 (refused) or 70 (failed). */
 _Noreturn void recover_main(const struct settings *settings, const char *word);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The log's level, [watch] and [rest] change at once. The other settings are copied by the parts
- * that they are for, when these are opened. */
+/* Reloads the configuration. The log level, [monitoring] and [rest] take effect immediately. Other
+ * settings need a restart, because modules copy them when they are opened. */
 #include "appliance/reload.h"
 
 #include <stdio.h>

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeepd: one member's daemon. Started by ringkeep-run with the ring descriptors
- * of its workers from 3 on (three per worker). One loop serves clients and administrators,
- * another, on a thread of its own, is the member among its peers (cluster/outside.h); one
- * thread applies.
+/* ringkeepd, a member's daemon. ringkeep-run starts it with the workers' ring descriptors from 3 on
+ * (three per worker). One event loop serves clients and administrators. Another, on its own thread,
+ * talks to the peers (cluster/outside.h). A third thread applies commands.
  *
- * With --check PATH [--json] it checks a configuration file, or the folders of a member that
- * does not run (check.h), and ends.
+ * With --check PATH [--json] it checks a configuration file or a stopped member's directories
+ * (check.h), and exits.
  *
- * Exit: 0 orderly stop (SIGTERM, SIGINT), 2 configuration or usage, 75 restart me,
- * 78 do not restart me (the sentence before says what to do). */
+ * Exit codes: 0 orderly stop (SIGTERM, SIGINT); 2 configuration or usage error; 75 restart needed;
+ * 78 do not restart (the last message says what to do). */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of role by verb; see access.h. Loop thread. */
+/* Decides whether an account's role permits an administrative command. Loop thread. */
 #include "appliance/account/access.h"
 
 #include <stdio.h>

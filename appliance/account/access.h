@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who may do what at the admin doors: one cell for each role and verb. A built-in role may what the
- * column `may` of admin.def says, a role made by `account define-role` the verbs that it names. It
- * only says who may try: what gives power asks for a password in the core besides. */
+/* Role-based access control for the admin listeners. A built-in role may run what the column `may`
+ * of admin.def allows; a custom role (`account define-role`) may run the commands that it lists.
+ * This check only permits the attempt: commands that grant privileges also require a password,
+ * which the core verifies. */
 #ifndef RINGKEEP_APPLIANCE_ACCOUNT_ACCESS_H
 #define RINGKEEP_APPLIANCE_ACCOUNT_ACCESS_H
 
@@ -9,7 +10,7 @@
 #include "keyring/store/store.h"
 #include "proto/account.h"
 
-/* The words of that column, as sets of built-in roles. */
+/* The values of that column, as sets of built-in roles. */
 #define ACCESS_OF(role) (1u << ACCOUNT_##role)
 enum access_set {
     ACCESS_GOVERN = ACCESS_OF(ADMIN),
@@ -18,11 +19,11 @@ enum access_set {
     ACCESS_LOOK = ACCESS_AUDIT | ACCESS_OF(MONITOR)
 };
 
-/* By its name, built-in or made. */
+/* role is the name of a built-in or custom role. */
 bool access_role_may(const struct store_view *view, const char *role, const struct admin_row *row);
 
-/* Of this moment, as this member has it. ERR_IDENTITY: there is no such account, or no longer;
- * ERR_ROLE: another role may. Both with a sentence in text. */
+/* Checks against this member's current state. ERR_IDENTITY: the account does not exist. ERR_ROLE:
+ * the command requires another role. Both write a message to text. */
 enum err access_check(struct store *s,
                       const struct admin_who *who,
                       const struct admin_row *row,
@@ -37,8 +38,8 @@ enum err access_holder(struct store *s,
                        const struct admin_who *who,
                        uint8_t holder[LIMIT_ACCOUNT]) MUST_USE;
 
-/* For who may `backup read` by the table. False: it is there for the keyrings that a made role
- * exports, and backups of the whole cluster are not. */
+/* For a caller whose role permits `backup read`. False: a custom role has that command only to
+ * download the keyrings that it exports, and may not read backups of the whole cluster. */
 bool access_reads_backups(struct store *s, const struct admin_who *who);
 
 #endif

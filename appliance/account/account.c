@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* account create, delete, role, add-key, add-token, remove-key, define-role, delete-role. An
- * account opens a door at every member, so each is a command behind the PO's password. Loop thread.
- */
+/* Handles `account create`, `delete`, `role`, `add-key`, `add-token`, `remove-key`, `define-role`
+ * and `delete-role`. An account gives access to every member, so each change is a replicated
+ * command that requires the PO's password. Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

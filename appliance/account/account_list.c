@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* whoami; account list, keys, roles. Loop thread. */
+/* Handles `whoami`, `account list`, `account keys` and `account roles`. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

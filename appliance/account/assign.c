@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring assign, of one client or of many behind one login of the PO. Of many each is done or not
- * by itself: those that may use the keyring already are no trouble, so the same list does again.
- * Loop thread. */
+/* Handles `keyring assign` for one or many clients under a single PO login. Each client succeeds or
+ * fails independently. An existing assignment is not an error, so the same list can be submitted
+ * again. Loop thread. */
 #include <string.h>
 
 #include "appliance/admin/find.h"

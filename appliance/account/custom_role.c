@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Expansion and review of custom roles; see custom_role.h. Loop thread. */
+/* Expands the definition of a custom role into commands, and reports roles that an earlier release
+ * expanded differently. Loop thread. */
 #include "appliance/account/custom_role.h"
 
 #include <stdio.h>

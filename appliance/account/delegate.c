@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* po lend, co lend: what an officer's password gives, for a while and to one account. Whoever got
- * it keeps it; the cluster has no copy. Loop thread. */
+/* Handles `po delegate` and `co delegate`, which issue a delegation token: an officer's authority,
+ * for a limited time and for one account. Only the recipient holds the token; the cluster keeps no
+ * copy. Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles at the admin door: those of this core (state, passwords, zeroize), those of the cluster
- * partition, and what is known of a keyring's. The HSM SO logs in here and nowhere else, since
- * three wrong passwords of that role destroy the core's keys. Loop thread. */
+/* Administrative commands for the roles of this core (state, passwords, zeroize), of the cluster
+ * partition and of keyrings. The HSM SO can log in only at the admin listener, because three wrong
+ * passwords for that role destroy the core's keys. Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the connection that gives way to a new one; see slots.h. Loop thread. */
+/* Chooses which admin connection to close when a new one needs a slot. Loop thread. */
 #include "appliance/account/slots.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* affinity create, rename, delete, add, remove, list; client affinity. Each a command
- * behind the PO's password: which members serve whom is the cluster's business. Loop
- * thread. */
+/* Handles `affinity create`, `rename`, `delete`, `add`, `remove`, `list` and `client affinity`.
+ * Affinity groups decide cluster-wide which members serve which clients, so each change is a
+ * replicated command that requires the PO's password. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit log at the admin door (docs/operations/audit.md): how it stands and what is recorded.
- * Loop thread. */
+/* Administrative commands that report the audit log's status, rotate it and add notes to it
+ * (docs/operations/audit.md). Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

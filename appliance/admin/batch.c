@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring batch: many keyrings behind one login of the CO. The command line asks for a few
- * dozen at a time; each has an id, a label and a first password sealed to that id, as
- * `keyring create` has, and is made whole or not at all. What exists is left as it is, so that
- * the same command goes on where an earlier one ended. Each first password costs its own
- * scrypt in the core: a few are under way, so that logins find room between them. Loop
- * thread. */
+/* Handles `keyring batch`, which creates many keyrings under a single CO login. The CLI sends a few
+ * dozen per request. As in `keyring create`, each has an id, a label and an initial password sealed
+ * to that id, and is created atomically. Existing keyrings are skipped, so repeating the command
+ * resumes it. Each password costs one scrypt run in the core, so only a few run at once, which
+ * leaves capacity for logins. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client register. Loop thread. */
+/* Handles `client register`. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

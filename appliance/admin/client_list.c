@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client list, client keyrings, keyring clients. There may be LIMIT_CLIENTS: they are looked at a
- * piece in a turn of the loop. Loop thread. */
+/* Handles `client list`, `client keyrings` and `keyring clients`. There can be LIMIT_CLIENTS
+ * clients, so each loop iteration reads only one chunk of them. Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

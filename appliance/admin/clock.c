@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster clock: the cluster's time only rises, so that clocks that once stood in the future
- * hold back invites, delayed roles and all else that is judged by it; this sets it back to the
- * clock of the member that is asked (keyring/apply/clock.c). Cores keep their own time: hsm
- * clock. Loop thread. */
+/* Handles `cluster clock`, which resets the cluster's time to this member's clock
+ * (keyring/apply/clock.c). Cluster time otherwise only increases, so a clock that was once set to
+ * the future would hold back invites, delayed roles and everything else that depends on it. Cores
+ * keep their own time (`hsm clock`). Loop thread. */
 #include <stdio.h>
 
 #include "appliance/admin/handlers.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings are deleted, taken back, and destroyed. With the word "delete" a keyring goes to the
- * shelf (keyring/apply/soft_delete.c), unless its policy 62 is 0; with "destroy" it is gone at
- * once, and so is one that lies there. Loop thread. */
+/* Deletes, undeletes and destroys keyrings. The confirmation "delete" soft-deletes a keyring
+ * (keyring/apply/soft_delete.c), unless its grace period (policy 62) is 0. The confirmation
+ * "destroy" removes a live or soft-deleted keyring immediately. Loop thread. */
 #include "appliance/admin/deletion.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an error means for the verb that met it, where the general advice would mislead. */
+/* Command-specific error messages, for cases where the general advice would mislead. */
 #include "appliance/admin/request.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fields and rows of an administrative reply: one unpacked message that grows, on
- * the heap, freed (texts wiped) with the request. Loop thread. */
+/* Builds the fields and rows of an administrative reply. The reply is an unpacked message on the
+ * heap; it is freed with the request, and its texts are wiped. Loop thread. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings and clients by what people call them. Loop thread. */
+/* Resolves the names of keyrings, clients, members and affinity groups, and pages lists. Loop
+ * thread. */
 #include "appliance/admin/find.h"
 
 #include <string.h>

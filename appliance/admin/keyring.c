@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring create, delete, list, unassign; objects. Loop thread. */
+/* Handles `keyring create`, `rename`, `list`, `unassign` and `objects`. Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of administrative verbs and the doors in front of it: root's own, where nobody else
- * takes a place, and those of accounts by SSH and by HTTPS. Loop thread but for
- * admin_listener_connect. */
+/* The table of administrative commands and their listeners: one reserved for root, so that nobody
+ * else can use up its connection slots, and those for accounts over SSH and HTTPS. Loop thread,
+ * except for admin_listener_connect. */
 #include "appliance/admin/listener.h"
 
 #include <arpa/inet.h>

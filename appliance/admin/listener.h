@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The admin doors: one request message for every row of admin.def, from root at a local socket, and
- * from accounts that have proved who they are. Passwords come in envelopes sealed to the core and
- * pass through. Loop thread, unless it says otherwise. */
+/* The admin listeners accept the commands of admin.def from root on a local socket, and from
+ * authenticated accounts. Passwords pass through in envelopes sealed to the core. Loop thread,
+ * unless noted. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_LISTENER_H
 #define RINGKEEP_APPLIANCE_ADMIN_LISTENER_H
 
@@ -19,10 +19,10 @@ struct admin_row {
     unsigned may; /* built-in roles (appliance/account/access.h) */
     const char *logins, *help;
     bool read_only;                           /* it changes nothing */
-    void (*preview)(struct admin_request *r); /* the dry run of one that destroys, or NULL */
+    void (*preview)(struct admin_request *r); /* dry run of a destructive command, or NULL */
 };
 const struct admin_row *admin_listener_rows(size_t *count);
-const struct admin_row *admin_listener_find(const char *command); /* NULL: no such verb */
+const struct admin_row *admin_listener_find(const char *command); /* NULL: no such command */
 
 /* Listens on settings->socket, and for accounts beside it; path NULL: adopted descriptors only
  * (tests). */
@@ -32,10 +32,10 @@ enum err admin_listener_open(struct appliance *a,
 void admin_listener_close(struct admin_listener *d);            /* NULL is fine */
 struct server *admin_listener_server(struct admin_listener *d); /* root's */
 
-/* A connected socket for somebody who proved to be `who` by other means: the caller speaks frames
- * of admin.proto there, as at the local socket, and closes it. It blocks unless the caller says
- * otherwise. At its end: the account has LIMIT_ADMIN_SHARE already, or the door has closed.
- * ERR_BUSY: too many wait to be taken in. Any thread, until admin_listener_close. */
+/* Returns a connected, blocking socket for a caller who has already authenticated as `who`. The
+ * caller exchanges frames of admin.proto on it, as on the local socket, and closes it. End of file
+ * means that the account already has LIMIT_ADMIN_SHARE connections or that the listener has closed.
+ * ERR_BUSY: too many connections await acceptance. Any thread, until admin_listener_close. */
 enum err admin_listener_connect(struct admin_listener *d,
                                 const struct admin_who *who,
                                 int *fd) MUST_USE;

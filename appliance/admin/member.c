@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* member invite, member join, member list. Loop thread. */
+/* Handles `member invite`, `member join`, `member list` and `member address`. Loop thread. */
 #include <stdlib.h>
 #include <string.h>
 

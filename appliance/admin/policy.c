@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* policy list, policy set: the policies of this member's core, and those of a
- * keyring to look at (its KRSO sets them at the client door). Loop thread. */
+/* Handles `policy list` and `policy set` for this member's core. A keyring's policies are read-only
+ * here; its KRSO sets them through the client listener. Loop thread. */
 #include <string.h>
 
 #include "appliance/admin/find.h"

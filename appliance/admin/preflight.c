@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Directory checks before cluster create and member join; see preflight.h. */
+/* Checks a member's directories before `cluster create` and `member join`. */
 #include "appliance/admin/preflight.h"
 
 #include <errno.h>

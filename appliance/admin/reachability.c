@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds certificates and times that lock clients out; see reachability.h. */
+/* Finds certificate and clock problems that lock clients out, for `status`. */
 #include "appliance/admin/reachability.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* member remove, for cause too, and member delete: the roster with the member's row in state
- * removed is made by this member's core with the PO logged in, and committed; from that commit on
- * the others refuse the member at every door. Loop thread. */
+/* Handles `member remove`, including removal of a compromised member, and `member delete`. Under
+ * the PO's login, this member's core signs a membership list that marks the member as removed. Once
+ * that list is committed, the other members refuse it on every listener. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Begin, waits and end of administrative requests. Every act and every refusal is
- * one security-log line. Loop thread. */
+/* Starts, suspends and completes administrative requests. Every action and every refusal writes one
+ * line to the security log. Loop thread. */
 #include "appliance/admin/request.h"
 
 #include <assert.h>

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One administrative request under way, and what handlers do with it. It ends once,
- * by admin_done or admin_fail; a core handle that it logged in for is closed then. Its
- * state is freed at once, and the answer follows its audit record (record.h).
+/* An administrative request in progress, and the functions that its handler uses. A request ends
+ * exactly once, by admin_done or admin_fail, which close its core login and free its state. The
+ * reply is sent after the audit record is written (record.h).
  *
- * The asking functions are tail calls. Their callbacks run on success only: a
- * failure ends the request with its error and a sentence that says what to do.
- * Loop thread. */
+ * Functions that call the core or the cluster are tail calls. Their callbacks run only on success;
+ * a failure ends the request with the error and advice. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_REQUEST_H
 #define RINGKEEP_APPLIANCE_ADMIN_REQUEST_H
 
@@ -33,12 +32,12 @@ struct admin_request {
     void *into;          /* the Ringkeep__AdminRow that fields go to; NULL: the reply */
     uint64_t handle;     /* core handle of the login; 0: none */
     unsigned role;       /* whose password the core compares; 0: none */
-    bool delegation;     /* the login is by a power that the officer lent */
+    bool delegation;     /* the login uses a delegation token */
     bool dry_run;        /* it only reports what it would do */
-    bool failed_memory;  /* a field did not fit into memory: the end fails */
+    bool failed_memory;  /* a field could not be allocated, so the request will fail */
     void *state;
     void (*state_drop)(void *state);
-    const char *doing; /* for the failure's sentence */
+    const char *doing; /* names the operation in an error message */
     admin_core_cb core_cb;
     admin_outcome_cb outcome_cb;
     admin_cb next, act;
@@ -47,14 +46,14 @@ struct admin_request {
     char *advice;   /* the same; owned */
 };
 
-/* The frame's payload, not yet looked at. Holds the connection. */
+/* Starts a request from an unvalidated frame. Holds the connection. */
 void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame);
 void admin_done(struct admin_request *r) FREES_FIRST;
 /* text: what to do; NULL: appliance_advice. */
 void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
-/* What e means for this verb; NULL: what it says in general (appliance/admin/error_text.c). */
+/* The command-specific message for e, or NULL to use the general one (error_text.c). */
 const char *admin_error_text(const char *command, enum err e);
-/* The same for a lent power. */
+/* The same for a login with a delegation token. */
 const char *admin_delegation_error_text(enum err e);
 void *admin_state(struct admin_request *r, size_t size, void (*drop)(void *state));
 
@@ -86,8 +85,8 @@ struct Ringkeep__ClusterRow;
 bool admin_view(struct admin_request *r,
                 struct store_view **view,
                 struct Ringkeep__ClusterRow **row) MUST_USE;
-/* Section 2 of q becomes the replicated cluster record, which lies in *row: the caller's
- * until after admin_core. False: the request has ended. */
+/* Puts the replicated cluster record into section 2 of q. The record points into *row, which the
+ * caller owns and must keep until after admin_core. False: the request has ended. */
 bool admin_cluster_record(struct admin_request *r,
                           struct core_request *q,
                           struct Ringkeep__ClusterRow **row) MUST_USE;
@@ -100,17 +99,17 @@ void admin_propose(struct admin_request *r,
                    const void *op_message,
                    const char *doing,
                    admin_outcome_cb cb);
-/* What gives power stands behind a quorum: a barrier, seen here. */
+/* Waits until a barrier commits and is visible here. Granting privileges requires a quorum. */
 void admin_quorum(struct admin_request *r, admin_cb next);
-/* Both, one after the other: for acts that give power. */
+/* Combines admin_login and admin_quorum, for actions that grant privileges. */
 void admin_act(struct admin_request *r, const char *purpose, unsigned role, admin_cb act);
-/* Before a list: what any member had acknowledged by now is seen. Where no majority
- * answers, the list is of what this member has, and its field `as_of` says so. */
+/* Before a list: waits until everything that any member has acknowledged is visible. Without a
+ * quorum the list shows this member's state, and its field `as_of` says so. */
 void admin_read_barrier(struct admin_request *r, admin_cb next);
 /* Waits until this member's store shows the index. */
 void admin_visible(struct admin_request *r, uint64_t index, admin_cb next);
 void admin_later(struct admin_request *r, unsigned delay_ms, admin_cb next);
-/* Asks the core for its status anew. */
+/* Refreshes the core's status. */
 void admin_refresh(struct admin_request *r, admin_cb next);
 
 #endif

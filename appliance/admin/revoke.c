@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client revoke: the client's key is worth nothing from now on, at every member that has heard
- * of it. The reply says which have, and until when the others may go on serving it
+/* Handles `client revoke`. Each member refuses the client's key once it has applied the revocation.
+ * The reply lists those members, and says how long the others may keep serving the client
  * (docs/internals/replication.md 14). Loop thread. */
 #include <stdio.h>
 #include <time.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* member promote, member demote: whether a member is counted among those that vote; cluster
- * pair: whether both of two do. What follows in raft is the leader's (cluster/health/membership.c).
- * Loop thread. */
+/* Handles `member promote` and `member demote`, which set whether a member votes, and `cluster
+ * pair`, which sets whether both members of a pair vote. The leader then changes the Raft
+ * configuration (cluster/health/membership.c). Loop thread. */
 #include <string.h>
 
 #include "appliance/admin/find.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The one job, the results of earlier ones, and the threads (backup.h). */
+/* Manages the current backup or restore job, the results of earlier jobs, and the threads that do
+ * their file I/O. */
 #include "appliance/admin/request.h"
 #include "appliance/backup/internal.h"
 

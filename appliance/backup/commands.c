@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Administrative verbs about backups: the recovery key, making and listing, and the way of a file
- * to and from this member, in pieces. Loop thread. */
+/* Administrative commands for backups: the recovery key, creation, listing, deletion, and chunked
+ * upload and download. Loop thread. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a drill asks of the member that it restored: does the core open what came back? Without a
- * password it opens the key of the cluster's CA, the record of each keyring and all public objects.
- * Private ones lie under the keys of their keyrings, too: one keyring's are opened with its
+/* The member's side of a restore drill: checks that the core can open the restored data. Without a
+ * password it opens the cluster's CA key, every keyring record and all public objects. Private
+ * objects are also encrypted under their keyring's key, so those of one keyring are opened with its
  * password.
  *
- * A login here is counted by the core alone, not in the log as those of programs are. So only a
- * member that was restored for a drill does this: whoever has the shares for that could guess
- * without any core. Loop thread. */
+ * Only the core counts this login; unlike an application's, it is not counted in the Raft log. It
+ * is therefore allowed only on a member restored for a drill: anyone with the shares for that could
+ * guess passwords without a core. Loop thread. */
 #include <p11-kit/pkcs11.h>
 #include <stdio.h>
 #include <stdlib.h>

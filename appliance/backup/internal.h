@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this room share: the job under way, the folder, and the rows of a backup. */
+/* Declarations private to appliance/backup/: the current job, the backup directory, and the rows of
+ * a backup file. */
 #ifndef RINGKEEP_APPLIANCE_BACKUP_INTERNAL_H
 #define RINGKEEP_APPLIANCE_BACKUP_INTERNAL_H
 
@@ -17,7 +18,7 @@ struct backup_rows;
 #define BACKUP_PATH (SETTINGS_PATH + BACKUP_NAME + 8u)
 #define BACKUP_UPLOAD "upload.part"
 #define BACKUP_PART "create.part"
-#define BACKUP_SCHEDULED "-scheduled-" /* in a name, before 8 digits of the incarnation */
+#define BACKUP_SCHEDULED "-scheduled-" /* in a name, before 8 digits of the recovery epoch */
 #define BACKUP_SILENT "the backup directory is not responding: check its disk or mount"
 
 /* -- the job: backup.c ------------------------------------------------------------------- */
@@ -50,7 +51,7 @@ struct command_record;
 struct backups {
     struct appliance *a;
     struct executor_thread *thread;    /* the job's */
-    struct executor_thread *directory; /* whoever wants something there, while a job takes hours */
+    struct executor_thread *directory; /* directory I/O, which must not wait hours for a job */
     uv_timer_t timer;
     struct task task;
     atomic_bool stop;
@@ -59,12 +60,12 @@ struct backups {
     struct backup_job ended[LIMIT_BACKUP_JOBS]; /* a ring of the last results */
     uint64_t ended_count;
 
-    /* What was in the folder when it was last looked at, and since then by what was done there. */
+    /* The last scan of the directory, updated by this member's own changes since. */
     struct backups_known known;
     uint64_t looked_ms;
-    bool read_only, stale;     /* it is being looked at; and has changed meanwhile */
-    bool sweeps;               /* what people left there goes, too */
-    struct backups_known seen; /* the folder's thread's, while it looks */
+    bool read_only, stale;     /* a scan is running; the directory changed during it */
+    bool sweeps;               /* the scan also deletes abandoned files */
+    struct backups_known seen; /* owned by the directory thread during a scan */
 
     bool leaves; /* partial_restore.c: a restore has failed, and the daemon ends next */
     bool drill;  /* this member was restored for a drill: drill.c */
@@ -79,7 +80,7 @@ struct backups {
     char name[BACKUP_NAME];       /* of the backup that was made */
     _Atomic uint64_t done, total; /* rows */
 };
-/* One is under way, or none may begin. */
+/* True if a job is running or none may start. */
 static inline bool backup_job_waits(const struct backups *b)
 {
     return b->busy || b->leaves;
@@ -91,7 +92,7 @@ void backup_job_end(struct backups *b, enum err e, const char *text);
 bool backup_job_find(const struct backups *b, const char *id, struct backup_job *out);
 /* The request is about to be answered: the outcome of its job gets an audit record, too. */
 void backup_job_record(struct admin_request *r);
-/* On the thread, then on the loop's. ERR_BUSY. */
+/* Runs work on the job's thread, then done on the loop thread. ERR_BUSY. */
 enum err backup_job_post(struct backups *b,
                          executor_work_cb work,
                          executor_done_cb done,
@@ -100,14 +101,14 @@ static inline enum err backup_job_stopped(const struct backups *b)
 {
     return atomic_load(&b->stop) ? ERR_CANCELLED : ERR_OK;
 }
-/* The same on the folder's thread. No client waits for a disk that is slow, or for a mount that is
- * gone: the loop only closes there what a restore has read. The daemon's start and stop do wait.
- * ERR_BUSY: so many wait for it already. */
+/* The same on the directory thread, so that no client waits for a slow disk or a lost mount. The
+ * loop thread only closes files that a restore has read. Daemon startup and shutdown do wait.
+ * ERR_BUSY: the queue is full. */
 enum err backup_directory_post(struct backups *b,
                                executor_work_cb work,
                                executor_done_cb done,
                                void *arg) MUST_USE;
-/* Something has changed there: b->known is made anew. */
+/* Rebuilds b->known after the directory changed. */
 void backup_directory_scan(struct backups *b);
 
 /* -- the schedule: schedule.c ---------------------------------------------------------------- */
@@ -120,15 +121,15 @@ void backup_schedule_ended(struct backups *b, enum err e, const char *text);
 /* False for an hour after the wall clock was set. */
 bool backup_clock_is_steady(struct backups *b);
 
-/* -- the folder: directory.c ------------------------------------------------------------------ */
+/* -- the backup directory: directory.c -- */
 
-/* A name of ours: no path leads out of the folder. The other one: of a keyring that waits for
- * whoever exported it. */
+/* Check for the name of a backup, or of an exported keyring that awaits download. A valid name
+ * cannot refer to a path outside the directory. */
 bool backup_is_name(const char *name);
 bool backup_is_migration(const char *name);
 void backup_path(const struct settings *s, const char *name, char out[BACKUP_PATH]);
 void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME]);
-/* Those in the folder, the newest first; at most LIMIT_BACKUPS. Returns how many. */
+/* Lists at most LIMIT_BACKUPS backups, newest first. Returns their number. */
 struct backup_file {
     char name[BACKUP_NAME];
     uint64_t size;
@@ -143,7 +144,7 @@ void backup_each(const struct settings *s,
 /* Reads the file and checks the signature at its end; fills in head, end and size. */
 bool backup_file_verify(const struct settings *s, struct backup_file *f);
 
-/* Whose files are ours. Log indexes compare only within one incarnation. */
+/* Identifies this cluster's files. Log indexes are comparable only within one recovery epoch. */
 struct backup_owner {
     bool known; /* false: this member belongs to no cluster */
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
@@ -155,10 +156,10 @@ void backup_scheduled_name(const struct backup_head *h,
                            const struct backup_owner *owner,
                            char out[BACKUP_NAME]);
 bool backup_is_scheduled(const struct backup_file *f, const struct backup_owner *owner);
-/* ERR_FULL with a sentence, where the disk lacks so much room. */
+/* Returns ERR_FULL with a message if the disk has too little free space. */
 enum err backup_free_space(
     const char *path, uint64_t size, uint64_t floor, char *text, size_t text_size) MUST_USE;
-/* The result of a drill, in a file of the folder. */
+/* Saves a drill's result in the backup directory. */
 enum err backup_drill_write(const struct appliance *a, const struct backups_known *drill) MUST_USE;
 
 /* -- deleting: retention.c ------------------------------------------------------------------- */
@@ -173,17 +174,16 @@ void backup_sweep(const struct settings *s, const struct backup_owner *owner, ui
 /* Creates and locks the temporary file of a new backup. -1 with errno. */
 int backup_part_open(const struct settings *s, const struct backup_head *h, char path[BACKUP_PATH]);
 
-/* -- making: make.c -----------------------------------------------------------------------------
- */
+/* -- creating a backup: make.c -- */
 
-/* Begins; its end is the job's. `begun` hears whether it could, once the folder has answered, and
- * not where this fails. */
+/* Starts a backup, whose result is the job's. Once the directory has responded, `begun` learns
+ * whether it could start. `begun` is not called if this function fails. */
 typedef void (*backup_begun_cb)(void *arg, enum err e, const char *text);
 enum err backup_make(struct backups *b, backup_begun_cb begun, void *arg) MUST_USE;
 /* Reports to backup_schedule_ended. rotate: apply retention afterwards. */
 enum err backup_make_scheduled(struct backups *b, bool rotate) MUST_USE;
-/* The same of one keyring, for another cluster: what the core has sealed, with the view and the key
- * that it was asked with, which are taken over. */
+/* Exports one keyring for another cluster. front is what the core sealed. Takes ownership of the
+ * view and the key that were used for that core request. */
 struct backup_migration {
     struct store_view *view;
     struct secret key; /* of the rows */
@@ -194,8 +194,7 @@ enum err backup_make_migration(struct backups *b,
                                struct backup_migration *migration,
                                struct bytes front) MUST_USE;
 
-/* -- rows of a file: rows.c ----------------------------------------------------------------------
- */
+/* -- reading the rows of a file: rows.c -- */
 
 struct backup_row {
     unsigned table;
@@ -207,24 +206,23 @@ enum err backup_rows_open(const char *path,
                           struct backup_rows **out,
                           const char **why) MUST_USE;
 void backup_rows_close(struct backup_rows *r); /* NULL is fine */
-/* ERR_NOTFOUND after the last: all of the file was right. */
+/* ERR_NOTFOUND after the last row: the whole file was valid. */
 enum err backup_rows_next(struct backup_rows *r, struct backup_row *out, const char **why) MUST_USE;
-/* As export_rows gives them: a row's bytes in a piece. */
+/* Encodes the header of a row within a chunk, for rows from export_rows. */
 void backup_row_head(unsigned table,
                      struct bytes key,
                      struct bytes value,
                      uint8_t out[BACKUP_ROW_HEAD]);
 
-/* -- what a restore of the whole cluster leaves where it fails: partial_restore.c
- * ----------------------------------- */
+/* -- cleanup after a failed cluster restore: partial_restore.c -- */
 
-/* Before anything is written. ERR_EXISTS: this member's folders are not empty; ERR_FULL. */
+/* Call before writing anything. ERR_EXISTS: this member's directories are not empty. ERR_FULL. */
 enum err partial_restore_begin(struct backups *b, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;
 /* All rows are there. From here on the core may have the keys. */
 enum err partial_restore_complete(const struct backups *b) MUST_USE;
-/* It has them: this member may serve. */
+/* The core has the keys, so this member may serve. */
 void partial_restore_end(struct backups *b);
-/* The job has failed: this member starts again, and is empty then. */
+/* The job failed: the daemon restarts, and the member is then empty. */
 void partial_restore_leave(struct backups *b);
 void partial_restore_check(struct backups *b); /* every second */
 bool partial_restore_is_there(const struct settings *s);

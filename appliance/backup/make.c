@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Making a backup: one view of the store, while writes go on; the core seals what a new core would
- * need, and signs the end. The rows lie under a key of this job, which the core seals, too. The
- * thread has the file and the view, the loop thread asks the core. */
+/* Creates a backup from one view of the store while writes continue. The core seals what a new core
+ * would need, and signs the trailer. Rows are encrypted under a per-job key, which the core also
+ * seals. The job's thread owns the file and the view; the loop thread calls the core. */
 #include "appliance/backup/internal.h"
 
 #include <errno.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings that move to another cluster: asked for by a request of a core there, made like a
- * backup, taken like a keyring out of one. Loop thread. */
+/* Keyring migration between clusters. A core of the destination issues a request, the source
+ * exports the keyring like a backup, and the destination imports it like a keyring restore. Loop
+ * thread. */
 #include <stdio.h>
 #include <string.h>
 

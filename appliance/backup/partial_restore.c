@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A restore of the whole cluster that does not get to its end leaves a half of it. The member is
- * made as empty as it was, and the backup can be restored again.
+/* Cleans up after an unfinished restore of the whole cluster, so that the member is empty again and
+ * the restore can be repeated.
  *
- * A member that was in use never loses its data here. A mark in the store's folder says what may be
- * removed, and
- * - it is written, durably, while neither store nor log of this member hold anything;
- * - while it is there this member serves nobody, whatever its core is (appliance_state);
- * - it is gone, durably, before that ends.
- * So whoever finds the mark finds data that nobody has used. It also names the incarnation that the
- * restore drew: beside other data, which somebody has copied here, it means nothing.
+ * This never deletes the data of a member that was in use. A marker in the store's directory
+ * identifies removable data:
+ *   - It is written durably while this member's store and log are both empty.
+ *   - While it exists, the member serves nobody, whatever its core's state (appliance_state).
+ *   - It is removed durably before the member starts to serve.
+ * Data next to a marker has therefore never been used. The marker also names the recovery epoch
+ * that the restore generated, so it has no effect on other data that someone copied here.
  *
- * Libraft cannot be closed (docs/internals/libraft-workarounds.md, B16), and what it has open
- * cannot be removed. So the daemon ends, is started again, and removes the half before it opens
- * anything. The same happens where it was killed. Loop thread. */
+ * libraft cannot be closed (docs/internals/libraft-workarounds.md, B16), and its open files cannot
+ * be removed. So the daemon exits, and removes the partial data at the next start, before it opens
+ * anything. The same happens if it was killed. Loop thread. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A backup that was uploaded, opened by its shares: to look into it, to begin a cluster anew with
- * it, or to bring one keyring back. The whole file is read first; only then anything is written,
- * and a core gets the SMK when all rows are there. The thread reads, the loop thread asks core and
- * log. */
+/* Opens an uploaded backup with its shares, to inspect it, restore a cluster or restore one
+ * keyring. The whole file is read before anything is written, and a core receives the SMK only
+ * after all rows are stored. The job's thread reads the file; the loop thread calls the core and
+ * the Raft log. */
 #include "appliance/backup/restore.h"
 
 #include <fcntl.h>

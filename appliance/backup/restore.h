@@ -21,7 +21,7 @@ enum restore_kind {
     RESTORE_KEYS, /* destroyed objects return to it */
     RESTORE_COPY  /* a new keyring gets the backup's objects */
 };
-/* What the core gave for a new beginning. */
+/* What the core returned for starting the restored cluster. */
 enum restore_part {
     RESTORE_DOMAIN,
     RESTORE_MEMBERSHIP,
@@ -30,7 +30,7 @@ enum restore_part {
     RESTORE_PARTS
 };
 
-#define RESTORE_TIMES 3u /* room that store and log take, by the size of a file */
+#define RESTORE_TIMES 3u /* disk space for store and log, as a multiple of the file's size */
 
 /* The KRCO's login: consent.c. */
 struct restore_consent {
@@ -60,8 +60,8 @@ struct restore {
     enum restore_kind kind;
     bool drill; /* into a member that is removed afterwards */
     char path[BACKUP_PATH];
-    void (*next)(struct restore *x); /* once its ends are read */
-    char newer[BACKUP_NAME]; /* a backup of the same cluster in the folder; empty: none is */
+    void (*next)(struct restore *x); /* called after restore_read_ends */
+    char newer[BACKUP_NAME];         /* a newer backup of this cluster in the directory, or empty */
     uint64_t size;
     uint8_t front[LIMIT_BACKUP_FRONT], end[BACKUP_END];
     size_t front_size;
@@ -91,24 +91,25 @@ struct restore {
     struct tombstone *destroyed; /* of the keyring; NULL: not read yet */
     size_t destroyed_count;
     uint64_t reassigned; /* clients that got the keyring back */
-    unsigned lost;       /* writes whose outcome nobody told */
+    unsigned lost;       /* writes with an unknown outcome */
     char label[LIMIT_LABEL + 1];
     uint8_t member_id[ID_SIZE], recovery_epoch[ID_SIZE];
 };
 
-/* The job of a request about the file that was sent. NULL: the request has ended. */
+/* Starts a job on the uploaded file. NULL: the request has ended. */
 struct restore *restore_begin(struct admin_request *r, const char *what);
-/* Its head, what follows that, and its end, by the folder's thread. Then next, with x->error. */
+/* Reads the file's header, front and trailer on the directory thread. Then calls next, with
+ * x->error set. */
 void restore_read_ends(struct restore *x, void (*next)(struct restore *x));
-/* All of it is read, and nothing written yet; then what its kind says. */
+/* Reads the whole file without writing anything, then continues according to x->kind. */
 enum err restore_scan(struct restore *x) MUST_USE;
 void restore_fail(struct restore *x, enum err e, const char *text); /* text NULL: x->text */
 void restore_end(struct restore *x, enum err e, const char *text);
 struct restore *restore_of(const struct admin_request *r);
-/* The request is answered, the job goes on. */
+/* Answers the request while the job continues. */
 void restore_let_go(struct restore *x);
 void restore_cluster_begin(struct restore *x);
-/* The keyring's objects, as x->label. The request is answered where this is ERR_OK. */
+/* Restores the keyring's objects under x->label. On ERR_OK the request has been answered. */
 enum err restore_feed(struct restore *x, const char *label) MUST_USE;
 /* The keyring's row, with the record that a core has made for it. */
 enum err restore_take_record(struct restore *x, struct bytes record) MUST_USE;
@@ -146,6 +147,6 @@ bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SI
 
 /* -- of another cluster: migration.c -- */
 void restore_migration_begin(struct restore *x); /* the file was read, the request is open */
-void restore_migration_take(struct restore *x);  /* all objects wait */
+void restore_migration_take(struct restore *x);  /* all objects are staged */
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of a backup go through the log, some hundred in a command, so that every member has
- * them. A cluster that begins anew serves nobody before its core is the first member; a keyring is
- * seen by nobody before its own row comes last. */
+/* Writes the rows of a backup through the Raft log, a few hundred per command, so that every member
+ * has them. A restored cluster serves nobody until its core is the first member. A restored keyring
+ * stays invisible until its own row, which is written last. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>

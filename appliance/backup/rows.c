@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of a backup's file, one after the other, from pieces that may end anywhere. The
- * thread's. */
+/* Reads the rows of a backup file in order. A row may span chunks. Runs on the job's thread. */
 #include "appliance/backup/internal.h"
 
 #include <fcntl.h>

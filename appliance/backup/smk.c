@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* smk backup and smk restore: the master key by itself, to a Backup HSM and back, where this
- * member's data are there and no core has it any more. The restored core is the cluster's only
- * member; all others join anew. Loop thread. */
+/* Handles `smk backup` and `smk restore`, which copy only the master key to and from a Backup HSM.
+ * A restore applies when this member still has its data but no core has the SMK. The restored core
+ * becomes the cluster's only member, and all others must join again. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

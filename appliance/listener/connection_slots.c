@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who may be at a door, how many and for how long, so that nobody takes all places
+/* Enforces connection limits and timeouts so that one client cannot exhaust a listener
  * (docs/internals/load-balancing.md 7). Loop thread. */
 #include "appliance/listener/internal.h"
 

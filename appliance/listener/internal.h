@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Inside of the framed server: server.c (listening, lifetimes),
- * appliance/listener/connection_slots.c (how many may be there, and for how long),
- * appliance/listener/stream.c (bytes), appliance/listener/scheduling.c (how much of whom is done at
- * once). Not for others. */
+/* Declarations private to the framed server: server.c (listening, lifetimes), connection_slots.c
+ * (limits, timeouts), stream.c (I/O) and scheduling.c (fair scheduling). */
 #ifndef RINGKEEP_APPLIANCE_LISTENER_INTERNAL_H
 #define RINGKEEP_APPLIANCE_LISTENER_INTERNAL_H
 
@@ -14,20 +12,20 @@
 #define SERVER_CLEAR 16384u
 #define SERVER_SWEEP_MS 500u
 
-/* Where a connection stands. Strangers have shown no key that is known; those who
- * leave have no descriptor any more, but somebody may hold them. */
+/* A connection's state. An unknown connection has not presented a known key. A leaving one has no
+ * descriptor any more, but may still be held. */
 enum server_connection_slot { SLOT_UNKNOWN, SLOT_KNOWN, SLOT_LEAVING, SERVER_CONNECTION_SLOTS };
 struct server_list {
     struct server_conn *newest, *oldest;
     unsigned count;
 };
 
-/* What all connections of one key have together. */
+/* State shared by all connections of one key. */
 struct server_share {
     struct server_share *next;
     uint8_t spki_hash[X509_SPKI_HASH];
     unsigned connections;
-    uint64_t turn; /* of the loop, that `taken` counts requests of */
+    uint64_t turn; /* the loop iteration that `taken` refers to */
     unsigned taken;
 };
 #define SERVER_SHARES 256u /* buckets */
@@ -51,8 +49,8 @@ struct server {
     struct server_list lists[SERVER_CONNECTION_SLOTS];
     struct server_share *shares[SERVER_SHARES];
     uint64_t turn;
-    unsigned sharing, shared; /* clients that sent something: in this turn, in the last */
-    struct server_conn *later, *later_last; /* whose requests wait for the next */
+    unsigned sharing, shared; /* active clients in this iteration and the previous one */
+    struct server_conn *later, *later_last; /* deferred to the next iteration */
     unsigned later_count;
     struct server_conn *dirty;
     uint64_t log_s; /* second that log_lines counts */
@@ -72,10 +70,10 @@ struct server_conn {
     enum server_connection_slot place;
     struct server_conn *older, *newer, *dirty_next, *later_next, *later_last;
     struct server_share *share; /* NULL: not known by a key */
-    struct server_share alone;  /* then */
+    struct server_share alone;  /* used if share is NULL */
     struct tls_conn *tls;       /* NULL: plain */
     struct frames in;           /* keeps no memory while no part of a frame is there */
-    struct buf out;             /* clear bytes, until the end of the turn */
+    struct buf out;             /* plaintext, until the iteration ends */
     struct buf sending;         /* on its way to the kernel */
     uv_write_t write;
     uint64_t since_ms;
@@ -89,9 +87,9 @@ struct server_conn {
 
 void server_list_add(struct server_conn *c, enum server_connection_slot place);
 void server_list_remove(struct server_conn *c);
-/* For one more stranger the oldest may have to go. */
+/* Closes the oldest unknown connection if a new one needs its slot. */
 void server_make_space(struct server *s);
-/* Drops those whose time is over. */
+/* Drops connections that have timed out. */
 void server_sweep(struct server *s);
 /* A line of the security log, LIMIT_REFUSALS_LOGGED a second at most. */
 void server_log(struct server *s, const char *what, enum err e);
@@ -99,13 +97,13 @@ void server_log(struct server *s, const char *what, enum err e);
 /* ERR_BUSY: its key has as many connections as it may. */
 enum err server_share_join(struct server_conn *c) MUST_USE;
 void server_share_leave(struct server_conn *c);
-/* One more request in this turn? */
+/* May this connection start another request in this loop iteration? */
 bool server_turn_takes(struct server_conn *c);
 void server_turn_wait(struct server_conn *c);
 void server_turn_forget(struct server_conn *c);
 void server_turn_begin(struct server *s);
 
-/* Takes what lies there since an earlier turn, then reads on. */
+/* Processes input deferred in an earlier iteration, then resumes reading. */
 void server_stream_go_on(struct server_conn *c);
 void server_stream_start(struct server_conn *c);
 void server_stream_dirty(struct server_conn *c);

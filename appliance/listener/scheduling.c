@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How many requests are taken from whom in one turn of the loop: of each client as many as of
- * any other, however many connections it has. What it sent besides waits for the next turn,
- * and is not read on until then. Loop thread. */
+/* Fair scheduling: each client may start the same number of requests per loop iteration, however
+ * many connections it has. Further requests wait for the next iteration, and reading pauses until
+ * then. Loop thread. */
 #include "appliance/listener/internal.h"
 
 #include <stdlib.h>

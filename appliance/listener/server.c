@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Listening, lifetimes and bounds of the framed server. Loop thread. */
+/* The framed server's listening sockets, connection lifetimes and limits. Loop thread. */
 #include "appliance/listener/internal.h"
 
 #include <arpa/inet.h>

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A server of framed messages on a stream: the client door (TCP with TLS) and the
- * admin door (a local socket). Length before content, bound before allocation: a
- * connection that is not yet known may send LIMIT_FRAME_UNAUTHENTICATED at a time
- * and has LIMIT_HANDSHAKE_MS to become known; afterwards a frame that has begun has
- * LIMIT_FRAME_MS, in either direction. What is answered within one turn of the loop
- * leaves in one write. Loop thread.
+/* A server for framed messages on a stream, used by the client listener (TCP with TLS) and the
+ * admin listener (a local socket). A frame's length is checked before memory is allocated. An
+ * unauthenticated connection may send frames of up to LIMIT_FRAME_UNAUTHENTICATED, and must
+ * authenticate within LIMIT_HANDSHAKE_MS. After that, a frame in either direction must complete
+ * within LIMIT_FRAME_MS. The replies of one loop iteration are sent in one write. Loop thread.
  *
- * Nobody takes all places (docs/internals/load-balancing.md 7): strangers have some of their own,
- * where the oldest makes room for the newest, and one key has its part of the others.
+ * No client can exhaust the connection slots (docs/internals/load-balancing.md 7). Unauthenticated
+ * connections have a separate pool, in which the newest evicts the oldest, and each key gets a
+ * limited share of the remaining slots.
  *
- * A connection lives until it is closed *and* nobody holds it: each request under
- * way holds its connection; what it answers afterwards is dropped. */
+ * A connection is freed once it is closed and no longer held. Each request in progress holds its
+ * connection; replies after the close are dropped. */
 #ifndef RINGKEEP_APPLIANCE_LISTENER_SERVER_H
 #define RINGKEEP_APPLIANCE_LISTENER_SERVER_H
 
@@ -37,21 +37,21 @@ struct server_options {
     uv_loop_t *loop;
     const struct clock *clock;
     const char *name;     /* for logs */
-    unsigned connections; /* known ones; strangers come on top */
+    unsigned connections; /* authenticated ones; `strangers` are additional */
     unsigned strangers;
     unsigned per_key;   /* of the known ones, where there is TLS */
     size_t frame_limit; /* of a known connection */
     bool any_user;      /* at the local socket: the owner looks at server_peer_ids itself */
     struct server_handlers handlers;
-    /* After the last of those frames that came together; NULL: nobody cares. */
+    /* Called after the last of the frames that arrived together. May be NULL. */
     void (*on_frames_end)(struct server_conn *c);
 };
 
 enum err server_open(const struct server_options *options, struct server **out) MUST_USE;
 /* New connections use this context from now on. Taken over; NULL: no TLS. */
 void server_set_tls(struct server *s, struct tls_context *context);
-/* ERR_IO: the address cannot be had, e.g. another program has the port; may be tried
- * again once the loop has run (until then, and where it listens, ERR_BUSY). */
+/* ERR_IO: the address cannot be bound, for example because the port is in use. It may be retried
+ * after the loop has run. ERR_BUSY until then, and if the server already listens. */
 enum err server_listen_tcp(struct server *s, const char *address) MUST_USE;
 /* Mode 0600; an old socket of that name is removed. Only root and our own uid are
  * served, unless the options say any_user: mode 0666. */
@@ -66,8 +66,8 @@ void server_drop_all(struct server *s); /* goes on listening */
 /* Those that are ready; each may drop its own. */
 void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c), void *arg);
 
-/* From now on: larger frames, and no end while it keeps to its frames' time. ERR_BUSY:
- * all places are taken, or all that its key may have; it stays a stranger. */
+/* Marks the connection as authenticated: it may send larger frames, and only the frame timeout
+ * applies. ERR_BUSY: all slots, or all for its key, are in use; it stays unauthenticated. */
 enum err server_know(struct server_conn *c) MUST_USE;
 /* Appends a framed message; the connection ends when LIMIT_SEND_QUEUE is passed.
  * ERR_TOO_LARGE: the message passes the frame limit (nothing appended). */
@@ -82,9 +82,9 @@ void server_release(struct server_conn *c);
 unsigned server_held(const struct server_conn *c);
 bool server_live(const struct server_conn *c); /* answers still reach the other side */
 enum err server_peer_spki(struct server_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
-/* From where, as struct core_origin has it; zero: this machine's socket, or not known. */
+/* The peer's address, in the form of struct core_origin. Zero if local or unknown. */
 void server_peer_address(const struct server_conn *c, uint8_t out[16]);
-/* The same of what getpeername says. */
+/* Converts a result of getpeername to that form. */
 struct sockaddr_storage;
 void server_address(const struct sockaddr_storage *from, uint8_t out[16]);
 /* Whose process is at the other end of a local socket. ERR_IDENTITY: the kernel does not say. */

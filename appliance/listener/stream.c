@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bytes of one connection: what was read goes through TLS (if any) into whole
- * frames; what is answered waits for the end of the loop's turn and leaves in one
- * TLS write. A frame that breaks the rules ends its connection and no other. Loop
- * thread. */
+/* I/O of one connection. Input passes through TLS, if any, and is assembled into frames. Replies
+ * are buffered until the loop iteration ends and sent in one TLS write. An invalid frame closes
+ * only its own connection. Loop thread. */
 #include "appliance/listener/internal.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What anybody may look at: the store by views of its own, files, this process. */
+/* Collects the metrics that need no loop thread state: from separate views of the store, from
+ * files, and from this process. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <math.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Inside of appliance/monitoring/. Not for others. */
+/* Declarations private to appliance/monitoring/. */
 #ifndef RINGKEEP_APPLIANCE_MONITORING_INTERNAL_H
 #define RINGKEEP_APPLIANCE_MONITORING_INTERNAL_H
 
@@ -9,7 +9,7 @@
 #include "appliance/monitoring/monitoring.h"
 #include "keyring/store/store.h"
 
-/* Clients whose certificate ends soon; so many of them by name. */
+/* Clients whose certificates expire soon. At most this many are listed by name. */
 #define MONITORING_ENDING 32u
 struct monitoring_ending {
     uint64_t count;
@@ -18,23 +18,23 @@ struct monitoring_ending {
         double left_s;
     } row[MONITORING_ENDING];
 };
-/* Their certificates are looked through in pieces: LIMIT_ENDING_ROWS each time. */
+/* An incremental scan of client certificates, LIMIT_ENDING_ROWS at a time. */
 struct monitoring_walk {
     uint8_t from[STORE_KEY_MAX];
     size_t from_size;
     struct monitoring_ending now, last; /* of this walk so far, and of the last whole one */
     bool whole;                         /* there was one */
 };
-/* The last whole walk's, or what is known so far. */
+/* The result of the last complete scan, or else the partial result. */
 const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k);
 
 struct monitoring {
     struct appliance *a;
     uv_timer_t timer;
     struct monitoring_reported next; /* the loop thread's */
-    pthread_mutex_t lock;            /* around copies of `told` alone */
+    pthread_mutex_t lock;            /* protects only the copying of `reported` */
     struct monitoring_reported reported;
-    struct monitoring_walk walk; /* the asker's */
+    struct monitoring_walk walk; /* owned by the scraping thread */
 };
 
 /* Everything in `seen`. */
@@ -46,7 +46,7 @@ enum err monitoring_sample(struct buf *out,
                            const char *name,
                            const char *labels,
                            double value) MUST_USE;
-/* A label's value as the text form wants it: whatever was there, it stays text. */
+/* Escapes a label value for the Prometheus text format. */
 #define MONITORING_LABEL 512u
 void monitoring_label(const char *text, char out[MONITORING_LABEL]);
 /* The samples of a metric that has labels: series.c. */

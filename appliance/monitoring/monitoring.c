@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The loop thread never waits for who asks: where a copy is being made, it tells the next time. */
+/* Passes the loop thread's metrics to the scraping thread. The loop thread never waits for a
+ * scrape: if a copy is in progress, it skips that update. */
 #include "appliance/monitoring/internal.h"
 
 #include <stdlib.h>

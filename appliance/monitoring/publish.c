@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What only the loop thread may look at. All of it is at hand: no question, no read of the disk. */
+/* Gathers the metrics that only the loop thread may read. All are in memory, so this sends no
+ * request and does not read the disk. */
 #include <math.h>
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Metrics with labels. What never happened has no line. */
+/* Writes the metrics that have labels. Events that never occurred have no sample. */
 #include <ctype.h>
 #include <stdio.h>
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* All that metrics are made from, as of a moment. The loop thread tells what only it may look at,
- * once a second; who asks adds the rest by itself (collect.c), so that an answer costs the loop
- * nothing. */
+/* The snapshot from which metrics are generated. The loop thread publishes its private state once a
+ * second. The scraping thread collects the rest (collect.c), so a scrape costs the loop nothing. */
 #ifndef RINGKEEP_APPLIANCE_MONITORING_SNAPSHOT_H
 #define RINGKEEP_APPLIANCE_MONITORING_SNAPSHOT_H
 
@@ -9,7 +8,7 @@
 
 #define MONITORING_REASON 96u
 
-/* Told by the loop thread: publish.c. */
+/* Published by the loop thread: publish.c. */
 struct monitoring_reported {
     uint64_t reported_ms;            /* monotonic; 0: nothing yet */
     char unready[MONITORING_REASON]; /* why this member serves no clients; empty: it does */
@@ -30,13 +29,13 @@ struct monitoring_reported {
     double backup_missing, backup_failing; /* NAN: no recovery key; no schedule */
 };
 
-/* Looked at by who asks: collect.c. */
+/* Collected by the scraping thread: collect.c. */
 struct monitoring_seen {
     uint64_t logins_refused;
     uint64_t keyrings, objects, clients;
-    uint64_t deleted;       /* keyrings that can be taken back */
+    uint64_t deleted;       /* soft-deleted keyrings */
     uint64_t locked;        /* keyrings with a role that takes no password now */
-    uint64_t clock_ahead_s; /* the cluster's time before this machine's */
+    uint64_t clock_ahead_s; /* cluster time minus this machine's time */
     uint64_t store_size, store_limit, disk_free;
     double server_left_s, ca_left_s; /* certificates; NAN: there is none */
     uint64_t ending;                 /* clients whose certificate ends within LIMIT_ENDING_DAYS */
@@ -61,7 +60,7 @@ bool monitoring_is_silent(const struct cluster_member *m);
 const struct cluster_member *monitoring_self(const struct monitoring_reported *t);
 unsigned monitoring_silent(const struct monitoring_reported *t);
 unsigned monitoring_voters(const struct monitoring_reported *t);
-/* Voters that may still fail before writes stop; below 0: they have. */
+/* How many more voters may fail before writes stop. Negative if they have stopped. */
 int monitoring_spare(const struct monitoring_reported *t);
 
 #endif

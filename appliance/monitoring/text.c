@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of metric.def as text: https://prometheus.io/docs/instrumenting/exposition_formats */
+/* Formats the rows of metric.def as Prometheus text:
+ * https://prometheus.io/docs/instrumenting/exposition_formats */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A key's own authorization data, tried: reserve (raft), compare (core), resolve (raft), and
- * only then the answer, as a login: so no wrong try goes uncounted. The core is shown how often
- * it failed before and knows the limit. One try at a time per key; the next ones wait. Loop
+/* Verifies a key's own authorization data. As in a login, the attempt is reserved (Raft), compared
+ * (core) and resolved (Raft) before the reply, so every wrong attempt is counted. The core receives
+ * the earlier failure count and enforces the limit. Attempts on one key run one at a time. Loop
  * thread. */
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Change of attributes (a new generation of the blob, made by the core) and
- * destruction. Loop thread. */
+/* Destroys objects and changes their attributes. For a change, the core seals a new generation of
+ * the blob. Loop thread. */
 #include <assert.h>
 #include <string.h>
 

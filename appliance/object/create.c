@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The common end of generate, import, create and change. A retried request may have
- * made another key at another member: the store knows the first outcome, the blob
- * made for the retry is dropped, and the answer is read from the stored one. */
+/* The final steps shared by generate, import, create and change. A retried request may already have
+ * created a key through another member. The store remembers that first outcome, so the retry's blob
+ * is dropped and the reply is built from the stored one. */
 #include "appliance/object/create.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What ends every request that makes or changes stored objects: propose, answer with
- * the objects as they are stored; where they may not be what this request made (a
- * retry, a change), wait until this member sees them. Loop thread. */
+/* Completes a request that creates or changes stored objects: proposes the command and replies with
+ * the objects as stored. If they may differ from what this request produced (a retry or a change),
+ * it first waits until they are visible on this member. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_OBJECT_CREATE_H
 #define RINGKEEP_APPLIANCE_OBJECT_CREATE_H
 
@@ -29,15 +29,14 @@ struct create_op { /* the request's state */
 };
 void op_create_drop(void *state);
 
-/* Origin of a write: the client, its request id and the hash of what it asked for.
- * pieces: the stable parts, the same in every retry at every member. write is a
- * Ringkeep__Write *. */
+/* Builds a write's origin: the client, its request id and a hash of the request. chunks are the
+ * parts that are identical in every retry at every member. write is a Ringkeep__Write *. */
 enum err op_create_origin(struct request *r,
                           const void *write,
                           const struct bytes *chunks,
                           unsigned count,
                           struct command_origin *out) MUST_USE;
-/* A request that this member's store remembers is answered from there: true. */
+/* Returns true after replying with an outcome that this member's store remembers. */
 bool op_create_remembered(struct request *r);
 /* The outcome that this member's store remembers of a write, if any. */
 bool op_create_find(const struct request *r,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The filter of a FIND (filter.h). */
+/* Parses the filter of a FIND request and iterates over the objects that may match it. */
 #include "appliance/object/filter.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* FIND: one page of a keyring's objects by ascending handle, or of what changed since an index,
- * by index. Which objects there are comes from views of the store, a piece at a time
- * (searches.h); their attributes from the catalogue, or from the core with up to
- * LIMIT_FIND_IN_FLIGHT calls at once. A filter (filter.h) narrows the page to its candidates.
- * Private rows only for a session with a ticket. Loop thread. */
+/* Handles FIND: returns one page of a keyring's objects in handle order, or of the changes since a
+ * log index in index order. Objects are listed from views of the store, one chunk at a time
+ * (searches.h). Their attributes come from the catalogue, or from the core with up to
+ * LIMIT_FIND_IN_FLIGHT concurrent calls. A filter (filter.h) narrows the candidates. Private
+ * objects require a session with a ticket. Loop thread. */
 #include <assert.h>
 #include <limits.h>
 #include <p11-kit/pkcs11.h>

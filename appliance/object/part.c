@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parts of multi-part operations: one call of the core each, nothing is kept here. What a
- * client gets is sealed by a core, so it may show it to any member. Loop thread. */
+/* Handles the parts of multi-part operations, with one core call each and no state in the daemon.
+ * The state returned to the client is sealed by a core, so the client may continue at any member.
+ * Loop thread. */
 #include "appliance/object/ref.h"
 
 #include <client.pb-c.h>

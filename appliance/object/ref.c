@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys that requests name (appliance/object/ref.h). */
+/* Resolves a request's key reference to a sealed blob, from the store or from the request. */
 #include "appliance/object/ref.h"
 
 #include <string.h>

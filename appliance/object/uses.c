@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What this member has counted of a keyring's keys. Loop thread. */
+/* Reports this member's usage counts for a keyring's keys. Loop thread. */
 #include "appliance/state/uses.h"
 #include "appliance/request/ops.h"
 #include "proto/policy.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* CA file and server certificate. Loop thread; the files are small. */
+/* Maintains the CA file and renews the server certificate. The files are small, so the loop thread
+ * does the I/O. */
 #include "appliance/periodic/certificate.h"
 
 #include <assert.h>

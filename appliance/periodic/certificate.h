@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* This member's files of the cluster's CA: tls/ca.crt from the store, and
- * tls/server.key with tls/server.crt, issued by the core and renewed when less than
- * half of its life is left, when it is not valid yet, or when its names change. The client door
- * opens or reloads after each. Loop thread. */
+/* Maintains this member's TLS files: tls/ca.crt from the store, tls/server.key, and tls/server.crt,
+ * which the core issues. The certificate is renewed when less than half of its lifetime is left,
+ * when it is not yet valid, or when its names change. The client listener then opens or reloads.
+ * Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_CERTIFICATE_H
 #define RINGKEEP_APPLIANCE_PERIODIC_CERTIFICATE_H
 
@@ -15,7 +15,7 @@ struct certificate {
     bool asking;
     certificate_cb cb;
     void *arg;
-    /* Its owner closes: the answer under way changes nothing any more and ends here. */
+    /* Set when the owner closes: the pending reply has no effect other than to call this. */
     void (*closed)(void *owner);
     void *owner;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A walk over the clients' certificates; see client_expiry.h. */
+/* Scans client certificates incrementally for those that expire soon. */
 #include "appliance/periodic/client_expiry.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients whose certificates end soon, for `status`: all are looked at again and again, a few each
- * second. Loop thread. */
+/* Finds clients whose certificates expire soon, for `status`. The scan repeats continuously, a few
+ * clients per second. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_CLIENT_EXPIRY_H
 #define RINGKEEP_APPLIANCE_PERIODIC_CLIENT_EXPIRY_H
 

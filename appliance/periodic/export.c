@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From the core's audit log to files (export.h). A round asks the core how its log is, reads what
- * is there, has it written and synced by a thread of the loop's pool, and tells the core to let go.
- */
+/* Exports the core's audit log to files. Each round reads the log's status and new records, writes
+ * and syncs them on a pool thread, and then lets the core release them. */
 #include "appliance/periodic/export.h"
 
 #include <assert.h>

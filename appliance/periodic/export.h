@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Carries the core's audit log out to files (docs/operations/audit.md), each second what is there.
- * The core lets go of what is on this disk. A file is named by when it began and by the place in
- * the log at which it does, so that its size says how far it reaches; the next begins at a seal
- * from which it can be read alone. Loop thread; writing is done beside it. */
+/* Exports the core's audit log to files every second (docs/operations/audit.md). The core releases
+ * records once they are on disk. A file's name contains its start time and its offset in the log,
+ * so its size gives its end. Each new file starts at a seal, from which it can be read on its own.
+ * Loop thread; another thread writes. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_EXPORT_H
 #define RINGKEEP_APPLIANCE_PERIODIC_EXPORT_H
 
@@ -17,13 +17,13 @@ void audit_export_round(struct audit_export *x);
 /* The next round begins another file. */
 void audit_export_rotate(struct audit_export *x);
 
-/* Percent of the core's room from which on the log warns, and again. */
+/* Warning and alarm thresholds, in percent of the core's log capacity. */
 #define AUDIT_EXPORT_WARN 75u
 #define AUDIT_EXPORT_ALARM 90u
 struct audit_export_status {
     bool known; /* the core has said how its log is */
     struct audit_status core;
-    unsigned percent;  /* of the room in the core */
+    unsigned percent;  /* used share of the core's log capacity */
     uint64_t position; /* up to where the files reach */
     uint64_t whole;    /* bytes of `file` that end with a seal: what readers get */
     enum err problem;  /* why nothing is written now */
@@ -32,7 +32,7 @@ struct audit_export_status {
 };
 const struct audit_export_status *audit_export_status(const struct audit_export *x);
 
-/* The files of a folder in order; the caller frees each name and the list. */
+/* Lists a directory's files in order. The caller frees each name and the list. */
 enum err audit_export_list(const char *directory, char ***names, size_t *count) MUST_USE;
 
 #endif

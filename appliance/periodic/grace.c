@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Grace periods of deleted keyrings; see grace.h. The file is a sequence of records: keyring id,
- * until_s, seen_ms. */
+/* Tracks the grace periods of soft-deleted keyrings by the boot clock, and saves them to a file of
+ * records: keyring id, until_s, seen_ms. */
 #include "appliance/periodic/grace.h"
 
 #include <errno.h>

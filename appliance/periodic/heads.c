@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Heads of the audit log for the other members (heads.h). */
+/* Publishes the head of this core's audit log to the other members. */
 #include "appliance/periodic/heads.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The member's own clockwork. Each duty is one question to the core and, where its
- * answer is for all, one command; what fails is done again in the next round. Loop
+/* Runs the member's periodic tasks. Each task makes one core request and, if the result concerns
+ * the whole cluster, proposes one command. A failed task is retried in the next round. Loop
  * thread. */
 #include "appliance/periodic/periodic.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a member does by itself, once a second: asks its core how it is, tells it of
- * new rosters and records, has beacons and login keys signed and replicated, renews
- * its certificate, and as leader expires reservations. Loop thread. */
+/* The member's periodic tasks, run once a second: poll the core's status, pass it new membership
+ * lists and records, have heartbeats and login keys signed and replicated, renew the certificate
+ * and, on the leader, expire reservations. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_PERIODIC_H
 #define RINGKEEP_APPLIANCE_PERIODIC_PERIODIC_H
 
@@ -11,7 +11,7 @@
 
 struct periodic;
 enum err periodic_open(struct appliance *a, struct periodic **out) MUST_USE;
-/* The store shows more: the core is told of what concerns it, 20 ms later. */
+/* Call when the store has advanced. Relevant changes reach the core 20 ms later. */
 void periodic_applied(struct periodic *d);
 /* Stops the timers; frees itself when the loop has run and the core has answered. NULL is fine. */
 void periodic_close(struct periodic *d);

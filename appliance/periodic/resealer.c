@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The resealer (resealer.h): one batch at a time. */
+/* Adds stored objects to the search index in the background, one batch at a time. */
 #include "appliance/periodic/resealer.h"
 
 #include <stdlib.h>

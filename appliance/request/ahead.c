@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How many requests of each client wait for this member. Loop thread. */
+/* Counts, per client, the requests that wait for this member to catch up. Loop thread. */
 #include "appliance/request/ahead.h"
 
 #include <assert.h>

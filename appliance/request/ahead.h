@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests whose client has seen more than this member has: they wait for it. How much that is
- * the client says, so such a wait may be in vain, and there are LIMIT_INDEX_WAITERS places for
- * all who wait for an index. One client has a quarter of them at most, and all clients together
- * leave a quarter to the member itself (docs/internals/load-balancing.md 7). Loop thread. */
+/* Limits requests that wait because their client has seen a newer state than this member. The
+ * client supplies the index, so the wait may never succeed, and all index waits share
+ * LIMIT_INDEX_WAITERS slots. One client may use at most a quarter, and a quarter is reserved for
+ * the member itself (docs/internals/load-balancing.md 7). Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_AHEAD_H
 #define RINGKEEP_APPLIANCE_REQUEST_AHEAD_H
 
@@ -19,8 +19,8 @@ struct ahead {
     unsigned waiting;
 };
 
-/* share: of the client, on all its connections. ERR_LAGGING: no place, so it should ask another
- * member; else ahead_end follows. */
+/* share identifies the client across its connections. ERR_LAGGING: no slot is free, so the client
+ * should try another member. Otherwise call ahead_end later. */
 enum err ahead_begin(struct ahead *a, uint64_t share) MUST_USE;
 void ahead_end(struct ahead *a, uint64_t share);
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Accepts clients by certificate and hands their frames to dispatch.c. A client
- * that is not registered, or revoked, gets one clear answer and is let go. Loop
- * thread. */
+/* Authenticates clients by certificate and passes their frames to dispatch.c. An unregistered or
+ * revoked client gets one error reply and is disconnected. Loop thread. */
 #include "appliance/request/client_listener.h"
 
 #include <assert.h>

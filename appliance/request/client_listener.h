@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The client door: TLS 1.3 on the client address for registered clients. It opens
- * once this member has a server certificate (tls/server.crt, by the cluster's CA)
- * and takes a renewed one for new connections. Loop thread. */
+/* The client listener: TLS 1.3 on the client address, for registered clients. It opens once this
+ * member has a server certificate from the cluster's CA (tls/server.crt), and uses a renewed one
+ * for new connections. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_CLIENT_LISTENER_H
 #define RINGKEEP_APPLIANCE_REQUEST_CLIENT_LISTENER_H
 
@@ -17,8 +17,8 @@ struct client {
     char who[2 * X509_SPKI_HASH + 1]; /* for the security log, as the name */
     char name[LIMIT_NAME + 1];        /* "": not registered */
     uint8_t address[16];              /* server_peer_address */
-    uint64_t share;      /* of the core and of searches: of this key, on all its connections */
-    struct ahead *ahead; /* the door's, which lives longer, as the next */
+    uint64_t share;      /* identifies this key for fair scheduling of the core and searches */
+    struct ahead *ahead; /* owned by the listener, like `searches` */
     struct searches *searches; /* whose turn it is to search (searches.h) */
     uint32_t minor;            /* what its hello says that it takes (proto/frame.h); 0: none came */
     enum err standing;         /* ERR_OK: registered and not revoked when last looked */
@@ -29,7 +29,7 @@ struct client {
     struct session_table sessions;
     uint64_t log_s; /* second that log_lines counts */
     unsigned log_lines;
-    uint64_t log_unreported; /* lines that were left out, and none has said so */
+    uint64_t log_unreported; /* suppressed log lines not yet reported */
 };
 
 struct client_listener;
@@ -42,11 +42,11 @@ bool client_listener_listening(const struct client_listener *d);
 unsigned client_listener_connections(const struct client_listener *d);
 /* Drops all connections: their requests are tried elsewhere. */
 void client_listener_shake(struct client_listener *d);
-/* The store shows more: the connections of clients that were revoked since close. */
+/* Call when the store has advanced. Closes the connections of newly revoked clients. */
 void client_listener_check(struct client_listener *d);
 /* Once a second: security_report_unreported for each client. */
 void client_listener_report_unreported(struct client_listener *d);
-/* What a client has its part of, by the key in c->spki_hash. */
+/* Sets up the client's fair scheduling share from c->spki_hash. */
 void client_listener_share(struct client_listener *d, struct client *c);
 /* The server below, for tests that adopt a descriptor. */
 struct server *client_listener_server(struct client_listener *d);

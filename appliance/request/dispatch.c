@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From a frame to its handler. The table is ops.def; "absent" and "not yours" get
- * the same answer. Loop thread. */
+/* Checks a client's frame against ops.def and calls its handler. The reply does not distinguish
+ * what is absent from what the client may not access. Loop thread. */
 #include "appliance/request/dispatch.h"
 
 #include <assert.h>

@@ -31,9 +31,9 @@ bool dispatch_writes(const struct request *r);
 void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame);
 /* Frames that came together share a view: all were sent before it was opened. This closes it. */
 void dispatch_frames_end(struct server_conn *conn);
-/* The checks and the handler once more, in a view of now. */
+/* Repeats the checks and the handler in a current view. */
 void dispatch_again(struct request *r);
-/* The same in a view that holds all that anybody was told before this call. */
+/* The same, in a view that contains every write acknowledged before this call. */
 void dispatch_confirm(struct request *r);
 
 #endif

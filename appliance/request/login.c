@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Login and change of password: reserve (raft), compare (core), resolve (raft), and only then
- * the answer (docs/internals/replication.md 3). Without a quorum no reservation commits, so
- * nothing is compared and the right password is answered like a wrong one.
+/* Handles login and password change. An attempt is reserved (Raft), compared (core) and resolved
+ * (Raft) before the reply (docs/internals/replication.md 3). Without a quorum no reservation
+ * commits, so nothing is compared, and right and wrong passwords get the same reply.
  *
- * What is unsure is counted as a failure: once a reservation stands, every way out
- * resolves it as bad, but the core's "right" and the core's own word that it refused
- * before it compared. Once a login has begun it goes
- * on to its end, whether or not the client is still there.
+ * An uncertain attempt counts as a failure. A reservation resolves as failed unless the core
+ * reports a correct password or that it refused before comparing. A login runs to completion even
+ * if the client disconnects.
  *
- * A reservation stands for one wrong comparison. While all were right it is unspent, and goes on
- * to the next login of that role that waits: a round. Its end resolves it for all, and a wrong one
- * at its end is counted by itself before. Loop thread. */
+ * A reservation covers one wrong comparison. While passwords are correct it stays unspent and
+ * passes to the next waiting login of that role; this sequence is a round. The end of the round
+ * resolves the reservation for all its logins. If a wrong password ends the round, that one is
+ * first counted separately. Loop thread. */
 #include <assert.h>
 #include <string.h>
 

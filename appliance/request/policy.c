@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies of a keyring, shown and set (docs/reference/policies.md). The core judges and makes
- * the new record; one command puts it, and where it destroys takes the objects with
- * it. The answer comes when this member's core has seen the new record and its workers
- * have asked for policies anew: whatever is asked of it afterwards is under the new
- * ones. Loop thread. */
+/* Lists and sets a keyring's policies (docs/reference/policies.md). The core validates the change
+ * and seals a new record. One command stores it, and deletes the objects if the change is
+ * destructive. The reply waits until this member's core has seen the record and its workers have
+ * refreshed their policies, so later requests here use the new ones. Loop thread. */
 #include <string.h>
 
 #include "appliance/object/create.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A client's certificate anew, by right of the one that is not over yet: same key, same name, no
- * officer. The core checks the old one. Loop thread. */
+/* Renews a client certificate with the same key and name. The unexpired old certificate, which the
+ * core verifies, authorizes this without an officer. Loop thread. */
 #include "appliance/request/ops.h"
 #include "appliance/request/request.h"
 #include "keyring/store/query.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers and waits of client requests. Loop thread. */
+/* Sends the replies to client requests, and runs their calls to the core and the cluster. Loop
+ * thread. */
 #include "appliance/request/request.h"
 
 #include <assert.h>

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One request of the client door while it is under way, and the few things that
- * handlers do with it. A request is answered exactly once, by request_reply or
- * request_fail, which end it.
+/* A client request in progress, and the functions that its handler uses. A request is answered
+ * exactly once, by request_reply or request_fail, which end it.
  *
- * request_core, _propose, _recall, _barrier, _see, _visible and _later are tail calls as those of
- * task.h: each calls its callback exactly once, and the handler touches nothing after it. Loop
+ * request_core, _propose, _rollback_sync, _barrier, _see, _visible and _later are tail calls, as in
+ * task.h: each calls its callback exactly once, and the handler must touch nothing afterwards. Loop
  * thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 #define RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
@@ -53,8 +52,8 @@ struct request {
     uint8_t recovery_epoch[ID_SIZE]; /* as the reply names it */
 };
 
-/* `reply` is an unpacked Ringkeep__Reply *; error, index, incarnation and map_epoch
- * are filled in here. */
+/* `reply` is an unpacked Ringkeep__Reply *. This fills in its error, index, recovery epoch and
+ * map_epoch. */
 void request_reply(struct request *r, void *reply) FREES_FIRST;
 void request_fail(struct request *r, enum err e) FREES_FIRST;
 /* A request_core_cb: the core's first section is the reply's data. */
@@ -66,7 +65,7 @@ void request_propose(struct request *r,
                      unsigned field,
                      const void *op_message,
                      request_outcome_cb cb);
-/* An outcome that the store remembers of what takes something away: cb once it is settled. */
+/* For a remembered outcome of a command that withdraws access: calls cb once it is settled. */
 void request_rollback_sync(struct request *r, const struct outcome *outcome, request_outcome_cb cb);
 /* An index that a majority confirms after this call. */
 void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb);
@@ -79,9 +78,8 @@ void request_visible_within(struct request *r,
                             request_index_cb cb);
 void request_later(struct request *r, unsigned delay_ms, request_cb cb);
 
-/* Of a try that is counted in the log before and after the core compares (login.c, authorize.c):
- * where nobody knows what came of a command and there is time, cb sends it again. False: it
- * does not. */
+/* For an attempt that is logged before and after the core compares (login.c, authorize.c). If a
+ * command's outcome is unknown and time remains, schedules cb to resend it and returns true. */
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb);
 /* The core said that it refused before it compared, or was never asked: nothing to count. */
 bool request_not_compared(const struct request *r, enum err e, const struct core_reply *core);

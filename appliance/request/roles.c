@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles of a keyring at the client door: made, reset and removed by the role above,
- * which the core checks; listed; a token begun anew. A new record counts when it is
- * committed, so that none of this works without a quorum. Loop thread. */
+/* Lists, creates, resets and removes a keyring's roles, and reinitializes its PKCS#11 token. The
+ * core checks that a superior role makes each change. A new record takes effect when it is
+ * committed, so changes need a quorum. Loop thread. */
 #include <string.h>
 
 #include "appliance/state/new_record.h"

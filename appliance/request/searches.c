@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pieces of searches, between two looks at the sockets. Loop thread. */
+/* Runs searches in time slices between polls of the sockets. Loop thread. */
 #include "appliance/request/searches.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Searches read the store in pieces: so much of each turn of the loop for all of them together,
- * one client after the other, so that what others ask is served meanwhile
+/* Schedules searches fairly. They read the store in chunks and share a time budget per loop
+ * iteration, client by client, so that other requests are still served
  * (docs/internals/load-balancing.md 8). Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_SEARCHES_H
 #define RINGKEEP_APPLIANCE_REQUEST_SEARCHES_H
@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/fair_queue.h"
 
-/* Lies in the search's own state. A search that waits is not freed. */
+/* Embedded in the search's state, which must not be freed while it waits. */
 struct search {
     struct fair_queue_call turn;
     void (*go)(void *arg);
@@ -28,7 +28,7 @@ enum err searches_wait(struct searches *s,
                        uint64_t share,
                        void (*go)(void *arg),
                        void *arg) MUST_USE;
-/* Within `go`: the piece is over, the rest waits for another turn. */
+/* Call within `go`. True if the time slice is used up and the search must wait again. */
 bool searches_over(const struct searches *s);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lines of the security log (security.h). Names are looked up for lines that are written alone. */
+/* Writes security log entries for client requests. Names are looked up only for entries that are
+ * actually written. */
 #include "appliance/request/security.h"
 
 #include <stdio.h>

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the security log says of clients' requests: each refusal, each login, and each stored key
- * that is made, changed or destroyed. A client has so many lines a second, and a later one says
- * how many were left out. Loop thread. */
+/* Security log entries for client requests: every refusal, login, and creation, change or
+ * destruction of a stored key. Entries are rate-limited per client, and a later entry reports how
+ * many were suppressed. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_SECURITY_H
 #define RINGKEEP_APPLIANCE_REQUEST_SECURITY_H
 
 #include "appliance/request/request.h"
 
-/* The request ends so; whether that has a line is decided here. */
+/* Logs the request's result if it warrants an entry. */
 void security_note(const struct request *r, enum err e);
-/* A line about the request beside that. */
+/* Logs an additional entry about the request. */
 void security_log(const struct request *r, const char *what, enum err e);
-/* One about a frame, by its number, that became no request. */
+/* Logs an entry about a frame that did not become a request. */
 void security_log_frame(
     const struct appliance *a, struct client *c, uint64_t number, const char *what, enum err e);
-/* Says what no later line has said of those that were left out. Once a second, and at the end. */
+/* Reports suppressed entries that are still unreported. Call once a second and on close. */
 void security_report_unreported(struct client *c);
 
 #endif

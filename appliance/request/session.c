@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Hello, slots, challenge, open, refresh, close, random. Loop thread. */
+/* Handles the client requests HELLO, SLOTS, CHALLENGE, OPEN, REFRESH, CLOSE and RANDOM. Loop
+ * thread. */
 #include <assert.h>
 #include <string.h>
 

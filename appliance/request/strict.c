@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The gate before uses of strict keyrings; see strict.h. */
+/* Delays a request on a strict keyring until this member's view and core are known to be
+ * current. */
 #include "appliance/request/strict.h"
 
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Strict keyrings (policy 52, docs/internals/replication.md 1 and 2): a request at an open session
- * is judged in a view that a majority has confirmed after it came (confirm, and lease while
- * there is none) or that this member's lease covers, and by a core that has seen the keyring's
- * record of that view. One read index serves all that ask in one turn. When a command against
- * such a keyring is acknowledged: settle.h. Loop thread. */
+/* Strict keyrings (policy 52; docs/internals/replication.md 1 and 2). A request in an open session
+ * needs a view that this member's lease covers, or that a majority confirmed after the request
+ * arrived (mode confirm, or mode lease without a lease). The core must also have seen the keyring's
+ * record from that view. All requests of one loop iteration share one read index. settle.h
+ * describes when commands on such a keyring are acknowledged. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_STRICT_H
 #define RINGKEEP_APPLIANCE_REQUEST_STRICT_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One request at the admin door: a connection of its own, one frame there and one back. */
+/* Forwards one REST request to the admin listener, on its own connection with one frame in each
+ * direction. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

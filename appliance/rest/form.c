@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Converts the JSON body or query parameters of a REST request into an admin request frame. */
 #include "appliance/rest/form.h"
 
 #include <jansson.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What came by HTTP as a request of the admin doors. Pure. */
+/* Converts the parameters of an HTTP request into an admin request frame. No side effects. */
 #ifndef RINGKEEP_APPLIANCE_REST_FORM_H
 #define RINGKEEP_APPLIANCE_REST_FORM_H
 

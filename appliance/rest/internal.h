@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Inside of appliance/rest/. Not for others. */
+/* Declarations private to appliance/rest/. */
 #ifndef RINGKEEP_APPLIANCE_REST_INTERNAL_H
 #define RINGKEEP_APPLIANCE_REST_INTERNAL_H
 
@@ -7,7 +7,7 @@
 
 #include "appliance/rest/rest.h"
 
-/* -- quota.c: what one account may have of the door -- */
+/* -- quota.c: per-account rate and concurrency limits -- */
 struct quota {
     char account[LIMIT_ACCOUNT + 1]; /* "": nobody's */
     uint64_t last_ms;                /* of its last request */
@@ -31,7 +31,7 @@ struct rest {
     unsigned log_lines;
 };
 
-/* -- page.c: what is there for everybody: the page, and the description of the paths -- */
+/* -- page.c: public files, namely the web page and the API description -- */
 /* False: there is no such file. */
 bool page_answer(const char *path, struct rest_answer *out);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The files of the page in the browser are a part of the program, so that they fit it. */
+/* Serves the web page's files, which are compiled into the daemon so that they match its
+ * version. */
 #include <string.h>
 
 #include "appliance/rest/internal.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Limits each account's REST request rate and concurrent calls. */
 #include <stdio.h>
 #include <string.h>
 

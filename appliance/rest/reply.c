@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Errors and answers as HTTP has them. */
+/* Maps errors and replies to HTTP status codes and JSON bodies. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Authenticates REST requests and checks them before their bodies are read. */
 #include <arpa/inet.h>
 #include <malloc.h>
 #include <stdio.h>

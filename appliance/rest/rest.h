@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* REST: the verbs of admin.def over HTTP, for accounts. It takes a request that the HTTP door has
- * read, finds out who asks, makes of it what `ringkeep` would send, and hands that to the admin
- * door as any other. It knows no verb by name: the tables say what each takes and answers. So it
- * can do what the command line can, and passwords come sealed to the core here as well.
+/* The REST API: the commands of admin.def over HTTP, for accounts. It authenticates a request from
+ * the HTTP listener, converts it to the frame that `ringkeep` would send, and passes that to the
+ * admin listener. Tables define each command's arguments and results, so REST can do what the CLI
+ * can. Passwords arrive sealed to the core here too.
  *
- * On the thread of the HTTP door, but for opening and closing. */
+ * Runs on the HTTP thread, except for opening and closing. */
 #ifndef RINGKEEP_APPLIANCE_REST_REST_H
 #define RINGKEEP_APPLIANCE_REST_REST_H
 
@@ -16,7 +16,7 @@ struct rest;
 enum err rest_open(struct appliance *a, struct rest **out) MUST_USE;
 void rest_close(struct rest *r); /* NULL is fine */
 
-/* What stands at the begin of a request; the texts are the caller's. */
+/* The head of an HTTP request. The caller owns the strings. */
 struct rest_head {
     bool gets, posts; /* its method; neither: another one */
     bool json;        /* the body says that it is JSON */
@@ -37,7 +37,7 @@ struct rest_visit {
     struct answer_command command;
 };
 
-/* The account that asks; false: *out says why there is none. */
+/* Authenticates the account. On false, *out is the error response. */
 bool rest_who(struct rest *r,
               const struct rest_head *h,
               struct admin_who *who,
@@ -48,14 +48,15 @@ bool rest_meet(struct rest *r,
                struct rest_visit *v,
                struct rest_answer *out);
 
-/* Asks the member. text, which may be changed: the body or, of GET, "name=value" with a zero behind
- * each. NULL: *out is the answer; else it comes by the call's descriptor. */
+/* Sends the request to the admin listener. text, which may be modified, is the body or, for GET,
+ * NUL-terminated "name=value" pairs. If this returns NULL, *out is the response; otherwise it
+ * arrives on the call's descriptor. */
 struct rest_call *rest_ask(struct rest *r,
                            const struct rest_visit *v,
                            struct buf *text,
                            struct rest_answer *out);
 int rest_call_fd(const struct rest_call *c); /* stays the call's */
-/* There is something to read, or its end. True: *out is the answer. */
+/* Call when the descriptor is readable or closed. True: *out is the response. */
 bool rest_call_hear(struct rest_call *c, struct rest_answer *out);
 void rest_call_close(struct rest_call *c); /* what was asked goes on; NULL is fine */
 

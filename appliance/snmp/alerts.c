@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The alerts of the table, as deploy/monitoring/alerts.yml has them for Prometheus. */
+/* Evaluates the alerts of metric.def for SNMP, as deploy/monitoring/alerts.yml does for
+ * Prometheus. */
 #include "appliance/snmp/snmp.h"
 
 #define MINUTE_MS 60000u

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Fetches a member's /metrics with libcurl, for ringkeep-snmp. */
 #include <curl/curl.h>
 #include <fcntl.h>
 #include <stdio.h>

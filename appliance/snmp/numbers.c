@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Parses the text of /metrics into the values that ringkeep-snmp exports. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep-snmp, a program of its own beside a member: reads the member's /metrics, as Prometheus
- * does, and tells net-snmp's snmpd by AgentX, which alone speaks SNMP. So the daemon links nothing
- * of it. The rows are those of appliance/monitoring/metric.def; RINGKEEP-MIB is made of them, too.
- * One thread. */
+/* ringkeep-snmp runs next to a member, scrapes its /metrics and passes the values to net-snmp's
+ * snmpd over AgentX. Only snmpd speaks SNMP, and the daemon links no SNMP code. The values and
+ * RINGKEEP-MIB both come from appliance/monitoring/metric.def. Single-threaded. */
 #ifndef RINGKEEP_APPLIANCE_SNMP_SNMP_H
 #define RINGKEEP_APPLIANCE_SNMP_SNMP_H
 
@@ -48,13 +47,12 @@ struct snmp_alert {
     bool raised;
 };
 const struct snmp_alert *snmp_alerts(unsigned *count); /* count may be NULL */
-/* Looks at all of them; `turned` is told of each that was raised or has passed. */
+/* Evaluates all alerts, and calls `turned` for each one that was raised or cleared. */
 void snmp_alerts_check(const struct snmp_numbers *n,
                        uint64_t now_ms,
                        void (*turned)(const struct snmp_alert *a));
 
-/* -- the ways out and in ------------------------------------------------------------------------
- */
+/* -- input and output: fetch.c, agent.c -- */
 
 struct snmp_source {
     const char *url, *ca, *certificate, *key, *token; /* NULL: none; token: its file */
@@ -67,7 +65,7 @@ enum err snmp_fetch(const struct snmp_source *s,
 
 /* socket: snmpd's for agents; NULL: where Debian's is. */
 enum err snmp_agent_open(const char *socket) MUST_USE;
-/* What was read is other than before. */
+/* Call after the values have changed. */
 void snmp_agent_renew(void);
 void snmp_agent_report(const struct snmp_alert *a);
 /* Answers snmpd for at most a second, and connects again where it was away. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Accounts as a text, and as lines of passwd(5); see ssh_users.h. No I/O. */
+/* Parses the daemon's list of SSH users and converts it to passwd(5) lines. No I/O. */
 #include "appliance/ssh/ssh_users.h"
 
 #include <stdio.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Accounts as users of this machine, so that OpenSSH lets them in. The daemon writes down who they
- * are (struct ssh_users_notes); `ringkeep-people`, which root runs, reads that, trusts nothing in
- * it, and makes of it users for libnss-extrausers and files of keys for sshd.
+/* Maps accounts to local users so that they can log in through OpenSSH. The daemon writes the list
+ * (struct ssh_users_notes). `ringkeep-people`, run by root, treats it as untrusted input and
+ * generates users for libnss-extrausers and key files for sshd.
  *
- * A daemon that was taken over can make users by this, each with one use: the shell of an account
- * on this machine (docs/internals/threats.md). It cannot name a user that the machine has, nor
- * choose a user's number, group, home or shell.
+ * A compromised daemon can thus create users, but each can only run an account's shell on this
+ * machine (docs/internals/threats.md). It cannot name an existing user, or choose a uid, group,
+ * home or shell.
  *
- * The file: a line `ringkeep-people 1`, then `account NAME NUMBER` and behind it `key TYPE BASE64`
- * for each of its SSH keys. */
+ * File format: the line `ringkeep-people 1`, then `account NAME NUMBER` for each account, followed
+ * by `key TYPE BASE64` for each of its SSH keys. */
 #ifndef RINGKEEP_APPLIANCE_SSH_SSH_USERS_H
 #define RINGKEEP_APPLIANCE_SSH_SSH_USERS_H
 
@@ -30,11 +30,11 @@ struct ssh_users {
     size_t count;
 };
 void ssh_users_drop(struct ssh_users *p);
-/* ERR_DATA_INVALID with the number of the line that is none of these; p keeps nothing then. */
+/* ERR_DATA_INVALID: *line is the number of the invalid line, and p is left empty. */
 enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line) MUST_USE;
 
-/* The passwd file of libnss-extrausers anew: what it has of others stays, line by line, then each
- * account that `taken` does not name. */
+/* Regenerates the passwd file of libnss-extrausers: keeps other users' lines, then adds each
+ * account that `taken` does not reject. */
 typedef bool (*ssh_users_taken_cb)(const void *arg, const char *name, unsigned uid);
 struct ssh_users_how {
     unsigned gid;

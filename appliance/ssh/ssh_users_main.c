@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep-people: makes users of this machine of what the member's daemon wrote down
- * (ssh_users.h). Run by root, once for each change (ringkeep-people.path). It writes two places,
- * which root owns: /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME. Only the sshd
- * snippet of release 4db5461 reads the second; the current one asks the member
- * (client/cli/ssh_key.c).
+/* ringkeep-people creates local users from the list that the daemon writes (ssh_users.h). Root runs
+ * it on each change (ringkeep-people.path). It writes two root-owned locations:
+ * /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME. Only the sshd snippet of release
+ * 0.2.0 reads the second; the current one queries the member (client/cli/ssh_key.c).
  *
- * Exit: 0 done, 1 something could not be read or written, 2 usage. */
+ * Exit codes: 0 success, 1 read or write error, 2 usage error. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

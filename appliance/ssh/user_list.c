@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The accounts of the replicated state as a file; see user_list.h. */
+/* Writes the replicated accounts to the file that `ringkeep-people` reads. */
 #include "appliance/ssh/user_list.h"
 
 #include <errno.h>

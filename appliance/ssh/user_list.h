@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the daemon writes down for `ringkeep-people` (ssh_users.h). Loop thread. */
+/* The list of SSH users that the daemon writes for `ringkeep-people` (ssh_users.h). Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_SSH_USER_LIST_H
 #define RINGKEEP_APPLIANCE_SSH_USER_LIST_H
 
@@ -21,7 +21,7 @@ void ssh_users_notes_check(struct ssh_users_notes *n, const struct appliance *a)
  * login as that user. */
 bool ssh_users_is_user(const char *account, unsigned uid, unsigned gid);
 
-/* `name` in the folder of this socket; empty where there is none, or where it is too long. */
+/* The path of `name` in the socket's directory. Empty if there is none or it is too long. */
 void ssh_users_beside(const char *socket, const char *name, char out[SETTINGS_PATH]);
 
 #endif

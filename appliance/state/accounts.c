@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks over the accounts, LIMIT_ACCOUNTS at most. */
+/* Looks up accounts by credential or uid, scanning at most LIMIT_ACCOUNTS rows. */
 #include "appliance/state/accounts.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whose account it is, by what proves it. Any thread, each with its own view. */
+/* Finds the account that a credential belongs to. Any thread, each with its own view. */
 #ifndef RINGKEEP_APPLIANCE_STATE_ACCOUNTS_H
 #define RINGKEEP_APPLIANCE_STATE_ACCOUNTS_H
 

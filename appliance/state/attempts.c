@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The stricter of two counts: the core's and the cluster's. Loop thread. */
+/* Reports a role's remaining login attempts, using the stricter of the core's count and the
+ * cluster's. Loop thread. */
 #include "appliance/state/attempts.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What is said about the roles of a keyring: the core's word (who exists, must change,
- * its own count) with the replicated counters. Loop thread. */
+/* The status of a keyring's roles. Combines the core's report (existence, required password change,
+ * its own failure count) with the replicated counters. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_STATE_ATTEMPTS_H
 #define RINGKEEP_APPLIANCE_STATE_ATTEMPTS_H
 
@@ -10,11 +10,11 @@
 struct roles_fact {
     unsigned role;
     bool must_change;
-    bool locked;         /* no try is taken until somebody sets the role anew */
-    bool resettable;     /* and somebody can */
+    bool locked;         /* refuses logins until the role is reset */
+    bool resettable;     /* another role can reset it */
     bool tried;          /* a wrong password since the last right one, at whichever member */
     unsigned tries_left; /* before the lock, or before pauses begin */
-    uint64_t wait_s;     /* until the next try is taken */
+    uint64_t wait_s;     /* until the next attempt is accepted */
 };
 /* keyring: Ringkeep__KeyringRow. rows: section 0 of KEYRING_ROLES. now_s: Unix. */
 enum err roles_info(const struct store_view *view,
@@ -24,8 +24,8 @@ enum err roles_info(const struct store_view *view,
                     struct roles_fact out[ROLE_COUNT],
                     size_t *count) MUST_USE;
 
-/* What the cluster's counters say of the keyring's roles that take no try now, and what to do:
- * "" and false where all do. Cores count for themselves, too (roles_info). */
+/* Describes the roles that currently refuse logins according to the cluster's counters, and the
+ * remedy. Yields "" and false if there are none. Cores also keep their own counts (roles_info). */
 #define ROLES_HINDRANCE 160u
 bool roles_hindrance(const struct store_view *view,
                      const void *keyring,

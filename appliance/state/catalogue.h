@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attributes of stored objects, as a core gave them, so that FIND need not open each blob
- * again. A row is valid for one generation of one object: which objects there are always comes
- * from a view of the store, so a find can never show a state older than its view
+/* Caches the attributes that the core returned for stored objects, so that FIND need not open each
+ * blob again. A row is valid for one generation of one object. The set of objects always comes from
+ * a view of the store, so a search never shows a state older than its view
  * (docs/internals/replication.md 18).
  *
- * It holds attributes only, never a key's or private datum's CKA_VALUE (the core gives none),
- * since whoever takes the daemon over reads it. When it goes, wiped: the last login of the
- * keyring ends, 15 idle minutes, or the bound is reached (least recently used first). Loop
+ * An attacker who compromises the daemon can read the cache, so it never holds the CKA_VALUE of a
+ * key or private data object (the core does not return it). Rows are wiped when the keyring's last
+ * login ends, after 15 idle minutes, or at the size limit (least recently used first). Loop
  * thread. */
 #ifndef RINGKEEP_APPLIANCE_STATE_CATALOGUE_H
 #define RINGKEEP_APPLIANCE_STATE_CATALOGUE_H

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Counts requests, results and latencies for metrics. Only the loop thread writes. */
 #include "appliance/state/counts.h"
 
 #include <stdlib.h>

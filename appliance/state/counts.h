@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What happens often is counted here as it happens, by the loop thread alone: no lock, no
- * allocation, two looks at the clock a request. Any thread may read. */
+/* Counters for frequent events. Only the loop thread writes them, with no lock, no allocation and
+ * two clock reads per request. Any thread may read. */
 #ifndef RINGKEEP_APPLIANCE_STATE_COUNTS_H
 #define RINGKEEP_APPLIANCE_STATE_COUNTS_H
 
@@ -24,25 +24,25 @@ struct counts_keyring {
     uint8_t id[ID_SIZE];
     counts_number answered[2]; /* failed, done */
 };
-#define COUNTS_KEYRINGS 8192u /* places for LIMIT_KEYRINGS; later ones are not told apart */
+#define COUNTS_KEYRINGS 8192u /* slots for LIMIT_KEYRINGS; further ones are not distinguished */
 
 struct counts {
     counts_number request[COUNTS_KINDS][COUNTS_STRICT][ERR_COUNT];
     struct counts_times times[COUNTS_KINDS][COUNTS_STRICT];
     counts_number admin[ERR_COUNT];
-    struct counts_keyring *keyrings; /* NULL: not asked for */
+    struct counts_keyring *keyrings; /* NULL: per-keyring counters are off */
     unsigned keyrings_used;
 };
 
 enum err counts_open(bool keyrings, struct counts **out) MUST_USE;
 void counts_close(struct counts *c); /* NULL is fine */
 
-/* Where nobody watches (a->counts is NULL), these do nothing. */
+/* These do nothing if monitoring is off (a->counts is NULL). */
 uint64_t counts_begin(const struct appliance *a);
 struct counted {
     unsigned kind, strict;
     enum err result;
-    uint64_t came_ns;          /* counts_begin; 0: before anybody watched, and not counted */
+    uint64_t came_ns;          /* from counts_begin; 0: monitoring was off, so not counted */
     const uint8_t *keyring_id; /* NULL: of no session */
 };
 void counts_request(const struct appliance *a, const struct counted *r);
@@ -54,7 +54,7 @@ static inline uint64_t counts_read(const counts_number *n)
 }
 /* Of a kind and strictness. */
 uint64_t counts_answered(const struct counts *c, unsigned kind, unsigned strict);
-/* Passwords that were not taken, of whatever login. */
+/* Rejected passwords, across all kinds of login. */
 uint64_t counts_logins_refused(const struct counts *c);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns of logins: one list in order of arrival; holders are in it too. It is as
- * short as the logins under way, so a walk is cheap. Loop thread. */
+/* The login queue: one list in arrival order, including the logins that hold a reservation. It
+ * contains only logins in progress, so scanning it is cheap. Loop thread. */
 #include "appliance/state/logins.h"
 
 #include <assert.h>

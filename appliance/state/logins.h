@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One open reservation per keyring and role at this member: a crash then costs one count.
- * Further logins of the same role wait their turn in a bounded queue, the clients
- * (certificates) by turns: who has many waiting holds up none that has few. A reservation that
- * a right password left unspent is handed on: logins_next. Loop thread. */
+/* Allows one open reservation per keyring and role on this member, so that a crash costs one
+ * attempt. Further logins of that role wait in a bounded queue, served round-robin by client
+ * certificate so that a busy client cannot delay others. logins_next passes on a reservation that a
+ * correct password left unspent. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_STATE_LOGINS_H
 #define RINGKEEP_APPLIANCE_STATE_LOGINS_H
 
@@ -32,8 +32,8 @@ enum err logins_open(struct logins **out) MUST_USE;
 void logins_close(struct logins *l); /* NULL is fine */
 /* cb at once when nobody holds this role. ERR_BUSY: the queue is full. */
 enum err logins_enter(struct logins *l, struct logins_turn *t) MUST_USE;
-/* Who takes over what t holds: it has its turn besides, and its cb is not called. NULL: nobody
- * waits for that. */
+/* Returns the login that takes over t's reservation, or NULL if none waits. It then has its turn
+ * too, and its cb is not called. */
 struct logins_turn *logins_next(struct logins *l, const struct logins_turn *t);
 /* Ends the turn; with the last of its role the next one's cb runs from here. */
 void logins_leave(struct logins *l, struct logins_turn *t);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See new_record.h. Loop thread. */
+/* Copies a keyring record from the core's reply into a Raft log command. Loop thread. */
 #include "appliance/state/new_record.h"
 
 #include "keyring/store/command.h"

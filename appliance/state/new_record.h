@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A keyring's record that the core has just made, on its way into the log. Beside it the
- * command says in clear what members decide by: version, epoch, and which key the keyring's
- * private objects lie under. */
+/* A keyring record that the core has just sealed, on its way to the Raft log. The command also
+ * carries in plaintext what members need to apply it: the version, the epoch, and the id of the key
+ * that encrypts the keyring's private objects. */
 #ifndef RINGKEEP_APPLIANCE_STATE_NEW_RECORD_H
 #define RINGKEEP_APPLIANCE_STATE_NEW_RECORD_H
 
@@ -23,8 +23,8 @@ enum err new_record_take(struct new_record *n, const struct core_reply *core, un
 /* Fills the fields that follow from it; they borrow from n. */
 void new_record_put(const struct new_record *n, struct Ringkeep__KeyringPut *out);
 void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset *out);
-/* What members go by themselves of a keyring's policies: `number` is the core's (CORE_DELAYS ..),
- * `version` the cluster's, which may be too old for what is new. */
+/* Fill in the keyring policies that members enforce themselves. `number` is the core's (CORE_DELAYS
+ * and so on). `version` is the cluster version, which may be too old for newer policies. */
 void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out);
 void new_record_reset_policies(uint64_t number,
                                uint32_t version,

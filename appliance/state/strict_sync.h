@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the core is known to know of a strict keyring, and since when. A use may go on once
- * the core has seen the record of the view that it is judged in, and no worker can go by a
- * copy from before that: workers ask for a keyring's policies anew after
- * LIMIT_KEY_CHECK_MS. A plain value, on this member's clock; the simulator has it, too. */
+/* Tracks which version of a strict keyring's record the core has seen, and since when. A request
+ * may proceed once the core has seen the record of the request's view and no worker can still use
+ * an older copy. Workers refresh a keyring's policies after LIMIT_KEY_CHECK_MS. This is a plain
+ * value on this member's clock, so the simulator uses it too. */
 #ifndef RINGKEEP_APPLIANCE_STATE_STRICT_SYNC_H
 #define RINGKEEP_APPLIANCE_STATE_STRICT_SYNC_H
 

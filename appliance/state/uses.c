@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A key may lie in one of WAYS places, which its id names together with a number of this process:
- * so nobody can choose ids that push others' keys out. */
+/* A set-associative table of key usage counts. A key's WAYS candidate slots depend on its id and a
+ * per-process number, so nobody can choose ids that evict other users' keys. */
 #include "appliance/state/uses.h"
 
 #include <pthread.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How often this member used a key since it started, and when last, for keyrings whose policy 63
- * asks for it. Of LIMIT_USES keys: where there are more, those go that were used longest ago.
- * The loop thread counts; any thread may read. */
+/* Records each key's use count and last use since this member started, for keyrings that enable
+ * usage counting (policy 63). Beyond LIMIT_USES keys, the least recently used are evicted. The loop
+ * thread writes; any thread may read. */
 #ifndef RINGKEEP_APPLIANCE_STATE_USES_H
 #define RINGKEEP_APPLIANCE_STATE_USES_H
 
@@ -12,7 +12,7 @@
 struct uses;
 struct use {
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
-    uint64_t count, last_s; /* count 0: a free place */
+    uint64_t count, last_s; /* count 0: a free slot */
 };
 
 enum err uses_open(const struct random_source *random, struct uses **out) MUST_USE;
@@ -21,8 +21,8 @@ void uses_add(struct uses *u,
               const uint8_t keyring_id[ID_SIZE],
               const uint8_t object_id[ID_SIZE],
               uint64_t now_s);
-/* Rows from place *from on, at most `most`; of one keyring, or (NULL) of all. *from becomes the
- * place to go on at; 0: that was all. */
+/* Copies at most `most` rows of one keyring (NULL: of all), starting at slot *from. Sets *from to
+ * the slot to continue at, or 0 at the end. */
 unsigned uses_copy(
     struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from);
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What every handler asks about this member: its state, and what to do about an
- * error. Loop thread. */
+/* Helpers for all handlers: this member's state, timers, and advice for errors. Loop thread. */
 #include "appliance/task/appliance.h"
 
 #include <assert.h>

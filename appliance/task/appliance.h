@@ -51,23 +51,23 @@ struct appliance {
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;
     struct periodic *periodic;  /* NULL in most tests */
-    struct audit_export *audit; /* of the duties; the same */
+    struct audit_export *audit; /* owned by the periodic tasks; NULL in most tests */
     struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
     /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
                           const uint8_t *keyring_id);
-    struct counts *counts;   /* NULL: nobody watches */
+    struct counts *counts;   /* NULL: monitoring is off */
     struct uses *uses;       /* NULL in most tests */
     struct web *web;         /* the same */
     struct backups *backups; /* NULL in most tests */
     /* cluster_find_at; NULL where the members are a test's. */
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
-    /* A restore of the whole cluster has not come to its end: this member serves nobody. */
+    /* A restore of the whole cluster is unfinished, so this member serves nobody. */
     bool restoring;
     char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */
-    /* The process ends for this reason, and is started again. NULL in tests. */
+    /* Exits so that the daemon is restarted. NULL in tests. */
     void (*restart)(void *arg, const char *reason);
     uint8_t run[APPLIANCE_RUN]; /* of this process; its login attempts' ids begin so */
 };

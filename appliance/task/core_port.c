@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* struct cluster_core over struct core, and the status poll. Loop thread. */
+/* Implements struct cluster_core on top of struct core, and polls the core's status. Loop
+ * thread. */
 #include "appliance/task/core_port.h"
 
 #include <assert.h>

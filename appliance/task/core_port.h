@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The daemon's view of its core: cluster/'s questions (struct cluster_core) put to
- * struct core, and the core's status as last asked. Loop thread. */
+/* The daemon's access to its core: adapts struct core to the interface that cluster/ uses (struct
+ * cluster_core), and caches the core's status. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_TASK_CORE_PORT_H
 #define RINGKEEP_APPLIANCE_TASK_CORE_PORT_H
 
@@ -13,15 +13,15 @@ typedef void (*core_port_cb)(void *arg);
 enum err core_port_open(const struct core *core, struct core_port **out) MUST_USE;
 void core_port_close(struct core_port *p); /* no call may be under way; NULL is fine */
 const struct cluster_core *core_port_cluster(struct core_port *p);
-/* The core as all of the daemon asks it: through the hold. */
+/* The core interface for the whole daemon. It honors core_port_hold. */
 const struct core *core_port_core(const struct core_port *p);
 
-/* After a recovery the core still takes tickets of before: while this holds, it counts as
- * sealed, whatever it is, and what only an authorized core does is ERR_SEALED without
- * asking it. A Crypto Officer's login with KEYMGR_RENEW ends it. */
+/* After a recovery the core still accepts earlier tickets. While the hold is set, the core is
+ * treated as sealed, and operations that need an authorized core fail with ERR_SEALED without
+ * reaching it. A CO login with KEYMGR_RENEW ends the hold. */
 void core_port_hold(struct core_port *p, bool holds);
 bool core_port_holds(const struct core_port *p);
-/* What the core records, as the export last read it: the other members are told. */
+/* Sets the core's audit classes, as last read by the export, for reporting to the other members. */
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes);
 
 /* As last heard; all zero before the first answer. */

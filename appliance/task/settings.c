@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads ringkeepd.conf. Paths are relative to the folder of the file, into which
- * the daemon changes before it opens anything. */
+/* Reads ringkeepd.conf. Paths are relative to the file's directory, which the daemon makes its
+ * working directory before it opens anything. */
 #include "appliance/task/settings.h"
 
 #include <arpa/inet.h>

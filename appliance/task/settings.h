@@ -22,13 +22,13 @@ struct settings {
     uint64_t snapshot_threshold, snapshot_trailing, transfer_rate, disk_floor;
     char level[16];
     bool json;
-    char monitoring_listen[LIMIT_ADDRESS]; /* empty: nobody watches */
+    char monitoring_listen[LIMIT_ADDRESS]; /* empty: monitoring is off */
     char monitoring_token[SETTINGS_PATH], monitoring_clients[SETTINGS_PATH];
     bool monitoring_keyrings;
     char rest_listen[LIMIT_ADDRESS]; /* empty: no REST */
     char rest_names[LIMIT_CERT_NAMES_TEXT];
     char rest_certificate[SETTINGS_PATH], rest_key[SETTINGS_PATH]; /* empty: tls/server.crt */
-    char audit[SETTINGS_PATH]; /* folder of the exported audit log */
+    char audit[SETTINGS_PATH]; /* directory of the exported audit log */
     uint64_t audit_rotate_size, audit_rotate_hours;
     char backup_directory[SETTINGS_PATH];
     uint64_t backup_every_h, backup_keep; /* 0: only when asked for */
@@ -59,7 +59,7 @@ enum err settings_names(const struct settings *s,
                         char *error,
                         size_t size) MUST_USE;
 
-/* Can other machines not connect to this "host:port"? False for what is no address, too. */
+/* True if other machines cannot connect to this "host:port". False for an invalid address. */
 bool settings_is_local(const char *address);
 
 #endif

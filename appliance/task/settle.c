@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What commands take away, and the wait until nobody uses it; see settle.h. */
+/* Determines which access a command withdraws, and delays its acknowledgment until no member can
+ * still use that access. */
 #include "appliance/task/settle.h"
 
 #include "cluster/log/use_lease.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Questions and waits of requests and duties; see task.h. */
+/* Runs a task's calls to the core and the cluster, and its waits, within its deadline. */
 #include "appliance/task/task.h"
 
 #include "appliance/task/settle.h"

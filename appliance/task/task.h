@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What asks the core and the cluster, waits, and answers once: a request of whichever door, or
- * a duty. It lies in its owner, which gives it the time it has.
+/* A task is an asynchronous request or periodic job. It calls the core and the cluster, and
+ * completes exactly once. It is embedded in its owner, which sets its deadline.
  *
- * Nothing that was asked is taken back. Where the client has gone the task goes on to its end,
- * and the door drops the answer; where the daemon stops, what waits ends with an error. So an
- * owner lives until all has been answered. Loop thread. */
+ * Calls are never canceled. If the client disconnects, the task runs to completion and the listener
+ * drops the reply. If the daemon stops, pending waits end with an error. An owner must therefore
+ * live until all its calls have completed. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_TASK_TASK_H
 #define RINGKEEP_APPLIANCE_TASK_TASK_H
 
@@ -31,19 +31,18 @@ struct task {
 };
 
 void task_begin(struct task *t, struct appliance *a, unsigned ms, void *owner);
-/* It has at least so long from now. */
+/* Extends the deadline to at least ms from now. */
 void task_extend(struct task *t, unsigned ms);
 unsigned task_remaining_ms(const struct task *t); /* at least 1 */
 bool task_expired(const struct task *t);
 
-/* Single questions, of which several may be under way: cb once with arg where this is ERR_OK,
- * else never. */
+/* These calls may run concurrently. On ERR_OK, cb is called once with arg; otherwise never. */
 enum err task_ask(const struct task *t,
                   const struct core_request *q,
                   core_reply_cb cb,
                   void *arg) MUST_USE;
-/* Builds the command (verb message, its field in Command's oneof) and proposes it. origin may
- * be NULL; its incarnation is filled in here. */
+/* Builds a command from its message and its field in Command's oneof, and proposes it. origin may
+ * be NULL; its recovery epoch is filled in here. */
 enum err task_send(const struct task *t,
                    const struct command_origin *origin,
                    unsigned field,

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* HTTP by libwebsockets. A connection has LIMIT_WEB_MS for a request and its answer, and
- * LIMIT_REST_MS more while the member works on one.
+/* Serves HTTP with libwebsockets. A connection has LIMIT_WEB_MS for a request and its response,
+ * plus LIMIT_REST_MS while the member processes the request.
  *
- * Each answer ends its connection. Where a second request with a body has come with the first, the
- * library takes its head for the body and loops for ever, and it does not say which requests came
- * so. */
+ * Every response closes its connection. If a second request with a body is pipelined behind the
+ * first, the library mistakes its head for the body and loops forever, and it does not report which
+ * requests were pipelined. */
 #include "appliance/web/connection.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connections of the HTTP door, and what is said on them. listener.c opens and closes, connection.c
- * speaks HTTP. Not for others. */
+/* Connections of the HTTP listener. Private to listener.c, which opens and closes them, and
+ * connection.c, which speaks HTTP. */
 #ifndef RINGKEEP_APPLIANCE_WEB_CONNECTION_H
 #define RINGKEEP_APPLIANCE_WEB_CONNECTION_H
 
@@ -15,10 +15,10 @@
 struct talk_wait;
 struct place {
     bool used;
-    bool shut; /* gives its place up */
+    bool shut; /* is giving up its slot */
     int fd;
     uint64_t number;
-    /* An address; of IPv6 the network, since whoever has one has all of it. */
+    /* The peer's address. For IPv6 only the network, since one host can use all of it. */
     uint8_t from[TALK_FROM];
     enum web_site site;
     bool heard; /* its one request has come */
@@ -30,10 +30,10 @@ struct place {
     bool asks;
     struct rest_visit visit;
     struct buf body;
-    struct talk_wait *wait; /* for the admin door */
+    struct talk_wait *wait; /* for the admin listener */
 };
 
-/* An answer of the admin door that is to come. */
+/* A pending reply from the admin listener. */
 struct talk_wait {
     struct rest_call *call; /* NULL: unused */
     struct place *p;        /* NULL: the connection has gone */
@@ -54,10 +54,10 @@ struct web_listener {
     uint8_t chunk[LWS_PRE + TALK_CHUNK];
 };
 
-/* The library's callbacks: of connections, and of the admin door's answers. */
+/* The library's callbacks for connections and for the admin listener's replies. */
 lws_callback_function talk_on_http, talk_on_answer;
 void talk_leave(struct place *p);
-/* Answers are under way that a new certificate need not cut off. */
+/* True if responses are pending that a certificate reload should not interrupt. */
 bool talk_waits(const struct web_listener *d);
 /* As struct core_origin has it; zero: not known. */
 void talk_address(int fd, uint8_t out[16]);

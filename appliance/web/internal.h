@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Inside of appliance/web/: web.c is the thread, listener.c opens and closes, connection.c speaks
- * HTTP, pages.c has the answers for who watches. All but opening and closing is on the door's
- * thread. Not for others. */
+/* Declarations private to appliance/web/: web.c runs the thread, listener.c opens and closes
+ * connections, connection.c speaks HTTP, and pages.c serves the monitoring pages. Everything except
+ * opening and closing runs on the HTTP thread. */
 #ifndef RINGKEEP_APPLIANCE_WEB_INTERNAL_H
 #define RINGKEEP_APPLIANCE_WEB_INTERNAL_H
 
@@ -11,7 +11,7 @@
 #include "appliance/monitoring/monitoring.h"
 #include "appliance/web/web.h"
 
-/* Where the door listens: each site has an address, connections and rules of its own. */
+/* The HTTP endpoints. Each has its own address, connections and rules. */
 enum web_site { WEB_MONITORING, WEB_REST, WEB_SITES };
 
 /* A text that several connections are sent at once. */
@@ -27,7 +27,7 @@ struct web_request {
     bool reads; /* GET or HEAD */
     const char *path;
     const char *authorization; /* "": none */
-    bool known;                /* who asks has proved that he may read */
+    bool known;                /* the caller is authenticated for reading */
 };
 struct web_answer {
     unsigned status;
@@ -47,8 +47,7 @@ struct web {
     struct web_listener *listener; /* NULL: none is open */
     /* The thread's. */
     struct monitoring_snapshot snapshot;
-    int listen_fd[WEB_SITES]; /* -1: none yet; outlive the door, so that no connection is refused
-                                between two */
+    int listen_fd[WEB_SITES]; /* -1: none yet; kept across reloads, so no connection is refused */
     struct web_text *metrics; /* of the last answer */
     uint64_t metrics_ms;
     bool complained[WEB_SITES];
