@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A backup read by a second implementation of docs/internals/formats.md 10.
-
-backup.py FILE SHARE...   opens it with its shares and checks all that the page says
-backup.py --wrong SHARE   writes a share with another secret and a right checksum"""
+"""Reads a backup with an independent implementation of docs/internals/formats.md 10.
+  backup.py FILE SHARE...   opens the backup with its shares and checks it against that page
+  backup.py --wrong SHARE   writes a share with a different secret and a valid checksum"""
 import hashlib
 import re
 import struct

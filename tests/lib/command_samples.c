@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builders of commands for tests. No state but the caller's struct sample. */
+/* Builds sample log commands for tests. All state is in the caller's struct sample. */
 #include "tests/lib/command_samples.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows out of a backup, as commands. */
+/* Sample log commands that restore the rows of a backup. */
 #include "tests/lib/command_samples.h"
 
 #include <assert.h>

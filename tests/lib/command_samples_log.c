@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fixed log of command_samples.h. Entries are never changed or moved: a test
- * holds the digest of the state that they make; new ones go to the end. */
+/* The fixed sample log of command_samples.h. Only append to it: a test contains the digest of the
+ * resulting state, so entries must never change or move. */
 #include <assert.h>
 
 #include "sks/blob.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeper and worker in the caller's process, for tests (core_local.h). Calls are
- * encoded when they are made and decoded when they run, so the wire is used too.
- * One thread. */
+/* Runs the key manager and a worker in the caller's process (core_local.h). Calls are encoded when
+ * submitted and decoded when run, so the wire format is exercised too. Single-threaded. */
 #include "tests/lib/core_local.h"
 
 #include <assert.h>

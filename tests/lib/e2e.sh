@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For tests/e2e/*.sh: a cluster of their own in a directory of their own, on ports
-# of their own, taken down at the end whatever the end is.
+# Common setup for tests/e2e/*.sh. Gives each script its own cluster, directory and ports, and tears the cluster down
+# however the script exits.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${RINGKEEP_TEST_BUILD:-$here/build/dev}
 DIR=$(mktemp -d /tmp/ringkeep-e2e.XXXXXX)

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""half_way.py PID FILE BYTES FILLER [LEFT]: waits until FILE has so many bytes, holds the process, fills the disk
-of FILLER but for LEFT bytes, and lets the process go on. FILLER is there, and empty, once it watches. So a disk is full
-half-way, however fast the machine is. A member looks at its disk each second: it is held for longer, and looks first.
-With `kill` for LEFT the process is killed at that point, and nothing is filled."""
+"""half_way.py PID FILE BYTES FILLER [LEFT]: fills a disk in the middle of a write, however fast the machine is.
+
+Waits until FILE has BYTES bytes, pauses the process, grows FILLER until only LEFT bytes are free on its disk, and
+resumes the process. FILLER exists, empty, as soon as the script is waiting. A member checks its disk every second;
+the pause is longer, so the member checks first when it resumes. If LEFT is `kill`, the process is killed instead
+and nothing is filled."""
 import contextlib
 import os
 import signal

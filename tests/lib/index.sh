@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For tests/e2e/search_index.sh and bench/index_scale.sh, after tests/lib/scale.sh: keyrings at one
-# member, and what it costs a new process to find a key in them.
+# Helpers for tests/e2e/search_index.sh and bench/index_scale.sh; source after tests/lib/scale.sh. They create
+# keyrings on one member and measure what a key lookup costs a new process.
 module=$BUILD/libringkeep-pkcs11.so demo_pin=$DIR/secrets/demo.pin
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A keyring that moves to another cluster, by a second implementation of docs/internals/formats.md 12.
-
-migration.py request OUT KEYS      plays a core that asks for a keyring, and prints its words
-migration.py open FILE KEYS PIN    opens what was sealed to it, and with the keyring's password its keys"""
+"""An independent implementation of keyring migration (docs/internals/formats.md 12).
+  migration.py request OUT KEYS      acts as a core that requests a keyring; prints its confirmation code
+  migration.py open FILE KEYS PIN    opens the export sealed to it, then the keys with the keyring's password"""
 import hashlib
 import os
 import struct

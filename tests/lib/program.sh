@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For scripts after e2e.sh: a program that logs in once and goes on (tests/standalone/long_client), as
-# a coprocess on 7 and 8.
+# Runs a long-lived client that logs in once (tests/standalone/long_client) as a coprocess on file descriptors 7 and
+# 8. Source after e2e.sh.
 program() { # program CONF; not within t
     coproc program { "$BUILD/tests/standalone/long_client" "$1" demo "$(pin demo)" 2>&1; }
     # shellcheck disable=SC2154

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What scripts ask of their cluster, for tests/lib/e2e.sh.
+# Helpers that query a test's cluster. Part of tests/lib/e2e.sh.
 
 # await_role leader: who has it. A busy machine makes elections at any time, so `leader` alone may name nobody.
 await_role() {

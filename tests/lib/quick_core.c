@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The linker puts this in front of keymgr_open in the core of most scripts (build.mk: QUICK_CORE):
- * all is as in the one that ships, but a password costs next to no time. */
+/* Wraps keymgr_open at link time in the core that most scripts use (build.mk: QUICK_CORE). That
+ * core is identical to the shipped one, except that password hashing is nearly free. */
 #include "hsm-sim/keymgr/test.h"
 #include "sks/record.h"
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For strict_keyrings.sh and strict_lease.sh: races of a destroy against uses at each of three members.
-# They need `clients_at m1 m2 m3`.
+# Races a key's destruction against its use on each of three members, for strict_keyrings.sh and strict_lease.sh.
+# Requires `clients_at m1 m2 m3`.
 RACES=${RACES:-100}
 races() { # races COUNT: the writer at the leader, one user at each member
     local m first users=()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # repo is of deploy/lib.sh
-# Another release of Debian in a folder, to build and test in; after deploy/lib.sh. It is made by
-# debootstrap once and stays, `make clean` or not: RELEASE_ROOTS says where.
+# Installs another Debian release into a directory, for building and testing there. Source after deploy/lib.sh.
+# debootstrap creates it once under RELEASE_ROOTS, and `make clean` does not remove it.
 RELEASE_ROOTS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Damage in a store that is open; see rot.h. LMDB reads from the same pages. */
+/* Corrupts an open store; see rot.h. LMDB sees the change because it reads the same pages. */
 #include "tests/lib/rot.h"
 
 #include <assert.h>

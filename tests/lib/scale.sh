@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For tests/e2e/state_transfer.sh and bench/join_scale.sh, after deploy/lib.sh: members
-# with large stores, one more member, and the longest time without a write.
+# Helpers for tests/e2e/state_transfer.sh and bench/join_scale.sh; source after deploy/lib.sh. They create members
+# with large stores, add a member, and measure the longest pause in writes.
 
 # write_conf m1 1 [MORE LINES OF [raft]]: before up.sh, which keeps what is there.
 write_conf() {

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # of tests/lib/release_root.sh
-# Machines of a test's own, each a bare Debian with systemd as its first process, by
-# systemd-nspawn; after release_root.sh. They share one root, and what they write is gone with
-# them. A network of their own joins them; nothing leads out of it.
+# Starts test machines with systemd-nspawn, each a minimal Debian with systemd as init. Source after release_root.sh.
+# The machines share one root file system, and their writes are discarded when they stop. A private network with no
+# outside route connects them.
 RELEASE_ROOTS=$RELEASE_ROOTS/bare # the others have a compiler
 SERVICE_NET=${SERVICE_NET:-10.77.0}
 machine_lead() { cat "$DIR/$1.lead"; }

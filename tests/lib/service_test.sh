@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make service-test [RELEASE=12|13]`: packages built in that release of Debian, a bare root of it
-# made, and systemd_service there with all that takes longer.
+# `make service-test [RELEASE=12|13]`: builds the packages in that Debian release, creates a minimal root file system
+# for it, and runs systemd_service there, including the slow checks.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
 # shellcheck source=tests/lib/release_root.sh

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A backup of an SMK read by a second implementation of docs/internals/formats.md 11.
-
-smk_backup.py FILE DOMAIN CO   opens it with the files of both secrets, checks all that the page says,
-                               and prints the public key of its heir
-smk_backup.py --vector         writes one with keys that are known (tests/vectors/smk-backup.txt)"""
+"""Reads an SMK backup with an independent implementation of docs/internals/formats.md 11.
+  smk_backup.py FILE DOMAIN CO   opens the backup with the two secret files, checks it against that page,
+                                 and prints the public key of its HEIR key pair
+  smk_backup.py --vector         writes a backup with known keys (tests/vectors/smk-backup.txt)"""
 import hashlib
 import struct
 import sys

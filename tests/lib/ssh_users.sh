@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# After e2e.sh, for scripts whose accounts come by SSH: a real sshd on loopback, on a machine whose users, groups
-# and /run are the script's own. The script has begun with ssh_users_alone, before it read e2e.sh.
+# Starts a real sshd on loopback, with private users, groups and /run, for scripts that test SSH users. Source after
+# e2e.sh. The script must call ssh_users_alone before it sources e2e.sh.
 # shellcheck disable=SC2154 # here: of e2e.sh
 ssh_users_alone() { # ssh_users_alone SCRIPT ARGUMENTS..: it goes on in mounts of its own
     if [ "$(id -u)" -eq 0 ] && [ -z "${OWN_MOUNTS:-}" ]; then

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# How tests/e2e/*.sh say what they found, after deploy/lib.sh.
+# Result reporting for tests/e2e/*.sh. Source after deploy/lib.sh.
 e2e_failed=0
 # What an idle machine does in a second may take a busy one four.
 export WAIT_FACTOR=${WAIT_FACTOR:-4}

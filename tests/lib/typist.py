@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs a command at a terminal of its own and answers what it asks, as a person would.
+"""Runs a command on its own terminal and answers its prompts.
 
-typist.py PATTERN=ANSWER.. -- COMMAND..: the first pattern in the text of a prompt has its answer.
-A prompt ends with ": " and nothing after it, or as PROMPT has it for ssh and the
-shell of an account. Prints all that the command said."""
+typist.py PATTERN=ANSWER.. -- COMMAND..: each prompt gets the answer of the first pattern that it contains. A
+prompt is output that ends in ": ", or that matches PROMPT (for ssh and an account's shell). Prints all of the
+command's output."""
 import os
 import pty
 import re

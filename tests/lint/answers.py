@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""proto/table/admin.def says what the verbs answer: each field that a handler answers is in it, and
-none that no handler does."""
+"""Checks that proto/table/admin.def lists exactly the reply fields that the command handlers return."""
 import re
 import subprocess
 import sys

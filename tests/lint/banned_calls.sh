@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Words that must not stand in the product's code, with the reason.
+# Checks the product's code for banned identifiers. Each is listed with the reason.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 status=0

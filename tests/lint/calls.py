@@ -1,8 +1,8 @@
 #!/usr/bin/env -S python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Calls run downward only: between folders as includes do (includes.py), between the rooms of a
-folder by the order below. They are read from the objects of build/dev, so that no declaration hides
-one. Without these objects: exit 3, and the includes alone are checked."""
+"""Checks that calls only go down the layers: between directories as for includes (includes.py), and between a
+directory's modules in the order below. Calls are read from the object files in build/dev, so a local declaration
+cannot hide one. Without those files it exits 3, and only the includes are checked."""
 import subprocess
 import sys
 from pathlib import Path

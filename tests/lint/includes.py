@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Which folder may include which: the table of docs/ARCHITECTURE.md, checked."""
+"""Enforces the table in docs/ARCHITECTURE.md of which directory may include which."""
 import re
 import subprocess
 import sys

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# One "ok" or "not ok" line a check; what is wrong stands above it.
+# Runs the lint checks. Prints one "ok" or "not ok" line per check, preceded by any findings.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 if ! git rev-parse --is-inside-work-tree >/dev/null 2>&1; then

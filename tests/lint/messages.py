@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every message of the command line has a case: what client/cli says, and what a member's
-appliance/admin and appliance/account refuse with, is named by a row of tests/unit/client/cli/cli_errors.def or of the
-table in tests/e2e/cli_errors.sh. A row names the message of
-which its words hold most."""
+"""Checks that every command-line message has a test case. Each message in client/cli, and each refusal in
+appliance/admin and appliance/account, must be covered by a row of tests/unit/client/cli/cli_errors.def or of the
+table in tests/e2e/cli_errors.sh. A row covers the message that its text matches best."""
 import re
 import sys
 from collections.abc import Iterator

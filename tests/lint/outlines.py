@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Outlines of the shell files that others read: outlines.py FOLDER. shellcheck -x reads them once more for each script
-that names them, and that is most of its work. An outline has what it asks of such a file: functions without
-their bodies, names that are set and used, options, what the file reads itself."""
+"""outlines.py FOLDER: writes outlines of the shell files that other scripts source. shellcheck -x rereads those files
+for every script that sources them, which is most of its run time. An outline keeps only what shellcheck needs:
+functions without bodies, variables set and used, options, and the files that it sources in turn."""
 import re
 import subprocess
 import sys

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Each file of this project that a page, a comment or a script names is there, and so is each part of a page that
-another one links to."""
+"""Checks that every project file named in a page, comment or script exists, as does every section that a page links
+to."""
 import fnmatch
 import re
 import subprocess

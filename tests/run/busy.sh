@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make test-busy RUNS=n`: `make test` n times, beside a loop that takes a processor. A line for
-# each run says how much of one the loop got. Logs: build/busy/DATE-TIME.
+# `make test-busy RUNS=n`: runs `make test` n times alongside a busy loop. Prints the share of a processor that the
+# loop got in each run. Logs go to build/busy/DATE-TIME.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 runs=${1:-1}

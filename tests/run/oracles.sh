@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The measures of attacks 33, 35, 42, 43, 49, 58 at full size, SAMPLES of each class, and a tenth
-# as many faults of each kind (44). Last line: N passed, N failed, N skipped.
+# Runs the measurements for attacks 33, 35, 42, 43, 49 and 58 at full size, with SAMPLES samples per class, and
+# injects a tenth as many faults of each kind (attack 44). Last line: N passed, N failed, N skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 samples=$1

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For tests/run/run.sh: several tests at once, counted as they end. Every one has a
-# network namespace of its own, so that no two meet at a port; where none can be made
-# (not root) one test runs at a time. Reads out (a directory): NAME.log, NAME.pid and
-# NAME.result ("passed failed skipped processor-seconds") of each test.
+# Runs tests in parallel for tests/run/run.sh and counts them as they finish. Each test gets its own network
+# namespace, so ports cannot collide; without root, tests run one at a time. The directory $out holds each test's
+# NAME.log, NAME.pid and NAME.result ("passed failed skipped processor-seconds").
 : "${out:?}"
 JOBS=${JOBS:-$(($(nproc) + 6))} # most of them wait for something, most of the time
 # shellcheck disable=SC2034 # run.sh's script

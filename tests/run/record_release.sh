@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Records what users of a release have, for tests/e2e/released_data.sh: the folders of a
-# cluster of one member with keys of every kind, what was made with them, accounts, backups,
-# a keyring export with the cluster that requested it, an audit log, the PKCS#11 module and the command
-# line. Run it in a checkout of that release, built by `make programs`, with the folder to
-# write as its argument. Passwords and keys in there open nothing else.
+# Records a release's data for tests/e2e/released_data.sh: the directories of a one-member cluster with keys of every
+# type, output made with those keys, accounts, backups, a keyring export and the cluster that requested it, an audit
+# log, the PKCS#11 module and the CLI. Run it in a checkout of that release, built with `make programs`, and pass the
+# output directory as the argument. The recorded passwords and keys protect nothing else.
 set -euo pipefail
 out=$(realpath -m "$1")
 repo=$PWD

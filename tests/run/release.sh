@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make test-release RELEASE=13`: `make test` in that release of Debian (release_root.sh), with
-# packages and a build folder of its own. ONLY and JOBS as for run.sh.
+# `make test-release RELEASE=13`: runs `make test` in that Debian release (release_root.sh), with its own packages
+# and build directory. ONLY and JOBS work as in run.sh.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
 "$repo/deploy/install.sh" container

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make tsan`: the programs with threads under TSan (build.mk: TSAN); a data race is a
-# failed test. Also a test of `make test`. Lines "ok NAME", "not ok NAME".
+# `make tsan`: runs the multithreaded test programs under TSan (build.mk: TSAN); a data race fails the test. Also
+# part of `make test`. Prints "ok NAME" or "not ok NAME" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 mapfile -t programs < <(make -s --no-print-directory MODE=tsan tsan-list)

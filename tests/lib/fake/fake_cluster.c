@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fake members: one thread accepts, one a connection serves. Own errors assert. */
+/* Fake members, with one accept thread and one thread per connection. Internal errors are assertion
+ * failures. */
 #include "tests/lib/fake/fake_cluster.h"
 
 #include <arpa/inet.h>

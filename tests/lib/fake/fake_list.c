@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the fake cores of release 2 say beyond those of release 1 (tests/lib/fake/fake_cluster.h).
- */
+/* The replies that fake cores of release 2 add to those of release 1
+ * (tests/lib/fake/fake_cluster.h). */
 #include <assert.h>
 
 #include "client.pb-c.h"

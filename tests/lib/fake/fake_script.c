@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a test tells a fake member to do, and what it asks of it. */
+/* Functions that let a test script and query a fake member. */
 #include <unistd.h>
 
 #include "tests/lib/fake/fake_cluster.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs of provoke.h, one after the other. */
+/* Runs the scenarios of provoke.h one at a time. */
 #include "tests/lib/raft/provoke.h"
 
 #include <assert.h>

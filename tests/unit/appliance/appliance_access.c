@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Role by request at the client door, and password by verb at the admin door: every cell
- * of ops.def and admin.def, with a core that would do whatever it is asked. */
+/* Tests access control for every entry of ops.def and admin.def: role by request on the client
+ * listener, and password by command on the admin socket. The fake core accepts everything, so each
+ * refusal comes from the daemon. */
 #include <criterion/criterion.h>
 
 #include "proto/answer.h"

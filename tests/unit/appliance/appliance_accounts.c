@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Accounts at the admin door: the table of role by verb, cell by cell; what an account may of this
- * moment; verbs that make and end accounts. */
+/* Tests accounts on the admin socket: every combination of role and command, that an account's
+ * current permissions apply, and the commands that create and end accounts. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Administrative verbs through the local door, duties of the member. */
+/* Tests admin commands on the local admin socket, and the member's periodic tasks. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The member's part in backups: a stop in the middle of one, and a folder that does not answer. */
+/* Tests the daemon's part of a backup: a shutdown in the middle, and an unresponsive directory. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

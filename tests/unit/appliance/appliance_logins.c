@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins that come together: they share a reservation while they are right, each wrong one is
- * counted, and no client's crowd keeps another's program out. */
+/* Tests concurrent logins. Correct ones share a reservation, each wrong one is counted, and a burst
+ * from one client cannot lock out another. */
 #include <criterion/criterion.h>
 
 #include "appliance/state/attempts.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What takes long at a member: searches that read only what is newer, and that leave the loop to
- * others; lists over all clients. */
+/* Tests long-running requests: searches that read only newer changes and yield the event loop, and
+ * listings of all clients. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

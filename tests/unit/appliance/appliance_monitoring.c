@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Metrics: the table, what is counted and told, labels that stay text, and what [monitoring] takes.
- */
+/* Tests the metrics table, what is counted and reported, label escaping, and the [monitoring]
+ * settings. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

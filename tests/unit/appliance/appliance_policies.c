@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies through the daemon: what is proposed, when it is answered, and that the
- * core hears of a record that another member changed. */
+/* Tests policy changes in the daemon: what is proposed, when the reply is sent, and that the core
+ * is told about a record that another member changed. */
 #include <criterion/criterion.h>
 
 #include "appliance/periodic/periodic.h"

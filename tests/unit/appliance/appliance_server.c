@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Frames with bad lengths at both doors, over socketpairs: the sender is let go, the
- * others are served on; bounds of unknown connections, of answers not read, of time. */
+/* Sends frames with bad lengths to the client and admin listeners over socket pairs. The sender is
+ * disconnected and others are still served. Also tests the limits on unidentified connections and
+ * unread replies, and the timeouts. */
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <dlfcn.h>

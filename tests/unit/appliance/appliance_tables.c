@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The daemon's tables and small parts: every frame has a row, the configuration,
- * the catalogue's bounds, sessions, turns of logins, poisonous clients. */
+/* Tests the daemon's tables and small components: a row for every frame type, the configuration,
+ * catalog limits, sessions, fair scheduling of logins, and clients that crash workers. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/fixture/appliance.h"

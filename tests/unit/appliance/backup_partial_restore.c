@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a start removes of a restore that was cut off, and what it never removes. */
+/* Tests which leftovers of an interrupted restore are removed at startup, and what is never
+ * removed. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <sys/stat.h>

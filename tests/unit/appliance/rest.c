@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* REST without a network: bodies and queries as requests of the admin door and back, what is wrong
- * with them, statuses of HTTP, and shares of accounts. */
+/* Tests REST without a network: translation of bodies and queries to admin requests and back,
+ * invalid input, HTTP status codes, and per-account limits. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>

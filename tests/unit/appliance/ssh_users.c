@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Accounts as users of a machine: what is taken of the daemon's file, and what is written. */
+/* Tests the mapping of accounts to SSH users: what is accepted from the daemon's file, and what is
+ * written. */
 #include <criterion/criterion.h>
 #include <string.h>
 

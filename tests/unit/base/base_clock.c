@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The machine's clocks and the kernel's chance, as values. */
+/* Tests the injectable system clock and kernel randomness source. */
 #include <criterion/criterion.h>
 
 #include <string.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A machine that was copied or put back: two processes go on from one state of OpenSSL's
- * generators. OpenSSL finds a fork out by the process's id, so here that stands still. */
+/* Simulates a cloned or rolled-back machine: two processes continue from the same state of
+ * OpenSSL's random generators. OpenSSL detects a fork by the process id, so the test keeps that id
+ * constant. */
 #include <criterion/criterion.h>
 #include <openssl/rand.h>
 #include <string.h>

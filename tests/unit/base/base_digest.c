@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SHA-256 known answers and the sum of the replicated state. */
+/* Tests SHA-256 against known answers, and the digest of the replicated state. */
 #include <criterion/criterion.h>
 
 #include <string.h>

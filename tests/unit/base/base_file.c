@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files that are read whole, replaced whole, and left alone where that fails. */
+/* Tests reading complete files and replacing them atomically. A failure leaves the file
+ * unchanged. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>

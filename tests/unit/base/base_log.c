@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Log lines: form, level, escaping, cutting. stderr is a pipe meanwhile. */
+/* Tests log lines: format, level, escaping and truncation. stderr is redirected to a pipe. */
 #include <criterion/criterion.h>
 
 #include <errno.h>

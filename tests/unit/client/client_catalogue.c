@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A client's list of a keyring's objects, made newer by changes, beside a plain model. */
+/* Compares the client's incrementally updated list of a keyring's objects with a simple model. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

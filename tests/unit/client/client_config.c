@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep.conf and login.state: what is read, what is refused and how it is said. */
+/* Tests parsing of ringkeep.conf and login.state, including rejected input and its error
+ * messages. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>

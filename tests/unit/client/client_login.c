@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins against fake cores that really open the envelopes: pins, new login keys,
- * password changes with lost answers, imports; and the cache of objects. */
+/* Tests logins against fake cores that really decrypt the envelopes: pinning, new login keys,
+ * password changes with lost replies, and imports. Also tests the object cache. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many of a kind: keyrings of one program, entries that others wrote, programs that begin
- * at once. */
+/* Tests the client at scale: many keyrings in one application, many entries written by others, and
+ * many applications starting at once. */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many calls in flight against scripted members: every call ends once, whatever
- * the members do, and a write stays one write. */
+/* Tests many in-flight calls against scripted members. Whatever the members do, every call
+ * completes exactly once and no write is duplicated. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <pthread.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Second tries (client/link/hedge.h) at members that break off. */
+/* Tests hedged requests (client/link/hedge.h) against members that drop the connection. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <sys/socket.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which of the members that are fit gets the next request. */
+/* Tests which healthy member receives the next request. */
 #include <criterion/criterion.h>
 
 #include "client/link/pool.h"

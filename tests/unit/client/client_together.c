@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a client keeps together: the ids of its writes, and the requests of its threads. */
+/* Tests what a client coordinates across calls: the ids of its writes, and the requests of its
+ * threads. */
 #include <criterion/criterion.h>
 #include <string.h>
 

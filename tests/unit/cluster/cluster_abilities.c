@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members say what their cores can do, and the log remembers it while they are away
- * (docs/internals/replication.md 26). */
+/* Checks that members report their cores' capabilities, and that the log retains them while a
+ * member is down (docs/internals/replication.md 26). */
 #include <criterion/criterion.h>
 
 #include "keyring/store/query.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases for strict keyrings: the decisions on clocks that this file moves, and whole members
+/* Tests leases for strict keyrings: the decision logic with simulated clocks, and complete members
  * (docs/internals/replication.md 1). */
 #include <criterion/criterion.h>
 #include <string.h>

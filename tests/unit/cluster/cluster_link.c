@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One connection: frames both ways, bounds of its buffers, raw bytes, deadlines,
- * and that every link says once that it has ended. */
+/* Tests one peer connection: frames in both directions, buffer limits, raw bytes and deadlines.
+ * Every link reports its end exactly once. */
 #include <criterion/criterion.h>
 #include <signal.h>
 #include <stdio.h>

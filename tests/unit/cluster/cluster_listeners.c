@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Strangers and broken peers at the two doors: each is closed, the others are served on;
- * refused joins say why and spend nothing. */
+/* Tests unknown and misbehaving peers on the two cluster listeners. Each is disconnected while
+ * others are still served. A refused join reports the reason and consumes nothing. */
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <dlfcn.h>

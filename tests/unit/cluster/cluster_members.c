@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whole members: create, join, forwarded writes, a stopped leader, restart and inheritance, who
- * votes (docs/internals/replication.md 7, 13, 24). */
+/* Tests complete members: cluster creation, joins, forwarded writes, a stopped leader, restart,
+ * unsealing from a peer, and which members vote (docs/internals/replication.md 7, 13, 24). */
 #include <criterion/criterion.h>
 #include <sched.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members whose cluster has a thread of its own (cluster/outside.h): what their clients' loop
- * does, or does not get to, is not felt among the members. */
+/* Tests members that run consensus on its own thread (cluster/outside.h). A busy or stalled client
+ * event loop must not affect the other members. */
 #include <criterion/criterion.h>
 #include <string.h>
 

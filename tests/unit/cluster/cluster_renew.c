@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* That a recovered member's core must renew its ticket key is remembered over crashes, for
- * the incarnation that the recovery began and for no other. */
+/* Checks that a recovered member remembers across crashes that its core must renew the ticket key,
+ * but only for the recovery epoch that the recovery started. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* raft/past: what had to be on disk first stays there, however late the applier is. */
+/* Tests the rollback detection file, raft/past: what had to be on disk first is retained however
+ * far the applier lags. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* State moved between whole members over the transfer port: joins and returns behind a cut log,
- * a broken connection, a transfer that is too slow, strangers (docs/internals/replication.md 21).
- */
+/* Tests state transfer between complete members: joining and catching up after log truncation, a
+ * broken connection, a transfer that is too slow, and unknown peers (docs/internals/replication.md
+ * 21). */
 #include <criterion/criterion.h>
 #include <dirent.h>
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A rolling update (docs/internals/replication.md 8): what only the next release knows is refused
- * until the last member has it, and taken from then on; an older binary does not join
- * afterwards. */
+/* Tests a rolling upgrade (docs/internals/replication.md 8). Commands of the next release are
+ * refused until the last member is upgraded, and accepted afterward. An older binary can then no
+ * longer join. */
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The attack catalogue's rows about templates and roles of keys, at the worker: where
- * nothing but the core stands in the way. Each refusal has its legal twin. */
+/* Runs the attack catalog's rows on templates and key roles directly against a worker, where the
+ * core is the only defense. Each refusal is paired with a valid request that succeeds. */
 #include "tests/unit/hsm-sim/hsm_attacks_objects.h"
 
 ATTACK(row_01_wrap_and_decrypt_in_one_key)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The attack catalogue's rows about keys that come from other keys, at the worker: wrap,
- * unwrap, derive, and blobs that were tampered with. */
+/* Runs the attack catalog's rows on wrapping, unwrapping, derivation and tampered blobs directly
+ * against a worker. */
 #include "sks/attributes.h"
 #include "tests/unit/hsm-sim/hsm_attacks_objects.h"
 

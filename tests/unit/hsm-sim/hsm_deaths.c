@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Workers that end while clients wait: who is to blame, and who only waits a little longer.
- * Two rings, whose workers and launcher are played here. */
+/* Tests workers that die while clients wait: which client is blamed, and which are only delayed.
+ * The test simulates the launcher and the workers of two ring buffers. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <string.h>

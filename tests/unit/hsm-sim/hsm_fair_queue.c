@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whose calls workers get: clients at the daemon's side of the rings, workers played here that
- * say what each call cost. Orders and sums of costs are looked at, no times. */
+/* Tests fair scheduling of clients' calls on the daemon's side of the ring buffers. Fake workers
+ * report the cost of each call. The tests check order and total cost, not elapsed time. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Data of more than one request: AES-GCM in pieces against GCM as a whole, HMAC in parts; and
- * the wrapping that takes keys larger than an RSA block. */
+/* Tests data that spans several requests: chunked AES-GCM against single-part GCM, and multi-part
+ * HMAC. Also tests wrapping keys that are larger than an RSA block. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <openssl/evp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The thread that makes long RSA keys (hsm-sim/worker/generator.h): one at a time, until its
- * deadline, and what is left behind. */
+/* Tests the thread that generates large RSA keys (hsm-sim/worker/generator.h): one key at a time,
+ * the deadline, and what it leaves behind. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who guesses by the answers for wrong data waits, whoever else is about. */
+/* Checks that a client that uses the replies to invalid data as an oracle is delayed, regardless of
+ * other clients' activity. */
 #include <criterion/criterion.h>
 #include <string.h>
 

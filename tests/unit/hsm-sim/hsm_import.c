@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a worker takes from outside: imported keys, public objects; and the
- * certificates that it issues. */
+/* Tests what a worker accepts from outside (imported keys and public objects), and the certificates
+ * that it issues. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <openssl/x509v3.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which keys the core takes: sizes, exponents, primes and moduli of RSA (attacks 9, 46),
- * names of curves (38), sizes of secrets; each refusal beside what is taken. */
+/* Tests the core's key validation: RSA sizes, exponents, primes and moduli (attacks 9, 46), curve
+ * names (38) and secret key sizes. Each refusal is paired with an accepted key. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <string.h>

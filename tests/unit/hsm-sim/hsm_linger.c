@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When a worker without work stays awake, by made-up times. */
+/* Tests when an idle worker stays awake, using simulated time. */
 #include <criterion/criterion.h>
 
 #include "base/limits.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The loop of a worker in a process of its own: the test plays the daemon at the
- * ring and the keeper at the socket. And core_local, the core in one process. */
+/* Runs a worker's loop in its own process, while the test acts as the daemon on the ring buffer and
+ * as the key manager on the socket. Also tests core_local, the in-process core. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <p11-kit/pkcs11.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Mechanisms of the worker against OpenSSL's EVP: what one makes the other accepts,
- * both ways; and what is refused. */
+/* Cross-checks the worker's mechanisms with OpenSSL's EVP in both directions, and tests what the
+ * worker refuses. */
 #include <criterion/criterion.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Eight at once give what OpenSSL gives one by one, for numbers at the edges and others. What the
- * lanes do not know is left to be computed alone. */
+/* Checks that a multi-buffer batch of eight gives the same results as OpenSSL does one at a time,
+ * for edge cases and ordinary values. Inputs that a batch does not support are left to be computed
+ * individually. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests that are computed together get what they get alone, whatever the others are; and the
- * oldest request of a worker is always next. */
+/* Checks that batched requests get the same results as individual ones, whatever else is in the
+ * batch, and that a worker always handles its oldest request next. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <string.h>

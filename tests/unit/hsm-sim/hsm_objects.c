@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a worker makes of templates, what it refuses, and that a key's rules are
- * read from what was sealed with it. */
+/* Tests which objects a worker creates from templates and which it refuses, and that a key's usage
+ * rules come from its sealed blob. */
 #include <criterion/criterion.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multi-part operations that go from one core to another by a sealed continuation
+/* Tests multi-part operations that move between cores in a sealed continuation
  * (docs/internals/formats.md 9), and digests of keys (keyring policy 9). */
 #include <criterion/criterion.h>
 #include <openssl/evp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each policy of a keyring that a worker enforces: one value lets the act through,
- * the other refuses it, and nothing else changes. */
+/* Tests each keyring policy that a worker enforces: one value allows the operation, the other
+ * refuses it, and nothing else changes. */
 #include <criterion/criterion.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys of ML-KEM, ML-DSA and SLH-DSA as a worker has them: made, sealed small, used, wrapped;
- * and what a core without them says. */
+/* Tests ML-KEM, ML-DSA and SLH-DSA keys in a worker: generation, compact sealing, use and wrapping.
+ * Also tests the errors of a core that lacks these algorithms. */
 #include "hsm-sim/mechanism/internal.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/object/wrapping.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What programs bring that a core took for wrong: each test is named after what went wrong. */
+/* Regression tests for valid application input that the core once rejected. Each test is named
+ * after the bug it guards against. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <openssl/evp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The test that a core does before it serves: passes here, notices each answer that is
- * wrong, costs little; who fails it serves nothing. */
+/* Tests the core's startup self-test: it passes, detects every wrong answer and is cheap. A core
+ * that fails it serves nothing. */
 #include <criterion/criterion.h>
 #include <string.h>
 #include <time.h>

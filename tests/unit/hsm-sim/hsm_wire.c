@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encoding and decoding of what daemon, worker and keeper say to each other, and
- * the verb table. */
+/* Tests encoding and decoding of the messages between daemon, worker and key manager, and the table
+ * of core operations. */
 #include <criterion/criterion.h>
 #include <string.h>
 

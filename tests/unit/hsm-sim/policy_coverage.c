@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every policy that acts has a test that names it, and docs/reference/policies.md says of every
- * row what proto/table/policy.def says. Run from the top of the tree. */
+/* Checks that every enforced policy is named by a test, and that docs/reference/policies.md matches
+ * every row of proto/table/policy.def. Run it from the top of the source tree. */
 #include <criterion/criterion.h>
 #include <ctype.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A key that some member's core could not use is refused by the log, whoever is away
- * (docs/internals/replication.md 26). */
+/* Checks that the log refuses a key that any member's core could not use, even while that member is
+ * down (docs/internals/replication.md 26). */
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Verbs of the cluster itself: beginning, members, roster, invites, records; and
- * what every command has in common but at-most-once. */
+/* Tests the cluster-level log commands (creation, members, membership list, invites and records),
+ * and the behavior common to all commands other than at-most-once execution. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tries at a key's own authorization data: what a member's crash, a late answer and
- * two members at once may cost. */
+/* Tests how attempts at a key's authorization data are counted when a member crashes, a reply is
+ * late, or two members act concurrently. */
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Heads of audit logs in the replicated state: one that does not go on from the last is refused. */
+/* Tests audit log heads in the replicated state. A head that does not extend the previous one is
+ * refused. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a member remembers of the changes in a keyring, for searches. */
+/* Tests the record of recent keyring changes that a member keeps for searches. */
 #include <criterion/criterion.h>
 #include <lmdb.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The members' clocks had stood in the future (docs/internals/replication.md 15): the stamp stays
- * there and binds all, until an officer sets it back; nothing that was stored by it then waits
- * longer than from that moment on, nor shorter. */
+/* Tests recovery after the members' clocks were set in the future (docs/internals/replication.md
+ * 15). The replicated timestamp stays there and applies to all members until an officer resets it.
+ * Stored waiting periods then last exactly as long as if they had started at the reset. */
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies of a store, and the change to another member's state: whole at every step of a crash,
- * and under open readers (docs/internals/replication.md 10). */
+/* Tests copying a store and switching to another member's state. The store stays consistent after a
+ * crash at any step, and with readers open (docs/internals/replication.md 10). */
 #include <criterion/criterion.h>
 
 #include <dlfcn.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Golden bytes: the replicated log and the rows of the store, one constant per
- * message. Every field is filled by its number (bytes and strings hold it, too),
- * so a renumbered, retyped or reordered field changes the constant. These are the fields of
- * command version 1: once it is released no constant changes any more, and what is new is
- * numbered from 200 on (proto/table/command.proto). Until then RINGKEEP_GOLDEN=1 prints them. */
+/* Golden encodings of the replicated log and the store's rows, with one constant per message. Every
+ * field, including bytes and strings, is filled with its field number, so renumbering, retyping or
+ * reordering a field changes the constant. These are the fields of command version 1. Released
+ * constants never change, and new fields are numbered from 200 (proto/table/command.proto).
+ * RINGKEEP_GOLDEN=1 prints the constants, for use before a release. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

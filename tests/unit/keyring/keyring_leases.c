@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases of state transfers: granted to members, bounded in time, entries and
- * number, never stretched beyond what was granted first. */
+/* Tests state transfer leases. They are granted to members, limited in duration, log entries and
+ * number, and never extended beyond the first grant. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The recorded logs (docs/internals/replication.md 8): tests/vectors/log-vN is replayed into an
- * empty store by every build that knows command version N. Its lines are "NUMBER OUTCOME HEX",
- * the last one "digest HEX". A line that comes to something else means that a released command
- * changed its meaning: what is new is a new version, never these files.
+/* Replays the recorded logs (docs/internals/replication.md 8). Every build that knows command
+ * version N replays tests/vectors/log-vN into an empty store. Each line is "NUMBER OUTCOME HEX",
+ * and the last is "digest HEX". A mismatch means that a released command changed its meaning: add a
+ * new command version instead of editing these files.
  *
- * `make record-log` writes the file of this build's version anew: until that is released. */
+ * `make record-log` rewrites the file for this build's version. Use it only until that version is
+ * released. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

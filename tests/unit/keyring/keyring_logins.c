@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reservations: a try at a login is counted before the comparison
+/* Tests login reservations: an attempt is counted before the password is checked
  * (docs/internals/replication.md 3). */
 #include <criterion/criterion.h>
 

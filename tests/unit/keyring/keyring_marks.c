@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests at the indexes that all members pass, and a state that is known to be damaged
- * (docs/internals/replication.md 22). */
+/* Tests the state digests taken at log indexes common to all members, and a state that is known to
+ * be damaged (docs/internals/replication.md 22). */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

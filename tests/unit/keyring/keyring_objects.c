@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Verbs of keyrings, clients, assignments and objects, and the queries of them. */
+/* Tests the log commands and queries for keyrings, clients, assignments and objects. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows of a backup come back as they were, all of a cluster or one keyring; nobody sees half of it.
- */
+/* Checks that a backup's rows are restored unchanged, for a cluster or a single keyring, and that a
+ * partial restore is never visible. */
 #include <criterion/criterion.h>
 
 #include <stdlib.h>

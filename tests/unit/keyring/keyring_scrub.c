@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The walk over a store that is in use: what is written meanwhile does not disturb it, what
- * changed behind the store's back does (docs/internals/replication.md 22). */
+/* Tests scrubbing a store that is in use. Concurrent writes cause no false alarm, but changes that
+ * bypassed the store are detected (docs/internals/replication.md 22). */
 #include <criterion/criterion.h>
 
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deleted keyrings that can be taken back: POLICY_GRACE_DAYS. */
+/* Tests soft-deleted keyrings, which can be recovered during the grace period
+ * (POLICY_GRACE_DAYS). */
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"

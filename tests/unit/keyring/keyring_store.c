@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The store: its folder, snapshots, cursors, digest, replay after a crash, local
- * failures, and the full walk. */
+/* Tests the store: its directory, snapshots, cursors, digest, replay after a crash, local failures
+ * and the full scan. */
 #include <criterion/criterion.h>
 
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster version (docs/internals/replication.md 8): commands say which release they need, a
- * member stops at what it does not know, the version rises and never falls, and a store that
- * went on with a newer release is not opened by an older one. */
+/* Tests the cluster version (docs/internals/replication.md 8). Commands declare the release that
+ * they require, and a member stops at one that it does not know. The version never decreases, and
+ * an older release refuses a store that a newer one has advanced. */
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Blobs that somebody changed in the store: written into a real LMDB, read back as
- * the daemon reads them, given to a worker. Every one is refused. */
+/* Checks that a worker refuses blobs that were tampered with in the store. Each is written to a
+ * real LMDB and read back as the daemon would read it. */
 #include <criterion/criterion.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tree of the audit log against a second, recursive telling of RFC 9162; ways up; seals. */
+/* Checks the audit log's Merkle tree against an independent, recursive implementation of RFC 9162.
+ * Also tests inclusion proofs and seals. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

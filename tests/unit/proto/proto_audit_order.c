@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Audit logs whose lines arrive in any order: sound ones verify, damaged ones never do. */
+/* Tests audit logs whose lines arrive in any order: intact logs verify, and damaged ones never
+ * do. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Envelopes, revealed values, login keys, invite token, words. */
+/* Tests envelopes, revealed values, login keys, invite tokens and confirmation codes. */
 #include "../sks/sks_vectors.h"
 
 #include "proto/envelope_purpose.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Texts of passwords as files and programs give them. */
+/* Tests password text as files and applications supply it. */
 #include <criterion/criterion.h>
 #include <string.h>
 

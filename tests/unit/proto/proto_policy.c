@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tables of policies and roles hold what they say. */
+/* Checks the consistency of the policy and role tables. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Frames out of pieces: any cut gives the same frames, and no bytes stay behind. */
+/* Tests frame reassembly: every way of splitting the stream yields the same frames, with no bytes
+ * left over. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A raft log at rest: what libraft wrote is whole, a byte that changed is found wherever
- * it lies, and what the loader would cut without a word is named (B5). */
+/* Tests the offline check of a Raft log. A log written by libraft passes, a changed byte is
+ * detected at any position, and data that the loader would silently truncate is reported (B5). */
 #include <criterion/criterion.h>
 
 #include <dirent.h>

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Kills, cuts and slow appliers at random, with proposals all the while: what was
- * acknowledged is there afterwards, once, on every member. Snapshots are taken and
- * state is moved all the while. Real time, so a seed is
- * a starting point, not a replay (tests/sim is for that). */
+/* Injects random kills, partitions and slow appliers during continuous proposals, snapshots and
+ * state transfers. Every acknowledged write must end up exactly once on every member. The test runs
+ * in real time, so a seed does not reproduce a run; use tests/sim for that. */
 #include <criterion/criterion.h>
 
 #include <stdlib.h>

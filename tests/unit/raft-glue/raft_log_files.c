@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What stands in for libraft's own functions does what they do. */
+/* Checks that the replacements for libraft's functions behave like the originals. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bytes of a command in the log, and what becomes of a log that lies. */
+/* Tests the encoding of a command in the Raft log, and the handling of a log with invalid
+ * entries. */
 #include <criterion/criterion.h>
 
 #include <raft.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Read indexes: what a leader may say only after a majority has confirmed its term. */
+/* Tests read indexes, which a leader may return only after a majority has confirmed its term. */
 #include <criterion/criterion.h>
 
 #include "tests/lib/raft/raft_net.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who went back in time: the decisions alone (docs/internals/replication.md 12). */
+/* Tests the decision logic of rollback detection in isolation (docs/internals/replication.md
+ * 12). */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Snapshots that are manifests, and state fetched before they are accepted: real logs and
- * stores of several members (docs/internals/replication.md 5, 21). */
+/* Tests snapshots, which are only manifests, and fetching the state before a snapshot is accepted.
+ * Uses real logs and stores on several members (docs/internals/replication.md 5, 21). */
 #include <criterion/criterion.h>
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Readers that wait for an index or for their time. */
+/* Tests reads that wait for a log index or time out. */
 #include <criterion/criterion.h>
 
 #include "raft-glue/waiters.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each fence alone, over the scripted world of raft_workarounds_fixture.h. Names carry the
- * fault (docs/internals/libraft-workarounds.md). */
+/* Tests each libraft workaround in isolation, using the scripted environment of
+ * raft_workarounds_fixture.h. Test names include the fault's id
+ * (docs/internals/libraft-workarounds.md). */
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 
 TestSuite(raft_workarounds, .timeout = 60);

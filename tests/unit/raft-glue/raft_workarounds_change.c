@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences around configurations (B12) and an only voter (B22), over the scripted world of
+/* Tests the libraft workarounds for configuration changes (B12) and a sole voter (B22), using
  * raft_workarounds_fixture.h. */
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 

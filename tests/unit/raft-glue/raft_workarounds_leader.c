@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A leader that is gone (raft-glue/workarounds/leader.c), over the scripted world of
+/* Tests the handling of a lost leader (raft-glue/workarounds/leader.c), using
  * raft_workarounds_fixture.h. */
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fences around members that went back in time, over the scripted world of
+/* Tests the libraft workarounds for members whose disk was rolled back, using
  * raft_workarounds_fixture.h (docs/internals/replication.md 12). */
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Object blobs against the known answers, and against everything that may not
- * open: each bit flipped, each truncation, sections mixed, another keyring. */
+/* Tests object blobs against known answers. A blob must not open after any bit flip or truncation,
+ * with mixed sections, or in another keyring. */
 #include "sks_vectors.h"
 
 #include "sks/smk/seal.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clone handshake: known runs, every rule of the joiner and the donor, each
- * message changed, order of the calls, wiping. */
+/* Tests the clone handshake: known answers, every rule for the joiner and the donor, tampering with
+ * each message, call order, and wiping of secrets. */
 #include "sks_vectors.h"
 
 #include "sks/clone.h"

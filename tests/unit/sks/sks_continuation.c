@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sealed states of multi-part operations: a known answer of another implementation, and
- * that nothing but what was sealed opens. */
+/* Tests the sealed state of multi-part operations against a known answer from an independent
+ * implementation, and checks that only unmodified state opens. */
 #include <criterion/criterion.h>
 #include <string.h>
 

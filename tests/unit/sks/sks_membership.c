@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roster, beacon, statement of a new TLS key. */
+/* Tests the membership list, the signed heartbeat and the statement that announces a new TLS
+ * key. */
 #include "sks_vectors.h"
 
 #include "sks/membership/membership.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shares, words, and the recovery key's row (docs/internals/formats.md 10). Known answers are of
- * tests/lib/backup.py, a second implementation. */
+/* Tests shares, their text form and the recovery key's row (docs/internals/formats.md 10). The
+ * known answers come from tests/lib/backup.py, an independent implementation. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A backup of an SMK that another implementation made (tests/lib/smk_backup.py --vector), and what
- * is refused of one. */
+/* Opens an SMK backup made by an independent implementation (tests/lib/smk_backup.py --vector), and
+ * checks that invalid backups are refused. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files of keys and signatures without a cluster: both forms of ECDSA, damaged keys, and what
- * the command says of files that are none. tests/e2e/file_formats.sh has openssl judge the rest. */
+/* Tests key and signature files without a cluster: both ECDSA encodings, damaged keys, and the
+ * messages for invalid files. tests/e2e/file_formats.sh checks the rest against openssl. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>

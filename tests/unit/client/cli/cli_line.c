@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Typed lines: words, short names, completion. */
+/* Tests shell input lines: splitting into arguments, abbreviations and completion. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies on the command line: options, templates, and what an export reads like. */
+/* Tests policies on the command line: options, templates and the export format. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>

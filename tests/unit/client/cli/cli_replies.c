@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command against a member that the test plays: what is shown of its answers, and with
- * which exit code. */
+/* Runs the CLI against a fake member and checks the output and exit code for its replies. */
 #include <criterion/criterion.h>
 
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What is made of the tables of verbs for REST: the OpenAPI document and the page for people. */
+/* Tests what is generated for REST from the command tables: the OpenAPI document and the web
+ * page. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Secrets that exist once, in the hands of the command: the shares of a recovery key and the domain
- * secret. No file that is in the way and no lost answer may take them from the administrator. */
+/* Tests how the CLI handles secrets that are issued only once: recovery key shares and the domain
+ * secret. Neither an existing file nor a lost reply may cause the administrator to lose them. */
 #include <sys/stat.h>
 
 #include "proto/backup/share.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A fork waits until no thread of the module holds a lock of OpenSSL. A child would find that lock
- * taken for ever. */
+/* Checks that fork waits until no thread of the module holds an OpenSSL lock. The child would
+ * otherwise inherit a held lock and deadlock. */
 #include <criterion/criterion.h>
 #include <dlfcn.h>
 #include <pthread.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module in a program that uses OpenSSL, too: with providers and errors of its own. Each
- * test is named after what went wrong. */
+/* Tests the module inside an application that also uses OpenSSL, with its own providers and errors.
+ * Each test is named after the bug it guards against. */
 #include <criterion/criterion.h>
 #include <openssl/conf.h>
 #include <openssl/core_dispatch.h>

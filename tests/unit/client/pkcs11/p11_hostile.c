@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module against one scripted member: what costs no request, and members that lie
- * (docs/internals/attack-tests.md, row 78): results of a wrong length, attributes that are no list,
- * answers that are none. It says CKR_DEVICE_ERROR and writes no byte past what the caller gave. */
+/* Tests the module against one scripted member: calls that need no request, and malicious replies
+ * (docs/internals/attack-tests.md, row 78) such as results of the wrong length, malformed attribute
+ * lists and invalid messages. The module must return CKR_DEVICE_ERROR and never write past the
+ * caller's buffer. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parameters that callers of the module give, against what the core reads: each good one
- * arrives as meant; a structure of another length, a size without data and what is not
- * offered are refused before anything is read (client demands 7, attacks 71). */
+/* Checks that valid mechanism parameters reach the core as the caller meant them. A structure of
+ * the wrong length, a size without data and unsupported values are refused before anything is read
+ * (client requirement 7, attack 71). */
 #include <criterion/criterion.h>
 #include <string.h>
 

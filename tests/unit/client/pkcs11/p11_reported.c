@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the module says on stderr, and when. Each test is named after what went wrong. */
+/* Tests what the module writes to stderr, and when. Each test is named after the bug it guards
+ * against. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the threads of one program share through the module: objects, a login, slots. Each
- * test is named after what went wrong. */
+/* Tests what an application's threads share through the module: objects, the login and slots. Each
+ * test is named after the bug it guards against. */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdatomic.h>

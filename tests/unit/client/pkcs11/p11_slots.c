@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Slots that come and go, and how a program locks. Each test is named after what went wrong. */
+/* Tests PKCS#11 slots that appear and disappear, and the application's choice of locking. Each test
+ * is named after the bug it guards against. */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdatomic.h>

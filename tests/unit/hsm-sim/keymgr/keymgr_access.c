@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Role by verb, every cell of proto/table/core.def tried at the core's entry, keeper and worker:
- * a role that a row does not name is refused, leaves a line in the security log and the
- * core's state as it was; one that it names comes past the table. What the verbs then do
- * is in the tests of their own. docs/internals/permissions.md is held to the rows. */
+/* Tests every role against every operation of proto/table/core.def, in the key manager and the
+ * worker. A role that the row does not list is refused and logged in the security log, and the
+ * core's state is unchanged. A listed role passes the access check; other tests cover what the
+ * operations then do. Also checks docs/internals/permissions.md against the table. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <p11-kit/pkcs11.h>

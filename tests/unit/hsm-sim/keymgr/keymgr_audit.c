@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The audit log of a core: what is in it, who finds what was done to it, what a crash leaves at
- * each step, and what happens when it is full or its file was put back. */
+/* Tests a core's audit log: its contents, tamper detection, a crash at each step, a full log and a
+ * rolled-back file. */
 #include <criterion/criterion.h>
 #include <dlfcn.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Authorizations of keys and trusted keys, in a real keeper: who gets one, for what, how
- * often. */
+/* Tests per-key authorizations and trusted keys in a real key manager: who gets an authorization,
+ * for what, and how often. */
 #include <criterion/criterion.h>
 
 #include <string.h>

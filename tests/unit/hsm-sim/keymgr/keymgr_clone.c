@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SMK clone between keepers: join and inherit, and everything that must not work
- * (docs/internals/formats.md 6). */
+/* Tests SMK cloning between key managers, for a join and for unsealing from a peer, and all cases
+ * that must fail (docs/internals/formats.md 6). */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Powers that the PO or the CO lends to an account: what they open, what ends them, and what they
- * never do. */
+/* Tests the delegation tokens that the PO or CO issues to an account: what they authorize, what
+ * invalidates them, and what they never allow. */
 #include <criterion/criterion.h>
 #include <string.h>
 

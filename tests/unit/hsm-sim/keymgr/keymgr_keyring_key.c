@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When a keyring gets another key: who knew an older password of an empty keyring, and kept its
- * record, opens none of the keys that are made later. */
+/* Tests when a keyring's key is replaced. Someone who knew an earlier password of an empty keyring,
+ * and kept its record, cannot open any key created later. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The life of a core: initialised, a cluster made, restarted, authorized; its
- * state slots flipped, cut and without their MTK; its own roles and their ends. */
+/* Tests a core's lifecycle: initialization, cluster creation, restart and authorization; state
+ * slots that are corrupted, truncated or missing their MTK; and the core's own roles and how they
+ * end. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>

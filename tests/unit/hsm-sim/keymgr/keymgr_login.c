@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyring logins in a core: counted before compared, envelopes bound, first
- * passwords changed, tickets opened, floors kept, clocks guarded. */
+/* Tests keyring logins in a core: counting an attempt before checking the password, envelope
+ * binding, changing initial passwords, opening tickets, keeping floors, and clock checks. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who was removed, and what was withdrawn, stays out: one version of roster and records has
- * one content, and a cluster outlives any number of its members. */
+/* Checks that removed members and revoked items stay out. Each version of the membership list and
+ * of a record has exactly one content, and a cluster survives any number of member replacements. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's part of a keyring that moves to another cluster: who may have it, once, and that the
- * same password opens the same keys there. */
+/* Tests the core's part of keyring migration: who may import the keyring, that it can be imported
+ * only once, and that the same password opens the same keys in the target cluster. */
 #include <criterion/criterion.h>
 #include <string.h>
 

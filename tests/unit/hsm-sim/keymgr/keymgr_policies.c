@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies in a core: who sets them, what a destructive change destroys and asks,
- * which bind where. The lines "policy SCOPE number" are read by policy_coverage. */
+/* Tests policies in a core: who may set them, what a destructive change requires and destroys, and
+ * where each applies. policy_coverage reads the "policy SCOPE number" lines. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Equal logins share a comparison, and a guess costs what it did; passwords with bytes that
- * nobody sees. */
+/* Checks that identical logins share one password comparison without making guessing cheaper. Also
+ * tests passwords that contain invisible bytes. */
 #include <criterion/criterion.h>
 #include <string.h>
 

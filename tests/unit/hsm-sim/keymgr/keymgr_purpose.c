@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A password that was entered for one purpose authorizes no other, whatever a daemon says that
- * it is for; and how far keyring policy 57 (POLICY_UNNAMED_PASSWORDS) takes those of release 1,
- * which name none. */
+/* Checks that a password entered for one purpose authorizes no other, whatever the daemon claims.
+ * Also tests how far keyring policy 57 (POLICY_UNNAMED_PASSWORDS) accepts passwords from release 1,
+ * which name no purpose. */
 #include <criterion/criterion.h>
 #include <string.h>
 

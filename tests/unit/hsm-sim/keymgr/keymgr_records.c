@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records that no core of this cluster sealed, at every verb of the keeper that takes one (a
- * crafted one would test many passwords at once): refused before any scrypt. The same request
- * with the true record is the twin that does post a job. */
+/* Passes records that this cluster's cores did not seal to every key manager operation that takes
+ * one. They must be refused before scrypt runs, because a crafted record could test many passwords
+ * at once. As a control, the same request with the genuine record does post a job. */
 #include <criterion/criterion.h>
 #include <string.h>
 

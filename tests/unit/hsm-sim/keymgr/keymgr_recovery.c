@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's part of backups: a recovery key in shares, what is sealed to it, and the way back into
- * a core that never saw the cluster. */
+/* Tests the core's part of backups: splitting the recovery key into shares, sealing to that key,
+ * and restoring into a core that was never in the cluster. */
 #include <criterion/criterion.h>
 #include <string.h>
 

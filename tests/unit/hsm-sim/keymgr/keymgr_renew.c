@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A Crypto Officer's login with KEYMGR_RENEW, as after a recovery: a new ticket key, on disk
- * before the answer, in the core and in who joins it. */
+/* Tests a CO login with KEYMGR_RENEW, as used after a recovery. The new ticket key is on disk
+ * before the reply, and is used by the core and by members that join it. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles in a core: made, reset, removed, locked and delayed; passwords of the core's
- * own roles; zeroize; what is refused changes nothing. */
+/* Tests roles in a core: creation, reset, removal, lockout and delay; the passwords of the core's
+ * own roles; and zeroization. A refused request changes nothing. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The SMK by itself: what a core gives to a Backup HSM, and the way back into a core that lost it.
- */
+/* Tests SMK backups: what a core exports to a Backup HSM, and restoring it into a core that lost
+ * the SMK. */
 #include <criterion/criterion.h>
 #include <string.h>
 

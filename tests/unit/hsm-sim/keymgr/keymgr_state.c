@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The body of a core's state: written and read back, cut at every length, flipped
- * at every byte; floors and invites within their bounds. */
+/* Tests the encoding of a core's state: a round trip, truncation at every length and corruption of
+ * every byte. Also tests the limits on floors and invites. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>

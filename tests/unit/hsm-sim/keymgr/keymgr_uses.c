@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Uses of keys on their way from a worker into the audit log: counted, told once a second, first
- * ones once for all workers; and what shows of a worker that ended. */
+/* Tests how key uses get from a worker into the audit log: they are counted and reported once per
+ * second, and a first use is logged once across all workers. Also tests what is recorded for a
+ * worker that exited. */
 #include <criterion/criterion.h>
 #include <p11-kit/pkcs11.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers of every AES mode through the worker's verbs (key wrap: mech_run),
- * all records of NIST's files. */
+/* Known-answer tests for every AES mode, using all records of the NIST files. They run through the
+ * worker's operations, except key wrap, which uses mech_run. */
 #include <criterion/criterion.h>
 #include <openssl/evp.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers of HMAC through the worker's verbs, and of the derivations through
- * mech_run: RFC and NIST vectors; where there are none, the same written out here over
+/* Known-answer tests for HMAC (through the worker's operations) and key derivation (through
+ * mech_run). They use RFC and NIST vectors or, where none exist, a reference implementation here on
  * libcrypto's HMAC and digests. */
 #include <criterion/criterion.h>
 #include <openssl/evp.h>

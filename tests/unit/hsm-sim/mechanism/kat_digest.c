@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* NIST's answers for every digest, short and long messages: as the PKCS#11 module makes
- * them in its own process, and as a worker does where a key takes part, at once and in
- * two pieces. */
+/* NIST known-answer tests for every digest, with short and long messages. They cover the PKCS#11
+ * module's in-process digests and the worker's digests that involve a key, in one part and in
+ * two. */
 #include <criterion/criterion.h>
 
 #include "base/crypt/digest.h"

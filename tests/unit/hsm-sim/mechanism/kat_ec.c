@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers of the curves: signatures through the worker's verbs, agreements through
- * mech_run; NIST, RFC 7748, RFC 8032, RFC 7027, and libcrypto where those have none. */
+/* Known-answer tests for the curves: signatures through the worker's operations, and key agreement
+ * through mech_run. Vectors come from NIST, RFC 7748, RFC 8032 and RFC 7027; libcrypto is the
+ * reference where those have none. */
 #include <criterion/criterion.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>

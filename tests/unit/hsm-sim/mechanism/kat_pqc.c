@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers of ML-KEM, ML-DSA and SLH-DSA (tests/vectors/pqc.txt), and their hashed forms
- * against libcrypto with a text that is put together here. */
+/* Known-answer tests for ML-KEM, ML-DSA and SLH-DSA (tests/vectors/pqc.txt). The pre-hashed
+ * variants are checked against libcrypto with a message that the test assembles. */
 #include <openssl/evp.h>
 #include <openssl/params.h>
 

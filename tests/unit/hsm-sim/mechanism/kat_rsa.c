@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers of RSA through the worker's verbs: NIST and PKCS#1 vectors with their
- * verdicts, the draft's for implicit rejection, libcrypto's EVP where those have none. */
+/* Known-answer tests for RSA through the worker's operations: NIST and PKCS#1 vectors with their
+ * expected verdicts, and the draft's vectors for implicit rejection. libcrypto's EVP is the
+ * reference where those have none. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Inputs of the shapes that Wycheproof collects (attacks 37 and 47), made here: Debian has no
- * package of its files. Each verdict is exact: what is one bit beside the standard's form is
- * refused. */
+/* Tests edge-case inputs of the kinds that Wycheproof collects (attacks 37 and 47). They are built
+ * here because Debian does not package its files. Verdicts are exact: input that differs from the
+ * standard encoding by one bit is refused. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every mechanism has known answers, docs/reference/mechanisms.md says what the table says, and
- * a number finds its row. */
+/* Checks that every mechanism has known-answer tests, that docs/reference/mechanisms.md matches the
+ * table, and that lookup by number finds the right row. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
