@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The role of examples/ansible sets up a cluster of three, and changes nothing the second time. The three
-# machines are folders of this one.
+# Checks that the role in examples/ansible sets up a three-member cluster and changes nothing on a second run. Local
+# directories stand in for the three machines.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 command -v ansible-playbook >/dev/null || { skip "a cluster by Ansible" "there is no ansible-playbook here"; e2e_finish; }

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Each role with each verb, over each door: what `account roles` says is what REST, the shell by ssh and the command
-line at a person's desk do. Called by tests/e2e/admin_week.sh; the argument: accounts and their roles. No request has a
-password, and there is no terminal to ask at; what needs none gets arguments that name nothing. So nothing changes,
-which is looked at in the end: but for `keyring request`, which the audit log notes, and which leaves nothing else."""
+"""Runs every command with every role over REST, over SSH and from an administrator's workstation, and compares the
+results with `account roles`. Called by tests/e2e/admin_week.sh with the accounts and their roles as the argument.
+
+No request carries a password, there is no terminal to prompt at, and commands that need no password get arguments
+that name nothing. So nothing changes, which is verified at the end. The exception is `keyring request`, which
+leaves an audit record and nothing else."""
 import concurrent.futures
 import contextlib
 import json

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Constants and the keys that most rows begin with (attacks.h). */
+/* Constants and the keys that most attacks start from (attacks.h). */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the rows of rows.def over one face and prints a line each.
+/* Runs the attacks of rows.def through one client interface and prints a line for each.
  *
- * attacks pkcs11 WHERE MODULE PIN_FILE      (RINGKEEP_CONF names the client)
- * attacks frames WHERE CONF PIN_FILE
- * WHERE: what the lines say of the member asked. */
+ *   attacks pkcs11 WHERE MODULE PIN_FILE      (RINGKEEP_CONF selects the client)
+ *   attacks frames WHERE CONF PIN_FILE
+ *
+ * WHERE describes the target member in the output. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

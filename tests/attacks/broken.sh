@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make attacks-broken [ROW=n]`: do the rows bite? A copy of the sources loses one check of the
-# core; the row that is about it must fail there, and hold in the copy as it is.
+# `make attacks-broken [ROW=n]`: proves that the attack tests can fail. Removes one check from the core in a copy of
+# the sources. The matching attack test must fail with the check removed and pass in the unmodified copy.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 copy=$(mktemp -d /tmp/ringkeep-broken.XXXXXX)

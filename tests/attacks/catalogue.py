@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that rows.def, elsewhere.txt and docs/internals/attack-tests.md speak of the same attacks.
-
-Every row that is claimed is tested; at most five are skipped; each test that is named
-exists; the page has one line a row and says where it is tested; what broken.sh takes out is
-there. --write sets those words of the page."""
+"""Checks that rows.def, elsewhere.txt and docs/internals/attack-tests.md describe the same attacks. Every claimed row
+is tested, at most five are skipped, and every named test exists. The page has one line per row that says where it
+is tested, and the code that broken.sh removes exists. --write updates those parts of the page."""
 import fnmatch
 import pathlib
 import re

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The rows of elsewhere.txt: runs each program once and says for each row what its test
-# said. After tests/lib/e2e.sh, with the working directory at the top.
+# Runs each test program named in elsewhere.txt once and reports the result for each row. Source after
+# tests/lib/e2e.sh, from the top of the source tree.
 
 # unit PROGRAM PATTERN: at least one test fits and none fails.
 elsewhere_unit() {

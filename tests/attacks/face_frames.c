@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The frames side of face.h: libringkeep passes on what it is given, so templates go
- * out as a row wrote them: duplicates, booleans of 2, forged flags. Parameters, and passwords
- * that the library would refuse, go past it (raw.h). Private components go as key material
- * in the import envelope, as every client sends them. */
+/* Implements face.h with protocol frames. libringkeep forwards templates unchanged, so duplicates,
+ * booleans with value 2 and forged flags reach the member. Parameters, and passwords that the
+ * library would refuse, bypass it (raw.h). Private components are sent as key material in the
+ * import envelope, as every client does. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The PKCS#11 side of face.h: dlopen, one read-write session, one call of the
- * standard for each of the interface's. */
+/* Implements face.h with the PKCS#11 module: dlopen, one read-write session, and one PKCS#11 call
+ * for each function. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>

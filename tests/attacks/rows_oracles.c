@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows 33 to 42, 46 to 48: what the mechanisms tell and take. */
+/* Attacks 33 to 42 and 46 to 48: what mechanisms reveal and what they accept. */
 #include <string.h>
 
 #include "tests/attacks/attacks.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows 29, 50 to 55, 58: who is nobody, who is somebody else, who guesses. */
+/* Attacks 29, 50 to 55 and 58: unauthenticated access, impersonation and guessing. */
 #include <string.h>
 
 #include "tests/attacks/attacks.h"

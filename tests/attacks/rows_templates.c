@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows 24 to 26, 30 to 32: templates that are no templates, objects that forbid, keys
- * that ask each time, keys that are gone. */
+/* Attacks 24 to 26 and 30 to 32: malformed templates, objects that forbid an operation,
+ * always-authenticate keys and destroyed keys. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows 1 to 15: what a key may be used for is decided when it is made, by the core,
- * and only becomes less. */
+/* Attacks 1 to 15: the core fixes a key's permitted uses at creation, and they can only be reduced
+ * afterward. */
 #include <string.h>
 
 #include "tests/attacks/attacks.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows 4, 8, 9, 11, 12, 16 to 23, 27, 28: what leaves under another key, what comes back
- * and what is derived. */
+/* Attacks 4, 8, 9, 11, 12, 16 to 23, 27 and 28: wrapping, unwrapping and derivation. */
 #include <string.h>
 
 #include "client/pkcs11/p11.h"

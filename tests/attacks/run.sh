@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make attacks [ROW=n]`: the attack catalogue. Rows of rows.def run through PKCS#11 and
-# as raw frames: at the leader alone, at a follower alone, and once more after the
-# leader was killed. Rows that concern no client (elsewhere.txt) run as the tests named
-# there. SHORT=yes, for `make test`, leaves out those tests, which it runs anyway, and one
-# face each at leader and follower. Last line: N passed, N failed, N skipped.
+# `make attacks [ROW=n]`: runs the attack catalog. The rows of rows.def run through PKCS#11 and as raw frames:
+# against only the leader, against only a follower, and again after the leader is killed. Rows that involve no client
+# (elsewhere.txt) run as the tests named there. SHORT=yes, for `make test`, skips those tests (they run anyway) and
+# one interface each at the leader and the follower. Last line: N passed, N failed, N skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # In a network namespace of its own, where the ports of other members can be shut.

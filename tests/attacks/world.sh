@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What the rows need besides the cluster of tests/lib/e2e.sh: keyrings attacks-gcm (the
-# core makes GCM's IVs) and attacks-roles (dual identity, all roles), a second client that
-# no keyring is assigned to.
+# Adds what the attacks need to the cluster of tests/lib/e2e.sh: the keyrings attacks-gcm (the core generates GCM
+# IVs) and attacks-roles (dual identity, all roles), and a second client with no keyring assigned.
 attacks_secret() { [ -e "$(pin "$1")" ] || (umask 077 && printf 'password-of-%s-%s\n' "$1" "$RANDOM$RANDOM" >"$(pin "$1")"); }
 attacks_keyring() { # NAME MODE ROLE PIN
     local who

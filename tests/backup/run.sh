@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make backup-test`: three members with many objects, and programs at work. Daemons are killed while a
-# backup is made, while a cluster is restored and while a keyring is. At the end the same programs sign
-# and decrypt with what they made before everything was lost.
+# `make backup-test`: runs three members with many objects and active applications. Kills daemons during a backup, a
+# cluster restore and a keyring restore. At the end, the same applications sign and decrypt with the keys that they
+# created before everything was lost.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh

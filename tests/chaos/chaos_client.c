@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The load of `make chaos`: one client of a keyring with one thread that signs with a
- * key that stays and threads that create, use, change, list and destroy others, log in
- * anew, and use and change what other clients made ("s." in the label). Each call is
- * one line of JSON on stdout:
+/* Load generator for `make chaos`: one client of a keyring. One thread signs with a permanent key.
+ * The others create, use, change, list and destroy keys, log in again, and use and change keys of
+ * other clients ("s." in the label). Each call prints one JSON line on stdout:
  *
  *   {"p":NAME,"t":THREAD,"op":..,"o":LABEL,"id":HEX,"v":N,"r":..,"e":ERROR,"s":START,"f":END}
  *
- * op: create, set, get, use, destroy, login, sign (of the key that stays). r: ok, none
- * (there is no such object), no (a write that was refused and did nothing), maybe (one
- * whose outcome is not known), fail (nothing was learnt), wrong (a signature that does not verify).
- * Times: CLOCK_MONOTONIC, ns. "weak":1: a read of what another client may have changed, so it may
- * be late. The label says which call made an object, even where no answer came; v is its CKA_ID.
- * Signatures are verified by OpenSSL with the public key of the creation's answer.
+ * op is create, set, get, use, destroy, login or sign (with the permanent key). r is ok, none (no
+ * such object), no (write refused, with no effect), maybe (write with unknown outcome), fail
+ * (nothing learned) or wrong (the signature does not verify). Times are CLOCK_MONOTONIC
+ * nanoseconds. "weak":1 marks a read that may be stale because another client may have changed the
+ * object. The label identifies the call that created an object, even if no reply arrived; v is its
+ * CKA_ID. OpenSSL verifies signatures with the public key from the creation reply.
  *
- * chaos_client CONF KEYRING PIN_FILE SECONDS SEED NAME */
+ *   chaos_client CONF KEYRING PIN_FILE SECONDS SEED NAME */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>

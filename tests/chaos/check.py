@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a run of `make chaos` left: check.py DIR [CLIENT..] reads history/*, scan.*,
-objects.*, events, says what is wrong (exit 1), writes history.json for porcupine and the
-run's last lines to `last`. CLIENT: those of the strict keyring."""
+"""check.py DIR [CLIENT..]: checks the record of a `make chaos` run (history/*, scan.*, objects.*, events). Reports
+violations and exits 1 if there are any. Writes history.json for porcupine, and the run's last lines to `last`.
+CLIENT lists the clients of the strict keyring."""
 import bisect
 import collections
 import glob

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Linked into the daemon of `make chaos` and into nothing that is shipped: its own
- * clock_gettime, syscall, fdatasync, pwrite and writev stand before libc's, for libraft
- * and LMDB too. raft writes its log by syscall(io_submit), which a preload of write()
- * never sees. What goes wrong, and how, is read from the file `faults` in the member's
- * folder, that the test writes and the daemon maps; without it nothing goes wrong. */
+/* Fault injection for the daemon of `make chaos`; never linked into a shipped program. Overrides
+ * libc's clock_gettime, syscall, fdatasync, pwrite and writev, including for libraft and LMDB.
+ * libraft writes its log with syscall(io_submit), which preloading write() would miss. The test
+ * writes the faults to the file `faults` in the member's directory, and the daemon maps it. Without
+ * that file, no faults are injected. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# For run.sh and replace.sh, after deploy/lib.sh: a member of `make chaos`.
+# Helpers that run one member of `make chaos`, for run.sh and replace.sh. Source after deploy/lib.sh.
 
 # A small disk of the member's own, which can be filled for real: an image of 1.5 GiB, of
 # which nothing is written that is not used. Fails where there are no loop devices.

@@ -1,15 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Faults for a running cluster, drawn from a seed before the first one happens.
-
-nemesis.py plan SEED SECONDS MEMBERS NETWORK  prints the schedule, one JSON line a step
-nemesis.py run PLAN DIR BUILD BIN [NS..]       carries it out and prints what it did, when
-
-A step is one fault, or two at once on the same member, so that a majority of the members
-always runs and hears each other: writes stop for as long as an election takes. NS: pid of
-the holder of each member's network namespace, none on loopback. Times: CLOCK_MONOTONIC,
-ns. It signals only processes of launchers whose directory is under DIR, and heals what it
-did before it ends."""
+"""Injects faults into a running cluster. The complete schedule is generated from a seed in advance.
+  nemesis.py plan SEED SECONDS MEMBERS NETWORK  prints the schedule, one JSON line per step
+  nemesis.py run PLAN DIR BUILD BIN [NS..]      runs it and prints each action with its time
+A step is one fault, or two on the same member, so a majority is always running and connected, and writes pause
+only for an election. NS lists the pids that hold the members' network namespaces; omit it on loopback. Times are
+CLOCK_MONOTONIC nanoseconds. Only processes of launchers under DIR are signaled, and all faults are undone before
+exit."""
 import json
 import os
 import random

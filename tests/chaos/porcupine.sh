@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# porcupine.sh build: builds the checker of histories, once; its Go module comes from the
-# module proxy. porcupine.sh FILE: checks. Exit 3: it cannot be had here.
+# `porcupine.sh build` builds the history checker once, fetching its Go module from the module proxy. `porcupine.sh
+# FILE` checks a history. Exit code 3 means that the checker is unavailable.
 set -uo pipefail
 cd "$(dirname "$0")/porcupine" || exit 1
 BUILD=${BUILD:-$PWD/../../../build/dev}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# replace.sh m2 m1 [HOLDER]: m2 was killed whole. Its folder is lost; m1 deletes it, and a
-# new machine of the same name and address joins under a new id. Run by nemesis.py.
+# replace.sh m2 m1 [HOLDER]: replaces m2 after all its processes were killed. Its directory is discarded, m1 deletes
+# the member, and a new machine with the same name and address joins under a new id. Run by nemesis.py.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
 # shellcheck source=deploy/steps.sh

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make chaos SECONDS=n [SEED=x] [MEMBERS=3]`: a cluster of real processes under faults
-# that SEED draws, with clients that write down every call. As root each member has a
-# network namespace on a bridge in a namespace of this run's own; otherwise all are on
-# loopback, without the faults of the network. Exit 1: something is wrong, and the seed
-# is said; 3: porcupine cannot be had, and all else is right. The short run of make test is
-# tests/e2e/chaos_short.sh, for which CHAOS_SAVE names where the record of the run is left.
+# `make chaos SECONDS=n [SEED=x] [MEMBERS=3]`: runs a cluster of real processes under faults generated from SEED,
+# with clients that record every call. As root, each member gets a network namespace on a bridge that is private to
+# this run. Otherwise all members use loopback, without network faults. Exits 1 on a violation and prints the seed;
+# exits 3 if porcupine is unavailable and everything else passed. `make test` runs the short form,
+# tests/e2e/chaos_short.sh, for which CHAOS_SAVE names where the run's record is saved.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 network=no

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Apache serves TLS with two processes whose keys lie in the token.
+# Apache serves TLS from two processes, with keys stored in the PKCS#11 token.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 write_openssl_conf

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What every script of tests/clients begins with. It is run once a side, with
+# Common setup for the scripts in tests/clients. Each script runs once per side (Ringkeep and SoftHSM) with:
 #   MODULE         the PKCS#11 module
-#   TOKEN          label of a fresh token
-#   PIN_FILE       the user's PIN, SO_PIN_FILE the SO's; files end without a newline
-#   STATE          folder of what the module itself reads, for programs that change their user
-#   WORK           an empty folder, where it stands
+#   TOKEN          the label of a fresh token
+#   PIN_FILE       the user's PIN (SO_PIN_FILE has the SO's), with no trailing newline
+#   STATE          the directory that the module reads, for applications that switch users
+#   WORK           an empty working directory
 #   HERE           tests/clients
-#   PORT           the first of ten ports of its own on 127.0.0.1
-# and says `ok NAME` or `not ok NAME` for each check. The same names on both sides.
+#   PORT           the first of ten reserved ports on 127.0.0.1
+# It prints `ok NAME` or `not ok NAME` for each check, with the same names on both sides.
 # shellcheck source=tests/lib/tally.sh
 . "$HERE/../lib/tally.sh"
 cd "$WORK" || exit 2

@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""evaluate.py DIR CLIENT: the checks of one client on both sides, a line each.
+"""evaluate.py DIR CLIENT: compares one application's checks on Ringkeep and SoftHSM, one line per check.
 
-A check passes where both sides are ok. Where one or both are not, differences.def must
-name it with its kind: better (Ringkeep alone is ok), worse (SoftHSM alone is), neither;
-unsteady is Ringkeep ok where SoftHSM is not each time. A number behind the kind is the release of
-Debian to which alone the row belongs.
-What is not named, and what is named and is so no more, fails. Where both sides skip something,
-what is named may be missing."""
+A check passes if it is ok on both sides. Otherwise differences.def must list it with its kind: better (only
+Ringkeep is ok), worse (only SoftHSM is), neither, or unsteady (Ringkeep is ok and SoftHSM fails intermittently). A
+number after the kind limits the row to that Debian release. An unlisted difference fails, as does a listed one
+that no longer occurs. If both sides skip something, listed checks may be missing."""
 import os
 import re
 import sys

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* forks URI: a server as many are: it loads its key, signs, and has children that sign with
- * the key it loaded while it goes on. Exit 0 where all did. */
+/* forks URI: behaves like a typical pre-fork server. Loads a key, signs, and forks children that
+ * sign with the same key while the parent continues. Exits 0 if all succeed. */
 #include <openssl/evp.h>
 #include <openssl/store.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A program in Go on miekg/pkcs11, as Debian has it.
+# Runs a Go program that uses Debian's package of miekg/pkcs11.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 builds() { # the same program for both sides; Debian's copy of the library, no network

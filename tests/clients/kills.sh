@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# After run.sh: three programs that live long go on while the leader is killed every five
-# seconds and comes back: nginx under a load of TLS handshakes, a signer in Go that also
-# makes and destroys keys, an ssh-agent that tests its key again and again.
+# Keeps three long-running applications busy while the leader is killed and restarted every five seconds: nginx under
+# TLS handshake load, a Go signer that also creates and destroys keys, and an ssh-agent that repeatedly tests its
+# key. Used by run.sh.
 KILLS_SECONDS=${KILLS_SECONDS:-40}
 kills_end() {
     local pid

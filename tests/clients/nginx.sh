@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# nginx serves TLS with two workers whose keys lie in the token.
+# nginx serves TLS from two workers, with keys stored in the PKCS#11 token.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 # shellcheck source=tests/clients/nginx_lib.sh

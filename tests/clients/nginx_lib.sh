@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# nginx with keys in the token, after client.sh: an EC key at $PORT, an RSA key at the next. They
-# are reached through the provider where there is one, else through the engine.
+# Runs nginx with keys in the PKCS#11 token: an EC key on $PORT and an RSA key on the next port. Uses the OpenSSL
+# provider if available, and the engine otherwise. Source after client.sh.
 nginx_keys() {
     pair rsa:2048 rsa 01 && pair EC:prime256v1 ec 02 || return 1
     if [ -z "$provider" ]; then

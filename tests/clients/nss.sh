@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# NSS: modutil, certutil, symkeyutil, pk12util, which must get no key out.
+# NSS: modutil, certutil, symkeyutil, and pk12util, which must not be able to export a key.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 mkdir db && : >empty

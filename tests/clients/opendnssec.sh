@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# OpenDNSSEC's ods-hsmutil: key sizes and types of DNSSEC, chance, its own test.
+# OpenDNSSEC's ods-hsmutil: DNSSEC key types and sizes, randomness, and its built-in test.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 command -v ods-hsmutil >/dev/null || { echo "skip opendnssec: of Debian 12 alone"; exit 0; }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# p11-kit: a server that lends the module to programs through a socket.
+# p11-kit: its server exposes the module to applications over a socket.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 t "a P-256 pair" pair EC:prime256v1 ec 01

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make clients [ONLY=x] [SHORT=yes]`: programs of Debian do their real work on a fresh
-# token of SoftHSM and on a fresh keyring of a running cluster, side by side; then three
-# of them go on while the leader is killed every five seconds. client.sh says what a
-# script here is given; differences.def names the differences that are meant, and any
-# other fails. SHORT: those of short.txt alone. KEEP=1 keeps the folder of the run.
-# Last line: N passed, N failed, N skipped.
+# `make clients [ONLY=x] [SHORT=yes]`: runs Debian applications side by side against a fresh SoftHSM token and a
+# fresh keyring of a running cluster. Three of them then keep running while the leader is killed every five seconds.
+# client.sh describes each script's environment. differences.def lists the expected differences; any other fails.
+# SHORT runs only the scripts in short.txt, and KEEP=1 keeps the run's directory. Last line: N passed, N failed, N
+# skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # In a network of its own: the programs' ports meet nobody's.

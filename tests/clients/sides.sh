@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The two sides of tests/clients/run.sh, after tests/lib/e2e.sh. SIDE_token CLIENT makes a
-# fresh token and sets what client.sh lists.
+# The Ringkeep and SoftHSM sides of tests/clients/run.sh; source after tests/lib/e2e.sh. SIDE_token CLIENT creates a
+# fresh token and sets the variables that client.sh lists.
 
 # The cluster: its cores let a security officer set PINs that need no change, as
 # SoftHSM does.

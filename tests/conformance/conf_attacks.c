@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows of the attack catalogue at the module: 54 handles that are guessed or stale, 76 more
- * of everything than there can be. */
+/* Attack catalog rows that target the module: guessed or stale handles (54), and exceeding every
+ * limit (76). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every function before C_Initialize, with a session and a slot that are none, and with
- * each pointer that it needs missing. */
+/* Calls every function before C_Initialize, with an invalid session and slot, and with each
+ * required pointer NULL. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attribute by attribute: what an object has of which its template said nothing
- * (docs/reference/pkcs11.md), and which attributes may be changed afterwards. */
+/* Checks each attribute's default when the template omits it (docs/reference/pkcs11.md), and which
+ * attributes can be changed later. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests by their published examples (FIPS 180-4, FIPS 202: "abc" and the empty text),
- * whole, in parts, with a state carried to another session. */
+/* Tests digests against the published examples (FIPS 180-4 and FIPS 202: "abc" and the empty
+ * string): single-part, multi-part, and with the state moved to another session. */
 #include <stdio.h>
 #include <string.h>
 

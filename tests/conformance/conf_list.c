@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For a script that compares before and after: lines that begin with "slot" and "object". */
+/* Prints "slot" and "object" lines for a script to compare before and after an event. */
 #include <stdio.h>
 
 #include "tests/conformance/conformance.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* conformance MODULE LABEL PIN_FILE [GROUP..]: all groups in order, or those named after
- * the set-up. Exit 1 where a line says "not ok". Under valgrind, set CONFORMANCE_SLOW_START. */
+/* conformance MODULE LABEL PIN_FILE [GROUP..]: runs the setup and then the named groups, or all
+ * groups in order. Exits 1 if any line says "not ok". Under valgrind, set
+ * CONFORMANCE_SLOW_START. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>

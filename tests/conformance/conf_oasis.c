@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The mandatory test cases of PKCS#11 Profiles 3.1 (BL-M-1-31, EXT-M-1-31, AUTH-M-1-31,
- * CERT-M-1-31): call by call as published, each a program of its own from C_Initialize to
- * C_Finalize, on a token that has what they look for. Texts and sizes that a case prints are
- * its example's; what must be true of ours the steps check. */
+/* Runs the mandatory test cases of PKCS#11 Profiles 3.1 (BL-M-1-31, EXT-M-1-31, AUTH-M-1-31,
+ * CERT-M-1-31) call by call as published. Each case runs from C_Initialize to C_Finalize on a token
+ * that holds the objects it expects. The strings and sizes in the published cases are only
+ * examples, so the steps check what must hold for this module. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sign, verify, encrypt, decrypt: whole and in parts, buffers, states, handles; two at a
- * time. */
+/* Tests sign, verify, encrypt and decrypt: single-part and multi-part, buffers, states, handles,
+ * and two operations at once. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ML-DSA, SLH-DSA and ML-KEM through the list of 3.2, where all members have them; else that they
- * are refused as mechanisms that there are not. */
+/* Tests ML-DSA, SLH-DSA and ML-KEM through the 3.2 function list. Unless all members support them,
+ * they must be refused as unknown mechanisms. */
 #include <string.h>
 
 #include "tests/conformance/conformance.h"

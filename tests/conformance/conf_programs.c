@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What programs send that work with other modules: each test is named after what went wrong. */
+/* Regression tests for input from applications that work with other modules. Each test is named
+ * after the bug it guards against. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many threads on one login, on sessions of their own and on one; a fork. */
+/* Tests many threads on one login, with separate sessions and with a shared one, and a fork. */
 #include <dirent.h>
 #include <pthread.h>
 #include <stdatomic.h>

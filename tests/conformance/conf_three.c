@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What 3.0 added, and recovery. */
+/* Tests the functions added in PKCS#11 3.0, and operations with message recovery. */
 #include <string.h>
 
 #include "tests/conformance/conformance.h"

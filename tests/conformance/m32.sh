@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make conformance32`: module and suite as a 32-bit program has them, where CK_ULONG and
-# all that is made of it is half as long, on a cluster of this machine's own programs. It
-# wants Debian's i386 libraries and says so where they are not. CC32: how to compile, RUN32:
-# what to put before the program, for libraries that lie elsewhere.
+# `make conformance32`: builds the module and the suite as 32-bit code, where CK_ULONG is half as wide, and runs them
+# against a native cluster. Requires Debian's i386 libraries and reports if they are missing. CC32 is the compiler
+# command. RUN32 is a command prefix for libraries in a nonstandard location.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 cd "$here" || exit 1

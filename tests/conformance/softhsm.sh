@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The suite over SoftHSM, to see that it asks for what others give, too: what fails there is
-# named in softhsm.differs, and no more. BUILD is the build directory.
+# Runs the suite against SoftHSM, to confirm that it demands only what other modules also provide. Only the failures
+# listed in softhsm.differs are allowed. BUILD is the build directory.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 BUILD=${BUILD:-build/dev}

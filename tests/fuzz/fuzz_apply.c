@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Commands of the replicated log, one or more an input (u16 length, bytes), applied
- * to a store that holds a cluster with a keyring. A refusal is fine, an unknown
- * version or verb stops the member (never a refusal); the store passes its own
- * checks after each. */
+/* Fuzzes Raft log commands. Each input holds one or more commands (u16 length, bytes), applied to a
+ * store with a cluster and a keyring. Refusals are fine, but an unknown version or command must
+ * stop the member rather than be refused. The store must pass its own checks after each. */
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Backups and shares as people hand them over: files from anywhere, words typed by hand. What a
- * parser takes is written back as it was, and a file that counts as whole has a good signature. */
+/* Fuzzes backup files and hand-typed shares. Whatever a parser accepts must encode back to the same
+ * bytes, and a file reported as complete must have a valid signature. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The PKCS#11 module against a member whose answers the input changes: hello and map,
- * slots, login, pages of objects and their attributes, results, made keys. Every buffer
- * that the module is given is as large as it is told (ASan watches), and it never gives
- * more handles than asked for. */
+/* Fuzzes the PKCS#11 module with mutated member replies: hello and member map, slots, login, pages
+ * of objects and attributes, results and created keys. Every buffer has exactly its declared size,
+ * so ASan catches overruns. The module must never return more handles than requested. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

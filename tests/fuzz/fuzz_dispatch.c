@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sequences of frames from three clients through the daemon's door, dispatch and
- * operations, over the member of tests/lib/fixture/appliance.h: a real store, a core and a
- * cluster that answer, refuse, are late. Rules besides memory: every reply is a message
- * with an error of the table, and nobody is served with another connection's session. */
+/* Fuzzes the daemon's listener, dispatch and operations with frame sequences from three clients.
+ * Uses the member of tests/lib/fixture/appliance.h: a real store, with a fake core and cluster that
+ * answer, refuse or lag. Beyond memory safety, every reply must be a valid message with a known
+ * error code, and no connection may use another's session. */
 #include "appliance/request/dispatch.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fixture/appliance.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sequences of up to 12 requests to the keeper of an authorized core, as a daemon
- * that does what it likes could send them. Rules: exactly one answer to each, an
- * error of the table, no key of the cluster in what leaves the core. */
+/* Fuzzes the key manager of an authorized core with up to 12 requests, as a compromised daemon
+ * could send them. Each request must get exactly one reply with a known error code, and no cluster
+ * key may leave the core. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lines that people type into an account's shell. The fuzzers are linked without client/cli, so the
- * one file is in here, with a few verbs. */
+/* Fuzzes input lines of an account's shell. Fuzzers are linked without client/cli, so this file
+ * includes the one source file it needs and defines a few commands. */
 #include "client/cli/line.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/fuzz/fuzz.h"
 

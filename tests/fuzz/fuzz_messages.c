@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Frames as they come from a socket, and each message of proto/table/frame.def as every
- * door unpacks it. What unpacks packs again. */
+/* Fuzzes frames as read from a socket, and each message of proto/table/frame.def as the listeners
+ * unpack it. Whatever unpacks must pack again. */
 #include <protobuf-c/protobuf-c.h>
 #include <stdlib.h>
 

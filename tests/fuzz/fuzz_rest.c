@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bodies and queries of REST requests: a byte for the verb, the rest is what came. What is taken is
- * a request that the admin door can read, and printed as `ringkeep seal` does it is the same one
- * again. */
+/* Fuzzes REST bodies and queries. The first byte selects the command, and the rest is the input. An
+ * accepted input must yield a valid admin request, which survives a round trip through the output
+ * format of `ringkeep seal`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

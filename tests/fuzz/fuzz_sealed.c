@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The sealed formats, twice each: raw, as a stranger's bytes; and with the right
- * key, so that what lies behind the tag meets its parser too. What a decoder takes,
- * its encoder writes back as it was. */
+/* Fuzzes each sealed format twice: as raw untrusted bytes, and sealed with the right key so that
+ * the parser behind the authentication tag is reached too. Whatever a decoder accepts must encode
+ * back to the same bytes. */
 #include <string.h>
 
 #include "hsm-sim/state/state.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a daemon that was taken over writes for `ringkeep-people`, SSH keys, and the text of a lent
- * power: users stay in their range, and each file has our own lines alone. */
+/* Fuzzes what a compromised daemon could write for `ringkeep-people`, as well as SSH keys and
+ * delegation tokens. Users must stay within their range, and each generated file may contain only
+ * Ringkeep's own lines. */
 #include <string.h>
 
 #include "appliance/ssh/ssh_users.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What people and other programs hand over as text or DER: invite tokens, words,
- * configuration files, certificates, audit logs. */
+/* Fuzzes text and DER input from users and other programs: invite tokens, confirmation codes,
+ * configuration files, certificates and audit logs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

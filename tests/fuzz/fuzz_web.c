@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What strangers send to the HTTP door: the input is what comes in on one connection, in pieces;
- * its first byte says at which site. The library takes it apart, our handlers answer, and behind
- * REST the admin door. A whole request for a page that there is has to be answered afterwards, on
- * another connection. */
+/* Fuzzes the HTTP listener. The input is one connection's data, sent in chunks, and its first byte
+ * selects the site. It passes through the HTTP library, the handlers and, for REST, the admin
+ * dispatch. Afterward, a valid request for an existing page must still be answered on a new
+ * connection. */
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What lies in the ring before anything is known of it: the heads of requests and
- * replies, STATUS and KEYS. What decodes must come out the same when encoded again. */
+/* Fuzzes unvalidated ring buffer contents: request and reply headers, STATUS and KEYS. Whatever
+ * decodes must encode back to the same bytes. */
 #include <stdlib.h>
 #include <string.h>
 

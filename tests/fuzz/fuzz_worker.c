@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sequences of up to 8 requests to a worker with real blobs, templates and
- * parameters. Rules: an error of the table, sections inside the worker's reply, and
- * never the bytes of a sensitive key that the test knows. */
+/* Fuzzes a worker with up to 8 requests that use real blobs, templates and parameters. Each reply
+ * must have a known error code, keep its sections within the reply buffer, and never contain the
+ * bytes of a sensitive key known to the test. */
 #include <p11-kit/pkcs11.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make fuzz SECONDS=n [ONLY=target]`: every target from its seeds (written by the
-# target itself) and the corpus that earlier runs left in build/fuzz/corpus, under
-# ASan and UBSan, two at a time. A finding fails its target; its input stays in
-# build/fuzz/findings, and `build/fuzz/tests/fuzz/TARGET FILE` replays it.
-# FUZZ_BUILD: another folder than build/fuzz.
+# `make fuzz SECONDS=n [ONLY=target]`: runs every target under ASan and UBSan, two at a time. Each starts from the
+# seeds that it writes itself and from the corpus of earlier runs in build/fuzz/corpus. A finding fails the target
+# and is saved in build/fuzz/findings; `build/fuzz/tests/fuzz/TARGET FILE` replays it. FUZZ_BUILD overrides
+# build/fuzz.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 SECONDS_EACH=${1:-60}

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases of strict keyrings (docs/internals/replication.md 1): once the destroy of a key is
- * acknowledged, no use that is asked for later succeeds at any member.
+/* Models the leases of strict keyrings (docs/internals/replication.md 1): once a key's destruction
+ * is acknowledged, no use requested later succeeds on any member.
  *
- *   here                            in the code
+ *   model                           code
  *   ask, grant                      leasing_renew and what follows it, cluster/log/use_lease.c
  *   begin_round, tell, end_round    raft-glue/reads.c
  *   settle, count_members, settled  leasing_settle, cluster/log/use_lease.c
  *   see_left                        leasing_sync, the same file
  *   open_view, use                  strict_passes, appliance/request/strict.c, and leasing_covers
  *
- * Raft is taken as right and told in few words: a majority commits, and a leader that was deposed
- * may lead on for ever without hearing of it. The log has the destroy and, where the holder is a
- * standby, its removal, in either order. Every step may come late or never. One member holds
- * leases, the settler acknowledges. What others do can only delay these two, so their stores are
- * taken to show everything at once. */
+ * Raft is assumed correct and modeled minimally: a majority commits, and a deposed leader may keep
+ * acting as leader indefinitely. The log contains the destruction and, if the lease holder is a
+ * standby voter, its removal, in either order. Any step may be delayed or never happen. One member
+ * holds leases, and another (the settler) acknowledges the destruction. Other members can only
+ * delay these two, so their stores are assumed to be up to date. */
 
 /* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. Most are
  * in tests/sim/mutants.def, too. */

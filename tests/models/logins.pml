@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logins to a keyring (docs/internals/replication.md 3): no more wrong passwords are compared than the
- * role allows, and right ones do not lock it.
+/* Models keyring logins (docs/internals/replication.md 3): no more wrong passwords are checked than
+ * the role allows, and correct passwords never lock the role.
  *
- *   here                            in the code
+ *   model                           code
  *   reserve, resolve, expire        keyring/apply/logins.c
  *   hand_on, count_wrong, give_up   appliance/request/login.c
  *   is_first                        logins_enter, appliance/state/logins.c, and check_room
  *   begin, compare_*                keymgr_count_begin, keymgr_job_compare and keymgr_count_end,
  *                                   hsm-sim/login/job.c
  *
- * A slot is a login under way. Commands are committed by a majority, which a member reaches or not.
- * Every step may come late or never. There are three worlds:
- *   guessed   anybody logs in at two members, with right passwords and wrong ones;
- *   trusted   all passwords are right, and a member dies once;
- *   hostile   the daemon lies about the log, so that its core alone counts. */
+ * A slot is a login in progress. Commands are committed by a majority, which a member may fail to
+ * reach. Any step may be delayed or never happen. There are three scenarios:
+ *   guessed   anyone logs in at two members, with correct and wrong passwords;
+ *   trusted   all passwords are correct, and a member dies once;
+ *   hostile   the daemon lies about the log, so only its core counts attempts. */
 
 /* Bugs: tests/e2e/spin_models.sh switches on one after the other, and each must be found. */
 #define not_reserved 1      /* a try is always granted (also in tests/sim/mutants.def) */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Seeded bugs: which is on, which fence each takes out, and the hunt for all. */
+/* Injected bugs: which one is enabled, which libraft workaround each disables, and the search for
+ * all of them. */
 #include "tests/sim/mutants.h"
 
 #include <stdio.h>

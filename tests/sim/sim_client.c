@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients: creations, updates, destroys, logins, new records of the keyring, linearizable
- * reads and reads of their own writes. A request keeps its id and base over all its attempts;
- * each attempt at a creation is another key, as another member's core would make it. What a
- * core makes follows from what its own member knows of the keyring, which may be old. What a
- * member answers counts as told the moment it answers. */
+/* Simulated clients: creations, updates, destructions, logins, keyring record changes, linearizable
+ * reads and read-your-writes. A request keeps its id and base index across attempts, but each
+ * attempt at a creation has a different key, as another member's core would generate. A core works
+ * from its own member's view of the keyring, which may be stale. A reply counts as delivered the
+ * moment the member sends it. */
 #include "tests/sim/sim.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members among each other: the production files for forwarded writes, read indexes, leases and
- * the list of members (cluster/log/, link/internal.c, directory.c) over questions in virtual time.
- * What cluster.c, peer.c, door.c and link.c do for them is here: a question is answered, late, or
- * never, and its connection ends with either process. */
+/* Runs the production code for forwarded writes, read indexes, leases and the member directory
+ * (cluster/log/, link/internal.c, directory.c) in virtual time. Replaces the peer transport of
+ * cluster.c, peer.c, link.c and the listener: a request is answered promptly, late or never, and
+ * its connection closes when either process dies. */
 #include <assert.h>
 #include <string.h>
 

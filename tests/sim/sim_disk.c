@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member's disk: term and vote, the log, and what is on its way there. A crash
- * keeps some of the writes under way, in their order; a torn one is as good as
- * none, since raft_uv finds it by its checksum. Segments carry no index, so what
- * follows a hole takes its place at load, as with raft_uv. */
+/* Simulates a member's disk: term, vote, log and pending writes. A crash keeps some of the pending
+ * writes, in order. A torn write counts as lost, because raft_uv detects it by checksum. Segments
+ * carry no index, so entries after a hole shift into it at load, as in raft_uv. */
 #include "tests/sim/sim.h"
 
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs seeds, each in a process of its own, on several processors; prints what
- * failed and how to see it again, and at the end what was injected and how often
- * each fence acted. */
+/* Runs each seed in its own process, on several processors. Prints each failure and how to
+ * reproduce it, then the injected faults and how often each libraft workaround was triggered. */
 #include "tests/sim/sim.h"
 
 #include <errno.h>

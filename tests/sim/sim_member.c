@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Incarnations of members: start and crash, clocks, the loop's timers, the
- * executor, and the images of the store that a crash may go back to.
+/* Simulates member processes: start and crash, clocks, event loop timers, the executor, and the
+ * store images that a crash may revert to.
  *
- * libuv's timers are taken over by name: production code that starts a timer on
- * the loop of its replica gets one in virtual time. */
+ * libuv's timer functions are overridden by name, so production code that starts a timer on its
+ * replica's loop gets one in virtual time. */
 #include "tests/sim/sim.h"
 
 #include <assert.h>

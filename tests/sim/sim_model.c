@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the history means, told a second time: at most once by request id and base
- * (docs/internals/replication.md 7), objects, the keyring's record and key, login attempts (3),
- * the clock of stamps (15). Small numbers instead of ids; nothing is shared with keyring/. Each
- * member's outcome of each command is compared with it, and each store at the end. */
+/* An independent model of the command history: at-most-once execution by request id and base index
+ * (docs/internals/replication.md 7), objects, the keyring's record and key, login attempts (3) and
+ * timestamps (15). It uses small numbers instead of ids and shares no code with keyring/. Every
+ * member's outcome of every command is compared with the model, as is every store at the end. */
 #include "tests/sim/sim.h"
 
 #include <string.h>

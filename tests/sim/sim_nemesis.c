@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who is harmed when: a step of the nemesis every now and then, more often against
- * the leader; and the operator, who adds, promotes, removes and replaces members.
- * Disks are harmed only as long as a majority of every configuration in use keeps
- * its own. */
+/* Schedules faults: the nemesis acts at intervals and favors the leader as its target, while a
+ * simulated operator adds, promotes, removes and replaces members. Disks are damaged only while a
+ * majority of every configuration in use stays intact. */
 #include "tests/sim/sim.h"
 
 #include <string.h>

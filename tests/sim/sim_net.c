@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Messages between members: copied, late, lost, cut. One stream a direction, as
- * with raft_uv: in order, unless the seed reorders; it dies with the incarnation of
- * either end. A send completes later, never in the call. */
+/* Simulates the network between members: duplicated, delayed and lost messages, and partitions. As
+ * in raft_uv, each direction is one stream, which closes when either process dies. Messages stay in
+ * order unless the seed enables reordering. A send always completes asynchronously. */
 #include "tests/sim/sim.h"
 
 #include <string.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What must hold after each event, of all members together: one leader a term, a
- * committed entry never changes, a new leader has all that older terms committed,
- * the same digest and outcome at the same index on every member and in each of its
- * lives, an index that never goes back, bounds.
+/* Checks the cluster-wide invariants after every event: one leader per term; committed entries
+ * never change; a new leader has everything committed in earlier terms; the digest and outcome at
+ * an index are the same on every member and across restarts; indexes never decrease; and limits
+ * hold.
  *
- * The canonical history is filled by whoever applies an entry first. */
+ * The first member to apply an entry adds it to the canonical history. */
 #include "tests/sim/sim.h"
 
 #include <string.h>

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A majority that is lost for good (docs/internals/replication.md 9), once, in seeds of three
- * members that have it: a leader is cut off with a long tail that nobody acknowledged, the two
- * others go on in a newer term, one of these dies. The operator recovers whoever has more, and
- * it goes on alone as a new incarnation. The other one comes back as it was: each refuses the
- * other (cluster/link/greet.c), and what was acknowledged is still there. */
+/* Simulates the permanent loss of a majority (docs/internals/replication.md 9), once in each
+ * three-member seed that has this fault. The leader is partitioned with a long unacknowledged log
+ * tail, the other two continue in a newer term, and one of them dies. The operator recovers the
+ * survivor with the more advanced log, which continues alone in a new recovery epoch. When the
+ * other survivor returns unchanged, the two refuse each other (cluster/link/greet.c), and all
+ * acknowledged writes must still exist. */
 #include <assert.h>
 
 #include "raft-glue/recover.h"

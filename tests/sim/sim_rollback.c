@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members whose disk goes back in time (docs/internals/replication.md 12): images of whole disks,
- * the file that keeps what is known of the others, and what members tell each other as
- * cluster/link/rollback_sync.c does, in a hello before anything else and once a second. Only in
- * seeds that have the fault.
+/* Simulates disk rollback (docs/internals/replication.md 12), in seeds that have this fault.
+ * Provides full disk images, the file that records what is known about other members, and the
+ * exchange of cluster/link/rollback_sync.c: in the initial hello, then once per second.
  *
- * A disk goes back only where rule 12 promises something: a majority of every
- * configuration in use did not, somebody has on disk what is forgotten, and it is such a
- * one whom the member that came back meets first. */
+ * A disk is rolled back only where rule 12 makes a guarantee: a majority of every configuration in
+ * use was not rolled back, some member has a durable record of what was lost, and the returning
+ * member meets such a member first. */
 #include "tests/sim/sim.h"
 
 #include <string.h>

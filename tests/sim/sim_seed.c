@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One seed: a cluster is built, works under its mix of faults for a while, is
- * healed, and must then end every request and agree. */
+/* Runs one seed: builds a cluster, runs it under the seed's mix of faults, and heals it. Every
+ * request must then complete, and all members must agree. */
 #include "tests/sim/sim.h"
 
 #include <string.h>

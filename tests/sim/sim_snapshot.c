@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libraft's snapshots on the simulated disk, and the state that a member fetches
- * from another: a copy that the production store makes, stages, checks and adopts. */
+/* Simulates libraft's snapshots on disk, and state transfer between members. The production store
+ * creates, stages, checks and adopts the copy. */
 #include "tests/sim/sim.h"
 
 #include <assert.h>

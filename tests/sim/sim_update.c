@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A rolling update: members are started again with the next release, one after the other,
- * while somebody asks for a command that only that release knows. Once all have it the
- * cluster version is raised (in the product by cluster/health/raise.c), and the command is taken.
- * Whoever is given a command that it does not know is a violation: replica_options.stay_down. */
+/* Simulates a rolling upgrade. Members restart with the next release one at a time, while a client
+ * requests a command that only that release knows. Once all are upgraded, the cluster version is
+ * raised (in the product, by cluster/health/raise.c) and the command is accepted. Delivering an
+ * unknown command to a member is a violation (replica_options.stay_down). */
 #include "tests/sim/sim.h"
 
 #include "command.pb-c.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Uses of a strict keyring's keys at every member, judged as appliance/request/strict.c does: under
- * the member's lease or confirmed by a majority, and by a core that knows the keyring's record
- * (appliance/state/strict_sync.h). What must hold, by real time: whoever asks after a destroy, lock
- * or change of policy was acknowledged meets a state, and a core, that have it; so the use fails
- * (docs/internals/replication.md 1 and 2). */
+/* Simulates uses of a strict keyring's keys on every member, with the checks of
+ * appliance/request/strict.c: the member holds a lease or a majority confirms its state, and its
+ * core knows the keyring's record (appliance/state/strict_sync.h). Invariant: a use requested after
+ * a destruction, lock or policy change was acknowledged sees that change in both the state and the
+ * core, and therefore fails (docs/internals/replication.md 1 and 2). */
 #define RINGKEEP_MUTANTS /* appliance/state/strict_sync.h has two */
 #include "tests/sim/mutants.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Virtual time, chance, the heap of events and the heaps that libraft uses. */
+/* Virtual time, randomness, the event queue and libraft's heaps. */
 #include "tests/sim/sim.h"
 
 #include <assert.h>

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys whose bytes the test knows, and their use.
+/* Creates and uses keys whose values the test knows.
  *
- * canary_keys make CONF KEYRING PIN_FILE IMPORTED GENERATED OUT
- *   imports sensitive AES keys of random bytes and has others made in the core that may
- *   be read, and reads them. OUT gets a line of hex for each.
- * canary_keys use CONF KEYRING PIN_FILE SECONDS STOP
- *   encrypts with each of the keyring's secret keys in turn until the file STOP is there
- *   and each had its turn, or the seconds are over; prints "in use" once each had it, at the
- *   end how many, and how many were lost with a worker that died. */
+ *   canary_keys make CONF KEYRING PIN_FILE IMPORTED GENERATED OUT
+ * Imports random sensitive AES keys, and generates readable ones in the core and reads them back.
+ * Writes one hex line per key to OUT.
+ *
+ *   canary_keys use CONF KEYRING PIN_FILE SECONDS STOP
+ * Encrypts with each secret key of the keyring in turn, until SECONDS elapse, or the file STOP
+ * exists and every key has been used. Prints "in use" once every key has been used. At the end,
+ * prints the count and how many were lost with a worker that died. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

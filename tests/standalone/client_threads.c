@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many threads on one client while members die and come back: no error but those
- * that a login by another thread explains. Made for MODE=tsan; prints one line. */
+/* Runs many threads on one client while members die and return. The only errors allowed are those
+ * caused by another thread's login. Intended for MODE=tsan; prints one line. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members whose clusters have threads of their own, for TSan (MODE=tsan): writes, reads,
- * leases and looks from outside while state moves, a leader whose clients' loop stands still,
- * a stop and a restart. */
+/* Runs members with separate consensus threads under TSan (MODE=tsan): writes, reads, leases and
+ * status queries during a state transfer, a leader with a stalled client loop, a stop and a
+ * restart. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stands in for ringkeepd behind ringkeep-run: asks the core of its state and,
- * where it was built with hooks, of its walls; initialises it over the rings with
- * the real cost of scrypt; prints one line per answer to stdout. Then waits for
- * SIGTERM, or ends at once as the file ./exit says. For tests/e2e scripts. */
+/* Replaces ringkeepd under ringkeep-run, for tests/e2e scripts. Queries the core's state and, if
+ * the core has test hooks, its sandbox. Initializes the core over the ring buffers at the real
+ * scrypt cost, and prints one line per reply to stdout. Then waits for SIGTERM, or exits
+ * immediately as the file ./exit specifies. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

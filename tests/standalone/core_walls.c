@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's own processes under the sandbox, driven over a real ring without a
- * daemon: what they may not do, what a broken frame and an aborted operation cost.
+/* Drives the sandboxed core processes over a real ring buffer, without a daemon. Checks what they
+ * are forbidden to do, and the effect of a malformed frame and of an aborted operation.
  *
- * core_walls RINGKEEP_HSM_WITH_HOOKS EMPTY_DIR */
+ *   core_walls RINGKEEP_HSM_WITH_HOOKS EMPTY_DIR */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Faults in signatures (attacks 44, 45). Planted by the core's test hook: a result changes
- * before its check. No byte comes out, the key is set aside, others go on. And in the parts of
- * an RSA key: one bit of d, p, q, dP, dQ or qInv is another when it is used. Linked with the
- * core's hook objects.
+/* Injects faults into signatures (attacks 44, 45). The core's test hook corrupts a result before it
+ * is verified: no byte may be returned, the key is set aside, and other keys keep working. Also
+ * flips one bit of an RSA key's d, p, q, dP, dQ or qInv at the time of use. Linked with the core's
+ * hook objects.
  *
- * fault_hook [RUNS]: so many of each kind for RSA; 500 */
+ *   fault_hook [RUNS]    RUNS faults of each kind for RSA (default 500) */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

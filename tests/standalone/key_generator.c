@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Makes P-256 keys in a keyring for some seconds from several threads and prints
- * each acknowledged one: "acked HEX MILLISECONDS" (of CLOCK_MONOTONIC). Any error that the library
- * reports is printed as "error N TEXT" and ends that thread.
+/* Creates P-256 keys in a keyring from several threads, and prints each acknowledged key as "acked
+ * HEX MILLISECONDS" (CLOCK_MONOTONIC). A library error is printed as "error N TEXT" and stops that
+ * thread.
  *
- * key_generator CONF KEYRING PIN_FILE SECONDS THREADS [STOP [PAUSE_MS]]
- * STOP: a file; once it is there, the end has come before the seconds are over.
- * PAUSE_MS: of each thread after each key. */
+ *   key_generator CONF KEYRING PIN_FILE SECONDS THREADS [STOP [PAUSE_MS]]
+ *
+ * The run ends early once the file STOP exists. Each thread sleeps PAUSE_MS after each key. */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>

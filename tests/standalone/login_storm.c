@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Programs that all log in to one role at once, as after a recovery: each is a process with
- * connections of its own. Prints how many failed and when the last was in; fails where one was
- * refused, or where the last was later than MOST_MS. A machine that is too busy to answer in time
- * is asked again, as a program's supervisor does.
- * login_storm CONF KEYRING PIN_FILE PROGRAMS [MOST_MS] */
+/* Logs many processes in to one role at once, each over its own connections, as happens after a
+ * recovery. Prints how many failed and when the last one succeeded. Fails if any was refused or the
+ * last took longer than MOST_MS. A login that times out on a busy machine is retried, as a
+ * supervisor would do.
+ *
+ *   login_storm CONF KEYRING PIN_FILE PROGRAMS [MOST_MS] */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A program that logged in once and goes on: makes a P-256 key, prints "ready", then
- * does what each line of stdin says and answers with one line.
+/* A long-lived client. Logs in once, creates a P-256 key, prints "ready", and then answers each
+ * command on stdin with one line:
  *   sign            "ok sign" or "error NUMBER TEXT: MORE"
- *   signs SECONDS   the same after signing all the time: "ok signs COUNT"
- *   create          makes another key
- *   login           logs in anew
- * long_client CONF KEYRING PIN_FILE */
+ *   signs SECONDS   signs continuously, then "ok signs COUNT" or the error
+ *   create          creates another key
+ *   login           logs in again
+ *
+ *   long_client CONF KEYRING PIN_FILE */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Looks for thousands of secrets at once, for tests/e2e/canary.py.
+/* Searches for thousands of secrets at once, for tests/e2e/canary.py.
  *
- * needles FILE: lines "HEX NAME" (8 bytes of secret at least). On stdin come pieces,
- * each u32 size of its name, name, u32 size, bytes; on stdout goes a line "NAME WHERE"
- * for each find. Exit 1 where something was found. */
+ * needles FILE: FILE has lines "HEX NAME", with secrets of at least 8 bytes. stdin supplies chunks,
+ * each as u32 name size, name, u32 size, bytes. Prints "NAME WHERE" for each match, and exits 1 if
+ * there is any. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>

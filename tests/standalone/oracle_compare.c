@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Does a comparison tell how much of a guess was right (attack 49)? The first byte wrong
- * against the last byte wrong, of everything that a core compares in secret: a password's
- * check value, a key's own authorization, a ticket's tag, a MAC, a blob's tag.
+/* Checks that comparison time does not reveal how much of a guess is correct (attack 49). Times a
+ * wrong first byte against a wrong last byte for every secret that a core compares: a password's
+ * check value, a key's authorization data, a ticket's tag, a MAC and a blob's tag.
  *
  *     oracle_compare [samples]
  *
- * Measured at the function that compares (the MAC: at the worker's verb), where a
- * difference shows sooner than over loopback. The twin compares the check value byte by
- * byte, until one differs. */
+ * It measures the comparing function (for the MAC, the worker's operation), where a difference is
+ * easier to detect than over loopback. The positive control compares the check value byte by byte
+ * and stops at the first difference. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RSA decryption as an oracle, through the worker's verb DECRYPT (attacks 33, 35).
+/* Checks that the worker's DECRYPT operation is not an RSA padding oracle (attacks 33, 35).
  *
  *     oracle_decrypt [samples]
  *
- * PKCS#1 v1.5: a mauled ciphertext gives ERR_OK and a message like any other, always the
- * same for the same one, without a word in the log. OAEP: a mauled one gives one code and
- * no byte. Both take the time that a right one (a wrong one of another kind) takes. */
+ * With PKCS#1 v1.5, a corrupted ciphertext yields ERR_OK and a deterministic, ordinary-looking
+ * message, logs nothing, and takes as long as a valid one. With OAEP, it yields a single error code
+ * and no data, and takes as long as any other kind of invalid ciphertext. */
 #define OPENSSL_API_COMPAT 10101
 #include <math.h>
 #include <openssl/evp.h>

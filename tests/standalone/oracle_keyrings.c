@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Does the time of a refusal tell a client which keyrings there are (attack 58)? Another
- * client's keyring against one that nobody has.
+/* Checks that the time of a refusal does not reveal which keyrings exist (attack 58), by timing
+ * another client's keyring against a nonexistent one.
  *
  *     oracle_keyrings [samples]
  *
- * Measured at the question that every request of a client passes first
- * (appliance/request/dispatch.c). The twin looks for the keyring before it asks whose it is. */
+ * It measures the access check that every client request passes first
+ * (appliance/request/dispatch.c). The positive control looks up the keyring before checking the
+ * assignment. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ECDSA nonces (attacks 42, 43). The private key is known, so each signature gives its
+/* Tests ECDSA nonces (attacks 42, 43). The private key is known, so each signature reveals its
  * nonce: k = (h + r d) / s mod n.
  *
  *     oracle_nonce [signatures]
- *     oracle_nonce signer COUNT     (started by itself: r's first bytes to stdout)
+ *     oracle_nonce signer COUNT     (internal: writes the first bytes of each r to stdout)
  *
- * 42: no two r are the same, of one message and of near ones, of two forks that share all
- * state, and of a signer that is killed and started again; the first byte of k is even
- * (chi-square); with a generator that gives one value for ever, k still differs by key and by
- * message, since it is a hash of both. 43: the time of a signature does not follow the size of
- * k. */
+ * Attack 42: r never repeats for identical or similar messages, across two forks with identical
+ * state, or after the signer is killed and restarted. The first byte of k is uniform (chi-square).
+ * Even with a stuck random generator, k differs by key and by message, because it is a hash of
+ * both.
+ *
+ * Attack 43: signing time does not correlate with the size of k. */
 #define OPENSSL_API_COMPAT 10101
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 

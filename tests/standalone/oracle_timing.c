@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Does the time of unpadding alone tell a right block from a wrong one (attacks 33, 35)?
- * oracle_decrypt.c asks the same of the whole verb, where it drowns sooner.
+/* Checks that the time of unpadding alone does not distinguish a valid block from an invalid one
+ * (attacks 33, 35). oracle_decrypt.c measures the complete operation, where noise hides a
+ * difference more easily.
  *
  *     oracle_timing [samples] */
 #include <openssl/evp.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys from keys and keys that ask for a login of their own, through the module's
- * function list and, for what PKCS#11 has no word for, through libringkeep. Prints "ok
- * NAME" or "not ok NAME".
+/* Tests keys created from other keys, and keys that require their own login. Uses the module's
+ * function list, and libringkeep for what PKCS#11 cannot express. Prints "ok NAME" or "not ok
+ * NAME".
  *
- * p11_keys MODULE PIN_FILE CLIENT_CONF */
+ *   p11_keys MODULE PIN_FILE CLIENT_CONF */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles through the module's function list, error codes to the letter, on a keyring of
- * dual identity whose KRSO has chosen its password. Prints "ok NAME" or "not ok NAME".
+/* Tests roles and their exact error codes through the module's function list, on a dual-identity
+ * keyring whose KRSO has set its password. Prints "ok NAME" or "not ok NAME".
  *
- * p11_roles MODULE LABEL KRSO_PIN            the KRSO makes the KRCO, and all refusals
- * p11_roles MODULE LABEL KRSO_PIN anew       C_InitToken, where keyring policy 51 is on */
+ *   p11_roles MODULE LABEL KRSO_PIN        the KRSO creates the KRCO; all refusals
+ *   p11_roles MODULE LABEL KRSO_PIN anew   C_InitToken, with keyring policy 51 on */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A PKCS#11 program that logged in once, with one session and one key: prints "ready", then
- * answers each line of stdin with what the module said: "0x0" is CKR_OK.
- *   sign    C_SignInit, C_Sign with its key
+/* A long-lived PKCS#11 application with one login, one session and one key. Prints "ready", then
+ * answers each command on stdin with the module's return value ("0x0" is CKR_OK):
+ *   sign    C_SignInit and C_Sign with its key
  *   login   C_Login again
- *   begin   a signature, a verification, an encryption (CBC) and one with a tag (GCM) in parts
- *   more    the next part of each
- *   end     their ends; 0x0 where each is what it is in one call
- * p11_stays MODULE LABEL PIN_FILE */
+ *   begin   starts a multi-part signature, verification, CBC encryption and GCM encryption
+ *   more    sends the next part of each
+ *   end     finishes them; 0x0 if each matches the single-part result
+ *
+ *   p11_stays MODULE LABEL PIN_FILE */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multi-part operations and long keys over a real cluster. Does what each line of stdin
- * says and answers with one line, "ok WORD .." or "error WORD NUMBER TEXT":
- *   key rsa|ec            makes a pair: what sign and verify use
- *   begin                 256 KiB into a signature and into a digest over a secret key
- *   more                  256 KiB more
- *   end                   the signature verifies over the whole, in parts; the digest is
- *                         what it is when made at once again
- *   tamper                a changed state, that of a digest, that of another key: refused
- *   trusted               how many keys read CKA_TRUSTED, and the id of the secret key
- *   long BITS             makes an RSA key of so many bits: "ok long SECONDS"
- *   signs SECONDS         signs all the time: "ok signs COUNT, longest MILLISECONDS"
- * parts_client CONF KEYRING PIN_FILE */
+/* Runs multi-part operations and large key generation on a real cluster. Answers each command on
+ * stdin with one line, "ok WORD .." or "error WORD NUMBER TEXT":
+ *   key rsa|ec      creates the key pair used to sign and verify
+ *   begin           feeds 256 KiB into a signature and into a digest that includes a secret key
+ *   more            feeds another 256 KiB
+ *   end             verifies the signature in parts; compares the digest with a recomputed one
+ *   tamper          checks that a modified state, a digest's and another key's are refused
+ *   trusted         prints how many keys have CKA_TRUSTED, and the secret key's id
+ *   long BITS       creates an RSA key of this size: "ok long SECONDS"
+ *   signs SECONDS   signs continuously: "ok signs COUNT, longest MILLISECONDS"
+ *
+ *   parts_client CONF KEYRING PIN_FILE */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

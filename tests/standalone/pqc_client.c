@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys of ML-KEM, ML-DSA and SLH-DSA over a real cluster. Each word is a parameter set, such as
- * ML-DSA-65: a stored pair is made and used, "ok SET ID"; or the id of an ML-DSA key that an
- * earlier run printed, which signs once more. What fails: "error WORD NUMBER TEXT", and code 1.
- * pqc_client CONF KEYRING PIN_FILE WORD.. */
+/* Uses ML-KEM, ML-DSA and SLH-DSA keys on a real cluster. If WORD is a parameter set such as
+ * ML-DSA-65, it creates and uses a stored key pair and prints "ok SET ID". If WORD is an ML-DSA key
+ * id from an earlier run, it signs with that key again. On failure it prints "error WORD NUMBER
+ * TEXT" and exits 1.
+ *
+ *   pqc_client CONF KEYRING PIN_FILE WORD.. */
 #include <stdio.h>
 #include <string.h>
 

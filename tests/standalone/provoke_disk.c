@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What comes of a disk, a memory or a peer that fails under raft_uv's own loader and writes;
- * see tests/lib/raft/provoke.h. */
+/* Reproduces libraft faults that occur when the disk, memory or a peer fails during raft_uv's
+ * loading and writing; see tests/lib/raft/provoke.h. */
 #include <assert.h>
 #include <dirent.h>
 #include <fcntl.h>

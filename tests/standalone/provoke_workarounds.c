@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Messages, writes and deaths in an order that hurts; see tests/lib/raft/provoke.h. What comes
- * of the disk itself is in provoke_disk.c. */
+/* Reproduces libraft faults that depend on the order of messages, writes and crashes; see
+ * tests/lib/raft/provoke.h. Disk faults are in provoke_disk.c. */
 #include <assert.h>
 #include <dirent.h>
 #include <stdio.h>

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The same creation sent again and again: to one member, cut off before its reply;
- * to another; after a change of leader to all. Speaks to each member by itself, over
- * connections of its own, with the ticket that libringkeep got.
+/* Resends the same key creation: to one member, disconnecting before the reply; to another; and to
+ * all after a leader change. It connects to each member directly, using the ticket that libringkeep
+ * obtained.
  *
- * raw_once CONF OTHER_CONF KEYRING PIN_FILE COUNT ADDRESS..
- * Prints test lines, "kill" where the leader shall be killed, then waits for a line
- * on stdin with the address of the member that died; at the end an "id PRIVATE
- * PUBLIC" line for each creation. OTHER_CONF: another client of the keyring. */
+ *   raw_once CONF OTHER_CONF KEYRING PIN_FILE COUNT ADDRESS..
+ *
+ * Prints test results, then "kill" when the leader should be killed, and waits for the dead
+ * member's address on stdin. Finally prints "id PRIVATE PUBLIC" for each creation. OTHER_CONF is
+ * another client of the keyring. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

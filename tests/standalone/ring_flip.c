@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A hostile daemon: a thread flips bytes in the ring's slots while requests pass through a real
- * ring into the worker. Whatever the worker accepts must be the right result.
+/* Simulates a compromised daemon: a thread flips bytes in the ring buffer's slots while requests
+ * pass through it to the worker. Every request that the worker accepts must give the correct
+ * result.
  *
  *     ring_flip [operations]
  *     ring_flip SECONDS control
  *
- * Prints "N operations, 0 accepted wrong"; exits 1 otherwise. `control` reads in the slots
- * instead, as no core may: it checks a text there and then decrypts it, until a wrong
- * plaintext is accepted: else the flipping proves nothing. (One pass of AES-GCM reads a
- * byte twice within so few nanoseconds that chance decided.) */
+ * Prints "N operations, 0 accepted wrong", or exits 1. `control` proves that the flipping is
+ * effective. It reads the slots in place, which a core must never do, verifying a ciphertext and
+ * then decrypting it until a wrong plaintext is accepted. (A single AES-GCM pass rereads a byte too
+ * quickly to be hit reliably.) */
 #include <openssl/evp.h>
 #include <p11-kit/pkcs11.h>
 #include <pthread.h>

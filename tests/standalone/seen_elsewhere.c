@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reading one's own writes at another member (docs/internals/replication.md 18): a key is made at
- * one member, found and used at another by who knows the index of the first one's answer, and
- * used at the first. Both clients stay at their member by their affinity group. After each
- * round a block is written with fdatasync beside the members' folders.
+/* Tests read-your-writes across members (docs/internals/replication.md 18). A key is created on one
+ * member, found and used on another by a client that knows the reply's index, and used on the
+ * first. Affinity groups pin each client to its member. After each round, a block is written with
+ * fdatasync next to the members' directories.
  *
- * Prints "misses N of COUNT at MEMBER and MEMBER", then milliseconds, the half and 99 of a
- * hundred: of a signature right after its key was made, and of fdatasync.
+ * Prints "misses N of COUNT at MEMBER and MEMBER", then the median and 99th percentile, in
+ * milliseconds, of a signature right after key creation and of fdatasync.
  *
- * seen_elsewhere CONF CONF_ELSEWHERE KEYRING PIN_FILE COUNT FILE */
+ *   seen_elsewhere CONF CONF_ELSEWHERE KEYRING PIN_FILE COUNT FILE */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The load of `make soak`: threads that make AES keys and destroy them again, as fast as
- * they can, and one that signs; until so many writes were acknowledged. At the end what
- * the keyring holds is compared with what was acknowledged.
+/* Load generator for `make soak`. Threads create and destroy AES keys as fast as possible, and one
+ * signs, until WRITES writes are acknowledged. The keyring's contents are then compared with what
+ * was acknowledged.
  *
- * A line of stdin asks for the longest time without an acknowledged write and without a
- * signature since the last line: "gap write_ms=N sign_ms=N writes=N". The last line is
+ * Each line on stdin prints the longest gaps between acknowledged writes and between signatures
+ * since the previous line: "gap write_ms=N sign_ms=N writes=N". The final line is
  *   "acknowledged N lost N back N unknown N errors N signatures N"
- * lost: made and not there; back: destroyed and there; unknown: writes without an answer.
+ * lost counts created keys that are missing, back counts destroyed keys that still exist, and
+ * unknown counts writes without a reply.
  *
- * soak_writer CONF KEYRING PIN_FILE WRITES */
+ *   soak_writer CONF KEYRING PIN_FILE WRITES */
 #include <pthread.h>
 #include <poll.h>
 #include <stdatomic.h>

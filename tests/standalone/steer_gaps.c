@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How long signing stands still: THREADS threads sign all the time with one P-256 key
- * through one client, and one more has calls in flight by a queue. "ready", then a line of
- * figures for each line of stdin, since the last one: the longest call of any thread,
- * calls, errors; and since the beginning: all calls, second tries and retries.
- *   steer_gaps CONF KEYRING PIN_FILE THREADS
- * "members" asks for the requests of each member instead, since the last time. */
+/* Measures pauses in signing. THREADS threads sign continuously with one P-256 key through one
+ * client, and another thread keeps queued calls in flight. Prints "ready", then one line for each
+ * line on stdin: the longest call, calls and errors since the previous line, and the total calls,
+ * hedged requests and retries. The input "members" instead prints each member's requests since the
+ * last such query.
+ *
+ *   steer_gaps CONF KEYRING PIN_FILE THREADS */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>

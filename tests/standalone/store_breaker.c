@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Damages the store of a member that does not run. One byte of the first object's
- * row changes,
- *   apply: as a wrong apply would do it, with the digest that belongs to it;
- *   key: the same in the first private or secret key, behind its attributes;
- *   rot: in the file, as a disk would do it, and no digest knows;
- *   frame: the same in the head of the blob, where no key is needed to see it.
+/* Corrupts the store of a stopped member by changing one byte of the first object's row:
+ *   apply: as a faulty apply would, with a matching digest;
+ *   key: likewise, in the first private or secret key, after its attributes;
+ *   rot: directly in the file, as a failing disk would, without updating any digest;
+ *   frame: likewise, in the blob's header, where it can be detected without a key.
  *
- * store_breaker STORE_DIR apply|key|rot|frame */
+ *   store_breaker STORE_DIR apply|key|rot|frame */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

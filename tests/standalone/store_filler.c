@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Puts objects into the store of a member that does not run: for tests and
- * benchmarks of large stores. The same call on each member of a cluster (stopped,
- * with equal digests) leaves equal stores; the log knows nothing of it. The blobs
- * have valid clear headers and filler inside: no core can open them.
+/* Adds objects to the store of a stopped member, for tests and benchmarks of large stores. It
+ * bypasses the log, but the same call on every member (stopped, with equal digests) leaves
+ * identical stores. The blobs have valid cleartext headers around filler, so no core can open them.
  *
- * store_filler [--indexed] STORE_DIR KEYRING_LABEL COUNT [BLOB_SIZE]
- * --indexed: with search tags, as of one class and with a label and an id each. */
+ *   store_filler [--indexed] STORE_DIR KEYRING_LABEL COUNT [BLOB_SIZE]
+ *
+ * --indexed adds search tags: one class for all objects, and a label and an id for each. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Eight threads read while a store changes 200 times to another member's state
- * (docs/internals/replication.md 10): no reader is ever without its map, and each sees whole
- * states that never go back. Arguments: swaps, threads. */
+/* Reads from eight threads while a store switches to another member's state 200 times
+ * (docs/internals/replication.md 10). No reader may lose its memory map, and each must see only
+ * complete states that never go backward. Arguments: swaps, threads. */
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Races of a destroy against uses elsewhere: one client makes a P-256 key; every other
- * client signs with it once, to have it at hand; the first destroys it, and the moment
- * that is acknowledged each of the others asks for another signature. A signature then
- * is a stale use. The clients know nothing of each other's indexes.
+/* Races a key's destruction against its use by other clients. One client creates a P-256 key, and
+ * each other client signs with it once to have it at hand. The first then destroys it, and as soon
+ * as that is acknowledged the others request another signature. Any that succeeds is a stale use.
+ * The clients do not know each other's log indexes.
  *
- * Prints "stale S races N refused R other O failed F TEXT", where R are uses that found no key.
+ * Prints "stale S races N refused R other O failed F TEXT", where R counts uses that found no key.
  *
- * With a PID that process is stopped before each destroy and goes on a moment after the
- * others have asked: what they asked of it lies in its sockets meanwhile.
+ * With a PID, that process is paused before each destruction and resumed shortly after the other
+ * clients have sent their requests, which wait in its sockets.
  *
- * strict_races KEYRING PIN_FILE COUNT[:PID] CONF_WRITER CONF_USER.. */
+ *   strict_races KEYRING PIN_FILE COUNT[:PID] CONF_WRITER CONF_USER.. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# An ssh-agent with the module: ssh-add -T lets it sign with each key, again and again.
+# Loads the module into ssh-agent and signs repeatedly with each key, using ssh-add -T.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 pair rsa:2048 rsa 01 && pair EC:prime256v1 ec 02 || exit 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# nginx under a load of TLS handshakes, four at a time. $1: made once it serves.
+# Runs nginx under TLS handshake load, four at a time. Creates the file $1 once nginx is serving.
 # shellcheck source=tests/clients/client.sh
 . "$HERE/client.sh"
 # shellcheck source=tests/clients/nginx_lib.sh
