@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many uses of keys in one call: a queue (client/queue.c) that is kept for the next
- * batch of the same keyring, one for each thread that has had a batch at the same time. */
+/* Runs many key operations in one call through a queue (client/queue.c). The queue is kept for the
+ * keyring's next batch; there is one per concurrent thread. */
 #include "client/batch.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds and reads ringkeep.conf. No state. The environment is asked through
- * secure_getenv, so that a set-uid program is not steered by its caller. */
+/* Finds and reads ringkeep.conf. Stateless. It uses secure_getenv so that the caller of a setuid
+ * application cannot redirect it. */
 #include "client/config.h"
 
 #include <assert.h>

@@ -18,14 +18,14 @@ struct client_config {
     char ca[CLIENT_PATH];
     char state[CLIENT_PATH];
     char members_file[CLIENT_PATH +
-                      8]; /* that the map named, for the next start: beside the state */
+                      8]; /* addresses from the last map, saved next to the state file */
     uint8_t cluster_id[ID_SIZE];
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
 };
 
-/* Where the configuration lies: path if given, else RINGKEEP_CONF, the user's
- * folder, /etc. ERR_NOTFOUND, ERR_CONFIG with a sentence in error. */
+/* Finds the configuration: path if given, else RINGKEEP_CONF, the user's directory, then /etc.
+ * Returns ERR_NOTFOUND or ERR_CONFIG with a message in error. */
 enum err client_config_find(const char *path,
                             char out[CLIENT_PATH],
                             char *error,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Templates and mechanism parameters for callers of libringkeep, by the functions that
- * the module uses. A ringkeep_data is a struct buf that others may see. */
+/* Builds templates and mechanism parameters for callers of libringkeep, with the functions that the
+ * PKCS#11 module uses. ringkeep_data is the public form of struct buf. */
 #include "client/ringkeep.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Objects of a keyring. A Find asks once "changed since?" and reads what did; all pages only
- * where nothing is known yet, or the member no longer knows what changed. Each page has a
- * call's time, and a search goes on at the next member where the last one left it. */
+/* Maintains the cached list of a keyring's objects. A search fetches only the changes since the
+ * cached index, and reads all pages only if there is no cache or the member no longer has those
+ * changes. Each page has its own call timeout, and a search resumes at the next member after a
+ * failover. */
 #include <string.h>
 
 #include "client.pb-c.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fork in a program with threads: the handlers take every client's lock first, so
- * that the child finds their tables whole and can free them without a byte sent
- * on a socket it shares with its parent. Then they wait for those who call OpenSSL
- * without that lock. The list of open clients, OpenSSL's gate and the pool of
- * secrets are the only mutable state of the library besides its clients.
+/* Makes fork safe in multithreaded applications. The handlers take every client's lock, so that the
+ * child finds consistent tables and can free them without writing to a socket shared with its
+ * parent. They then wait for OpenSSL calls made without that lock. Apart from the clients, the
+ * library's only mutable state is the list of open clients, the OpenSSL gate and the pool of
+ * secrets.
  *
- * The child's handler closes the inherited descriptors. By the time of ringkeep_forked a daemon
- * has closed them itself, and their numbers belong to its own files. */
+ * The child's handler closes the inherited descriptors. By the time of ringkeep_forked, a daemon
+ * may have closed them itself and reused their numbers for its own files. */
 #include "client/batch.h"
 
 #include <pthread.h>

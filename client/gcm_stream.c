@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-GCM over more data than one request carries: in pieces, each of which any member answers.
- * The data lie with the caller as a whole, both ways: a plaintext is there once the core has
- * found the tag right, and not a byte of it before. */
+/* AES-GCM for data larger than one request, sent in chunks that any member can process. The caller
+ * holds the complete input and output. No plaintext is released until the core has verified the
+ * tag. */
 #include <string.h>
 
 #include "base/crypt/crypt.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Secrets that two sides share: encapsulated with a public key, decapsulated with the private one.
- */
+/* Key encapsulation: creates a shared secret with a public key, and recovers it with the private
+ * key. */
 #include <string.h>
 
 #include "client.pb-c.h"

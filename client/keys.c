@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys from keys, values that may be told, trusted keys, and keys with authorization data
- * of their own. */
+/* Wraps, unwraps, derives and copies keys, reveals readable values, and manages trusted keys and
+ * per-key authorization data. */
 #include <string.h>
 
 #include "base/random.h"

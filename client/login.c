@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The login of docs/internals/formats.md 3 from the client's side: challenge, envelope, reply,
- * pins. The password lies in one envelope_pin and is wiped on every way out; what stays is the
- * ticket and its secret ts. */
+/* The client's side of the login protocol (docs/internals/formats.md 3): challenge, envelope, reply
+ * and pinned keys. The password is held in one envelope_pin that is wiped on every return. Only the
+ * ticket and its secret ts are kept. */
 #include "client/login.h"
 
 #include <string.h>

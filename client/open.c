@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opening and closing a client, and what it tells about itself. */
+/* Opens and closes a client, and reports its errors and counters. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests built from what a caller gave and answers shown to it: what the
- * synchronous calls and the queue share. Messages borrow the caller's memory. */
+/* Builds requests from a caller's arguments and delivers the replies. Shared by the synchronous
+ * calls and the queue. Messages borrow the caller's memory. */
 #ifndef RINGKEEP_CLIENT_OPS_H
 #define RINGKEEP_CLIENT_OPS_H
 
@@ -17,7 +17,7 @@ struct client_ids {
     uint8_t request[ID_SIZE], object[ID_SIZE], public_object[ID_SIZE];
 };
 
-/* Draws the ids; the base index is the highest index seen. */
+/* Generates the ids. The base index is the highest index seen. */
 void client_ops_begin_write(struct ringkeep_client *c,
                             struct client_ids *ids,
                             struct Ringkeep__Write *out);
@@ -26,8 +26,9 @@ enum err client_ops_operate(const struct ringkeep_use *use,
                             struct Ringkeep__KeyRef *key,
                             struct Ringkeep__Operate *m,
                             struct client_request *r) MUST_USE;
-/* client/gcm_stream.c: AES-GCM over more than LIMIT_DATA, up to LIMIT_DATA_STREAM (ERR_DATA_LENGTH
- * past it). *size: the room, then what came; ERR_TOO_LARGE says how much is needed. */
+/* client/gcm_stream.c: AES-GCM for more than LIMIT_DATA, up to LIMIT_DATA_STREAM (else
+ * ERR_DATA_LENGTH). *size is the capacity on entry and the length on return. With ERR_TOO_LARGE it
+ * is the size needed. */
 bool client_gcm_stream_takes(const struct ringkeep_use *use);
 enum err client_gcm_stream(struct ringkeep_client *c,
                            const uint8_t *keyring_id,
@@ -40,7 +41,7 @@ enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,
                              struct client_request *r) MUST_USE;
-/* client/keys.c. The same, and key is the base key's place. ERR_USAGE, ERR_TOO_LARGE. */
+/* client/keys.c. The same; key receives the base key's reference. ERR_USAGE, ERR_TOO_LARGE. */
 enum err client_ops_derive(const struct ringkeep_derivation *with,
                            const struct client_ids *ids,
                            struct Ringkeep__KeyRef *key,
@@ -49,8 +50,8 @@ enum err client_ops_derive(const struct ringkeep_derivation *with,
                            struct client_request *r) MUST_USE;
 /* A KeyRef of a stored object or of a blob. ERR_USAGE, ERR_TOO_LARGE. */
 enum err client_ops_ref(const struct ringkeep_key *key, struct Ringkeep__KeyRef *out) MUST_USE;
-/* For one challenge of the attempt's core: an import envelope of `material` under this
- * list, made anew for each attempt. */
+/* Seals `material` and the attribute list into an import envelope for one challenge of the
+ * attempt's core. Each attempt needs a new one. */
 enum err client_ops_envelope(struct client_call *call,
                              const uint8_t keyring_id[ID_SIZE],
                              struct bytes list,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multi-part sign, verify and digest: each part is one call that any member answers; what goes
- * between two is sealed by a core. */
+/* Multi-part sign, verify and digest. Each part is one call to any member; the state between parts
+ * is sealed by a core. */
 #include <string.h>
 
 #include "client.pb-c.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies of a keyring: shown, judged, set. */
+/* Lists, checks and sets a keyring's policies. */
 #include <string.h>
 
 #include "client.pb-c.h"

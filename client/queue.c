@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many calls in flight (ringkeep.h). Each is a call as any other (client/link/call.h), which
- * the queue's poll goes on with in place of a thread that waits. What is asked in one poll
- * leaves together. */
+/* The asynchronous queue of ringkeep.h. Each entry is an ordinary call (client/link/call.h) that
+ * the queue's poll advances in place of a blocked thread. The requests of one poll are sent
+ * together. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles of a keyring by a login above them. A new password goes in an envelope under
- * the secret of that login's ticket, so that a daemon can set none. */
+/* Manages a keyring's roles under a superior role's login. A new password is sealed with the secret
+ * of that login's ticket, so a daemon cannot set one. */
 #include <string.h>
 
 #include "base/clock.h"

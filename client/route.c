@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Slots of the client at all its clusters, and the way from a keyring to its cluster.
- * A slot's number is the cluster's place in the file times LIMIT_CLUSTER_SLOTS, and the
- * number that the cluster gave when it assigned the keyring: it never changes while the
- * section keeps its number. A cluster that cannot be asked keeps the slots it told last. */
+/* Lists the client's slots across its clusters, and routes each keyring to its cluster. A slot
+ * number is the cluster's index in the file times LIMIT_CLUSTER_SLOTS, plus the number that the
+ * cluster chose at assignment. It is stable while the section keeps its number. An unreachable
+ * cluster keeps its last known slots. */
 #include "client/route.h"
 
 #include <stdio.h>

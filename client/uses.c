@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How often keys were used: each member counts for itself, so each is asked. */
+/* Collects key usage counts from every member, since each counts only its own. */
 #include <string.h>
 
 #include "client.pb-c.h"

@@ -64,23 +64,24 @@ bool web_has(const char *path);
 bool web_is_open(const char *path);
 /* ERR_NOMEM: there is no answer. */
 enum err web_answer(struct web *w, const struct web_request *q, struct web_answer *out) MUST_USE;
-/* The token as it stands in its file now. ERR_CONFIG: others can read it, or it is empty. */
+/* Reads the token from its file. ERR_CONFIG: the file is empty or readable by others. */
 enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
 
 /* -- listener.c -- */
 /* Can it be opened? False: it speaks HTTPS, and this member has no certificate yet. */
 bool web_listener_may(const struct settings *s, enum web_site site);
-/* Can the CA of those who may read be loaded? The library would go on without it and refuse all. */
+/* Whether the CA of the permitted clients can be loaded. Without it the library would continue and
+ * refuse everyone. */
 bool web_listener_knows(const struct settings *s, enum web_site site);
 enum err web_listen(const char *address, int *out) MUST_USE;
-/* sites: a bit for each that it has. Where the web has no listener, connections come by
- * web_listener_adopt alone. */
+/* sites is a bit set of the endpoints to open. Without a listening socket, connections come only
+ * from web_listener_adopt. */
 enum err web_listener_open(struct web *w, unsigned sites, struct web_listener **out) MUST_USE;
 void web_listener_adopt(struct web_listener *d,
                         enum web_site site,
                         int fd); /* a connection; taken over */
-/* Waits for something to do and does it. False: open the door anew, the certificate is another, or
- * one more site may open. */
+/* Waits for events and handles them. False: reopen the listener, because the certificate changed or
+ * another endpoint can open. */
 bool web_listener_turn(struct web_listener *d);
 void web_listener_wake(struct web_listener *d); /* any thread */
 void web_listener_close(struct web_listener *d);

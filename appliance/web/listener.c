@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opens and closes, and gives places to connections. Nobody takes all places: where none is left,
- * whoever has most of them gives up the oldest, but for those that the member works for. */
+/* Opens and closes the HTTP listener and allocates its connection slots. When none is free, the
+ * peer with the most connections loses its oldest, unless the member is processing its request. */
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What each path answers. A request is judged here once the library has taken it apart. */
+/* Checks parsed HTTP requests for the monitoring pages and builds their responses. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The door's thread: opens the door, turns it, and opens it anew with another certificate. */
+/* The HTTP thread: opens the listener, runs it, and reopens it when the certificate changes. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>

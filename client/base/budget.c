@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Token buckets (client/base/budget.h). */
+/* Token buckets that limit a client's hedged requests and retries. */
 #include "client/base/budget.h"
 
 #include "base/limits.h"

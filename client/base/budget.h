@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a client may ask beyond its calls: token buckets, so that a cluster in trouble is not
- * asked more the worse it answers (docs/internals/load-balancing.md 3). With the client's lock. */
+/* Token buckets that limit hedged requests and retries, so that a struggling cluster does not
+ * receive more load (docs/internals/load-balancing.md 3). Call with the client's lock held. */
 #ifndef RINGKEEP_CLIENT_BASE_BUDGET_H
 #define RINGKEEP_CLIENT_BASE_BUDGET_H
 
@@ -13,8 +13,8 @@ struct client_budget {
 };
 
 void client_budget_init(struct client_budget *b, uint64_t now_ms); /* full */
-void client_budget_request(struct client_budget *b);               /* a first try */
-/* False: not now. */
+void client_budget_request(struct client_budget *b);               /* credits a first attempt */
+/* Take a token. False: the budget is exhausted. */
 bool client_budget_hedge(struct client_budget *b);
 bool client_budget_retry(struct client_budget *b, uint64_t now_ms);
 

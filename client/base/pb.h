@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Small helps for protobuf-c's bytes fields; knows no message. */
+/* Conversions for protobuf-c's bytes fields, independent of any message. */
 #ifndef RINGKEEP_CLIENT_BASE_PB_H
 #define RINGKEEP_CLIENT_BASE_PB_H
 

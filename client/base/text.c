@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Thread-local text of the last failure, and debug lines. The library does not
- * log: only RINGKEEP_DEBUG makes it speak, in one write a line. */
+/* The thread-local description of the last failure, and debug output. The library logs only if
+ * RINGKEEP_DEBUG is set, with one write per line. */
 #include "client/base/text.h"
 
 #include <stdarg.h>

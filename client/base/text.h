@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What to tell people about the last failure, one sentence a thread; and the
- * lines of RINGKEEP_DEBUG. Never a secret. */
+/* A per-thread description of the last failure, and the debug output of RINGKEEP_DEBUG. Neither may
+ * contain a secret. */
 #ifndef RINGKEEP_CLIENT_BASE_TEXT_H
 #define RINGKEEP_CLIENT_BASE_TEXT_H
 
@@ -16,12 +16,12 @@ void client_text_set_foreign(const char *text);
  * or what happened at the last member that was tried. */
 bool client_text_states_cause(enum err e);
 void client_text_clear(void);
-/* "" where there is nothing to say. Valid until this thread's next call. */
+/* "" if there is none. Valid until this thread's next call. */
 const char *client_text_get(void);
 const char *client_text_errno(int number);
 /* Is RINGKEEP_DEBUG set? Not under AT_SECURE. */
 bool client_debugs(void);
-/* One line to stderr where it is. */
+/* Writes one line to stderr if RINGKEEP_DEBUG is set. */
 void client_debug(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

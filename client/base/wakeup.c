@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A condition variable does not tell whether anybody sleeps there, and would be signalled in vain.
- */
+/* Puts threads to sleep and wakes them. A condition variable is not used, because it does not
+ * reveal whether anyone is waiting and would be signaled needlessly. */
 #include "client/base/wakeup.h"
 
 #include <linux/futex.h>

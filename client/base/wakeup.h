@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Where a thread sleeps that another one wakes. It is rung once the client's lock is free again:
- * who is woken wants that lock, and would else sleep a second time. */
+/* A wakeup lets one thread sleep until another signals it. The signal is sent after the client's
+ * lock is released; otherwise the woken thread would block again on that lock. */
 #ifndef RINGKEEP_CLIENT_BASE_WAKEUP_H
 #define RINGKEEP_CLIENT_BASE_WAKEUP_H
 
@@ -12,10 +12,11 @@
 
 struct client_wakeup {
     _Atomic uint32_t sleeps;
-    struct client_wakeup *next; /* of those that nobody sleeps at */
+    struct client_wakeup *next; /* in the idle list */
 };
 
-/* Those of a client, which stay until its end: one may still be rung when its sleeper is gone. */
+/* A client's wakeups. They live as long as the client, since one may be signaled after its sleeper
+ * has left. */
 struct client_wakeup_set {
     struct client_wakeup *idle;
 };
@@ -24,20 +25,21 @@ struct client_wakeup *client_wakeup_take(struct client_wakeup_set *b);
 void client_wakeup_give(struct client_wakeup_set *b, struct client_wakeup *wakeup);
 void client_wakeup_set_drop(struct client_wakeup_set *b);
 
-/* To be rung. */
+/* Wakeups waiting to be signaled. */
 struct client_wakeups {
     struct client_wakeup *wakeup[CLIENT_WAKEUPS];
     unsigned count;
 };
 
-/* With the lock: before it is let go for client_wakeup_sleep. */
+/* Arms the wakeup. Call with the lock held, before releasing it for client_wakeup_sleep. */
 void client_wakeup_hang(struct client_wakeup *b);
-/* Without the lock, until it is rung, until_ms has come, or for no reason. */
+/* Sleeps until signaled or until_ms; may wake spuriously. Call without the lock. */
 void client_wakeup_sleep(struct client_wakeup *b, uint64_t until_ms);
-/* With the lock: whoever sleeps there is to be woken. */
+/* Queues the wakeup for signaling. Call with the lock held. */
 void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all);
 bool client_wakeup_is_marked(const struct client_wakeup *b);
-/* Without the lock. Who sleeps there by then may be another one, and looks around. */
+/* Signals the wakeups. Call without the lock. A different thread may be sleeping on one by then; it
+ * rechecks its condition. */
 void client_wakeups_ring(const struct client_wakeups *all);
 
 #endif

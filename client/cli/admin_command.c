@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One verb of the daemon: passwords first (people are slow, challenges live a
- * minute), then a challenge and an envelope for each, then the request. */
+/* Runs one daemon command. It prompts for passwords first, because challenges expire after a
+ * minute, then gets a challenge and seals an envelope for each, and sends the request. */
 #include <string.h>
 
 #include "admin.pb-c.h"

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member's admin door from afar. --via COMMAND starts COMMAND, whose standard
- * input and output stand for the socket; at the other end `ringkeep relay` joins
- * its own to the socket. What passes is what the socket sees: passwords are sealed
- * to the core before they leave this process, so neither COMMAND nor the machine
- * in between learns one. */
+/* Remote access to a member's admin socket. --via COMMAND starts COMMAND and uses its standard
+ * input and output as the socket; at the other end, `ringkeep relay` connects its own to the real
+ * socket. Passwords are sealed to the core before they leave this process, so neither COMMAND nor
+ * any machine in between learns them. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>

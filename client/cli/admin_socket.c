@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The client's end of the admin door: a local socket, one framed request, one
- * framed reply. */
+/* The CLI's end of the admin socket: sends one framed request and reads one framed reply. */
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reports a failed keyring login, and how many attempts remain before the role locks. */
 #include "client/cli/attempts.h"
 
 #define ROLE_ROWS 8u

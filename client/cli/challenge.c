@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Challenges of the core and the envelopes for them (docs/internals/formats.md 3): roles of
- * the core and the cluster to AK, pinned by this administrator; roles of a keyring to LK, which
- * the pinned core has signed. */
+/* Fetches the core's challenges and seals passwords into envelopes (docs/internals/formats.md 3).
+ * Passwords of core and cluster roles are sealed to AK, which this administrator has pinned. Those
+ * of keyring roles are sealed to LK, which the pinned core has signed. */
 #include <string.h>
 
 #include "admin.pb-c.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The `ringkeep` command: what its parts share. One process, one verb, one
- * thread; everything ends with the process, secrets are wiped before. */
+/* Declarations shared by the parts of the `ringkeep` CLI. A process runs one command on one thread.
+ * Resources are released at exit; secrets are wiped before that. */
 #ifndef RINGKEEP_CLIENT_CLI_CLI_H
 #define RINGKEEP_CLIENT_CLI_CLI_H
 
@@ -16,26 +16,26 @@
 #define CLI_LOGINS 4u
 #define CLI_LIST 64u /* times that an option may be given */
 
-/* -- verbs (command.c) ------------------------------------------------------------- */
+/* -- commands (command.c) -- */
 struct cli;
 typedef enum err (*cli_command_cb)(struct cli *s);
 
 struct cli_command {
     const char *name;      /* one or two words */
     const char *logins;    /* "purpose:role:act" .. of admin.def, or "" */
-    const char *help;      /* empty: not for people */
+    const char *help;      /* empty: hidden from users */
     const char *arguments; /* "<keyring> [label]" */
     const char *example;
     const char *options; /* its own, as local.def lists them */
     enum answer_effect effect;
-    cli_command_cb run; /* NULL: asked of the daemon as it stands */
+    cli_command_cb run; /* NULL: sent to the daemon unchanged */
     const char *alias;  /* the former name of a renamed command, else NULL */
 };
-/* Row n of both tables, NULL past the end; local verbs first. */
+/* Row n of both tables, local commands first. NULL past the end. */
 const struct cli_command *command_at(size_t n);
-/* The longest verb that the words begin with; *used of them. NULL: none. */
+/* The longest command that the words start with, or NULL. *used is its number of words. */
 const struct cli_command *command_find(const char *const *words, size_t count, size_t *used);
-/* A row of admin.def by name, even where a local verb stands before it. */
+/* A row of admin.def by name, even if a local command shadows it. */
 const struct cli_command *command_admin(const char *name);
 
 struct command_login {
@@ -82,10 +82,10 @@ struct cli {
     size_t argument_count;
     FILE *out, *err;
     bool rows_open;      /* output_json_rows has begun a JSON object, which output_json ends */
-    bool problem;        /* done, and what was found is bad: CLI_PROBLEM */
-    bool seals, sealed;  /* a request is to be printed instead of being sent; it was */
+    bool problem;        /* the command ran but found a problem: CLI_PROBLEM */
+    bool seals, sealed;  /* print the request instead of sending it; it was printed */
     unsigned challenges; /* used of --challenges */
-    bool quiet;          /* what fails is not said: nobody asked for it */
+    bool quiet;          /* suppresses error messages of an implicit request */
     const struct cli_reply *rights; /* of whoami, where `shell` has it already */
     bool confined;                  /* an account's login shell (client/cli/shell.c) */
     const char *line;               /* that it shall run; NULL: sshd's, or lines */
@@ -95,12 +95,11 @@ struct cli {
 #define CLI_PROBLEM 8
 /* ERR_USAGE, with a sentence on s->err. */
 enum err options_parse(struct cli *s, int argc, char **argv) MUST_USE;
-/* Says which verbs these words may have meant. ERR_USAGE. */
+/* Suggests the commands that these words may mean. Returns ERR_USAGE. */
 enum err options_unknown(struct cli *s, const char *const *words, size_t count) MUST_USE;
-/* A name, user@name or ssh://user@name:port in which nothing means something to a shell or to ssh.
- */
+/* Accepts name, user@name or ssh://user@name:port, without characters special to a shell or ssh. */
 bool options_is_host(const char *text);
-/* Has the verb the arguments that it needs, and no more? ERR_USAGE. */
+/* Checks the number of the command's arguments. ERR_USAGE. */
 enum err options_count(struct cli *s) MUST_USE;
 /* -- which options a command takes (option_scope.c) ---------------------------------- */
 struct option_row {
@@ -113,7 +112,7 @@ struct option_row {
 const struct option_row *option_at(size_t n);
 /* Whether the command declares this option as its own. */
 bool option_is_own(const struct cli_command *v, const char *name);
-/* Refuses each option that s->verb would ignore (ERR_USAGE), or only warns if it just reads. */
+/* Refuses each option that s->command would ignore (ERR_USAGE), or only warns if it just reads. */
 enum err options_check(struct cli *s) MUST_USE;
 
 const struct cli_source *options_source(const struct cli_options *o, const char *purpose);
@@ -121,7 +120,7 @@ const struct cli_source *options_source(const struct cli_options *o, const char 
 /* -- running (run.c) ------------------------------------------------------------------ */
 /* The whole command; returns its exit code. */
 int cli_main(int argc, char **argv, FILE *out, FILE *err);
-/* The same with what s says already. */
+/* The same, starting from the state already in s. */
 int cli_run(struct cli *s, int argc, char **argv);
 /* As the login shell `ringkeep-shell` of an account. */
 int cli_login_shell(int argc, char **argv, FILE *out, FILE *err);
@@ -133,7 +132,7 @@ const char *cli_last_error(void);
 /* docs/reference/configuration.md; every enum err has one. */
 int cli_exit_code(enum err e);
 
-/* -- verbs that are not only the daemon's ---------------------------------------------- */
+/* -- commands with a handler in the CLI -- */
 enum err cli_help(struct cli *s);
 enum err cli_manual(struct cli *s);
 enum err cli_setup(struct cli *s);

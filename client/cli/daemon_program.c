@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* check and cluster recover: the member does not run, and nothing of the client knows a
- * store, so the daemon's program does it (appliance/check.h, appliance/recover.h). It lies
- * beside this one, or where `make install` puts it from here, whatever PREFIX was. */
+/* `check` and `cluster recover` work on a stopped member. Client code cannot read a store, so they
+ * run ringkeepd (appliance/check.h, appliance/recover.h). It is found next to this executable or at
+ * its installed relative path, for any PREFIX. */
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>

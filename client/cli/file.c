@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Small files, whole. */
+/* Reads and writes small files in one operation. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How facts are written for people. */
+/* Formats dates and fingerprints for display. */
 #ifndef RINGKEEP_CLIENT_CLI_FORMAT_H
 #define RINGKEEP_CLIENT_CLI_FORMAT_H
 

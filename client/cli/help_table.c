@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Combines help.def with the tables of commands and options; see help.h. */
+/* Combines help.def with the tables of commands and options, for `help` and the generated
+ * manuals. */
 #include <ctype.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts below the verbs: passwords, the admin door, known cores, envelopes,
- * and what is shown. */
+/* The helpers that CLI commands use: passwords, the admin socket, pinned cores, envelopes, output
+ * and files. */
 #ifndef RINGKEEP_CLIENT_CLI_INTERNAL_H
 #define RINGKEEP_CLIENT_CLI_INTERNAL_H
 
@@ -45,7 +45,7 @@ void password_warn_exact(struct cli *s, const char *path, const struct cli_passw
 /* "HSM SO password", .. of a login of admin.def. */
 const char *password_name(const struct command_login *login);
 
-/* -- the admin door (admin_socket.c) --------------------------------------------------- */
+/* -- the admin socket (admin_socket.c) -- */
 struct cli_reply {
     struct message_arena *arena;
     struct Ringkeep__AdminReply *reply;
@@ -53,8 +53,8 @@ struct cli_reply {
 };
 void cli_reply_drop(struct cli_reply *r);
 #define REPLY_SCOPED __attribute__((cleanup(cli_reply_drop))) struct cli_reply
-/* e: how the verb failed. May it have been done all the same? Then the answer was lost, or tells of
- * trouble and not of a refusal. */
+/* Whether a command that failed with e may have taken effect anyway: its reply was lost, or reports
+ * a problem other than a refusal. */
 static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
 {
     return r->sent && (r->reply == NULL || !err_is_refusal(e) || e == ERR_PROTOCOL);
@@ -67,15 +67,15 @@ enum err admin_socket_reach(struct cli *s, int *out) MUST_USE;
 enum err admin_socket_ask(struct cli *s,
                           const struct Ringkeep__AdminRequest *request,
                           struct cli_reply *r) MUST_USE;
-/* The reply's error; what the member refused is said in a sentence. */
+/* Returns the reply's error, and prints the member's reason for a refusal. */
 enum err admin_socket_evaluate(struct cli *s,
                                const struct Ringkeep__AdminRequest *request,
                                const struct cli_reply *r) MUST_USE;
 /* Is this process's user an account of the member on this machine? */
 bool admin_socket_is_account(void);
-/* What --via started is kept for the next question; this ends it. */
+/* Ends the --via command, which is otherwise kept for the next request. */
 void admin_socket_end(void);
-/* The same over one connection, for who asks often: admin_relay_close at the end. */
+/* The same over a persistent connection. Close it with admin_relay_close. */
 struct admin_relay;
 enum err admin_socket_hold(struct cli *s, struct admin_relay *out) MUST_USE;
 enum err admin_socket_ask_at(struct cli *s,
@@ -84,23 +84,23 @@ enum err admin_socket_ask_at(struct cli *s,
                              struct cli_reply *r) MUST_USE;
 /* NULL: no such field. */
 const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name);
-/* ERR_PROTOCOL with words: the answer has no such field. */
+/* Reports that the reply lacks this field. Returns ERR_PROTOCOL. */
 enum err admin_socket_lacks(struct cli *s, const char *name) MUST_USE;
-/* A bytes field of exactly size bytes; ERR_PROTOCOL with words. */
+/* Reads a bytes field of exactly size bytes, or reports ERR_PROTOCOL. */
 enum err admin_socket_bytes(
     struct cli *s, const struct cli_reply *r, const char *name, uint8_t *out, size_t size) MUST_USE;
 
-/* -- what an account may (rights.c) ------------------------------------------------------- */
+/* -- an account's permissions (rights.c) -- */
 /* Asks whoami. */
 enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
-/* Does its answer name the verb? */
+/* Whether that reply lists the command. */
 bool rights_have(const struct cli_reply *rights, const char *command);
-/* Before a verb that asks a person for a password: ERR_ROLE with the member's words where the
- * account may not use it. Root at the local socket may do all, and a verb without a password the
- * member refuses by itself: for these nobody is asked. */
+/* Call before prompting for a password. Reports ERR_ROLE with the member's message if the account
+ * may not run the command. Skips the check for root on the local socket, and for commands without a
+ * password, which the member refuses itself. */
 enum err rights_check(struct cli *s) MUST_USE;
 
-/* -- from afar (admin_relay.c) ---------------------------------------------------------- */
+/* -- remote access (admin_relay.c) -- */
 struct admin_relay {
     int fd;
     pid_t command; /* 0: fd is the socket itself */
@@ -115,8 +115,8 @@ void admin_relay_close(struct admin_relay *r);
 struct known_core {
     uint8_t core_id[ID_SIZE], id_pub[32], ak_pub[32];
 };
-/* Is this the core that the socket had before? Unknown: kept, with a note.
- * ERR_IDENTITY with words. */
+/* Checks the core against the one pinned for this socket, and reports ERR_IDENTITY on a mismatch.
+ * An unknown core is pinned, with a notice. */
 enum err known_cores_check(struct cli *s, const struct known_core *core) MUST_USE;
 /* After init: what was known of this socket is replaced. */
 enum err known_cores_replace(struct cli *s, const struct known_core *core) MUST_USE;
@@ -133,20 +133,20 @@ struct cli_challenge {
 void cli_challenge_drop(struct cli_challenge *c);
 #define CHALLENGE_SCOPED __attribute__((cleanup(cli_challenge_drop))) struct cli_challenge
 enum err challenge_get(struct cli *s, struct cli_challenge *out) MUST_USE;
-/* ERR_SEALED with words: the member has no login key yet. */
+/* Reports that the member has no login key yet. Returns ERR_SEALED. */
 enum err challenge_too_early(struct cli *s) MUST_USE;
 /* LK, as the pinned core or another one known here has signed it. */
 enum err challenge_login_key(struct cli *s,
                              const struct cli_challenge *c,
                              uint8_t out[32]) MUST_USE;
-/* A power that an officer lent is given in the place of his password: its bytes, and what new
- * passwords beside it are sealed with. False: it is a password. */
+/* Recognizes a delegation token given in place of an officer's password. Yields its bytes, and the
+ * secret that seals any new passwords in the request. False: p is a password. */
 bool challenge_delegation(const struct command_login *login,
                           const struct cli_password *p,
                           uint8_t out[DELEGATION_SIZE],
                           uint8_t ts[ENVELOPE_TS]);
-/* Seals one password of a verb, with `fresh` where it is changed. keyring_id: where role
- * is of a keyring. */
+/* Seals one of a command's passwords, together with `fresh` for a change. keyring_id is for keyring
+ * roles. */
 enum err challenge_seal(struct cli *s,
                         const struct cli_challenge *c,
                         const struct command_login *login,
@@ -156,7 +156,7 @@ enum err challenge_seal(struct cli *s,
                         const uint8_t *keyring_id,
                         uint8_t out[ENVELOPE_PIN]) MUST_USE;
 
-/* -- a verb of the daemon (admin_command.c) ------------------------------------------------ */
+/* -- daemon commands (admin_command.c) -- */
 #define CLI_EXTRAS 8u
 struct cli_extra {
     const char *name; /* of an argument beside those of the line */
@@ -169,15 +169,15 @@ struct cli_ask {
     size_t argument_count;
     struct cli_extra extra[CLI_EXTRAS];
     size_t extra_count;
-    const uint8_t *keyring_id;         /* for logins of a keyring role */
-    unsigned set_role;                 /* instead of that of the verb's set; 0: as it stands */
+    const uint8_t *keyring_id; /* for logins of a keyring role */
+    unsigned set_role;         /* overrides the role whose password is set; 0: no override */
     const struct cli_password *domain; /* where it is made, not asked for */
     bool new_core;                     /* init: the core is not pinned before */
     uint8_t *ts; /* NULL, or where the secret goes that opens what the core reveals */
 };
 /* Collects the passwords, seals each to the core, asks. */
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
-/* The verb as it stands, and its reply shown. */
+/* Sends the command unchanged and prints its reply. */
 enum err admin_command_run(struct cli *s) MUST_USE;
 
 /* -- for REST (seal.c) ------------------------------------------------------------------- */
@@ -189,10 +189,9 @@ enum err manual_openapi(struct cli *s) MUST_USE;
 /* The next one of --challenges. */
 enum err seal_challenge(struct cli *s, struct cli_challenge *out) MUST_USE;
 
-/* -- after a join (join_progress.c) ---------------------------------------------------------------
- */
-/* r: what the join answered; becomes what is true once the state is there. ERR_LAGGING: it
- * has stood still for two minutes, which is said. */
+/* -- after a join (join_progress.c) -- */
+/* Waits for the state transfer. r holds the join's reply, and is updated when the transfer ends.
+ * Reports ERR_LAGGING after two minutes without progress. */
 enum err arrival_follow(struct cli *s, struct cli_reply *r) MUST_USE;
 
 /* -- output (output.c) -------------------------------------------------------------------- */
@@ -221,7 +220,7 @@ void output_wrapped(FILE *out, size_t column, size_t indent, const char *text);
 /* Control characters replaced; in place. */
 void output_clean(char *text);
 
-/* -- the client library for the shell (client_use.c) ------------------------------------------ */
+/* -- the client library (client_use.c) -- */
 struct ringkeep_client;
 struct ringkeep_slot;
 enum err client_use_open(struct cli *s, struct ringkeep_client **out) MUST_USE;
@@ -232,7 +231,7 @@ enum err client_use_keyring(struct cli *s,
                             struct ringkeep_client *c,
                             const char *name,
                             uint8_t id[ID_SIZE]) MUST_USE;
-/* The role of --role or, without it, `otherwise`. ERR_USAGE with words. */
+/* The role of --role, or `otherwise` without it. Reports ERR_USAGE. */
 enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role) MUST_USE;
 void client_use_ok(struct cli *s);
 enum err client_use_login(struct cli *s,
@@ -243,7 +242,7 @@ enum err client_use_fail(struct cli *s, enum err e, const char *what);
 
 /* -- key files (key/import.c) ----------------------------------------------------------------- */
 enum err key_file_read(struct cli *s, const char *path, struct secret *out) MUST_USE;
-/* A keyfile_password_cb; arg is the shell. */
+/* A keyfile_password_cb; arg is the struct cli. */
 enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size) MUST_USE;
 
 /* -- files (file.c) ---------------------------------------------------------------------- */

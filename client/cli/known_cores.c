@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The administrator's memory of cores: passwords are sealed to AK, so a member
- * whose core suddenly has another one is refused. One line a member:
- * core-id ID AK socket-path, or the command of --via. */
+/* Pins the cores that this administrator has used. Passwords are sealed to AK, so a member whose AK
+ * has changed is refused. The file has one line per member: core id, ID, AK, and the socket path or
+ * --via command. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>

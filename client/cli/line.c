@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Splits a typed line into words and expands abbreviations; see line.h. */
+/* Splits a typed line into words, and expands and completes command names. */
 #include "client/cli/line.h"
 
 #include <string.h>

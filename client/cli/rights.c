@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an account may do, as the member says it. Whoever may not use a verb hears it before she
- * types a password for it. It is the member's own check that counts: what is found here only saves
- * typing. */
+/* Asks the member which commands an account may run, so that a user is refused before typing a
+ * password. This is only a convenience: the member enforces the permissions. */
 #include <string.h>
 
 #include "admin.pb-c.h"

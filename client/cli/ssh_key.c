@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* SSH keys of account logins; see ssh_key.h. */
+/* Answers sshd's question whether an account's key is valid, and finds the key of the current SSH
+ * session. */
 #include "client/cli/ssh_key.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the name that a mistyped command or option probably means; see help.h. */
+/* Finds the name that a mistyped command or option probably means. */
 #include <ctype.h>
 #include <string.h>
 

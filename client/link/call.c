@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Retry: which error means what, and the walk over the members. */
+/* Retry and failover: classifies errors and moves a call from member to member. */
 #include "client/link/call.h"
 
 #include <string.h>

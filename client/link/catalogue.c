@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pages of objects with their attributes in one buffer each (client/link/catalogue.h). */
+/* Stores a keyring's cached objects in shared pages, each with one buffer for attributes. */
 #include "client/link/catalogue.h"
 
 #include <assert.h>

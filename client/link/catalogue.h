@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The objects of one keyring as one answer of Find: built by one thread, then never changed,
- * shared by references. Its pages are shared, too: a catalogue that is a few changes newer has
- * the others' pages of the one before. Any thread. */
+/* A snapshot of one keyring's objects. One thread builds it; it is then immutable and
+ * reference-counted. A newer catalogue shares its unchanged pages with the previous one. Any
+ * thread. */
 #ifndef RINGKEEP_CLIENT_LINK_CATALOGUE_H
 #define RINGKEEP_CLIENT_LINK_CATALOGUE_H
 
@@ -40,7 +40,7 @@ struct Ringkeep__ObjectInfo;
 enum err client_catalogue_object(const struct Ringkeep__ObjectInfo *from,
                                  struct ringkeep_object *out) MUST_USE;
 
-/* What changed since a catalogue, as it comes: later ones count. Starts as {0}. */
+/* Changes since a catalogue, in arrival order; later ones win. Initialize to {0}. */
 struct client_change;
 struct client_changes {
     struct client_change *rows;
@@ -50,7 +50,7 @@ struct client_changes {
 enum err client_changes_put(struct client_changes *c, const struct ringkeep_object *o) MUST_USE;
 enum err client_changes_gone(struct client_changes *c, uint64_t handle) MUST_USE;
 void client_changes_drop(struct client_changes *c);
-/* Fills `out`, which is fresh, with what `before` becomes by them. */
+/* Fills the empty catalogue `out` with `before` plus the changes. */
 enum err client_catalogue_apply(const struct client_catalogue *before,
                                 struct client_changes *c,
                                 struct client_catalogue *out) MUST_USE;

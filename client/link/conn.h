@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One connection to one member: a socket, TLS over it, frames in it. Many requests at once
- * without waiting, where client/link/mux.c does that; or one at a time, by one thread
- * (client_conn_exchange). Every wait ends at a deadline in milliseconds of the monotonic
- * clock. Never raises SIGPIPE. */
+/* One connection to one member: frames over TLS over a socket. It carries either many concurrent
+ * requests without blocking (client/link/mux.c), or one request at a time for one thread
+ * (client_conn_exchange). Every wait has a deadline in milliseconds of the monotonic clock. Never
+ * raises SIGPIPE. */
 #ifndef RINGKEEP_CLIENT_LINK_CONN_H
 #define RINGKEEP_CLIENT_LINK_CONN_H
 
@@ -36,7 +36,7 @@ struct client_late {
     uint64_t number; /* of the request */
 };
 
-/* One request on a shared connection (client/link/mux.h), in its caller's memory; zero at first. */
+/* One request on a shared connection (client/link/mux.h). The caller owns and zeroes it. */
 struct client_slot {
     struct client_conn *conn; /* NULL: not on its way */
     uint64_t number;
@@ -46,24 +46,24 @@ struct client_slot {
     enum err error;   /* of the connection; ERR_OK: a reply came */
     struct message_arena *arena;
     struct Ringkeep__Reply *reply;
-    struct client_waiter *waiter; /* is told; NULL: nobody */
+    struct client_waiter *waiter; /* notified on completion; may be NULL */
 };
 
 enum client_conn_phase { CLIENT_CONN_DIALING, CLIENT_CONN_SHAKING, CLIENT_CONN_OPEN };
 
 struct client_conn {
     int fd, epoll;
-    uint32_t watched; /* what epoll looks for; 0: it does not know the socket */
+    uint32_t watched; /* epoll events; 0: not registered */
     enum client_conn_phase phase;
     struct addrinfo *dial, *dial_next; /* of the host, while dialing */
     uint64_t dialed_ms;                /* when the present address was dialled */
     char address[LIMIT_ADDRESS];
-    char why[256]; /* it failed, for people */
+    char why[256]; /* description of the failure */
     struct tls_conn *tls;
     struct frames in;
-    struct buf out;   /* frames that were not written, */
-    struct buf wire;  /* and what TLS made of those that were */
-    uint64_t request; /* number of the last one; the first is drawn, and they rise */
+    struct buf out;   /* frames not yet encrypted */
+    struct buf wire;  /* TLS output not yet sent */
+    uint64_t request; /* last request number; starts at random and increases */
     bool broken;      /* close it, do not use it again */
     struct client_session *sessions;
     size_t session_count, session_capacity;
@@ -71,18 +71,17 @@ struct client_conn {
     bool sending; /* a thread is at `wire` and the socket, without the lock */
     bool retired; /* takes no more calls */
     unsigned member;
-    unsigned users; /* calls that have it */
-    struct client_slot
-        *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* a request's number names its place, */
-    uint64_t in_flight;                          /* and this those that are taken */
+    unsigned users;                                             /* calls that have it */
+    struct client_slot *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* indexed by request number */
+    uint64_t in_flight;                                         /* bit set of the used entries */
     struct client_late late[LIMIT_REQUESTS_PER_CONNECTION];
     unsigned late_count;
     struct client_slot greeting; /* its hello */
-    uint64_t ready_by_ms;        /* until that is answered */
+    uint64_t ready_by_ms;        /* deadline for the hello's reply */
     uint64_t heard_ms;           /* an answer came, or nothing was awaited */
-    bool unread;                 /* frames that nobody has looked at, */
-    enum err pulled;             /* and then this */
-    bool ready;                  /* it was, and the member is who it should be */
+    bool unread;                 /* has unprocessed frames */
+    enum err pulled;             /* the error that follows those frames */
+    bool ready;                  /* hello answered and identity verified */
     uint32_t minor;              /* the version of requests that the member takes */
     enum err error;              /* why it is broken */
     struct client_conn *next_all;
@@ -90,15 +89,15 @@ struct client_conn {
 
 uint64_t client_now_ms(void);
 
-/* Begins to connect; client_conn_advance goes on whenever client_conn_watch was told, until the
- * phase is CLIENT_CONN_OPEN. A failure breaks the connection, `why` says more. */
+/* Starts to connect. Call client_conn_advance on each event from client_conn_watch until the phase
+ * is CLIENT_CONN_OPEN. A failure breaks the connection and sets `why`. */
 enum err client_conn_begin(struct tls_context *tls,
                            const char *address,
                            struct client_conn **out) MUST_USE; /* tls_conn_resume may follow */
 enum err client_conn_advance(struct client_conn *c) MUST_USE;
 /* ready_by_ms has passed: dials the next address of the host. ERR_TIMEOUT: there is none. */
 enum err client_conn_expire(struct client_conn *c) MUST_USE;
-/* Makes epoll look for what the connection waits for now; its data is the connection. */
+/* Registers the events that the connection now waits for. The epoll data is the connection. */
 enum err client_conn_watch(struct client_conn *c, int epoll) MUST_USE;
 
 /* -- many requests at once, without waiting; an error breaks the connection ------------ */
@@ -130,15 +129,15 @@ enum err client_conn_exchange(struct client_conn *c,
                               struct message_arena **arena,
                               struct Ringkeep__Reply **out) MUST_USE;
 
-bool client_conn_ended(struct client_conn *c); /* by the member, also where nobody has looked */
-void client_conn_cut(struct client_conn *c);   /* ends its socket; it stays to be asked why */
-/* Polite: says goodbye if that needs no waiting. NULL is fine. */
+bool client_conn_ended(struct client_conn *c); /* closed by the member, even if not yet read */
+void client_conn_cut(struct client_conn *c);   /* closes the socket but keeps the error */
+/* polite: shuts TLS down cleanly if that does not block. Accepts NULL. */
 void client_conn_close(struct client_conn *c, bool polite);
 void client_conn_abandon(struct client_conn *c); /* after fork: closes without a byte */
 
 struct client_session *client_conn_session(struct client_conn *c,
                                            const uint8_t keyring_id[ID_SIZE]);
-/* The one least recently wanted of those that no request under way needs; NULL: none. */
+/* The least recently used session that no pending request needs, or NULL. */
 struct client_session *client_conn_idle_session(struct client_conn *c);
 /* Adds or replaces. */
 enum err client_conn_keep_session(struct client_conn *c, const struct client_session *s) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tries of a request (client/link/hedge.h). */
+/* Runs a request's attempt at one member, and a hedged attempt at another if the first is slow. */
 #include "client/link/hedge.h"
 
 #include <stdio.h>

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a call does at one member, and at a second one beside it where the first is long in
- * answering: the first good answer counts. For what may be asked twice. At most two tries are
- * under way, and the client's budget bounds how often (docs/internals/load-balancing.md 3).
+/* Attempts and hedged requests. If a member is slow to answer a repeatable request, a second member
+ * is tried, and the first good reply wins. At most two attempts run at once, and the client's
+ * budget limits the rate (docs/internals/load-balancing.md 3).
  *
- * These functions are called again and again: CLIENT_WAITS says that something is still
- * awaited. All of it wants the client's lock. */
+ * Call these functions repeatedly while they return CLIENT_WAITS. All require the client's lock. */
 #ifndef RINGKEEP_CLIENT_LINK_HEDGE_H
 #define RINGKEEP_CLIENT_LINK_HEDGE_H
 
@@ -16,13 +15,13 @@ enum err client_try_ask(struct client_call *call,
                         struct client_try *t,
                         unsigned type,
                         const void *message) MUST_USE;
-/* ERR_TIMEOUT: it has waited long enough; less long while another member could serve. */
+/* ERR_TIMEOUT: the wait is over. The timeout is shorter while another member could serve. */
 enum err client_try_await(struct client_call *call, struct client_try *t) MUST_USE;
 void client_try_end(struct client_call *call, struct client_try *t);
 
-/* The call's request at its first member, or at the second, which is the first from then on. */
+/* Advances the request at both members. If the second wins, it becomes the first. */
 enum err client_hedge_step(struct client_call *call) MUST_USE;
-/* The first member is asked anew. */
+/* Resets hedging before a new request to the first member. */
 void client_hedge_clear(struct client_call *call);
 
 #endif

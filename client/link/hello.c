@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Hello (client/link/hello.h). */
+/* Sends a connection's hello request, and checks the cluster identity in the reply. */
 #include "client/link/hello.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The greeting of a connection: what is asked first, and what its answer tells of the
- * member, its cluster and the map. */
+/* The hello exchange that opens a connection. Its reply identifies the member and its cluster, and
+ * carries the member map. */
 #ifndef RINGKEEP_CLIENT_LINK_HELLO_H
 #define RINGKEEP_CLIENT_LINK_HELLO_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For the PKCS#11 module, the command line and tests: what libringkeep knows
- * beyond its public header. Not installed, not exported. */
+/* The private API of libringkeep, for the PKCS#11 module, the CLI and tests. Not installed or
+ * exported. */
 #ifndef RINGKEEP_CLIENT_LINK_INTERNAL_H
 #define RINGKEEP_CLIENT_LINK_INTERNAL_H
 
@@ -10,13 +10,14 @@
 void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms);
 /* Role of the login that is held, 0 for none. */
 unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16]);
-/* ringkeep_slots for who has a list already: LIMIT_READ_BARRIER_MS for each cluster. */
+/* ringkeep_slots for a caller that already has a list: waits at most LIMIT_READ_BARRIER_MS per
+ * cluster. */
 int ringkeep_slots_again(struct ringkeep_client *c,
                          struct ringkeep_slot *out,
                          size_t capacity,
                          size_t *count);
-/* ringkeep_roles, with the lengths of passwords that the keyring's policies 25, 26 say;
- * within most_ms, 0: a whole call. */
+/* ringkeep_roles, plus the keyring's minimum and maximum password length (policies 25 and 26).
+ * most_ms is the timeout; 0 means the default. */
 struct ringkeep_pin_bounds {
     unsigned least, greatest; /* bytes */
 };
@@ -36,7 +37,7 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                              uint32_t *abilities,
                              uint64_t most_ms);
 
-/* -- how often keys were used, where the keyring's policy 63 has it counted -------------- */
+/* -- key usage counts, if the keyring enables them (policy 63) -- */
 struct ringkeep_use_count {
     uint8_t object_id[16];
     uint64_t count, last_s; /* by one member since it started; Unix time */
@@ -51,9 +52,8 @@ int ringkeep_uses(struct ringkeep_client *c,
                   void *arg,
                   unsigned *silent);
 
-/* -- what a keyring holds, for who keeps a table of it ------------------------------- */
-/* One answer of the cluster, shared and never changed: ringkeep_check_end when done (NULL is fine).
- */
+/* -- a keyring's objects, for callers that mirror them in a table -- */
+/* Returns a shared, immutable snapshot. Release it with ringkeep_check_end, which accepts NULL. */
 struct client_catalogue;
 int ringkeep_check(struct ringkeep_client *c,
                    const uint8_t keyring_id[16],
@@ -72,8 +72,8 @@ int ringkeep_check_up(struct ringkeep_client *c,
                       const uint8_t keyring_id[16],
                       const struct ringkeep_filter *filter,
                       struct client_catalogue **out);
-/* What `now` has that `before` (NULL: nothing) had not or otherwise, until `changed` says false,
- * and what it has no more. Costs what changed, not what there is. */
+/* Reports the objects that are new or changed in `now` compared with `before` (NULL: empty), until
+ * `changed` returns false, and those that are gone. The cost is proportional to the changes. */
 struct ringkeep_news {
     ringkeep_object_cb changed;
     void (*gone)(void *arg, uint64_t handle);
@@ -84,9 +84,9 @@ void ringkeep_compare(const struct client_catalogue *before,
                       const struct ringkeep_news *news);
 
 /* -- multi-part operations ----------------------------------------------------------- */
-/* What went into one so far, sealed by a core for this login, key, mechanism and operation:
- * plain bytes that may be kept and copied, and that any member goes on with. It holds
- * no data of the caller's in clear. It ends with the login. */
+/* The state of a multi-part operation, sealed by a core for this login, key, mechanism and
+ * operation. It may be copied, and any member can continue from it. It contains no plaintext from
+ * the caller, and expires with the login. */
 #define RINGKEEP_PARTS_MAX 328u
 struct ringkeep_parts {
     uint8_t state[RINGKEEP_PARTS_MAX];

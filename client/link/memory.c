@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One address a line (client/link/memory.h). */
+/* Saves and loads known member addresses, one per line. */
 #include "client/link/memory.h"
 
 #include <fcntl.h>

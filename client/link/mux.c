@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared connections (client/link/mux.h). What comes in is given to the slots that wait
- * for it; what nobody asked for ends the connection, what nobody waits for any more
- * is dropped. */
+/* Multiplexes requests over shared connections. Each reply goes to the slot that waits for it. An
+ * unsolicited reply closes the connection, and an abandoned request's reply is dropped. */
 #include "client/link/mux.h"
 
 #include <assert.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests of all threads on few connections. A connection that has said hello is shared:
- * each call puts its request on it and is told of its own answer. There is no thread for it:
- * of those that wait, one reads for all, and hands that on when its own answer is there.
+/* Multiplexes the requests of all threads over a few connections, which are shared once their hello
+ * has completed. There is no I/O thread: one waiting thread reads for all, and hands that job over
+ * when its own reply arrives.
  *
- * All of it wants the client's lock. Times: milliseconds of the monotonic clock. */
+ * All functions require the client's lock. Times are milliseconds of the monotonic clock. */
 #ifndef RINGKEEP_CLIENT_LINK_MUX_H
 #define RINGKEEP_CLIENT_LINK_MUX_H
 
@@ -15,39 +15,40 @@ struct ringkeep_client;
 #define CLIENT_CONNS 8u          /* shared connections a member, at most */
 #define CLIENT_CONN_FULL 16u     /* calls of threads on one before another is made */
 #define CLIENT_CONN_REQUESTS 48u /* and never more than these */
-#define CLIENT_WAITS ERR_COUNT /* no error: what is wanted is not there yet, look again when told  \
-                                */
+#define CLIENT_WAITS                                                                               \
+    ERR_COUNT /* no error: what is wanted is not there yet, look again when told                   \
+               */
 
-/* A call that waits. It is told once, however much has come. */
+/* A waiting call. It is notified once, however many events arrive. */
 struct client_waiter {
     struct client_sleeper *sleeper; /* who goes on with it */
     bool reported;
-    bool short_of; /* a connection, or its session: any change may help */
+    bool short_of; /* lacks a connection or session, so any change may help */
     struct client_waiter *next;
 };
 
 /* A thread that waits for one call, or a queue with many. */
 struct client_sleeper {
     bool woken;
-    bool short_of;                                  /* one of its calls is */
-    struct client_waiter *reported, **reported_end; /* the calls that were, the first one first */
+    bool short_of;                                  /* one of its calls is short_of */
+    struct client_waiter *reported, **reported_end; /* notified calls, oldest first */
     bool one_by_one;                                /* it is a queue, woken for each answer */
     struct client_wakeup *wakeup; /* while another thread reads for it: it sleeps there */
-    int event;                    /* where it is elsewhere: an eventfd that is written, or -1 */
+    int event;                    /* eventfd to signal while it waits elsewhere, or -1 */
     struct client_sleeper *next;
 };
 
 struct client_mux {
     int epoll;                       /* looks for what the connections wait for */
-    uint64_t resumed;                /* connections that went on with a TLS session */
-    bool reading;                    /* a thread is at it, and nothing is freed */
-    bool unread;                     /* a connection has what was read and not handed out, */
-    bool odd;                        /* or is in the making or at its end */
+    uint64_t resumed;                /* connections that resumed a TLS session */
+    bool reading;                    /* a thread is reading, so nothing may be freed */
+    bool unread;                     /* a connection has undelivered input */
+    bool odd;                        /* a connection is opening or closing */
     unsigned unsent;                 /* requests that were asked and not written */
     struct client_sleeper *sleepers; /* those who wait for the one that reads */
     struct client_wakeup_set wakeup_set;
     struct client_wakeups wakeups; /* of those to wake once the lock is free */
-    struct client_conn *all;       /* and those that are being made */
+    struct client_conn *all;       /* including those still connecting */
     bool dialing[64];              /* by member: a thread looks its host up */
     struct client_resume {         /* by member: the newest TLS session with that address */
         char address[LIMIT_ADDRESS];
@@ -59,24 +60,24 @@ enum err client_mux_init(struct ringkeep_client *c) MUST_USE;
 void client_mux_drop(struct ringkeep_client *c); /* closes what is left */
 
 /* -- connections ------------------------------------------------------------------------ */
-/* One with room for one more call; it may still be in the making: `ready` and `broken` say so.
- * Threads get the one with the fewest calls; `packed`, calls that leave together, the one with
- * the most. CLIENT_WAITS: none has room now. */
+/* Takes a connection with capacity for one more call. It may still be connecting: check `ready` and
+ * `broken`. Threads get the least loaded one; `packed` calls, which are sent together, get the most
+ * loaded one. CLIENT_WAITS: all are full. */
 enum err client_mux_take(struct ringkeep_client *c,
                          unsigned member,
                          bool packed,
                          struct client_conn **out) MUST_USE;
 void client_mux_give(struct ringkeep_client *c, struct client_conn *conn);
-/* Makes a connection where there is none; asks a member that is down whether it is there.
- * Waits for nothing: whoever reads brings it on. client_pool is told how it ends. */
+/* Opens a connection if there is none, or probes a member that is down. It does not block: the
+ * reading thread advances it and reports the result to client_pool. */
 void client_mux_probe(struct ringkeep_client *c, unsigned member);
-/* Its member broke a rule: ends it, with the requests of others on it. */
+/* Closes a connection after a protocol violation, failing all requests on it. */
 void client_mux_break(struct ringkeep_client *c, struct client_conn *conn, enum err e);
-/* A member's connections take no more calls and end with those under way; those with a
- * session of the keyring only, where one is named. CLIENT_MEMBERS: of all. */
+/* Stops new calls on a member's connections, which close when their calls finish. With keyring_id,
+ * affects only connections with a session of that keyring. CLIENT_MEMBERS means all members. */
 void client_mux_retire(struct ringkeep_client *c, unsigned member, const uint8_t *keyring_id);
 void client_mux_notify_changed(
-    struct ringkeep_client *c); /* to those who are short of one, or of its session */
+    struct ringkeep_client *c); /* wakes calls that lack a connection or session */
 
 /* -- requests --------------------------------------------------------------------------- */
 /* Leaves with the next client_mux_wait or client_mux_flush. ERR_UNREACHABLE: the connection is
@@ -86,13 +87,13 @@ enum err client_mux_send(struct ringkeep_client *c,
                          unsigned type,
                          const void *message,
                          struct client_slot *slot) MUST_USE;
-/* The same for what nobody waits for. late: whose the answer is; NULL: it is dropped. */
+/* The same for a request that nobody waits for. late handles the reply; NULL drops it. */
 enum err client_mux_report(struct ringkeep_client *c,
                            struct client_conn *conn,
                            unsigned type,
                            const void *message,
                            const struct client_late *late) MUST_USE;
-/* Whoever asked goes on without the answer; the slot is as at first. */
+/* Abandons a request and resets its slot. */
 void client_mux_forget(struct ringkeep_client *c,
                        struct client_slot *slot,
                        const struct client_late *late);
@@ -102,7 +103,7 @@ void client_mux_flush(struct ringkeep_client *c);
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms);
 /* From here on it is woken by the eventfd, at once where something came already. */
 void client_sleeper_leave(struct client_sleeper *s, int event);
-/* It has been told, and looks. */
+/* Acknowledges a notification. */
 void client_waiter_check(struct client_waiter *w);
 void client_waiter_short_of(struct client_waiter *w);
 

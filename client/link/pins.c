@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file login.state. It is public knowledge, but whoever can write it chooses
- * to whom passwords are sealed: so 0600 and only its owner's. */
+/* Reads and writes login.state. Its content is public, but whoever can write it chooses the key
+ * that passwords are sealed to, so it has mode 0600 and its owner is checked. */
 #include "client/link/pins.h"
 
 #include <errno.h>

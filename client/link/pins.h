@@ -13,12 +13,12 @@
 
 size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX]);
 enum err client_pins_decode(struct bytes in, struct envelope_pinned *out) MUST_USE;
-/* ERR_NOTFOUND, ERR_MALFORMED, ERR_REFUSED where others may write the file,
- * or it is neither this user's nor root's nor its folder's owner's. */
+/* ERR_NOTFOUND, ERR_MALFORMED. ERR_REFUSED: others can write the file, or its owner is not this
+ * user, root or the directory's owner. */
 enum err client_pins_load(const char *path, struct envelope_pinned *out) MUST_USE;
 /* 0600, all or nothing. Leaves a newer file of another process. */
 enum err client_pins_save(const char *path, const struct envelope_pinned *p) MUST_USE;
-/* True where a is behind b in login key or roster. */
+/* True if a has an older login key or membership list than b. */
 bool client_pins_older(const struct envelope_pinned *a, const struct envelope_pinned *b);
 /* From L and I as the registration gives them: what the CLI writes at first. */
 enum err client_pins_first(struct bytes l, struct bytes i, struct envelope_pinned *out) MUST_USE;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of members. Places are stable while a request belongs to them. */
+/* The client's table of members, with their load and health. An entry keeps its index while a
+ * request uses it. */
 #include "client/link/pool.h"
 
 #include <assert.h>

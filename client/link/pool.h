@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Steering: which member a request goes to, what is known of each member's health and
- * speed, and how long one that failed is set aside. Connections are client/link/mux.h's.
- * All of it wants the client's lock. */
+/* Load balancing: chooses the member for each request, tracks each member's health and latency, and
+ * backs off from failed ones. client/link/mux.h owns the connections. All functions require the
+ * client's lock. */
 #ifndef RINGKEEP_CLIENT_LINK_POOL_H
 #define RINGKEEP_CLIENT_LINK_POOL_H
 
@@ -13,17 +13,17 @@ struct Ringkeep__Map;
 
 /* Takes the members of the configuration file. Before any other thread. */
 void client_pool_init(struct ringkeep_client *c);
-/* Replaces the members that the last map named, by that of this member; gives the set of places
- * that are free now. Ignores what breaks a rule. */
+/* Replaces the previous map's members with this member's map, ignoring invalid data. Returns the
+ * set of entries that became free. */
 uint64_t client_pool_take_map(struct ringkeep_client *c,
                               unsigned member,
                               const struct Ringkeep__Map *map);
-/* Writes the members that the last map named to the file for the next start, if they are others
- * than it has; lets the lock go meanwhile. */
+/* Saves the last map's members for the next start if they changed. Releases the lock meanwhile. */
 void client_pool_save(struct ringkeep_client *c);
-/* The member with the least load among those alive of the client's group that are not in
- * *tried, where up to 16 short calls are as one; outside the group when all of it is down, what
- * is down last. Counts the request, adds it to *tried. CLIENT_NO_MEMBER: all are tried. */
+/* Chooses the least loaded live member of the client's affinity group that is not in *tried. Up to
+ * 16 short calls count as one. If the whole group is down it chooses outside it; members that are
+ * down come last. Counts the request and adds the member to *tried. CLIENT_NO_MEMBER: all were
+ * tried. */
 unsigned client_pool_choose(struct ringkeep_client *c, uint64_t *tried);
 void client_pool_release(struct ringkeep_client *c, unsigned member);
 /* All but the `count` best, whatever their load. */
@@ -33,19 +33,20 @@ uint64_t client_pool_beyond(struct ringkeep_client *c, unsigned count);
 uint64_t client_pool_silence_ms(struct ringkeep_client *c, unsigned member, unsigned failed);
 /* Is there one that is not down? */
 bool client_pool_has_other(struct ringkeep_client *c, uint64_t tried);
-/* A member that is down and shall be looked at now, or CLIENT_NO_MEMBER. */
+/* A member that is down and due for a probe, or CLIENT_NO_MEMBER. */
 unsigned client_pool_due(struct ringkeep_client *c);
 /* After a new map, once: the member that requests would go to if the first did not answer. */
 unsigned client_pool_spare(struct ringkeep_client *c);
 
-/* Down: no connection, it broke, or it is silent. Looked at again after a while that doubles. */
+/* Marks a member as down: unreachable, disconnected or silent. It is probed with exponential
+ * backoff. */
 void client_pool_failed(struct ringkeep_client *c, unsigned member);
 /* The failure blocked a caller this long, in the resolver: delays the next probe. */
 void client_pool_stalled(struct ringkeep_client *c, unsigned member, uint64_t took_ms);
 void client_pool_hold(struct ringkeep_client *c, unsigned member); /* answered "not now" */
 void client_pool_worked(struct ringkeep_client *c, unsigned member);
 void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us); /* one request */
-/* How long an answer is waited for before a second try elsewhere. */
+/* How long to wait for a reply before hedging at another member. */
 uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned member);
 
 #endif

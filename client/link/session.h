@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions of a connection: opened when first needed, with the keyring's ticket where there is
- * one; the ticket is renewed at half its life. With the client's lock but for the last one. */
+/* Opens a connection's sessions on demand, with the keyring's ticket if there is one, and renews
+ * the ticket at half its lifetime. All functions but the last require the client's lock. */
 #ifndef RINGKEEP_CLIENT_LINK_SESSION_H
 #define RINGKEEP_CLIENT_LINK_SESSION_H
 
@@ -9,7 +9,7 @@
 /* Finds or opens the session of the request's keyring on the try's connection, with the ticket
  * of the present login. CLIENT_WAITS until it is there. */
 enum err client_session_enter(struct client_call *call, struct client_try *t) MUST_USE;
-/* The try waits no longer; a session that it was opening is the next one's. */
+/* Stops waiting. A session that this attempt was opening passes to the next one. */
 void client_session_leave(struct ringkeep_client *c, struct client_try *t);
 /* After an answer: the member did not look at the request itself, and is asked once more. */
 bool client_session_again(struct client_call *call, enum err *e);

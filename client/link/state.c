@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keyrings of a client and the end of its memory. With the lock held. */
+/* Manages a client's per-keyring state and frees the client. Call with the lock held. */
 #include "client/link/state.h"
 
 #include <stdlib.h>

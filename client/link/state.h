@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What one ringkeep_client holds. Private to client/.
+/* The state of one ringkeep_client. Private to client/.
  *
- * `mutex` guards everything below it. It is never held while anything is waited for, so that a
- * fork handler can take it (client/fork.c). All of client/link but text.h and the connections of
- * one thread wants it, unless a header says otherwise. */
+ * `mutex` guards all fields below it. It is never held while waiting, so that a fork handler can
+ * take it (client/fork.c). Unless a header says otherwise, all of client/link requires it, except
+ * single-thread connections and client/base/text.h. */
 #ifndef RINGKEEP_CLIENT_LINK_STATE_H
 #define RINGKEEP_CLIENT_LINK_STATE_H
 
@@ -18,14 +18,14 @@
 
 #define CLIENT_MEMBERS 64u /* of the map and of the file */
 #define CLIENT_TICKET 512u /* bytes; a ticket has 264 */
-/* Half of the least life that a ticket has; more is the keyring's (policy 56). */
+/* Half of the minimum ticket lifetime. A keyring can set a longer one (policy 56). */
 #define CLIENT_REFRESH_MS (500u * (uint64_t)LIMIT_TICKET_S)
 
 _Static_assert(CLIENT_MEMBERS == 2 * LIMIT_MEMBERS, "twice what a map can name");
 _Static_assert(CLIENT_MEMBERS <= 64, "a set of members is one u64");
 
 struct client_member {
-    bool used;                   /* this place holds a member */
+    bool used;                   /* this entry holds a member */
     bool seed;                   /* of the configuration file */
     bool mapped;                 /* of the newest map */
     bool was_mapped, remembered; /* of one before; of an earlier run */
@@ -35,7 +35,7 @@ struct client_member {
     uint8_t member_id[ID_SIZE]; /* zero: not known yet */
     bool preferred;             /* of the client's affinity group, or there is none */
     bool standby;               /* serves when no other does */
-    uint64_t generate; /* of equals the least is chosen: programs begin at different ones */
+    uint64_t generate;          /* lowest wins a tie, so applications start at different members */
     unsigned outstanding;
     uint64_t weight, rank; /* of one of those; of the member without them (client/link/pool.c) */
     unsigned together;     /* so many of those weigh as one */
@@ -80,13 +80,13 @@ struct ringkeep_client {
     bool debugs; /* client_debugs, which takes too long for each request */
 
     pthread_mutex_t mutex;
-    uint64_t now_ms, now_us; /* when a thread that has the lock last looked at the clock */
-    uint64_t boot_ahead_ms;  /* so far CLOCK_BOOTTIME is before that; looked at once a second, */
-    uint64_t boot_check_ms;  /* and next then */
+    uint64_t now_ms, now_us; /* the time as last read under the lock */
+    uint64_t boot_ahead_ms;  /* lead of CLOCK_BOOTTIME, refreshed once a second */
+    uint64_t boot_check_ms;  /* time of the next refresh */
     struct client_mux mux;
     uint64_t call_ms;
     struct client_member members[CLIENT_MEMBERS];
-    unsigned member_end; /* places from here on are free */
+    unsigned member_end; /* entries from here on are free */
     bool have_map;
     uint64_t rated_ms;
     unsigned down_count;
@@ -97,7 +97,7 @@ struct ringkeep_client {
     uint64_t map_ask_at_ms;
     bool have_recovery_epoch;
     uint8_t recovery_epoch[ID_SIZE];
-    uint64_t index; /* highest seen of this incarnation */
+    uint64_t index; /* highest seen in this recovery epoch */
     unsigned writes;
     uint8_t id_start[2]; /* of the ids of its latest writes */
     bool have_pins;
@@ -113,7 +113,7 @@ static inline void client_lock(struct ringkeep_client *c)
 {
     (void)pthread_mutex_lock(&c->mutex);
 }
-/* Wakes those who were told of something. */
+/* Releases the lock, then wakes the threads that were notified. */
 static inline void client_unlock(struct ringkeep_client *c)
 {
     if (c->mux.wakeups.count == 0) {
@@ -133,7 +133,7 @@ struct client_keyring *client_keyring_find(struct ringkeep_client *c,
                                            const uint8_t id[ID_SIZE],
                                            bool make);
 void client_login_forget(struct client_login *l);
-/* The incarnation changed: forgets index and catalogues. */
+/* Forgets the index and catalogues after the recovery epoch changed. */
 void client_cut_history(struct ringkeep_client *c);
 /* Everything but sockets; the client is gone after it. */
 void client_state_free(struct ringkeep_client *c);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A program that brings mutexes and forbids the system's (PKCS#11 5.4) has one of its own
- * around each call: its threads then never meet at ours. */
+/* Supports applications that supply their own mutex functions and forbid OS locking (PKCS#11 5.4).
+ * One of their mutexes serializes all calls, so their threads never contend on ours. */
 #include "client/pkcs11/p11.h"
 
 #include "base/process.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* PKCS#11 3.0 to 3.2 beside p11-kit's header: interfaces, the longer function list, numbers.
- * Names and layouts are the standard's (OASIS, pkcs11f.h 3.2). */
+/* The parts of PKCS#11 3.0 to 3.2 that p11-kit's header lacks: interfaces, the longer function
+ * lists and constants. Names and layouts follow the standard (OASIS, pkcs11f.h 3.2). */
 #ifndef RINGKEEP_CLIENT_PKCS11_INTERFACE_H
 #define RINGKEEP_CLIENT_PKCS11_INTERFACE_H
 
@@ -35,7 +35,7 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR wanted,
                      CK_FLAGS flags);
 #endif
 
-/* Of a message function: one whole message, and a piece of one. */
+/* Flags of message functions: a complete message, or a part of one. */
 typedef CK_RV p11_message_init(CK_SESSION_HANDLE, CK_MECHANISM_PTR, CK_OBJECT_HANDLE);
 typedef CK_RV p11_message_crypt(CK_SESSION_HANDLE,
                                 CK_VOID_PTR,
@@ -96,7 +96,7 @@ struct p11_functions_three {
 /* CK_FUNCTION_LIST_3_2: begins as that of 3.0. */
 struct p11_functions_three_two {
     struct p11_functions_three three;
-    CK_RV (*C_EncapsulateKey)
+    CK_RV(*C_EncapsulateKey)
     (CK_SESSION_HANDLE,
      CK_MECHANISM_PTR,
      CK_OBJECT_HANDLE,
@@ -105,7 +105,7 @@ struct p11_functions_three_two {
      CK_BYTE_PTR,
      CK_ULONG_PTR,
      CK_OBJECT_HANDLE_PTR);
-    CK_RV (*C_DecapsulateKey)
+    CK_RV(*C_DecapsulateKey)
     (CK_SESSION_HANDLE,
      CK_MECHANISM_PTR,
      CK_OBJECT_HANDLE,
@@ -123,7 +123,7 @@ struct p11_functions_three_two {
     CK_RV (*C_AsyncComplete)(CK_SESSION_HANDLE, CK_UTF8CHAR_PTR, CK_VOID_PTR);
     CK_RV (*C_AsyncGetID)(CK_SESSION_HANDLE, CK_UTF8CHAR_PTR, CK_ULONG_PTR);
     CK_RV (*C_AsyncJoin)(CK_SESSION_HANDLE, CK_UTF8CHAR_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG);
-    CK_RV (*C_WrapKeyAuthenticated)
+    CK_RV(*C_WrapKeyAuthenticated)
     (CK_SESSION_HANDLE,
      CK_MECHANISM_PTR,
      CK_OBJECT_HANDLE,
@@ -132,7 +132,7 @@ struct p11_functions_three_two {
      CK_ULONG,
      CK_BYTE_PTR,
      CK_ULONG_PTR);
-    CK_RV (*C_UnwrapKeyAuthenticated)
+    CK_RV(*C_UnwrapKeyAuthenticated)
     (CK_SESSION_HANDLE,
      CK_MECHANISM_PTR,
      CK_OBJECT_HANDLE,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Roles through PKCS#11 2.40 (5.5, 5.6): CKU_SO is the KRSO, CKU_USER the KRCO, LCO
- * and CU log in under user types of this vendor. Every rule is the core's. */
+/* Maps PKCS#11 logins (2.40, 5.5 and 5.6) to roles: CKU_SO is the KRSO, CKU_USER is the KRCO, and
+ * the LCO and CU use vendor-defined user types. The core enforces all rules. */
 #include "client/pkcs11/refusal.h"
 
 #include <string.h>

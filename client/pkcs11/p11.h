@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The PKCS#11 module's own state: one client of one cluster, its slots, their
- * objects, the sessions. Slots are keyrings assigned to the client.
+/* The PKCS#11 module's state: the client, its slots, their objects and the sessions. Each slot is a
+ * keyring assigned to the client.
  *
- * One mutex guards everything here and is never held over the network. A call
- * that works on a session takes it (p11_enter) and gives it back (p11_leave);
- * meanwhile other calls on that session wait. C_Finalize waits for all of them.
- * After fork the child's state counts as not initialised (the socket and the TLS
- * state are the parent's). The module starts no thread. */
+ * One mutex guards everything here and is never held during network I/O. A call acquires its
+ * session with p11_enter and releases it with p11_leave; other calls on that session wait.
+ * C_Finalize waits for all calls. After fork the child counts as uninitialized, because the socket
+ * and TLS state belong to the parent. The module starts no thread. */
 #ifndef RINGKEEP_CLIENT_PKCS11_P11_H
 #define RINGKEEP_CLIENT_PKCS11_P11_H
 
@@ -16,12 +15,12 @@
 #include "client/pkcs11/interface.h"
 #include "client/link/internal.h"
 
-/* Handles of session objects have the highest bit, those of profile objects (object/local.c) the
- * next, those of the token's, which the cluster gives, neither. */
+/* Session object handles have the highest bit set, and profile objects (object/local.c) the next.
+ * Token object handles, which the cluster assigns, have neither. */
 #define P11_SESSION_OBJECT ((CK_OBJECT_HANDLE)1 << (8 * sizeof(CK_OBJECT_HANDLE) - 1))
 #define P11_PROFILE_OBJECT (P11_SESSION_OBJECT >> 1)
 #define P11_SESSIONS LIMIT_MODULE_SESSIONS
-#define P11_UPDATE_MORE 32u /* bytes of a block and a tag, told to a length query of an Update */
+#define P11_UPDATE_MORE 32u /* a block and a tag, added to an Update's length query */
 #define P11_SLOTS LIMIT_ASSIGNMENTS_PER_CLIENT
 
 struct p11_object {
@@ -34,11 +33,11 @@ struct p11_object {
     CK_SESSION_HANDLE session; /* of a session object, else 0 */
     struct buf attributes;     /* TLV */
     struct buf blob;           /* session object */
-    bool authorized;           /* a key with data of its own, for a while */
+    bool authorized;           /* per-key authorization is held, for a limited time */
     uint8_t authorization[ID_SIZE];
 };
 
-/* Of the user and the SO. */
+/* The PIN status of the user and the SO. */
 struct p11_pins {
     bool known;
     CK_FLAGS flags; /* CKF_ of a token */
@@ -54,14 +53,14 @@ struct p11_bounds {
 struct p11_slot {
     struct ringkeep_slot info;
     bool logged_in, logging_in;
-    uint64_t login;           /* how many there were */
-    struct p11_pins pins;     /* as last told */
+    uint64_t login;           /* counts logins */
+    struct p11_pins pins;     /* as last reported */
     struct p11_bounds bounds; /* the same */
     bool policies_known;
     CK_USER_TYPE user;
     struct p11_object *objects; /* ascending handles */
     size_t count, capacity;
-    /* The cluster's answer that they are from; NULL: all is to be looked at. */
+    /* The snapshot that the objects come from. NULL: all must be checked. */
     struct client_catalogue *shown;
     uint64_t refreshes, refreshed; /* the latest that began, that ended */
     unsigned refreshing;
@@ -71,7 +70,7 @@ struct p11_slot {
     bool some_gone, some_made; /* of the objects, that the end of a refresh looks at */
     unsigned sessions, rw_sessions;
     bool reported; /* in the cluster's latest list */
-    bool gone;     /* was taken from this client: no token, no sessions */
+    bool gone;     /* no longer assigned to this client: no token, no sessions */
     bool changed;  /* came, went or was renamed since the last C_WaitForSlotEvent */
 };
 
@@ -86,9 +85,9 @@ enum p11_operation {
     P11_OPERATIONS
 };
 
-/* An operation between Init and the call that ends it. Data of multi-part calls is collected up
- * to LIMIT_DATA and sent as one; what a core goes on with has no limit, and what it was given
- * so far is in `sealed`. */
+/* An operation between Init and its final call. Multi-part data is buffered up to LIMIT_DATA and
+ * sent in one request. Mechanisms that a core can continue have no limit and keep their state in
+ * `sealed`. */
 struct p11_work {
     enum p11_operation kind;
     uint64_t number; /* the session's, counted by Init */
@@ -106,7 +105,7 @@ struct p11_work {
     bool parts;    /* Update was called */
     struct ringkeep_parts *sealed;
     struct buf data;
-    bool signed_first; /* C_VerifySignatureInit: this is it */
+    bool signed_first; /* C_VerifySignatureInit supplied `signature` */
     struct buf signature;
     struct buf result; /* kept when the caller's buffer was too small */
     bool finished;
@@ -147,7 +146,7 @@ CK_RV p11_start(void);
 CK_RV p11_stop(void);
 bool p11_running(void);
 
-/* guard.c: the program's own mutex, where it wants no other. */
+/* guard.c: the application's own mutex, if it forbids OS locking. */
 bool p11_guard_wanted(const CK_C_INITIALIZE_ARGS *a);
 CK_RV p11_guard_start(const CK_C_INITIALIZE_ARGS *a); /* p11_start, too */
 bool p11_guard_is_on(void);
@@ -156,14 +155,14 @@ void p11_guard_give(bool taken);
 
 void p11_lock(void);
 void p11_unlock(void);
-/* With the lock: gives it up until p11_wake. C_Finalize may have come meanwhile: for who is not
- * counted (p11_busy) nothing found before is there any more. */
+/* Releases the lock until p11_wake. C_Finalize may run meanwhile, which invalidates all earlier
+ * pointers unless the caller is counted by p11_busy. */
 void p11_wait(void);
 void p11_wake(void);
-/* With the lock, which it gives up: true once C_Finalize began, false after so long. No other
- * call wakes it or is held up by it. */
+/* Releases the lock and waits. True once C_Finalize has begun, false on timeout. Other calls
+ * neither wake it nor wait for it. */
 bool p11_wait_for_end(unsigned seconds);
-/* With the lock: one more, one less call that C_Finalize waits for. */
+/* With the lock: increment and decrement the count of calls that C_Finalize waits for. */
 void p11_busy(void);
 void p11_idle(void);
 /* With the lock: the slots, asked of the cluster where none are known yet.
@@ -172,22 +171,23 @@ CK_RV p11_refresh_slots(void);
 size_t p11_slot_count(void);
 struct p11_slot *p11_slot_at(size_t index);
 struct p11_slot *p11_slot_find(CK_SLOT_ID id);
-/* Without the lock, and with it on success: slots are known; and this one, which has a token.
- * argument: where the caller wants the answer, which may not be NULL. */
+/* Call without the lock; on success it is held and the slots are loaded. p11_token_begin also finds
+ * a slot with a token, and checks that `argument`, the caller's output pointer, is not NULL. */
 CK_RV p11_slots_begin(void);
 CK_RV p11_token_begin(CK_SLOT_ID id, const void *argument, struct p11_slot **out);
 
 CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_HANDLE *out);
 CK_RV p11_session_close(CK_SESSION_HANDLE handle);
 CK_RV p11_session_close_all(CK_SLOT_ID id);
-/* With the lock: the slot's token is gone. Those that a call is in end with it. */
+/* With the lock: closes the sessions of a slot whose token is gone. Busy ones close when their call
+ * ends. */
 void p11_sessions_end(struct p11_slot *slot);
 /* With the lock, when nothing else runs: all of them, no logout. */
 void p11_sessions_drop(void);
 /* Takes the session for one call; NULL and *rv on failure. */
 struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv);
 void p11_leave(struct p11_session *s);
-/* The same for the rest of a function, which returns where it fails. */
+/* Acquires the session until the enclosing function ends, and returns from it on failure. */
 static inline void p11_session_left(struct p11_session **s)
 {
     if (*s != NULL) {
@@ -204,12 +204,13 @@ static inline void p11_session_left(struct p11_session **s)
 /* Vendor user types of C_Login beside CKU_SO (KRSO) and CKU_USER (KRCO); docs/concepts/roles.md. */
 #define CKU_RK_LCO 0x80000007ul
 #define CKU_RK_CU 0x80000008ul
-/* With the lock, which it gives up meanwhile: asked of the cluster, or as it said last. */
+/* With the lock, which it releases meanwhile: fetches the PIN status, or returns the last known
+ * one. */
 struct p11_pins p11_slot_pins(struct p11_slot *slot);
-/* Without the lock: what an answer of the cluster says to the call's program. Where it says
- * that there is no login any more, the slot is logged out. */
+/* Without the lock: converts the cluster's error for the application. Logs the slot out if its
+ * login has ended. */
 CK_RV p11_session_rv(struct p11_session *s, int error);
-/* With the lock: the slots are asked for anew at the next call. */
+/* With the lock: makes the next call reload the slots. */
 void p11_forget_slots(void);
 
 /* Objects, with the lock. */
@@ -229,7 +230,7 @@ CK_RV p11_objects_refresh(struct p11_session *s);
 CK_RV p11_objects_check_up(struct p11_session *s,
                            const struct ringkeep_filter *filter,
                            struct client_catalogue **found);
-/* With the lock: the first place in the table with a profile or session object. */
+/* With the lock: the index of the first profile or session object in the table. */
 size_t p11_objects_first_local(const struct p11_slot *slot);
 /* Without the lock: copies the object's attributes (and blob, id). Refreshes once
  * where the handle is not known. */
@@ -287,8 +288,8 @@ CK_RV p11_work_init(CK_SESSION_HANDLE session,
                     CK_OBJECT_HANDLE key);
 /* One request of the operation, within the session's call; the answer is in w->result. */
 CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data);
-/* operation/block.c: whether the operation gives blocks out as they come, how many bytes
- * `size` more would make (out has room for them), whether nothing is left for Final. */
+/* operation/block.c: whether the operation returns blocks as they arrive, how many bytes `size`
+ * more input would produce (out must hold them), and whether nothing is left for Final. */
 bool p11_blocks_flow(const struct p11_work *w);
 size_t p11_blocks_ready(const struct p11_work *w, size_t size);
 bool p11_blocks_all_given(const struct p11_work *w);
@@ -305,7 +306,7 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
 CK_RV p11_not_offered(CK_SESSION_HANDLE session);
 CK_RV p11_info(CK_INFO_PTR info, CK_BYTE major, CK_BYTE minor);
 #define P11_VENDOR "Ringkeep"
-/* A text as the standard's structures have it: blanks behind. */
+/* Pads a text with spaces, as the standard's structures require. */
 void p11_pad(void *out, size_t size, const char *text);
 
 /* operation/mechanism.c: proto/table/mechanism.def, and the digests, which the module adds. */
@@ -336,7 +337,8 @@ bool p11_on_made(void *arg, const struct ringkeep_object *object);
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted);
 /* Without the lock, within the session's call. */
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle);
-/* Of a generation: it takes no parameter; what the template must name. */
+/* Checks a key generation: the mechanism has no parameter, and the template has the required
+ * attributes. */
 CK_RV p11_generation_check(const CK_MECHANISM *mechanism, const CK_ATTRIBUTE *list, CK_ULONG count);
 CK_RV p11_write_allowed(const struct p11_session *s, bool token);
 /* C_CreateObject within the session's call. */
@@ -359,8 +361,8 @@ bool p11_flag_of(const CK_ATTRIBUTE *attributes,
                  CK_ATTRIBUTE_TYPE type,
                  bool other);
 
-/* object/key.c: a CKA_VALUE that the core tells, as a list of this one attribute; asked for
- * once per value. False: it stays. */
+/* object/key.c: fetches a CKA_VALUE that the core reveals, as a one-attribute list, once per value.
+ * False: the core does not reveal it. */
 struct p11_value {
     struct buf tlv;
     bool asked;
@@ -399,13 +401,13 @@ const CK_ATTRIBUTE *p11_attr_find(const CK_ATTRIBUTE *attributes,
                                   CK_ATTRIBUTE_TYPE type);
 /* operation/parameter.c: the caller's mechanism parameter to the wire layout. */
 CK_RV p11_param_encode(const CK_MECHANISM *mechanism, struct buf *out);
-/* The size of a result as mechanism and encoded parameter tell it; of a
- * decryption the largest. Not for RSA and signatures of EC, whose keys tell it. */
+/* Predicts the result size from the mechanism and encoded parameter; for a decryption, the maximum.
+ * Not for RSA or EC signatures, whose size depends on the key. */
 size_t p11_size_of_result(enum p11_operation kind,
                           CK_MECHANISM_TYPE mechanism,
                           struct bytes parameter,
                           size_t data_size);
-/* Of a wrapped key, as the attributes of both keys tell it; 0: the core says. */
+/* Predicts a wrapped key's size from both keys' attributes. 0: only the core can tell. */
 size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct bytes key);
 bool p11_size_halves(CK_MECHANISM_TYPE mechanism); /* of ECDSA: two numbers of one size */
 /* object/material.c: key material of a C_CreateObject template, docs/internals/formats.md 2. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which rule an attribute of a refused template breaks, with its value where that is no
- * secret. The core decides; this says what it will have meant. No state. */
+/* Explains which rule each attribute of a refused template breaks, with its value unless that is
+ * secret. The core made the decision; this infers its reason. Stateless. */
 #include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/object/rule.h"
 #include "client/pkcs11/refusal.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lines about refusals. State: the reason of this thread's call, and the last complaint. */
+/* Prints why the module refused a call. Its state is the current call's reason, per thread, and the
+ * last complaint. */
 #include "client/pkcs11/refusal.h"
 
 #include <pthread.h>

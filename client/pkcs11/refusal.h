@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Why the module said no. A configuration that cannot be used is always said on stderr, once;
- * every refusal where RINGKEEP_DEBUG is set. Never the value of a key or of data; text of
- * users is escaped. */
+/* Reports why the module refused a call. An unusable configuration is always reported on stderr,
+ * once; other refusals only if RINGKEEP_DEBUG is set. Key and data values are never printed, and
+ * user text is escaped. */
 #ifndef RINGKEEP_CLIENT_PKCS11_REFUSAL_H
 #define RINGKEEP_CLIENT_PKCS11_REFUSAL_H
 
@@ -14,7 +14,7 @@ struct p11_asked {
     CK_ULONG count, second_count;
     CK_OBJECT_CLASS class_of; /* 0: the template says it, or the object that is there */
     bool change;              /* of an object that is there */
-    bool fills;               /* the list's values are the caller's room */
+    bool fills;               /* the list's values are the caller's output buffers */
     struct bytes pin;         /* examined for likely mistakes, never shown */
 };
 

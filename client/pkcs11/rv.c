@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From enum err to CKR_: the one table. */
+/* Maps enum err to PKCS#11 return values. */
 #include "client/pkcs11/refusal.h"
 
 static const struct {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The module's state: client and slots. See p11.h for the locking rule. */
+/* The module's global state: the client and its slots. One mutex guards it and is never held during
+ * network I/O. */
 #include "client/pkcs11/refusal.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the verbs about backups share: questions in a row to one member, shares, and a file on its
- * way to it. Includers have admin.pb-c.h before. */
+/* Helpers shared by the backup commands: requests to one member, recovery key shares, and file
+ * transfer. Include admin.pb-c.h first. */
 #ifndef RINGKEEP_CLIENT_CLI_BACKUP_BACKUP_H
 #define RINGKEEP_CLIENT_CLI_BACKUP_BACKUP_H
 
@@ -10,7 +10,7 @@
 #include "proto/backup/backup.h"
 #include "proto/backup/share.h"
 
-/* -- a line to the member ------------------------------------------------------------------ */
+/* -- building a request -- */
 #define BACKUP_LINE 10u
 struct backup_line {
     Ringkeep__AdminRequest m;
@@ -33,7 +33,7 @@ enum err backup_line_seal(struct cli *s,
                           bool set,
                           const struct cli_password *p) MUST_USE;
 
-/* -- answers of our own ---------------------------------------------------------------------- */
+/* -- replies built by the CLI -- */
 struct backup_says {
     Ringkeep__AdminReply reply;
     Ringkeep__AdminField field[16], *fields[16];
@@ -55,8 +55,8 @@ void backup_input_close(struct backup_input *in);
 #define BACKUP_INPUT_SCOPED __attribute__((cleanup(backup_input_close))) struct backup_input
 /* Copies a file of the member's backup directory to the descriptor `file`. */
 enum err backup_fetch(struct cli *s, int fd, const char *name, int file) MUST_USE;
-/* Reads all of it: whole, in order, signed by the core that it names. ERR_DATA_INVALID with words.
- */
+/* Reads the whole file and checks that it is complete, in order and signed by the core that it
+ * names. Reports ERR_DATA_INVALID otherwise. */
 struct backup_looked {
     struct backup_head head;
     struct backup_share_manifest share_manifest;
@@ -70,13 +70,14 @@ enum err backup_inspect(struct cli *s,
 enum err backup_inspect_migration(struct cli *s,
                                   const struct backup_input *in,
                                   struct backup_looked *out) MUST_USE;
-/* To the member, where the next line says what it is for. */
+/* Uploads the file. The next request says what it is for. */
 enum err backup_send(struct cli *s, const struct backup_input *in, int fd) MUST_USE;
-/* Out of the member's folder to --out; it stays there where this fails, or where the account may
- * not delete it. path: empty for standard output. */
+/* Moves a file from the member's backup directory to --out. It stays on the member if the download
+ * fails or the account may not delete it. path is empty for standard output. */
 #define BACKUP_OUT 4096u
 enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACKUP_OUT]) MUST_USE;
-/* As many as the backup wants, of --share or typed, without their PINs: x and y of each. */
+/* Collects the required number of shares from --share or the terminal. out receives x and y of
+ * each, with the PIN protection removed. */
 enum err backup_shares(struct cli *s,
                        const struct backup_looked *b,
                        struct cli_password *out) MUST_USE;
@@ -109,17 +110,16 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
 const char *backup_field(const struct cli_reply *r, const char *name);
 uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0: the same */
 
-/* -- the member of a drill: drill_member.c --------------------------------------------------------
- */
+/* -- the temporary member of a drill: drill_member.c -- */
 struct drill {
     char dir[PATH_MAX], socket[PATH_MAX + 32];
-    int line; /* its end tells the keeper that this command has ended */
+    int line; /* closing it tells the cleanup process that the command has ended */
     pid_t keymgr;
 };
-/* Makes the folder, and a process that removes it when this one ends, however that is. The process
- * is a copy of this one: no secret may have been read before. */
+/* Creates the directory, and forks a process that removes it however this one ends. The fork copies
+ * memory, so call this before reading any secret. */
 enum err drill_begin(struct cli *s, struct drill *d) MUST_USE;
 enum err drill_start(struct cli *s, struct drill *d) MUST_USE;
-void drill_end(struct drill *d); /* the folder is gone then */
+void drill_end(struct drill *d); /* returns once the directory is gone */
 
 #endif

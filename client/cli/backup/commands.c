@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* backup create, verify and restore. */
+/* The commands `backup create`, `backup verify` and `backup restore`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* backup drill: the way back, tried. The backup is restored into a member that is made for it, as
- * it would be after a loss; its core opens what it can without a password and, with one, the keys
- * of a keyring. */
+/* `backup drill` rehearses a restore. It restores the backup into a temporary member, as after a
+ * real loss. That member's core opens everything that needs no password and, given a password, one
+ * keyring's keys. */
 #include <string.h>
 
 #include <admin.pb-c.h>

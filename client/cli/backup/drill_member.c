@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The member of a drill (backup.h): a core and a store that nobody else has, in a new folder, at
- * ports of this machine alone. A process of its own starts it, ends it and removes the folder once
- * the command has ended: after an error, Ctrl-C or a lost terminal, too. */
+/* The temporary member of a restore drill: a private core and store in a new directory, on
+ * local-only ports. A separate process starts it, and stops it and removes the directory when the
+ * command ends, even after an error, Ctrl-C or a lost terminal. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See backup.h. */
+/* Helpers for the backup commands: builds requests and replies, and inspects, uploads and opens
+ * backup files. */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shares of a recovery key: given out as files or words, and taken back in whatever form their
- * holders bring them. */
+/* Issues the shares of a recovery key as files or word lists, and reads them back in either
+ * form. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

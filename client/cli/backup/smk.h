@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A simulated Backup HSM: a folder whose files are its slots, here or at another place that sshd
- * lets nobody use for anything else. It stores what cores have sealed, and uses none of it. */
+/* A simulated Backup HSM: a directory with one file per slot, either local or on a remote host
+ * where sshd restricts access to this use. It only stores what cores have sealed. */
 #ifndef RINGKEEP_CLIENT_CLI_BACKUP_SMK_H
 #define RINGKEEP_CLIENT_CLI_BACKUP_SMK_H
 
@@ -9,13 +9,12 @@
 #include "client/cli/internal.h"
 #include "proto/backup/smk.h"
 
-/* -- the folder (smk_slots.c) -------------------------------------------------------------------
- */
+/* -- the directory (smk_slots.c) -- */
 /* Letters, digits, '.', '_' and '-', at most LIMIT_SMK_NAME of them, the first no '.' or '-'. */
 bool smk_slots_is_name(const char *name);
-/* There is a folder, the slot is free, and there is room for one more. */
+/* Checks that the directory exists, the slot is unused, and another slot fits. */
 enum err smk_slots_free(struct cli *s, const char *directory, const char *name) MUST_USE;
-/* Only a whole file of a core goes in, and never over another one. */
+/* Stores only a complete file from a core, and never overwrites one. */
 enum err smk_slots_put(struct cli *s,
                        const char *directory,
                        const char *name,
@@ -25,13 +24,12 @@ enum err smk_slots_get(struct cli *s,
                        const char *name,
                        struct buf *out) MUST_USE;
 enum err smk_slots_delete(struct cli *s, const char *directory, const char *name) MUST_USE;
-/* A record for each: the name, zeros behind it, and the file. Others in the folder are left out. */
+/* Lists one record per slot: the zero-padded name, then the file. Other files are skipped. */
 #define SMK_SLOT (LIMIT_SMK_NAME + SMK_BACKUP)
 enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out) MUST_USE;
 
-/* -- here or elsewhere (smk_location.c)
- * --------------------------------------------------------------- */
-/* "FOLDER/SLOT" or "USER@HOST:SLOT"; where a list is wanted without a slot. */
+/* -- local or remote (smk_location.c) -- */
+/* "DIRECTORY/SLOT" or "USER@HOST:SLOT". For a list, the slot is omitted. */
 struct smk_location {
     char host[256]; /* empty: here */
     char directory[PATH_MAX], name[LIMIT_SMK_NAME + 1];

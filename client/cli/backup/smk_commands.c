@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* smk backup, restore, list and delete; and what destroys an SMK. */
+/* The commands `smk backup`, `restore`, `list` and `delete`, and those that destroy an SMK. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A Backup HSM at another place is a user there whose SSH key may run `ringkeep smk serve FOLDER`
- * alone: sshd proves both sides and encrypts, so there is no network code here. A request is the
- * command that ssh was given; the answer begins with "ok". It never deletes: who gets at a key for
- * it can store and read, no more. */
+/* Accesses a local or remote Backup HSM. A remote one is an SSH user whose key may only run
+ * `ringkeep smk serve DIRECTORY`. SSH authenticates both sides and encrypts, so there is no network
+ * code here. The request is the SSH command, and the reply begins with "ok". SMK backups cannot be
+ * deleted remotely, so a stolen key can only store and read. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

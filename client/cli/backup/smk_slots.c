@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See smk.h. */
+/* Stores, reads, lists and deletes the slot files in a simulated Backup HSM's directory. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

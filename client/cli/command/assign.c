@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring assign: one client as its row says, or many names in one request, of the line and of a
+/* `keyring assign`: assigns one client, or many in one request, named on the command line or in a
  * file. */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the heads of audit logs (audit_heads.h). */
+/* Reads the heads of audit logs from a member or from a saved file. */
 #include "client/cli/command/audit_heads.h"
 
 #include <jansson.h>

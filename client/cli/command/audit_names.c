@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Resolves the names in an audit search (audit_names.h). */
+/* Resolves keyring and client names in an audit search to the ids that records contain. */
 #include "client/cli/command/audit_names.h"
 
 #include <jansson.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Where an audit log comes from (audit_source.h). */
+/* Reads audit logs from a file, a directory or a member, and decrypts them if needed. */
 #include "client/cli/command/audit_source.h"
 
 #include <dirent.h>

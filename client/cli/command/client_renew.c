@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client renew: other certificates in the place of this client's own, at each cluster that its
- * configuration names. */
+/* `client renew`: replaces this client's certificate for each cluster in its configuration. */
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A client's folder: its key is made here and stays here; the cluster gets the
- * public part and answers with certificate, CA, login key and identities. */
+/* Creates and registers a client directory. The private key is generated here and never leaves. The
+ * cluster receives the public key and returns the certificate, CA, login key and identities. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>

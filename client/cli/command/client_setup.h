@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a registration writes into a client's folder. */
+/* Writes a registration's configuration into the client directory. */
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_CLIENT_SETUP_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_CLIENT_SETUP_H
 
@@ -11,9 +11,9 @@ struct client_setup_members {
     size_t count;
 };
 
-/* Writes ringkeep.conf. One that names the cluster and the files beside it already stays as it is,
- * with what people added to it, and the library finds the members' addresses beside the login
- * state; any other one gets another name. Both are said. */
+/* Writes ringkeep.conf. An existing file that already names this cluster and these files is kept
+ * with its edits; the library finds member addresses next to the login state. Any other existing
+ * file is renamed. Both cases are reported. */
 enum err client_setup_config(struct cli *s,
                              const char *path,
                              const uint8_t cluster_id[ID_SIZE],

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libringkeep from the command line: opening, keyrings by name, login. */
+/* The CLI's use of libringkeep: opens the client, finds keyrings by name, and logs in. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* po lend, co lend: the lent power goes to a file, which then stands where the officer's password
- * would, or is shown. */
+/* `po delegate` and `co delegate`: print a delegation token, or write it to a file that can be
+ * given in place of the officer's password. */
 #include "admin.pb-c.h"
 #include "client/cli/internal.h"
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep client doctor: what is wrong with a client, and what to do. One finding a
- * line; the exit code is that of the first failure, so that a script can tell. Asks for
- * no password and changes nothing. */
+/* `client doctor` diagnoses a client and prints one finding per line, with remedies. The exit code
+ * is that of the first failure. It needs no password and changes nothing. */
 #include "client/cli/command/doctor.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The doctor's look at each member: can it be reached, is it who it should be, does it
- * know this client, do its clock and version fit. */
+/* `client doctor`: checks each member's reachability, identity, clock and version, and whether it
+ * knows this client. */
 #include "client/cli/command/doctor.h"
 
 #include <stdlib.h>

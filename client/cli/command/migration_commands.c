@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keyring request, export and import: a keyring moves to another cluster. Whose core is at the
- * other end the officers say to each other in words; what they confirm here goes to the core as a
- * proof. */
+/* `keyring request`, `export` and `import` migrate a keyring to another cluster. The officers
+ * compare the cores' fingerprints with each other, and what they confirm here is passed to the core
+ * as proof. */
 #include <bsd/readpassphrase.h>
 #include <string.h>
 #include <strings.h>

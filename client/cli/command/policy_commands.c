@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* policy list, set, export: of this core through the admin door, with --keyring of a
- * keyring through the client library as its KRSO. */
+/* `policy list`, `set` and `export`. They act on this core through the admin socket or, with
+ * --keyring, on a keyring through the client library as its KRSO. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies from and to text (policy_text.h). */
+/* Parses and prints policy settings and policy template files. */
 #include "client/cli/command/policy_text.h"
 
 #include <ctype.h>

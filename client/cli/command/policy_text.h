@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policies as people write them: "33=10", "raw_rsa=1", the templates' lines. */
+/* The text form of policies: "33=10", "raw_rsa=1", and the lines of template files. */
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_POLICY_TEXT_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_POLICY_TEXT_H
 
 #include "client/cli/internal.h"
 #include "proto/policy.h"
 
-/* From --policy and --value. ERR_USAGE with words. */
+/* Parses --policy and --value. Reports ERR_USAGE. */
 enum err policy_text_options(struct cli *s,
                              enum policy_scope scope,
                              struct policy_changes *out) MUST_USE;
-/* One section of a template file: every policy that can be set. Every line
- * that cannot be is said. ERR_POLICY. */
+/* Parses one section of a template file. Reports every line that cannot be set, and returns
+ * ERR_POLICY. */
 enum err policy_text_template(struct cli *s,
                               const char *path,
                               enum policy_scope scope,
@@ -32,8 +32,8 @@ void policy_text_reason(enum policy_scope scope,
                         const struct policy_verdict *v,
                         char out[LIMIT_NAME + 64]);
 
-/* policy_commands.c: what this member's core would not let a keyring have, each line
- * said. ERR_POLICY. */
+/* policy_commands.c: reports each keyring policy that this member's core would refuse.
+ * ERR_POLICY. */
 enum err policy_commands_fit(struct cli *s, const struct policy_changes *c) MUST_USE;
 
 #endif

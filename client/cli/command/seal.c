@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* seal: any verb of a member, but its request is printed for REST instead of being sent. So whoever
- * asks by REST gives passwords by the same rules, and they leave this process sealed to the core.
- */
+/* `seal` builds the request for any member command, and prints it for REST instead of sending it.
+ * REST users thus supply passwords by the same rules, and they leave this process sealed to the
+ * core. */
 #include <jansson.h>
 #include <string.h>
 

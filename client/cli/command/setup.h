@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parts of `ringkeep setup`: what is asked (setup_ask.c), where a member's files lie and how it
- * is started (setup_install.c), and the passwords, which several verbs want (setup_passwords.c). */
+/* The parts of `ringkeep setup`: its questions (setup_ask.c), installing and starting the member
+ * (setup_install.c), and the passwords that its steps share (setup_passwords.c). */
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_SETUP_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_SETUP_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives the problems and the verdict from a reply to `status`; see status.h. */
+/* Derives the problems and the verdict from a member's reply to `status`. */
 #include <string.h>
 
 #include "admin.pb-c.h"

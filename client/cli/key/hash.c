@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The digest in place of the file (hash.h). */
+/* Lets the CLI hash a file itself and send the core only the digest. */
 #include "client/cli/key/hash.h"
 
 #include "proto/key/pkcs11_numbers.h"

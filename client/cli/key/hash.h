@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Mechanisms that hash what they sign, and how one of them is done with the digest alone: so
- * files of any size can be signed, of which the core is sent a few bytes. */
+/* Maps hash-and-sign mechanisms to those that take a digest, so that files of any size can be
+ * signed by sending the core only a few bytes. */
 #ifndef RINGKEEP_CLIENT_CLI_KEY_HASH_H
 #define RINGKEEP_CLIENT_CLI_KEY_HASH_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys and certificates from files into a keyring, and public keys out of it. All of a file is
- * read and looked for in the keyring before the first object is made. */
+/* Imports keys and certificates from files, and exports public keys. The whole file is read and
+ * checked against the keyring before any object is created. */
 #include <assert.h>
 #include <ctype.h>
 #include <errno.h>

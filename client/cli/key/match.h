@@ -28,10 +28,10 @@ struct key_match {
 };
 void key_match_drop(struct key_match *m);
 #define KEY_MATCH_SCOPED __attribute__((cleanup(key_match_drop))) struct key_match
-/* ERR_NOTFOUND with words. */
+/* Reports ERR_NOTFOUND. */
 enum err key_match_none(struct cli *s, const char *name) MUST_USE;
-/* The look-up of every command that names a key, by its second argument. An object id names that
- * object alone; any other name, the objects with that CKA_ID or label. ERR_NOTFOUND with words. */
+/* Resolves the key that a command's second argument names. An object id matches only that object;
+ * any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
 enum err key_match_find(struct cli *s,
                         struct ringkeep_client *c,
                         const uint8_t id[ID_SIZE],

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A key of the library with room for its authorization: --key-secret-file names the data
- * of its owner. */
+/* A key reference with storage for its authorization. --key-secret-file supplies the key's
+ * authorization data. */
 #ifndef RINGKEEP_CLIENT_CLI_KEY_OWNER_H
 #define RINGKEEP_CLIENT_CLI_KEY_OWNER_H
 
@@ -12,7 +12,7 @@ struct key_owned {
     struct ringkeep_key key;
     uint8_t authorization[ID_SIZE];
 };
-/* Where the option is given; says what went wrong. */
+/* Authorizes the key if that option is given, and reports failures. */
 enum err key_owner_authorize(struct cli *s,
                              struct ringkeep_client *c,
                              const uint8_t keyring_id[ID_SIZE],

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Secrets for two by ML-KEM: one side encapsulates with the other's public key and sends a file,
- * the other decapsulates it. Each has the same secret key in its keyring then. */
+/* `key encapsulate` and `key decapsulate` establish a shared secret with ML-KEM. One side
+ * encapsulates with the other's public key and sends a file; afterwards both keyrings hold the same
+ * secret key. */
 #include <string.h>
 
 #include "client/cli/key/match.h"

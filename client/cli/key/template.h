@@ -5,13 +5,13 @@
 
 #include "client/cli/cli.h"
 
-/* public stays {0} for a secret key. ERR_USAGE with words. */
+/* public stays {0} for a secret key. Reports ERR_USAGE. */
 enum err key_template_make(struct cli *s,
                            uint64_t *mechanism,
                            struct buf *own,
                            struct buf *public_part) MUST_USE;
-/* What any key of this class and type begins with: kept, sensitive where it is secret, for what
- * such keys are for, named by --label and --id. */
+/* Starts the template for a key of this class and type: stored, sensitive unless public, with the
+ * usual usages, and named by --label and --id. */
 enum err key_template_begin(struct cli *s,
                             struct buf *list,
                             uint64_t class,

@@ -31,7 +31,7 @@ static int by_object(const void *a, const void *b)
     return memcmp(one->object_id, two->object_id, ID_SIZE);
 }
 
-/* Of several members, as one. */
+/* Merges the key usage counts of all members. */
 static void merge(struct key_uses *u)
 {
     size_t kept = 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* CK_ATTRIBUTE arrays and our attribute lists (proto/key/template.h). */
+/* Converts between CK_ATTRIBUTE arrays and Ringkeep's attribute lists (proto/key/template.h). */
 #include "client/pkcs11/object/rule.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encapsulation (PKCS#11 3.2, 5.18): a secret key for two sides, of which one has the private
- * key. A length query or a short buffer makes none. */
+/* Key encapsulation and decapsulation (PKCS#11 3.2, 5.18). A length query or a short buffer creates
+ * no key. */
 #include "client/pkcs11/object/rule.h"
 
 #include "proto/key/pkcs11_numbers.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* New keys and pairs (PKCS#11 2.40, 5.13). A public key may be of the session beside a stored
- * private one; never the other way. */
+/* Generates keys and key pairs (PKCS#11 2.40, 5.13). A stored private key may have a session public
+ * key, but not the reverse. */
 #include "client/pkcs11/object/rule.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys from keys (PKCS#11 2.40, 5.7 and 5.13): copy, wrap, unwrap, derive; values that the
- * core tells; logins for one key. Every rule is the core's. */
+/* Copies, wraps, unwraps and derives keys (PKCS#11 2.40, 5.7 and 5.13), reads values that the core
+ * reveals, and handles context-specific logins. The core enforces all rules. */
 #include "client/pkcs11/object/rule.h"
 
 #include <string.h>

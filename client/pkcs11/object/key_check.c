@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules of key_check.h, one function for each attribute. */
+/* Validates the sizes, exponents, curves and parameter sets in a key template, with one function
+ * per attribute. */
 #include "client/pkcs11/object/key_check.h"
 
 #include "client/pkcs11/object/public_key.h"

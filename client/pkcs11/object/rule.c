@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The shared table of attributes as the module reads it. */
+/* Checks PKCS#11 templates and supplies defaults from the shared attribute table. */
 #include "client/pkcs11/object/rule.h"
 
 #include "proto/key/template.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the module knows of an attribute (proto/table/attribute.def): its form, where it may stand,
- * whether it can be changed, what it is where nobody said so. The core decides; this gives
- * the standard's error codes without a request. Pure. */
+/* The module's view of proto/table/attribute.def: each attribute's form, object classes, mutability
+ * and default. The core has the final say; these checks give the standard's error codes without a
+ * request. No side effects. */
 #ifndef RINGKEEP_CLIENT_PKCS11_OBJECT_RULE_H
 #define RINGKEEP_CLIENT_PKCS11_OBJECT_RULE_H
 
@@ -17,7 +17,7 @@ struct p11_rule {
     bool usual;       /* has a value where none was given */
     unsigned classes; /* 1 << CKO_ */
 };
-/* NULL: nobody has it. */
+/* NULL for an unknown attribute. */
 const struct p11_rule *p11_rule_find(CK_ATTRIBUTE_TYPE type);
 /* The object's value of the attribute, or what it is by default. ERR_NOTFOUND. */
 enum err p11_rule_value(struct bytes tlv, CK_ATTRIBUTE_TYPE type, struct bytes *out) MUST_USE;
@@ -27,18 +27,19 @@ bool p11_rule_secret(struct bytes tlv, CK_ATTRIBUTE_TYPE type);
 CK_RV p11_rule_create(CK_OBJECT_CLASS class_number, const CK_ATTRIBUTE *list, CK_ULONG count);
 /* Of what is to change in the object: CKR_ATTRIBUTE_TYPE_INVALID, CKR_ATTRIBUTE_READ_ONLY. */
 CK_RV p11_rule_change(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count);
-/* Of what a copy is to have otherwise: CKR_ACTION_PROHIBITED, and what a change says; it may
- * lie elsewhere and say what the object says, and no flag goes on. */
+/* Checks a copy's template: CKR_ACTION_PROHIBITED, or the errors of a change. It may change where
+ * the object is stored and repeat existing values, but may not turn a flag on. */
 CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count);
-/* A key that wraps does nothing else (docs/reference/objects.md), and programs name every usage:
- * where a template has another one, WRAP and UNWRAP go off. The object's attributes say so. */
+/* A wrapping key may have no other usage (docs/reference/objects.md), but applications often
+ * request every usage. If a template has another usage, this turns WRAP and UNWRAP off, as the
+ * object's attributes then show. */
 enum err p11_rule_narrow(struct buf *tlv) MUST_USE;
 /* Whether the attributes turn any usage on. */
 bool p11_rule_has_usage(struct bytes tlv);
 /* What p11_rule_narrow leaves of CKA_WRAP. */
 bool p11_rule_wraps(const CK_ATTRIBUTE *list, CK_ULONG count);
-/* operation/mechanism.c: whether there is such a mechanism at all: asked before template, login and
- * keys are looked at, since programs probe so. */
+/* operation/mechanism.c: whether the mechanism exists. Checked before the template, login and keys,
+ * because applications probe for mechanisms this way. */
 bool p11_mechanism_known(CK_MECHANISM_TYPE type);
 /* object/generation.c: the same. */
 bool p11_generation_known(CK_MECHANISM_TYPE mechanism, bool pair);

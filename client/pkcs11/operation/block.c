@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-ECB and AES-CBC (SP 800-38A) in pieces: whole blocks are given out as they come, one
- * request a piece, each of which any member can answer: the next IV is the last block of the
- * ciphertext. Where a padding is to be taken off the last block waits for the end, and those
- * before it are decrypted by CKM_AES_CBC. What has a key stream or a tag is collected
- * (operation/operation.c). */
+/* Multi-part AES-ECB and AES-CBC (SP 800-38A). Complete blocks are returned as they arrive, with
+ * one request per chunk. Any member can serve it, since the next IV is the last ciphertext block.
+ * When padding must be removed, the last block is held until the end and earlier ones are decrypted
+ * with CKM_AES_CBC. Stream and authenticated modes are buffered instead (operation/operation.c). */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>

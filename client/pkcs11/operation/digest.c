@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Digests (PKCS#11 3.1, 5.11), done in this process, and their operation state (5.6.5).
- * A state is a magic, the mechanism and what went in; it is refused unless it is whole. */
+/* Digests computed in this process (PKCS#11 3.1, 5.11), and their operation state (5.6.5). A saved
+ * state holds a magic number, the mechanism and the input so far; an incomplete one is refused. */
 #include "client/pkcs11/p11.h"
 
 #include <stdlib.h>

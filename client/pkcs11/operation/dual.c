@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Two operations on one piece of data (PKCS#11 3.1, 5.17). A decryption gives nothing out
- * before its end, so the decrypting ones give the other operation nothing to take: the
- * program passes on what C_DecryptFinal gives, as the standard asks it to. */
+/* Dual-function operations (PKCS#11 3.1, 5.17). A decryption returns nothing before its end, so the
+ * decrypting variants pass no data to the second operation. The application passes on the output of
+ * C_DecryptFinal, as the standard requires. */
 #include "client/pkcs11/p11.h"
 
 static CK_RV active(CK_SESSION_HANDLE session, enum p11_operation kind, bool digest)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What C_GetMechanismList tells: the core's mechanisms as far as the keyring's policies let
- * them and all members can do them, and those that this module does itself since no secret has a
- * part in them. */
+/* Builds the mechanism list: the core's mechanisms that the keyring's policies allow and all
+ * members support, plus those that involve no secret and run in this module. */
 #include "client/pkcs11/object/rule.h"
 
 #include <string.h>

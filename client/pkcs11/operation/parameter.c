@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Mechanism parameters of callers to the layouts of proto/key/parameter.h, and how long a result
- * will be, so that a length query and a short buffer cost no request. Pointers of the caller are
- * followed only after the length of the structure that holds them was looked at. */
+/* Encodes mechanism parameters in the layouts of proto/key/parameter.h, and predicts result sizes
+ * so that a length query or a short buffer costs no request. A caller's pointers are followed only
+ * after the length of the enclosing structure has been checked. */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recovery (PKCS#11 3.1, 5.13.5 and 5.15.5): RSA_PKCS and RSA_X_509. A signature with
- * recovery is one without (the core signs); what it says is one exponentiation with the
- * public key, done here. */
+/* Sign and verify with recovery (PKCS#11 3.1, 5.13.5 and 5.15.5) for RSA_PKCS and RSA_X_509. The
+ * core makes an ordinary signature. Recovery is one public key exponentiation, done in this
+ * process. */
 #include "client/pkcs11/p11.h"
 
 #include <string.h>
