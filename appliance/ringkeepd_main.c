@@ -151,7 +151,7 @@ static int check_writers(const char *path)
     return check_is_world_writable(path) ? fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE) : 0;
 }
 
-/* The process is in the file's folder. */
+/* The working directory is the configuration file's. */
 static void on_hangup(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
@@ -242,7 +242,7 @@ static int check_key(const char *path)
                                       "other users can read this key: run chmod 600");
 }
 
-/* Paths in the file are relative to its folder. */
+/* Paths in the file are relative to its directory. */
 static int read_settings(struct daemon *d)
 {
     char error[512] = "", directory[SETTINGS_PATH];

@@ -5,7 +5,7 @@
 
 #include "client/link/state.h"
 
-/* Before the client's connections go. */
+/* Call before the client's connections are closed. */
 void client_batches_close(struct ringkeep_client *c);
 void client_batches_forget(struct ringkeep_client *c); /* in a forked child: frees, sends nothing */
 void client_queue_forget(struct ringkeep_queue *q);    /* the same for one queue (client/queue.c) */

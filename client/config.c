@@ -70,14 +70,14 @@ enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error
     return ERR_NOTFOUND;
 }
 
-/* Size of the folder part of a path with its slash, 0 for none. */
+/* The length of a path's directory part including its slash, or 0. */
 static size_t directory_size(const char *path)
 {
     const char *slash = strrchr(path, '/');
     return slash == NULL ? 0 : (size_t)(slash - path) + 1;
 }
 
-/* Makes *value, as read from the file, relative to the file's folder. */
+/* Resolves *value, as read from the file, against the file's directory. */
 static enum err settle_path(const char *config, char value[CLIENT_PATH])
 {
     char whole[CLIENT_PATH];
@@ -185,7 +185,7 @@ static void add_cluster(struct file *f, unsigned index)
     }
 }
 
-/* What was not said: the names that a registration gives, in the section's folder. */
+/* Defaults to the file names that a registration creates, in the section's directory. */
 static enum err set_default(char value[CLIENT_PATH], const char *directory, const char *name)
 {
     if (value[0] != '\0') {

@@ -50,7 +50,7 @@ static void digest_chunks(struct bytes data, uint8_t out[DIGEST_SIZE])
     }
 }
 
-/* One piece; *answer is what came of it, in the request's arena. */
+/* Sends one chunk. *answer is the result, in the request's arena. */
 static enum err send_chunk(const struct whole *x, struct client_request *r, struct bytes *answer)
 {
     const bool encrypts = x->use->operation == RINGKEEP_ENCRYPT;
@@ -80,7 +80,7 @@ static enum err send_chunk(const struct whole *x, struct client_request *r, stru
     return ERR_OK;
 }
 
-/* Takes what stands before the piece: the state to go on with, or the key of the pieces. */
+/* Takes the prefix before the chunk: the continuation state, or the key of the chunks. */
 static enum err take_head(struct bytes *answer, uint8_t *out, size_t size, size_t chunk)
 {
     if (answer->size != size + chunk) {
@@ -132,7 +132,7 @@ static enum err encrypt(struct whole *x, const struct mechanism_gcm *p, uint8_t 
 
 struct opening {
     uint8_t key[CRYPT_KEY];
-    struct buf tags; /* of the pieces */
+    struct buf tags; /* of the chunks */
 };
 static void opening_drop(struct opening *o)
 {

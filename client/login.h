@@ -17,9 +17,9 @@ void client_challenge_drop(struct client_challenge *c);
 #define CLIENT_CHALLENGE_SCOPED                                                                    \
     __attribute__((cleanup(client_challenge_drop))) struct client_challenge
 
-/* Asks the attempt's member. login: a newer login key may be taken
- * (docs/internals/formats.md 3); else only the pinned one, and ERR_LOGIN_REQUIRED where the
- * member has another by now. */
+/* Gets a challenge from the attempt's member. With `login`, a newer login key may be accepted
+ * (docs/internals/formats.md 3). Otherwise only the pinned key is, and ERR_LOGIN_REQUIRED means
+ * that the member's has changed. */
 enum err client_login_challenge(struct client_call *call,
                                 const uint8_t keyring_id[ID_SIZE],
                                 bool login,
@@ -28,8 +28,8 @@ enum err client_login_challenge(struct client_call *call,
 /* Does every step of a login that needs no password: reads the pins, gets a challenge, and checks
  * that the cluster's login key is trusted. Counts no attempt and saves nothing. */
 enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]) MUST_USE;
-/* A new password is the text of what was given (proto/password.h). ERR_PIN_LENGTH; ERR_REFUSED:
- * something in it cannot be seen. */
+/* Normalizes a new password to its text (proto/password.h). ERR_PIN_LENGTH. ERR_REFUSED: it
+ * contains an invisible character. */
 struct client_new_password {
     uint8_t text[LIMIT_PASSWORD];
     size_t size;

@@ -13,7 +13,7 @@
 #include "client/route.h"
 #include "client/link/internal.h"
 
-/* ringkeep.h says these numbers to programs. */
+/* ringkeep.h exposes these numbers to applications. */
 #define SAME(name)                                                                                 \
     _Static_assert(RINGKEEP_ERR_##name == ERR_##name, "the header's number of " #name)
 SAME(NOTFOUND);

@@ -18,9 +18,9 @@
 
 /* -- writes ------------------------------------------------------------------------ */
 
-/* Members keep rows in the order of their ids, and write whole pages. So the ids of a client's
- * next writes begin alike: they lie on a few pages, not each on its own. 112 bits stay chance.
- * The caller holds the lock. */
+/* Members store rows in id order and write whole pages. A client's consecutive writes therefore
+ * share an id prefix, so that they land on few pages. 112 bits remain random. The caller holds the
+ * lock. */
 static void keep_together(struct ringkeep_client *c, struct client_ids *ids)
 {
     if (c->writes++ % LIMIT_IDS_TOGETHER == 0) {

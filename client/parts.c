@@ -17,7 +17,7 @@ bool ringkeep_continues(uint64_t mechanism)
     return mechanism_continues(mechanism);
 }
 
-/* The next piece of the caller's data. */
+/* The next chunk of the caller's data. */
 static struct bytes take_chunk(struct bytes *rest)
 {
     const size_t size = rest->size < LIMIT_DATA ? rest->size : LIMIT_DATA;

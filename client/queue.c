@@ -46,7 +46,7 @@ struct ringkeep_queue {
     uint8_t keyring_id[ID_SIZE];
     unsigned depth, pending, finished, members;
     int epoll,
-        event; /* what a program waits for: the client's connections, and what other threads read */
+        event; /* what the application polls: the connections, and replies read by other threads */
     struct client_sleeper sleeper;
     uint64_t check_at_ms;
     struct place *places, *free;
@@ -190,7 +190,7 @@ static void step(struct ringkeep_queue *q, struct place *p)
     }
 }
 
-/* As many as there is room for on the connections: the others stay in line. */
+/* Starts as many calls as the connections can take. The others stay queued. */
 static void begin_fresh(struct ringkeep_queue *q)
 {
     const uint64_t avoid =
@@ -298,7 +298,8 @@ unsigned ringkeep_queue_pending(const struct ringkeep_queue *q)
     return q->pending;
 }
 
-/* It knows the connections only from here on: a program that never asks does not pay for it. */
+/* The descriptor watches the connections only from now on, so other applications do not pay for
+ * it. */
 int ringkeep_queue_fd(const struct ringkeep_queue *q)
 {
     struct epoll_event e = { .events = EPOLLIN };

@@ -12,7 +12,7 @@
 #include "client/link/internal.h"
 #include "proto/envelope_purpose.h"
 
-/* What goes beside the message: a password, sealed anew for each attempt. */
+/* A password that accompanies the message, sealed again for each attempt. */
 struct setting {
     const uint8_t *keyring_id;
     unsigned command; /* ENVELOPE_SET, or ENVELOPE_INIT_TOKEN: the present one */
@@ -74,7 +74,7 @@ static enum err seal_set(struct client_call *call,
     return e;
 }
 
-/* For one challenge of one core: made anew for each attempt. */
+/* The envelope fits one challenge of one core, so each attempt needs a new one. */
 static enum err prepare_set(struct client_call *call, void *arg)
 {
     struct setting *s = arg;

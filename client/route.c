@@ -130,8 +130,8 @@ static bool knows_slots(struct ringkeep_client *c)
     return knows;
 }
 
-/* An error where no cluster answers, or the only one. One of several that is away holds a
- * program up no longer than a connection may take; one whose slots are known, less. */
+/* Fails only if no cluster answers. If one of several is unreachable, it delays the application by
+ * at most the connect timeout, and by less if its slots are already known. */
 static int list(struct ringkeep_client *c,
                 bool again,
                 struct ringkeep_slot *out,

@@ -24,7 +24,7 @@ struct pager {
     struct client_catalogue *into; /* gets the next page */
     uint64_t last;                 /* handle; 0: no page yet */
     bool more;
-    uint64_t serial; /* of the login, and the incarnation, that the first page was read under */
+    uint64_t serial; /* the login and recovery epoch of the first page */
     uint8_t recovery_epoch[ID_SIZE];
     enum err verdict; /* ends the search; another member is not asked because of it */
 };

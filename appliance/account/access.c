@@ -10,8 +10,9 @@
 
 #include <command.pb-c.h>
 
-/* What no person types goes with each verb whose command asks it; NULL: with any. A row here widens
- * stored roles too; what only new definitions get belongs into custom_role.c. */
+/* Internal requests that users never type are permitted with each command that sends them (NULL:
+ * with any). A row here also widens stored roles; additions for new definitions only belong in
+ * custom_role.c. */
 static const struct {
     const char *command, *with;
 } companions[] = {

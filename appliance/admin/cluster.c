@@ -22,7 +22,7 @@
 #define FINGERPRINT 12u
 #define FINGERPRINT_KEY 8u
 
-/* Six words of SHA-256(ID), and the first bytes of ID: what people compare. */
+/* The fingerprint that users compare: six words from SHA-256(ID), and the first bytes of ID. */
 void admin_put_fingerprint(struct admin_request *r)
 {
     uint8_t hash[DIGEST_SIZE];
@@ -333,7 +333,8 @@ void admin_authorize(struct admin_request *r)
 
 /* -- inherit ---------------------------------------------------------------------------------- */
 
-/* Gives nothing by itself: the donors' cores decide (roster, beacon, window). */
+/* Grants nothing by itself: the donors' cores decide, from the membership list, the signed
+ * heartbeat and the time window. */
 void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);

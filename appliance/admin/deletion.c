@@ -27,11 +27,11 @@ struct deletion {
     uint8_t keyring_id[ID_SIZE];
     char label[LIMIT_LABEL + 1];
     uint64_t objects;
-    uint32_t days;     /* of the shelf; 0: it is destroyed at once */
-    bool soft_deleted; /* it lies there */
+    uint32_t days;     /* grace period; 0: destroyed immediately */
+    bool soft_deleted; /* already in its grace period */
 };
 
-/* -- the shelf ------------------------------------------------------------------------------ */
+/* -- soft-deleted keyrings -- */
 
 const char *admin_deletion_left(const struct admin_request *r,
                                 uint64_t until_s,
@@ -296,7 +296,7 @@ struct summary {
     const struct admin_request *r;
     char text[400];
     size_t used;
-    unsigned unnamed; /* no room was left for them */
+    unsigned unnamed; /* names that did not fit */
 };
 
 static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDeletedRow *row)

@@ -13,7 +13,7 @@
 
 #define STEP 16u
 
-/* Room for one more pointer; grows in steps. */
+/* Makes space for one more pointer, growing the list in steps. */
 static bool grow(void ***list, size_t count)
 {
     if (count % STEP != 0) {

@@ -27,8 +27,8 @@ struct creation {
     unsigned identity; /* enum keymgr_identity */
 };
 
-/* Who can set a forgotten password anew, and how to choose that: said while nothing is lost by
- * another choice. What decided is decided for good. */
+/* Says who can reset a forgotten password and how to choose otherwise. The choice is permanent, so
+ * this is shown while starting over still loses nothing. */
 static const char *reset_warning(const struct creation *c, bool resets)
 {
     if (c->identity == KEYMGR_IDENTITY_SINGLE) {
@@ -148,8 +148,8 @@ static void make_record(struct admin_request *r)
     admin_core(r, &q, "creating the keyring in the core", on_record);
 }
 
-/* The envelope of the first password is bound to the keyring's id: whoever seals it
- * draws the id (argument `keyring_id`). */
+/* The initial password's envelope is bound to the keyring's id, so the caller that seals it
+ * generates the id (argument `keyring_id`). */
 static bool take_id(struct admin_request *r, struct creation *c)
 {
     struct bytes id;

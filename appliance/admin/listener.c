@@ -273,7 +273,7 @@ static void on_wake(uv_async_t *wake)
     }
 }
 
-/* -- the doors themselves --------------------------------------------------------------------- */
+/* -- opening and closing the listeners -- */
 
 static void on_part_end(void *arg)
 {
@@ -311,7 +311,7 @@ static enum err open_server(struct admin_listener *d, bool root, struct server *
     return ERR_OK;
 }
 
-/* Beside root's socket, in a folder that people may pass through. */
+/* Next to root's socket, in a directory that SSH users may traverse. */
 static enum err listen_local(struct admin_listener *d, const char *path)
 {
     char directory[SETTINGS_PATH], other[SETTINGS_PATH];
@@ -357,7 +357,7 @@ enum err admin_listener_open(struct appliance *a, const char *path, struct admin
     return ERR_OK;
 }
 
-/* The door itself is freed when its last connection has closed. */
+/* The listener is freed when its last connection has closed. */
 void admin_listener_close(struct admin_listener *d)
 {
     if (d != NULL) {

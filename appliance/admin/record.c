@@ -242,7 +242,7 @@ void command_record_admit(struct admin_request *r, command_record_cb cb)
 
 static void send_outcome(void *arg);
 
-/* A worker or the keeper may be restarting: an admitted command keeps trying for a while. */
+/* A worker or the key manager may be restarting, so an admitted command retries for a while. */
 static void on_recorded(void *arg, enum err e, const struct core_reply *reply)
 {
     struct command_record *c = arg;

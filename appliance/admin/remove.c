@@ -24,7 +24,7 @@ struct removal {
     struct cluster_member member;
     bool orderly;
     bool for_cause; /* in wrong hands: not asked, refused at once */
-    bool renews;    /* the cores draw new ticket and login keys */
+    bool renews;    /* the cores generate new ticket and login keys */
     uint64_t version;
     struct buf membership;
 };

@@ -88,7 +88,7 @@ static void end(struct admin_request *r)
     server_release(conn);
 }
 
-/* The security log has who and from where, the verb, and what it was done to. */
+/* Writes the caller, its origin, the command and its object to the security log. */
 static void log_act(const struct admin_request *r, const char *class_name, enum err e)
 {
     static const char *const objects[] = { "keyring", "client", "member", "group",
@@ -506,7 +506,7 @@ static struct bytes purpose_of(const struct admin_request *r, char out[LIMIT_AUD
     return bytes_of(out, used < LIMIT_AUDIT_TEXT ? used : LIMIT_AUDIT_TEXT - 1);
 }
 
-/* A power that the officer lent stands in the place of the password's envelope. */
+/* A delegation token can replace the password's envelope. */
 static bool find_delegation(const struct admin_request *r, const char *purpose, struct bytes *out)
 {
     const Ringkeep__AdminRequest *m = r->message;

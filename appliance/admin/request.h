@@ -49,7 +49,7 @@ struct admin_request {
 /* Starts a request from an unvalidated frame. Holds the connection. */
 void admin_request_begin(struct appliance *a, struct server_conn *conn, const struct frame *frame);
 void admin_done(struct admin_request *r) FREES_FIRST;
-/* text: what to do; NULL: appliance_advice. */
+/* text is advice for the user; NULL uses appliance_advice. */
 void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
 /* The command-specific message for e, or NULL to use the general one (error_text.c). */
 const char *admin_error_text(const char *command, enum err e);
@@ -79,8 +79,8 @@ enum err admin_envelope(const struct admin_request *r,
 
 /* LOGIN_CORE with the envelope of this purpose; then next, with r->handle set. */
 void admin_login(struct admin_request *r, const char *purpose, unsigned role, admin_cb next);
-/* The newest view of the store, and the cluster's row in it unless row is NULL; both are the
- * caller's. False: the request has ended. */
+/* Opens the newest view and, unless row is NULL, reads the cluster's row. The caller owns both.
+ * False: the request has ended. */
 struct Ringkeep__ClusterRow;
 bool admin_view(struct admin_request *r,
                 struct store_view **view,

@@ -27,8 +27,8 @@ struct revocation {
 
 /* -- how long a member that is cut off would serve it ---------------------------------- */
 
-/* A member that is cut off may not have heard of a deletion either, so a keyring on the shelf
- * counts as before. 0: it is gone for good. */
+/* A disconnected member may have missed a deletion too, so a soft-deleted keyring still counts. 0:
+ * the keyring is destroyed. */
 static enum err hours_of(const struct store_view *view, struct bytes keyring_id, uint32_t *out)
 {
     struct query_uses uses;

@@ -20,7 +20,7 @@
 #define HOUR_S 3600u
 #define POLL_MS 1000u
 #define JOBS 4u       /* that wait for the job's thread */
-#define FILE_JOBS 64u /* that wait for the folder's */
+#define FILE_JOBS 64u /* queued for the directory thread */
 
 enum err backup_job_begin(struct backups *b, const char *what)
 {
@@ -95,7 +95,7 @@ enum err backup_job_post(struct backups *b, executor_work_cb work, executor_done
     return executor_post(executor_thread_executor(b->thread), work, done, arg);
 }
 
-/* -- the folder, and the schedule -------------------------------------------------------------- */
+/* -- the backup directory and the schedule -- */
 
 enum err backup_directory_post(struct backups *b,
                                executor_work_cb work,
@@ -122,7 +122,7 @@ static void run_check(void *arg)
     backups_scan(b->a, &b->seen);
 }
 
-/* A backup begins only where the folder has just answered. */
+/* A backup starts only if the directory has just responded. */
 static void on_looked(void *arg)
 {
     struct backups *b = arg;

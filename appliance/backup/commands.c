@@ -202,8 +202,7 @@ void admin_backup_progress(struct admin_request *r)
     admin_done(r);
 }
 
-/* -- the folder: its thread does the work, and the request waits for it
- * ---------------------------------- */
+/* -- directory operations: the request waits for the directory thread -- */
 
 struct job {
     struct admin_request *r;

@@ -26,7 +26,7 @@
 
 #define BUSY_MS 50u
 
-static const uint8_t no_client[32]; /* the hash of its key: this is the local door */
+static const uint8_t no_client[32]; /* client key hash: zero for the local listener */
 
 struct trial {
     struct backups *b;

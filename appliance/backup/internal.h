@@ -70,13 +70,13 @@ struct backups {
     bool leaves; /* partial_restore.c: a restore has failed, and the daemon ends next */
     bool drill;  /* this member was restored for a drill: drill.c */
 
-    /* Of the job under way, or the last one. */
+    /* The current or last job. */
     char job_id[BACKUP_JOB_ID];
     bool busy;
     const char *what;              /* "create", "restore" */
     struct command_record *record; /* of the command that started it; NULL: the schedule did */
     enum err error;
-    char text[256];               /* why it failed, for people */
+    char text[256];               /* the failure message */
     char name[BACKUP_NAME];       /* of the backup that was made */
     _Atomic uint64_t done, total; /* rows */
 };
@@ -85,7 +85,7 @@ static inline bool backup_job_waits(const struct backups *b)
 {
     return b->busy || b->leaves;
 }
-/* ERR_BUSY: another one is under way. */
+/* ERR_BUSY: another job is running. */
 enum err backup_job_begin(struct backups *b, const char *what) MUST_USE;
 void backup_job_end(struct backups *b, enum err e, const char *text);
 /* id NULL: the running or the last job. False: no such job is remembered. */

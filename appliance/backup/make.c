@@ -46,7 +46,7 @@ struct make {
     uint8_t last[BACKUP_END]; /* said and signed */
 };
 
-/* The thread's: no turn of the loop waits for the folder. */
+/* Runs on the job's thread, so that the loop never waits for the directory. */
 static void put_away(void *arg)
 {
     struct make *m = arg;
@@ -91,7 +91,7 @@ static void fail_step(struct make *m, enum err e, const char *step)
     finish(m, e, text);
 }
 
-/* -- the thread: rows into pieces ------------------------------------------------------------ */
+/* -- the job's thread: packs rows into chunks -- */
 
 static enum err say(struct make *m, enum err e, const char *text)
 {
@@ -124,7 +124,7 @@ static enum err flush(struct make *m, bool last)
     return put(m, bytes_of(m->sealed, size));
 }
 
-/* A full piece waits for the next byte: the last one is marked. */
+/* A full chunk is held until another byte arrives, because the last chunk must be marked. */
 static enum err append(struct make *m, struct bytes data)
 {
     while (data.size > 0) {

@@ -134,7 +134,7 @@ static void on_space(void *arg)
     seal_keyring(x->r);
 }
 
-/* No view is open while the folder is waited for: it would make the store's file grow. */
+/* No view stays open while waiting for the directory, since that would grow the store's file. */
 static void ask_room(struct admin_request *r)
 {
     struct export *x = r->state;

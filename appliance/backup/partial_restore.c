@@ -216,7 +216,7 @@ static enum err check_mark(const struct settings *s)
     return e;
 }
 
-/* The log's folder was empty when the mark was written: our files in it came with the restore. */
+/* The log directory was empty when the marker was written, so our files in it are the restore's. */
 static enum err empty_log(const struct settings *s)
 {
     char name[LOG_NAME_SIZE], path[SETTINGS_PATH + sizeof name];

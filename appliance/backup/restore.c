@@ -50,8 +50,8 @@ static void run_unlink(void *arg)
     (void)unlink(path);
 }
 
-/* The folder's thread does all in order: what is sent next comes after this. Where it takes nothing
- * more, a sweep does it. */
+/* The directory thread works in order, so the next upload follows this cleanup. If its queue is
+ * full, a later sweep cleans up. */
 void restore_end(struct restore *x, enum err e, const char *text)
 {
     struct backups *b = x->b;

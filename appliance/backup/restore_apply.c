@@ -408,7 +408,8 @@ static void say_restored(struct restore *x, enum err e)
                     : NULL);
 }
 
-/* It is there: by an earlier try whose answer was lost? Versions are drawn for one restore. */
+/* It already exists, possibly from an attempt whose reply was lost. The version tells, since each
+ * restore generates its own. */
 static void on_found(void *arg, enum err e, uint64_t index)
 {
     struct restore *x = arg;

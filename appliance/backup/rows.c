@@ -17,7 +17,7 @@ struct backup_rows {
     struct backup_reader *file;
     uint8_t key[CRYPT_KEY];
     uint64_t chunks;
-    bool ended; /* the last piece was opened */
+    bool ended; /* the last chunk was decrypted */
     struct buf plain;
     size_t at;
     struct digest *digest;

@@ -26,8 +26,8 @@ static void drop_file(void *state)
     buf_drop(state);
 }
 
-/* Programs that log in from now on shall know that key, too: the core is told of the roster at
- * once. */
+/* Passes the membership list to the core immediately, so that applications that log in from now on
+ * also learn that key. */
 static void give_file(struct admin_request *r)
 {
     if (r->a->periodic != NULL) {

@@ -52,7 +52,8 @@ unsigned server_connections(const struct server *s)
 
 /* -- how many ------------------------------------------------------------------------- */
 
-/* A client is known within milliseconds: who has been a stranger for longest is none. */
+/* A real client authenticates within milliseconds, so the oldest unauthenticated connection is the
+ * one to close. */
 void server_make_space(struct server *s)
 {
     const struct server_list *strangers = &s->lists[SLOT_UNKNOWN];

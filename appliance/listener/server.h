@@ -63,7 +63,7 @@ enum err server_adopt(struct server *s, int fd) MUST_USE;
 void server_close(struct server *s);
 unsigned server_connections(const struct server *s);
 void server_drop_all(struct server *s); /* goes on listening */
-/* Those that are ready; each may drop its own. */
+/* Calls `each` for every ready connection. It may drop that connection. */
 void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c), void *arg);
 
 /* Marks the connection as authenticated: it may send larger frames, and only the frame timeout
@@ -80,14 +80,14 @@ void server_drop(struct server_conn *c); /* at once */
 void server_hold(struct server_conn *c);
 void server_release(struct server_conn *c);
 unsigned server_held(const struct server_conn *c);
-bool server_live(const struct server_conn *c); /* answers still reach the other side */
+bool server_live(const struct server_conn *c); /* replies can still be delivered */
 enum err server_peer_spki(struct server_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
 /* The peer's address, in the form of struct core_origin. Zero if local or unknown. */
 void server_peer_address(const struct server_conn *c, uint8_t out[16]);
 /* Converts a result of getpeername to that form. */
 struct sockaddr_storage;
 void server_address(const struct sockaddr_storage *from, uint8_t out[16]);
-/* Whose process is at the other end of a local socket. ERR_IDENTITY: the kernel does not say. */
+/* The uid and gid of a local socket's peer. ERR_IDENTITY: the kernel does not report them. */
 enum err server_peer_ids(const struct server_conn *c, unsigned *uid, unsigned *gid) MUST_USE;
 void server_set_user(struct server_conn *c, void *user);
 void *server_user(const struct server_conn *c);

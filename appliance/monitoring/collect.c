@@ -148,7 +148,7 @@ static uint64_t open_files(void)
         count += d->d_name[0] != '.' ? 1 : 0;
     }
     (void)closedir(directory);
-    return count - 1; /* the folder itself */
+    return count - 1; /* the directory itself */
 }
 
 /* The second number of the file counts pages. */

@@ -34,7 +34,7 @@ struct monitoring_seen {
     uint64_t logins_refused;
     uint64_t keyrings, objects, clients;
     uint64_t deleted;       /* soft-deleted keyrings */
-    uint64_t locked;        /* keyrings with a role that takes no password now */
+    uint64_t locked;        /* keyrings with a role that refuses logins */
     uint64_t clock_ahead_s; /* cluster time minus this machine's time */
     uint64_t store_size, store_limit, disk_free;
     double server_left_s, ca_left_s; /* certificates; NAN: there is none */
@@ -49,7 +49,7 @@ struct monitoring_snapshot {
     struct monitoring_seen seen;
 };
 
-/* Why this member serves no clients now, for people; NULL: it does. Loop thread. */
+/* Describes why this member is not serving clients, or returns NULL if it is. Loop thread. */
 const char *monitoring_unready(const struct appliance *a);
 /* Loop thread. */
 void monitoring_report(const struct appliance *a, struct monitoring_reported *out);

@@ -43,7 +43,7 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_UPDATE, &m, op_create_outcome);
 }
 
-/* q: the core's verb that makes the next generation of the stored object's blob. */
+/* q is the core operation that seals the next generation of the stored object's blob. */
 static void reseal(struct request *r, struct core_request *q)
 {
     const struct create_op *op = r->state;

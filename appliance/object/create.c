@@ -44,7 +44,7 @@ enum err op_create_able(struct request *r, unsigned needs)
     return (needs & ~all) == 0 ? ERR_OK : ERR_ABILITY;
 }
 
-/* Of whatever verb made it: its attributes say what it is. */
+/* Derived from the attributes, whichever operation created the object. */
 static unsigned needs_of(struct bytes attributes)
 {
     uint64_t type = 0;

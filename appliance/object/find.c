@@ -40,7 +40,7 @@ struct find_op {
     unsigned count;
     unsigned next; /* first row not yet asked for */
     unsigned in_flight;
-    unsigned looked; /* rows of this piece, shown or not */
+    unsigned looked; /* rows read in this chunk, returned or not */
     uint64_t last;   /* handle looked at last */
     bool full, more;
     enum err error;
@@ -50,7 +50,7 @@ struct find_op {
     uint64_t at;                        /* the index whose changes are being taken */
     uint64_t gone[2 * LIMIT_FIND_ROWS]; /* and rows that went while they were being read */
     unsigned gone_count;
-    bool paused;                   /* the piece ended before the page */
+    bool paused;                   /* the chunk ended before the page was full */
     const struct store_view *view; /* while changes are taken */
     struct search search;
     uint64_t record_version;
@@ -337,7 +337,7 @@ static bool is_hidden(const struct request *r, bool is_private)
     return is_private && !session_sees_private(&r->session);
 }
 
-/* There is room for it. */
+/* The caller has checked that the row fits. */
 static enum err add_row(struct request *r,
                         const uint8_t object_id[ID_SIZE],
                         uint64_t handle,
@@ -359,7 +359,7 @@ static enum err add_row(struct request *r,
     return ERR_OK;
 }
 
-/* The piece is over: ERR_NOTFOUND ends the walk. One row at least was looked at. */
+/* Returns ERR_NOTFOUND to stop the scan when the chunk is over, after at least one row. */
 static enum err count_row(struct request *r)
 {
     struct find_op *op = r->state;
@@ -409,7 +409,7 @@ static enum err take_changed(struct request *r, const struct change *c)
     return e;
 }
 
-/* A page ends, and a piece, between two indexes. */
+/* Pages and chunks end only between two indexes. */
 static enum err take_change(void *arg, const struct change *c)
 {
     struct request *r = arg;
@@ -486,7 +486,7 @@ static void wait_for_turn(struct request *r)
     }
 }
 
-/* One piece. */
+/* Reads one chunk. */
 static void look(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
@@ -498,7 +498,7 @@ static void look(struct request *r, const struct store_view *view)
         e = check_at_changes(r, view);
     }
     if (e == ERR_TOO_OLD && op->count + op->gone_count > 0) {
-        op->more = true; /* forgotten since the first piece: the next page tells */
+        op->more = true; /* pruned since the first chunk; the next page reports it */
         e = ERR_OK;
     } else if (e == ERR_TOO_OLD && op->by_change) {
         op->by_change = false;

@@ -148,8 +148,8 @@ void op_generate(struct request *r)
 
 /* -- import --------------------------------------------------------------------------------- */
 
-/* The envelope is sealed anew for each try (challenge, core): it is not part of
- * what makes two tries the same request. */
+/* Each attempt has a new envelope (challenge, core), so the envelope is not part of the request's
+ * identity. */
 static enum err parse_import(struct request *r, struct create_op *op)
 {
     const Ringkeep__Import *m = r->message;

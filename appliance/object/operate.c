@@ -78,7 +78,7 @@ void op_operate(struct request *r)
     if (m->data.len > LIMIT_DATA) {
         e = ERR_TOO_LARGE;
     } else if (r->type <= FRAME_VERIFY && m->has_signature != operations[r->type].verify) {
-        /* Not asked of encryptions: their pieces say in that field what the whole is. */
+        /* Encryptions are exempt: their chunks use that field to describe the complete message. */
         e = ERR_MALFORMED;
     }
     e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;

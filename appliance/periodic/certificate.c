@@ -30,7 +30,8 @@ static void finish(struct certificate *c, enum err e)
     certificate_cb cb = c->cb;
     c->asking = false;
     c->cb = NULL;
-    if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO && e != ERR_BUSY) { /* the door says those */
+    if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO &&
+        e != ERR_BUSY) { /* the listener reports those */
         log_warn("server certificate: %s", syserr_text(e));
     }
     if (cb != NULL) {

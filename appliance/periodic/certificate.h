@@ -19,9 +19,9 @@ struct certificate {
     void (*closed)(void *owner);
     void *owner;
 };
-/* Writes tls/ca.crt where it is missing or another, and asks for a server
- * certificate where one is needed. cb once (may be NULL): ERR_OK also where nothing
- * was to be done. ERR_BUSY at once while another renewal is under way. */
+/* Writes tls/ca.crt if it is missing or differs, and requests a server certificate if one is
+ * needed. Calls cb (may be NULL) once, with ERR_OK also if there was nothing to do, or immediately
+ * with ERR_BUSY if another renewal is running. */
 void certificate_renew(struct certificate *c, certificate_cb cb, void *arg);
 /* The CA certificate for clients: `stored`, or tls/ca.crt where only that is valid now. */
 enum err certificate_ca(const struct appliance *a, struct bytes stored, struct buf *out) MUST_USE;

@@ -182,7 +182,7 @@ static void on_written(uv_work_t *work, int status)
         x->diverged = true;
     }
     if (status != 0 || x->written != ERR_OK) {
-        x->started = false; /* what is there of it is looked at anew */
+        x->started = false; /* check the existing file again */
         const int code = status != 0 ? status : x->write_errno;
         end_round(x, x->diverged ? ERR_OK : syserr_code(code, "write %s", x->snapshot.file));
         return;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Publishes the head of this core's audit log to the other members, every ten minutes and on
- * request. A core whose log does not go on from the head that they have begins another one, and
- * says so. Loop thread. */
+ * request. If a core's log does not extend the head that they have, it starts a new log and reports
+ * that. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_HEADS_H
 #define RINGKEEP_APPLIANCE_PERIODIC_HEADS_H
 

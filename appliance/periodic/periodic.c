@@ -63,7 +63,7 @@ struct periodic {
     bool was_authorized, closing, core_hung;
     struct question question[QUESTIONS];
     uint64_t lk_version;
-    uint32_t version_reported;     /* of the cluster, with the roster */
+    uint32_t version_reported;     /* cluster version, sent with the membership list */
     unsigned reporting;            /* RECORD_SEEN under way */
     bool left_out;                 /* a keyring, because a batch was full */
     bool report_again;             /* a record was not taken */
@@ -88,8 +88,8 @@ static const struct task *in_time(struct periodic *d)
     return &d->task;
 }
 
-/* After each answer: true, the duties are closing, perhaps gone. The last who holds them frees
- * them. */
+/* Call after each reply. True: the periodic tasks are closing and may be freed, which their last
+ * holder does. */
 static bool is_over(struct periodic *d)
 {
     const bool closing = d->closing;
@@ -114,7 +114,7 @@ static enum err propose(struct periodic *d, unsigned field, const void *message)
     return task_send(in_time(d), NULL, field, message, on_ignored, NULL);
 }
 
-/* -- beacon and login key ------------------------------------------------------------- */
+/* -- signed heartbeat and login key -- */
 
 static enum err put_signed_heartbeat(struct periodic *d, struct bytes signed_by_core)
 {

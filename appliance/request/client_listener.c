@@ -112,8 +112,8 @@ static void on_end(void *arg)
     free(d);
 }
 
-/* Known clients and strangers together leave the daemon the descriptors that it needs
- * itself: where few are allowed, half of them. */
+/* Limits authenticated and unauthenticated connections together so that the daemon keeps the
+ * descriptors that it needs: half of them if the descriptor limit is low. */
 static unsigned places(void)
 {
     const unsigned most = LIMIT_CLIENT_CONNECTIONS + LIMIT_CLIENT_CONNECTIONS / LIMIT_CLIENT_SHARE;
@@ -155,7 +155,7 @@ enum err client_listener_open(struct appliance *a, struct client_listener **out)
     return ERR_OK;
 }
 
-/* The door itself is freed when its last connection has closed. */
+/* The listener is freed when its last connection has closed. */
 void client_listener_close(struct client_listener *d)
 {
     if (d != NULL) {

@@ -150,8 +150,8 @@ static enum err check_session(struct request *r)
     if (s == NULL) {
         return ERR_LOGIN_REQUIRED;
     }
-    /* The core checks the role of every verb; this keeps the daemon's own work, such as
-     * a destroy, to the same table. */
+    /* The core checks the role for every operation. This applies the same table to work that the
+     * daemon does itself, such as a destroy. */
     if ((r->row->roles & UINT32_C(1) << s->role) == 0) {
         return s->login ? ERR_ROLE : ERR_LOGIN_REQUIRED;
     }
@@ -245,7 +245,7 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
     STORE_VIEW_SCOPED *view = NULL;
     (void)index;
-    if (e == ERR_OK) { /* a member that stops answers what waits after its door is closed */
+    if (e == ERR_OK) { /* a stopping member replies after its listener has closed */
         e = r->a->clients == NULL ? ERR_CANCELLED : open_view(r->a, &r->shown, &view);
     }
     if (e != ERR_OK) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of client requests (ops.def) and what is checked before a handler
- * runs: known client, bounds, state of this member, session and its role, freshness
- * (min_index), assignment. Loop thread. */
+/* The table of client requests (ops.def), and the checks that precede a handler: client
+ * registration, size limits, this member's state, the session and its role, freshness (min_index)
+ * and keyring assignment. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 #define RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 
@@ -29,7 +29,8 @@ bool dispatch_key(const struct request *r, struct bytes *object_id);
 bool dispatch_writes(const struct request *r);
 /* Takes a frame of a client; answers now or later. */
 void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame);
-/* Frames that came together share a view: all were sent before it was opened. This closes it. */
+/* Closes the view that is shared by frames that arrived together. Sharing is safe because all were
+ * sent before it was opened. */
 void dispatch_frames_end(struct server_conn *conn);
 /* Repeats the checks and the handler in a current view. */
 void dispatch_again(struct request *r);

@@ -352,8 +352,8 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
         request_visible_within(r, outcome->index, LIMIT_RESERVED_MS, on_reserved_visible);
         return;
     }
-    /* Unknown: the same attempt, ERR_EXISTS then says that it stands. Busy: it does not stand,
-     * and the clock of the next one starts anew. */
+    /* If the outcome is unknown, resend the same attempt; ERR_EXISTS then means that it was
+     * reserved. After ERR_BUSY it was not reserved, and the next attempt's timer starts again. */
     if (request_again(r, e, e == ERR_BUSY ? NULL : outcome,
                       outcome == NULL ? reserve : reserve_again)) {
         return;

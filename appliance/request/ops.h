@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The handlers that ops.def names. Each is called with the checks of dispatch.c
- * done and r->view open until it returns; it answers the request once. */
+/* The handlers that ops.def names. Each runs after the checks of dispatch.c, with r->view open
+ * until it returns, and answers the request exactly once. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_OPS_H
 #define RINGKEEP_APPLIANCE_REQUEST_OPS_H
 

@@ -67,9 +67,9 @@ void request_propose(struct request *r,
                      request_outcome_cb cb);
 /* For a remembered outcome of a command that withdraws access: calls cb once it is settled. */
 void request_rollback_sync(struct request *r, const struct outcome *outcome, request_outcome_cb cb);
-/* An index that a majority confirms after this call. */
+/* Obtains an index that a majority confirms after this call. */
 void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb);
-/* The same by `confirm`, and until the store shows it and `least`. */
+/* The same through `confirm`, then waits until that index and `least` are visible. */
 void request_see(struct request *r, task_confirm *confirm, uint64_t least, request_index_cb cb);
 void request_visible(struct request *r, uint64_t index, request_index_cb cb);
 void request_visible_within(struct request *r,
@@ -81,7 +81,7 @@ void request_later(struct request *r, unsigned delay_ms, request_cb cb);
 /* For an attempt that is logged before and after the core compares (login.c, authorize.c). If a
  * command's outcome is unknown and time remains, schedules cb to resend it and returns true. */
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb);
-/* The core said that it refused before it compared, or was never asked: nothing to count. */
+/* True if the core refused before comparing, or never got the request, so no attempt is counted. */
 bool request_not_compared(const struct request *r, enum err e, const struct core_reply *core);
 /* A new request id for what follows from the attempt. */
 void request_origin(const struct request *r,

@@ -102,8 +102,8 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
     answer_hello(r);
 }
 
-/* A program that has seen nothing yet begins behind a barrier: a keyring assigned or
- * a password changed by another program a moment ago at another member is there. */
+/* An application that has seen no state yet starts after a barrier, so it sees an assignment or
+ * password change that was just made through another member. */
 void op_hello(struct request *r)
 {
     const Ringkeep__Hello *hello = r->message;

@@ -114,7 +114,7 @@ static enum err read_some(struct rest_call *c, struct frame *f)
         return ERR_NOTFOUND;
     }
     if (n <= 0) {
-        return ERR_BUSY; /* the door has no place, or closes */
+        return ERR_BUSY; /* the listener is full or closing */
     }
     frames_came(&c->in, (size_t)n);
     return frames_next(&c->in, f);

@@ -24,7 +24,7 @@ struct form {
     Ringkeep__AdminRequest request;
     Ringkeep__AdminArgument argument[ARGUMENTS], *arguments[ARGUMENTS];
     Ringkeep__AdminEnvelope envelope[ENVELOPES], *envelopes[ENVELOPES];
-    struct buf *bytes; /* of all values in digits, which take less room than these */
+    struct buf *bytes; /* decoded values, which are shorter than their digits */
     size_t size;
     char *wrong;
 };
@@ -40,7 +40,7 @@ static enum err wrong(struct form *f, const char *format, ...)
     return ERR_USAGE;
 }
 
-/* Room for so many bytes more, which stays where it is. */
+/* Reserves `size` more bytes at a stable address. */
 static uint8_t *take_space(const struct form *f, size_t size)
 {
     uint8_t *at = f->bytes->data + f->bytes->size;
@@ -199,7 +199,7 @@ static enum err add_value(struct form *f,
 /* -- passwords
  * -------------------------------------------------------------------------------------- */
 
-/* A power that the officer lent, as `po lend` shows it, instead of his password. */
+/* Parses a delegation token, as `po delegate` prints it, in place of the officer's password. */
 static enum err take_delegation(struct form *f, const char *text, ProtobufCBinaryData *out)
 {
     uint8_t *at = text == NULL ? NULL : take_space(f, DELEGATION_SIZE);
@@ -253,7 +253,7 @@ static enum err add_logins(struct form *f, const json_t *logins)
 /* -- all of it
  * ------------------------------------------------------------------------------------------ */
 
-/* What the verb takes, for who named something else. */
+/* Reports an unknown parameter and lists those that the command takes. */
 static enum err unknown(struct form *f, const char *name)
 {
     const char *list = f->command->arguments, *takes = f->command->takes;
@@ -331,7 +331,7 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
     const char *why = "";
     json_error_t error;
     if (text->size == 0) {
-        *out = json_object(); /* of a verb that wants nothing */
+        *out = json_object(); /* a command without parameters */
         return *out == NULL ? ERR_NOMEM : ERR_OK;
     }
     const enum err e = text_clean(text, 2 * text->size + 4, &why);

@@ -18,9 +18,9 @@ struct quotas {
     struct quota quota[LIMIT_ACCOUNTS];
     unsigned calls; /* of all */
 };
-/* One request more. ERR_BUSY: too many in too short a time. */
+/* Counts one request. ERR_BUSY: the rate limit is exceeded. */
 enum err quota_take(struct quotas *s, const char *account, uint64_t now_ms) MUST_USE;
-/* One call more is under way, until quota_end. ERR_BUSY: it has enough of them. */
+/* Counts one concurrent call until quota_end. ERR_BUSY: the account has too many. */
 enum err quota_begin(struct quotas *s, const char *account, struct quota **out) MUST_USE;
 void quota_end(struct quotas *s, struct quota *of);
 

@@ -48,7 +48,7 @@ const struct snmp_alert *snmp_alerts(unsigned *count)
     return alerts;
 }
 
-/* A daemon that began anew counts from 0 again. */
+/* A restarted daemon counts from 0 again. */
 static double risen(struct rule *r, double value, uint64_t now_ms)
 {
     const unsigned oldest = r->minutes < MINUTES ? 0 : r->next;

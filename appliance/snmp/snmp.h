@@ -33,7 +33,7 @@ struct snmp_numbers {
 };
 /* The one of the process. */
 struct snmp_numbers *snmp_numbers(void);
-/* Takes what /metrics says; what it does not say is not known. */
+/* Parses the text of /metrics. Values that it lacks become unknown. */
 void snmp_numbers_read(struct snmp_numbers *n, const char *text);
 /* The member does not answer. */
 void snmp_numbers_forget(struct snmp_numbers *n);
@@ -57,18 +57,18 @@ void snmp_alerts_check(const struct snmp_numbers *n,
 struct snmp_source {
     const char *url, *ca, *certificate, *key, *token; /* NULL: none; token: its file */
 };
-/* ERR_UNREACHABLE: no answer, or another than 200, with a sentence. */
+/* ERR_UNREACHABLE with a message: no response, or a status other than 200. */
 enum err snmp_fetch(const struct snmp_source *s,
                     struct buf *out,
                     char *text,
                     size_t text_size) MUST_USE;
 
-/* socket: snmpd's for agents; NULL: where Debian's is. */
+/* socket is snmpd's AgentX socket; NULL selects Debian's default. */
 enum err snmp_agent_open(const char *socket) MUST_USE;
 /* Call after the values have changed. */
 void snmp_agent_renew(void);
 void snmp_agent_report(const struct snmp_alert *a);
-/* Answers snmpd for at most a second, and connects again where it was away. */
+/* Serves snmpd for at most a second, reconnecting if needed. */
 void snmp_agent_turn(void);
 void snmp_agent_close(void);
 

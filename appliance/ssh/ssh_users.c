@@ -63,7 +63,7 @@ static enum err take_account(struct ssh_users *p, char *rest)
     return ERR_OK;
 }
 
-/* What is written for sshd is made anew of a key that was understood: no options, no comment. */
+/* The line for sshd is rebuilt from the parsed key, so it has no options or comment. */
 static enum err take_key(struct ssh_users *p, const char *rest)
 {
     struct account_ssh_key key;

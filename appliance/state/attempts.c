@@ -69,7 +69,7 @@ enum err roles_info(const struct store_view *view,
 
 /* -- roles that take no try ----------------------------------------------------------- */
 
-/* Whoever can may set the role anew; in single identity nobody can. */
+/* Describes who can reset the role. With single identity nobody can. */
 static const char *way_out(const Ringkeep__KeyringRow *keyring, unsigned role)
 {
     if (role >= ROLE_LCO) {

@@ -17,7 +17,8 @@ struct session {
     bool login;    /* opened with a ticket */
     unsigned role; /* of the ticket, as the core says; else ROLE_PUBLIC */
 };
-/* Private objects exist for who can open them: users of the keyring, not its KRSO. */
+/* Private objects are visible only to roles that can open them: the keyring's users, not its
+ * KRSO. */
 static inline bool session_sees_private(const struct session *s)
 {
     return (ROLES_USERS & UINT32_C(1) << s->role) != 0;
@@ -52,8 +53,8 @@ void sessions_end_all(struct sessions *s, struct session_table *table);
 void sessions_close_handle(struct sessions *s, uint64_t handle);
 unsigned sessions_count(const struct sessions *s);
 
-/* Keyrings with a session here: `seen` is the record version that the core was
- * told of (periodic.c writes it), `sure` what it is known to know (strict.c). */
+/* A keyring with sessions on this member. `seen` is the record version last sent to the core
+ * (periodic.c); strict_sync is the version that the core has confirmed (strict.c). */
 struct session_keyring {
     uint8_t keyring_id[ID_SIZE];
     unsigned sessions, logins;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The daemon's parts, as its handlers see them. Everything here lives on the
- * loop thread. Pointers are owned by ringkeepd_main.c (or a test); a handler
- * borrows them. No field holds a secret: passwords, imported keys and ticket
- * secrets pass through sealed to a core. */
+/* The daemon's modules, as its handlers see them. All belong to the loop thread. ringkeepd_main.c
+ * (or a test) owns the pointers, and handlers borrow them. No field holds a secret: passwords,
+ * imported keys and ticket secrets pass through sealed to a core. */
 #ifndef RINGKEEP_APPLIANCE_TASK_APPLIANCE_H
 #define RINGKEEP_APPLIANCE_TASK_APPLIANCE_H
 
@@ -69,7 +68,7 @@ struct appliance {
     char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */
     /* Exits so that the daemon is restarted. NULL in tests. */
     void (*restart)(void *arg, const char *reason);
-    uint8_t run[APPLIANCE_RUN]; /* of this process; its login attempts' ids begin so */
+    uint8_t run[APPLIANCE_RUN]; /* identifies this process; prefixes its login attempt ids */
 };
 
 /* State of this member by its core and its store (enum core_state). */
@@ -79,12 +78,12 @@ enum core_state appliance_state(const struct appliance *a);
 enum err appliance_state_check(const struct appliance *a, enum core_state least) MUST_USE;
 /* Index of the newest committed view; 0 where the store cannot be read. */
 uint64_t appliance_visible(const struct appliance *a);
-/* cb once, after so long by the loop's time. ERR_NOMEM. */
+/* Calls cb once after delay_ms of loop time. ERR_NOMEM. */
 enum err appliance_later(struct appliance *a,
                          unsigned delay_ms,
                          void (*cb)(void *arg),
                          void *arg) MUST_USE;
-/* What to do about an error, for people; NULL where its text says it all. */
+/* Advice for the user about an error, or NULL if the error's text is enough. */
 const char *appliance_advice(enum err e);
 
 #endif

@@ -31,9 +31,8 @@ bool core_port_answering(const struct core_port *p);
 /* The last question found no answer in LIMIT_REQUEST_MS: the core hangs. */
 bool core_port_hangs(const struct core_port *p);
 #define CORE_PORT_MISSES 5u
-/* Asks STATUS; done (may be NULL) once, whatever the answer. Only one question is
- * under way at a time: a second asker waits for the next answer, at most
- * CORE_PORT_WAITERS of them. */
+/* Sends STATUS and calls done (may be NULL) once, whatever the result. One request runs at a time;
+ * up to CORE_PORT_WAITERS further callers wait for the next reply. */
 #define CORE_PORT_WAITERS 64u
 void core_port_refresh(struct core_port *p, core_port_cb done, void *arg);
 /* Called after the state changed. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients whose requests ended a core worker (docs/internals/replication.md 11): after three
- * deaths within a minute the client's uses are refused for a minute, so that it does not end
- * one worker after the other. The request itself is refused by core_client's quarantine.
- * Bounded; the oldest row goes first. Loop thread. */
+/* Tracks clients whose requests crashed a core worker (docs/internals/replication.md 11). After
+ * three crashes in a minute, the client's key operations are refused for a minute, so that it
+ * cannot crash one worker after another. core_client's request quarantine refuses the request
+ * itself. The table is bounded and evicts its oldest row. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_TASK_POISON_H
 #define RINGKEEP_APPLIANCE_TASK_POISON_H
 

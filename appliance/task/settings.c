@@ -137,7 +137,7 @@ static bool is_place(const char *address)
             (inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, host, binary) == 1));
 }
 
-/* Adds a host once, without an IPv6 zone or a final dot. ERR_TOO_LARGE: there is no room. */
+/* Adds a host once, without an IPv6 zone or a final dot. ERR_TOO_LARGE: the list is full. */
 static enum err add_name(struct settings_names *n, const char *host)
 {
     const bool ip = address_is_ip(host);
@@ -221,7 +221,7 @@ static enum err check_web(const struct settings *s, char *error, size_t size)
     return ERR_OK;
 }
 
-/* A member that root started has a folder that is root's: the launcher makes one in it for
+/* If root started the member, root owns its directory, and the launcher creates a subdirectory for
  * the daemon's socket. */
 static void choose_socket(const char *path, struct settings *s)
 {

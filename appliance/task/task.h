@@ -53,8 +53,8 @@ enum err task_send(const struct task *t,
 /* Tail calls: cb exactly once, possibly at once with an error; the caller touches nothing
  * after them. */
 void task_core(struct task *t, const struct core_request *q, core_reply_cb cb);
-/* task_send, and cb once the outcome is known and settled (settle.h). e is the outcome's error
- * where there is an outcome; where it is another, the command is done but not settled. */
+/* Calls task_send, then cb once the outcome is known and settled (settle.h). If there is an
+ * outcome, e is its error; a different e means that the command was applied but not settled. */
 void task_propose(struct task *t,
                   const struct command_origin *origin,
                   unsigned field,
@@ -65,7 +65,7 @@ void task_rollback_sync(struct task *t,
                         const struct outcome *outcome,
                         bool leased,
                         replica_outcome_cb cb);
-/* Until this member's store shows the index, ERR_LAGGING after most_ms at the latest. */
+/* Waits until the index is visible on this member, or fails with ERR_LAGGING after most_ms. */
 void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_index_cb cb);
 /* An index that a majority confirms after this call, within most_ms. */
 typedef enum err task_confirm(struct cluster *c,
@@ -73,8 +73,8 @@ typedef enum err task_confirm(struct cluster *c,
                               replica_index_cb cb,
                               void *arg);
 void task_index(struct task *t, task_confirm *confirm, unsigned most_ms, replica_index_cb cb);
-/* Until this member's store shows that index, and `least`. An error with index 0: no majority
- * has confirmed one. most_ms is for each of the two waits. */
+/* Like task_index, then waits until that index and `least` are visible on this member. An error
+ * with index 0 means that no majority confirmed one. most_ms applies to each of the two waits. */
 void task_see(
     struct task *t, task_confirm *confirm, uint64_t least, unsigned most_ms, replica_index_cb cb);
 

@@ -14,7 +14,7 @@
 /* The HTTP endpoints. Each has its own address, connections and rules. */
 enum web_site { WEB_MONITORING, WEB_REST, WEB_SITES };
 
-/* A text that several connections are sent at once. */
+/* A reference-counted response body that several connections can send. */
 struct web_text {
     unsigned holders;
     struct buf data;
@@ -54,12 +54,12 @@ struct web {
     bool unloadable; /* the certificate could not be loaded, and that was logged */
 };
 
-/* Where it listens; "": nowhere. */
+/* The endpoint's listen address, or "" if it is off. */
 const char *web_address(const struct settings *s, enum web_site site);
-/* Listens there, if it may by now. */
+/* Starts listening on the endpoint if that is possible by now. */
 bool web_ready(struct web *w, enum web_site site);
 
-/* Is it one of the pages? And one that asks for no proof? */
+/* Whether the path is a monitoring page, and whether it needs no authentication. */
 bool web_has(const char *path);
 bool web_is_open(const char *path);
 /* ERR_NOMEM: there is no answer. */

@@ -218,7 +218,7 @@ enum err web_listen(const char *address, int *out)
     return ERR_OK;
 }
 
-/* The library's words are about what strangers send. */
+/* The library's messages concern input from unauthenticated peers. */
 static void on_log(int level, const char *line)
 {
     (void)level;
@@ -232,7 +232,7 @@ static const struct lws_protocols protocols[] = {
     { NULL, NULL, 0, 0, 0, NULL, 0 },
 };
 
-/* TLS 1.3 alone, as at all doors. */
+/* TLS 1.3 only, as on all listeners. */
 static void be_secret(const struct web_listener *d,
                       enum web_site site,
                       struct lws_context_creation_info *info)

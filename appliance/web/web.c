@@ -30,7 +30,7 @@ static bool publish(struct web *w, struct web_listener *listener)
     return goes_on;
 }
 
-/* False: the door is to be opened anew. */
+/* False: the listener must be reopened. */
 static bool stays(struct web *w)
 {
     (void)pthread_mutex_lock(&w->lock);

@@ -14,9 +14,9 @@ struct sealed {
     struct command_login login[CLI_LOGINS];
     size_t count;
     struct cli_password password[CLI_LOGINS];
-    struct cli_password fresh;   /* of a change: a verb has one */
+    struct cli_password fresh;   /* the new password; at most one per command */
     uint8_t ts[ENVELOPE_TS];     /* one for all: sets stand by right of the login */
-    bool delegation[CLI_LOGINS]; /* no password: a power that the officer lent */
+    bool delegation[CLI_LOGINS]; /* a delegation token instead of a password */
     uint8_t challenge[CLI_LOGINS][ID_SIZE];
     uint8_t envelope[CLI_LOGINS][ENVELOPE_PIN];
     Ringkeep__AdminEnvelope message[CLI_LOGINS];

@@ -67,7 +67,7 @@ void admin_relay_close(struct admin_relay *r)
 
 /* -- the other end ------------------------------------------------------------------ */
 
-/* One piece; false at the end of either side. */
+/* Copies one chunk. Returns false when either side has closed. */
 static bool pass(int from, int to)
 {
     char chunk[CHUNK];

@@ -90,7 +90,7 @@ static void fill_context(const struct cli_challenge *c,
     } else if (login->role >= 5) {
         kr = keyring_id;
     }
-    memset(out, 0, sizeof(*out)); /* client_spki stays zero: the local door */
+    memset(out, 0, sizeof(*out)); /* client_spki stays zero on the local socket */
     memcpy(out->cluster_id, c->cluster_id, ID_SIZE);
     memcpy(out->challenge, c->challenge, ID_SIZE);
     memcpy(out->kr_id, kr, ID_SIZE);

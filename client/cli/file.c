@@ -115,7 +115,7 @@ static int open_into(struct cli *s, const char *path, const struct stat *at)
     return fd;
 }
 
-/* A plain file in the place of a device would be there for every program of the machine. */
+/* Never replace a device with a regular file: that would affect every process on the machine. */
 enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH], int *into)
 {
     struct stat at;

@@ -10,8 +10,8 @@
 #define FORMAT_TIME_SIZE 40u
 void format_time(uint64_t seconds, char out[FORMAT_TIME_SIZE]);
 
-/* A core's identity as people compare it: six words of its hash, and the first bytes of the
- * key in hex (known_cores.c). */
+/* A core's fingerprint: six words from its hash, and the first bytes of its key in hex
+ * (known_cores.c). */
 #define FINGERPRINT_HASH 12u
 #define FINGERPRINT_KEY 8u
 #define FINGERPRINT_TEXT (ENVELOPE_WORDS_TEXT(FINGERPRINT_HASH) + 2u * FINGERPRINT_KEY + 8u)

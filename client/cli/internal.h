@@ -22,8 +22,8 @@ struct cli_password {
 };
 void password_wipe(struct cli_password *p);
 #define PASSWORD_SCOPED __attribute__((cleanup(password_wipe))) struct cli_password
-/* From --PURPOSE-pin-file, --PURPOSE-pin-fd or the terminal; twice there if it is
- * new. `what` is for people: "HSM SO password". */
+/* Reads from --PURPOSE-pin-file, --PURPOSE-pin-fd or the terminal, which prompts twice for a new
+ * password. `what` names it in the prompt: "HSM SO password". */
 enum err password_get(struct cli *s,
                       const char *purpose,
                       const char *what,
@@ -62,8 +62,8 @@ static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
 const char *admin_socket_path(const struct cli *s);
 /* The socket itself, whatever --via says. */
 enum err admin_socket_reach(struct cli *s, int *out) MUST_USE;
-/* Connects, asks, closes. The result is the reply's error; what the member says
- * about it goes to stderr. r must be {0} or is dropped. */
+/* Connects, sends the request and closes. Returns the reply's error, and prints the member's
+ * message to stderr. r must be {0} or an earlier reply, which is freed. */
 enum err admin_socket_ask(struct cli *s,
                           const struct Ringkeep__AdminRequest *request,
                           struct cli_reply *r) MUST_USE;
@@ -181,7 +181,7 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
 enum err admin_command_run(struct cli *s) MUST_USE;
 
 /* -- for REST (seal.c) ------------------------------------------------------------------- */
-/* Prints a request as JSON. ERR_CANCELLED: that was all. */
+/* Prints a request as JSON. Returns ERR_CANCELLED to end the command. */
 enum err seal_print(struct cli *s, const struct Ringkeep__AdminRequest *request) MUST_USE;
 /* Of `manual` (manual_rest.c). */
 enum err manual_rest(struct cli *s) MUST_USE;
@@ -247,15 +247,14 @@ enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *siz
 
 /* -- files (file.c) ---------------------------------------------------------------------- */
 enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
-/* One that people wrote: through base/text.h, with a zero after it. */
+/* Reads a hand-written text file through base/text.h, and appends a NUL. */
 enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
-/* A new file or, with replace, all or nothing, where cli_file_target says. */
+/* Creates a file or, with replace, atomically replaces the one that cli_file_target finds. */
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace) MUST_USE;
 #define CLI_PATH 4096u /* PATH_MAX */
-/* Where a file of this name is replaced: for a link that is what it leads to. *into: -1, or, for a
- * device, a pipe, standard output or /dev/fd/N, a descriptor to write into; the caller closes it.
- */
+/* Finds the file to replace, following a symbolic link. For a device, a pipe, standard output or
+ * /dev/fd/N, *into is a descriptor to write to, which the caller closes; otherwise it is -1. */
 enum err cli_file_target(struct cli *s,
                          const char *path,
                          char target[CLI_PATH],

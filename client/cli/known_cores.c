@@ -102,7 +102,7 @@ static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *a
     if (access(path, F_OK) != 0) {
         return ERR_OK;
     }
-    TRY(cli_file_text(s, path, FILE_LIMIT, &content)); /* people edit it, with whatever editor */
+    TRY(cli_file_text(s, path, FILE_LIMIT, &content)); /* users edit it with any editor */
     char *rest = (char *)content.data;
     unsigned number = 0;
     while (rest != NULL) {

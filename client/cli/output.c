@@ -22,7 +22,7 @@
 #define HEX_SHOWN 64u /* longer bytes are shown as their size */
 #define STEP "ringkeep "
 
-/* Seconds since 1970, shown to people as a date. */
+/* Fields in seconds since 1970 that are displayed as dates. */
 static const char *const times[] = { "expires", "since", "time" };
 
 void output_clean(char *text)
@@ -141,7 +141,8 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
     output_clean(out);
 }
 
-/* "run: ringkeep VERB" is for the member that was asked: how it was reached goes in. */
+/* "run: ringkeep COMMAND" applies to the member that replied, so this inserts the option that
+ * reached it. */
 void output_step(struct cli *s, const char *text)
 {
     static const char run[] = "run: " STEP;

@@ -102,8 +102,9 @@ static enum err read_all(struct cli *s, int fd, const char *name, struct raw *ou
     return ERR_OK;
 }
 
-/* As given but for one line end: a core takes the text of it, or where an old password holds
- * such bytes those (proto/password.h). What it has no room for comes as its text. */
+/* Keeps the bytes as given, except for one line ending. A core uses their normalized text, or the
+ * exact bytes if an old password contains them (proto/password.h). Input that does not fit is sent
+ * as its normalized text. */
 static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_password *out)
 {
     __attribute__((cleanup(raw_wipe))) struct raw raw = { .size = 0 };

@@ -79,14 +79,14 @@ enum err rights_check(struct cli *s)
     const struct cli_reply *rights = s->rights != NULL ? s->rights : &asked;
     const struct cli_command *row = command_admin(s->command->name);
     const bool is_root = s->options.via == NULL && !admin_socket_is_account();
-    /* whoami names no verb without help; --keyring means a client, which has no account. */
+    /* whoami omits commands without help. --keyring implies a client, which has no account. */
     if (is_root || row == NULL || row->help[0] == '\0' || s->options.keyring != NULL ||
         !asks_for_password(s, row)) {
         return ERR_OK;
     }
     aside.quiet = true;
     if (s->rights == NULL && rights_fetch(&aside, &asked) != ERR_OK) {
-        return ERR_OK; /* an older release, or trouble that the verb itself will tell */
+        return ERR_OK; /* an older release, or an error that the command will report */
     }
     return rights_have(rights, row->name) ? ERR_OK : try_alone(s, &aside, row);
 }

@@ -8,7 +8,7 @@
 
 struct secret_kind {
     const char *purpose;     /* its name in the file, and in --PURPOSE-pin-file */
-    const char *name;        /* for people */
+    const char *name;        /* for display */
     const char *use;         /* one line: what it is for */
     const char *replacement; /* one line: whether it can be changed or reset */
 };

@@ -210,7 +210,7 @@ static bool pause_call(struct client_call *call)
     return true;
 }
 
-/* Another incarnation: what was cached is forgotten, the walk begins anew, once. */
+/* After a recovery epoch change, drops cached state and restarts the round, once. */
 static bool goes_on_after_cut(struct client_call *call, enum err e)
 {
     if (e != ERR_INCARNATION || call->history_cut) {

@@ -146,8 +146,8 @@ static uint64_t least_silence(const struct client_request *r)
     return r->write != NULL ? LIMIT_HEDGE_WRITE_MS : (r->repeatable ? LIMIT_HEDGE_MS : 0);
 }
 
-/* The base of a write stays as it was first chosen, but for a cut history: there
- * nothing of this write exists, unless an earlier attempt is in doubt. */
+/* A write keeps its first base index unless the recovery epoch changed. The new history contains
+ * nothing of this write, unless an earlier attempt's outcome is unknown. */
 static void settle_base(const struct client_call *call, struct client_request *r)
 {
     const bool cut = call->history_cut && !call->in_divergence && !r->rebased;
@@ -262,7 +262,7 @@ static bool begin_second(struct client_call *call)
     return true;
 }
 
-/* One that is as silent as the first, or cannot serve, makes room for the next. */
+/* Drops a hedged attempt that is also silent or cannot serve, so that the next can start. */
 static void drop_second(struct client_call *call)
 {
     struct client_try *two = &call->second;

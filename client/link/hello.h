@@ -6,11 +6,11 @@
 
 #include "client/link/state.h"
 
-/* Makes it the connection's first request, sent when it is open. */
+/* Queues the hello as the connection's first request, to be sent once it is open. */
 enum err client_hello_put(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
-/* The answer to that. ERR_IDENTITY: another cluster; conn->why says so. */
+/* Processes the reply. ERR_IDENTITY: it is another cluster, as conn->why explains. */
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
-/* Once more, for the newest map; nobody waits for it. */
+/* Sends another hello to get the newest map, without waiting for it. */
 enum err client_hello_ask(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 
 #endif

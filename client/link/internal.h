@@ -95,9 +95,9 @@ struct ringkeep_parts {
 /* SHA-1 and SHA-2 with RSA (PKCS#1, PSS), ECDSA and HMAC, and these digests alone. Of others
  * (SHA-3, CMAC, EdDSA) all data go into one ringkeep_operate. */
 bool ringkeep_continues(uint64_t mechanism);
-/* SIGN, VERIFY: begins with this key, or goes on where *state has a size. Data of any
- * size. Never spends the key's authorization. On failure *state is as it was: ERR_CONTINUATION,
- * and what ringkeep_operate says. */
+/* For SIGN and VERIFY: starts with this key, or continues if *state has a size. Accepts data of any
+ * size, and never consumes the key's authorization. On failure *state is unchanged. Errors:
+ * ERR_CONTINUATION, and those of ringkeep_operate. */
 int ringkeep_part(struct ringkeep_client *c,
                   const uint8_t keyring_id[16],
                   enum ringkeep_operation operation,
@@ -113,10 +113,11 @@ int ringkeep_finish(struct ringkeep_client *c,
                     const struct ringkeep_parts *state,
                     void *out,
                     size_t *out_size);
-/* Hashes data, then (key not NULL) the value of a secret key, where keyring policy 9 lets
- * it: ERR_POLICY, ERR_KEY_INDIGESTIBLE. mechanism: CKM_SHA... out NULL: goes on by *state;
- * else the digest, ERR_TOO_LARGE says in *out_size how much. SHA-3 in one call alone
- * (ERR_MECHANISM), with up to 64 KiB of data. */
+/* Hashes data and then, if key is not NULL, a secret key's value, if keyring policy 9 allows it
+ * (else ERR_POLICY or ERR_KEY_INDIGESTIBLE). mechanism is a CKM_SHA value. If out is NULL, the
+ * digest continues in *state; otherwise out receives it, or ERR_TOO_LARGE sets *out_size to the
+ * size needed. SHA-3 works only in a single call (else ERR_MECHANISM), with up to 64 KiB of
+ * data. */
 int ringkeep_digest(struct ringkeep_client *c,
                     const uint8_t keyring_id[16],
                     uint64_t mechanism,

@@ -39,7 +39,7 @@ enum err client_pins_decode(struct bytes in, struct envelope_pinned *out)
     return ERR_OK;
 }
 
-/* Whoever owns the folder can put another file there anyway. */
+/* The directory's owner could replace the file anyway. */
 static bool is_trusted(const char *path, uid_t owner)
 {
     struct stat directory;

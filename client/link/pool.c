@@ -231,7 +231,7 @@ static uint64_t class_of(const struct ringkeep_client *c, const struct client_me
     return aside << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
 }
 
-/* What a choice looks at: anew after each note of a member, and with time. */
+/* Recomputes the ranks used to choose a member, after each update and periodically. */
 static void rate(struct ringkeep_client *c)
 {
     const uint64_t even_us = even_latency(c);
@@ -392,7 +392,7 @@ uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned membe
                : (usual_ms > LIMIT_HEDGE_LAST_MS ? LIMIT_HEDGE_LAST_MS : usual_ms);
 }
 
-/* -- what is known, for people -------------------------------------------------------- */
+/* -- member status for display -- */
 
 static void show(const struct ringkeep_client *c,
                  const struct client_member *m,

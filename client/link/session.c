@@ -254,7 +254,7 @@ bool client_session_again(struct client_call *call, enum err *e)
     }
     /* The member no longer holds the session: its core restarted, or dropped it. */
     const struct client_session *have = client_conn_session(t->conn, r->keyring_id);
-    const bool known = have != NULL; /* else it was closed to make room */
+    const bool known = have != NULL; /* otherwise it was evicted */
     if (known && have->number == t->session.number) {
         client_conn_forget_session(t->conn, r->keyring_id);
     }

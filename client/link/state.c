@@ -53,7 +53,7 @@ void client_cut_history(struct ringkeep_client *c)
 {
     c->have_recovery_epoch = false;
     c->index = 0;
-    for (unsigned i = 0; i < CLIENT_MEMBERS; i++) { /* the map is asked for anew */
+    for (unsigned i = 0; i < CLIENT_MEMBERS; i++) { /* fetch the map again */
         c->members[i].map_taken = 0;
         c->members[i].map_reported = 1;
     }

@@ -72,8 +72,8 @@ static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
     return error == 0;
 }
 
-/* Programs ask this of every token before they choose theirs: a cluster that is away is asked
- * again after a while only, whichever of its slots is meant. */
+/* Applications query every token before choosing one, so an unreachable cluster is retried only
+ * after a delay, for all of its slots. */
 struct p11_pins p11_slot_pins(struct p11_slot *slot)
 {
     static const struct p11_pins usual = { .flags = CKF_USER_PIN_INITIALIZED, /* try it */
@@ -93,9 +93,9 @@ struct p11_pins p11_slot_pins(struct p11_slot *slot)
 
 /* -- login -------------------------------------------------------------------- */
 
-/* The cluster, not this program, ended the login: so C_Login must be possible again. With it
- * go the private objects, of which the session's are sealed for that login. One that another
- * thread made since the call began stays. */
+/* The cluster ended the login, so C_Login must be possible again. Private objects are dropped too;
+ * private session objects were sealed for that login. A login that another thread made since this
+ * call began is kept. */
 static void login_lost(struct p11_session *s)
 {
     p11_lock();

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Each function under the program's own mutex, with a word about its refusals. */
+/* Wraps each function in the application's own mutex, and reports its refusals. */
 #define FUNCTION(name, parameters, arguments, ...)                                                 \
     static CK_RV reported_##name parameters                                                        \
     {                                                                                              \

@@ -183,8 +183,8 @@ static CK_RV start(void)
     return CKR_OK;
 }
 
-/* What the program's OpenSSL loads with its configuration may be a provider that begins with
- * this module, too: it finds the lock free. */
+/* The application's OpenSSL configuration may load a provider that also initializes this module, so
+ * the lock must be free at that point. */
 CK_RV p11_start(void)
 {
     if (crypt_init_guest() != ERR_OK) {

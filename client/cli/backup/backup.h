@@ -90,8 +90,8 @@ struct backup_keyring {
 };
 /* The id of the live keyring that --keyring names. */
 enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE]) MUST_USE;
-/* Sends the file, has the core open it, and waits for the end of what `kind` says. so: the HSM SO's
- * password, or NULL to ask for it. said: what the member says at the end. */
+/* Uploads the file, has the core open it, and waits for the job that `kind` names. so is the HSM SO
+ * password, or NULL to prompt for it. said receives the member's final message. */
 struct backup_opening {
     const struct backup_input *input;
     const char *kind;

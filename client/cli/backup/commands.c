@@ -67,7 +67,7 @@ static enum err fetch_whole(struct cli *s, int fd, const char *name, const char 
     return e;
 }
 
-/* In a folder under the name that the member gave it. */
+/* In a directory, the file keeps the name that the member gave it. */
 static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path[PATH_MAX])
 {
     struct stat st;

@@ -17,7 +17,7 @@ struct result {
     uint64_t opened, objects;
 };
 
-/* Its officer's password is drawn, and nobody learns it. */
+/* The HSM SO password is generated at random and never shown. */
 static enum err initialise(struct cli *s, struct cli_password *so)
 {
     REPLY_SCOPED r = { 0 };

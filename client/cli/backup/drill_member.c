@@ -27,7 +27,7 @@
 #define END_MS 20000u
 #define POLL_MS 50
 
-/* -- its folder -------------------------------------------------------------------------------- */
+/* -- the member's directory -- */
 
 /* Ports that are free, all held until the last is known. */
 static enum err find_ports(unsigned port[3])

@@ -86,7 +86,7 @@ enum err smk_slots_get(struct cli *s, const char *directory, const char *name, s
     return check(s, path, buf_bytes(out));
 }
 
-/* Nothing else that lies in the folder. */
+/* Deletes only slot files, nothing else in the directory. */
 enum err smk_slots_delete(struct cli *s, const char *directory, const char *name)
 {
     BUF_SCOPED all = { 0 };

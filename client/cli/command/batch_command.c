@@ -159,7 +159,7 @@ static enum err seal(struct batch *b,
     return ERR_OK;
 }
 
-/* The CO's password, or the power that he lent. */
+/* Seals the CO's password or delegation token. */
 static enum err seal_co(struct batch *b, const uint8_t power[DELEGATION_SIZE], bool delegation)
 {
     static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;

@@ -51,7 +51,7 @@ static enum err check_name(struct cli *s, const char *name)
                            LIMIT_NAME, size);
 }
 
-/* Why a file of the folder cannot be read or written, in words that help. */
+/* Explains why a file in the client directory cannot be read or written. */
 static enum err say_file(struct cli *s, const char *path, enum err e)
 {
     struct stat info;
@@ -212,7 +212,7 @@ static bool is_of_cluster(const char *path,
            is_beside(path, "login.state", old->state);
 }
 
-/* Under the first name that is free: people may have written in it. */
+/* Renames the file to the first free name, since it may contain a user's edits. */
 static enum err put_aside(struct cli *s, const char *path, const char *why)
 {
     char kept[PATH_MAX + 16];

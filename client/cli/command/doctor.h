@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the doctor's files share: the list of findings. */
+/* The list of findings, shared by the files of `client doctor`. */
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_DOCTOR_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_DOCTOR_H
 
@@ -29,7 +29,7 @@ struct doctor {
     unsigned count;
 };
 
-/* Further ones than the table takes are dropped. */
+/* Adds a finding. Findings beyond the table's size are dropped. */
 void doctor_find(struct doctor *d,
                  enum doctor_grade grade,
                  enum err e,

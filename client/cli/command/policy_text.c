@@ -75,7 +75,7 @@ static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *nu
     return false;
 }
 
-/* The next piece up to a comma; false at the end or where it is too long. */
+/* Reads the next comma-separated item. False at the end or if it is too long. */
 static bool next_chunk(const char **at, char out[WORD_MAX])
 {
     const size_t size = strcspn(*at, ",");

@@ -16,7 +16,7 @@ enum err seal_print(struct cli *s, const struct Ringkeep__AdminRequest *request)
     json_t *object = answer_json_request(request);
     s->sealed = object != NULL;
     output_json(s, object);
-    return s->sealed ? ERR_CANCELLED : ERR_NOMEM; /* the verb goes no further */
+    return s->sealed ? ERR_CANCELLED : ERR_NOMEM; /* the command stops here */
 }
 
 enum err cli_seal(struct cli *s)

@@ -19,7 +19,7 @@
 #define SILENT "core does not answer" /* a state of status */
 #define POLL_MS 200
 
-/* Another verb of this command, whose answer is not shown. */
+/* Runs another CLI command without showing its output. */
 static enum err run_command(struct cli *s,
                             const char *first,
                             const char *second,

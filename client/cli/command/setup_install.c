@@ -29,7 +29,7 @@ static const char *directory(const struct setup *x)
     return x->s->options.dir != NULL ? x->s->options.dir : SERVICE_DIRECTORY;
 }
 
-/* Of this mode whatever root's umask is: the daemon reads what lies there. */
+/* Sets this mode regardless of root's umask, because the daemon must read the contents. */
 static enum err make_directory(struct cli *s, const char *path, mode_t mode)
 {
     const bool made = mkdir(path, mode) == 0;
@@ -118,7 +118,7 @@ enum err setup_fits(struct setup *x)
 /* -- the key on another medium ------------------------------------------------------------------
  */
 
-/* The core draws the key into it when it first starts. */
+/* The core generates the key into this file at its first start. */
 static enum err prepare_key(struct setup *x)
 {
     const struct passwd *core = getpwnam("ringkeep-core");
@@ -199,7 +199,7 @@ static bool answers(const struct cli *s)
     return good;
 }
 
-/* Where root started the member, its socket has a folder of its own. */
+/* If root started the member, its socket is in a separate directory. */
 static void choose_socket(struct setup *x)
 {
     static char path[PATH_MAX];

@@ -100,7 +100,7 @@ static enum err read_content(struct import *im)
 
 /* -- names ---------------------------------------------------------------------------------- */
 
-/* The file's, without folder and ending. */
+/* The file's name without directory and extension. */
 static struct bytes file_name(const char *path)
 {
     const char *slash = strrchr(path, '/');

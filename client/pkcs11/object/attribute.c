@@ -26,7 +26,7 @@ const CK_ATTRIBUTE *p11_attr_find(const CK_ATTRIBUTE *attributes,
     return NULL;
 }
 
-/* The caller's CK_ULONGs, which may lie unaligned, as u64. */
+/* Encodes the caller's CK_ULONGs, which may be unaligned, as u64. */
 static CK_RV put_ulongs(const CK_ATTRIBUTE *a, struct buf *out)
 {
     BUF_SCOPED list = { 0 };
@@ -45,7 +45,7 @@ static CK_RV put_ulongs(const CK_ATTRIBUTE *a, struct buf *out)
 
 static CK_RV put_one(const CK_ATTRIBUTE *a, struct buf *out);
 
-/* A list of attributes, without such a list in it; it may lie unaligned. */
+/* Encodes a list of attributes, which may be unaligned and may not contain another list. */
 static CK_RV put_list(const CK_ATTRIBUTE *a, struct buf *out)
 {
     BUF_SCOPED list = { 0 };
@@ -179,8 +179,8 @@ static CK_RV give(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
     return CKR_OK;
 }
 
-/* An array of the caller's, which may lie unaligned: first asked for its size, then with
- * room for each value or none (PKCS#11 2.40, 5.7: C_GetAttributeValue of a template). */
+/* Fills the caller's array, which may be unaligned. The caller first queries its size, then passes
+ * a buffer or NULL for each value (PKCS#11 2.40, 5.7: C_GetAttributeValue of a template). */
 static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
 {
     struct template_entry e;

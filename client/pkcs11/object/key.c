@@ -41,7 +41,7 @@ static CK_RV copy_in_core(struct p11_session *s,
                                  1);
 }
 
-/* What nothing seals is made anew where the copy is private, or a key of the session. */
+/* An unsealed object is created again if the copy is private or a session key. */
 static bool is_sealed_again(const struct p11_object *o,
                             const CK_ATTRIBUTE *attributes,
                             CK_ULONG count,

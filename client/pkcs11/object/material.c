@@ -61,8 +61,8 @@ static size_t number_size(const CK_ATTRIBUTE *a)
     return left;
 }
 
-/* A part that is not there goes as zero, for the core to compute: programs keep n, e and d
- * alone (JWK, RSAPrivateKeySpec), or without the CRT values. */
+/* A missing component is sent as zero for the core to compute. Applications may hold only n, e and
+ * d (JWK, RSAPrivateKeySpec), or lack the CRT values. */
 static CK_RV put_part(const CK_ATTRIBUTE *a, size_t size, struct buf *out)
 {
     return number_size(a) > 0

@@ -143,7 +143,7 @@ CK_RV p11_rule_change(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count
     return CKR_OK;
 }
 
-/* Where it lies is the copy's own affair, and what it may not suffer any more. */
+/* A copy may choose its own storage location and add restrictions. */
 static CK_RV copy_one(struct bytes tlv, const CK_ATTRIBUTE *a)
 {
     const bool place = a->type == CKA_TOKEN || a->type == CKA_PRIVATE;

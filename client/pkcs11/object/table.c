@@ -245,7 +245,7 @@ static bool on_changed(void *arg, const struct ringkeep_object *object)
 {
     struct refresh *r = arg;
     if (object->handle >= P11_PROFILE_OBJECT) {
-        return true; /* a 32-bit program sees the first 2^30 */
+        return true; /* a 32-bit application sees the first 2^30 */
     }
     const CK_OBJECT_HANDLE handle = (CK_OBJECT_HANDLE)object->handle;
     r->rv = store(r->slot, handle, object, 0, r->number);
@@ -329,8 +329,8 @@ static bool on_found(void *arg, const struct ringkeep_object *object)
     return r->rv == CKR_OK;
 }
 
-/* A look-up says nothing about the other objects. If the keyring has changed they count as
- * outdated, so that a program sees after any search what it would after a full refresh. */
+/* A lookup says nothing about the other objects. If the keyring has changed they count as outdated,
+ * so that after any search an application sees what it would after a full refresh. */
 static void take_found(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
 {
     struct p11_slot *slot = r->slot;

@@ -70,8 +70,8 @@ static CK_RV take(struct p11_work *w, struct bytes *data, size_t most)
     return CKR_OK;
 }
 
-/* `out` may be where the data are. The bytes that a piece will overwrite are as many as
- * waited before: they are taken in first. */
+/* `out` may overlap the input. A chunk's output overwrites as many later input bytes as were
+ * buffered before, so those are copied first. */
 CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes data, CK_BYTE *out)
 {
     const size_t waited = w->data.size;
@@ -113,7 +113,7 @@ CK_RV p11_blocks_whole(struct p11_session *s, struct p11_work *w, struct bytes d
         const struct buf last = w->result;
         w->result = all;
         all = last;
-        w->parts = false; /* the program made one call */
+        w->parts = false; /* the application made one call */
     }
     return rv;
 }

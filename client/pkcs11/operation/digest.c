@@ -83,7 +83,7 @@ CK_RV p11_DigestInit(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism)
     return init(s, mechanism);
 }
 
-/* Ends the operation unless only the size was asked for or the room was short. */
+/* Ends the operation, except after a length query or a short buffer. */
 static CK_RV end(struct p11_session *s, struct bytes data, CK_BYTE_PTR out, CK_ULONG_PTR out_size)
 {
     struct p11_digest *d = &s->digest;

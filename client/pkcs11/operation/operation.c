@@ -254,8 +254,8 @@ static int run_once(struct p11_session *s,
                             use.signature, use.signature_size, out, size);
 }
 
-/* After some wrong paddings a core answers this login's decryptions a little later, right ones,
- * too (hsm-sim/worker/guess.c): a program would take the refusal for a broken token. */
+/* After several padding errors a core delays all of this login's decryptions, even valid ones
+ * (hsm-sim/worker/guess.c). An application would mistake that refusal for a broken token. */
 static int run(struct p11_session *s,
                const struct p11_work *w,
                struct bytes data,
@@ -495,8 +495,8 @@ static CK_RV take_in(struct p11_session *s,
     return p11_blocks_flow(w) ? p11_blocks_update(s, w, data, out) : collect(s, w, data);
 }
 
-/* A length query takes nothing in. It is told what would be enough, not 0, for which a
- * program might have no buffer at all. */
+/* A length query consumes no input. It returns a sufficient size rather than 0, for which an
+ * application might allocate no buffer. */
 static CK_RV update_crypt(CK_SESSION_HANDLE session,
                           enum p11_operation kind,
                           struct bytes data,

@@ -76,7 +76,7 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
 
 /* -- other structures ---------------------------------------------------------------------- */
 
-/* Programs pass one all the same (a vector with ECB, a hash with SHA256_RSA_PKCS). */
+/* Applications pass a parameter anyway (an IV with ECB, a hash with SHA256_RSA_PKCS). */
 static enum err encode_none(const CK_MECHANISM *m, struct buf *out)
 {
     (void)m;
@@ -183,7 +183,7 @@ static enum err encode_hkdf(const CK_MECHANISM *m, struct buf *out)
 
 /* -- SP 800-108 --------------------------------------------------------------- */
 
-/* The structure that a piece points at. */
+/* Copies the structure that a data parameter points to. */
 static enum err take_format(const struct ck_prf_data_param *d, void *out, size_t size)
 {
     const CK_MECHANISM m = { d->type, d->pValue, d->ulValueLen };
