@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rows of the attack catalogue as functions: each makes what it needs, tries the
- * attack and its legal twin, and says what came of both through check and twin. What
- * a row leaves behind is destroyed with its keyring. One thread. */
+/* The attack catalog as functions, one per row. Each creates what it needs, tries the attack and
+ * its legitimate counterpart (the twin), and reports both through the functions below. Leftover
+ * objects are destroyed with the keyring. Single-threaded. */
 #ifndef RINGKEEP_TESTS_ATTACKS_ATTACKS_H
 #define RINGKEEP_TESTS_ATTACKS_ATTACKS_H
 
@@ -10,12 +10,12 @@
 #include "tests/attacks/face.h"
 
 struct attack; /* one run of one row */
-/* The attack came to `rv`, which must be one of up to three refusals (0 ends them). */
+/* Checks that the attack's result `rv` is one of up to three refusals; 0 ends the list. */
 void attack_refused(
     struct attack *a, CK_RV rv, const char *what, CK_RV one, CK_RV two, CK_RV three);
-/* The legal use came to `rv`, which must be CKR_OK. */
+/* Checks that the legitimate use returned CKR_OK. */
 void attack_twin(struct attack *a, CK_RV rv, const char *what);
-/* Any other thing that must hold. */
+/* Checks any other condition. */
 void attack_must(struct attack *a, bool holds, const char *what);
 
 typedef void (*attack_row)(struct attack *a, const struct face *f);
@@ -23,7 +23,7 @@ typedef void (*attack_row)(struct attack *a, const struct face *f);
 #include "tests/attacks/rows.def"
 #undef ROW
 
-/* -- pieces of templates (attacks_chunks.c); constants ----------------------------- */
+/* -- template fragments and constants (attacks_chunks.c) -- */
 extern CK_BBOOL attack_yes, attack_no;
 extern CK_OBJECT_CLASS attack_secret, attack_private, attack_public;
 extern CK_KEY_TYPE attack_aes, attack_rsa, attack_ec, attack_generic;
@@ -41,14 +41,14 @@ extern CK_BYTE attack_p256[10];
         (type), &(variable), sizeof(variable)                                                      \
     }
 
-/* A session AES key of this size with these attributes besides. */
+/* Creates a session AES key of this size, with additional attributes. */
 CK_RV attack_make_aes(const struct face *f,
                       CK_ULONG bytes,
                       struct face_list more,
                       struct face_object *out);
 /* A KEK (wrap and unwrap, nothing else). */
 CK_RV attack_make_kek(const struct face *f, CK_ULONG bytes, struct face_object *out);
-/* 32 known bytes as a session key. */
+/* Imports 32 known bytes as a session key. */
 CK_RV attack_import_aes(const struct face *f,
                         CK_BYTE value[32],
                         struct face_list more,
@@ -56,7 +56,7 @@ CK_RV attack_import_aes(const struct face *f,
 
 /* A session AES key of this size that may be wrapped. */
 CK_RV attack_make_open(const struct face *f, CK_ULONG bytes, struct face_object *out);
-/* A session pair of keys on P-256 with these attributes of the private one. */
+/* Creates a session P-256 key pair; `more` applies to the private key. */
 CK_RV attack_make_ec(const struct face *f, struct face_list more, struct face_object out[2]);
 /* A session RSA pair. */
 CK_RV attack_make_rsa(const struct face *f,
@@ -64,11 +64,11 @@ CK_RV attack_make_rsa(const struct face *f,
                       struct face_list public_more,
                       struct face_list private_more,
                       struct face_object out[2]);
-/* What the object says of a flag; -1 where it does not say. */
+/* Returns a boolean attribute, or -1 if the object does not report it. */
 int attack_flag(const struct face *f, const struct face_object *o, CK_ATTRIBUTE_TYPE type);
 
-/* Another program of this client, which was forked from this one and logged in to `demo` by
- * itself: does its work each time that it is asked, and tells the 32 bytes that came of it. */
+/* A second application of this client, forked from this process and logged in to `demo` separately.
+ * On each request it runs its work function and returns the 32-byte result. */
 typedef CK_RV (*attack_work)(const struct face *f, const void *arg, CK_BYTE out[32]);
 struct attack_other {
     pid_t pid;
@@ -78,9 +78,9 @@ struct attack_other attack_other_begin(const struct face *f, attack_work work, c
 CK_RV attack_other_do(const struct attack_other *o, CK_BYTE out[32]);
 void attack_other_end(struct attack_other *o);
 
-/* What rows about roles need of the script that runs them (run.sh): keyrings
- * attacks-gcm (core's IVs) and attacks-roles (dual, with LCO and CU), PIN files of these
- * names, configurations of this client and of one that no keyring is assigned to. */
+/* The role attacks require run.sh to provide the keyrings attacks-gcm (core-generated IVs) and
+ * attacks-roles (dual identity, with LCO and CU), PIN files with those names, and configurations
+ * for this client and for one with no keyring assigned. */
 #define ATTACK_LCO 0x80000007ul
 #define ATTACK_CU 0x80000008ul
 const char *attack_conf(void);

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Two ways to speak to a cluster, one interface: the PKCS#11 module as an
- * application uses it, and frames with whatever templates an attacker writes, past
- * everything that the module checks. A row of the catalogue is written once against
- * this and run over both. Results are CK_RV on both sides; lists are CK_ATTRIBUTE as
- * an application gives them. One thread. */
+/* One interface over two ways to reach a cluster: the PKCS#11 module as an application uses it, and
+ * raw frames that bypass the module's checks and carry any template. Each attack is written once
+ * and run over both. Both return CK_RV and take CK_ATTRIBUTE lists. Single-threaded. */
 #ifndef RINGKEEP_TESTS_ATTACKS_FACE_H
 #define RINGKEEP_TESTS_ATTACKS_FACE_H
 
@@ -11,13 +9,13 @@
 
 #include "base/bytes.h"
 
-/* A key or object that a row made. p11: handle; frames: id, and blob of a session
- * object. */
+/* An object that an attack created. PKCS#11 uses the handle; frames use the id and, for a session
+ * object, the blob. */
 struct face_object {
     CK_OBJECT_HANDLE handle;
     uint8_t id[ID_SIZE];
     struct buf blob;       /* owned */
-    struct buf attributes; /* owned; frames: of a session object, as it was made */
+    struct buf attributes; /* owned; frames only: a session object's initial attributes */
 };
 void face_object_drop(struct face_object *o);
 #define OBJECT_OF_FACE __attribute__((cleanup(face_object_drop))) struct face_object
@@ -39,31 +37,32 @@ struct face_data {
 struct face {
     const char *name;
     CK_RV (*generate)(CK_MECHANISM_TYPE mechanism, struct face_list list, struct face_object *out);
-    CK_RV (*pair)
+    CK_RV(*pair)
     (CK_MECHANISM_TYPE mechanism,
      struct face_list public_list,
      struct face_list private_list,
      struct face_object out[2]);
     CK_RV (*create)(struct face_list list, struct face_object *out);
-    /* VERIFY: out is the signature; else it receives, size in and out. */
-    CK_RV (*operate)
+    /* For FACE_VERIFY, `out` holds the signature. Otherwise it receives the result, and its size is
+     * both input and output. */
+    CK_RV(*operate)
     (enum face_act act,
      CK_MECHANISM *mechanism,
      const struct face_object *key,
      struct face_data in,
      struct face_data *out);
-    CK_RV (*wrap)
+    CK_RV(*wrap)
     (CK_MECHANISM *mechanism,
      const struct face_object *wrapping,
      const struct face_object *key,
      struct face_data *out);
-    CK_RV (*unwrap)
+    CK_RV(*unwrap)
     (CK_MECHANISM *mechanism,
      const struct face_object *key,
      struct face_data wrapped,
      struct face_list list,
      struct face_object *out);
-    CK_RV (*derive)
+    CK_RV(*derive)
     (CK_MECHANISM *mechanism,
      const struct face_object *base,
      struct face_list list,
@@ -72,31 +71,32 @@ struct face {
     CK_RV (*set)(const struct face_object *object, struct face_list list);
     CK_RV (*get)(const struct face_object *object, CK_ATTRIBUTE *attribute);
     CK_RV (*destroy)(const struct face_object *object);
-    /* Signs with a key that asks for the password at each use; pin NULL: the own one. */
-    CK_RV (*sign_with_login)
+    /* Signs with an always-authenticate key. A NULL pin selects the client's own. */
+    CK_RV(*sign_with_login)
     (CK_MECHANISM *mechanism,
      const struct face_object *key,
      const char *pin,
      struct face_data in,
      struct face_data *out);
-    /* Mixes seed into the generator where the interface has that, then draws. */
+    /* Mixes in `seed` if the interface supports that, then generates random bytes. */
     CK_RV (*random)(struct face_data seed, struct face_data *out);
-    /* Every object that the login sees. */
+    /* Counts the objects that are visible to the login. */
     CK_RV (*count)(CK_ULONG *out);
-    /* From now on all is about the keyring of this label; nobody is logged in there.
-     * CKR_SLOT_ID_INVALID: this client has none of that label. */
+    /* Switches to the keyring with this label, logged out. Returns CKR_SLOT_ID_INVALID if the
+     * client has no such keyring. */
     CK_RV (*keyring)(const char *label);
-    /* Ends the login and begins a new one of this role: CKU_USER, CKU_SO or one of
-     * the module's own; pin NULL: the one of the PIN file. */
+    /* Logs out, then logs in as CKU_USER, CKU_SO or a vendor-defined role. A NULL pin selects the
+     * PIN file's. */
     CK_RV (*login)(CK_USER_TYPE user, const char *pin);
     /* The same with a password of any bytes. */
     CK_RV (*login_bytes)(CK_USER_TYPE user, struct face_data pin);
     CK_RV (*logout)(void);
-    /* Goes on as the client of this configuration, which knows what the one before knew
-     * (numbers of keyrings, objects, sessions) and holds no login. */
+    /* Switches to the client of this configuration. It keeps the previous client's knowledge
+     * (keyring numbers, objects, sessions) but is not logged in. */
     CK_RV (*client)(const char *conf);
 };
-/* As CONF and the first slot say. NULL and a sentence on stderr where it fails. */
+/* Opens the first slot of the configuration. On failure, prints the reason to stderr and returns
+ * NULL. */
 const struct face *face_p11_open(const char *module, const char *pin_file);
 const struct face *face_frames_open(const char *conf, const char *pin_file);
 void face_p11_close(void);
@@ -104,7 +104,7 @@ void face_frames_close(void);
 
 /* The first line of a PIN file; static storage. */
 const char *face_pin(const char *path);
-/* The PIN file NAME.pin beside the one that the face was opened with. */
+/* Reads NAME.pin from the directory of the PIN file that the interface was opened with. */
 void face_pins_at(const char *pin_file);
 const char *face_pin_of(const char *name);
 

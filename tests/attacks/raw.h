@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What neither the module nor libringkeep would send: parameters that no encoder has looked
- * at, and PIN envelopes filled by hand. One thread. */
+/* Sends what neither the module nor libringkeep would: unvalidated parameters and hand-built PIN
+ * envelopes. Single-threaded. */
 #ifndef RINGKEEP_TESTS_ATTACKS_RAW_H
 #define RINGKEEP_TESTS_ATTACKS_RAW_H
 
@@ -8,11 +8,11 @@
 
 struct ringkeep_client;
 
-/* The layout of proto/key/mechanism.h with the caller's values, whatever they are; a mechanism
- * without a layout gets the caller's bytes. */
+/* Encodes the caller's values, unchecked, in the layout of proto/key/mechanism.h. For a mechanism
+ * without a layout, copies the caller's bytes. */
 void raw_parameter(const CK_MECHANISM *m, struct buf *out);
-/* What a member says to this password, also to an empty one and one of up to 500 bytes. No
- * login is kept. */
+/* Returns a member's reply to a login with this password, which may be empty or up to 500 bytes
+ * long. The login is not kept. */
 enum err raw_login(struct ringkeep_client *c,
                    const uint8_t keyring[ID_SIZE],
                    unsigned role,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The conformance suite: a PKCS#11 module through its function lists, to the letter of
- * PKCS#11 3.2. Groups print "ok NAME" or "not ok NAME"; what a group makes is of its
- * session, but for what they say. One thread, but for the stress group. */
+/* The conformance suite checks a module against PKCS#11 3.2 through its function lists. Each group
+ * prints "ok NAME" or "not ok NAME", and creates only session objects unless noted.
+ * Single-threaded, except for the stress group. */
 #ifndef RINGKEEP_TESTS_CONFORMANCE_CONFORMANCE_H
 #define RINGKEEP_TESTS_CONFORMANCE_CONFORMANCE_H
 
@@ -31,16 +31,16 @@
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 extern CK_FUNCTION_LIST_PTR f;              /* 2.40 */
-extern struct p11_functions_three *f3;      /* 3.x, or NULL: the module ends at 2.40 */
-extern struct p11_functions_three_two *f32; /* the same, or NULL: it ends before 3.2 */
-extern const char *group;                   /* that runs */
+extern struct p11_functions_three *f3;      /* 3.x, or NULL if the module supports only 2.40 */
+extern struct p11_functions_three_two *f32; /* 3.2, or NULL if the module does not support it */
+extern const char *group;                   /* the running group */
 extern CK_SLOT_ID slot;
-extern CK_SESSION_HANDLE session; /* of the group: read-write, logged in */
+extern CK_SESSION_HANDLE session; /* the group's session: read-write, logged in */
 extern CK_BYTE pin[CONF_PIN];
 extern CK_ULONG pin_size;
 extern CK_BBOOL yes, no;
 
-/* Objects of a session that stays, made once. */
+/* Objects that are created once, in a session that stays open. */
 extern struct conf_keys {
     CK_OBJECT_HANDLE rsa_public, rsa_private, ec_public, ec_private, ed_public, ed_private;
     CK_OBJECT_HANDLE aes, hmac, data;
@@ -48,11 +48,12 @@ extern struct conf_keys {
 
 void want(CK_RV wanted, CK_RV rv, const char *name);
 void check(bool good, const char *name);
-/* The name with a detail: "NAME: DETAIL". */
+/* Like want(), but reports "NAME: DETAIL". */
 void want_of(CK_RV wanted, CK_RV rv, const char *detail, const char *name);
 
 CK_RV conf_open(CK_FLAGS more, CK_SESSION_HANDLE *out); /* CKF_SERIAL_SESSION is added */
-/* The session of the group anew: what a failure left active, and what was made, is gone. */
+/* Reopens the group's session, discarding its objects and any operation left active by a
+ * failure. */
 void conf_again(void);
 CK_RV conf_login(CK_SESSION_HANDLE s);
 CK_RV conf_data(const char *label, CK_BBOOL *token, CK_OBJECT_HANDLE *out);
@@ -63,11 +64,11 @@ CK_RV conf_token_pair(const char *label,
 /* The number of objects that the template finds, at most 64; `first` may be NULL. */
 CK_ULONG conf_count(CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *first);
 CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* or ~0 */
-/* Of the attribute, 0 on failure. */
+/* Reads an attribute and returns its size, or 0 on failure. */
 CK_ULONG conf_bytes(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, void *out, CK_ULONG size);
 int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* 0, 1, or -1 */
 
-void conf_before(void); /* not initialised */
+void conf_before(void); /* before C_Initialize */
 void conf_lists(void);
 void conf_calls(void); /* every function: wrong session, slot, NULL */
 void conf_sessions(void);
@@ -76,13 +77,13 @@ void conf_defaults(void);
 void conf_changes(void);
 void conf_digests(void);
 void conf_operations(void);
-void conf_programs(void); /* what programs send that work elsewhere */
+void conf_programs(void); /* input from applications that work elsewhere */
 void conf_recover(void);
 void conf_three(void);
 void conf_signed_first(void); /* C_VerifySignature.. */
 void conf_pqc(void);
 void conf_profiles(void);
-void conf_oasis(void); /* last, too: it begins anew */
+void conf_oasis(void); /* also runs last, because it reinitializes the module */
 void conf_stress(void);
 void conf_fork(void);
 void conf_digest_key(void); /* where keyring policy 9 is on */
@@ -95,9 +96,9 @@ void conf_hkdf_data_refused(void); /* where it is off */
 void conf_reasons(void);           /* refusals whose debug lines the script checks */
 void conf_daemon(void);
 void conf_list(void);    /* slot, handles and labels of the token's objects, for a script */
-void conf_keep(void);    /* a pair and a certificate of the token, to be listed */
+void conf_keep(void);    /* creates a key pair and a certificate on the token for conf_list */
 void conf_attacks(void); /* rows 54 and 76 */
 void conf_end(void);     /* C_Finalize while threads call */
-void conf_logins(void);  /* last: the set-up's keys end with it */
+void conf_logins(void);  /* runs last, because it destroys the shared keys */
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes text and DER input from users and other programs: invite tokens, confirmation codes,
- * configuration files, certificates and audit logs. */
+/* Fuzzes text and DER input from users and other programs: invite tokens, the pronounceable
+ * encoding of bytes, configuration files, certificates and audit logs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Two cores of one cluster for the keeper's fuzz target: handles of every kind, and
- * good pieces of requests by number. A world that an input changed is put back from
- * its state slots before the next one. One thread. */
+/* Fixture for the key manager's fuzz target: two cores of one cluster, handles of every kind, and
+ * numbered valid request sections. If an input changes a core, it is restored from its state slots
+ * before the next input. Single-threaded. */
 #ifndef RINGKEEP_TESTS_FUZZ_KEYMGR_WORLD_H
 #define RINGKEEP_TESTS_FUZZ_KEYMGR_WORLD_H
 
 #include "tests/lib/fixture/keymgr.h"
 
-/* What fuzz_section.item may name. Envelopes are sealed with the challenge that
- * stands before them in the request. */
+/* Values for fuzz_section.item. An envelope is sealed with the challenge that precedes it in the
+ * request. */
 enum world_item {
     WORLD_CHALLENGE = 1,
     WORLD_SO_LOGIN,
@@ -58,16 +58,16 @@ struct world {
     struct world_slots core_slots, peer_slots;
     struct keymgr_fixture_keyring keyring; /* with a KRSO and a KRCO */
     struct fixture_invite invite;
-    struct fixture_run run; /* an inheritance of the peer from the core */
+    struct fixture_run run; /* the peer unsealing from the core */
     uint8_t ticket[264], krso_ticket[264], signed_heartbeat[128], challenge[16], envelope[593],
         age[8];
     uint64_t handle[WORLD_HANDLES];
-    bool peer_used; /* set by whoever asks the peer */
+    bool peer_used; /* set by any code that calls the peer */
 };
 void world_make(struct world *w);
-/* Puts both cores back where an input left a trace in them. */
+/* Restores both cores if an input changed them. */
 void world_restore(struct world *w);
-/* 0 where the core refuses. */
+/* Returns 0 if the core refuses. */
 uint64_t world_handle(struct world *w, unsigned which);
 struct bytes world_item(void *world, unsigned item);
 

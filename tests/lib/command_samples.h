@@ -1,31 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Commands for tests, made of small numbers: keyring 1, object 7, client 2. Ids,
- * blobs and records are deterministic and have valid clear headers; what is
- * sealed in them is filler. A failure to build ends the test program. */
+/* Builds log commands for tests from small numbers, such as keyring 1, object 7, client 2. Ids,
+ * blobs and records are deterministic, with valid cleartext headers and filler in the sealed parts.
+ * A failure ends the test program. */
 #ifndef RINGKEEP_TESTS_LIB_COMMAND_SAMPLES_H
 #define RINGKEEP_TESTS_LIB_COMMAND_SAMPLES_H
 
 #include "keyring/store/command.h"
 
-/* How the next commands are made. `edit`, if set, changes the verb's unpacked
- * message (e.g. Ringkeep__KeyringPut *) before it is packed, and is cleared. */
+/* Settings for the next commands. If set, `edit` modifies the unpacked message (such as
+ * Ringkeep__KeyringPut *) before it is packed, and is then cleared. */
 struct sample {
     struct command_origin origin;
     uint64_t stamp_s;
     void (*edit)(void *op_message);
-    unsigned key; /* the keyring's, of blobs and records; 0: the first, and records do not say it */
-    uint32_t knows;      /* of a joiner, the highest command version; 0: not said */
+    unsigned key;        /* keyring key of blobs and records; 0: the first, omitted in records */
+    uint32_t knows;      /* a joiner's highest command version; 0: omitted */
     const uint8_t *tags; /* SEARCH_TAGS bytes, for objects that are made or changed; NULL: none */
 };
-/* The incarnation of sample_init, no request id, a fixed stamp. */
+/* Initializes `s` with the recovery epoch of sample_init, no request id and a fixed timestamp. */
 void sample_begin(struct sample *s);
-/* A client's write: request number n of client c, its hash made of both. */
+/* Marks the next command as request n of this client; its hash is derived from both. */
 void sample_request(struct sample *s, unsigned n, unsigned client, uint64_t base_index);
 void sample_no_request(struct sample *s);
 
-/* 16 bytes: letter, number big-endian in the last four. Letters in use: C cluster, k keyring key,
- * I incarnation, D domain, M member, K keyring, O object, V invite, A attempt,
- * R request, S smk. */
+/* Builds a 16-byte id from a letter, with n big-endian in the last four bytes. Letters in use: C
+ * cluster, k keyring key, I recovery epoch, D domain, M member, K keyring, O object, V invite, A
+ * attempt, R request, S SMK. */
 void sample_id(uint8_t out[ID_SIZE], char letter, unsigned n);
 void sample_spki(uint8_t out[32], unsigned client);        /* a client's */
 void sample_member_spki(uint8_t out[32], unsigned member); /* of its TLS key */
@@ -46,7 +46,7 @@ void sample_membership(struct buf *out, uint64_t version, unsigned active, unsig
 /* Packed commands; out is cleared first. */
 void sample_init(struct buf *out,
                  struct sample *s,
-                 unsigned active); /* member 1, roster version 1 */
+                 unsigned active); /* member 1, membership list version 1 */
 void sample_member_put(struct buf *out, struct sample *s, unsigned member);
 void sample_cluster_recover(struct buf *out, struct sample *s, unsigned from, unsigned to);
 void sample_cluster_raise(struct buf *out,
@@ -56,7 +56,7 @@ void sample_cluster_raise(struct buf *out,
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair);
 void sample_backup_made(struct buf *out, struct sample *s);
 void sample_cluster_clock(struct buf *out, struct sample *s, uint64_t to_s);
-/* A command of the next release, as tests have it. */
+/* A test-only command that stands for one of the next release. */
 #define SAMPLE_NEXT 99u
 void sample_trial(struct buf *out, struct sample *s);
 void sample_member_non_voting(struct buf *out, struct sample *s, unsigned member, bool non_voting);
@@ -67,7 +67,7 @@ void sample_membership_put(struct buf *out,
                            unsigned active,
                            unsigned removed,
                            unsigned joiner);
-/* A core as the only member, in the place of the one that `before` had. */
+/* Makes `member` the only member, replacing `before`. */
 void sample_smk_restored(
     struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before);
 void sample_invite_put(struct buf *out, struct sample *s, unsigned invite, uint64_t expiry);
@@ -96,7 +96,7 @@ void sample_objects_create(
 void sample_object_update(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t generation);
 void sample_object_destroy(struct buf *out, struct sample *s, unsigned keyring, unsigned object);
-/* Of one object, with s->tags; of none if object is 0. */
+/* Reseals one object with s->tags, or none if `object` is 0. */
 void sample_objects_reseal(struct buf *out,
                            struct sample *s,
                            unsigned keyring,
@@ -130,8 +130,8 @@ void sample_key_resolve(struct buf *out,
                         unsigned object,
                         unsigned attempt,
                         bool ok);
-/* The head of a log with `to` records, for who has the one of `from`. What is in them hangs on
- * `text`. */
+/* The head of an audit log with `to` records that extends the head with `from` records. The
+ * records' contents depend on `text`. */
 void sample_audit_head(struct buf *out,
                        struct sample *s,
                        unsigned member,
@@ -142,11 +142,11 @@ void sample_audit_classes(struct buf *out, struct sample *s, uint64_t generation
 void sample_signed_heartbeat_put(struct buf *out, struct sample *s, unsigned member);
 void sample_cluster_record_put(struct buf *out, struct sample *s, uint64_t version, uint64_t epoch);
 void sample_login_key_put(struct buf *out, struct sample *s, unsigned member);
-/* seconds 0: it is over. */
+/* Zero seconds ends the lease. */
 void sample_transfer_lease(
     struct buf *out, struct sample *s, unsigned member, unsigned seconds, uint64_t entries);
 
-/* Affinity groups by number; member 0: one that is not there. */
+/* Affinity groups are identified by number. Member 0 is a nonexistent member. */
 void sample_affinity_put(struct buf *out, struct sample *s, const char *name);
 void sample_affinity_rename(struct buf *out, struct sample *s, uint64_t affinity, const char *name);
 void sample_affinity_delete(struct buf *out, struct sample *s, uint64_t affinity);
@@ -155,8 +155,8 @@ void sample_affinity_add(
 void sample_affinity_remove(struct buf *out, struct sample *s, uint64_t affinity, unsigned member);
 void sample_client_affinity(struct buf *out, struct sample *s, unsigned client, uint64_t affinity);
 
-/* Out of a backup: objects first .. first + count - 1 (4 at most), then their keyring, of record
- * version 70 and epoch 60. */
+/* Restore commands: stage objects first .. first + count - 1 (at most 4), then restore their
+ * keyring with record version 70 and epoch 60. */
 void sample_keyring_stage(
     struct buf *out, struct sample *s, unsigned keyring, unsigned first, unsigned count);
 /* destroyed_s 0: no tombstone is named. */
@@ -172,11 +172,11 @@ void sample_keyring_reassign(struct buf *out,
 void sample_keyring_restore(
     struct buf *out, struct sample *s, unsigned keyring, const char *label, unsigned objects);
 void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, unsigned object);
-/* Any verb that a test has filled in. */
+/* Packs any command that a test has filled in. */
 void sample_command(struct buf *out, struct sample *s, unsigned field, void *op);
 
-/* A fixed log with every verb and some refusals: entry i, whose index is i + 1,
- * for i < SAMPLE_LOG. */
+/* A fixed log with every command and some refusals. Builds entry i (log index i + 1), for i <
+ * SAMPLE_LOG. */
 #define SAMPLE_LOG 45u
 void sample_log(struct buf *out, unsigned i);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeper and worker code in the caller's process, without ring or sandbox: for
- * cluster tests of many members in one process. Never linked into a program. */
+/* Runs the key manager and worker in the caller's process, without a ring buffer or sandbox, so
+ * that one test process can hold many members. Never linked into the product. */
 #ifndef RINGKEEP_TESTS_LIB_CORE_LOCAL_H
 #define RINGKEEP_TESTS_LIB_CORE_LOCAL_H
 
@@ -11,11 +11,12 @@ struct core_local;
  * core_local_run is called (so never from inside core_call). */
 enum err core_local_open(const char *state_dir, struct core_local **out) MUST_USE;
 const struct core *core_local_core(struct core_local *c);
-/* Runs everything queued; returns how many calls ended. */
+/* Runs all queued calls and returns how many completed. */
 unsigned core_local_run(struct core_local *c);
 /* Pending calls end with ERR_CANCELLED. */
 void core_local_close(struct core_local *c);
-/* Its keeper takes cheap scrypt (hsm-sim/keymgr/test.h); here for tests that want more. */
+/* Returns the key manager, for tests that need direct access. It uses cheap scrypt parameters
+ * (hsm-sim/keymgr/test.h). */
 struct keymgr *core_local_keymgr(struct core_local *c);
 
 #endif

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* For a Criterion test which shows that the code does not wait. A wait of the code is in every
- * try; a moment in which the machine stood still is not. So a late try is made anew, and the
- * test fails when all IN_TIME_ATTEMPTS were late:
+/* Lets a Criterion test show that code does not block. A wait in the code delays every attempt, but
+ * a stall of the machine does not. So a slow attempt is repeated, and the test fails only if all
+ * IN_TIME_ATTEMPTS are slow:
  *
  *     struct in_time t = { .limit_ms = 500 };
  *     do {
- *         set up; in_time_start(&t); what must not wait; in_time_stop(&t); clear away
- *     } while (in_time_again(&t));
- */
+ *         set up; in_time_start(&t); code under test; in_time_stop(&t); clean up
+ *     } while (in_time_again(&t)); */
 #ifndef RINGKEEP_TESTS_LIB_IN_TIME_H
 #define RINGKEEP_TESTS_LIB_IN_TIME_H
 

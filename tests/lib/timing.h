@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Do times tell secrets (attacks 33, 35, 43, 49)? Nanoseconds of this thread's processor
- * time. Each measure has a twin with a planted leak that must be seen, else it is worth
- * nothing; each has three tries, each of twice the samples: a machine that others use is
- * noisy (seen: a deviation sixty times that of a quiet one), a leak grows out of the noise.
- * Results are printed as "ok NAME" or "not ok NAME"; 0 is good. One thread. */
+/* Tests for timing side channels (attacks 33, 35, 43, 49), measured in nanoseconds of thread CPU
+ * time. Each measurement has a positive control with a planted leak that must be detected. Each
+ * gets three attempts, doubling the samples every time: a shared machine can be sixty times noisier
+ * than a quiet one, but a real leak stands out with more samples. Results are printed as "ok NAME"
+ * or "not ok NAME", and 0 means success. Single-threaded. */
 #ifndef RINGKEEP_TESTS_LIB_TIMING_H
 #define RINGKEEP_TESTS_LIB_TIMING_H
 
@@ -14,21 +14,21 @@
 #define TIMING_ATTEMPTS 3u
 
 double timing_now_ns(void);
-/* Some work whose time everybody can see: what is planted. */
+/* Burns a measurable amount of time, to plant a leak. */
 void timing_spin(unsigned steps);
 
-/* Two classes in random order, `samples` of each in the first try; Welch's t of their
- * times, the slowest twentieth of each cut off. */
+/* Times two input classes in random order, with `samples` of each in the first attempt. Computes
+ * Welch's t after discarding the slowest 5% of each class. */
 struct timing_case {
     const char *name;
-    void (*prepare)(unsigned class); /* off the clock: the next input, of class 0 or 1 */
-    void (*run)(void);               /* on the clock */
-    void (*evaluate)(void);          /* off the clock, may be NULL: ends the program if wrong */
-    bool leaks;                      /* a twin: must be seen */
+    void (*prepare)(unsigned class); /* untimed: prepares the next input, of class 0 or 1 */
+    void (*run)(void);               /* timed */
+    void (*evaluate)(void);          /* untimed, may be NULL: exits on a wrong result */
+    bool leaks;                      /* a positive control: must be detected */
 };
 int timing_check(const struct timing_case *c, size_t samples);
 
-/* Pearson's r of x and t, without the slowest twentieth. Reorders nothing. */
+/* Returns Pearson's r of x and t, ignoring the slowest 5%. Does not reorder its input. */
 double timing_correlation(const double *x, const double *t, size_t n);
 
 #endif

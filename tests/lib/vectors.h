@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Known answers in the form of NIST's CAVP, from Debian's python3-cryptography-vectors:
- * lines "name = value" and "[name = value]", a record ends with the line of one of the
- * names asked for. Names keep their last value from record to record. A file that is
- * not there ends the test: the package is in deploy/packages.txt. */
+/* Reads known answers in NIST CAVP format from Debian's python3-cryptography-vectors. Lines are
+ * "name = value" or "[name = value]", and a record ends at one of the names that the caller
+ * specifies. Values carry over between records. A missing file ends the test; the package is listed
+ * in deploy/packages.txt. */
 #ifndef RINGKEEP_TESTS_LIB_VECTORS_H
 #define RINGKEEP_TESTS_LIB_VECTORS_H
 
@@ -27,23 +27,23 @@ struct vectors {
     uint8_t room[16 * VECTORS_VALUE]; /* what vectors_hex decoded since the record began */
     size_t used;
 };
-/* path: below the package's folder. */
+/* `path` is relative to the package's directory. */
 void vectors_open(struct vectors *v, const char *path);
 void vectors_close(struct vectors *v);
-/* False at the end of the file. ends: names, NULL after the last; a line that is a name
- * alone ("FAIL") counts and has the value "". */
+/* Reads the next record; returns false at the end of the file. `ends` is a NULL-terminated list of
+ * names. A line with only a name, such as "FAIL", has the value "". */
 bool vectors_next(struct vectors *v, const char *const *ends);
-/* NULL: not there. */
+/* Returns NULL if the name is absent. */
 const char *vectors_text(const struct vectors *v, const char *name);
 void vectors_set(struct vectors *v, const char *name, const char *value);
 /* Forgets a value, so that a record without it can be told from one with it. */
 void vectors_forget(struct vectors *v, const char *name);
-/* Ends the test where the name is not there or not hex. Valid until the next record. */
+/* Ends the test if the value is missing or not hex. The result is valid until the next record. */
 struct bytes vectors_hex(struct vectors *v, const char *name);
 /* The same number, left-padded or cut down to `size` bytes. */
 struct bytes vectors_number(struct vectors *v, const char *name, size_t size);
 unsigned vectors_size(const struct vectors *v, const char *name);
-/* The files' "SHA-224" is the name SHA224. */
+/* Compares algorithm names, so that "SHA-224" in a file matches SHA224. */
 bool vectors_names(const char *said, const char *name);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The seeded bugs as functions of the one that is switched on; in front of
- * each file that names one, where the simulator is linked with it (base/mutant.h). */
+/* Defines the injected bugs in terms of the one that is enabled. The simulator's build includes
+ * this header before each file that names one (base/mutant.h). */
 #ifndef RINGKEEP_TESTS_SIM_MUTANTS_H
 #define RINGKEEP_TESTS_SIM_MUTANTS_H
 
@@ -16,7 +16,7 @@ enum mutant {
 };
 
 extern enum mutant mutant_on;
-bool mutant_takes_out(unsigned workaround); /* enum fence */
+bool mutant_takes_out(unsigned workaround); /* enum workaround */
 uint64_t mutant_clock(void);                /* what a member's own clock shows */
 uint64_t mutant_turn_ms(void);              /* its boot clock when the loop's turn began */
 bool mutant_leads(void);                    /* leader_exempt is on, and this member leads */

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A whole cluster in one thread under virtual time: the production replica, fences, applier and
- * store over a disk, network, clock and executor of the simulator (docs/internals/testing.md, "The
- * simulator").
+/* Simulates a cluster in one thread under virtual time. The production replica, libraft
+ * workarounds, applier and store run on a simulated disk, network, clock and executor
+ * (docs/internals/testing.md).
  *
- * There is one world, `sim`, built anew in a process of its own for each seed, so
- * that nothing is freed and a crash inside libraft is one more finding. Everything
- * random comes from the seed; times are microseconds of virtual time. Events run
- * one at a time; each belongs to one incarnation of one member (or to nobody), and
- * is dropped when that incarnation is gone. A crash leaves the middle of libraft by
- * longjmp: the incarnation's memory is never looked at again. */
+ * There is one world, `sim`, built in a new process for each seed, so nothing needs freeing and a
+ * crash inside libraft is just another finding. All randomness comes from the seed, and times are
+ * microseconds of virtual time. Events run one at a time. Each belongs to one run of one member (or
+ * to none), and is dropped when that run ends. A crash leaves libraft by longjmp, and that run's
+ * memory is never used again. */
 #ifndef RINGKEEP_TESTS_SIM_SIM_H
 #define RINGKEEP_TESTS_SIM_SIM_H
 
@@ -83,7 +82,7 @@ struct sim_disk {
     struct sim_write *writes, **writes_end; /* in order, not durable yet */
     bool busy;
     bool corrupt; /* a bad CRC in a closed segment: it does not load */
-    bool failed;  /* a write failed: nothing behind it was begun */
+    bool failed;  /* a write failed, so no later one was started */
     uint64_t full_until, stall_until;
 };
 
@@ -103,7 +102,7 @@ struct sim_image { /* the store's file as of a commit */
 
 /* What a member's raft/past holds (sim_rollback.c). */
 struct sim_rollback_file {
-    uint64_t number; /* of the write; a late one of before does not undo a later one */
+    uint64_t number; /* sequence number, so that a late write cannot undo a newer one */
     size_t size;
     uint8_t data[ROLLBACK_ENCODED];
 };
@@ -111,9 +110,9 @@ struct sim_rollback_file {
 struct sim_rollback_state {
     struct sim_rollback_file kept;
     uint64_t wrote;             /* last number */
-    bool going;                 /* it is down, and its disk goes back before it starts */
-    bool back;                  /* it went back: it had `lost` */
-    bool unreported;            /* and has met nobody yet who knows */
+    bool going;                 /* it is down, and its disk is rolled back before it starts */
+    bool back;                  /* it was rolled back and lost `lost` */
+    bool unreported;            /* no member that knows of the loss has met it yet */
     struct rollback_claim lost; /* run and cut: 0 */
 };
 
@@ -121,21 +120,21 @@ struct sim_clock {
     int64_t rate_ppm;
     uint64_t since, mono_us; /* mono_us was shown at `since` */
     uint64_t frozen_until;
-    uint64_t jumped_us; /* which the boot clock does not */
+    uint64_t jumped_us; /* total jumps, which do not affect the boot clock */
     int64_t wall_offset_s;
 };
 
 struct sim_member {
     unsigned slot;
-    unsigned number; /* in the roster; never another's */
+    unsigned number; /* in the membership list; never reused */
     uint64_t raft_id;
     unsigned recovery_epoch; /* of the cluster that it is a member of */
     char address[16], dir[96];
-    unsigned life;  /* incarnation; also counts those of former ids */
+    unsigned life;  /* run number; also counts runs under former ids */
     uint32_t knows; /* highest command version of the release that it starts with next */
     bool exists;    /* has a data directory */
-    bool up;        /* an incarnation runs */
-    bool refused;   /* does not start any more: to be replaced */
+    bool up;        /* is running */
+    bool refused;   /* refuses to start and must be replaced */
     bool harmed;    /* its disk was damaged: may refuse */
     bool going;     /* its row is being deleted */
     bool leaving;   /* removed: to be switched off */
@@ -144,11 +143,11 @@ struct sim_member {
     struct sim_disk disk;
     struct sim_clock time;
     struct sim_image images[SIM_IMAGES];
-    unsigned image_count, image_have; /* taken; still to be had, in a ring */
+    unsigned image_count, image_have; /* total taken; still available in the ring */
     unsigned directory;               /* of the store: images are of this one */
     struct sim_rollback_state rollback;
 
-    /* Of the incarnation. */
+    /* State of the current run. */
     struct replica *replica;
     struct store *store;
     uv_loop_t loop;
@@ -166,7 +165,7 @@ struct sim_member {
     uint64_t committed;    /* the store's index on disk */
     uint64_t copied;       /* as far as it came from another member */
 
-    /* Of the oracles. */
+    /* State of the oracles. */
     uint64_t seen_applied, seen_visible, seen_index, led_term;
 
     /* The heap that libraft uses. */
@@ -178,19 +177,19 @@ struct sim_member {
 struct sim {
     uint64_t seed, now, trace, random;
     unsigned members; /* voters at the beginning */
-    unsigned numbers; /* members that ever were */
+    unsigned numbers; /* members ever created */
     unsigned strict;  /* policy 52 of the keyring: enum policy_strict */
     uint64_t mix;
     unsigned threshold, trailing; /* of snapshots */
-    unsigned haste;               /* of the nemesis */
+    unsigned haste;               /* pace of the nemesis */
     unsigned recovery_epoch;      /* that clients know */
-    bool scripted;                /* the nemesis leaves it to a script */
+    bool scripted;                /* a script controls the faults instead of the nemesis */
     bool quiet;                   /* while it is being built */
     bool healed;                  /* no more faults */
     bool verbose;
     struct sim_member member[SIM_SLOTS];
-    struct sim_member *cur; /* whose code runs */
-    jmp_buf step;           /* out of the event: this member is dead */
+    struct sim_member *cur; /* the member whose code is running */
+    jmp_buf step;           /* aborts the event when its member dies */
     jmp_buf *job;
     uint64_t last_arrival[SIM_SLOTS][SIM_SLOTS];
     bool cut[SIM_SLOTS][SIM_SLOTS]; /* from, to */
@@ -203,11 +202,13 @@ extern struct sim sim;
 
 uint64_t sim_generate(uint64_t low, uint64_t high); /* both included */
 bool sim_randomness(unsigned permille);
-/* Is this fault in the seed's mix, and drawn now? Never while quiet or healed. */
+/* Decides randomly whether to inject this fault now. Always false if the fault is not in the seed's
+ * mix, or while quiet or healed. */
 bool sim_strikes(enum sim_fault fault, unsigned permille);
 void sim_count(enum sim_fault fault);
 void *sim_alloc(size_t size); /* zeroed; until the end of the seed */
-/* After `delay` of virtual time; m NULL: nobody's. `kind` is a letter for the trace. */
+/* Schedules an event after `delay` of virtual time. If m is NULL, it belongs to no member. `kind`
+ * is a letter for the trace. */
 typedef void (*sim_event_cb)(struct sim_member *m, void *arg);
 void sim_after(uint64_t delay, char kind, struct sim_member *m, sim_event_cb run, void *arg);
 /* Runs events up to `end`, or until `done` says so. */
@@ -216,7 +217,8 @@ _Noreturn void sim_violation(const char *format, ...) __attribute__((format(prin
 void sim_trace(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void sim_heap_init(void);
 void sim_heap_reset(struct sim_member *m);
-/* For entries into production code outside of an event of m: false: m died in it. */
+/* Calls production code as member m from outside m's events. Returns false if m died during the
+ * call. */
 bool sim_enter(struct sim_member *m, void (*call)(struct sim_member *m, void *arg), void *arg);
 
 /* -- members -------------------------------------------------------------------------- */
@@ -230,8 +232,8 @@ struct sim_member *sim_member_leader(void);                  /* of the highest t
 struct sim_member *sim_member_of(uint64_t raft_id);
 uint64_t sim_mono_us(const struct sim_member *m);
 void sim_member_show(struct sim_member *m); /* in the trace: what it waits for */
-void sim_member_account(void); /* adds up what the fences of those that run have done */
-/* The store's file as of now, and put in its place while m is down. */
+void sim_member_account(void); /* sums the workaround counters of the running members */
+/* These copy the store's current file, and replace it while m is down. */
 void sim_store_read(struct sim_member *m, struct sim_image *out);
 void sim_store_write(struct sim_member *m, const struct sim_image *i);
 uint64_t sim_boot_us(const struct sim_member *m);
@@ -280,8 +282,8 @@ int sim_net_send(struct raft_io *io,
                  raft_io_send_cb cb);
 void sim_net_died(const struct sim_member *m); /* the others see its connections end */
 
-/* Between members beside raft's messages (sim_cluster.c): how long one takes; cut off now;
- * and, when it arrives, whether it waits for a partition's end, or is lost in it. */
+/* Messages other than Raft's (sim_cluster.c): their delay; whether two members are partitioned; and
+ * whether an arriving message waits for the partition to end or is lost. */
 uint64_t sim_net_delay(void);
 bool sim_net_is_cut(const struct sim_member *from, const struct sim_member *to);
 bool sim_net_waits(const struct sim_member *from,
@@ -289,41 +291,41 @@ bool sim_net_waits(const struct sim_member *from,
                    sim_event_cb run,
                    void *arg);
 
-/* -- members among each other (sim_cluster.c), uses of keys (sim_use.c) -------------------- */
+/* -- peer protocols (sim_cluster.c), key uses (sim_use.c) -- */
 
 struct cluster *sim_cluster(const struct sim_member *m);
 void sim_cluster_boot(struct sim_member *m);
 void sim_cluster_tick(struct sim_member *m);
-/* Is the other one a member in the eyes of m, as far as its store knows? */
+/* Returns true if m's store lists `other` as a member. */
 bool sim_cluster_knows(const struct sim_member *m, const struct sim_member *other);
-/* Each knows the other, and they are of one incarnation: else nothing passes. */
+/* Returns true if both know each other and share a recovery epoch. Otherwise no messages pass. */
 bool sim_cluster_admits(struct sim_member *from, struct sim_member *to);
 /* replica_options' events. */
 void sim_cluster_ask_term(void *arg, uint64_t raft_id, uint64_t round);
 void sim_cluster_applied(void *arg, uint64_t index);
 
 void sim_use_boot(struct sim_member *m);
-/* A client hears now that what the command at index took away is gone. */
+/* Records that the revoking command at `index` has now been acknowledged to a client. */
 void sim_use_acknowledged(uint64_t index);
 
 /* -- clients, model, oracles, nemesis ----------------------------------------------------- */
 
 void sim_clients_start(void);
-void sim_clients_close(void); /* what is under way ends, nothing begins */
+void sim_clients_close(void); /* lets pending requests finish and starts no more */
 bool sim_clients_idle(void);
-void sim_clients_late(char *text, size_t size); /* who is not */
-unsigned sim_number(const uint8_t id[ID_SIZE]); /* that sample_id made it of */
+void sim_clients_late(char *text, size_t size); /* describes the clients that are not idle */
+unsigned sim_number(const uint8_t id[ID_SIZE]); /* inverse of sample_id */
 void sim_model_begin(void);
 /* A command of the canonical history, in order. */
 void sim_model_apply(uint64_t index, struct bytes command);
-/* What a member's apply made of it. */
+/* Compares a member's outcome with the model. */
 void sim_model_check(struct sim_member *m,
                      uint64_t index,
                      const struct outcome *got,
                      uint64_t stamp);
-/* What a client was told. */
+/* Records the outcome that a client received. */
 void sim_model_acknowledged(unsigned request, const struct outcome *got);
-/* Object `number` was never proposed, as its proposer was told. */
+/* Records that the proposer of `object` was told that it was never proposed. */
 void sim_model_forbid(unsigned object);
 uint64_t sim_model_version(uint64_t index);          /* of the keyring, after that command */
 bool sim_model_has(unsigned object, uint64_t index); /* an object, in a store at index */
@@ -331,27 +333,29 @@ void sim_model_final(struct sim_member *m);
 
 void sim_oracle_step(struct sim_member *m);   /* after each event of m */
 void sim_oracle_commit(struct sim_member *m); /* after each commit of its store */
-void sim_oracle_reported(uint64_t index);     /* some client was told of it */
-uint64_t sim_oracle_floor(void);              /* the highest that was told */
+void sim_oracle_reported(uint64_t index);     /* a client was told of this index */
+uint64_t sim_oracle_floor(void);              /* the highest index reported to a client */
 uint64_t sim_oracle_command(uint64_t index);  /* the last command at or below index */
 bool sim_oracle_converged(void);
 void sim_oracle_final(void);
 
-/* sim_rollback.c: disks that go back in time, in seeds that have the fault. */
+/* sim_rollback.c: disk rollback, in seeds that have this fault. */
 bool sim_rollback_on(void);
-void sim_rollback_keep(void *arg, struct bytes rollback, bool now); /* replica_options.keep_past */
-bool sim_rollback_is_whole(const struct sim_member *m);             /* not in quarantine */
+void sim_rollback_keep(void *arg,
+                       struct bytes rollback,
+                       bool now); /* the replica's callback that stores rollback data */
+bool sim_rollback_is_whole(const struct sim_member *m); /* not in quarantine */
 void sim_rollback_hurt(struct sim_member *v);
-uint64_t sim_rollback_away_ms(const struct sim_member *m); /* longer that it is down */
+uint64_t sim_rollback_away_ms(const struct sim_member *m); /* additional downtime */
 void sim_rollback_return(struct sim_member *m);            /* before its next start */
-/* Have these two said hello? If not, they begin to. */
+/* Returns true if the two have exchanged hellos; otherwise starts the exchange. */
 bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to);
 void sim_rollback_boot(struct sim_member *m);
 void sim_rollback_create(struct sim_member *m);
 void sim_rollback_start(void);
 void sim_rollback_heal(void);
 
-/* sim_update.c: a rolling update, in seeds that have it. */
+/* sim_update.c: a rolling upgrade, in seeds that have one. */
 void sim_update_start(void);
 bool sim_update_is_through(void);
 uint32_t sim_update_release(void);                     /* of a new machine */
@@ -364,14 +368,14 @@ void sim_nemesis_divide(uint64_t side); /* slots of one side as bits */
 void sim_nemesis_forget(struct sim_member *leader, uint64_t raft_id);
 void sim_nemesis_heal(void);
 void sim_nemesis_elected(struct sim_member *m);
-/* Without m's disk a majority of every configuration in use is still whole. */
+/* Returns true if a majority of every configuration in use stays intact without m's disk. */
 bool sim_nemesis_may_lose(const struct sim_member *m);
 
 /* One seed, in this process. Returns normally only when nothing was violated. */
 void sim_seed(uint64_t seed,
               unsigned members,
-              uint64_t with, /* faults that are in its mix in any case */
-              uint64_t only, /* and those that may be */
+              uint64_t with, /* faults that are always in its mix */
+              uint64_t only, /* faults that may be in it */
               struct sim_result *result);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Many seeds: a process each, on `jobs` processors. */
+/* Runs many seeds, each in its own process, on `jobs` processors. */
 #ifndef RINGKEEP_TESTS_SIM_SIM_RUN_H
 #define RINGKEEP_TESTS_SIM_SIM_RUN_H
 
@@ -11,7 +11,7 @@ struct sim_plan {
     unsigned jobs;
     unsigned members; /* 0: two of three seeds have 3, the third 5 */
     enum mutant mutant;
-    uint64_t with, only; /* faults that each seed has; that it may have */
+    uint64_t with, only; /* faults that every seed has; faults that it may have */
     bool verbose;
     bool stop;  /* at the first failure */
     bool quiet; /* no progress, no list */
@@ -27,14 +27,14 @@ struct sim_totals {
 /* Prints progress and failures unless quiet. */
 void sim_run_plan(const struct sim_plan *plan, struct sim_totals *out);
 int sim_many(const struct sim_plan *plan);   /* exit code */
-int sim_replay(const struct sim_plan *plan); /* the seed `first`, twice: the same trace */
+int sim_replay(const struct sim_plan *plan); /* runs seed `first` twice and compares the traces */
 void sim_list(void);
 /* "A,-B" as masks of A and of B; exits on an unknown one. without may be NULL. */
 uint64_t sim_faults(const char *names, uint64_t *without);
 
-enum mutant mutants_find(const char *name); /* exits with a list where there is none */
+enum mutant mutants_find(const char *name); /* exits with a list of names if not found */
 const char *mutants_name(enum mutant m);
-void mutants_mix(enum mutant m, struct sim_plan *plan); /* the faults that find it */
+void mutants_mix(enum mutant m, struct sim_plan *plan); /* selects the faults that expose it */
 int mutants_run(const struct sim_plan *plan, bool brief);
 
 #endif

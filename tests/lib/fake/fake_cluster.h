@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A cluster for tests of the client: members are threads behind real loopback
- * TLS, with a scripted fault per request type; its "core" opens envelopes with
- * proto/envelope. No raft, no disk: one shared state under one lock. */
+/* A fake cluster for client tests. Members are threads behind real TLS on loopback, with a scripted
+ * fault per request type. The fake core opens envelopes with proto/envelope. There is no Raft and
+ * no disk, only one shared state under one lock. */
 #ifndef RINGKEEP_TESTS_LIB_FAKE_FAKE_CLUSTER_H
 #define RINGKEEP_TESTS_LIB_FAKE_FAKE_CLUSTER_H
 
@@ -19,32 +19,32 @@
 enum fake_fault {
     FAKE_NONE,
     FAKE_ERROR,    /* answers `error` and does nothing */
-    FAKE_CLOSE,    /* ends the connection instead of an answer */
-    FAKE_DO_CLOSE, /* does it, then ends the connection */
-    FAKE_DO_ERROR, /* does it, then answers `error` */
+    FAKE_CLOSE,    /* closes the connection without replying */
+    FAKE_DO_CLOSE, /* executes, then closes the connection */
+    FAKE_DO_ERROR, /* executes, then replies with `error` */
     FAKE_SILENT,   /* never answers */
-    FAKE_GARBAGE,  /* a frame whose payload is no message */
-    FAKE_NOISE,    /* bytes that are no frame */
+    FAKE_GARBAGE,  /* sends a frame with an invalid payload */
+    FAKE_NOISE,    /* sends bytes that are not a frame */
     FAKE_WRONG_ID, /* the answer to another request */
     FAKE_WRONG_TYPE,
     FAKE_TOO_LONG,  /* announces four gigabytes */
-    FAKE_TRUNCATED, /* half an answer, then the end */
-    FAKE_TWICE,     /* the answer two times */
-    FAKE_BARE,      /* does it, then answers ok with nothing in it */
-    FAKE_TAMPER,    /* does it, with a damaged login reply */
+    FAKE_TRUNCATED, /* sends half a reply, then closes */
+    FAKE_TWICE,     /* replies twice */
+    FAKE_BARE,      /* executes, then sends an empty success reply */
+    FAKE_TAMPER,    /* executes, but corrupts the login reply */
     FAKE_SLOW       /* answers after 300 ms */
 };
 
 struct fake_script {
     enum fake_fault fault;
     enum err error;
-    unsigned times; /* then as usual; 0: for ever */
+    unsigned times; /* how often the fault applies; 0: always */
 };
-/* For one request of a type, at whichever member it is asked first. */
+/* A fault for one request of a type, at whichever member receives it first. */
 struct fake_first {
     unsigned type;
     enum fake_fault fault;
-    unsigned member; /* which it was, or FAKE_MEMBERS */
+    unsigned member; /* the member that received it, or FAKE_MEMBERS */
 };
 
 struct fake_cluster;
@@ -78,22 +78,23 @@ struct fake_cluster {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE], keyring_id[ID_SIZE], client_spki[32];
     uint8_t lk_private[32], lk_pub[32];
     uint64_t lk_version, membership_version, map_epoch, index, changed_index;
-    unsigned in_map; /* the first so many members are in the map */
+    unsigned in_map; /* number of members in the map, from the first */
     struct fake_first first;
     char password[64];
     uint8_t ticket[264];
     bool ticket_good;
-    bool release_1; /* its cores sign no list of members and know one purpose of a password */
-    bool key_again; /* a change of the password ends the logins of before */
+    bool release_1; /* cores sign no membership list and know only one password purpose */
+    bool key_again; /* a password change invalidates earlier logins */
     unsigned logins;
     uint64_t next_session;
     struct fake_object object[FAKE_OBJECTS];
     unsigned object_count;
-    struct bytes attributes; /* of every object, where it has a size; borrowed */
-    /* NULL, or what changes an answer on its way: out ends with its one frame */
+    struct bytes attributes; /* of every object, unless empty; borrowed */
+    /* Optional hook that modifies a reply before it is sent; the reply is the last frame in
+     * `out`. */
     void (*twist)(const struct frame *request, struct buf *out);
     enum err (*other)(unsigned type,
-                      struct Ringkeep__Reply *reply); /* what the fake does not know; or NULL */
+                      struct Ringkeep__Reply *reply); /* optional: handles other request types */
     /* writes: request ids seen, in order, with what each asked for */
     uint8_t request_id[64][ID_SIZE];
     uint64_t base_index[64];
@@ -105,13 +106,13 @@ struct fake_cluster {
 /* Starts `count` members; the client's configuration names the first `seeds`. */
 void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds);
 void fake_cluster_close(struct fake_cluster *c);
-/* Writes NAME.key and NAME.crt, signed by the CA of that name or, if it is NULL, by itself. */
+/* Writes NAME.key and NAME.crt, signed by the CA named `ca`, or self-signed if that is NULL. */
 void fake_cluster_issue(struct fake_cluster *c,
                         const char *name,
                         const char *ca,
                         const char *usage);
 void fake_cluster_stop(struct fake_cluster *c, unsigned member); /* as kill -9 */
-/* As a pulled cable: what arrives is dropped before it is acknowledged, no end is told. */
+/* Simulates a pulled cable: incoming data is dropped unacknowledged, and no close is signaled. */
 void fake_cluster_cut(struct fake_cluster *c, unsigned member);
 void fake_cluster_start(struct fake_cluster *c, unsigned member); /* at its old address */
 void fake_cluster_script(struct fake_cluster *c,
@@ -126,16 +127,18 @@ void fake_cluster_script_first(struct fake_cluster *c, unsigned type, enum fake_
 unsigned fake_cluster_first(struct fake_cluster *c);
 unsigned fake_cluster_seen(struct fake_cluster *c, unsigned member, unsigned type);
 unsigned fake_cluster_seen_all(struct fake_cluster *c, unsigned type);
-/* Until some member has read a request of the type; false after ten seconds. A member may read
- * one after its call has ended at another. */
+/* Waits until any member has read a request of this type; returns false after ten seconds. A member
+ * may read a request after the call has already completed at another member. */
 bool fake_cluster_await_seen(struct fake_cluster *c, unsigned type);
-/* Until the member has sent so many answers of the type; false after ten seconds. */
+/* Waits until the member has sent this many replies of the type; returns false after ten
+ * seconds. */
 bool fake_cluster_await(struct fake_cluster *c, unsigned member, unsigned type, unsigned answers);
 const char *fake_cluster_path(struct fake_cluster *c, const char *name);
 /* Writes pins that trust the first `members` at the present login key. */
 void fake_cluster_pin(struct fake_cluster *c, unsigned members);
 void fake_cluster_rotate(struct fake_cluster *c); /* a new LK */
-/* fake_list.c: with a challenge; and what a login's envelope must hold. */
+/* In fake_list.c: what is signed with a challenge, and the command that a login envelope must
+ * contain. */
 void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *room);
 unsigned fake_cluster_login_command(const struct fake_cluster *c);
 

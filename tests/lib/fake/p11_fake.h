@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The PKCS#11 module as a program has it, over a fake cluster of one member: initialised,
- * its one slot known, one session that is logged in. */
+/* The PKCS#11 module over a one-member fake cluster: initialized, with its one slot found and one
+ * session logged in. */
 #ifndef RINGKEEP_TESTS_LIB_FAKE_P11_FAKE_H
 #define RINGKEEP_TESTS_LIB_FAKE_P11_FAKE_H
 
@@ -15,8 +15,8 @@ struct p11_fake {
     struct buf list; /* attributes of every object */
 };
 
-/* With `count` private objects, handles from 1, ids from their first byte on. Their
- * attributes are `attributes`, or those of an EC key that signs where it has no size. */
+/* Opens the fixture with `count` private objects, whose handles and first id bytes count from 1.
+ * All have `attributes` or, if that is empty, those of an EC signing key. */
 void p11_fake_open(struct p11_fake *p, struct bytes attributes, unsigned count);
 void p11_fake_close(struct p11_fake *p);
 /* After C_Initialize: finds the slot, opens the session and logs it in. */

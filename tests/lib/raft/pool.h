@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libraft is never closed: it ends with its process. A member that a test stops may therefore
- * still have a snapshot or a segment under way in libuv's pool of threads. */
+/* libraft is never closed before its process exits, so a member that a test stops may still be
+ * writing a snapshot or segment in libuv's thread pool. */
 #ifndef RINGKEEP_TESTS_LIB_RAFT_POOL_H
 #define RINGKEEP_TESTS_LIB_RAFT_POOL_H
 
 #include <uv.h>
 
-/* Returns when the pool has done all that it was given before. `dead` is the member's loop, which
- * never turns again and is never freed. Its folder may then be opened anew, or removed. */
+/* Waits until the pool has finished all work submitted so far. `dead` is the member's loop, which
+ * never runs again and is never freed. The member's directory may then be reopened or removed. */
 void pool_wait(uv_loop_t *dead);
 
 #endif

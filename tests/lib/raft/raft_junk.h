@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A heap for libraft that hands out memory full of 0xa5: what it reads or sends
- * without having written it shows. */
+/* A libraft heap that fills new memory with 0xa5, to expose uninitialized bytes that libraft reads
+ * or sends. */
 #ifndef RINGKEEP_TESTS_LIB_RAFT_RAFT_JUNK_H
 #define RINGKEEP_TESTS_LIB_RAFT_RAFT_JUNK_H
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Several members' replicas in one process: real raft_uv and LMDB in a temporary
- * folder, streams over socketpairs that can be cut.
+/* Runs several members' replicas in one process: real raft_uv and LMDB in a temporary directory,
+ * connected by socket pairs that can be cut.
  *
- * Each member has a loop of its own and all are stepped in turn by one thread, so
- * that a killed member is simply never stepped again: libraft cannot be closed
- * safely, and its timers would go on in a shared loop. The applier runs jobs at
- * its member's turn, or, with `threads`, on an executor's thread. */
+ * Each member has its own event loop, and one thread steps them in turn, so a killed member is
+ * simply never stepped again. libraft cannot be closed safely, and its timers would keep firing in
+ * a shared loop. The applier runs its jobs when its member is stepped or, with `threads`, on an
+ * executor thread. */
 #ifndef RINGKEEP_TESTS_LIB_RAFT_RAFT_NET_H
 #define RINGKEEP_TESTS_LIB_RAFT_RAFT_NET_H
 
@@ -15,7 +15,7 @@
 #include "raft-glue/replica.h"
 
 enum { RAFT_NET_NODES = 5, RAFT_NET_STREAMS = 256 };
-/* The process's exit code where a member ended itself, or did not start. */
+/* The process's exit codes if a member stops itself or refuses to start. */
 enum { RAFT_NET_FATAL = 70, RAFT_NET_REFUSED = 71 };
 
 struct raft_net;
@@ -38,8 +38,8 @@ struct raft_net_node {
     replica_accepted_cb accept;
     void *accept_arg;
     struct replica_transport transport;
-    /* What its replica asked to be fetched; done at its turn, from the source's own
-     * store, unless hold_fetch. */
+    /* The state transfer that its replica requested. Unless hold_fetch is set, it is served
+     * directly from the source's store when this member is stepped. */
     bool wants, hold_fetch;
     uint64_t source;
     struct replica_manifest manifest;
@@ -51,12 +51,12 @@ struct raft_net {
     char dir[64];
     unsigned count;
     bool threads;
-    unsigned threshold, trailing; /* of snapshots; 0: the usual */
-    size_t log_bytes;             /* that each log may hold; 0: the usual */
+    unsigned threshold, trailing; /* for snapshots; 0: the default */
+    size_t log_bytes;             /* size limit of each log; 0: the default */
     size_t map_size;              /* of each store; 0: 4 GiB */
     unsigned election_ms;         /* 0: a short one */
     enum err bootstrap;           /* what the next bootstrap must answer */
-    void (*use_heap)(void); /* a heap of the test's for libraft; a bootstrap puts its own back */
+    void (*use_heap)(void);       /* the test's heap for libraft; a bootstrap resets the heap */
     struct raft_net_node nodes[RAFT_NET_NODES];
     bool cut[RAFT_NET_NODES][RAFT_NET_NODES];
     struct raft_net_stream {
@@ -64,15 +64,15 @@ struct raft_net {
         unsigned from, to;
     } streams[RAFT_NET_STREAMS];
     struct raft_net_dial *dials;
-    struct raft_net_term *terms; /* questions for a term, answered a turn later */
+    struct raft_net_term *terms; /* term queries, answered one step later */
     bool hold_terms;             /* their answers are kept back */
     unsigned terms_asked;
     struct clock clock; /* of all members and all waits; only the stepping thread reads it */
-    uint64_t now_ns, looked_ns; /* what it said last, and the machine's time then */
-    uint64_t wall_s;            /* what all members take for the time of day */
+    uint64_t now_ns, looked_ns; /* its last reading, and the real time of that reading */
+    uint64_t wall_s;            /* wall-clock time of all members */
 };
 
-/* How a call came back. */
+/* The result of a call. */
 struct raft_net_answer {
     unsigned calls;
     enum err error;
@@ -89,20 +89,20 @@ void raft_net_open(struct raft_net *n, unsigned count, bool threads);
 void raft_net_open_small(struct raft_net *n, unsigned count, unsigned threshold, unsigned trailing);
 /* After raft_net_prepare and what the caller set. */
 void raft_net_open_prepared(struct raft_net *n, unsigned count);
-/* A cluster and a keyring, where one member runs. */
+/* Creates a cluster and a keyring while one member is running. */
 void raft_net_make_world(struct raft_net *n);
 /* Starts the next member and makes it a voter. */
 void raft_net_join(struct raft_net *n, unsigned i);
 /* Members without a cluster yet. */
 void raft_net_prepare(struct raft_net *n, unsigned count, bool threads);
 void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap);
-/* As by a power switch: nothing is committed, nothing is sent. */
+/* Simulates a power failure: nothing is committed or sent. */
 void raft_net_kill(struct raft_net *n, unsigned i);
-/* Orderly: what is applied is committed. */
+/* Stops cleanly, committing what has been applied. */
 void raft_net_stop(struct raft_net *n, unsigned i);
 void raft_net_cut(struct raft_net *n, unsigned a, unsigned b, bool cut);
 void raft_net_isolate(struct raft_net *n, unsigned i, bool cut);
-/* Kills all, removes the folder. */
+/* Kills all members and removes the directory. */
 void raft_net_close(struct raft_net *n);
 
 /* Steps all until check holds; false after ms. */
@@ -115,13 +115,13 @@ unsigned raft_net_leader(struct raft_net *n);
 void raft_net_settle(struct raft_net *n);
 struct replica_status raft_net_status(struct raft_net *n, unsigned i);
 
-/* Begins a proposal of `object` with filler; asserts that it is taken. */
+/* Starts a proposal of `object` with filler, and asserts that it is accepted. */
 void raft_net_propose(
     struct raft_net *n, unsigned i, uint32_t object, size_t filler, struct raft_net_answer *a);
 /* Proposes wherever the leader is, with the same request, until it has an outcome. */
 void raft_net_create(struct raft_net *n, uint32_t object, size_t filler, struct raft_net_answer *a);
 void raft_net_wait(struct raft_net *n, struct raft_net_answer *a);
-/* Fetches for member i now; false: its source is away or cut off. */
+/* Performs member i's state transfer now. Returns false if its source is down or partitioned. */
 bool raft_net_fetch(struct raft_net *n, unsigned i);
 /* Callbacks that fill a raft_net_answer. */
 void raft_net_outcome(void *arg, enum err error, const struct outcome *outcome);

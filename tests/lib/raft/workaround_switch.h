@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes one fence out of raft-glue, for programs that are linked with it as the
- * simulator has it (build/MODE/sim/raft-glue). The environment says which:
- * RINGKEEP_WITHOUT=CLAMP_ACK; or the program itself. */
+/* Disables one libraft workaround, in programs linked with the simulator's build of raft-glue
+ * (build/MODE/sim/raft-glue). Select it in the environment (RINGKEEP_WITHOUT=CLAMP_ACK) or from the
+ * program. */
 #ifndef RINGKEEP_TESTS_LIB_RAFT_WORKAROUND_SWITCH_H
 #define RINGKEEP_TESTS_LIB_RAFT_WORKAROUND_SWITCH_H
 

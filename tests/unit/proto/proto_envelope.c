@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests envelopes, revealed values, login keys, invite tokens and confirmation codes. */
+/* Tests envelopes, revealed values, login keys, invite tokens and the pronounceable encoding of
+ * bytes. */
 #include "../sks/sks_vectors.h"
 
 #include "proto/envelope_purpose.h"
