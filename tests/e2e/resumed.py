@@ -6,7 +6,8 @@ resumed.py CLIENT_DIR PORT..: sends a hello to each port with this client's cert
 its TLS session, prints "ready", and then answers each input line:
   again   resumes every session and prints "PORT resumed|whole ERROR" for each port, where ERROR is
           the reply to the hello (base/err.h, or "closed"); then prints "done"
-  PORT    waits up to a minute for the kept connection to close; prints "closed" or "open""""
+  PORT    waits up to a minute for the kept connection to close; prints "closed" or "open"
+"""
 import socket
 import ssl
 import struct
