@@ -218,8 +218,7 @@ static void check_log(struct report *r, const char *path)
     }
 }
 
-/* -- the core's state ---------------------------------------------------------------------------
- */
+/* -- the core's state --------------------------------------------------------------------- */
 
 /* 1 whole, 0 empty or not there, -1 damaged, -2 not to be read. */
 static int check_slot(const char *path)
@@ -258,8 +257,7 @@ static void check_core(struct report *r, const char *dir)
     }
 }
 
-/* -- the configuration --------------------------------------------------------------------------
- */
+/* -- the configuration -------------------------------------------------------------------- */
 
 bool check_is_world_writable(const char *path)
 {
@@ -354,8 +352,7 @@ static void check_directory(struct report *r, const char *dir)
     check_core(r, dir);
 }
 
-/* -- all
- * --------------------------------------------------------------------------------------------- */
+/* -- all ---------------------------------------------------------------------------------- */
 
 static int end(struct report *r)
 {

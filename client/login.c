@@ -140,7 +140,7 @@ static bool signs(const struct client_call *call,
                                       client_pb_bytes(reply->data)) == ERR_OK;
 }
 
-/* A changed list counts by the word of members that were known before, as a login key does. */
+/* Like a login key, a changed list is accepted only if previously known members signed it. */
 static bool list_counts(struct client_call *call,
                         const uint8_t keyring_id[ID_SIZE],
                         const struct envelope_pinned *pins,

@@ -75,7 +75,7 @@ static enum err load_identity(struct ringkeep_client *c)
     return ERR_OK;
 }
 
-/* Held for moments: whoever finds it taken looks again before he sleeps. */
+/* The mutex is held only briefly, so a contending thread spins before it sleeps. */
 static bool open_mutex(pthread_mutex_t *mutex)
 {
     pthread_mutexattr_t attributes;

@@ -96,7 +96,7 @@ static enum err read_reply(struct place *p, struct ringkeep_result *out)
     return ERR_OK;
 }
 
-/* The place is free before the callback, which may submit again. */
+/* The entry is freed before the callback, which may submit again. */
 static void finish(struct ringkeep_queue *q, struct place *p)
 {
     struct ringkeep_result result = { 0 };

@@ -141,8 +141,7 @@ void admin_account_keys(struct admin_request *r)
     admin_read_barrier(r, list_keys);
 }
 
-/* -- roles --------------------------------------------------------------------------------------
- */
+/* -- roles -------------------------------------------------------------------------------- */
 
 /* "status, keyring list, .." */
 static void put_role(struct admin_request *r, const struct store_view *view, const char *role)

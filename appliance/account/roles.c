@@ -320,8 +320,7 @@ void admin_auditor_status(struct admin_request *r)
     admin_login(r, "auditor", ROLE_AUDITOR, ask_log_status);
 }
 
-/* -- zeroize -------------------------------------------------------------------------------------
- */
+/* -- zeroize ------------------------------------------------------------------------------ */
 
 static void zeroized(struct admin_request *r)
 {
@@ -388,8 +387,7 @@ void admin_hsm_factory_reset(struct admin_request *r)
                   factory_logged_in);
 }
 
-/* -- clock
- * ------------------------------------------------------------------------------------------ */
+/* -- clock -------------------------------------------------------------------------------- */
 
 static void on_clock(struct admin_request *r, const struct core_reply *core)
 {

@@ -83,8 +83,7 @@ void admin_audit_put_next(struct admin_request *r)
     admin_audit_put_classes(r);
 }
 
-/* -- another file
- * ---------------------------------------------------------------------------------- */
+/* -- another file ------------------------------------------------------------------------- */
 
 static void on_released(struct admin_request *r, const struct core_reply *core)
 {
@@ -113,8 +112,7 @@ void admin_audit_rotate(struct admin_request *r)
     admin_login(r, "auditor", ROLE_AUDITOR, rotate);
 }
 
-/* -- notes
- * ---------------------------------------------------------------------------------------------- */
+/* -- notes -------------------------------------------------------------------------------- */
 
 static void on_noted(struct admin_request *r, const struct core_reply *core)
 {

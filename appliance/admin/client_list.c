@@ -173,8 +173,7 @@ void admin_keyring_clients(struct admin_request *r)
     }
 }
 
-/* -- a client's keyrings -------------------------------------------------------------------------
- */
+/* -- a client's keyrings ------------------------------------------------------------------ */
 
 struct listing {
     struct admin_request *r;

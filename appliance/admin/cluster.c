@@ -331,7 +331,7 @@ void admin_authorize(struct admin_request *r)
     admin_login(r, "co", ROLE_CO, authorize_logged_in);
 }
 
-/* -- inherit ---------------------------------------------------------------------------------- */
+/* -- cluster unseal-from-peer ------------------------------------------------------------- */
 
 /* Grants nothing by itself: the donors' cores decide, from the membership list, the signed
  * heartbeat and the time window. */

@@ -31,7 +31,7 @@ struct deletion {
     bool soft_deleted; /* already in its grace period */
 };
 
-/* -- soft-deleted keyrings -- */
+/* -- soft-deleted keyrings ---------------------------------------------------------------- */
 
 const char *admin_deletion_left(const struct admin_request *r,
                                 uint64_t until_s,
@@ -233,8 +233,7 @@ void admin_keyring_delete_preview(struct admin_request *r)
     }
 }
 
-/* -- undelete ------------------------------------------------------------------------------------
- */
+/* -- undelete ----------------------------------------------------------------------------- */
 
 static void returned(struct admin_request *r)
 {
@@ -289,8 +288,7 @@ void admin_keyring_undelete(struct admin_request *r)
     }
 }
 
-/* -- status --------------------------------------------------------------------------------------
- */
+/* -- status ------------------------------------------------------------------------------- */
 
 struct summary {
     const struct admin_request *r;

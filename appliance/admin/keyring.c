@@ -116,7 +116,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     new_record_drop(&record);
 }
 
-/* Policy 33 of the core bounds them; the core takes this member's word for it. */
+/* HSM policy 33 limits the number of keyrings; the core trusts this member's count. */
 static bool count_keyrings(struct admin_request *r, uint8_t out[8])
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -425,8 +425,7 @@ void admin_keyring_unassign(struct admin_request *r)
     admin_act(r, "po", ROLE_PO, unassign);
 }
 
-/* -- objects ------------------------------------------------------------------------------------
- */
+/* -- objects ------------------------------------------------------------------------------ */
 
 #define OBJECT_ROWS 1500u /* of about 64 bytes in one frame */
 

@@ -24,7 +24,7 @@
 
 #include <admin.pb-c.h>
 
-/* Least states by the words of admin.def. */
+/* The minimum states that admin.def can require. */
 enum needs {
     NEEDS_ANY = CORE_UNINITIALISED,
     NEEDS_INITIALISED = CORE_INITIALISED,
@@ -273,7 +273,7 @@ static void on_wake(uv_async_t *wake)
     }
 }
 
-/* -- opening and closing the listeners -- */
+/* -- opening and closing the listeners ---------------------------------------------------- */
 
 static void on_part_end(void *arg)
 {

@@ -126,8 +126,7 @@ static void look(struct admin_request *r)
     admin_later(r, POLL_MS, look);
 }
 
-/* -- the act --------------------------------------------------------------------------------------
- */
+/* -- the act ------------------------------------------------------------------------------ */
 
 static void on_revoked(struct admin_request *r, const struct outcome *outcome)
 {

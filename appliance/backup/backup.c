@@ -95,7 +95,7 @@ enum err backup_job_post(struct backups *b, executor_work_cb work, executor_done
     return executor_post(executor_thread_executor(b->thread), work, done, arg);
 }
 
-/* -- the backup directory and the schedule -- */
+/* -- the backup directory and the schedule ------------------------------------------------ */
 
 enum err backup_directory_post(struct backups *b,
                                executor_work_cb work,
@@ -163,8 +163,7 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-/* -- its life ------------------------------------------------------------------------------------
- */
+/* -- its life ----------------------------------------------------------------------------- */
 
 static void settle_down(void *arg)
 {

@@ -39,8 +39,7 @@ static uint64_t number_of(const struct admin_request *r, const char *name)
     return text == NULL || *text < '0' || *text > '9' || *end != '\0' ? UINT64_MAX : n;
 }
 
-/* -- backup key ----------------------------------------------------------------------------------
- */
+/* -- backup key --------------------------------------------------------------------------- */
 
 struct key_state {
     uint64_t needed;
@@ -59,7 +58,8 @@ static void give_key(struct admin_request *r)
 {
     const struct key_state *k = r->state;
     if (r->a->backups != NULL) {
-        r->a->backups->schedule.retry_at_ms = 0; /* it may have failed for want of this key */
+        r->a->backups->schedule.retry_at_ms =
+            0; /* the last backup may have failed for lack of this key */
     }
     admin_data(r, "shares", buf_bytes(&k->sealed));
     admin_data(r, "request", bytes_of(k->request_id, ID_SIZE));
@@ -147,8 +147,7 @@ void admin_backup_key(struct admin_request *r)
     admin_act(r, "po", ROLE_PO, make_key);
 }
 
-/* -- making, and what becomes of a job
- * --------------------------------------------------------------- */
+/* -- making, and what becomes of a job ---------------------------------------------------- */
 
 static void on_begun(void *arg, enum err e, const char *text)
 {
@@ -202,7 +201,7 @@ void admin_backup_progress(struct admin_request *r)
     admin_done(r);
 }
 
-/* -- directory operations: the request waits for the directory thread -- */
+/* -- directory operations: the request waits for the directory thread --------------------- */
 
 struct job {
     struct admin_request *r;
@@ -430,8 +429,8 @@ void admin_backup_delete_preview(struct admin_request *r)
     }
 }
 
-/* In order from 0 on; a new one takes the place of what was sent before. Where it does not fit,
- * nothing of it stays. */
+/* Chunks arrive in order from offset 0. A new upload replaces the previous one, and one that does
+ * not fit is deleted. */
 static enum err take_chunk(const char *path, uint64_t offset, struct bytes data)
 {
     struct stat st = { 0 };

@@ -202,8 +202,7 @@ enum err backup_free_space(
     return ERR_OK;
 }
 
-/* -- what status and metrics tell ----------------------------------------------------------------
- */
+/* -- what status and metrics tell --------------------------------------------------------- */
 
 /* Each cluster has its own file. Earlier releases wrote one for the directory, named DRILL. */
 static void drill_path(const struct settings *s,

@@ -47,8 +47,7 @@ struct trial {
 static void next_keyring(struct trial *t);
 static void next_object(struct trial *t);
 
-/* -- its end ------------------------------------------------------------------------------------
- */
+/* -- its end ------------------------------------------------------------------------------ */
 
 static void finish(struct trial *t, enum err e, const char *text)
 {
@@ -81,8 +80,7 @@ static void ask(struct trial *t, const struct core_request *q, core_reply_cb cb)
     }
 }
 
-/* -- objects ------------------------------------------------------------------------------------
- */
+/* -- objects ------------------------------------------------------------------------------ */
 
 static bool is_login(const struct trial *t)
 {
@@ -182,8 +180,7 @@ static void next_object(struct trial *t)
     ask(t, &q, on_object);
 }
 
-/* -- keyrings -----------------------------------------------------------------------------------
- */
+/* -- keyrings ----------------------------------------------------------------------------- */
 
 static void on_record(void *arg, enum err e, const struct core_reply *reply)
 {
@@ -255,8 +252,7 @@ static void next_keyring(struct trial *t)
     }
 }
 
-/* -- the CA's key ---------------------------------------------------------------------------------
- */
+/* -- the CA's key ------------------------------------------------------------------------- */
 
 static void open_ca(void *arg);
 
@@ -280,8 +276,7 @@ static void open_ca(void *arg)
     certificate_renew(periodic_certificate(t->b->a->periodic), on_certificate, t);
 }
 
-/* -- the request
- * ------------------------------------------------------------------------------------ */
+/* -- the request -------------------------------------------------------------------------- */
 
 static struct trial *trial_of(const struct admin_request *r)
 {

@@ -121,7 +121,7 @@ void backup_schedule_ended(struct backups *b, enum err e, const char *text);
 /* False for an hour after the wall clock was set. */
 bool backup_clock_is_steady(struct backups *b);
 
-/* -- the backup directory: directory.c -- */
+/* -- the backup directory: directory.c ---------------------------------------------------- */
 
 /* Check for the name of a backup, or of an exported keyring that awaits download. A valid name
  * cannot refer to a path outside the directory. */
@@ -174,7 +174,7 @@ void backup_sweep(const struct settings *s, const struct backup_owner *owner, ui
 /* Creates and locks the temporary file of a new backup. -1 with errno. */
 int backup_part_open(const struct settings *s, const struct backup_head *h, char path[BACKUP_PATH]);
 
-/* -- creating a backup: make.c -- */
+/* -- creating a backup: make.c ------------------------------------------------------------ */
 
 /* Starts a backup, whose result is the job's. Once the directory has responded, `begun` learns
  * whether it could start. `begun` is not called if this function fails. */
@@ -194,7 +194,7 @@ enum err backup_make_migration(struct backups *b,
                                struct backup_migration *migration,
                                struct bytes front) MUST_USE;
 
-/* -- reading the rows of a file: rows.c -- */
+/* -- reading the rows of a file: rows.c --------------------------------------------------- */
 
 struct backup_row {
     unsigned table;
@@ -214,7 +214,7 @@ void backup_row_head(unsigned table,
                      struct bytes value,
                      uint8_t out[BACKUP_ROW_HEAD]);
 
-/* -- cleanup after a failed cluster restore: partial_restore.c -- */
+/* -- cleanup after a failed cluster restore: partial_restore.c ---------------------------- */
 
 /* Call before writing anything. ERR_EXISTS: this member's directories are not empty. ERR_FULL. */
 enum err partial_restore_begin(struct backups *b, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;

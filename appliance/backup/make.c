@@ -91,7 +91,7 @@ static void fail_step(struct make *m, enum err e, const char *step)
     finish(m, e, text);
 }
 
-/* -- the job's thread: packs rows into chunks -- */
+/* -- the job's thread: packs rows into chunks --------------------------------------------- */
 
 static enum err say(struct make *m, enum err e, const char *text)
 {
@@ -190,8 +190,7 @@ static void run_write(void *arg)
     m->view = NULL;
 }
 
-/* -- the thread: the end ------------------------------------------------------------------------
- */
+/* -- the thread: the end ------------------------------------------------------------------ */
 
 static enum err complete(struct make *m)
 {
@@ -241,8 +240,7 @@ static void on_complete(void *arg)
     finish(m, m->error, m->text[0] != '\0' ? m->text : NULL);
 }
 
-/* -- the loop thread
- * --------------------------------------------------------------------------------- */
+/* -- the loop thread ---------------------------------------------------------------------- */
 
 static void on_signed(void *arg, enum err e, const struct core_reply *reply)
 {

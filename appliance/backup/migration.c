@@ -40,8 +40,7 @@ void admin_keyring_request(struct admin_request *r)
     admin_core(r, &q, "creating the request", on_request);
 }
 
-/* -- here: keyring export
- * ---------------------------------------------------------------------------- */
+/* -- here: keyring export ----------------------------------------------------------------- */
 
 struct export
 {
@@ -165,8 +164,7 @@ void admin_keyring_export(struct admin_request *r)
     }
 }
 
-/* -- there: keyring import
- * ------------------------------------------------------------------------------- */
+/* -- there: keyring import ---------------------------------------------------------------- */
 
 static const char *open_text(enum err e)
 {

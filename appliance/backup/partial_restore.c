@@ -32,7 +32,7 @@
 #include "appliance/task/wire.h"
 #include "raft-glue/log_names.h"
 
-#define LEAVE_MS 1000u /* whoever asked hears why before */
+#define LEAVE_MS 1000u /* lets the caller learn the cause first */
 #define MARK_TEXT (2u * ID_SIZE + 1u)
 
 /* Rows are coming; all are there, and the core is asked to take the keys; all is being removed. */
@@ -171,8 +171,7 @@ bool partial_restore_is_there(const struct settings *s)
     return find(s) != HALF_NONE;
 }
 
-/* -- before anything is open
- * ----------------------------------------------------------------------- */
+/* -- before anything is open -------------------------------------------------------------- */
 
 static enum err read_mark(const struct settings *s, uint8_t recovery_epoch[ID_SIZE])
 {

@@ -107,8 +107,7 @@ void restore_let_go(struct restore *x)
     admin_done(r);
 }
 
-/* -- the whole file is read before anything is written ------------------------------------------
- */
+/* -- the whole file is read before anything is written ------------------------------------ */
 
 static enum err note_row(struct restore *x, const struct backup_row *row)
 {
@@ -179,8 +178,7 @@ enum err restore_scan(struct restore *x)
     return backup_job_post(x->b, run_scan, on_scanned, x);
 }
 
-/* -- the shares
- * ------------------------------------------------------------------------------------ */
+/* -- the shares --------------------------------------------------------------------------- */
 
 /* Whose share the core did not take. */
 static void name_holder(struct restore *x, uint64_t number)
@@ -263,8 +261,7 @@ static void logged_in(struct admin_request *r)
     task_core(&r->task, &q, on_open);
 }
 
-/* -- the beginning
- * ------------------------------------------------------------------------------------ */
+/* -- the beginning ------------------------------------------------------------------------ */
 
 static enum err read_ends(struct restore *x)
 {

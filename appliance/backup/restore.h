@@ -123,7 +123,7 @@ void restore_rewind(struct restore *x);
 /* Whether a write that failed with e is sent again, by cb. */
 bool restore_again(struct restore *x, enum err e, void (*cb)(void *));
 
-/* -- which keyring, and how it returns: keyring.c -- */
+/* -- which keyring, and how it returns: keyring.c ----------------------------------------- */
 /* Before the scan: notes the live keyring that the request names. */
 enum err restore_keyring_find_live(struct restore *x) MUST_USE;
 /* During the scan, for each row: x->keyring becomes the one that the request names. */
@@ -131,13 +131,13 @@ enum err restore_keyring_choose(struct restore *x, const struct backup_row *row)
 /* After the scan, with the request still open. */
 void restore_keyring_begin(struct restore *x);
 
-/* -- consent.c, reseal.c -- */
+/* -- consent.c, reseal.c ------------------------------------------------------------------ */
 /* Logs the live keyring's KRCO in, makes the copy's record if there is one, and starts feeding. */
 void restore_consent_begin(struct restore *x);
 void restore_reseal_batch(struct restore *x);
 void restore_reseal_end(struct restore *x); /* RESTORE_KEYS: the file is at its end */
 
-/* -- what this cluster remembers as destroyed: destroyed.c -- */
+/* -- what this cluster remembers as destroyed: destroyed.c -------------------------------- */
 enum err restore_destroyed_load(struct restore *x) MUST_USE;
 /* The file has this tombstone too, so the objects in the file are newer than it. */
 void restore_destroyed_cancel(struct restore *x, struct bytes key);
@@ -145,7 +145,7 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
 /* The stamp of the object's newest tombstone. False: it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 
-/* -- of another cluster: migration.c -- */
+/* -- of another cluster: migration.c ------------------------------------------------------ */
 void restore_migration_begin(struct restore *x); /* the file was read, the request is open */
 void restore_migration_take(struct restore *x);  /* all objects are staged */
 

@@ -30,8 +30,7 @@ struct batch {
     uint8_t data[LIMIT_COMMAND];
 };
 
-/* -- the thread: rows into batches --------------------------------------------------------------
- */
+/* -- the thread: rows into batches -------------------------------------------------------- */
 
 static bool is_wanted(struct restore *x, const struct backup_row *row)
 {
@@ -98,8 +97,7 @@ static void run_fill(void *arg)
     x->error = fill(x);
 }
 
-/* -- the loop thread: batches into the log
- * --------------------------------------------------------- */
+/* -- the loop thread: batches into the log ------------------------------------------------ */
 
 static void on_filled(void *arg);
 static void all_written(struct restore *x);
@@ -229,8 +227,7 @@ static enum err begin_feeding(struct restore *x)
     return ERR_OK;
 }
 
-/* -- a whole cluster
- * ------------------------------------------------------------------------------------ */
+/* -- a whole cluster ---------------------------------------------------------------------- */
 
 static void on_certificate(void *arg, enum err e)
 {
@@ -380,8 +377,7 @@ void restore_cluster_begin(struct restore *x)
     }
 }
 
-/* -- one keyring
- * -------------------------------------------------------------------------------------------- */
+/* -- one keyring -------------------------------------------------------------------------- */
 
 static void say_restored(struct restore *x, enum err e)
 {

@@ -83,8 +83,7 @@ void admin_smk_backup(struct admin_request *r)
     }
 }
 
-/* -- who may go on with these data
- * ----------------------------------------------------------------- */
+/* -- who may go on with these data -------------------------------------------------------- */
 
 static enum err find_own(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
@@ -165,8 +164,7 @@ static const char *find_obstacle(const struct appliance *a,
                : "this member was removed from the cluster, so its data cannot be used";
 }
 
-/* -- smk restore
- * --------------------------------------------------------------------------------------- */
+/* -- smk restore -------------------------------------------------------------------------- */
 
 struct restoring {
     uint64_t run;

@@ -40,7 +40,7 @@ struct monitoring {
 /* Everything in `seen`. */
 void monitoring_see(struct monitoring *w, struct monitoring_seen *out);
 
-/* -- text -- */
+/* -- text --------------------------------------------------------------------------------- */
 /* A sample's line; labels without the braces, or "". */
 enum err monitoring_sample(struct buf *out,
                            const char *name,

@@ -54,7 +54,7 @@ const char *monitoring_unready(const struct appliance *a);
 /* Loop thread. */
 void monitoring_report(const struct appliance *a, struct monitoring_reported *out);
 
-/* -- of members, as this one sees them -- */
+/* -- of members, as this one sees them ---------------------------------------------------- */
 bool monitoring_is_silent(const struct cluster_member *m);
 /* This member's own row; NULL: there is none yet. */
 const struct cluster_member *monitoring_self(const struct monitoring_reported *t);

@@ -185,8 +185,7 @@ void op_key_authorize(struct request *r)
     reserve(r);
 }
 
-/* -- release ------------------------------------------------------------------------------------
- */
+/* -- release ------------------------------------------------------------------------------ */
 
 static void on_released(struct request *r, enum err e, const struct core_reply *core)
 {

@@ -116,8 +116,7 @@ static enum err check_file(struct audit_export *x)
     return x->started && in_range && memcmp(x->log, f->core.log, ID_SIZE) == 0 ? ERR_OK : start(x);
 }
 
-/* -- a round --------------------------------------------------------------------------------------
- */
+/* -- a round ------------------------------------------------------------------------------ */
 
 static void next_chunk(struct audit_export *x);
 
@@ -316,8 +315,7 @@ const struct audit_export_status *audit_export_status(const struct audit_export 
     return &x->snapshot;
 }
 
-/* -- life
- * ---------------------------------------------------------------------------------------------- */
+/* -- life --------------------------------------------------------------------------------- */
 
 enum err audit_export_open(struct appliance *a, struct audit_export **out)
 {

@@ -114,7 +114,7 @@ static enum err propose(struct periodic *d, unsigned field, const void *message)
     return task_send(in_time(d), NULL, field, message, on_ignored, NULL);
 }
 
-/* -- signed heartbeat and login key -- */
+/* -- signed heartbeat and login key ------------------------------------------------------- */
 
 static enum err put_signed_heartbeat(struct periodic *d, struct bytes signed_by_core)
 {

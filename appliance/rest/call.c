@@ -82,8 +82,7 @@ int rest_call_fd(const struct rest_call *c)
     return c->fd;
 }
 
-/* -- the answer ---------------------------------------------------------------------------------
- */
+/* -- the answer --------------------------------------------------------------------------- */
 
 static void take_reply(const struct rest_call *c, struct bytes payload, struct rest_answer *out)
 {

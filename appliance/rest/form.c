@@ -196,8 +196,7 @@ static enum err add_value(struct form *f,
     }
 }
 
-/* -- passwords
- * -------------------------------------------------------------------------------------- */
+/* -- passwords ---------------------------------------------------------------------------- */
 
 /* Parses a delegation token, as `po delegate` prints it, in place of the officer's password. */
 static enum err take_delegation(struct form *f, const char *text, ProtobufCBinaryData *out)
@@ -250,8 +249,7 @@ static enum err add_logins(struct form *f, const json_t *logins)
     return ERR_OK;
 }
 
-/* -- all of it
- * ------------------------------------------------------------------------------------------ */
+/* -- all of it ---------------------------------------------------------------------------- */
 
 /* Reports an unknown parameter and lists those that the command takes. */
 static enum err unknown(struct form *f, const char *name)

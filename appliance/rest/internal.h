@@ -7,7 +7,7 @@
 
 #include "appliance/rest/rest.h"
 
-/* -- quota.c: per-account rate and concurrency limits -- */
+/* -- quota.c: per-account rate and concurrency limits ------------------------------------- */
 struct quota {
     char account[LIMIT_ACCOUNT + 1]; /* "": nobody's */
     uint64_t last_ms;                /* of its last request */
@@ -31,11 +31,11 @@ struct rest {
     unsigned log_lines;
 };
 
-/* -- page.c: public files, namely the web page and the API description -- */
+/* -- page.c: public files, namely the web page and the API description -------------------- */
 /* False: there is no such file. */
 bool page_answer(const char *path, struct rest_answer *out);
 
-/* -- reply.c -- */
+/* -- reply.c ------------------------------------------------------------------------------ */
 /* Takes object over. */
 void reply_json(unsigned status, json_t *object, struct rest_answer *out);
 unsigned reply_status(enum err e); /* of HTTP */

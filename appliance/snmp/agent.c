@@ -160,8 +160,7 @@ void snmp_agent_report(const struct snmp_alert *a)
     snmp_free_varbind(list);
 }
 
-/* -- the agent ------------------------------------------------------------------------------------
- */
+/* -- the agent ---------------------------------------------------------------------------- */
 
 static void on_alarm(unsigned number, void *arg)
 {

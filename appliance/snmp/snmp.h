@@ -52,7 +52,7 @@ void snmp_alerts_check(const struct snmp_numbers *n,
                        uint64_t now_ms,
                        void (*turned)(const struct snmp_alert *a));
 
-/* -- input and output: fetch.c, agent.c -- */
+/* -- input and output: fetch.c, agent.c --------------------------------------------------- */
 
 struct snmp_source {
     const char *url, *ca, *certificate, *key, *token; /* NULL: none; token: its file */

@@ -19,7 +19,7 @@
 #define SSH_USERS_USERS "/var/lib/extrausers" /* the directory of libnss-extrausers */
 #define SSH_USERS_COMMENT "Ringkeep account"  /* marks the users that ringkeep-people created */
 
-/* -- reading: ringkeep-people -- */
+/* -- reading: ringkeep-people ------------------------------------------------------------- */
 struct ssh_users_row {
     char name[LIMIT_ACCOUNT + 1];
     unsigned number;

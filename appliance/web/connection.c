@@ -235,8 +235,7 @@ int talk_on_answer(
     return 0;
 }
 
-/* -- requests ------------------------------------------------------------------------------------
- */
+/* -- requests ----------------------------------------------------------------------------- */
 
 static int ask(struct web_listener *d, struct lws *wsi, struct place *p)
 {

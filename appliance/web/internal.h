@@ -67,7 +67,7 @@ enum err web_answer(struct web *w, const struct web_request *q, struct web_answe
 /* Reads the token from its file. ERR_CONFIG: the file is empty or readable by others. */
 enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
 
-/* -- listener.c -- */
+/* -- listener.c --------------------------------------------------------------------------- */
 /* Can it be opened? False: it speaks HTTPS, and this member has no certificate yet. */
 bool web_listener_may(const struct settings *s, enum web_site site);
 /* Whether the CA of the permitted clients can be loaded. Without it the library would continue and

@@ -186,8 +186,7 @@ static int on_listener(
     return 0;
 }
 
-/* -- opening and closing ------------------------------------------------------------------------
- */
+/* -- opening and closing ------------------------------------------------------------------ */
 
 enum err web_listen(const char *address, int *out)
 {

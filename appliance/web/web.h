@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The HTTP listener. It serves /live, /ready and /metrics on [monitoring] listen. On [rest] listen
  * it also serves the REST API (appliance/rest/rest.h) and its web page. It runs on its own
- * low-priority thread and does not query the loop thread for monitoring, so this traffic delays
- * neither clients nor consensus. libwebsockets handles HTTP and TLS. */
+ * low-priority thread, so HTTP handling delays neither clients nor consensus, and the monitoring
+ * pages never query the loop thread. libwebsockets handles HTTP and TLS. */
 #ifndef RINGKEEP_APPLIANCE_WEB_WEB_H
 #define RINGKEEP_APPLIANCE_WEB_WEB_H
 

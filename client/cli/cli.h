@@ -16,7 +16,7 @@
 #define CLI_LOGINS 4u
 #define CLI_LIST 64u /* times that an option may be given */
 
-/* -- commands (command.c) -- */
+/* -- commands (command.c) ----------------------------------------------------------------- */
 struct cli;
 typedef enum err (*cli_command_cb)(struct cli *s);
 
@@ -132,7 +132,7 @@ const char *cli_last_error(void);
 /* docs/reference/configuration.md; every enum err has one. */
 int cli_exit_code(enum err e);
 
-/* -- commands with a handler in the CLI -- */
+/* -- commands with a handler in the CLI --------------------------------------------------- */
 enum err cli_help(struct cli *s);
 enum err cli_manual(struct cli *s);
 enum err cli_setup(struct cli *s);

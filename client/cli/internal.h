@@ -45,7 +45,7 @@ void password_warn_exact(struct cli *s, const char *path, const struct cli_passw
 /* "HSM SO password", .. of a login of admin.def. */
 const char *password_name(const struct command_login *login);
 
-/* -- the admin socket (admin_socket.c) -- */
+/* -- the admin socket (admin_socket.c) ---------------------------------------------------- */
 struct cli_reply {
     struct message_arena *arena;
     struct Ringkeep__AdminReply *reply;
@@ -90,7 +90,7 @@ enum err admin_socket_lacks(struct cli *s, const char *name) MUST_USE;
 enum err admin_socket_bytes(
     struct cli *s, const struct cli_reply *r, const char *name, uint8_t *out, size_t size) MUST_USE;
 
-/* -- an account's permissions (rights.c) -- */
+/* -- an account's permissions (rights.c) -------------------------------------------------- */
 /* Asks whoami. */
 enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
 /* Whether that reply lists the command. */
@@ -100,7 +100,7 @@ bool rights_have(const struct cli_reply *rights, const char *command);
  * password, which the member refuses itself. */
 enum err rights_check(struct cli *s) MUST_USE;
 
-/* -- remote access (admin_relay.c) -- */
+/* -- remote access (admin_relay.c) -------------------------------------------------------- */
 struct admin_relay {
     int fd;
     pid_t command; /* 0: fd is the socket itself */
@@ -156,7 +156,7 @@ enum err challenge_seal(struct cli *s,
                         const uint8_t *keyring_id,
                         uint8_t out[ENVELOPE_PIN]) MUST_USE;
 
-/* -- daemon commands (admin_command.c) -- */
+/* -- daemon commands (admin_command.c) ---------------------------------------------------- */
 #define CLI_EXTRAS 8u
 struct cli_extra {
     const char *name; /* of an argument beside those of the line */
@@ -189,7 +189,7 @@ enum err manual_openapi(struct cli *s) MUST_USE;
 /* The next one of --challenges. */
 enum err seal_challenge(struct cli *s, struct cli_challenge *out) MUST_USE;
 
-/* -- after a join (join_progress.c) -- */
+/* -- after a join (join_progress.c) ------------------------------------------------------- */
 /* Waits for the state transfer. r holds the join's reply, and is updated when the transfer ends.
  * Reports ERR_LAGGING after two minutes without progress. */
 enum err arrival_follow(struct cli *s, struct cli_reply *r) MUST_USE;
@@ -220,7 +220,7 @@ void output_wrapped(FILE *out, size_t column, size_t indent, const char *text);
 /* Control characters replaced; in place. */
 void output_clean(char *text);
 
-/* -- the client library (client_use.c) -- */
+/* -- the client library (client_use.c) ---------------------------------------------------- */
 struct ringkeep_client;
 struct ringkeep_slot;
 enum err client_use_open(struct cli *s, struct ringkeep_client **out) MUST_USE;

@@ -18,7 +18,7 @@
 #define HEX_KEY 64u
 #define PATH_AT (HEX_CORE + 1 + HEX_KEY + 1 + HEX_KEY + 1)
 
-/* Root's word for accounts, whose shell keeps nothing. */
+/* The cores that root pins for accounts, whose shell stores nothing. */
 #define CORES_OF_ROOT "/etc/ringkeep/cores"
 
 struct entry {

@@ -163,8 +163,7 @@ static int run_line(struct person *p, const char *line)
     return e == ERR_OK ? run_words(p, &w) : end_line(p, &w, e);
 }
 
-/* -- at a terminal ------------------------------------------------------------------------------
- */
+/* -- at a terminal ------------------------------------------------------------------------ */
 
 static char *prompt_of(EditLine *el)
 {

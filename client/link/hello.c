@@ -38,7 +38,7 @@ static void learn(struct ringkeep_client *c, unsigned member, const Ringkeep__Re
     const uint64_t gone = reply->map == NULL ? 0 : client_pool_take_map(c, member, reply->map);
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
         if ((gone >> i & 1) != 0) {
-            client_mux_retire(c, i, NULL); /* the map gave its place of the table up */
+            client_mux_retire(c, i, NULL); /* the new map freed its table entry */
         }
     }
 }

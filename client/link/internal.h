@@ -37,7 +37,7 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                              uint32_t *abilities,
                              uint64_t most_ms);
 
-/* -- key usage counts, if the keyring enables them (policy 63) -- */
+/* -- key usage counts, if the keyring enables them (policy 63) ---------------------------- */
 struct ringkeep_use_count {
     uint8_t object_id[16];
     uint64_t count, last_s; /* by one member since it started; Unix time */
@@ -52,7 +52,7 @@ int ringkeep_uses(struct ringkeep_client *c,
                   void *arg,
                   unsigned *silent);
 
-/* -- a keyring's objects, for callers that mirror them in a table -- */
+/* -- a keyring's objects, for callers that mirror them in a table ------------------------- */
 /* Returns a shared, immutable snapshot. Release it with ringkeep_check_end, which accepts NULL. */
 struct client_catalogue;
 int ringkeep_check(struct ringkeep_client *c,

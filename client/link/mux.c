@@ -408,8 +408,7 @@ static void read_turn(struct ringkeep_client *c, uint64_t until_ms)
     check_after(c);
 }
 
-/* -- waiting --------------------------------------------------------------------------------------
- */
+/* -- waiting ------------------------------------------------------------------------------ */
 
 /* While another thread reads. */
 static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
@@ -488,8 +487,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
     s->woken = false;
 }
 
-/* -- sending --------------------------------------------------------------------------------------
- */
+/* -- sending ------------------------------------------------------------------------------ */
 
 /* at: the place of who waits for the answer. */
 static enum err append(struct ringkeep_client *c,
@@ -590,8 +588,7 @@ static void resume(struct ringkeep_client *c, struct client_conn *conn)
     }
 }
 
-/* -- connections
- * ------------------------------------------------------------------------------------ */
+/* -- connections -------------------------------------------------------------------------- */
 
 /* Begins one. The lock is let go meanwhile: a name may have to be looked up. CLIENT_WAITS:
  * another thread is at it. */

@@ -392,7 +392,7 @@ uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned membe
                : (usual_ms > LIMIT_HEDGE_LAST_MS ? LIMIT_HEDGE_LAST_MS : usual_ms);
 }
 
-/* -- member status for display -- */
+/* -- member status for display ------------------------------------------------------------ */
 
 static void show(const struct ringkeep_client *c,
                  const struct client_member *m,

@@ -79,7 +79,7 @@ CK_RV p11_CancelFunction(CK_SESSION_HANDLE session)
     return not_parallel(session);
 }
 
-/* -- chance ----------------------------------------------------------------- */
+/* -- random numbers ----------------------------------------------------------------------- */
 
 CK_RV p11_SeedRandom(CK_SESSION_HANDLE session, CK_BYTE_PTR seed, CK_ULONG size)
 {

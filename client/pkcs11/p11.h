@@ -239,7 +239,7 @@ void p11_object_copy_drop(struct p11_object *copy);
 /* Callback that puts a new object into the struct p11_object `arg`, and not into the table. */
 bool p11_on_copy(void *arg, const struct ringkeep_object *object);
 
-/* With the lock: what a change made of a session object, in its place. */
+/* With the lock: replaces a session object with its changed version. */
 CK_RV p11_object_refill(struct p11_slot *slot,
                         CK_OBJECT_HANDLE handle,
                         const struct ringkeep_object *object);

@@ -10,7 +10,7 @@
 #include "proto/backup/backup.h"
 #include "proto/backup/share.h"
 
-/* -- building a request -- */
+/* -- building a request ------------------------------------------------------------------- */
 #define BACKUP_LINE 10u
 struct backup_line {
     Ringkeep__AdminRequest m;
@@ -33,7 +33,7 @@ enum err backup_line_seal(struct cli *s,
                           bool set,
                           const struct cli_password *p) MUST_USE;
 
-/* -- replies built by the CLI -- */
+/* -- replies built by the CLI ------------------------------------------------------------- */
 struct backup_says {
     Ringkeep__AdminReply reply;
     Ringkeep__AdminField field[16], *fields[16];
@@ -110,7 +110,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
 const char *backup_field(const struct cli_reply *r, const char *name);
 uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0: the same */
 
-/* -- the temporary member of a drill: drill_member.c -- */
+/* -- the temporary member of a drill: drill_member.c -------------------------------------- */
 struct drill {
     char dir[PATH_MAX], socket[PATH_MAX + 32];
     int line; /* closing it tells the cleanup process that the command has ended */

@@ -155,8 +155,7 @@ enum err cli_backup_create(struct cli *s)
     return e;
 }
 
-/* -- verify ---------------------------------------------------------------------------------------
- */
+/* -- verify ------------------------------------------------------------------------------- */
 
 static void say_holders(const struct backup_share_manifest *share_manifest, char *out, size_t size)
 {
@@ -210,8 +209,7 @@ enum err cli_backup_verify(struct cli *s)
     return backup_says_show(s, &a);
 }
 
-/* -- restore
- * ------------------------------------------------------------------------------------------ */
+/* -- restore ------------------------------------------------------------------------------ */
 
 static void wipe_keyring(struct backup_keyring *k)
 {

@@ -34,8 +34,7 @@ static enum err initialise(struct cli *s, struct cli_password *so)
     return admin_socket_ask(s, &l.m, &r);
 }
 
-/* -- what came back, opened
- * ------------------------------------------------------------------------ */
+/* -- what came back, opened --------------------------------------------------------------- */
 
 enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
 {
@@ -76,8 +75,7 @@ static enum err open_all(struct cli *s, struct result *x)
     return e;
 }
 
-/* -- the drill
- * ---------------------------------------------------------------------------------------- */
+/* -- the drill ---------------------------------------------------------------------------- */
 
 static enum err run(struct cli *s, struct drill *d, struct result *x)
 {

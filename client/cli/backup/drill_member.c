@@ -27,7 +27,7 @@
 #define END_MS 20000u
 #define POLL_MS 50
 
-/* -- the member's directory -- */
+/* -- the member's directory --------------------------------------------------------------- */
 
 /* Ports that are free, all held until the last is known. */
 static enum err find_ports(unsigned port[3])
@@ -91,8 +91,7 @@ static void remove_directory(const struct drill *d)
     (void)nftw(d->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
 
-/* -- the process that keeps it -------------------------------------------------------------------
- */
+/* -- the process that keeps it ------------------------------------------------------------ */
 
 static const char *const places[] = { "ringkeep-run", "../libexec/ringkeep/ringkeep-run" };
 
@@ -188,8 +187,7 @@ void drill_end(struct drill *d)
     d->line = -1;
 }
 
-/* -- its start
- * ------------------------------------------------------------------------------------- */
+/* -- its start ---------------------------------------------------------------------------- */
 
 static bool answers(const struct drill *d)
 {

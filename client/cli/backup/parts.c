@@ -90,8 +90,7 @@ enum err backup_line_seal(struct cli *s,
     return ERR_OK;
 }
 
-/* -- answers of our own --------------------------------------------------------------------------
- */
+/* -- answers of our own ------------------------------------------------------------------- */
 
 void backup_says_begin(struct backup_says *a)
 {
@@ -133,8 +132,7 @@ const char *backup_field(const struct cli_reply *r, const char *name)
     return f == NULL || f->text == NULL ? "" : f->text;
 }
 
-/* -- a job of the member
- * ---------------------------------------------------------------------------- */
+/* -- a job of the member ------------------------------------------------------------------ */
 
 uint64_t backup_number(const struct cli_reply *r, const char *name)
 {
@@ -163,8 +161,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     }
 }
 
-/* -- a file
- * --------------------------------------------------------------------------------------------- */
+/* -- a file ------------------------------------------------------------------------------- */
 
 static enum err check_at(struct cli *s, int fd, struct backup_looked *out, const char **why)
 {
@@ -243,8 +240,7 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
     return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "cannot read the backup: %s", strerror(errno));
 }
 
-/* -- opened by a core
- * --------------------------------------------------------------------------------------- */
+/* -- opened by a core --------------------------------------------------------------------- */
 
 static enum err seal_all(struct cli *s, const struct backup_opening *o, struct backup_line *l)
 {

@@ -16,8 +16,7 @@
 
 #include "client/cli/backup/backup.h"
 
-/* -- out ------------------------------------------------------------------------------------------
- */
+/* -- out ---------------------------------------------------------------------------------- */
 
 #define SHARE_FILE 512u /* bytes at most */
 
@@ -34,8 +33,7 @@ static void given_wipe(struct given *g)
     bytes_wipe(g, sizeof(*g));
 }
 
-/* -- before the key is made: its shares exist once, so nothing that they need may be lacking then
- * -- */
+/* -- before the key is made: its shares exist once, so nothing that they need may be lacking then -- */
 
 static enum err read_pins(struct cli *s, struct given *g)
 {
@@ -123,8 +121,7 @@ static enum err make_files(struct cli *s, size_t count)
     return ERR_OK;
 }
 
-/* -- and after it --------------------------------------------------------------------------------
- */
+/* -- and after it ------------------------------------------------------------------------- */
 
 /* What the core sealed to this command's login. */
 static enum err open_shares(struct cli *s,
@@ -275,9 +272,7 @@ enum err cli_backup_key(struct cli *s)
     return give_all(s, &g);
 }
 
-/* -- in
- * ---------------------------------------------------------------------------------------------------
- */
+/* -- in ----------------------------------------------------------------------------------- */
 
 static enum err read_one(struct cli *s,
                          const struct backup_looked *b,

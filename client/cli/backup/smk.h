@@ -9,7 +9,7 @@
 #include "client/cli/internal.h"
 #include "proto/backup/smk.h"
 
-/* -- the directory (smk_slots.c) -- */
+/* -- the directory (smk_slots.c) ---------------------------------------------------------- */
 /* Letters, digits, '.', '_' and '-', at most LIMIT_SMK_NAME of them, the first no '.' or '-'. */
 bool smk_slots_is_name(const char *name);
 /* Checks that the directory exists, the slot is unused, and another slot fits. */
@@ -28,7 +28,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
 #define SMK_SLOT (LIMIT_SMK_NAME + SMK_BACKUP)
 enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out) MUST_USE;
 
-/* -- local or remote (smk_location.c) -- */
+/* -- local or remote (smk_location.c) ----------------------------------------------------- */
 /* "DIRECTORY/SLOT" or "USER@HOST:SLOT". For a list, the slot is omitted. */
 struct smk_location {
     char host[256]; /* empty: here */

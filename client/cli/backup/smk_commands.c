@@ -12,11 +12,9 @@
 
 #include <admin.pb-c.h>
 
-/* -- backup --------------------------------------------------------------------------------------
- */
+/* -- backup ------------------------------------------------------------------------------- */
 
-/* Where it shall go is looked at first: a new backup takes the place of the one before for clients.
- */
+/* Checks the destination first, because for clients a new backup replaces the previous one. */
 enum err cli_smk_backup(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
@@ -41,8 +39,7 @@ enum err cli_smk_backup(struct cli *s)
     return ERR_OK;
 }
 
-/* -- restore
- * ---------------------------------------------------------------------------------------- */
+/* -- restore ------------------------------------------------------------------------------ */
 
 enum err cli_smk_restore(struct cli *s)
 {
@@ -57,8 +54,7 @@ enum err cli_smk_restore(struct cli *s)
     return output_reply(s, &r);
 }
 
-/* -- list and delete
- * ----------------------------------------------------------------------------------- */
+/* -- list and delete ---------------------------------------------------------------------- */
 
 #define COLUMNS 5u
 struct shown {
@@ -146,11 +142,10 @@ enum err cli_smk_delete(struct cli *s)
     return smk_slots_delete(s, place.directory, place.name);
 }
 
-/* -- hsm zeroize and factory-reset
- * ---------------------------------------------------------------------- */
+/* -- hsm zeroize and factory-reset -------------------------------------------------------- */
 
-/* What it means here and now, as the member says to whoever gives no word. A person reads it before
- * the password is asked for. */
+/* Shows the consequences before prompting for the password. The member describes them when the
+ * confirmation is missing. */
 enum err cli_zeroize(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };

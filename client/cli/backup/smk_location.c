@@ -15,8 +15,7 @@
 #define OK_SIZE 3u
 #define ANSWER ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT + OK_SIZE)
 
-/* -- what was typed
- * ------------------------------------------------------------------------------------ */
+/* -- what was typed ----------------------------------------------------------------------- */
 
 static enum err take_name(struct cli *s, const char *text, bool list, struct smk_location *out)
 {
@@ -61,8 +60,7 @@ enum err smk_location_parse(struct cli *s, const char *text, bool list, struct s
     return take_name(s, slash == NULL ? text : slash + 1, false, out);
 }
 
-/* -- asking the other place
- * ------------------------------------------------------------------------------- */
+/* -- requests to a remote host ------------------------------------------------------------ */
 
 static enum err exchange(int fd, struct bytes file, struct buf *out)
 {
@@ -127,8 +125,7 @@ enum err smk_location_list(struct cli *s, const struct smk_location *p, struct b
                               : ask(s, p, "list", nothing, out);
 }
 
-/* -- the other place
- * ----------------------------------------------------------------------------------------- */
+/* -- the remote side ---------------------------------------------------------------------- */
 
 static enum err serve(struct cli *s, const char *action, const char *name, struct buf *out)
 {

@@ -33,8 +33,7 @@ static enum err path_of(struct cli *s, const char *directory, const char *name, 
     return n > 0 && n < PATH_MAX ? ERR_OK : cli_error(s, ERR_USAGE, "the path is too long");
 }
 
-/* -- one slot
- * -------------------------------------------------------------------------------------- */
+/* -- one slot ----------------------------------------------------------------------------- */
 
 enum err smk_slots_free(struct cli *s, const char *directory, const char *name)
 {
@@ -106,8 +105,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
                      directory);
 }
 
-/* -- all of them
- * -------------------------------------------------------------------------------------- */
+/* -- all of them -------------------------------------------------------------------------- */
 
 static enum err add(const char *directory, const char *name, struct buf *out)
 {

@@ -14,8 +14,7 @@
 #include "client/cli/backup/backup.h"
 #include "client/cli/format.h"
 
-/* -- the core at the other end -------------------------------------------------------------------
- */
+/* -- the core at the other end ------------------------------------------------------------ */
 
 /* The words alone, or all that is shown. */
 static bool is_reported(const char *reported, const char *shown)
@@ -80,8 +79,7 @@ static enum err authorize(struct cli *s,
     return ERR_OK;
 }
 
-/* -- request
- * ---------------------------------------------------------------------------------------- */
+/* -- request ------------------------------------------------------------------------------ */
 
 enum err cli_keyring_request(struct cli *s)
 {
@@ -112,8 +110,7 @@ enum err cli_keyring_request(struct cli *s)
     return backup_says_show(s, &a);
 }
 
-/* -- export
- * ------------------------------------------------------------------------------------------- */
+/* -- export ------------------------------------------------------------------------------- */
 
 static enum err read_request(struct cli *s, struct buf *file, struct migration_request *q)
 {
@@ -184,8 +181,7 @@ enum err cli_keyring_export(struct cli *s)
     return e;
 }
 
-/* -- import
- * --------------------------------------------------------------------------------------------- */
+/* -- import ------------------------------------------------------------------------------- */
 
 /* The file first: a challenge lives for a minute. */
 static enum err import_keyring(struct cli *s,

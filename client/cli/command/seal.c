@@ -41,8 +41,7 @@ enum err cli_seal(struct cli *s)
     return inner.sealed ? ERR_OK : e;
 }
 
-/* -- challenges from a file
- * ------------------------------------------------------------------------ */
+/* -- challenges from a file --------------------------------------------------------------- */
 
 /* Object number `index` of those that stand one after the other. */
 static json_t *read_one(const char *text, size_t size, unsigned index)

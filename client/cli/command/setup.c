@@ -131,8 +131,7 @@ static enum err report(struct setup *x)
     return ERR_OK;
 }
 
-/* -- in order -----------------------------------------------------------------------------------
- */
+/* -- in order ----------------------------------------------------------------------------- */
 
 static enum err enter_cluster(struct setup *x)
 {

@@ -166,8 +166,7 @@ enum err cli_cluster_create(struct cli *s)
     return output_reply(s, &r);
 }
 
-/* -- member join, member remove
- * ------------------------------------------------------------------------------ */
+/* -- member join, member remove ----------------------------------------------------------- */
 
 /* A flag goes along as an argument that is there. */
 static enum err ask_with(struct cli *s, bool flag, const char *name, struct cli_reply *r)

@@ -115,8 +115,7 @@ enum err setup_fits(struct setup *x)
                      path, name, client, x->name, wanted);
 }
 
-/* -- the key on another medium ------------------------------------------------------------------
- */
+/* -- the key on another medium ------------------------------------------------------------ */
 
 /* The core generates the key into this file at its first start. */
 static enum err prepare_key(struct setup *x)
@@ -171,8 +170,7 @@ static enum err place_key(struct setup *x)
     return is_there ? ERR_OK : prepare_key(x);
 }
 
-/* -- the service ----------------------------------------------------------------------------------
- */
+/* -- the service -------------------------------------------------------------------------- */
 
 static bool run(const char *first, const char *second, const char *third)
 {

@@ -104,8 +104,7 @@ enum err cli_key_list(struct cli *s)
     return e == ERR_OK ? e : client_use_fail(s, e, "key list");
 }
 
-/* -- one object by name --------------------------------------------------------------------------
- */
+/* -- one object by name ------------------------------------------------------------------- */
 
 static size_t count_class(const json_t *rows, const char *class)
 {

@@ -134,8 +134,7 @@ static struct planned *plan(struct import *im, uint64_t class)
     return p;
 }
 
-/* -- keys ---------------------------------------------------------------------------------------
- */
+/* -- keys --------------------------------------------------------------------------------- */
 
 /* By the OID that stands for curves, too. */
 static const struct pqc_row *set_of(const struct keyfile_public *pub)
@@ -254,8 +253,7 @@ static enum err plan_content(struct import *im, bool keys)
     return ERR_OK;
 }
 
-/* -- secret keys
- * ------------------------------------------------------------------------------------ */
+/* -- secret keys -------------------------------------------------------------------------- */
 
 /* Digits with blanks between them, as many as `size` bytes have; in place. */
 static bool from_hex(struct secret *text, size_t size)
@@ -313,8 +311,7 @@ static enum err plan_secret(struct import *im)
     return ERR_OK;
 }
 
-/* -- the keyring
- * --------------------------------------------------------------------------------------- */
+/* -- the keyring -------------------------------------------------------------------------- */
 
 static bool same(struct bytes a, struct bytes b, uint32_t type)
 {
@@ -444,8 +441,7 @@ enum err cli_cert_import(struct cli *s)
     return import(&im);
 }
 
-/* -- public keys out of it
- * ------------------------------------------------------------------------------ */
+/* -- public keys out of it ---------------------------------------------------------------- */
 
 static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out)
 {

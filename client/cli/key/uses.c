@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Collects the key usage counts of all members for `key list`. */
 #include "client/cli/key/uses.h"
 
 #include <stdlib.h>
@@ -31,7 +32,7 @@ static int by_object(const void *a, const void *b)
     return memcmp(one->object_id, two->object_id, ID_SIZE);
 }
 
-/* Merges the key usage counts of all members. */
+/* Merges the rows that several members report for one key. */
 static void merge(struct key_uses *u)
 {
     size_t kept = 0;

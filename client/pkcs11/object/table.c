@@ -14,7 +14,7 @@
 
 #define OBJECTS_MAX LIMIT_OBJECTS_PER_KEYRING
 
-/* First place whose handle is not below `handle`. */
+/* The first index whose handle is not below `handle`. */
 static size_t lower_bound(const struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 {
     size_t low = 0;
@@ -69,7 +69,7 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 
 typedef bool (*drop_cb)(const struct p11_object *o, uint64_t number);
 
-/* From place `from` on. */
+/* Starts at index `from`. */
 static void drop_where(struct p11_slot *slot, size_t from, drop_cb purging, uint64_t number)
 {
     size_t kept = from;
