@@ -33,7 +33,7 @@ static void given_wipe(struct given *g)
     bytes_wipe(g, sizeof(*g));
 }
 
-/* -- before the key is made: its shares exist once, so nothing that they need may be lacking then -- */
+/* -- checks before the key is generated, since its shares are issued only once ------------ */
 
 static enum err read_pins(struct cli *s, struct given *g)
 {
