@@ -25,7 +25,7 @@ healthy() {
     local out
     out=$(doctor "$well") || { echo "$out"; return 1; }
     echo "$out"
-    [ "$(grep -c '^ok .*answers' <<<"$out")" -eq 3 ] && grep -q '^ok .*demo .*no role is locked' <<<"$out"
+    [ "$(grep -c '^ok .*responds' <<<"$out")" -eq 3 ] && grep -q '^ok .*demo .*no role is locked' <<<"$out"
 }
 t "a healthy client: three members, one keyring, exit 0" healthy
 as_json() { doctor "$well" --json | python3 -c 'import json,sys; j=json.load(sys.stdin); sys.exit(0 if j["ok"] and len(j["rows"]) >= 6 else 1)'; }
@@ -77,7 +77,7 @@ two_clusters() {
     { echo "[cluster 1]"; echo "folder = other"; sed -n '/^\[cluster\]/,/^\[/{/^id/p;/^member/p}' "$well/ringkeep.conf"; } >>"$sick/ringkeep.conf"
 }
 two_clusters
-both_are_looked_at() { [ "$(doctor | grep -c '^ok .*answers')" -eq 6 ]; }
+both_are_looked_at() { [ "$(doctor | grep -c '^ok .*responds')" -eq 6 ]; }
 t "members of both clusters are asked" both_are_looked_at
 both_are_renewed() {
     local out
