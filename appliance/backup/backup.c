@@ -126,7 +126,7 @@ static void run_check(void *arg)
 static void on_looked(void *arg)
 {
     struct backups *b = arg;
-    b->read_only = false;
+    b->scanning = false;
     if (b->stale) {
         backup_directory_scan(b);
         return;
@@ -140,10 +140,10 @@ static void on_looked(void *arg)
 
 void backup_directory_scan(struct backups *b)
 {
-    b->stale = b->read_only;
-    if (!b->read_only) {
+    b->stale = b->scanning;
+    if (!b->scanning) {
         b->sweeps = !b->busy && backup_clock_is_steady(b);
-        b->read_only = backup_directory_post(b, run_check, on_looked, b) == ERR_OK;
+        b->scanning = backup_directory_post(b, run_check, on_looked, b) == ERR_OK;
     }
 }
 
@@ -158,7 +158,7 @@ static void on_timer(uv_timer_t *timer)
     partial_restore_check(b);
     backup_schedule_tick(b);
     const bool old = clock_mono_ms(b->a->clock) >= b->looked_ms + AGAIN_S * UINT64_C(1000);
-    if (!b->read_only && (old || backup_schedule_is_due(b))) {
+    if (!b->scanning && (old || backup_schedule_is_due(b))) {
         backup_directory_scan(b);
     }
 }

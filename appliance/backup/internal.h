@@ -63,7 +63,7 @@ struct backups {
     /* The last scan of the directory, updated by this member's own changes since. */
     struct backups_known known;
     uint64_t looked_ms;
-    bool read_only, stale;     /* a scan is running; the directory changed during it */
+    bool scanning, stale;      /* a scan is running; the directory changed during it */
     bool sweeps;               /* the scan also deletes abandoned files */
     struct backups_known seen; /* owned by the directory thread during a scan */
 

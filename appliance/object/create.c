@@ -322,7 +322,7 @@ bool op_create_remembered(struct request *r)
     if (op->creates) {
         op_create_outcome(r, known.error, &known);
     } else {
-        request_rollback_sync(r, &known, op_create_outcome);
+        request_settle_remembered(r, &known, op_create_outcome);
     }
     return true;
 }

@@ -251,7 +251,7 @@ void op_policy_set(struct request *r)
     }
     enum err e = parse(r, op);
     if (e == ERR_OK && !m->dry_run && op_create_find(r, &op->origin, &known)) {
-        request_rollback_sync(r, &known, on_put);
+        request_settle_remembered(r, &known, on_put);
         return;
     }
     e = e == ERR_OK ? query_keyring(r->view, r->session.keyring_id, &row) : e;

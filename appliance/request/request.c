@@ -210,10 +210,12 @@ void request_propose(struct request *r,
     task_propose(&r->task, origin, field, op_message, on_outcome);
 }
 
-void request_rollback_sync(struct request *r, const struct outcome *outcome, request_outcome_cb cb)
+void request_settle_remembered(struct request *r,
+                               const struct outcome *outcome,
+                               request_outcome_cb cb)
 {
     r->outcome_cb = cb;
-    task_rollback_sync(&r->task, outcome, r->strict == POLICY_STRICT_LEASE, on_outcome);
+    task_settle_remembered(&r->task, outcome, r->strict == POLICY_STRICT_LEASE, on_outcome);
 }
 
 static void on_index(void *arg, enum err e, uint64_t index)

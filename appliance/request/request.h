@@ -66,7 +66,9 @@ void request_propose(struct request *r,
                      const void *op_message,
                      request_outcome_cb cb);
 /* For a remembered outcome of a command that withdraws access: calls cb once it is settled. */
-void request_rollback_sync(struct request *r, const struct outcome *outcome, request_outcome_cb cb);
+void request_settle_remembered(struct request *r,
+                               const struct outcome *outcome,
+                               request_outcome_cb cb);
 /* Obtains an index that a majority confirms after this call. */
 void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb);
 /* The same through `confirm`, then waits until that index and `least` are visible. */

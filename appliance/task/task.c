@@ -106,10 +106,10 @@ void task_propose(struct task *t,
     }
 }
 
-void task_rollback_sync(struct task *t,
-                        const struct outcome *outcome,
-                        bool leased,
-                        replica_outcome_cb cb)
+void task_settle_remembered(struct task *t,
+                            const struct outcome *outcome,
+                            bool leased,
+                            replica_outcome_cb cb)
 {
     t->cb.outcome = cb;
     t->outcome = *outcome;

@@ -61,10 +61,10 @@ void task_propose(struct task *t,
                   const void *op_message,
                   replica_outcome_cb cb);
 /* The same for an outcome that the store remembers; leased: of a keyring that has leases. */
-void task_rollback_sync(struct task *t,
-                        const struct outcome *outcome,
-                        bool leased,
-                        replica_outcome_cb cb);
+void task_settle_remembered(struct task *t,
+                            const struct outcome *outcome,
+                            bool leased,
+                            replica_outcome_cb cb);
 /* Waits until the index is visible on this member, or fails with ERR_LAGGING after most_ms. */
 void task_visible(struct task *t, uint64_t index, unsigned most_ms, replica_index_cb cb);
 /* An index that a majority confirms after this call, within most_ms. */

@@ -116,8 +116,8 @@ uint64_t client_call_index(struct ringkeep_client *c)
 static void note_divergence(struct client_call *call, enum err e)
 {
     const bool writes = call->request->changes || call->request->write != NULL;
-    call->in_divergence =
-        call->in_divergence || (writes && (call->lost || e == ERR_UNKNOWN_OUTCOME));
+    call->outcome_unknown =
+        call->outcome_unknown || (writes && (call->lost || e == ERR_UNKNOWN_OUTCOME));
 }
 
 static enum err ask_member(struct client_call *call)
@@ -251,7 +251,7 @@ static enum err choose_member(struct client_call *call)
         }
         call->may_pass = call->may_pass || !may;
         if (!pause_call(call)) {
-            return call->in_divergence ? ERR_UNKNOWN_OUTCOME : call->kept;
+            return call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : call->kept;
         }
     }
     call->wake_ms = call->again_ms;
@@ -267,7 +267,7 @@ enum err client_call_step(struct client_call *call)
             return e;
         }
         if (end_attempt(call, e)) { /* a full disk now does not say what came of the first try */
-            return e == ERR_FULL && call->in_divergence ? ERR_UNKNOWN_OUTCOME : e;
+            return e == ERR_FULL && call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : e;
         }
     }
 }
@@ -285,7 +285,7 @@ void client_call_begin(struct client_call *call,
     call->avoid = call->again_ms = call->op = 0;
     call->pause_ms = PAUSE_FIRST_MS;
     call->failed = 0;
-    call->packed = call->may_pass = call->history_cut = call->lost = call->in_divergence = false;
+    call->packed = call->may_pass = call->history_cut = call->lost = call->outcome_unknown = false;
     call->kept = ERR_UNREACHABLE;
     r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;
     c->counters.calls++;

@@ -73,12 +73,12 @@ struct client_call {
     struct ringkeep_client *client;
     struct client_request *request;
     uint64_t deadline_ms;
-    uint64_t op;        /* number of its first request; each has its own */
-    uint64_t wake_ms;   /* idle until then, unless notified */
-    bool packed;        /* sent together with other calls */
-    bool owing;         /* an abandoned attempt may still be executed */
-    bool lost;          /* the last request was sent and brought no reply */
-    bool in_divergence; /* a write may have been carried out */
+    uint64_t op;          /* number of its first request; each has its own */
+    uint64_t wake_ms;     /* idle until then, unless notified */
+    bool packed;          /* sent together with other calls */
+    bool owing;           /* an abandoned attempt may still be executed */
+    bool lost;            /* the last request was sent and brought no reply */
+    bool outcome_unknown; /* a write may have been carried out */
 
     struct client_try first;
     uint64_t second_at_ms;    /* when to hedge; UINT64_MAX: never */

@@ -150,7 +150,7 @@ static uint64_t least_silence(const struct client_request *r)
  * nothing of this write, unless an earlier attempt's outcome is unknown. */
 static void settle_base(const struct client_call *call, struct client_request *r)
 {
-    const bool cut = call->history_cut && !call->in_divergence && !r->rebased;
+    const bool cut = call->history_cut && !call->outcome_unknown && !r->rebased;
     if (r->write != NULL && (r->write->base_index == 0 || cut)) {
         r->write->base_index = call->client->index;
         r->rebased = r->rebased || cut;

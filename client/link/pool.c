@@ -59,7 +59,7 @@ static struct client_member *add_member(struct ringkeep_client *c, const char *a
             m->used = true;
             m->authorized = true;
             m->preferred = true;
-            m->generate = random_u64(random_system());
+            m->tie_breaker = random_u64(random_system());
             (void)snprintf(m->address, sizeof(m->address), "%s", address);
             c->rated_ms = 0;
             c->member_end = i < c->member_end ? c->member_end : i + 1;
@@ -259,7 +259,8 @@ static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
             continue;
         }
         const uint64_t rank = m->rank | (idle ? 0 : (m->outstanding / m->together + 1) * m->weight);
-        if (rank < best_rank || (rank == best_rank && m->generate < c->members[best].generate)) {
+        if (rank < best_rank ||
+            (rank == best_rank && m->tie_breaker < c->members[best].tie_breaker)) {
             best = i;
             best_rank = rank;
         }

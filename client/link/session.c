@@ -232,7 +232,7 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
  * it was on its way only this once it had none, and goes on as another write. */
 static bool renew(struct client_call *call, struct client_request *r)
 {
-    if (r->write == NULL || r->sent != 1 || call->in_divergence || call->lost) {
+    if (r->write == NULL || r->sent != 1 || call->outcome_unknown || call->lost) {
         return false;
     }
     random_fill(random_system(), r->write->request_id.data, ID_SIZE);

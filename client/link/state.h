@@ -35,7 +35,7 @@ struct client_member {
     uint8_t member_id[ID_SIZE]; /* zero: not known yet */
     bool preferred;             /* of the client's affinity group, or there is none */
     bool standby;               /* serves when no other does */
-    uint64_t generate;          /* lowest wins a tie, so applications start at different members */
+    uint64_t tie_breaker;       /* lowest wins a tie, so applications start at different members */
     unsigned outstanding;
     uint64_t weight, rank; /* of one of those; of the member without them (client/link/pool.c) */
     unsigned together;     /* so many of those weigh as one */

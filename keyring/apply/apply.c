@@ -77,7 +77,7 @@ static enum err rollback_sync_ids(const Ringkeep__OutcomeRow *row, struct outcom
 }
 
 /* The first outcome of this request; ERR_NOTFOUND where none is remembered. */
-static enum err rollback_sync(struct apply *a, const Ringkeep__Command *c)
+static enum err find_remembered(struct apply *a, const Ringkeep__Command *c)
 {
     ROW_SCOPED Ringkeep__OutcomeRow *row = NULL;
     TRY(rows_get_outcome(a->v, apply_bytes(c->request_id), &row));
@@ -202,7 +202,7 @@ static enum err decide(struct apply *a, const Ringkeep__Command *c)
         a->out->index = a->index;
         return ERR_OK;
     }
-    const enum err e = rollback_sync(a, c);
+    const enum err e = find_remembered(a, c);
     return e == ERR_NOTFOUND ? evaluate(a, c) : e;
 }
 

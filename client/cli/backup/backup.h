@@ -114,7 +114,7 @@ uint64_t backup_number(const struct cli_reply *r, const char *name); /* 0: the s
 struct drill {
     char dir[PATH_MAX], socket[PATH_MAX + 32];
     int line; /* closing it tells the cleanup process that the command has ended */
-    pid_t keymgr;
+    pid_t supervisor;
 };
 /* Creates the directory, and forks a process that removes it however this one ends. The fork copies
  * memory, so call this before reading any secret. */

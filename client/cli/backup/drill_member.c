@@ -158,14 +158,14 @@ enum err drill_begin(struct cli *s, struct drill *d)
     *d = (struct drill){ .line = -1 };
     TRY(make_directory(s, d));
     (void)fflush(NULL);
-    d->keymgr = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, line) == 0 ? fork() : -1;
-    if (d->keymgr == 0) {
+    d->supervisor = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, line) == 0 ? fork() : -1;
+    if (d->supervisor == 0) {
         (void)close(line[0]);
         keep(d, line[1]);
     }
     (void)close(line[1]);
     d->line = line[0];
-    if (d->keymgr < 0) {
+    if (d->supervisor < 0) {
         remove_directory(d);
         drill_end(d);
         return cli_error(s, ERR_NOMEM, "cannot start a process for the drill");
@@ -180,10 +180,10 @@ enum err drill_begin(struct cli *s, struct drill *d)
 void drill_end(struct drill *d)
 {
     (void)close(d->line);
-    if (d->keymgr > 0) {
-        (void)waitpid(d->keymgr, NULL, 0);
+    if (d->supervisor > 0) {
+        (void)waitpid(d->supervisor, NULL, 0);
     }
-    d->keymgr = 0;
+    d->supervisor = 0;
     d->line = -1;
 }
 
@@ -213,8 +213,8 @@ enum err drill_start(struct cli *s, struct drill *d)
         if (answers(d)) {
             return ERR_OK;
         }
-        lives = waitpid(d->keymgr, NULL, WNOHANG) == 0;
-        d->keymgr = lives ? d->keymgr : 0;
+        lives = waitpid(d->supervisor, NULL, WNOHANG) == 0;
+        d->supervisor = lives ? d->supervisor : 0;
         (void)poll(NULL, 0, POLL_MS);
     }
     return cli_error(
