@@ -13,6 +13,7 @@
 
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/find.h"
+#include "appliance/backup/order.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"
 #include "appliance/task/core_port.h"
@@ -283,32 +284,12 @@ static enum err read_ends(struct restore *x)
     return e;
 }
 
-/* The time of a backup made without a majority says nothing about its data. */
-static bool is_newer(const struct backup_head *a, const struct backup_head *b)
-{
-    return backup_is_unconfirmed(a) || backup_is_unconfirmed(b) ? a->index > b->index
-                                                                : a->time > b->time;
-}
-
-static void find_newer(struct restore *x)
-{
-    struct backup_file *files = NULL;
-    const size_t count = backup_list(x->b->a->settings, &files);
-    for (size_t i = 0; i < count && x->newer[0] == '\0'; i++) {
-        if (memcmp(files[i].head.cluster_id, x->head.cluster_id, ID_SIZE) == 0 &&
-            is_newer(&files[i].head, &x->head)) {
-            (void)snprintf(x->newer, sizeof x->newer, "%s", files[i].name);
-        }
-    }
-    free(files);
-}
-
 static void run_ends(void *arg)
 {
     struct restore *x = arg;
     x->error = read_ends(x);
     if (x->error == ERR_OK && x->kind == RESTORE_CLUSTER) {
-        find_newer(x);
+        backup_find_newer(x->b->a->settings, &x->head, clock_wall_s(x->b->a->clock), x->newer);
     }
 }
 

@@ -2,6 +2,7 @@
 /* What the daemon deletes from the backup directory, and how the schedule copes with the clock. */
 #include <criterion/criterion.h>
 
+#include "appliance/backup/order.h"
 #include "tests/lib/fixture/appliance.h"
 
 #include "appliance/backup/internal.h"
@@ -16,6 +17,7 @@ struct file {
 };
 
 static struct backup_owner us, them;
+static uint8_t core; /* which core makes the next backup */
 
 #define FIXTURE                                                                                    \
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
@@ -50,6 +52,7 @@ static struct file put(const struct appliance_fixture *k,
     uint8_t data[BACKUP_HEAD + BACKUP_END], text[BACKUP_SIGNED], *said = data + BACKUP_HEAD;
     char name[BACKUP_NAME];
     f.head.backup_id[0] = ++serial;
+    f.head.core_id[0] = core;
     if (kind == CUT_OFF) {
         backup_mark_unconfirmed(&f.head);
     }
@@ -204,4 +207,42 @@ Test(retention, a_schedule_that_cannot_run_is_reported, .timeout = 60)
     cr_expect_null(backups_schedule_failure(&b));
     pass(k, &b, LIMIT_BACKUP_LATE_S);
     cr_expect_not_null(backups_schedule_failure(&b));
+}
+
+static bool has_newer(const struct appliance_fixture *k, const struct file *f)
+{
+    char name[BACKUP_NAME];
+    backup_find_newer(&k->settings, &f->head, NOW_S, name);
+    return name[0] != '\0';
+}
+
+Test(retention, the_newest_backup_of_an_epoch_has_the_highest_index, .timeout = 60)
+{
+    FIXTURE;
+    const struct file future = put(k, &us, MANUAL, 2, NOW_S + 30 * DAY_S);
+    const struct file was_ahead = put(k, &us, SCHEDULED, 3, NOW_S - DAY_S);
+    const struct file right = put(k, &us, MANUAL, 4, NOW_S - 2 * DAY_S);
+    (void)put(k, &them, MANUAL, 9, NOW_S);
+    cr_expect(has_newer(k, &future) && has_newer(k, &was_ahead));
+    cr_expect_not(has_newer(k, &right));
+    cr_assert_eq(unlink(right.path), 0);
+    core = 1;
+    const struct file other_member = put(k, &us, SCHEDULED, 5, NOW_S - 3 * DAY_S);
+    cr_expect(has_newer(k, &was_ahead));
+    cr_expect_not(has_newer(k, &other_member));
+}
+
+Test(retention, indexes_of_different_epochs_are_not_compared, .timeout = 60)
+{
+    FIXTURE;
+    struct backup_owner before_restore = us;
+    before_restore.recovery_epoch[0] ^= 1;
+    const struct file earlier = put(k, &before_restore, SCHEDULED, 900, NOW_S - DAY_S);
+    core = 1;
+    (void)put(k, &before_restore, SCHEDULED, 800, NOW_S + 30 * DAY_S);
+    cr_expect_not(has_newer(k, &earlier));
+    core = 2;
+    const struct file restored = put(k, &us, SCHEDULED, 5, NOW_S);
+    cr_expect(has_newer(k, &earlier));
+    cr_expect_not(has_newer(k, &restored));
 }
