@@ -12,6 +12,7 @@
 #include "sks/blob.h"
 
 #define WAITS 16u /* expiry u64, objects u64 */
+#define ORDERED_TOMBSTONES_SINCE 5u
 
 /* -- rows of each table ------------------------------------------------------------------------ */
 
@@ -261,6 +262,37 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
 /* -- what was destroyed
  * ---------------------------------------------------------------------------- */
 
+/* Whether a tombstone has this position or a later one. */
+static enum err is_taken(const struct apply *a, uint64_t position, bool *out)
+{
+    struct bytes key, value;
+    const struct bytes none = bytes_of(NULL, 0);
+    const struct rows_key from = rows_key_order(position, bytes_of("", 0));
+    const enum err e = store_seek(a->v, STORE_DESTROYED, none, rows_key_bytes(&from), &key, &value);
+    *out = e == ERR_OK;
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* The stamp, or the position after the last tombstone if that is higher. Tombstones thus stay in
+ * log order when the cluster's time stands still or is set back. Cursors only move forward, so the
+ * end of the table is found by doubling a step and then halving it. */
+static enum err next_position(const struct apply *a, uint64_t *out)
+{
+    bool taken = false;
+    *out = a->stamp;
+    if (a->cluster->cluster_version < ORDERED_TOMBSTONES_SINCE) {
+        return ERR_OK;
+    }
+    bool growing = true;
+    for (uint64_t step = 1; step > 0; step = growing ? step * 2 : step / 2) {
+        TRY(is_taken(a, *out + step - 1, &taken));
+        taken = taken && step <= UINT64_MAX - *out;
+        *out += taken ? step : 0;
+        growing = growing && taken;
+    }
+    return ERR_OK;
+}
+
 enum err apply_restore_note(struct apply *a, struct bytes keyring_id, struct bytes object_id)
 {
     struct bytes oldest, value;
@@ -272,7 +304,9 @@ enum err apply_restore_note(struct apply *a, struct bytes keyring_id, struct byt
         TRY(store_seek(a->v, STORE_DESTROYED, none, none, &oldest, &value));
         TRY(store_txn_delete(a->t, STORE_DESTROYED, oldest));
     }
-    struct rows_key key = rows_key_order(a->stamp, keyring_id);
+    uint64_t position = 0;
+    TRY(next_position(a, &position));
+    struct rows_key key = rows_key_order(position, keyring_id);
     memcpy(key.data + key.size, object_id.data, ID_SIZE);
     key.size += ID_SIZE;
     return store_txn_put(a->t, STORE_DESTROYED, rows_key_bytes(&key), none);

@@ -339,6 +339,49 @@ Test(keyring_restore, a_destroyed_object_returns_once_and_loses_its_tombstone)
     cr_expect_eq(row->failed, 2);
 }
 
+/* Destroys objects 29 down to 10 around a clock jump. Returns how many tombstones are at their
+ * place in log order; a full table drops its first one. */
+static unsigned tombstones_in_log_order(bool raised)
+{
+    F;
+    begin_with_recovery_key(&f);
+    if (raised) {
+        DO(cluster_raise, 5, 2);
+        SAY(ERR_OK);
+    }
+    const uint64_t now = f.sample.stamp_s;
+    for (unsigned object = 29; object >= 10; object--) {
+        f.sample.stamp_s = object > 20 ? now + UINT64_C(30) * 86400 : now;
+        if (object == 20) {
+            DO(cluster_clock, now);
+            SAY(ERR_OK);
+        }
+        DO(objects_create, 1, object, 1);
+        SAY(ERR_OK);
+        DO(object_destroy, 1, object);
+        SAY(ERR_OK);
+    }
+    STORE_VIEW_SCOPED *view = fixture_view(&f);
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    struct bytes key, value;
+    const struct bytes none = bytes_of(NULL, 0);
+    unsigned in_order = 0;
+    cr_assert_eq(store_cursor_open(view, STORE_DESTROYED, none, none, &cursor), ERR_OK);
+    for (unsigned object = 29; object >= 10; object--) {
+        uint8_t id[ID_SIZE];
+        sample_id(id, 'O', object);
+        cr_assert_eq(store_cursor_next(cursor, &key, &value), ERR_OK);
+        in_order += memcmp(key.data + key.size - ID_SIZE, id, ID_SIZE) == 0 ? 1 : 0;
+    }
+    return in_order;
+}
+
+Test(keyring_restore, tombstones_are_in_log_order_from_cluster_version_5)
+{
+    cr_expect_eq(tombstones_in_log_order(true), 20);
+    cr_expect_eq(tombstones_in_log_order(false), 0, "released commands keep their meaning");
+}
+
 static uint64_t assignments_after_restore(bool revoke)
 {
     F;
