@@ -398,7 +398,7 @@ void admin_member_address(struct admin_request *r)
     if (e != ERR_OK) {
         admin_fail(r, e,
                    e == ERR_CONFIG ? "the address must be host:port, as in [member] peer of that "
-                                     "member's ringkeepd.conf"
+                                     "member's ringkeepd.conf (at most 63 characters)"
                                    : NULL);
         return;
     }

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "cluster/health/internal.h"
+#include "cluster/link/dns_names.h"
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "peer.pb-c.h"
@@ -100,6 +101,22 @@ static enum err report(struct cluster *c, const struct directory_row *row)
                            c);
 }
 
+/* Whether announcing the configured addresses would cut this member off from older members. */
+static bool must_wait_for_upgrade(struct cluster *c, const struct directory_row *row)
+{
+    struct moving *m = &c->health->moving;
+    if (!dns_names_in(c->peer_address, c->join_address) ||
+        dns_names_in(row->peer_address, row->join_address) || dns_names_usable(c)) {
+        return false;
+    }
+    if (!m->warned_of_name) {
+        log_warn("the cluster keeps this member's address %s: " DNS_NAMES_UNUSABLE,
+                 row->peer_address);
+    }
+    m->warned_of_name = true;
+    return true;
+}
+
 void moving_tick(struct cluster *c, uint64_t now_ms)
 {
     struct moving *m = &c->health->moving;
@@ -116,6 +133,9 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
                       c->peer_address, other->name);
         }
         m->warned = true;
+        return;
+    }
+    if (must_wait_for_upgrade(c, row)) {
         return;
     }
     m->busy = true;

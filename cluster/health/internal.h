@@ -124,7 +124,7 @@ void abilities_tick(struct cluster *c, uint64_t now_ms);
 /* -- address changes: address.c -- */
 
 struct moving {
-    bool busy, warned;
+    bool busy, warned, warned_of_name;
     unsigned turn; /* whom to ask next */
     uint64_t next_ms;
     struct {

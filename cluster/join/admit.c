@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "cluster/link/dns_names.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
@@ -60,6 +61,20 @@ static enum err check_free(struct cluster *c, const struct directory_row *row, c
 const char admit_too_old[] = "the cluster requires a newer release: install that release on the "
                              "new member first (make install)";
 
+static enum err check_dns_names(struct cluster *c, const struct applicant *a, const char **text)
+{
+    *text = DNS_NAMES_UNUSABLE;
+    if (dns_names_in(a->member.peer_address, a->member.join_address) && !dns_names_usable(c)) {
+        return ERR_RELEASE;
+    }
+    for (unsigned i = 0; i < c->directory.count && a->knows < DNS_NAMES_SINCE; i++) {
+        if (dns_names_in(c->directory.row[i].peer_address, c->directory.row[i].join_address)) {
+            return ERR_RELEASE;
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err check_join(struct cluster *c,
                            struct link *l,
                            const Ringkeep__CloneBegin *b,
@@ -92,6 +107,7 @@ static enum err check_join(struct cluster *c,
         *text = admit_too_old;
         return ERR_RELEASE;
     }
+    TRY(check_dns_names(c, a, text));
     return check_free(c, &a->member, text);
 }
 

@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
+#include "cluster/link/dns_names.h"
 #include "proto/core.h"
 #include "cluster/join/internal.h"
 #include "command.pb-c.h"
@@ -256,7 +258,7 @@ static void dial(struct join *j)
     j->next_frame = 0;
     const enum err e = link_connect(&o, j->addresses[j->at], &j->link);
     if (e != ERR_OK) {
-        next_address(j, e, err_text(e));
+        next_address(j, e, syserr_text(e));
     }
 }
 
@@ -277,6 +279,9 @@ static void finish_late(struct join *j)
     } else if (t.text[0] != '\0') {
         (void)snprintf(text, sizeof text,
                        "joined, but the state transfer failed and is being retried: %s", t.text);
+    } else if (dns_names_in(j->c->peer_address, j->c->join_address) && !dns_names_usable(j->c)) {
+        /* A donor of an earlier release admits a name that its leader cannot dial. */
+        (void)snprintf(text, sizeof text, "joined, but no state has arrived; " DNS_NAMES_UNUSABLE);
     }
     finish(j, ERR_LAGGING, text);
 }

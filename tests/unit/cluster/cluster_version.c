@@ -4,6 +4,9 @@
  * longer join. */
 #include <criterion/criterion.h>
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "command.pb-c.h"
 #include "tests/lib/fixture/cluster.h"
 
@@ -122,5 +125,47 @@ Test(cluster_version, an_older_joiner_is_refused_in_words)
     cluster_fixture_join(&k, 1, &v, (const char(*)[LIMIT_ADDRESS])listener, 1, &a);
     cr_expect_eq(a.error, ERR_RELEASE, "%s", err_name(a.error));
     cr_expect_not_null(strstr(a.text, "install that release on the new member"), "%s", a.text);
+    cluster_fixture_close(&k);
+}
+
+static void use_dns_name(struct cluster_fixture_member *m)
+{
+    const unsigned long port = strtoul(strrchr(m->peer, ':') + 1, NULL, 10);
+    (void)snprintf(m->peer_bind, sizeof m->peer_bind, "127.0.0.1:%lu", port);
+    (void)snprintf(m->peer, sizeof m->peer, "localhost:%lu", port);
+}
+
+static bool has_announced_its_name(void *arg)
+{
+    const struct cluster_fixture *k = arg;
+    struct cluster_member member[LIMIT_MEMBERS];
+    const unsigned n = cluster_members(k->member[1].cluster, member, LIMIT_MEMBERS);
+    bool found = false;
+    for (unsigned i = 0; i < n; i++) {
+        found = found || strcmp(member[i].peer_address, k->member[0].peer) == 0;
+    }
+    return found;
+}
+
+Test(cluster_version, dns_names_wait_until_every_member_resolves_them)
+{
+    static struct cluster_fixture k;
+    struct cluster_fixture_invite v;
+    struct cluster_fixture_answer a;
+    char listener[1][LIMIT_ADDRESS];
+    three(&k);
+    use_dns_name(&k.member[0]);
+    update(&k, 0);
+    update(&k, 1);
+    cr_expect_not(cluster_fixture_until(&k, has_announced_its_name, &k, 2000));
+    use_dns_name(&k.member[3]);
+    cluster_fixture_up(&k, 3);
+    cluster_fixture_must_invite(&k, 2, &v);
+    memcpy(listener[0], k.member[2].join, sizeof listener[0]);
+    cluster_fixture_join(&k, 3, &v, (const char(*)[LIMIT_ADDRESS])listener, 1, &a);
+    cr_expect_eq(a.error, ERR_RELEASE, "%s", err_name(a.error));
+    cr_expect_not_null(strstr(a.text, "cannot connect to a DNS name"), "%s", a.text);
+    update(&k, 2);
+    cr_expect(cluster_fixture_until(&k, has_announced_its_name, &k, 30000));
     cluster_fixture_close(&k);
 }
