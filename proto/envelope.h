@@ -213,7 +213,7 @@ enum err envelope_accept(const struct envelope_pinned *pinned,
                          uint64_t now,
                          struct envelope_chosen *out) MUST_USE;
 /* The function that clients call: envelope_accept plus the rules of docs/internals/formats.md 8. A
- * new login key's lk_version must not exceed its time + 300 s. If three or more members are pinned,
+ * new login key's lk_version may be any higher number. If three or more members are pinned,
  * another pinned signer must provide a second L with the same {LKpub, lk_version}. Pass an empty
  * `second` if there is none yet; ERR_WRONG_STATE then means that the client must request L from
  * another member. */

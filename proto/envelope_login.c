@@ -269,12 +269,6 @@ static bool times_fit(const struct envelope_login_key *l, uint64_t now)
     return !ahead && !old;
 }
 
-/* A version is its key's creation time. A version in the future would outrank all later keys. */
-static bool version_fits(const struct envelope_login_key *l)
-{
-    return l->lk_version <= l->time || l->lk_version - l->time <= ENVELOPE_LOGIN_KEY_AHEAD_S;
-}
-
 /* A new login key: its signer is pinned, and I names it with the same ID. */
 static enum err check_new_key(const struct envelope_pinned *pinned,
                               const struct envelope_identities *i,
@@ -338,7 +332,7 @@ static enum err check_second(const struct envelope_pinned *pinned,
     TRY(envelope_login_key_parse(second, &l));
     const bool same = l.lk_version == first->lk_version && same_pub(l.lk_pub, first->lk_pub);
     const bool other_signer = id_order(l.member_id, first->member_id) != 0;
-    return same && other_signer && version_fits(&l) ? ERR_OK : ERR_REFUSED;
+    return same && other_signer ? ERR_OK : ERR_REFUSED;
 }
 
 enum err envelope_accept_two(const struct envelope_pinned *pinned,
@@ -355,9 +349,6 @@ enum err envelope_accept_two(const struct envelope_pinned *pinned,
     TRY(envelope_accept(pinned, cluster_id, first, i, login, now, &chosen));
     TRY(envelope_login_key_parse(first, &l));
     const bool new_key = !is_pinned_key(pinned, &l);
-    if (new_key && !version_fits(&l)) {
-        return ERR_REFUSED;
-    }
     if (new_key && envelope_wants_two(pinned)) {
         TRY(check_second(pinned, cluster_id, &l, second, i, now));
     }

@@ -7,7 +7,11 @@
 
 #include "appliance/task/core_port.h"
 #include "base/crypt/x509.h"
+#include "cluster/link/dns_names.h"
+#include "command.pb-c.h"
+#include "keyring/store/query.h"
 #include "proto/envelope.h"
+#include "sks/blob.h"
 
 #define TEXT 768u
 
@@ -44,11 +48,45 @@ static bool tls_problem(const struct appliance *a, char out[TEXT])
     return false;
 }
 
+/* The login key changes only when a member is removed, which a restore also does. */
+static bool has_removed_members(const struct appliance *a)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    struct blob_membership_header head;
+    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE };
+    if (store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &cluster) != ERR_OK) {
+        return false;
+    }
+    const struct bytes list = bytes_of(cluster->membership.data, cluster->membership.len);
+    const unsigned count = blob_membership_parse(list, &head) == ERR_OK ? head.count : 0;
+    for (unsigned i = 0; i < count && row.state != BLOB_MEMBERSHIP_REMOVED; i++) {
+        blob_membership_row(list, i, &row);
+    }
+    return row.state == BLOB_MEMBERSHIP_REMOVED;
+}
+
+/* Clients before 0.3.0 refuse a new login key whose version, read as a time, is in the future. */
+static bool login_key_problem(const struct appliance *a, char out[TEXT])
+{
+    const struct core_status *s = core_port_status(a->port);
+    const uint64_t limit = s->wall_s + ENVELOPE_LOGIN_KEY_AHEAD_S;
+    if (!core_port_answering(a->port) || s->lk_version <= limit || !has_removed_members(a)) {
+        return false;
+    }
+    (void)snprintf(out, TEXT,
+                   "the login key was generated while a clock was ahead, and clients older than "
+                   "0.3.0 refuse it for another %llu seconds: upgrade them, or register them again "
+                   "(ringkeep client register)",
+                   (unsigned long long)(s->lk_version - limit));
+    return true;
+}
+
 static bool login_problem(const struct appliance *a, char out[TEXT])
 {
     const struct core_status *s = core_port_status(a->port);
     if (!core_port_answering(a->port) || s->clock_ahead_s == 0) {
-        return false;
+        return login_key_problem(a, out);
     }
     (void)snprintf(
         out, TEXT,
@@ -63,17 +101,6 @@ void admin_access_put(struct admin_request *r)
     char text[TEXT];
     admin_text(r, "client_tls", tls_problem(r->a, text) ? text : "ok");
     admin_text(r, "client_logins", login_problem(r->a, text) ? text : "ok");
-}
-
-/* The version of a login key is the time at which it was generated. */
-static void put_next_login_key(struct admin_request *r)
-{
-    const struct core_status *s = core_port_status(r->a->port);
-    if (s->clock_ahead_s == 0 && s->lk_version > s->wall_s + ENVELOPE_LOGIN_KEY_AHEAD_S) {
-        admin_text(r, "next",
-                   "the login key was generated while a clock was ahead: clients that are refused "
-                   "at login must be registered again (ringkeep client register)");
-    }
 }
 
 /* The member announces a new name by itself, unless it is taken (cluster/health/address.c). */
@@ -98,6 +125,21 @@ static void put_next_name(struct admin_request *r)
     }
 }
 
+static void put_next_dns_name(struct admin_request *r)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const struct settings *s = r->a->settings;
+    bool old = false;
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        old = old || members[i].knows < DNS_NAMES_SINCE;
+    }
+    if (old && cluster_version(r->a->cluster) < DNS_NAMES_SINCE &&
+        dns_names_in(s->peer, s->admin)) {
+        admin_text(r, "next", DNS_NAMES_UNUSABLE);
+    }
+}
+
 void admin_access_put_next(struct admin_request *r)
 {
     char text[TEXT];
@@ -109,7 +151,6 @@ void admin_access_put_next(struct admin_request *r)
     if (login_problem(r->a, text)) {
         admin_text(r, "next", text);
     }
-    put_next_login_key(r);
     if (problem != NULL) {
         (void)snprintf(text, sizeof text,
                        "[rest] certificate %s %s: replace it, then run: systemctl reload ringkeep",
@@ -117,4 +158,5 @@ void admin_access_put_next(struct admin_request *r)
         admin_text(r, "next", text);
     }
     put_next_name(r);
+    put_next_dns_name(r);
 }

@@ -29,10 +29,10 @@ static enum err work_create(struct keymgr_job *job)
     return keymgr_job_domain_key(job, &job->pin[2]);
 }
 
-static enum err generate_set(struct keymgr *k, uint64_t now, struct smk_set *out)
+static enum err generate_set(struct keymgr *k, struct smk_set *out)
 {
     out->count = 1;
-    out->lk_version = smk_lk_version_next(k->state.lk_version, now);
+    out->lk_version = k->state.lk_version + 1; /* not a time: the clock may be wrong */
     TRY(crypt_random(out->primary, CRYPT_KEY));
     TRY(crypt_random(out->tk, CRYPT_KEY));
     return crypt_random(out->lk_private, CRYPT_KEY);
@@ -67,7 +67,7 @@ static enum err make_cluster(struct keymgr_job *job, struct smk_set *set, struct
     uint8_t record[LIMIT_RECORD];
     size_t membership_size = 0;
     size_t record_size = 0;
-    TRY(generate_set(k, job->now_s, set));
+    TRY(generate_set(k, set));
     TRY(first_membership(k, job, set, membership, &membership_size));
     const struct keymgr_membership m = {
         .cluster_id = job->owner_id,

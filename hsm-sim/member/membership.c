@@ -47,9 +47,26 @@ static enum err settle_form(struct keymgr *k, uint64_t cluster_version)
     return keymgr_store(k);
 }
 
+/* Login key versions below this number are counters; from it on they are times (2004 and later). */
+#define FIRST_DATED_VERSION (UINT64_C(1) << 30)
+
+/* The membership list orders the keys without a clock, and the core's row separates two cores
+ * that generate one for the same list. A version that is a time (set by an earlier release or by a
+ * restore) can only be ordered against other cores' keys by time. */
+static uint64_t next_key_version(struct keymgr *k, const struct membership *seen)
+{
+    const struct blob_membership_row *own = membership_find_active(seen, k->state.core_id);
+    const uint64_t old = k->set.lk_version;
+    if (own == NULL || old >= FIRST_DATED_VERSION ||
+        seen->version >= FIRST_DATED_VERSION / LIMIT_MEMBERSHIP_ROWS) {
+        return smk_lk_version_next(old, keymgr_now_s(k));
+    }
+    const uint64_t row = (uint64_t)(own - seen->row);
+    return smk_lk_version_next(old, seen->version * LIMIT_MEMBERSHIP_ROWS + row);
+}
+
 static enum err generate_keys(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct smk_set *set)
 {
-    set->lk_version = smk_lk_version_next(set->lk_version, keymgr_now_s(k));
     TRY(crypt_random(set->lk_private, CRYPT_KEY));
     TRY(keymgr_renew_set(k, cuk, set));
     return keymgr_authorize(k, cuk, set);
@@ -68,6 +85,7 @@ static enum err renew_where_removed(struct keymgr *k, const struct membership *s
     uint8_t cuk[CRYPT_KEY];
     memcpy(cuk, k->cuk, sizeof cuk);
     memset(id, 0, ID_SIZE);
+    set.lk_version = next_key_version(k, seen);
     const enum err e = generate_keys(k, cuk, &set);
     smk_set_wipe(&set);
     bytes_wipe(cuk, sizeof cuk);

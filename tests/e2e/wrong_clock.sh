@@ -45,6 +45,21 @@ t "the remedy again" remedy
 t "the keyring was not destroyed" officer keyring undelete demo
 t "and its key signs" wait_ok 20 "a signature" signs
 
+# -- restored while the clock was ahead -----------------------------------------------------------
+t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
+t "the client learns of it" signs
+t "a backup is made" admin m1 backup create --out "$DIR/one.rkbackup"
+stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
+days 30 && start_member m1
+wait_ok 30 "m1" admin m1 --json status
+t "the member is new" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "it is restored 30 days ahead" admin m1 backup restore "$DIR/one.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"
+wait_ok 30 "m1" member_is m1 authorized
+days 0
+t "the remedy after the restore" remedy
+t "the existing client accepts the login key from the future" wait_ok 30 "a signature" signs
+t "status --check reports that older clients refuse it" wait_ok 20 "the report" refused_text 8 'clients cannot log in: the login key .* older than 0.3.0' healthy
+
 # -- made while the clock was far behind ----------------------------------------------------------
 if [ -n "${FULL:-}" ]; then
     stop_member m1 && rm -rf "$DIR"/{m1,client,made,secrets}

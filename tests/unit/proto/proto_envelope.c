@@ -303,15 +303,10 @@ Test(proto_envelope, which_login_key_a_client_takes)
         const uint64_t now = vector_number(c, "now");
         struct envelope_chosen chosen = { 0 };
         EXPECT_VERDICT(c, envelope_accept(&p, cluster, l, i, login, now, &chosen));
-        /* Fewer than three pinned: one signer is enough; only section 8's rule on
-         * the version differs, where a statement is older than its key. */
+        /* With fewer than three pinned members, one signer is enough. */
         const enum err two =
             envelope_accept_two(&p, cluster, l, bytes_of(NULL, 0), i, login, now, &chosen);
-        if (strcmp(vector_name(c), "48 h old") == 0) {
-            cr_expect_eq(two, ERR_REFUSED);
-        } else {
-            EXPECT_VERDICT(c, two);
-        }
+        EXPECT_VERDICT(c, two);
     }
 }
 
@@ -376,22 +371,30 @@ Test(proto_envelope, three_members_or_more_need_two_signers)
         ERR_OK);
 }
 
-Test(proto_envelope, a_login_key_version_ahead_of_its_time_is_refused)
+Test(proto_envelope, a_login_key_version_in_the_future_is_accepted_and_never_rolled_back)
 {
     struct three t;
     struct envelope_chosen chosen;
     const uint8_t *cluster = vector_key("cluster_id");
+    const uint64_t future = 2000 + 30 * 86400;
     make_three(&t);
-    const struct bytes at = statement(&t, 0, 2300, 2000, 9),
-                       beyond = statement(&t, 0, 2301, 2000, 9);
-    const struct bytes second = statement(&t, 1, 2300, 2000, 9),
-                       late = statement(&t, 1, 2301, 2001, 9);
-    cr_expect_eq(envelope_accept_two(&t.pinned, cluster, at, second, t.list, true, 2000, &chosen),
+    const struct bytes a = statement(&t, 0, future, 2000, 9), b = statement(&t, 1, future, 2000, 9);
+    const struct bytes early = statement(&t, 1, future, 2301, 9);
+    cr_expect_eq(envelope_accept_two(&t.pinned, cluster, a, a, t.list, true, 2000, &chosen),
+                 ERR_REFUSED);
+    cr_expect_eq(envelope_accept_two(&t.pinned, cluster, a, early, t.list, true, 2000, &chosen),
+                 ERR_REFUSED);
+    cr_assert_eq(envelope_accept_two(&t.pinned, cluster, a, b, t.list, true, 2000, &chosen),
                  ERR_OK);
-    cr_expect_eq(envelope_accept_two(&t.pinned, cluster, beyond, late, t.list, true, 2000, &chosen),
-                 ERR_REFUSED);
-    cr_expect_eq(envelope_accept_two(&t.pinned, cluster, late, beyond, t.list, true, 2000, &chosen),
-                 ERR_REFUSED);
+    t.pinned.lk_version = chosen.lk_version;
+    memcpy(t.pinned.lk_pub, chosen.lk_pub, 32);
+    const uint64_t versions[] = { 1000, 2100, future - 1, future, future + 1 };
+    for (size_t i = 0; i < sizeof versions / sizeof versions[0]; i++) {
+        const uint64_t v = versions[i];
+        cr_expect_eq(envelope_accept_two(&t.pinned, cluster, statement(&t, 0, v, 2100, 8),
+                                         statement(&t, 1, v, 2100, 8), t.list, true, 2100, &chosen),
+                     v > future ? ERR_OK : ERR_REFUSED, "case %zu", i);
+    }
 }
 
 Test(proto_envelope, what_a_client_pins_after_a_login)

@@ -245,6 +245,27 @@ Test(keymgr_members, a_second_one_removed_for_cause_does_not_hide_the_first)
     fixture_drop(&d);
 }
 
+Test(keymgr_members, login_key_versions_follow_the_membership_list_and_not_the_clock)
+{
+    struct fixture d, first, second;
+    fixture_must_found(&d);
+    cr_expect_eq(d.status.lk_version, 1);
+    must_join(&d, &first);
+    must_join(&d, &second);
+    cr_assert_eq(removal_with(&d, first.status.core_id, KEYMGR_RENEW, &d), ERR_OK);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    fixture_status(&d);
+    const uint64_t version = d.status.lk_version;
+    cr_expect_eq(version / LIMIT_MEMBERSHIP_ROWS, d.status.membership_version);
+    cr_assert_eq(removal_with(&d, second.status.core_id, KEYMGR_RENEW, &d), ERR_OK);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    fixture_status(&d);
+    cr_expect_eq(d.status.lk_version / LIMIT_MEMBERSHIP_ROWS, version / LIMIT_MEMBERSHIP_ROWS + 1);
+    fixture_drop(&second);
+    fixture_drop(&first);
+    fixture_drop(&d);
+}
+
 Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
 {
     struct fixture d, j, thief;
