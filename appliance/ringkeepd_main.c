@@ -441,15 +441,18 @@ static int watch_signals(struct daemon *d)
     uv_signal_t *const handles[] = { &d->term, &d->interrupt, &d->hangup };
     const int numbers[] = { SIGTERM, SIGINT, SIGHUP };
     d->leave.data = d;
-    if (uv_timer_init(d->a.loop, &d->leave) != 0) {
-        return fail(EXIT_RESTART, "timers", ERR_IO, NULL);
+    int code = uv_timer_init(d->a.loop, &d->leave);
+    if (code != 0) {
+        return fail(EXIT_RESTART, "timers", syserr_code(code, "create a timer"), NULL);
     }
     for (unsigned i = 0; i < 3; i++) {
         handles[i]->data = d;
-        if (uv_signal_init(d->a.loop, handles[i]) != 0 ||
-            uv_signal_start(handles[i], numbers[i] == SIGHUP ? on_hangup : on_stop, numbers[i]) !=
-                0) {
-            return fail(EXIT_RESTART, "signals", ERR_IO, NULL);
+        const uv_signal_cb handler = numbers[i] == SIGHUP ? on_hangup : on_stop;
+        code = uv_signal_init(d->a.loop, handles[i]);
+        code = code != 0 ? code : uv_signal_start(handles[i], handler, numbers[i]);
+        if (code != 0) {
+            return fail(EXIT_RESTART, "signals", syserr_code(code, "handle signal %d", numbers[i]),
+                        NULL);
         }
     }
     return 0;

@@ -264,14 +264,15 @@ enum err listener_open(struct listener *d, struct cluster *c, bool join, const c
     d->join = join;
     TRY(link_parse_address(address, &at));
     TRY(turn_away_open((uv_stream_t *)&d->tcp, &d->away));
-    if (uv_tcp_init(c->o.loop, &d->tcp) != 0) {
+    int code = uv_tcp_init(c->o.loop, &d->tcp);
+    if (code != 0) {
         turn_away_close(d->away);
-        return ERR_IO;
+        return syserr_code(code, "create a socket for %s", address);
     }
     d->tcp.data = d;
     d->open = true;
     cluster_hold(c);
-    int code = uv_tcp_bind(&d->tcp, (const struct sockaddr *)&at, 0);
+    code = uv_tcp_bind(&d->tcp, (const struct sockaddr *)&at, 0);
     code = code != 0 ? code : uv_listen((uv_stream_t *)&d->tcp, BACKLOG, on_connection);
     if (code != 0) {
         listener_close(d);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/executor_thread.h"
+#include "base/syserr.h"
 
 /* -- turns ------------------------------------------------------------------------------ */
 
@@ -331,9 +332,11 @@ enum err outside_open(struct cluster *c)
     stand_between(c);
     TRY(mailbox_open(&o->in, c->o.loop));
     TRY(mailbox_open(&o->out, callers));
-    if (uv_prepare_init(c->o.loop, &o->turn) != 0 || uv_check_init(callers, &o->check) != 0 ||
-        uv_timer_init(callers, &o->pulse) != 0) {
-        return ERR_IO;
+    int code = uv_prepare_init(c->o.loop, &o->turn);
+    code = code != 0 ? code : uv_check_init(callers, &o->check);
+    code = code != 0 ? code : uv_timer_init(callers, &o->pulse);
+    if (code != 0) {
+        return syserr_code(code, "set up the cluster's event loop");
     }
     o->turn.data = o->check.data = c;
     (void)uv_prepare_start(&o->turn, on_turn);

@@ -407,9 +407,10 @@ enum err applier_open(const struct applier_options *options, struct applier **ou
     a->marker = a->posted = options->stored;
     a->applied = a->visible = options->stored;
     a->held = options->hold;
-    if (uv_timer_init(options->loop, &a->timer) != 0) {
+    const int code = uv_timer_init(options->loop, &a->timer);
+    if (code != 0) {
         free(a);
-        return ERR_IO;
+        return syserr_code(code, "create the commit timer");
     }
     a->timer.data = a;
     *out = a;

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "base/mutant.h"
+#include "base/syserr.h"
 #include "raft-glue/transport.h"
 
 /* Static: raft_uv keeps pointers to them. */
@@ -18,7 +19,10 @@ static struct raft_io io;
 static enum err open_log(const char *raft_dir, char *text, size_t text_size)
 {
     (void)snprintf(text, text_size, "raft: %s: cannot be opened", raft_dir);
-    if (uv_loop_init(&loop) != 0) {
+    const int code = uv_loop_init(&loop);
+    if (code != 0) {
+        (void)snprintf(text, text_size, "raft: %s",
+                       syserr_text(syserr_code(code, "create an event loop")));
         return ERR_NOMEM;
     }
     transport_init(&transport, &loop, NULL);

@@ -339,10 +339,11 @@ enum err admin_listener_open(struct appliance *a, const char *path, struct admin
     d->a = a;
     d->wake.data = d;
     (void)pthread_mutex_init(&d->lock, NULL);
-    if (uv_async_init(a->loop, &d->wake, on_wake) != 0) {
+    const int code = uv_async_init(a->loop, &d->wake, on_wake);
+    if (code != 0) {
         (void)pthread_mutex_destroy(&d->lock);
         free(d);
-        return ERR_IO;
+        return syserr_code(code, "create an event descriptor for the admin listener");
     }
     d->parts = 1;
     enum err e = open_server(d, true, &d->root);

@@ -208,10 +208,11 @@ enum err server_adopt(struct server *s, int fd)
         (void)close(fd);
         return ERR_NOMEM;
     }
-    if (uv_pipe_open(&c->io.pipe, fd) != 0) {
+    const int code = uv_pipe_open(&c->io.pipe, fd);
+    if (code != 0) {
         (void)close(fd);
         server_drop(c);
-        return ERR_IO;
+        return syserr_code(code, "use descriptor %d for a connection", fd);
     }
     start_conn(c, s->tls == NULL);
     return ERR_OK;
@@ -314,8 +315,9 @@ enum err server_listen_tcp(struct server *s, const char *address)
     if (uv_ip4_addr(host, (int)port, &to.in) != 0 && uv_ip6_addr(host, (int)port, &to.in6) != 0) {
         return ERR_CONFIG;
     }
-    if (uv_tcp_init(s->o.loop, &s->listener.tcp) != 0) {
-        return ERR_IO;
+    const int code = uv_tcp_init(s->o.loop, &s->listener.tcp);
+    if (code != 0) {
+        return syserr_code(code, "create a socket for %s", address);
     }
     return listening(s, uv_tcp_bind(&s->listener.tcp, &to.any, 0), address);
 }
@@ -332,8 +334,9 @@ enum err server_listen_local(struct server *s, const char *path)
     if (lstat(path, &old) == 0 && S_ISSOCK(old.st_mode)) {
         (void)unlink(path);
     }
-    if (uv_pipe_init(s->o.loop, &s->listener.pipe, 0) != 0) {
-        return ERR_IO;
+    const int code = uv_pipe_init(s->o.loop, &s->listener.pipe, 0);
+    if (code != 0) {
+        return syserr_code(code, "create a socket for %s", path);
     }
     s->local = true;
     const mode_t mode = s->o.any_user ? 0666 : 0600;

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetches a member's /metrics with libcurl, for ringkeep-snmp. */
 #include <curl/curl.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "appliance/snmp/snmp.h"
+#include "base/syserr.h"
 
 #define TOKEN_HEADER "Authorization: Bearer "
 
@@ -22,6 +24,9 @@ static struct curl_slist *token_header(const char *path)
     char line[sizeof TOKEN_HEADER + 512] = TOKEN_HEADER;
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     const ssize_t size = fd < 0 ? -1 : read(fd, line + sizeof TOKEN_HEADER - 1, 511);
+    if (size <= 0) {
+        (void)syserr_code(size < 0 ? errno : ENODATA, "read the token file %s", path);
+    }
     if (fd >= 0) {
         (void)close(fd);
     }
@@ -54,18 +59,25 @@ enum err snmp_fetch(const struct snmp_source *s, struct buf *out, char *text, si
     CURL *curl = curl_easy_init();
     struct curl_slist *header = s->token == NULL ? NULL : token_header(s->token);
     if (curl == NULL || (s->token != NULL && header == NULL)) {
-        (void)snprintf(text, text_size, "%s cannot be read", curl == NULL ? "libcurl" : s->token);
+        (void)snprintf(text, text_size, "%s",
+                       curl == NULL ? "cannot initialize libcurl" : syserr_text(ERR_IO));
         curl_easy_cleanup(curl);
         return ERR_CONFIG;
     }
     buf_clear(out);
     set_options(curl, s, out);
     (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, header);
+    char detail[CURL_ERROR_SIZE] = ""; /* names the file or the address */
+    long os_error = 0;
+    (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail);
     const CURLcode code = curl_easy_perform(curl);
+    (void)curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &os_error);
     curl_slist_free_all(header);
     curl_easy_cleanup(curl);
     if (code != CURLE_OK || buf_append(out, bytes_of("", 1), LIMIT_METRICS + 1) != ERR_OK) {
-        (void)snprintf(text, text_size, "%s: %s", s->url, curl_easy_strerror(code));
+        const enum err e = syserr_code((int)os_error, "fetch %s: %s", s->url,
+                                       detail[0] != '\0' ? detail : curl_easy_strerror(code));
+        (void)snprintf(text, text_size, "%s", syserr_text(e));
         return ERR_UNREACHABLE;
     }
     return ERR_OK;

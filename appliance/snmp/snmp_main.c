@@ -11,6 +11,7 @@
 #include "appliance/snmp/snmp.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/syserr.h"
 
 #define EXIT_USAGE 2
 #define EXIT_RESTART 75
@@ -75,7 +76,7 @@ static void look(const struct snmp_source *source, struct buf *page, bool first)
 {
     struct snmp_numbers *n = snmp_numbers();
     const bool was_up = n->up;
-    char text[256] = "";
+    char text[SYSERR_TEXT] = "";
     if (snmp_fetch(source, page, text, sizeof text) == ERR_OK) {
         snmp_numbers_read(n, (const char *)page->data);
     } else {

@@ -306,7 +306,9 @@ static enum err open_site(struct web_listener *d, unsigned sites, enum web_site 
     if (d->host[site] == NULL) {
         return ERR_TLS;
     }
-    return adopt_listener(d, site) ? ERR_OK : ERR_IO;
+    return adopt_listener(d, site)
+               ? ERR_OK
+               : syserr("serve the %s listener", site == WEB_REST ? "REST" : "monitoring");
 }
 
 static enum err open_sites(struct web_listener *d, unsigned sites)

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "base/address.h"
+#include "base/syserr.h"
 #include "cluster/link/lookup.h"
 #include "proto/stream.h"
 
@@ -544,14 +545,16 @@ static enum err resolve(struct link *l, const char *address)
 {
     struct lookup *lookup = NULL;
     TRY(lookup_start(address, &lookup));
-    if (uv_poll_init(l->timer.loop, &l->resolved, lookup_fd(lookup)) != 0) {
+    const int code = uv_poll_init(l->timer.loop, &l->resolved, lookup_fd(lookup));
+    if (code != 0) {
         lookup_close(lookup);
-        return ERR_IO;
+        return syserr_code(code, "wait for the lookup of %s", address);
     }
     l->lookup = lookup;
     l->resolved.data = l;
     l->handles++;
-    return uv_poll_start(&l->resolved, UV_READABLE, on_resolved) == 0 ? ERR_OK : ERR_IO;
+    const int started = uv_poll_start(&l->resolved, UV_READABLE, on_resolved);
+    return started == 0 ? ERR_OK : syserr_code(started, "wait for the lookup of %s", address);
 }
 
 enum err link_connect(const struct link_options *o, const char *address, struct link **out)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/syserr.h"
 
 struct lookup {
     atomic_uint references; /* the owner and the thread */
@@ -91,7 +92,7 @@ enum err lookup_start(const char *address, struct lookup **out)
     (void)snprintf(l->port, sizeof l->port, "%hu", (unsigned short)port);
     atomic_init(&l->references, 2);
     l->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    const enum err e = l->fd < 0 ? ERR_IO : start_thread(l);
+    const enum err e = l->fd < 0 ? syserr("start the lookup of %s", address) : start_thread(l);
     if (e != ERR_OK) {
         if (l->fd >= 0) {
             (void)close(l->fd);

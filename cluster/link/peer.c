@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/link/internal.h"
 #include "peer.pb-c.h"
 
@@ -276,7 +277,7 @@ static void dial(struct peer *p)
     const enum err e = link_connect(&o, p->row.peer_address, &p->link);
     if (e != ERR_OK) {
         p->retry_at_ms = cluster_now_ms(p->c) + BACKOFF_LAST_MS;
-        log_debug("member %s: %s: %s", p->row.name, p->row.peer_address, err_text(e));
+        log_debug("member %s: %s: %s", p->row.name, p->row.peer_address, syserr_text(e));
     }
 }
 

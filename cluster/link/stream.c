@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/link/internal.h"
 
 #define CHUNK 65536u
@@ -126,8 +127,9 @@ static void on_pipe_read(uv_stream_t *pipe, ssize_t got, const uv_buf_t *buf)
 static void read_pipe(struct stream *s)
 {
     s->reading = true;
-    if (uv_read_start((uv_stream_t *)&s->pipe, on_alloc, on_pipe_read) != 0) {
-        end(s, ERR_IO, "the pipe to raft cannot be read");
+    const int code = uv_read_start((uv_stream_t *)&s->pipe, on_alloc, on_pipe_read);
+    if (code != 0) {
+        end(s, ERR_IO, syserr_text(syserr_code(code, "read the pipe to Raft")));
     }
 }
 
@@ -173,9 +175,10 @@ static void on_data(void *arg, struct link *l, struct bytes data)
     p->write.data = p;
     memcpy(p->data, data.data, data.size);
     uv_buf_t out = uv_buf_init((char *)p->data, (unsigned)data.size);
-    if (uv_write(&p->write, (uv_stream_t *)&s->pipe, &out, 1, on_pushed) != 0) {
+    const int code = uv_write(&p->write, (uv_stream_t *)&s->pipe, &out, 1, on_pushed);
+    if (code != 0) {
         free(p);
-        end(s, ERR_IO, "the pipe to raft cannot be written");
+        end(s, ERR_IO, syserr_text(syserr_code(code, "write the pipe to Raft")));
         return;
     }
     s->queued += data.size;
@@ -206,16 +209,21 @@ static int open_pair(struct stream *s)
 {
     int fd[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fd) != 0) {
+        (void)syserr("create a pipe to Raft");
         return -1;
     }
-    if (uv_pipe_init(s->owner->c->o.loop, &s->pipe, 0) != 0) {
+    int code = uv_pipe_init(s->owner->c->o.loop, &s->pipe, 0);
+    if (code != 0) {
+        (void)syserr_code(code, "create a pipe to Raft");
         (void)close(fd[0]);
         (void)close(fd[1]);
         return -1;
     }
     s->pipe.data = s;
     s->has_pipe = true;
-    if (uv_pipe_open(&s->pipe, fd[0]) != 0) {
+    code = uv_pipe_open(&s->pipe, fd[0]);
+    if (code != 0) {
+        (void)syserr_code(code, "open the pipe to Raft");
         (void)close(fd[0]);
         (void)close(fd[1]);
         return -1;
@@ -229,7 +237,7 @@ static void came_up(struct stream *s)
     const int fd = open_pair(s);
     replica_connected_cb cb = s->connected;
     if (fd < 0) {
-        end(s, ERR_IO, "no pipe to raft");
+        end(s, ERR_IO, syserr_text(ERR_IO));
         return;
     }
     s->up = true;
@@ -275,7 +283,7 @@ void stream_accept(struct streams *owner, struct link *l, const struct directory
     }
     const int fd = open_pair(s);
     if (fd < 0) {
-        end(s, ERR_IO, "no pipe to raft");
+        end(s, ERR_IO, syserr_text(ERR_IO));
         return;
     }
     s->up = true;

@@ -133,7 +133,8 @@ enum err wire_connect(const struct sockaddr_storage *at, const _Atomic bool *sto
 {
     const int made = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (made < 0) {
-        return errno == EAFNOSUPPORT ? ERR_UNREACHABLE : ERR_IO;
+        return errno == EAFNOSUPPORT ? ERR_UNREACHABLE
+                                     : syserr("create a socket for a state transfer");
     }
     const enum err e = connect_within(made, at, stop);
     if (e != ERR_OK) {
@@ -250,7 +251,9 @@ enum err wire_open(int fd,
     w->in.limit = LIMIT_FRAME_UNAUTHENTICATED;
     set_options(fd);
     const int flags = fcntl(fd, F_GETFL);
-    enum err e = flags >= 0 && fcntl(fd, F_SETFL, flags | O_NONBLOCK) == 0 ? ERR_OK : ERR_IO;
+    enum err e = flags >= 0 && fcntl(fd, F_SETFL, flags | O_NONBLOCK) == 0
+                     ? ERR_OK
+                     : syserr("make a state transfer socket non-blocking");
     if (e == ERR_OK) {
         e = tls_conn_open(tls, &w->tls);
     }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/syserr.h"
 #include "cluster/transfer/serve.h"
 
 static void log_end(const struct serve *s)
@@ -165,9 +166,10 @@ enum err transfer_open(struct cluster *c)
         TRY(open_serve(c, &t->serve[i]));
     }
     TRY(wire_listen(address, &t->listener));
-    if (uv_poll_init(c->o.loop, &t->poll, t->listener) != 0 ||
-        uv_poll_start(&t->poll, UV_READABLE, on_connection) != 0) {
-        return ERR_IO;
+    int code = uv_poll_init(c->o.loop, &t->poll, t->listener);
+    code = code != 0 ? code : uv_poll_start(&t->poll, UV_READABLE, on_connection);
+    if (code != 0) {
+        return syserr_code(code, "poll the listener at %s", address);
     }
     t->poll.data = c;
     cluster_hold(c);

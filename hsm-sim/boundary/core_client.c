@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/fair_queue.h"
+#include "base/syserr.h"
 #include "hsm-sim/boundary/core_blamed.h"
 #include "hsm-sim/boundary/core_costs.h"
 #include "hsm-sim/boundary/core_deaths.h"
@@ -686,12 +687,14 @@ static enum err channel_open(struct core_rings *r,
     l->owner = r;
     TRY(ring_attach(fds, false, &l->ring));
     r->channels++;
-    if (uv_poll_init(loop, &l->poll, ring_event_fd(l->ring)) != 0) {
-        return ERR_IO;
+    int code = uv_poll_init(loop, &l->poll, ring_event_fd(l->ring));
+    if (code != 0) {
+        return syserr_code(code, "poll a worker's ring (descriptor %d)", fds[2]);
     }
     l->poll.data = l;
     r->open_handles++;
-    return uv_poll_start(&l->poll, UV_READABLE, on_event) == 0 ? ERR_OK : ERR_IO;
+    code = uv_poll_start(&l->poll, UV_READABLE, on_event);
+    return code == 0 ? ERR_OK : syserr_code(code, "poll a worker's ring (descriptor %d)", fds[2]);
 }
 
 /* Closes the descriptors of any rings that were not opened. */

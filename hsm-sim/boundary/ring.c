@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/syserr.h"
 #include "proto/core.h"
 #include "hsm-sim/boundary/ring_test.h"
 
@@ -243,13 +244,14 @@ enum err ring_create(int fds[3])
                 ftruncate(memory, sizeof(struct ring_shared)) == 0 &&
                 fcntl(memory, F_ADD_SEALS, SEALS) == 0;
     if (!good) {
+        const int code = errno;
         int all[3] = { memory, to_worker, to_daemon };
         for (unsigned i = 0; i < 3; i++) {
             if (all[i] >= 0) {
                 close(all[i]);
             }
         }
-        return ERR_IO;
+        return syserr_code(code, "create a worker's ring");
     }
     fds[0] = memory;
     fds[1] = to_worker;
@@ -288,8 +290,16 @@ static void free_all_slots(struct ring *r)
 static bool memory_is_right(int fd)
 {
     struct stat st;
-    return fstat(fd, &st) == 0 && st.st_size == (off_t)sizeof(struct ring_shared) &&
-           (fcntl(fd, F_GET_SEALS) & SEALS) == SEALS;
+    const int seals = fstat(fd, &st) == 0 ? fcntl(fd, F_GET_SEALS) : -1;
+    if (seals < 0) {
+        (void)syserr("inspect a worker's ring (descriptor %d)", fd);
+        return false;
+    }
+    if (st.st_size != (off_t)sizeof(struct ring_shared) || (seals & SEALS) != SEALS) {
+        (void)syserr_code(0, "use descriptor %d as a worker's ring: wrong size or seals", fd);
+        return false;
+    }
+    return true;
 }
 
 static struct ring_shared *map_shared(int fd)
@@ -300,6 +310,7 @@ static struct ring_shared *map_shared(int fd)
     }
     at = mmap(NULL, sizeof(struct ring_shared), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (at == MAP_FAILED) {
+        (void)syserr("map a worker's ring (descriptor %d)", fd);
         return NULL;
     }
     (void)madvise(at, sizeof(struct ring_shared), MADV_DONTDUMP);
@@ -431,7 +442,7 @@ static enum err next_completion(struct ring *r, unsigned *slot)
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply)
 {
     uint8_t *to;
-    unsigned done;
+    unsigned done = 0;
     size_t size;
     assert(!r->worker);
     buf_clear(reply);

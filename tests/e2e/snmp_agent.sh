@@ -87,6 +87,10 @@ t "and stands in the table" has ringkeepAlertTable 'ringkeepAlertRaised."Ringkee
 t "m1 stops" stop_member m1
 gone() { ! walk ringkeepValues | grep -q 'ringkeepReady.0 = Counter64'; }
 t "a member that does not answer has no values" wait_ok 60 "that to be noticed" gone
+t "the log has the system's reason" grep -q "cannot fetch $HTTP: .*Connection re" "$DIR/snmp/agent.log"
+"$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/absent" --token "$DIR/no-token" 2>"$DIR/snmp/token.log" &
+pids+=($!)
+t "so does a missing token file" wait_ok 30 "the message" grep -q "$DIR/no-token: No such file or directory" "$DIR/snmp/token.log"
 usage() { refused_text 2 "usage" "$BUILD/ringkeep-snmp" "$@"; }
 t "wrong options are refused" usage --port 5
 t "and a certificate without its key" usage --certificate x

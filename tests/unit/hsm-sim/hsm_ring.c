@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/syserr.h"
 #include "hsm-sim/boundary/core_client.h"
 #include "hsm-sim/boundary/ring_test.h"
 
@@ -593,4 +594,16 @@ Test(hsm_client, what_no_daemon_may_ask_is_refused, TIMEOUT)
     cr_expect_eq(core_call(core_rings_core(c.rings), &label, 1, on_reply, &seen), ERR_TOO_LARGE);
     client_close(&c);
     cr_expect_eq(seen.count, 0);
+}
+
+Test(hsm_ring, a_ring_that_cannot_be_mapped_says_why, TIMEOUT)
+{
+    struct ring *r = NULL;
+    const int closed[3] = { -1, -1, -1 };
+    cr_expect_eq(ring_attach(closed, false, &r), ERR_IO);
+    cr_expect_str_eq(syserr_text(ERR_IO),
+                     "cannot inspect a worker's ring (descriptor -1): Bad file descriptor");
+    const int empty[3] = { memfd_create("empty", MFD_CLOEXEC), -1, -1 };
+    cr_expect_eq(ring_attach(empty, false, &r), ERR_IO);
+    cr_expect_not_null(strstr(syserr_text(ERR_IO), "wrong size or seals"));
 }
