@@ -130,7 +130,8 @@ enum err secrets_file_create(
                               "After a password change, edit its line.\n",
                               NULL }));
     for (size_t i = 0; i < count; i++) {
-        TRY(append_secret(s, &text, secret_kind_of(purposes[i])));
+        const struct secret_kind *kind = secret_kind_of(purposes[i]);
+        TRY(kind == NULL ? ERR_USAGE : append_secret(s, &text, kind));
     }
     return cli_file_write(s, path, buf_bytes(&text), 0600, false);
 }

@@ -156,20 +156,6 @@ Test(cli_line, no_daemon_is_unreachable, .timeout = 60)
 
 /* -- passwords ------------------------------------------------------------------------------ */
 
-static struct cli quiet_shell(void)
-{
-    struct cli s = { 0 };
-    s.out = tmpfile();
-    s.err = tmpfile();
-    return s;
-}
-
-static void end_shell(struct cli *s)
-{
-    (void)fclose(s->out);
-    (void)fclose(s->err);
-}
-
 static enum err read_password(const char *name, struct cli_password *p)
 {
     struct cli s = quiet_shell();

@@ -67,6 +67,20 @@ static inline void write_file(const char *name, const char *text, mode_t mode)
     (void)close(fd);
 }
 
+static inline struct cli quiet_shell(void)
+{
+    struct cli s = { 0 };
+    s.out = tmpfile();
+    s.err = tmpfile();
+    return s;
+}
+
+static inline void end_shell(struct cli *s)
+{
+    (void)fclose(s->out);
+    (void)fclose(s->err);
+}
+
 static inline void expect_content(const char *name, const char *content)
 {
     struct cli s = quiet_shell();
