@@ -71,7 +71,7 @@ const tiles = [
         of: (now, before) => (now.of(DURATION + "_sum") - before.of(DURATION + "_sum")) / Math.max(1, now.of(DURATION + "_count") - before.of(DURATION + "_count")) },
     { name: "Connections", of: (now) => now.of("ringkeep_connections"), text: (n) => round(n, 0) },
     { name: "Refused logins a minute", of: (now, before) => 60 * rate("ringkeep_logins_refused_total")(now, before), text: (n) => round(n, 0) },
-    { name: "Processor of the daemon", of: rate("process_cpu_seconds_total"), text: (n) => round(n * 100, 0) + " %" },
+    { name: "Daemon CPU use", of: rate("process_cpu_seconds_total"), text: (n) => round(n * 100, 0) + " %" },
     { name: "Free disk", of: (now) => now.of("ringkeep_disk_free_bytes"), text: (n) => round(n / 2 ** 30, 1) + " GiB" },
 ].map((tile) => ({ ...tile, past: [] }));
 let before = null;
@@ -139,7 +139,7 @@ function showStatus(s) {
     id("member").textContent = s.name;
     document.title = (s.label || s.name) + " – Ringkeep";
     const steps = s.next_steps || [];
-    fill(id("steps"), steps.length ? steps.map((text) => make("li", text)) : [make("li", "Nothing: all is well.", "well")]);
+    fill(id("steps"), steps.length ? steps.map((text) => make("li", text)) : [make("li", "Nothing to do.", "well")]);
     fill(id("member-list"), (s.rows || []).map((m) => memberCard(m, s.name)));
 }
 
@@ -224,7 +224,7 @@ function showCertificates(now) {
     if (now.has("ringkeep_certificate_server_seconds") && now.of("ringkeep_certificate_server_seconds") < 2 * DAY)
         rows.push(["this member", now.of("ringkeep_certificate_server_seconds"), "it renews itself while the member is authorized"]);
     if (now.has("ringkeep_certificate_ca_seconds") && now.of("ringkeep_certificate_ca_seconds") < 365 * DAY)
-        rows.push(["the cluster's CA", now.of("ringkeep_certificate_ca_seconds"), "programs need a new cluster before it ends"]);
+        rows.push(["the cluster's CA", now.of("ringkeep_certificate_ca_seconds"), "applications need a new cluster before it expires"]);
     rows.sort((a, b) => a[1] - b[1]);
     fill(id("certificate-list"), [rows.length ? table([["Certificate of", (r) => r[0]], ["Ends in", (r) => left(r[1])], ["Renewal", (r) => r[2]]], rows)
         : make("p", "None within 30 days.", "empty")]);
@@ -265,7 +265,7 @@ async function look() {
         }
     } catch (e) {
         if (e instanceof Refused) return refuse(e.message);
-        id("trouble").textContent = e instanceof TypeError ? "This member does not answer. What stands here is from before." : e.message;
+        id("trouble").textContent = e instanceof TypeError ? "This member does not answer. The data shown is out of date." : e.message;
         id("trouble").hidden = false;
     }
     timer = setTimeout(look, tiles[0].past.length < 3 ? FIRST_MS : EVERY_MS); // the first pictures soon
