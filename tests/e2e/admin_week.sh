@@ -90,7 +90,7 @@ does ROLE "the help desk sees no members" rest kim member/list
 does ROLE "nor by SSH" ssh kim member list
 does OK "the auditor begins" ssh aude auditor init --auditor-pin-file "$DIR/first"
 does ROLE "who is nobody else" ssh mona auditor status --auditor-pin-file "$DIR/first"
-told() { "$here/examples/rest.sh" "$URL" "$DIR/client/ca.crt" "$DIR/own/mona.token" | grep -q 'the MTK lies beside'; }
+told() { "$here/examples/rest.sh" "$URL" "$DIR/client/ca.crt" "$DIR/own/mona.token" | grep -q 'the MTK, which seals'; }
 t "the example with curl says what to do" told
 
 # -- Thursday: a client's key was stolen ------------------------------------------------------------------------------

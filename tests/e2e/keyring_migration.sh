@@ -47,7 +47,7 @@ rm -f "$file"
 no_file() { [ ! -e "$file" ] && [ ! -e "$file.part" ] && ! find "$DIR/m1/backup" -name '*.rkkeyring' -o -name '*.part' | grep .; }
 t "there is no file yet" no_file
 asked() { # asked ANSWER: at a terminal
-    "$here/tests/lib/typist.py" "the same=$1" -- "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" keyring export demo --to "$request" --out "$file" --co-pin-file "$(pin co)"
+    "$here/tests/lib/typist.py" "Does it match=$1" -- "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" keyring export demo --to "$request" --out "$file" --co-pin-file "$(pin co)"
 }
 t "a person is shown the core's words, and says no" refused_text 1 "${words%% *}" asked no
 t "nothing was done" no_file

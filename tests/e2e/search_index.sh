@@ -71,7 +71,7 @@ t "searches agree again" agree demo
 
 # -- commands name keys by label or id -----------------------------------------------------------------
 (umask 077 && echo owner-of-the-key >"$DIR/owner")
-t "a label of several keys is an error that lists them" refused_text 2 "names several keys: give an object id: private key [0-9a-f]{32} 'label-of-many', private" \
+t "a label of several keys is an error that lists them" refused_text 2 "names several keys; select one by its object id: private key [0-9a-f]{32} 'label-of-many', private" \
     user key assign demo label-of-many --new-key-secret-file "$DIR/owner"
 t "key assign takes a label" user key assign demo label-of-key-100 --new-key-secret-file "$DIR/owner"
 t "key authorize takes an id, also in capitals" user key authorize demo 69642D313030 --key-secret-file "$DIR/owner"
