@@ -47,7 +47,8 @@ t "and its key signs" wait_ok 20 "a signature" signs
 
 # -- restored while the clock was ahead -----------------------------------------------------------
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
-t "the client learns of it" signs
+learns() { signs && has_pinned_recovery_key; }
+t "the client learns of it" wait_ok 20 "the client to pin the recovery key" learns
 t "a backup is made" admin m1 backup create --out "$DIR/one.rkbackup"
 stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
 days 30 && start_member m1

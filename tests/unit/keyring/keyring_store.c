@@ -606,7 +606,7 @@ Test(check, finds_what_is_planted, .timeout = 60)
         { handle_not_given, "has not been allocated" },
         { lose_client, "no such client" },
         { lose_name, "names" },
-        { lose_membership_row, "roster" },
+        { lose_membership_row, "membership list" },
         { stray_login, "logins" },
         { stray_order, "outcomes" },
         { garbage_row, "cannot be read" },
