@@ -45,7 +45,7 @@ t "digests agree at last" digests_agree
 t "keys are made" while_making true
 
 # -- bit rot: no digest that is kept knows, the walk over the store does ------------------------
-rot_ends='this member stops: 1 rows of its state are damaged, the digest of the rows does not match the stored digest'
+rot_ends='this member is stopping: 1 rows of its state are damaged, the digest of the rows does not match the stored digest'
 rots() { # it may serve on for some seconds first, until the others suffice without it
     stop_member "$one" && breaks "$one" frame && start_member "$one" &&
         wait_ok 90 "it says so" log_has "$one" 'damaged row in the store: objects' &&
