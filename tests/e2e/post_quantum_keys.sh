@@ -100,7 +100,7 @@ with_openssl() { # of which one side is openssl, with a key of its own
         mac ours && openssl dgst -sha256 -mac HMAC -macopt "hexkey:$(hex <secret)" -binary small | cmp - ours.mac
 }
 t "openssl decapsulates" with_openssl
-t "a secret of another size" refused_text 2 'secrets of 256 bits' key encapsulate kem --out sent --type aes:128
+t "a secret of another size" refused_text 2 'produces 256-bit secrets' key encapsulate kem --out sent --type aes:128
 twice() { make ml-kem:512 kem && refused_text 2 'names several keys' key encapsulate kem --out sent && make ml-dsa:44 ca && refused_text 2 'names several keys' cert ca --in ca.draft; }
 t "two keys of one name" twice
 t "the module, to the letter of 3.2" env RINGKEEP_CONF="$DIR/client/ringkeep.conf" "$BUILD/tests/conformance/conformance" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" pqc
