@@ -137,8 +137,8 @@ static struct pending *next_seal(const struct audit_order *o, const struct run *
 {
     const uint64_t number = r->check.last.number + 1;
     struct pending *p;
-    LIST_FOREACH(p, &o->buckets[bucket_of(number, r->tag)], bucket)
-    {
+    for (p = LIST_FIRST(&o->buckets[bucket_of(number, r->tag)]); p != NULL;
+         p = LIST_NEXT(p, bucket)) {
         if (p->is_seal && p->number == number && memcmp(p->tag, r->tag, sizeof p->tag) == 0) {
             return p;
         }
@@ -175,8 +175,8 @@ static unsigned gather(const struct audit_order *o,
         enum fit best = FIT_MOVED;
         struct pending *p;
         out[i] = NULL;
-        LIST_FOREACH(p, &o->buckets[bucket_of(n, s->short_hash[i])], bucket)
-        { /* newest first */
+        for (p = LIST_FIRST(&o->buckets[bucket_of(n, s->short_hash[i])]); p != NULL;
+             p = LIST_NEXT(p, bucket)) { /* newest first */
             if (!p->is_seal && p->number == n &&
                 memcmp(p->tag, s->short_hash[i], AUDIT_SHORT) == 0 &&
                 fit_of(p, seal, after) <= best) {
@@ -239,8 +239,7 @@ static struct pending *any_record(const struct audit_order *o,
                                   uint64_t n)
 {
     struct pending *p, *found = NULL;
-    TAILQ_FOREACH(p, &o->waiting, arrival)
-    {
+    for (p = TAILQ_FIRST(&o->waiting); p != NULL; p = TAILQ_NEXT(p, arrival)) {
         if (!p->is_seal && p->number == n && (found == NULL || p->position < seal->position)) {
             found = p;
         }

@@ -133,7 +133,7 @@ mv "$DIR/secrets" "$DIR/away"
 t "volumes without their passwords are not touched" refused_text 1 'compose-clean' "$deploy/compose/up.sh"
 mv "$DIR/away" "$DIR/secrets"
 t "up after a whole restart authorizes" says "authorizing m1" "$deploy/compose/up.sh"
-t "it is the cluster of four" says "m4 .*authorized" "$deploy/compose/status.sh"
+t "it is the cluster of four" says "m4 .*serving" "$deploy/compose/status.sh"
 lists() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" key list demo --pin-file "$DIR/secrets/demo.pin" | grep -q demo-ca; }
 t "its keys are there" lists
 t "clean" "$deploy/compose/down.sh" --volumes
