@@ -57,6 +57,7 @@ CLIENT_LIBS := $(call A,client proto base)
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
 UNUSED_fuzz := cluster raft-glue client-cli
 UNUSED_tsan := client-cli client-pkcs11 appliance
+ALSO_fuzz := $(BUILD)/raft-glue/log_names.o
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
 ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 group = -Wl,--start-group $(1) -Wl,--end-group

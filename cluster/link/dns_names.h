@@ -4,7 +4,8 @@
 #ifndef RINGKEEP_CLUSTER_LINK_DNS_NAMES_H
 #define RINGKEEP_CLUSTER_LINK_DNS_NAMES_H
 
-#include <stdbool.h>
+#include "base/address.h"
+#include "base/limits.h"
 
 #define DNS_NAMES_SINCE 5u /* the command version of the first release that resolves them */
 #define DNS_NAMES_UNUSABLE                                                                         \
@@ -13,8 +14,19 @@
 
 struct cluster;
 
+static inline bool dns_names_has(const char *address)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    return address_split(address, host, sizeof host, &port) == ERR_OK && address_is_name(host);
+}
+
 /* Whether either of the addresses that other members dial has a DNS name. Any thread. */
-bool dns_names_in(const char *peer_address, const char *join_address);
+static inline bool dns_names_in(const char *peer_address, const char *join_address)
+{
+    return dns_names_has(peer_address) || dns_names_has(join_address);
+}
+
 /* Whether every member is known to resolve names. The cluster's loop. */
 bool dns_names_usable(struct cluster *c);
 

@@ -326,6 +326,13 @@ enum err keymgr_keyring_login(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- KEYRING_COPY ----------------------------------------------------------- */
 
+static enum err lock_row(struct record_row *row)
+{
+    row->flags = RECORD_LOCKED | RECORD_NO_WRAP;
+    memset(row->wrap, 0, sizeof row->wrap);
+    return crypt_random(row->check, sizeof row->check);
+}
+
 /* Password verifiers are bound to the keyring's id, so the copy has only roles whose password was
  * entered. A separate KRSO is locked: the KRCO must not gain control of the policies. */
 static enum err work_copy(struct keymgr_job *job)
@@ -336,16 +343,16 @@ static enum err work_copy(struct keymgr_job *job)
     TRY(smk_kk_id(job->copy.kk, job->copy.id, job->copy.kk_id));
     for (unsigned role = RECORD_KRSO; role <= RECORD_KRCO; role++) {
         struct record_row *row = &job->copy.row[role - RECORD_KRSO];
+        enum err e = ERR_OK;
         *row = job->row;
         row->role = (uint8_t)role;
         if (role == RECORD_KRSO && job->record.identity_mode != KEYMGR_IDENTITY_SINGLE) {
-            row->flags = RECORD_LOCKED | RECORD_NO_WRAP;
-            memset(row->wrap, 0, sizeof row->wrap);
-            TRY(crypt_random(row->check, sizeof row->check));
-            continue;
+            e = lock_row(row);
+        } else {
+            e = record_row_set(row, job->copy.id, job->copy.kk_id,
+                               bytes_of(job->pin[0].pin, job->pin[0].pin_size), job->copy.kk);
         }
-        TRY(record_row_set(row, job->copy.id, job->copy.kk_id,
-                           bytes_of(job->pin[0].pin, job->pin[0].pin_size), job->copy.kk));
+        TRY(e);
     }
     return ERR_OK;
 }

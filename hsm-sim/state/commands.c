@@ -128,11 +128,12 @@ enum err keymgr_commands_finish(struct keymgr *k, const struct keymgr_command *c
 enum err keymgr_commands_expire(struct keymgr *k, uint64_t now_ms)
 {
     for (unsigned at = k->acts.commands.count; at-- > 0;) {
-        if (k->acts.commands.running[at].expires_ms <= now_ms) {
-            struct keymgr_command c = k->acts.commands.running[at];
-            c.record.result = ERR_UNKNOWN_OUTCOME;
-            TRY(keymgr_commands_finish(k, &c, false));
+        if (k->acts.commands.running[at].expires_ms > now_ms) {
+            continue;
         }
+        struct keymgr_command c = k->acts.commands.running[at];
+        c.record.result = ERR_UNKNOWN_OUTCOME;
+        TRY(keymgr_commands_finish(k, &c, false));
     }
     return ERR_OK;
 }

@@ -134,9 +134,10 @@ enum err export_rows(const struct store_view *v, export_cb cb, void *arg)
 {
     struct walk w = { .v = v, .cb = cb, .arg = arg };
     for (unsigned number = 0; number < KINDS; number++) {
-        if (export_kind_of(number) != NULL) {
-            TRY(export_table(&w, number, bytes_of(NULL, 0)));
+        if (export_kind_of(number) == NULL) {
+            continue;
         }
+        TRY(export_table(&w, number, bytes_of(NULL, 0)));
     }
     return ERR_OK;
 }

@@ -30,6 +30,9 @@ static uint64_t get_number(struct bytes tlv, uint32_t type)
 struct bytes p11_raw_point(const struct curve_row *curve, struct bytes value)
 {
     const size_t size = curve->public_size, head = size < 0x80 ? 2 : 3;
+    if (value.data == NULL) {
+        return value;
+    }
     if (value.size == head + size && value.data[0] == DER_OCTETS && value.data[head - 1] == size) {
         value = bytes_of(value.data + head, size);
     }
