@@ -88,9 +88,10 @@ static enum err check_one(struct cli *s, const char *name)
 enum err options_check(struct cli *s)
 {
     for (size_t n = 0; n < ROWS; n++) {
-        if (!rows[n].common && is_given(&s->options, rows[n].name, strlen(rows[n].name))) {
-            TRY(check_one(s, rows[n].name));
+        if (rows[n].common || !is_given(&s->options, rows[n].name, strlen(rows[n].name))) {
+            continue;
         }
+        TRY(check_one(s, rows[n].name));
     }
     return ERR_OK;
 }

@@ -21,7 +21,7 @@ enum {
 #define ALIAS_COUNT 1u
 #define SUGGESTIONS 3u
 #define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
-#define TABLE_SIZE (PLAIN_COUNT + ALIAS_COUNT + 2 * CLI_SOURCES + 1)
+#define TABLE_SIZE (PLAIN_COUNT + ALIAS_COUNT + (size_t)2 * CLI_SOURCES + 1)
 
 struct table {
     struct option option[TABLE_SIZE];

@@ -59,6 +59,7 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
     uint8_t content[CLIENT_PINS_MAX + 1];
     size_t size = 0;
     struct stat info;
+    memset(out, 0, sizeof *out);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
