@@ -62,6 +62,7 @@ help:
 ## Test
 ##   make test [ONLY=a,b]            all tests, or only those whose names contain a or b
 ##   make test-full                  the longer forms of the audit, DNS name and clock tests
+##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full
 ##   make lint                       formatting, terms, layering, generated pages, static analysis
 ##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
 ##   make test-busy [RUNS=1]         make test beside a busy loop
@@ -84,6 +85,7 @@ help:
 ## Measure
 ##   make bench-quick                throughput as ratios to openssl and the disk
 ##   make bench-peers | bench-plot   the same beside SoftHSM and etcd; with the chart
+##   make bench-sks | bench-gateway | bench-ha | bench-stc | bench-module  one feature's figures
 ##   make bench-audit                the cost of the audit log
 ##   make bench-index [OBJECTS=1000000]  finding a key and listing keys in a large keyring
 ##   make join-scale | backup-scale [OBJECTS=896000]  a join or a backup of a large cluster
@@ -122,6 +124,18 @@ test:
 test-full:
 	@deploy/install.sh build run test
 	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
+# The long forms of one feature's scripts: those of tests/e2e whose names begin with these words.
+SCRIPTS_sks := sks
+SCRIPTS_gateway := gateway http named
+SCRIPTS_ha := ha partition
+SCRIPTS_quorum := ped approval stc hybrid
+SCRIPTS_module := module
+SCRIPTS_console := console
+FEATURE_TESTS := $(addsuffix -test,sks gateway ha quorum module console)
+$(FEATURE_TESTS): %-test:
+	@deploy/install.sh build run test $*
+	@FULL=1 ONLY=$$(printf '^%s_\n' $(SCRIPTS_$*) | paste -sd,) tests/run/run.sh
+.PHONY: $(FEATURE_TESTS)
 test-release:
 	@tests/run/release.sh $(RELEASE)
 test-busy:
@@ -212,6 +226,13 @@ bench-index:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/index_client
 	@OBJECTS=$(OBJECTS) bench/index_scale.sh
 .PHONY: bench-index
+FEATURE_BENCHES := $(addprefix bench-,sks gateway ha stc module)
+$(FEATURE_BENCHES): bench-%:
+	@deploy/install.sh build run bench $*
+	@$(MAKE) -s -j$$(nproc) bench-build
+	@set -e; for script in bench/$**.sh; do $$script; done
+bench-build: programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11
+.PHONY: $(FEATURE_BENCHES) bench-build
 # PAGE= writes no page.
 compose-bench:
 	@deploy/compose/need_engine.sh

@@ -114,7 +114,7 @@ enum err {
 #define X(number, name, class_name, text) ERR_##name = (number),
     ERR_TABLE(X)
 #undef X
-        ERR_COUNT = 96 /* above every code; numbers without a row are unassigned */
+        ERR_COUNT = 176 /* above every code; numbers without a row are unassigned */
 };
 
 enum err_class { ERR_CLASS_CALLER, ERR_CLASS_RETRY, ERR_CLASS_LOGIN, ERR_CLASS_FATAL };

@@ -80,7 +80,7 @@ enum err core_role_decode(struct bytes b, struct core_role *out)
 }
 
 /* Maps an operation's number to its row's position + 1, or 0 if there is none. */
-static const uint8_t row_of[CORE_COMMAND_NUMBERS] = {
+static const uint16_t row_of[CORE_COMMAND_NUMBERS] = {
 #define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
     [number] = ROW_##name + 1,
 #include "proto/table/core.def"

@@ -32,7 +32,7 @@ enum core_command {
 #include "proto/table/core.def"
 #undef COMMAND
 };
-#define CORE_COMMAND_NUMBERS 192u /* above every operation number */
+#define CORE_COMMAND_NUMBERS 384u /* above every operation number */
 
 /* The index of a named section in an operation's request or reply: CORE_IN(SIGN, authorization).
  * These structures exist only for their offsets. */

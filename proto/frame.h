@@ -13,7 +13,7 @@
 /* The minor version in a hello says what the sender accepts.
  *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find
  *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
-#define PROTOCOL_MINOR 3u
+#define PROTOCOL_MINOR 4u
 
 enum frame_type {
 #define FRAME(number, name, message) FRAME_##name = (number),

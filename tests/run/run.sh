@@ -100,6 +100,8 @@ alone=(oracle_compare oracle_decrypt oracle_keyrings oracle_nonce oracle_timing)
 host=(other_debian docker_compose chaos_short)
 # These run where ONLY names them: a whole Debian is fetched and Ringkeep built in it.
 asked=(other_debian)
+# So do the long scripts of the feature targets, such as `make sks-test`.
+for name in tests/e2e/*_long.sh; do asked+=("$(basename "$name" .sh)"); done
 # The longest go first, so that none of them is the last one in its lane.
 first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
