@@ -121,6 +121,7 @@ enum err keymgr_leave(struct keymgr *k)
     record_wipe(&s->home);
     bytes_wipe(s->invite, sizeof s->invite);
     bytes_wipe(s->floor, sizeof s->floor);
+    keymgr_sections_leave(s);
     s->membership_size = 0;
     s->lk_version = 0;
     s->state = CORE_INITIALISED;

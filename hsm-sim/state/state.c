@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's persistent state: the body format (version 4), the two slots, floors and invitations.
+/* The core's persistent state: the body format, the two slots, floors and invitations.
  * Key manager thread only.
  *
  * Version 3, that of release 1, lacks the renewal member id and the digests and salts in the
@@ -16,6 +16,7 @@
  *   u32 invites {id 16, expiry u64, spent u8, failures u8},
  *   u32 floors {keyring 16, version u64, epoch u64, used u64, failures 4,
  *   wait_until u64 (4), SHA-256 of the sealed record 32, salts 8 (4)}
+ *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
  * Home record:
  *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
  *   {number u8, value u32}, rows u8 {112} */
@@ -23,6 +24,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -32,9 +34,11 @@
 #define BODY_FIXED 16384u /* all but the lists; room() asserts it */
 #define FLOOR_SIZE 140u
 #define INVITE_SIZE 26u
+#define SECTION_HEAD 5u
 #define HOME_MAX (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW)
 
-_Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED <
+_Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED +
+                       sizeof(struct keymgr_sections) + KEYMGR_SECTIONS <
                    BODY_MAX,
                "a full state fits its slot");
 
@@ -135,6 +139,89 @@ static uint32_t read_count(struct reader *r, uint32_t limit)
     uint32_t count = read_u32(r);
     r->bad = r->bad || count > limit;
     return r->bad ? 0 : count;
+}
+
+/* -- sections --------------------------------------------------------------- */
+
+static const struct {
+    size_t offset;
+    uint32_t largest;
+    uint8_t number;
+    enum { SCOPE_CORE, SCOPE_CLUSTER } scope;
+} sections[KEYMGR_SECTIONS] = {
+#define SECTION(name, number, largest, scope)                                                      \
+    { offsetof(struct keymgr_sections, of_##name), largest, number, SCOPE_##scope },
+#include "hsm-sim/state/sections.def"
+#undef SECTION
+};
+
+struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which)
+{
+    return bytes_of((const uint8_t *)&s->sections + sections[which].offset,
+                    s->sections.size[which]);
+}
+
+void keymgr_section_set(struct keymgr_state *s, enum keymgr_section which, struct bytes content)
+{
+    uint8_t *at = (uint8_t *)&s->sections + sections[which].offset;
+    assert(content.size <= sections[which].largest);
+    if (content.size != 0) {
+        memmove(at, content.data, content.size);
+    }
+    bytes_wipe(at + content.size, sections[which].largest - content.size);
+    s->sections.size[which] = (uint32_t)content.size;
+}
+
+void keymgr_sections_leave(struct keymgr_state *s)
+{
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        if (sections[i].scope == SCOPE_CLUSTER) {
+            keymgr_section_set(s, (enum keymgr_section)i, bytes_of(NULL, 0));
+        }
+    }
+}
+
+static uint32_t count_sections(const struct keymgr_state *s)
+{
+    uint32_t count = 0;
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        count += s->sections.size[i] != 0;
+    }
+    return count;
+}
+
+static void write_sections(struct writer *w, const struct keymgr_state *s)
+{
+    write_u32(w, count_sections(s));
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        const struct bytes content = keymgr_section_get(s, (enum keymgr_section)i);
+        assert(i == 0 || sections[i - 1].number < sections[i].number);
+        if (content.size != 0) {
+            write_u8(w, sections[i].number);
+            write_u32(w, (uint32_t)content.size);
+            write_bytes(w, content.data, content.size);
+        }
+    }
+}
+
+/* An unknown section may carry a restriction, so it makes the state unreadable. */
+static void read_sections(struct reader *r, struct keymgr_state *out)
+{
+    const uint32_t count = read_count(r, KEYMGR_SECTIONS);
+    for (unsigned i = 0; i < KEYMGR_SECTIONS && !r->bad && r->left != 0; i++) {
+        if (r->at[0] != sections[i].number) {
+            continue;
+        }
+        (void)read_u8(r);
+        const uint32_t size = read_count(r, sections[i].largest);
+        r->bad = r->bad || size == 0 || size > r->left;
+        if (!r->bad) {
+            keymgr_section_set(out, (enum keymgr_section)i, bytes_of(r->at, size));
+            r->at += size;
+            r->left -= size;
+        }
+    }
+    r->bad = r->bad || count == 0 || count != count_sections(out);
 }
 
 /* -- parts of the body ------------------------------------------------------ */
@@ -254,6 +341,9 @@ static void read_home(struct reader *r, const uint8_t cluster_id[ID_SIZE], struc
 
 static uint32_t form_of(const struct keymgr_state *s)
 {
+    if (count_sections(s) != 0) {
+        return KEYMGR_FORM_SECTIONS;
+    }
     return s->form != 0 ? s->form : KEYMGR_FORM_2;
 }
 
@@ -358,6 +448,9 @@ static size_t body_bound(const struct keymgr_state *s)
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
         size += s->floor[i].used != 0 ? FLOOR_SIZE : 0;
     }
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        size += SECTION_HEAD + s->sections.size[i];
+    }
     return size + (size_t)KEYMGR_INVITES * INVITE_SIZE;
 }
 
@@ -389,6 +482,9 @@ enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
         write_member(&w, s);
     }
     write_lists(&w, s);
+    if (form_of(s) == KEYMGR_FORM_SECTIONS) {
+        write_sections(&w, s);
+    }
     body.size -= w.left;
     *out = secret_take(&body);
     return ERR_OK;
@@ -398,8 +494,8 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
 {
     struct reader r = { body.data, body.size, false };
     const uint32_t form = read_u32(&r);
-    bool ok = form == KEYMGR_FORM_1 || form == KEYMGR_FORM_2;
-    out->form = (uint8_t)form;
+    bool ok = form >= KEYMGR_FORM_1 && form <= KEYMGR_FORM_SECTIONS;
+    out->form = form == KEYMGR_FORM_1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2;
     out->state = read_u8(&r);
     out->label_size = read_u8(&r);
     ok = ok && out->state <= CORE_MEMBER && out->label_size <= LIMIT_LABEL;
@@ -423,6 +519,10 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
         read_member(&r, out);
     }
     read_lists(&r, out);
+    bytes_wipe(&out->sections, sizeof out->sections);
+    if (form == KEYMGR_FORM_SECTIONS) {
+        read_sections(&r, out);
+    }
     return ok && !r.bad && r.left == 0 ? ERR_OK : ERR_CORRUPT;
 }
 

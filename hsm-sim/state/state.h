@@ -51,11 +51,27 @@ struct keymgr_invite {
     uint8_t failures;
 };
 
-/* Versions of the body format. Cores of release 1 read only the first. */
-enum keymgr_form { KEYMGR_FORM_1 = 3, KEYMGR_FORM_2 = 4 };
+/* Versions of the body format. Cores of release 1 read only the first. The third is written
+ * only while a section has content, so that an older core refuses the state instead of ignoring
+ * the section. */
+enum keymgr_form { KEYMGR_FORM_1 = 3, KEYMGR_FORM_2 = 4, KEYMGR_FORM_SECTIONS = 5 };
+
+enum keymgr_section {
+#define SECTION(name, number, largest, scope) KEYMGR_SECTION_##name,
+#include "hsm-sim/state/sections.def"
+#undef SECTION
+    KEYMGR_SECTIONS
+};
+
+struct keymgr_sections {
+    uint32_t size[KEYMGR_SECTIONS];
+#define SECTION(name, number, largest, scope) uint8_t of_##name[largest];
+#include "hsm-sim/state/sections.def"
+#undef SECTION
+};
 
 struct keymgr_state {
-    uint8_t form;  /* enum keymgr_form that is written; zero: the newest */
+    uint8_t form;  /* enum keymgr_form without sections; zero: KEYMGR_FORM_2 */
     uint8_t state; /* enum core_state; never AUTHORIZED: that is in memory alone */
     uint8_t core_id[ID_SIZE], id_private[32], ak_private[32];
     uint8_t label_size;
@@ -78,7 +94,15 @@ struct keymgr_state {
     uint64_t uses;              /* order of use of floors */
     struct keymgr_invite invite[KEYMGR_INVITES];
     struct keymgr_floor floor[LIMIT_KEYRING_FLOORS];
+    struct keymgr_sections sections;
 };
+
+/* Empty if absent. Valid until the section is set again. */
+struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which);
+/* Changes memory only. The content must fit sections.def; empty content removes the section. */
+void keymgr_section_set(struct keymgr_state *s, enum keymgr_section which, struct bytes content);
+/* Removes the sections that belong to the cluster. */
+void keymgr_sections_leave(struct keymgr_state *s);
 
 /* The body. decode: ERR_CORRUPT for anything that encode would not write. */
 enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out) MUST_USE;

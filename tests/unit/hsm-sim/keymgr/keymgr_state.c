@@ -123,6 +123,34 @@ Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
     free(back);
 }
 
+Test(keymgr_state, sections_change_the_form_only_while_they_exist)
+{
+    static const uint8_t tail[] = { 1, 0, 0, 0, 1, 3, 0, 0, 0, 'l', 'i', 'd' };
+    struct keymgr_state *s = make_state(1, 1);
+    SECRET_SCOPED before = { 0 };
+    SECRET_SCOPED with = { 0 };
+    SECRET_SCOPED after = { 0 };
+    cr_assert_eq(keymgr_state_encode(s, &before), ERR_OK);
+    keymgr_section_set(s, KEYMGR_SECTION_TAMPER, bytes_of_text("lid"));
+    cr_assert_eq(keymgr_state_encode(s, &with), ERR_OK);
+    cr_expect_eq(get_u32(with.data), KEYMGR_FORM_SECTIONS);
+    cr_assert_eq(with.size, before.size + sizeof tail);
+    cr_expect_arr_eq(with.data + before.size, tail, sizeof tail);
+    for (size_t at = before.size; at < with.size - 3; at++) {
+        cr_expect_eq(keymgr_state_decode(bytes_of(with.data, at), s), ERR_CORRUPT);
+        with.data[at] ^= 0x80;
+        cr_expect_eq(keymgr_state_decode(secret_bytes(&with), s), ERR_CORRUPT);
+        with.data[at] ^= 0x80;
+    }
+    cr_assert_eq(keymgr_state_decode(secret_bytes(&with), s), ERR_OK);
+    keymgr_sections_leave(s);
+    cr_expect(bytes_equal(keymgr_section_get(s, KEYMGR_SECTION_TAMPER), bytes_of_text("lid")));
+    keymgr_section_set(s, KEYMGR_SECTION_TAMPER, bytes_of(NULL, 0));
+    cr_assert_eq(keymgr_state_encode(s, &after), ERR_OK);
+    cr_expect(bytes_equal(secret_bytes(&before), secret_bytes(&after)));
+    free(s);
+}
+
 Test(keymgr_state, no_shorter_or_longer_body_is_read)
 {
     struct keymgr_state *s = make_state(2, 2);
