@@ -7,7 +7,9 @@
 
 /* Objects (docs/internals/formats.md 2) */
 #define LIMIT_BLOB 65536u
-#define LIMIT_RECORD 4096u
+#define LIMIT_RECORD 16384u
+#define LIMIT_ANNEX 12288u /* of that, all sections of the annex */
+#define LIMIT_ANNEX_SECTION 8192u
 #define LIMIT_POLICY_CHANGES 320u /* 64 policies, 5 bytes each */
 #define LIMIT_MEMBERSHIP_ROWS 32u
 #define LIMIT_MEMBERSHIP (56u + LIMIT_MEMBERSHIP_ROWS * 120u + 40u)
@@ -186,7 +188,7 @@
 #define LIMIT_CHALLENGE_S 60u
 #define LIMIT_SCRYPT_THREADS 2u
 #define LIMIT_SCRYPT_QUEUE 64u
-#define LIMIT_KEYMGR_FRAME 16384u
+#define LIMIT_KEYMGR_FRAME 40960u
 #define LIMIT_KEYRING_FLOORS 4096u
 #define LIMIT_GRANTS 4096u       /* authorized keys per core; the oldest is evicted */
 #define LIMIT_GRANT_S 3600u      /* how long a key stays authorized */
@@ -310,7 +312,7 @@
 #define LIMIT_SHARES 16u       /* shares of a recovery key */
 #define LIMIT_SHARES_NEEDED 7u /* largest threshold for opening a backup */
 #define LIMIT_BACKUP_SHARE_MANIFEST (8u + LIMIT_SHARES * 48u)
-#define LIMIT_BACKUP_BOX 8704u /* the part of a backup that the core seals */
+#define LIMIT_BACKUP_BOX 20992u /* the part of a backup that the core seals */
 #define LIMIT_BACKUP_FRONT (200u + LIMIT_BACKUP_SHARE_MANIFEST + LIMIT_BACKUP_BOX)
 #define LIMIT_BACKUP_CHUNK 1048576u     /* rows that are sealed together */
 #define LIMIT_BACKUP_READ 98304u        /* backup bytes per admin frame */
@@ -354,7 +356,7 @@
 _Static_assert(LIMIT_BLOB < LIMIT_FRAME_CLIENT, "a blob fits a client frame");
 _Static_assert(LIMIT_BLOB *LIMIT_OBJECTS_PER_COMMAND < LIMIT_COMMAND, "blobs fit a command");
 _Static_assert(LIMIT_COMMAND < LIMIT_FRAME_PEER, "a command fits a peer frame");
-_Static_assert(LIMIT_DATA + LIMIT_SIGNATURE + LIMIT_RECORD < LIMIT_FRAME_CLIENT,
+_Static_assert(LIMIT_DATA + LIMIT_SIGNATURE + LIMIT_RING_SMALL < LIMIT_FRAME_CLIENT,
                "so does a verification");
 _Static_assert(LIMIT_BLOB < LIMIT_RING_LARGE, "a blob fits a ring slot");
 #endif

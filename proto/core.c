@@ -323,7 +323,8 @@ enum {
     KEYS_NOW = 184,
     KEYS_CLIENT = 192,
     KEYS_AUDIT = 224,
-    KEYS_END = 228
+    KEYS_ANNEX = 228,
+    KEYS_END = 232
 };
 
 void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZE])
@@ -343,6 +344,7 @@ void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZ
     put_u64(out + KEYS_NOW, k->now_s);
     memcpy(out + KEYS_CLIENT, k->client_spki, sizeof k->client_spki);
     put_u32(out + KEYS_AUDIT, k->audit);
+    put_u32(out + KEYS_ANNEX, k->annex);
 }
 
 enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out)
@@ -366,6 +368,7 @@ enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out)
     out->now_s = get_u64(b.data + KEYS_NOW);
     memcpy(out->client_spki, b.data + KEYS_CLIENT, sizeof out->client_spki);
     out->audit = get_u32(b.data + KEYS_AUDIT);
+    out->annex = get_u32(b.data + KEYS_ANNEX);
     return ERR_OK;
 }
 

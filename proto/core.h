@@ -230,6 +230,7 @@ struct keymgr_keys {
     uint64_t now_s;          /* the core's time, which only goes forward */
     uint8_t client_spki[32]; /* whose login it is; zero: a public session */
     uint32_t audit;          /* which uses are audited (proto/audit/audit.h) */
+    uint32_t annex;          /* annex_types of the newest record seen (sks/annex.h) */
     uint64_t policies;       /* policy_bits of the newest record seen, restricted by the core's */
 };
 #define KEYMGR_KEYS_SIZE 256u

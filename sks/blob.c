@@ -138,11 +138,29 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
 
 /* ---- Records ---- */
 
+/* Both formats have the same header. */
+static enum err check_record_prefix(struct bytes record, unsigned kind, bool *has_annex)
+{
+    uint8_t prefix[BLOB_PREFIX];
+    if (record.size < BLOB_RECORD_HEADER + BLOB_TAG) {
+        return ERR_MALFORMED;
+    }
+    memcpy(prefix, record.data, sizeof(prefix));
+    *has_annex = prefix[2] == BLOB_FORMAT_ANNEX;
+    if (record.size > (*has_annex ? LIMIT_RECORD : LIMIT_RECORD - LIMIT_ANNEX)) {
+        return ERR_MALFORMED;
+    }
+    if (*has_annex) {
+        prefix[2] = BLOB_FORMAT;
+    }
+    return blob_prefix_check(bytes_of(prefix, sizeof(prefix)), BLOB_PREFIX, BLOB_PREFIX, kind);
+}
+
 enum err blob_record_parse(struct bytes record, unsigned kind, struct blob_record_header *out)
 {
     struct blob_record_header h;
     const uint8_t *at = record.data;
-    TRY(blob_prefix_check(record, BLOB_RECORD_HEADER + BLOB_TAG, LIMIT_RECORD, kind));
+    TRY(check_record_prefix(record, kind, &h.has_annex));
     h.kind = (uint8_t)kind;
     memcpy(h.smk_id, at + 8, ID_SIZE);
     memcpy(h.owner_id, at + 24, ID_SIZE);
@@ -164,6 +182,7 @@ void blob_record_header_write(const struct blob_record_header *h, uint8_t out[BL
 {
     memset(out, 0, BLOB_RECORD_HEADER);
     blob_prefix_write(h->kind, out);
+    out[2] = h->has_annex ? BLOB_FORMAT_ANNEX : BLOB_FORMAT;
     memcpy(out + 8, h->smk_id, ID_SIZE);
     memcpy(out + 24, h->owner_id, ID_SIZE);
     put_u64(out + 40, h->version);

@@ -64,8 +64,10 @@ enum err blob_header_check(const struct blob_header *h) MUST_USE;
 /* Keyring record (kind BLOB_RECORD) and cluster record (BLOB_CLUSTER_RECORD),
  * section 3: header 96 || sealed len || tag 16, at most LIMIT_RECORD. */
 #define BLOB_RECORD_HEADER 96u
+#define BLOB_FORMAT_ANNEX 2u
 struct blob_record_header {
-    uint8_t kind; /* the kind that the caller requested */
+    uint8_t kind;   /* the kind that the caller requested */
+    bool has_annex; /* format BLOB_FORMAT_ANNEX */
     uint8_t smk_id[ID_SIZE];
     uint8_t owner_id[ID_SIZE]; /* keyring id; cluster id for the cluster record */
     uint64_t version;          /* from 1 */

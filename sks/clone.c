@@ -17,7 +17,7 @@
 /* Offsets in M1, M2, M3. */
 enum { M1_E = 250, M1_N = 282, M1_SIG = 314 };
 enum { M2_E = 0, M2_N = 32, M2_SIG = 64, M2_MAC = 128 };
-enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_TAG = 96 + 8192 };
+enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_AROUND = 96 + CRYPT_TAG };
 
 enum err clone_randomness_generate(struct clone_randomness *out)
 {
@@ -303,14 +303,23 @@ enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FIN
     return words(&d->run, out);
 }
 
-/* CUK || SMK set || u32 len membership list || u32 len cluster record || both || zero */
-static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain)
+size_t clone_m3_size(const struct clone_key_set *key_set)
 {
-    const size_t room = CLONE_M3_PLAIN - KEY_SET_HEAD;
+    struct blob_record_header h;
+    const bool has_annex =
+        blob_record_parse(key_set->cluster_record, BLOB_CLUSTER_RECORD, &h) == ERR_OK &&
+        h.has_annex;
+    return has_annex ? CLONE_M3_LONG : CLONE_M3;
+}
+
+/* CUK || SMK set || u32 len membership list || u32 len cluster record || both || zero */
+static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain, size_t size)
+{
+    const size_t room = size - KEY_SET_HEAD;
     if (g->membership.size > room || g->cluster_record.size > room - g->membership.size) {
         return ERR_TOO_LARGE;
     }
-    memset(plain, 0, CLONE_M3_PLAIN);
+    memset(plain, 0, size);
     memcpy(plain, g->cuk, CRYPT_KEY);
     smk_set_encode(g->set, plain + CRYPT_KEY);
     put_u32(plain + CRYPT_KEY + SMK_SET_SIZE, (uint32_t)g->membership.size);
@@ -321,28 +330,29 @@ static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain)
     return ERR_OK;
 }
 
-static void th4(struct clone_run *r, const uint8_t m3[CLONE_M3])
+static void th4(struct clone_run *r, struct bytes m3)
 {
-    hash2(bytes_of(r->th3, 32), bytes_of(m3, CLONE_M3), r->th4);
+    hash2(bytes_of(r->th3, 32), m3, r->th4);
 }
 
 static enum err donor_m3(struct clone_run *r,
                          const uint8_t id_private[32],
                          const struct clone_key_set *key_set,
-                         uint8_t m3[CLONE_M3])
+                         uint8_t *m3)
 {
     static const uint8_t iv[12];
     SECRET_SCOPED plain = { 0 };
     if (r->step != CLONE_ALLOWED) {
         return ERR_WRONG_STATE;
     }
-    TRY(secret_alloc(&plain, CLONE_M3_PLAIN));
-    TRY(encode_key_set(key_set, plain.data));
+    const size_t size = clone_m3_size(key_set);
+    TRY(secret_alloc(&plain, size - M3_AROUND));
+    TRY(encode_key_set(key_set, plain.data, plain.size));
     const struct bytes th3 = bytes_of(r->th3, 32);
     TRY(sign(id_private, "ringkeep/1/clone D", th3, m3 + M3_SIG));
     TRY(mac(r->kd, r->th3, m3 + M3_SIG, m3 + M3_MAC));
-    TRY(gcm_seal(r->ks, iv, th3, secret_bytes(&plain), m3 + M3_SEALED, m3 + M3_TAG));
-    th4(r, m3);
+    TRY(gcm_seal(r->ks, iv, th3, secret_bytes(&plain), m3 + M3_SEALED, m3 + size - CRYPT_TAG));
+    th4(r, bytes_of(m3, size));
     r->step = CLONE_SENT;
     return ERR_OK;
 }
@@ -350,7 +360,7 @@ static enum err donor_m3(struct clone_run *r,
 enum err clone_donor_make_m3(struct clone_donor *d,
                              const uint8_t id_private[32],
                              const struct clone_key_set *key_set,
-                             uint8_t m3[CLONE_M3])
+                             uint8_t *m3)
 {
     return ended(&d->run, donor_m3(&d->run, id_private, key_set, m3));
 }
@@ -468,18 +478,18 @@ void clone_taken_wipe(struct clone_taken *t)
     bytes_wipe(t, sizeof(*t));
 }
 
-static enum err decode_key_set(const uint8_t *plain, struct clone_taken *out)
+static enum err decode_key_set(const uint8_t *plain, size_t size, struct clone_taken *out)
 {
     struct blob_membership_header membership;
     struct blob_record_header record;
     const size_t membership_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE);
     const size_t record_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE + 4);
     if (membership_size > LIMIT_MEMBERSHIP || record_size > LIMIT_RECORD ||
-        membership_size + record_size > CLONE_M3_PLAIN - KEY_SET_HEAD) {
+        membership_size + record_size > size - KEY_SET_HEAD) {
         return ERR_BAD_CONTENT;
     }
     const size_t used = KEY_SET_HEAD + membership_size + record_size;
-    if (!bytes_all_zero(bytes_of(plain + used, CLONE_M3_PLAIN - used))) {
+    if (!bytes_all_zero(bytes_of(plain + used, size - used))) {
         return ERR_BAD_CONTENT;
     }
     TRY(smk_set_decode(bytes_of(plain + CRYPT_KEY, SMK_SET_SIZE), &out->set));
@@ -507,19 +517,19 @@ static enum err joiner_m3(struct clone_run *r,
     if (r->step != CLONE_PROVEN) {
         return ERR_WRONG_STATE;
     }
-    if (m3.size != CLONE_M3) {
+    if (m3.size != CLONE_M3 && m3.size != CLONE_M3_LONG) {
         return ERR_MALFORMED;
     }
     TRY(verify(r->params.donor_id_pub, "ringkeep/1/clone D", th3, m3.data + M3_SIG));
     TRY(check_mac(r->kd, r->th3, m3.data + M3_SIG, m3.data + M3_MAC));
-    TRY(secret_alloc(&plain, CLONE_M3_PLAIN));
-    TRY(gcm_unseal(r->ks, iv, th3, bytes_of(m3.data + M3_SEALED, CLONE_M3_PLAIN), m3.data + M3_TAG,
-                   plain.data));
-    TRY(decode_key_set(plain.data, out));
+    TRY(secret_alloc(&plain, m3.size - M3_AROUND));
+    TRY(gcm_unseal(r->ks, iv, th3, bytes_of(m3.data + M3_SEALED, plain.size),
+                   m3.data + m3.size - CRYPT_TAG, plain.data));
+    TRY(decode_key_set(plain.data, plain.size, out));
     if (r->params.purpose != CLONE_JOIN) {
         TRY(smk_set_accept(own, &out->set));
     }
-    th4(r, m3.data);
+    th4(r, m3);
     r->step = CLONE_TAKEN;
     return ERR_OK;
 }

@@ -26,6 +26,7 @@
 #define CLONE_M2 160u
 #define CLONE_M3_PLAIN 8192u
 #define CLONE_M3 (64u + 32u + CLONE_M3_PLAIN + CRYPT_TAG)
+#define CLONE_M3_LONG (CLONE_M3 + LIMIT_ANNEX) /* if the cluster record has an annex */
 #define CLONE_M4 32u
 #define CLONE_FINGERPRINT 36u /* six words, including the NUL */
 
@@ -118,12 +119,14 @@ struct clone_key_set {
     const struct smk_set *set;
     struct bytes membership, cluster_record; /* both sealed */
 };
+/* CLONE_M3 or CLONE_M3_LONG: the size of the M3 that carries it. */
+size_t clone_m3_size(const struct clone_key_set *key_set);
 /* Builds M3. Call it only after the rules are satisfied and, for a join, the invite is marked as
  * spent both on disk and by a committed command. ERR_TOO_LARGE. */
 enum err clone_donor_make_m3(struct clone_donor *d,
                              const uint8_t id_private[32],
                              const struct clone_key_set *key_set,
-                             uint8_t m3[CLONE_M3]) MUST_USE;
+                             uint8_t *m3) MUST_USE;
 /* Checks M4, which confirms that J has the keys on disk, and ends the run. */
 enum err clone_donor_check_m4(struct clone_donor *d, struct bytes m4) MUST_USE;
 void clone_donor_drop(struct clone_donor *d);

@@ -11,7 +11,7 @@
 
 _Static_assert(BLOB_RECORD_HEADER + BODY_FIXED + 1 + 5 * RECORD_POLICIES +
                        SMK_SHARES * RECORD_SHARE + 1 + 16 * RECORD_TRUSTED +
-                       RECORD_ROLES * RECORD_ROW + BLOB_TAG <=
+                       RECORD_ROLES * RECORD_ROW + LIMIT_ANNEX + BLOB_TAG <=
                    LIMIT_RECORD,
                "the fullest record fits");
 
@@ -133,7 +133,7 @@ static enum err decode_rows(struct reader *in, struct record *r)
 }
 
 /* r has kind and the header's fields. */
-static enum err decode_body(struct bytes body, struct record *r)
+static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
 {
     struct reader in = { body.data, body.size };
     const uint8_t *at = take(&in, BODY_FIXED);
@@ -158,7 +158,8 @@ static enum err decode_body(struct bytes body, struct record *r)
     TRY(decode_shares(&in, r));
     TRY(decode_trusted(&in, r));
     TRY(decode_rows(&in, r));
-    return in.left == 0 ? ERR_OK : ERR_BAD_CONTENT;
+    return has_annex == (in.left > 0) ? annex_decode(bytes_of(in.at, in.left), &r->annex)
+                                      : ERR_BAD_CONTENT;
 }
 
 /* ---- Encoding ---- */
@@ -190,7 +191,8 @@ static size_t encode_body(const struct record *r, uint8_t out[BODY_MAX])
     for (unsigned i = 0; i < r->row_count; i++, at += RECORD_ROW) {
         record_row_encode(&r->row[i], at);
     }
-    return (size_t)(at - out);
+    memcpy(at, r->annex.data, r->annex.size);
+    return (size_t)(at - out) + r->annex.size;
 }
 
 /* Checks that the decoder accepts what was encoded, and that the sizes agree. */
@@ -198,13 +200,14 @@ static enum err check_own(const struct record *r, struct bytes body)
 {
     __attribute__((cleanup(record_wipe))) struct record back = { .kind = r->kind };
     memcpy(back.smk_id, r->smk_id, ID_SIZE);
-    return r->version == 0 ? ERR_BAD_CONTENT : decode_body(body, &back);
+    return r->version == 0 ? ERR_BAD_CONTENT : decode_body(body, r->annex.size > 0, &back);
 }
 
 static bool counts_fit(const struct record *r)
 {
     return r->policy_count <= RECORD_POLICIES && r->share_count <= SMK_SHARES &&
-           r->trusted_count <= RECORD_TRUSTED && r->row_count <= RECORD_ROLES;
+           r->trusted_count <= RECORD_TRUSTED && r->row_count <= RECORD_ROLES &&
+           r->annex.size <= LIMIT_ANNEX;
 }
 
 enum err record_seal_with(struct record *r,
@@ -226,6 +229,7 @@ enum err record_seal_with(struct record *r,
     memcpy(h.smk_id, r->smk_id, ID_SIZE);
     memcpy(h.owner_id, r->owner_id, ID_SIZE);
     memcpy(h.nonce, nonce, CRYPT_NONCE);
+    h.has_annex = r->annex.size > 0;
     h.len = (uint32_t)encode_body(r, body);
     enum err e = check_own(r, bytes_of(body, h.len));
     if (e == ERR_OK) {
@@ -267,7 +271,7 @@ static enum err open_body(const uint8_t *copy,
     r.epoch = h->epoch;
     TRY(xaes_unseal_once(key, h->nonce, bytes_of(copy, BLOB_RECORD_HEADER),
                          bytes_of(sealed, h->len), sealed + h->len, body));
-    const enum err e = decode_body(bytes_of(body, h->len), &r);
+    const enum err e = decode_body(bytes_of(body, h->len), h->has_annex, &r);
     bytes_wipe(body, sizeof(body));
     if (e == ERR_OK) {
         *out = r;

@@ -12,6 +12,7 @@
 #define RINGKEEP_SKS_RECORD_H
 
 #include "base/crypt/crypt.h"
+#include "sks/annex.h"
 #include "sks/blob.h"
 #include "sks/smk/smk.h"
 
@@ -68,6 +69,7 @@ struct record {
     struct record_share share[SMK_SHARES];
     uint8_t trusted[RECORD_TRUSTED][ID_SIZE];
     struct record_row row[RECORD_ROLES];
+    struct annex annex;
 };
 void record_wipe(struct record *r);
 

@@ -14,6 +14,7 @@
 #include "appliance/task/core_port.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
+#include "appliance/state/record_edit.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "keyring/store/query.h"
@@ -78,6 +79,7 @@ static void end(struct admin_request *r)
         sessions_close_handle(r->a->sessions, r->handle);
     }
     free(r->advice);
+    record_edit_free(&r->edit);
     if (r->reply != NULL) {
         wipe_fields(r->reply);
         ringkeep__admin_reply__free_unpacked(r->reply, NULL);

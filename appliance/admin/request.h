@@ -42,8 +42,9 @@ struct admin_request {
     admin_outcome_cb outcome_cb;
     admin_cb next, act;
     struct command_record record;
-    enum err error; /* of a failure whose record is being written */
-    char *advice;   /* the same; owned */
+    struct record_edit *edit; /* record_edit.h; owned */
+    enum err error;           /* of a failure whose record is being written */
+    char *advice;             /* the same; owned */
 };
 
 /* Starts a request from an unvalidated frame. Holds the connection. */

@@ -10,6 +10,7 @@
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
 #include "appliance/state/counts.h"
+#include "appliance/state/record_edit.h"
 #include "appliance/state/uses.h"
 #include "base/crypt/digest.h"
 #include "proto/policy.h"
@@ -68,6 +69,9 @@ static void end(struct request *r)
         r->state_drop(r->state);
     }
     free(r->state);
+    if (r->edit != NULL) {
+        record_edit_free(&r->edit);
+    }
     message_drop(&r->arena);
     struct server_conn *conn = r->client->conn;
     free(r);

@@ -158,6 +158,7 @@ static enum err open_handle(struct keymgr *k,
     TRY(check_ticket(k, &h->ticket, record, q->section[CORE_IN(OPEN, client)].data));
     h->role = h->ticket.role;
     h->policies = keymgr_policies_bits(record);
+    h->annex = annex_types(&record->annex);
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {
         return ERR_TICKET_EXPIRED; /* of before this core's start */
     }
@@ -190,6 +191,7 @@ enum err keymgr_session_open_public(struct keymgr_call *call, struct keymgr_out 
         memcpy(h.ticket.client_spki, call->request->section[CORE_IN(OPEN_PUBLIC, client)].data,
                sizeof h.ticket.client_spki);
         h.policies = keymgr_policies_bits(&record);
+        h.annex = annex_types(&record.annex);
         e = add_handle(call->k, &h, out);
     }
     record_wipe(&record);
@@ -262,6 +264,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(keys.pub, h->pub, sizeof keys.pub);
     memcpy(keys.ck, h->ck, sizeof keys.ck);
     keys.role = h->role;
+    keys.annex = h->annex;
     keys.now_s = keymgr_now_s(k);
     keys.policies = policy_bound(h->policies, &k->state.policy);
     keys.expires = h->role != 0 ? h->ticket.expires : UINT64_MAX;

@@ -298,7 +298,7 @@ enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
             .cluster_record = bytes_of(record, size),
         };
         e = clone_donor_make_m3(&d->donor, k->state.id_private, &key_set,
-                                keymgr_out_space(out, CLONE_M3));
+                                keymgr_out_space(out, clone_m3_size(&key_set)));
     }
     if (e != ERR_OK) {
         return fail(k, d, "cannot create M3", e);

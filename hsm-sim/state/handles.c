@@ -182,11 +182,13 @@ void keymgr_handles_end_admin(struct keymgr_handles *h, uint32_t roles)
 
 void keymgr_handles_set_policies(struct keymgr_handles *h,
                                  const uint8_t keyring_id[ID_SIZE],
-                                 uint64_t policies)
+                                 uint64_t policies,
+                                 uint32_t annex)
 {
     for (struct keymgr_handle *x = h->newest; x != NULL; x = x->older) {
         if (is_of_keyring(x, keyring_id)) {
             x->policies = policies;
+            x->annex = annex;
         }
     }
 }

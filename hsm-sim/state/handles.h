@@ -19,6 +19,7 @@ struct keymgr_handle {
     uint8_t ck[CRYPT_KEY]; /* seals states of multi-part operations */
     bool has_bk;
     uint64_t policies;                   /* of its keyring (proto/policy.h) */
+    uint32_t annex;                      /* annex_types of its keyring */
     struct keymgr_handle *newer, *older; /* by last use */
 };
 struct keymgr_handles;
@@ -40,7 +41,8 @@ void keymgr_handles_end_epoch(struct keymgr_handles *h,
 /* Policies are read at each use: a newer record changes those of open handles. */
 void keymgr_handles_set_policies(struct keymgr_handles *h,
                                  const uint8_t keyring_id[ID_SIZE],
-                                 uint64_t policies);
+                                 uint64_t policies,
+                                 uint32_t annex);
 /* Ends the logins to the core of these roles, a set of proto/role.h. */
 void keymgr_handles_end_admin(struct keymgr_handles *h, uint32_t roles);
 /* Drops the keyring's ticket handles for which `keep` returns false. */

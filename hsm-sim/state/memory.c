@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
+#include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/time.h"
 
@@ -53,6 +54,7 @@ static void end_logins(struct keymgr *k)
 {
     keymgr_handles_clear(k->handles);
     keymgr_grants_clear(k->grants);
+    keymgr_annexes_clear(k);
     keymgr_proofs_clear(k->proofs);
 }
 
@@ -211,6 +213,7 @@ void keymgr_memory_close(struct keymgr *k)
     keymgr_events_close(k);
     keymgr_handles_close(k->handles);
     keymgr_grants_close(k->grants);
+    keymgr_annexes_clear(k);
     keymgr_proofs_close(k->proofs);
     struct secret memory = k->memory;
     secret_drop(&memory);

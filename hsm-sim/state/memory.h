@@ -59,6 +59,7 @@ struct keymgr {
     struct keymgr_grants *grants;
     struct keymgr_proofs *proofs;
     struct keymgr_challenge challenge[LIMIT_CHALLENGES];
+    struct secret annex[LIMIT_KEYRING_FLOORS]; /* annexes.h */
     struct keymgr_runs runs;
     struct keymgr_state state;
 };

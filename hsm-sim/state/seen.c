@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 
@@ -83,6 +84,7 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
     uint8_t digest[DIGEST_SIZE];
     TRY(open_record(k, sealed, digest, out));
     struct keymgr_floor *f = keymgr_floor_use(&k->state, out->owner_id);
+    TRY(keymgr_annex_keep(k, f, out));
     if (f->share_count != 0 || out->share_count != 0) {
         memcpy(f->share, out->share, sizeof f->share);
         f->share_count = out->share_count;
@@ -98,7 +100,8 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
     f->epoch = out->epoch;
     keymgr_handles_end_epoch(k->handles, out->owner_id, out->epoch);
     keymgr_handles_end_roles(k->handles, out->owner_id, still_stands, out);
-    keymgr_handles_set_policies(k->handles, out->owner_id, keymgr_policies_bits(out));
+    keymgr_handles_set_policies(k->handles, out->owner_id, keymgr_policies_bits(out),
+                                annex_types(&out->annex));
     return keymgr_store(k);
 }
 
@@ -179,6 +182,24 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
     }
     record_wipe(&r);
     return e;
+}
+
+enum err keymgr_home_edit(struct keymgr *k, struct bytes sealed, struct record *out)
+{
+    bool newer = false;
+    TRY(keymgr_home_see(k, sealed, &newer));
+    *out = k->state.home;
+    return ERR_OK;
+}
+
+enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out *out)
+{
+    uint8_t sealed[LIMIT_RECORD];
+    size_t size = 0;
+    r->version++;
+    TRY(record_seal(r, &k->opener[SMK_CLUSTER_RECORD], sealed, &size));
+    keymgr_out_put(out, sealed, size);
+    return ERR_OK;
 }
 
 enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)

@@ -25,6 +25,10 @@ enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_ou
 /* Adopts the replicated cluster record if it is newer than the core's own copy. The core must be
  * authorized. `sealed` may be empty. */
 enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer) MUST_USE;
+/* The same, and copies the newest cluster record for editing. The caller wipes *out. */
+enum err keymgr_home_edit(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
+/* Replies with the cluster record's next version, which takes effect once it is seen. */
+enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out *out) MUST_USE;
 /* Verifies a membership list, refuses one older than the highest seen, and stores a newer one.
  * ERR_SEALED: the list removes this core, whose keys have been erased. */
 enum err keymgr_membership_see(struct keymgr *k,

@@ -19,7 +19,8 @@
  *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
  * Home record:
  *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
- *   {number u8, value u32}, rows u8 {112} */
+ *   {number u8, value u32}, rows u8 {112}; with HOME_HAS_ANNEX in that count, u32 size and the
+ * annex */
 #include "hsm-sim/state/state.h"
 
 #include <assert.h>
@@ -31,11 +32,12 @@
 #include "base/syserr.h"
 
 #define BODY_MAX ((size_t)1024 * 1024)
-#define BODY_FIXED 16384u /* all but the lists; room() asserts it */
+#define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; room() asserts it */
 #define FLOOR_SIZE 140u
 #define INVITE_SIZE 26u
 #define SECTION_HEAD 5u
-#define HOME_MAX (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW)
+#define HOME_MAX (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
+#define HOME_HAS_ANNEX 0x80u
 
 _Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED +
                        sizeof(struct keymgr_sections) + KEYMGR_SECTIONS <
@@ -87,7 +89,7 @@ struct reader {
 /* Zeros where the input is short; `bad` tells. */
 static const uint8_t *take(struct reader *r, size_t size)
 {
-    static const uint8_t zeros[LIMIT_MEMBERSHIP] = { 0 };
+    static const uint8_t zeros[LIMIT_ANNEX] = { 0 };
     assert(size <= sizeof zeros);
     if (r->bad || r->left < size) {
         r->bad = true;
@@ -300,9 +302,13 @@ static void write_home(struct writer *w, const struct record *home)
         write_u8(w, home->policy[i].number);
         write_u32(w, home->policy[i].value);
     }
-    write_u8(w, home->row_count);
+    write_u8(w, (uint8_t)(home->row_count | (home->annex.size > 0 ? HOME_HAS_ANNEX : 0)));
     for (unsigned i = 0; i < home->row_count; i++) {
         write_row(w, &home->row[i]);
+    }
+    if (home->annex.size > 0) {
+        write_u32(w, (uint32_t)home->annex.size);
+        write_bytes(w, home->annex.data, home->annex.size);
     }
 }
 
@@ -332,10 +338,17 @@ static void read_home(struct reader *r, const uint8_t cluster_id[ID_SIZE], struc
         out->policy[i].number = read_u8(r);
         out->policy[i].value = read_u32(r);
     }
-    out->row_count = read_u8(r);
+    const unsigned rows = read_u8(r);
+    out->row_count = (uint8_t)(rows & ~HOME_HAS_ANNEX);
     r->bad = r->bad || out->row_count > RECORD_ROLES;
     for (unsigned i = 0; !r->bad && i < out->row_count; i++) {
         read_row(r, &out->row[i]);
+    }
+    out->annex.size = 0;
+    if ((rows & HOME_HAS_ANNEX) != 0) {
+        const size_t size = read_count(r, LIMIT_ANNEX);
+        const enum err e = annex_decode(bytes_of(take(r, size), size), &out->annex);
+        r->bad = r->bad || size == 0 || e != ERR_OK;
     }
 }
 

@@ -4,6 +4,7 @@
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
+#include "keyring/store/command.h"
 #include "keyring/store/internal.h"
 #include "sks/blob.h"
 
@@ -96,6 +97,9 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
         return ERR_CORRUPT;
     }
     TRY(check_record(put->record, a->cluster->cluster_id, put->version, &fresh));
+    if (fresh.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
+        return ERR_UNSUPPORTED; /* as at a member of an earlier release */
+    }
     if (!blob_record_accepts(a->cluster->cluster_record_version, old.epoch, fresh.version,
                              fresh.epoch)) {
         return ERR_REFUSED;

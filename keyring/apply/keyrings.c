@@ -10,6 +10,7 @@
 #include "base/mutant.h"
 #include "command.pb-c.h"
 #include "keyring/store/changes.h"
+#include "keyring/store/command.h"
 #include "proto/role.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"
@@ -53,7 +54,7 @@ static bool is_key_id(protobuf_c_boolean has, ProtobufCBinaryData id)
 
 /* -- put ----------------------------------------------------------------------------------- */
 
-static enum err check_record(const Ringkeep__KeyringPut *put)
+static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *put)
 {
     struct blob_record_header h;
     if (!apply_sized(put->keyring_id, ID_SIZE) ||
@@ -72,6 +73,9 @@ static enum err check_record(const Ringkeep__KeyringPut *put)
         }
     }
     TRY(blob_record_parse(apply_bytes(put->record), BLOB_RECORD, &h));
+    if (h.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
+        return ERR_UNSUPPORTED; /* as at a member of an earlier release */
+    }
     const bool same = apply_is_id(put->keyring_id, h.owner_id) && h.version == put->version &&
                       h.epoch == put->epoch;
     return same ? ERR_OK : ERR_REFUSED;
@@ -214,7 +218,7 @@ enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringPut *put = c->keyring_put;
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
-    TRY(check_record(put));
+    TRY(check_record(a, put));
     const enum err e = rows_get_keyring(a->v, apply_bytes(put->keyring_id), &old);
     if (e == ERR_NOTFOUND) {
         return create(a, put);

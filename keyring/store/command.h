@@ -13,6 +13,8 @@
 #define COMMAND_WITH_SOFT_DELETED 4u
 /* The first version with ObjectRestore, KeyringRename and remembered assignments. */
 #define COMMAND_WITH_KEY_RESTORE 5u
+/* The version from which a record may have an annex (sks/annex.h). */
+#define COMMAND_WITH_ANNEX 6u
 
 /* Who requested a command. With `present`, it is a client's or administrator's write, which is
  * applied at most once per request id. Otherwise it is the cluster's own command, and only

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The annex: typed sections inside a sealed record (docs/internals/annex.md). They share the
+ * record's encryption, version and rollback protection. A section may restrict what is allowed, so
+ * a record with an unknown section is refused. Sections may hold keys. Thread-safe. */
+#ifndef RINGKEEP_SKS_ANNEX_H
+#define RINGKEEP_SKS_ANNEX_H
+
+#include "base/bytes.h"
+#include "base/limits.h"
+
+/* These numbers are stored. */
+enum annex_type {
+    ANNEX_DOMAINS = 1,
+    ANNEX_MASKING_KEY = 2,
+    ANNEX_KEY_HOLDERS = 3,
+    ANNEX_ACTIVATION = 4,
+    ANNEX_APPROVAL = 5,
+    ANNEX_STC = 6,
+    ANNEX_MODULES = 7,
+    ANNEX_SUITE = 8,
+    ANNEX_ROLLOVER = 9,
+    ANNEX_CA = 10,
+    ANNEX_PARTITION = 11,
+    ANNEX_TYPES
+};
+#define ANNEX_BIT(type) (UINT32_C(1) << (type))
+#define ANNEX_HEAD 4u
+
+/* Kept encoded: {u16 type, u16 size, content}, ascending by type, none empty. */
+struct annex {
+    size_t size;
+    uint8_t data[LIMIT_ANNEX];
+};
+static inline struct bytes annex_bytes(const struct annex *a)
+{
+    return bytes_of(a->data, a->size);
+}
+/* ERR_BAD_CONTENT. ERR_UNSUPPORTED: a section of a later release. */
+enum err annex_decode(struct bytes encoded, struct annex *out) MUST_USE;
+/* The section's content, valid until the annex changes; empty if it is absent. */
+struct bytes annex_get(const struct annex *a, enum annex_type type);
+/* The same in a copy of annex_bytes. */
+struct bytes annex_find(struct bytes encoded, enum annex_type type);
+/* Adds or replaces a section; empty content removes it. content must not point into the annex.
+ * ERR_FULL leaves the annex unchanged. */
+enum err annex_put(struct annex *a, enum annex_type type, struct bytes content) MUST_USE;
+void annex_remove(struct annex *a, enum annex_type type);
+/* ANNEX_BIT of every section present. */
+uint32_t annex_types(const struct annex *a);
+
+#endif
