@@ -33,13 +33,16 @@ RAFT := build/borrowed/raft
 # The core finds it at run time (hsm-sim/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
+# Debian 12 has no llhttp.
+LLHTTP_DIR := build/borrowed/llhttp
+LLHTTP := $(LLHTTP_DIR)/usr/lib/$(MACHINE)-linux-gnu/libllhttp.a
 # Only libraft calls raft-glue/log_files.c, and it is linked later, so -u forces that object in.
 LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
   -isystem $(RAFT)/usr/include -isystem /usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
 LDFLAGS := $(OPT_$(MODE)) -pie -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed
 LIBS_BASE := -lssl -lcrypto -luv
-LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) -lwebsockets -ljansson -lpthread -lm
+LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) $(LLHTTP) -ljansson -lpthread -lm
 LIBS_CORE := -lseccomp -lcrypto -lpthread
 LIBS_CLIENT := -lprotobuf-c -lssl -lcrypto
 LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit
@@ -310,6 +313,7 @@ install: programs
 	deploy/package/install-docs.sh $(DESTDIR)$(DOCS)
 	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
 	install -m 644 $(RAFT)/usr/share/doc/libraft-dev/copyright $(DESTDIR)$(DOCS)/licenses/libraft
+	install -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)/licenses/llhttp
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)
 	install -m 755 examples/rest.sh examples/rest.py $(DESTDIR)$(DOCS)/examples
 	cp -r examples/ansible $(DESTDIR)$(DOCS)/examples

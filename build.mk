@@ -2,12 +2,12 @@
 # The Makefile's build rules: one archive per directory with its subdirectories, one object per source.
 # A file named *_main.c is a program's main and stays out of its archive.
 
-FOLDERS := base proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 bench
+FOLDERS := base http proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 bench
 PROTOS := $(wildcard proto/table/*.proto)
 GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
 # Prerequisites of every object that are not in the source directories.
-MADE := $(GEN_H) $(GEN)/command_ops.def $(RAFT)/rows
+MADE := $(GEN_H) $(GEN)/command_ops.def $(RAFT)/rows $(LLHTTP_DIR)/rows
 
 # Covers a directory and its subdirectories, except those that have their own archive.
 sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c))
@@ -32,7 +32,7 @@ $(GEN)/command_ops.def: proto/table/command.proto
 	@sed -nE '/oneof op/,/}/s/^ *[A-Z]\w* (\w+) = .*/OP(\U\1\E, apply_\1)/p' $< >$@
 DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
-$(RAFT)/rows $(CRYPTO_MB)/rows: deploy/borrowed.txt
+$(RAFT)/rows $(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt
 	@deploy/borrow.sh $(notdir $(@D)) $(or $(DPKG_$(MACHINE)),$(MACHINE))
 $(BUILD)/gen/%.o: $(GEN)/%.c
 	@mkdir -p $(@D)
@@ -40,6 +40,7 @@ $(BUILD)/gen/%.o: $(GEN)/%.c
 $(BUILD)/%.o: %.c Makefile build.mk | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) $(CFLAGS_EXTRA) -c $< -o $@
+$(BUILD)/http/%.o $(BUILD)/tests/fuzz/fuzz_http.o: CFLAGS_EXTRA = -isystem $(LLHTTP_DIR)/usr/include
 # The status page's files are embedded. Their checksum is for compiler caches, which do not see the
 # files that the assembler includes.
 PAGE := $(wildcard appliance/rest/page/*)
@@ -52,14 +53,14 @@ $(BUILD)/hooks/%.o: %.c Makefile build.mk | $(MADE)
 
 A = $(foreach f,$(1),$(call archive,$(f)))
 CORE_LIBS := $(call A,hsm-sim sks proto base)
-DAEMON_LIBS := $(call A,appliance cluster raft-glue keyring hsm-sim sks proto base)
+DAEMON_LIBS := $(call A,appliance http cluster raft-glue keyring hsm-sim sks proto base)
 CLIENT_LIBS := $(call A,client proto base)
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
 UNUSED_fuzz := cluster raft-glue client-cli
-UNUSED_tsan := client-cli client-pkcs11 appliance
+UNUSED_tsan := http client-cli client-pkcs11 appliance
 ALSO_fuzz := $(BUILD)/raft-glue/log_names.o
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
-ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
+ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 group = -Wl,--start-group $(1) -Wl,--end-group
 
 PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUILD)/ringkeep $(BUILD)/ringkeep-people
@@ -115,7 +116,7 @@ UNIT := $(addprefix $(BUILD)/tests/unit/,$(basename $(notdir $(UNIT_SOURCES))))
 unit_object = $(patsubst %.c,$(BUILD)/%.o,$(filter %/$(1).c,$(UNIT_SOURCES)))
 .SECONDEXPANSION:
 STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wildcard tests/standalone/*.c))
-LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv -lwebsockets -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
+LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
 # There are about 180 test programs. mold, if installed, links each in an eighth of the time.
 LIBS_TEST += $(if $(shell command -v mold),-fuse-ld=mold)
 # The code under test is optimized. The tests are not, which halves their compile time.

@@ -335,14 +335,23 @@
 
 /* Monitoring (docs/operations/monitoring.md) */
 #define LIMIT_WEB_CONNECTIONS 64u
-#define LIMIT_WEB_MS 10000u      /* from accepting a connection to the end of the response */
-#define LIMIT_WEB_HEAD 4096u     /* bytes of a request's headers */
-#define LIMIT_METRICS 16777216u  /* bytes of a response */
-#define LIMIT_METRICS_MS 250u    /* how long a response is cached */
-#define LIMIT_LIVE_MS 10000u     /* a loop stalled this long fails the liveness check */
-#define LIMIT_READY_STALE_S 300u /* a member cut off for longer is not ready */
-#define LIMIT_ENDING_DAYS 30u    /* client certificates count as expiring within this */
-#define LIMIT_ENDING_ROWS 256u   /* of those, examined per response */
+#define LIMIT_WEB_MEMORY 33554432u /* bytes of large bodies and unsent responses */
+#define LIMIT_METRICS 16777216u    /* bytes of a response */
+#define LIMIT_METRICS_MS 250u      /* how long a response is cached */
+#define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
+#define LIMIT_READY_STALE_S 300u   /* a member cut off for longer is not ready */
+#define LIMIT_ENDING_DAYS 30u      /* client certificates count as expiring within this */
+#define LIMIT_ENDING_ROWS 256u     /* of those, examined per response */
+
+/* Every HTTP listener (docs/reference/http.md) */
+#define LIMIT_HTTP_HEAD 16384u        /* bytes of a request's URL and headers */
+#define LIMIT_HTTP_SMALL 16384u       /* bytes of a body that the memory budget does not count */
+#define LIMIT_HTTP_UNSENT 268435456u  /* bytes of one response */
+#define LIMIT_HTTP_MS 10000u          /* for the handshake, the head, and a pause in the body */
+#define LIMIT_HTTP_RATE 65536u        /* bytes of a body that earn another second */
+#define LIMIT_HTTP_IDLE_MS 120000u    /* between requests; Go's clients give up after 90 s */
+#define LIMIT_HTTP_HANDLER_MS 300000u /* from a complete request to its response */
+#define LIMIT_HTTP_LINGER_MS 10000u   /* for the peer to read the last response */
 
 /* REST (docs/reference/rest-api.md) */
 #define LIMIT_REST_PER_S 20u       /* requests per account */

@@ -132,6 +132,13 @@ static bool refuse(unsigned status, enum err e, const char *text, struct rest_an
     return false;
 }
 
+static bool refuse_method(bool gets, struct rest_answer *out)
+{
+    (void)refuse(405, ERR_UNSUPPORTED, gets ? "this path takes GET" : "this path takes POST", out);
+    out->headers = gets ? REST_ALLOW_GET : "allow: POST\r\n";
+    return false;
+}
+
 bool rest_meet(struct rest *r,
                const struct rest_head *h,
                struct rest_visit *v,
@@ -146,8 +153,7 @@ bool rest_meet(struct rest *r,
         return refuse(404, ERR_NOTFOUND, "no such path: see /api/openapi.json", out);
     }
     if (v->command.read_only ? !h->gets : !h->posts) {
-        return refuse(405, ERR_UNSUPPORTED,
-                      v->command.read_only ? "this path takes GET" : "this path takes POST", out);
+        return refuse_method(v->command.read_only, out);
     }
     if (h->posts && h->query) {
         return refuse(400, ERR_USAGE, "a POST takes its arguments in the body, not in the URL",

@@ -29,8 +29,10 @@ struct rest_head {
 struct rest_answer {
     unsigned status; /* of HTTP */
     const char *type;
-    struct buf text; /* the caller's */
+    struct buf text;     /* the caller's */
+    const char *headers; /* static lines, or NULL */
 };
+#define REST_ALLOW_GET "allow: GET, HEAD\r\n"
 /* A request between its head and its end. */
 struct rest_visit {
     struct admin_who who;

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Declarations private to appliance/web/: web.c runs the thread, listener.c opens and closes
- * connections, connection.c speaks HTTP, and pages.c serves the monitoring pages. Everything except
+/* Declarations private to appliance/web/: web.c runs the thread, listener.c opens the
+ * endpoints, request.c routes requests, and pages.c serves the monitoring pages. Everything except
  * opening and closing runs on the HTTP thread. */
 #ifndef RINGKEEP_APPLIANCE_WEB_INTERNAL_H
 #define RINGKEEP_APPLIANCE_WEB_INTERNAL_H
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/queue.h>
 
 #include "appliance/monitoring/monitoring.h"
 #include "appliance/web/web.h"
+#include "http/http.h"
 
 /* The HTTP endpoints. Each has its own address, connections and rules. */
 enum web_site { WEB_MONITORING, WEB_REST, WEB_SITES };
@@ -35,29 +37,30 @@ struct web_answer {
     struct web_text *text; /* the caller's */
 };
 
+struct web_endpoint {
+    struct web *w;
+    enum web_site site;
+    struct http_server *server; /* NULL: not open */
+    struct tls_context *tls;    /* NULL: plain HTTP, or it could not be loaded */
+    struct timespec loaded;     /* the time of the certificate's file */
+    bool complained;
+};
+
 struct web {
     struct appliance *a;
     struct monitoring *monitoring;
     struct rest *rest; /* NULL: [rest] is off */
-    bool plain;        /* without TLS, for tests */
     pthread_t thread;
-    pthread_mutex_t lock; /* around the next four */
-    pthread_cond_t ends;
-    bool stopping, renews;
-    struct web_listener *listener; /* NULL: none is open */
+    uv_async_t stop, renew;
     /* The thread's. */
+    uv_loop_t loop;
+    uv_timer_t tick;
+    struct web_endpoint endpoint[WEB_SITES];
+    LIST_HEAD(, web_wait) waits;
     struct monitoring_snapshot snapshot;
-    int listen_fd[WEB_SITES]; /* -1: none yet; kept across reloads, so no connection is refused */
     struct web_text *metrics; /* of the last answer */
     uint64_t metrics_ms;
-    bool complained[WEB_SITES];
-    bool unloadable; /* the certificate could not be loaded, and that was logged */
 };
-
-/* The endpoint's listen address, or "" if it is off. */
-const char *web_address(const struct settings *s, enum web_site site);
-/* Starts listening on the endpoint if that is possible by now. */
-bool web_ready(struct web *w, enum web_site site);
 
 /* Whether the path is a monitoring page, and whether it needs no authentication. */
 bool web_has(const char *path);
@@ -68,22 +71,19 @@ enum err web_answer(struct web *w, const struct web_request *q, struct web_answe
 enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
 
 /* -- listener.c --------------------------------------------------------------------------- */
-/* Can it be opened? False: it speaks HTTPS, and this member has no certificate yet. */
-bool web_listener_may(const struct settings *s, enum web_site site);
-/* Whether the CA of the permitted clients can be loaded. Without it the library would continue and
- * refuse everyone. */
+/* Whether the CA of the permitted clients can be loaded. */
 bool web_listener_knows(const struct settings *s, enum web_site site);
-enum err web_listen(const char *address, int *out) MUST_USE;
-/* sites is a bit set of the endpoints to open. Without a listening socket, connections come only
- * from web_listener_adopt. */
-enum err web_listener_open(struct web *w, unsigned sites, struct web_listener **out) MUST_USE;
-void web_listener_adopt(struct web_listener *d,
-                        enum web_site site,
-                        int fd); /* a connection; taken over */
-/* Waits for events and handles them. False: reopen the listener, because the certificate changed or
- * another endpoint can open. */
-bool web_listener_turn(struct web_listener *d);
-void web_listener_wake(struct web_listener *d); /* any thread */
-void web_listener_close(struct web_listener *d);
+/* Opens the endpoint if that is possible by now. `reload` reads its files again. */
+void web_maintain(struct web_endpoint *p, bool reload);
+/* Serves on this socket (struct net_options), with TLS if p->tls is set. */
+enum err web_serve(struct web_endpoint *p, int fd) MUST_USE;
+
+/* -- request.c: the callbacks of struct http_options, whose arg is the endpoint ------------- */
+void web_on_monitoring(void *arg, struct http_request *r);
+void web_on_rest_head(void *arg, struct http_request *r);
+void web_on_rest(void *arg, struct http_request *r);
+void web_refuse(void *arg, struct http_request *r, unsigned status, const char *why);
+/* Fails the requests whose reply from the member is overdue at this time. */
+void web_expire(struct web *w, uint64_t now_ms);
 
 #endif

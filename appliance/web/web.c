@@ -1,127 +1,50 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The HTTP thread: opens the listener, runs it, and reopens it when the certificate changes. */
+/* The HTTP thread and its event loop, and the checks of its settings. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "appliance/rest/rest.h"
 #include "appliance/web/internal.h"
 #include "base/crypt/tls.h"
-#include "base/log.h"
 #include "base/syserr.h"
 
 #define NICE 10 /* a tenth of the weight of the threads that serve clients */
-#define AGAIN_S 1
+#define TICK_MS 1000u
 
-static const char *const names[] = { [WEB_MONITORING] = "watch", [WEB_REST] = "rest" };
-
-/* False: it is time to end. */
-static bool publish(struct web *w, struct web_listener *listener)
+static void maintain(struct web *w, bool reload)
 {
-    (void)pthread_mutex_lock(&w->lock);
-    w->listener = listener;
-    const bool goes_on = !w->stopping;
-    (void)pthread_mutex_unlock(&w->lock);
-    return goes_on;
-}
-
-/* False: the listener must be reopened. */
-static bool stays(struct web *w)
-{
-    (void)pthread_mutex_lock(&w->lock);
-    const bool renews = w->renews;
-    w->renews = false;
-    (void)pthread_mutex_unlock(&w->lock);
-    return !renews;
-}
-
-static void pause_before_next(struct web *w)
-{
-    const uint64_t now_ms = clock_mono_ms(clock_system()); /* the wall clock may be set back */
-    const struct timespec until = { .tv_sec = (time_t)(now_ms / 1000) + AGAIN_S,
-                                    .tv_nsec = (long)(now_ms % 1000) * 1000000 };
-    (void)pthread_mutex_lock(&w->lock);
-    if (!w->stopping) {
-        (void)pthread_cond_clockwait(&w->ends, &w->lock, CLOCK_MONOTONIC, &until);
-    }
-    (void)pthread_mutex_unlock(&w->lock);
-}
-
-const char *web_address(const struct settings *s, enum web_site site)
-{
-    return site == WEB_MONITORING ? s->monitoring_listen : s->rest_listen;
-}
-
-/* It is tried each second, and said once. */
-static bool is_to_say(struct web *w, enum web_site site)
-{
-    const bool first = !w->complained[site];
-    w->complained[site] = true;
-    return first;
-}
-
-bool web_ready(struct web *w, enum web_site site)
-{
-    const char *address = web_address(w->a->settings, site);
-    if (address[0] == '\0' || !web_listener_may(w->a->settings, site)) {
-        return false;
-    }
-    if (!web_listener_knows(w->a->settings, site)) {
-        if (is_to_say(w, site)) {
-            log_error(
-                "%s: [monitoring] clients: %s must be a PEM file with a CA certificate; retrying",
-                names[site], w->a->settings->monitoring_clients);
-        }
-        return false;
-    }
-    if (w->listen_fd[site] >= 0) {
-        return true;
-    }
-    const enum err e = web_listen(address, &w->listen_fd[site]);
-    if (e != ERR_OK) {
-        if (is_to_say(w, site)) {
-            log_error("%s: %s; retrying", names[site], syserr_text(e));
-        }
-        return false;
-    }
-    log_info("%s listener open address=%s", names[site], address);
-    return true;
-}
-
-static enum err open_listener(struct web *w, struct web_listener **out)
-{
-    unsigned sites = 0;
     for (unsigned i = 0; i < WEB_SITES; i++) {
-        sites |= web_ready(w, (enum web_site)i) ? 1u << i : 0;
+        web_maintain(&w->endpoint[i], reload);
     }
-    const enum err e = sites == 0 ? ERR_NOTFOUND : web_listener_open(w, sites, out);
-    if (e == ERR_TLS && !w->unloadable) {
-        log_error("https: cannot load the certificate and its key; trying again each second");
-    }
-    w->unloadable = e == ERR_TLS;
-    return e;
+    web_expire(w, clock_mono_ms(w->a->clock));
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    maintain(timer->loop->data, false);
+}
+
+static void on_renew(uv_async_t *async)
+{
+    maintain(async->loop->data, true);
+}
+
+static void on_stop(uv_async_t *async)
+{
+    uv_stop(async->loop);
 }
 
 static void *run(void *arg)
 {
     struct web *w = arg;
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
-    while (publish(w, NULL)) {
-        struct web_listener *listener = NULL;
-        if (open_listener(w, &listener) != ERR_OK) {
-            pause_before_next(w);
-            continue;
-        }
-        while (publish(w, listener) && stays(w) && web_listener_turn(listener)) {
-        }
-        (void)publish(w, NULL);
-        web_listener_close(listener);
-    }
+    (void)uv_timer_start(&w->tick, on_tick, 0, TICK_MS);
+    (void)uv_run(&w->loop, UV_RUN_DEFAULT);
     return NULL;
 }
 
@@ -138,16 +61,19 @@ static int start(struct web *w)
 
 static void drop(struct web *w)
 {
+    web_expire(w, UINT64_MAX);
+    for (unsigned i = 0; i < WEB_SITES; i++) {
+        http_close(w->endpoint[i].server);
+        tls_context_close(w->endpoint[i].tls);
+    }
+    uv_close((uv_handle_t *)&w->tick, NULL);
+    uv_close((uv_handle_t *)&w->stop, NULL);
+    uv_close((uv_handle_t *)&w->renew, NULL);
+    (void)uv_run(&w->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&w->loop);
     monitoring_close(w->monitoring);
     rest_close(w->rest);
     web_text_release(w->metrics);
-    for (unsigned i = 0; i < WEB_SITES; i++) {
-        if (w->listen_fd[i] >= 0) {
-            (void)close(w->listen_fd[i]);
-        }
-    }
-    (void)pthread_cond_destroy(&w->ends);
-    (void)pthread_mutex_destroy(&w->lock);
     free(w);
 }
 
@@ -161,7 +87,7 @@ static enum err check_readable(const char *key, const char *path, char *text, si
     return ERR_OK;
 }
 
-/* Loads the site's certificate and key the way the HTTP library will. */
+/* Loads the site's certificate and key the way the listener will. */
 static enum err check_certificate(const struct settings *s, char *text, size_t text_size)
 {
     const struct tls_options o = { .server = true,
@@ -221,13 +147,18 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
     }
     TRY(web_check(a->settings, text, text_size));
     struct web *w = calloc(1, sizeof *w);
-    if (w == NULL) {
+    if (w == NULL || uv_loop_init(&w->loop) != 0) {
+        free(w);
         return ERR_NOMEM;
     }
     w->a = a;
-    w->listen_fd[WEB_MONITORING] = w->listen_fd[WEB_REST] = -1;
-    (void)pthread_mutex_init(&w->lock, NULL);
-    (void)pthread_cond_init(&w->ends, NULL);
+    w->loop.data = w;
+    for (unsigned i = 0; i < WEB_SITES; i++) {
+        w->endpoint[i] = (struct web_endpoint){ .w = w, .site = (enum web_site)i };
+    }
+    (void)uv_timer_init(&w->loop, &w->tick);
+    (void)uv_async_init(&w->loop, &w->stop, on_stop); /* the loop has its descriptor already */
+    (void)uv_async_init(&w->loop, &w->renew, on_renew);
     enum err e = monitoring_open(a, &w->monitoring);
     e = e == ERR_OK && rest ? rest_open(a, &w->rest) : e;
     if (e != ERR_OK || start(w) != 0) {
@@ -240,29 +171,16 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
 
 void web_renew(struct web *w)
 {
-    if (w == NULL) {
-        return;
+    if (w != NULL) {
+        (void)uv_async_send(&w->renew);
     }
-    (void)pthread_mutex_lock(&w->lock);
-    w->renews = true;
-    if (w->listener != NULL) {
-        web_listener_wake(w->listener);
-    }
-    (void)pthread_mutex_unlock(&w->lock);
 }
 
 void web_close(struct web *w)
 {
-    if (w == NULL) {
-        return;
+    if (w != NULL) {
+        (void)uv_async_send(&w->stop);
+        (void)pthread_join(w->thread, NULL);
+        drop(w);
     }
-    (void)pthread_mutex_lock(&w->lock);
-    w->stopping = true;
-    if (w->listener != NULL) {
-        web_listener_wake(w->listener);
-    }
-    (void)pthread_cond_signal(&w->ends);
-    (void)pthread_mutex_unlock(&w->lock);
-    (void)pthread_join(w->thread, NULL);
-    drop(w);
 }

@@ -2,7 +2,7 @@
 /* The HTTP listener. It serves /live, /ready and /metrics on [monitoring] listen. On [rest] listen
  * it also serves the REST API (appliance/rest/rest.h) and its web page. It runs on its own
  * low-priority thread, so HTTP handling delays neither clients nor consensus, and the monitoring
- * pages never query the loop thread. libwebsockets handles HTTP and TLS. */
+ * pages never query the loop thread. http/http.h handles HTTP and TLS. */
 #ifndef RINGKEEP_APPLIANCE_WEB_WEB_H
 #define RINGKEEP_APPLIANCE_WEB_WEB_H
 
@@ -15,7 +15,7 @@ struct web;
 enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size) MUST_USE;
 /* Validates settings that are not yet in effect. Returns ERR_CONFIG as web_open would. */
 enum err web_check(const struct settings *s, char *text, size_t text_size) MUST_USE;
-/* Reopens the listener with its current files, closing its connections. Accepts NULL. */
+/* Reloads the TLS files. Connections close after their response. Accepts NULL. */
 void web_renew(struct web *w);
 /* Ends the thread first. NULL is fine. Loop thread. */
 void web_close(struct web *w);

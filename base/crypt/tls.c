@@ -149,13 +149,14 @@ static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
             return ERR_OK;
         case TLS_TRUST_CA:
             assert(o->ca_path != NULL);
-            SSL_CTX_set_verify(ctx, must_show, check_purpose);
+            SSL_CTX_set_verify(ctx, must_show, o->any_purpose ? NULL : check_purpose);
             return SSL_CTX_load_verify_file(ctx, o->ca_path) == 1 ? ERR_OK : ERR_CONFIG;
         case TLS_TRUST_NONE:
             /* Request a certificate, so that a peer that has one presents it. */
             SSL_CTX_set_cert_verify_callback(ctx, accept_any, NULL);
             SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
             return ERR_OK;
+        case TLS_TRUST_ANONYMOUS: return o->server ? ERR_OK : ERR_CONFIG;
         default: abort();
     }
 }
@@ -177,6 +178,13 @@ static enum err set_identity(SSL_CTX *ctx, const struct tls_options *o)
 static enum err set_up(SSL_CTX *ctx, const struct tls_options *o)
 {
     if (!set_protocol(ctx, o->classical)) {
+        return ERR_CRYPTO;
+    }
+    /* In TLS 1.2 the groups also limit the curves of certificates. */
+    if (o->tls12 && (SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) != 1 ||
+                     SSL_CTX_set_cipher_list(ctx, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1 ||
+                     (SSL_CTX_set1_groups_list(ctx, GROUPS_HYBRID ":P-384:P-521") != 1 &&
+                      SSL_CTX_set1_groups_list(ctx, GROUPS ":P-384:P-521") != 1))) {
         return ERR_CRYPTO;
     }
     TRY(set_resumption(ctx, o));
@@ -482,6 +490,21 @@ void tls_sent(struct tls_conn *c, size_t size)
     }
 }
 
+static void trim(BIO *bio)
+{
+    BUF_MEM *empty = BIO_ctrl_pending(bio) == 0 ? BUF_MEM_new() : NULL;
+    if (empty != NULL) {
+        (void)BIO_set_mem_buf(bio, empty, BIO_CLOSE);
+    }
+}
+
+void tls_trim(struct tls_conn *c)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    trim(c->from);
+    trim(c->to);
+}
+
 void tls_shutdown(struct tls_conn *c)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -507,6 +530,35 @@ enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH])
         return ERR_CRYPTO;
     }
     x509_spki_hash(bytes_of(der, (size_t)size), out);
+    return ERR_OK;
+}
+
+bool tls_peer_is_current(struct tls_conn *c, uint64_t now_s)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    const X509 *cert = c->checked ? SSL_get0_peer_certificate(c->ssl) : NULL;
+    return cert != NULL && ASN1_TIME_cmp_time_t(X509_get0_notAfter(cert), (time_t)now_s) >= 0;
+}
+
+static enum err append_certificate(const X509 *cert, struct buf *out)
+{
+    DER_SCOPED *der = NULL;
+    const int size = i2d_X509(cert, &der);
+    return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), FED_LIMIT);
+}
+
+enum err tls_peer_chain(struct tls_conn *c, struct buf *der)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    const X509 *cert = c->checked ? SSL_get0_peer_certificate(c->ssl) : NULL;
+    if (cert == NULL) {
+        return ERR_IDENTITY;
+    }
+    TRY(append_certificate(cert, der));
+    const STACK_OF(X509) *others = SSL_get_peer_cert_chain(c->ssl);
+    for (int i = 0; i < sk_X509_num(others); i++) {
+        TRY(append_certificate(sk_X509_value(others, i), der));
+    }
     return ERR_OK;
 }
 

@@ -5,8 +5,8 @@
  *
  * There are two kinds of trust. With pinning, any certificate is accepted if the peer proves
  * possession of its key, and the owner checks the SPKI hash after the handshake. With a CA, the
- * chain must end at one CA file, and the owner may also check the hash. Older TLS versions, early
- * data and renegotiation are disabled.
+ * chain must end at one CA file, and the owner may also check the hash. Early data and
+ * renegotiation are disabled, and so are older TLS versions unless tls12 is set.
  *
  * The key exchange is X25519 with ML-KEM-768 if both libraries support it (OpenSSL 3.5), and
  * otherwise X25519 or P-256.
@@ -26,9 +26,10 @@ struct tls_conn;
 struct tls_session; /* a client's state for resumption */
 
 enum tls_trust {
-    TLS_TRUST_PINNED, /* peer needs a certificate; the caller checks its key hash */
-    TLS_TRUST_CA,     /* peer's chain must end at ca_path and match its purpose */
-    TLS_TRUST_NONE    /* peer needs no certificate (server side of the join listener) */
+    TLS_TRUST_PINNED,   /* peer needs a certificate; the caller checks its key hash */
+    TLS_TRUST_CA,       /* peer's chain must end at ca_path and match its purpose */
+    TLS_TRUST_NONE,     /* peer needs no certificate (server side of the join listener) */
+    TLS_TRUST_ANONYMOUS /* a server that does not even ask for one */
 };
 
 struct tls_options {
@@ -37,7 +38,9 @@ struct tls_options {
     const char *cert_path, *key_path; /* NULL for a client without identity */
     const char *ca_path;              /* TLS_TRUST_CA only */
     bool resumption;
-    bool classical; /* behave like a library without ML-KEM */
+    bool classical;   /* behave like a library without ML-KEM */
+    bool any_purpose; /* TLS_TRUST_CA with a site's CA: certificates need not name a purpose */
+    bool tls12;       /* also TLS 1.2 with ECDHE and AEAD, for other vendors' clients */
 };
 
 enum err tls_context_open(const struct tls_options *options, struct tls_context **out) MUST_USE;
@@ -71,11 +74,18 @@ enum err tls_write(struct tls_conn *c, struct bytes data) MUST_USE;
 /* Returns the ciphertext to send, valid until the next call on c. Call tls_sent afterward. */
 struct bytes tls_pending(struct tls_conn *c);
 void tls_sent(struct tls_conn *c, size_t size);
+/* Frees empty buffers, which otherwise keep their largest size. */
+void tls_trim(struct tls_conn *c);
 /* Queues close_notify. */
 void tls_shutdown(struct tls_conn *c);
 
 /* Call after the handshake. ERR_IDENTITY if the peer presented no certificate. */
 enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
+/* Whether the peer presented a certificate that has not expired. */
+bool tls_peer_is_current(struct tls_conn *c, uint64_t now_s);
+/* Appends the peer's certificates in DER, its own first. Only TLS_TRUST_CA has verified them.
+ * Server only. ERR_IDENTITY: there is none. */
+enum err tls_peer_chain(struct tls_conn *c, struct buf *der) MUST_USE;
 /* Returns the IANA number of the key exchange group, or 0 if none is negotiated yet. */
 unsigned tls_group(struct tls_conn *c);
 const char *tls_group_name(unsigned number); /* "unknown" for 0 and others that we never offer */

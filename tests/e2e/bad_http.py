@@ -46,9 +46,6 @@ BAD = {
     "a length below zero": b"POST /metrics HTTP/1.1\r\n" + HOST + b"Content-Length: -1\r\n\r\n",
     "two lengths": b"POST /metrics HTTP/1.1\r\n" + HOST + b"Content-Length: 3\r\nContent-Length: 50\r\n\r\nabc",
     "chunks and a length": b"POST /metrics HTTP/1.1\r\n" + HOST + b"Transfer-Encoding: chunked\r\nContent-Length: 3\r\n\r\nzz\r\n",
-    "a web socket": get(b"/metrics", b"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
-                       b"Sec-WebSocket-Version: 13\r\n"),
-    "HTTP/2 by an upgrade": get(b"/metrics", b"Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n"),
     "HTTP/2 at once": b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0" * 100,
     "a TLS hello": bytes.fromhex("1603010200010001fc0303") + os.urandom(500),
     "half a request": b"GET /metrics HTT",
@@ -103,10 +100,10 @@ def exchange(data):
     return seen
 
 
-def first_alone(second):
-    """Of two requests in one piece the first is answered, and says that the connection ends."""
+def both_answered(second):
+    """Two pipelined requests get a response each. The second has a body that nobody reads, which ends the connection."""
     seen = exchange(get(b"/live") + second)
-    return seen.count(b"HTTP/1.1 ") == 1 and b"\r\nconnection: close\r\n" in seen
+    return seen.count(b"HTTP/1.1 ") == 2 and seen.count(b"\r\nconnection: close\r\n") == 1
 
 
 def scrape_once():
@@ -160,8 +157,8 @@ def main():
             say(status.result() == 0 or status.result() >= 400, f"{name}: {status.result() or 'let go'}")
         for name, done in slow.items():
             say(done.result(), f"who sends a {name} byte by byte is let go")
-    say(first_alone(BAD["POST"]), "a POST right behind a request is not taken")
-    say(first_alone(get(b"/api/openapi.json", b"Content-Length: 3\r\n") + b"abc"), "nor a GET with a body")
+    say(both_answered(BAD["POST"]), "a POST right behind a request is answered")
+    say(both_answered(get(b"/api/openapi.json", b"Content-Length: 3\r\n") + b"abc"), "so is a GET with a body")
     say(scrape(), "metrics are read after that")
     held = many(1000)
     say(all(scrape() for _ in range(20)), "metrics are read beside a thousand half requests")

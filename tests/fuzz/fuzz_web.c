@@ -78,13 +78,13 @@ static void begin(void)
     (void)snprintf(fixture.settings.raft, sizeof fixture.settings.raft, "/tmp");
     write_token();
     web.a = &fixture.a;
-    web.listen_fd[WEB_MONITORING] = web.listen_fd[WEB_REST] = -1;
-    web.plain = true;
     fuzz_must(monitoring_open(&fixture.a, &web.monitoring) == ERR_OK &&
-                  rest_open(&fixture.a, &web.rest) == ERR_OK &&
-                  web_listener_open(&web, 1u << WEB_MONITORING | 1u << WEB_REST, &web.listener) ==
-                      ERR_OK,
-              "a door");
+                  rest_open(&fixture.a, &web.rest) == ERR_OK && uv_loop_init(&web.loop) == 0,
+              "a loop");
+    for (unsigned i = 0; i < WEB_SITES; i++) {
+        web.endpoint[i] = (struct web_endpoint){ .w = &web, .site = (enum web_site)i };
+        fuzz_must(web_serve(&web.endpoint[i], -1) == ERR_OK, "a listener");
+    }
     fixture_spin(&fixture);
 }
 
@@ -93,9 +93,9 @@ static void begin(void)
 static void turn(int fd, char *out, size_t size)
 {
     size_t used = 0;
+    (void)shutdown(fd, SHUT_WR);
     for (unsigned i = 0; i < TURNS; i++) {
-        web_listener_wake(web.listener); /* so that no turn waits */
-        fuzz_must(web_listener_turn(web.listener), "the door goes on");
+        (void)uv_run(&web.loop, UV_RUN_NOWAIT);
         fixture_spin(&fixture);
         const ssize_t n = recv(fd, out + used, size - 1 - used, MSG_DONTWAIT);
         if (n == 0) {
@@ -112,7 +112,7 @@ static int connect_listener(enum web_site site)
     int fds[2];
     fuzz_must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) == 0,
               "a pair");
-    web_listener_adopt(web.listener, site, fds[0]);
+    net_adopt(http_listener(web.endpoint[site].server), fds[0]);
     return fds[1];
 }
 
@@ -121,8 +121,7 @@ static void leave(int fd)
 {
     (void)close(fd);
     for (unsigned i = 0; i < 3; i++) {
-        web_listener_wake(web.listener);
-        fuzz_must(web_listener_turn(web.listener), "the door goes on");
+        (void)uv_run(&web.loop, UV_RUN_NOWAIT);
     }
 }
 
@@ -141,7 +140,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static char out[65536];
     struct fuzz_input in = fuzz_open(data, size);
-    if (web.listener == NULL) {
+    if (web.a == NULL) {
         begin();
     }
     const enum web_site site = fuzz_u8(&in) % 2 == 0 ? WEB_MONITORING : WEB_REST;
@@ -151,8 +150,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (send(fd, chunk.data, chunk.size, MSG_NOSIGNAL | MSG_DONTWAIT) < 0) {
             break;
         }
-        web_listener_wake(web.listener);
-        fuzz_must(web_listener_turn(web.listener), "the door goes on");
+        (void)uv_run(&web.loop, UV_RUN_NOWAIT);
     }
     turn(fd, out, sizeof out);
     const bool guessed = memmem(data, size, TOKEN, sizeof TOKEN - 1) != NULL ||
@@ -161,6 +159,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
               "metrics only for who has the token");
     fuzz_must(guessed || strstr(out, "{\"ok\": true") == NULL, "REST only for who has an account");
     leave(fd);
+    web_expire(&web, UINT64_MAX);
+    fixture.now_ms += 10000; /* pipelined requests may have used up the quota */
     /* That it lives, or that its loop stands still while this clock goes on. */
     fuzz_must(says(WEB_MONITORING, "GET /live HTTP/1.1\r\nHost: m1\r\n\r\n", "HTTP/1.1 "),
               "others are answered");
@@ -169,7 +169,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                    "\r\n\r\n",
                    "HTTP/1.1 200 "),
               "and so are accounts");
-    fixture.now_ms += 1000; /* an account may ask 20 times a second */
     return 0;
 }
 

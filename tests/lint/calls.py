@@ -14,6 +14,7 @@ BUILD = Path("build/dev")
 LAYERS = """
 base
 base/crypt
+http
 proto/key
 proto
 proto/audit proto/backup

@@ -7,6 +7,7 @@ import sys
 
 ALLOWED = {
     "base": {"base"},
+    "http": {"http", "base"},
     "proto": {"proto", "base"},
     "sks": {"sks", "base", "proto"},
     "keyring": {"keyring", "base", "proto", "sks/blob.h"},
@@ -14,7 +15,7 @@ ALLOWED = {
     "cluster": {"cluster", "base", "proto", "keyring", "raft-glue"},
     "hsm-sim": {"hsm-sim", "base", "proto", "sks"},
     "client": {"client", "base", "proto"},
-    "appliance": {"appliance", "base", "proto", "sks", "keyring", "raft-glue", "cluster",
+    "appliance": {"appliance", "base", "http", "proto", "sks", "keyring", "raft-glue", "cluster",
                   "hsm-sim/boundary/core_client.h"},
     "bench": {"bench", "base", "proto", "client"},
 }
@@ -22,6 +23,7 @@ ALLOWED = {
 ROOMS = {"hsm-sim": ["keeper", "member", "login", "state"]}
 # Header -> the only places (folders or files without ending) that may include it.
 ONLY = {
+    "llhttp.h": ("http/",),
     "lmdb.h": ("keyring/",),
     "raft.h": ("raft-glue/",),
     "raft/uv.h": ("raft-glue/",),

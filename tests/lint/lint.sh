@@ -17,7 +17,7 @@ check() { # check NAME COMMAND...
         status=1
     fi
 }
-make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_ops.def build/borrowed/raft/rows || exit 1
+make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_ops.def build/borrowed/raft/rows build/borrowed/llhttp/rows || exit 1
 # unjudged TOOL CHECK: CHECK for the sources that TOOL has not passed as they are now. A change of anything
 # else that it reads, a header for one, makes all of them new.
 unjudged() {
@@ -40,7 +40,7 @@ clang_tidy() {
     printf '%s\n' "${sources[@]}" | NODES="${nodes[*]/#/--extra-arg=}" xargs -P "$(nproc)" -n 32 bash -c '
         # shellcheck disable=SC2086
         clang-tidy --quiet $NODES "$@" -- -std=gnu11 -D_GNU_SOURCE -I. -Iclient -isystem build/gen \
-            -isystem build/borrowed/raft/usr/include -isystem /usr/include/p11-kit-1 "-DRINGKEEP_VERSION=\"0\""' clang_tidy 2>/dev/null
+            -isystem build/borrowed/raft/usr/include -isystem build/borrowed/llhttp/usr/include -isystem /usr/include/p11-kit-1 "-DRINGKEEP_VERSION=\"0\""' clang_tidy 2>/dev/null
 }
 # With -j it would begin a process for each file, which takes nearly as long as to check it. ctu*: what it finds
 # between files would depend on which ones a process has.

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Routes HTTP requests to the monitoring pages and to REST, and waits for the member's replies. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "appliance/rest/rest.h"
+#include "appliance/web/internal.h"
+#include "base/clock.h"
+#include "base/log.h"
+
+#define JSON "application/json"
+#define CHALLENGE "www-authenticate: Bearer\r\n"
+#define PATH 256u
+
+/* A request that waits for the admin listener. REST's quotas limit their number. */
+struct web_wait {
+    LIST_ENTRY(web_wait) link;
+    uv_poll_t poll;
+    struct rest_call *call;
+    struct http_request *request;
+    uint64_t end_ms;
+};
+
+/* Takes the answer's text. */
+static void send_rest(struct http_request *r, struct rest_answer *a)
+{
+    const char *headers = a->status == 401 ? CHALLENGE : a->headers;
+    http_reply(r, &(struct http_response){ a->status, a->type, headers, buf_bytes(&a->text) });
+    buf_drop(&a->text);
+}
+
+void web_refuse(void *arg, struct http_request *r, unsigned status, const char *why)
+{
+    struct rest_answer a = { 0 };
+    enum err e = ERR_MALFORMED;
+    (void)arg;
+    if (status == 413 || status == 414 || status == 431) {
+        e = ERR_TOO_LARGE;
+    } else if (status == 408 || status == 504) {
+        e = ERR_TIMEOUT;
+    } else if (status == 503) {
+        e = ERR_BUSY;
+    }
+    rest_refuse(e, why, &a);
+    a.status = status;
+    send_rest(r, &a);
+}
+
+/* -- waiting for the member ------------------------------------------------------------------ */
+
+static void on_wait_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+static void end_wait(struct web_wait *wait)
+{
+    LIST_REMOVE(wait, link);
+    uv_close((uv_handle_t *)&wait->poll, on_wait_closed);
+    rest_call_close(wait->call);
+}
+
+static void give_up(struct http_request *r)
+{
+    web_refuse(NULL, r, 504,
+               "the member has not responded: check whether the request took effect before you "
+               "repeat it");
+}
+
+static void on_reply(uv_poll_t *poll, int status, int events)
+{
+    struct web_wait *wait = poll->data;
+    struct rest_answer a = { 0 };
+    (void)events;
+    if (rest_call_hear(wait->call, &a)) {
+        send_rest(wait->request, &a);
+        end_wait(wait);
+    } else if (status < 0) {
+        (void)uv_poll_start(poll, UV_READABLE, on_reply); /* read on, up to the error */
+    }
+}
+
+void web_expire(struct web *w, uint64_t now_ms)
+{
+    struct web_wait *next = NULL;
+    for (struct web_wait *wait = LIST_FIRST(&w->waits); wait != NULL; wait = next) {
+        next = LIST_NEXT(wait, link);
+        if (wait->end_ms <= now_ms) {
+            give_up(wait->request);
+            end_wait(wait);
+        }
+    }
+}
+
+static void await(struct web *w, struct http_request *r, struct rest_call *call)
+{
+    struct web_wait *wait = calloc(1, sizeof *wait);
+    if (wait == NULL || uv_poll_init(&w->loop, &wait->poll, rest_call_fd(call)) != 0) {
+        free(wait);
+        rest_call_close(call);
+        give_up(r);
+        return;
+    }
+    wait->poll.data = wait;
+    wait->call = call;
+    wait->request = r;
+    wait->end_ms = clock_mono_ms(w->a->clock) + LIMIT_REST_MS;
+    LIST_INSERT_HEAD(&w->waits, wait, link);
+    (void)uv_poll_start(&wait->poll, UV_READABLE, on_reply);
+}
+
+/* -- routing ------------------------------------------------------------------------------- */
+
+static bool reads(const struct http_request *r)
+{
+    return r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD;
+}
+
+static const char *header(const struct http_request *r, const char *name)
+{
+    const char *value = http_header(r, name);
+    return value == NULL ? "" : value;
+}
+
+/* Scripts join a base URL that ends in a slash to a path that begins with one. No route is as long
+ * as a truncated path. */
+static void merge_slashes(const char *path, char out[PATH])
+{
+    size_t used = 0;
+    for (; *path != '\0' && used < PATH - 1; path++) {
+        if (path[0] != '/' || path[1] != '/') {
+            out[used++] = *path;
+        }
+    }
+    out[used] = '\0';
+}
+
+static void send_page(struct web *w, struct http_request *r, const char *path, bool known)
+{
+    /* HAProxy checks health with OPTIONS unless told otherwise. */
+    const bool options = r->method == HTTP_METHOD_OPTIONS && web_is_open(path);
+    const char *allow = web_is_open(path) ? "allow: GET, HEAD, OPTIONS\r\n" : REST_ALLOW_GET;
+    const struct web_request q = { reads(r) || options, path, header(r, "authorization"), known };
+    struct web_answer a = { 0 };
+    const enum err e = web_answer(w, &q, &a);
+    if (e != ERR_OK) {
+        log_warn("monitoring: cannot build the response: %s", err_text(e));
+        http_reply(r, &(struct http_response){ .status = 500 });
+        return;
+    }
+    const char *headers = a.status == 401 ? CHALLENGE : NULL;
+    headers = options || a.status == 405 ? allow : headers;
+    http_reply(r, &(struct http_response){ a.status, a.type, headers, buf_bytes(&a.text->data) });
+    web_text_release(a.text);
+}
+
+/* Checked for each request, because a connection can outlast its certificate. */
+static bool has_certificate(const struct web *w, const struct http_request *r)
+{
+    return http_tls(r) != NULL && tls_peer_is_current(http_tls(r), clock_wall_s(w->a->clock));
+}
+
+void web_on_monitoring(void *arg, struct http_request *r)
+{
+    struct web *w = ((struct web_endpoint *)arg)->w;
+    char path[PATH];
+    merge_slashes(r->path, path);
+    if (w->a->settings->monitoring_clients[0] != '\0' && !has_certificate(w, r)) {
+        http_reply(r, &(struct http_response){ 403, "text/plain", NULL,
+                                               bytes_of_text("the certificate has expired\n") });
+    } else {
+        send_page(w, r, path, false);
+    }
+}
+
+/* Replies to everything but an account's command, so that nobody else's body is stored. */
+void web_on_rest_head(void *arg, struct http_request *r)
+{
+    struct web *w = ((struct web_endpoint *)arg)->w;
+    struct rest_visit *visit = r->user;
+    struct rest_answer a = { 0 };
+    uint8_t spki[X509_SPKI_HASH];
+    char path[PATH];
+    merge_slashes(r->path, path);
+    const bool proved = has_certificate(w, r) && tls_peer_spki_hash(http_tls(r), spki) == ERR_OK;
+    struct rest_head h = { .gets = reads(r),
+                           .posts = r->method == HTTP_METHOD_POST,
+                           .json =
+                               strncasecmp(header(r, "content-type"), JSON, sizeof JSON - 1) == 0,
+                           .query = r->query[0] != '\0',
+                           .path = path,
+                           .authorization = header(r, "authorization"),
+                           .spki = proved ? spki : NULL };
+    memcpy(h.address, r->address, sizeof h.address);
+    if (web_has(path) && (web_is_open(path) || rest_who(w->rest, &h, &visit->who, &a))) {
+        send_page(w, r, path, true);
+    } else if (web_has(path) || !rest_meet(w->rest, &h, visit, &a)) {
+        send_rest(r, &a);
+    }
+}
+
+/* "name=value" with a NUL behind each. */
+static enum err take_query(const char *query, struct buf *out)
+{
+    char one[LIMIT_HTTP_HEAD];
+    enum err e = ERR_OK;
+    while ((e = http_query_next(&query, one, sizeof one)) == ERR_OK) {
+        TRY(buf_append(out, bytes_of(one, strlen(one) + 1), LIMIT_HTTP_HEAD));
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+void web_on_rest(void *arg, struct http_request *r)
+{
+    struct web *w = ((struct web_endpoint *)arg)->w;
+    struct rest_answer a = { 0 };
+    struct rest_call *call = NULL;
+    BUF_SCOPED text = { 0 };
+    const enum err e = reads(r)
+                           ? take_query(r->query, &text)
+                           : buf_append(&text, bytes_of(r->body, r->body_size), LIMIT_REST_BODY);
+    if (e == ERR_OK) {
+        call = rest_ask(w->rest, r->user, &text, &a);
+    } else {
+        rest_refuse(e, e == ERR_MALFORMED ? "malformed percent-encoding in the URL" : NULL, &a);
+    }
+    if (call != NULL) {
+        await(w, r, call);
+    } else {
+        send_rest(r, &a);
+    }
+}

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Accepts connections, evicts one when every slot is taken, and enforces their deadlines. */
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/address.h"
+#include "base/clock.h"
+#include "base/crypt/crypt.h"
+#include "base/limits.h"
+#include "base/syserr.h"
+#include "http/stream_state.h"
+
+#define SWEEP_MS 250u
+#define ACCEPTS 8u /* per turn of the loop */
+
+union address {
+    struct sockaddr any;
+    struct sockaddr_in in;
+    struct sockaddr_in6 in6;
+};
+
+enum err net_listen(const char *address, int *out)
+{
+    union address to = { 0 };
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    const int on = 1;
+    TRY(address_split(address, host, sizeof host, &port));
+    if (uv_ip4_addr(host, (int)port, &to.in) != 0 && uv_ip6_addr(host, (int)port, &to.in6) != 0) {
+        return ERR_CONFIG;
+    }
+    const int fd = socket(to.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0) {
+        return syserr("create a socket for %s", address);
+    }
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (bind(fd, &to.any, to.any.sa_family == AF_INET ? sizeof to.in : sizeof to.in6) != 0 ||
+        listen(fd, SOMAXCONN) != 0) {
+        const enum err e = syserr("listen at %s", address);
+        (void)close(fd);
+        return e;
+    }
+    *out = fd;
+    return ERR_OK;
+}
+
+/* For IPv6 only the network counts, since one host can use all of it. */
+static void identify(struct net_stream *s)
+{
+    static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
+    union address from = { 0 };
+    socklen_t size = sizeof from;
+    (void)getpeername(s->fd, &from.any, &size);
+    if (from.any.sa_family == AF_INET) {
+        memcpy(s->address, mapped, sizeof mapped);
+        memcpy(s->address + sizeof mapped, &from.in.sin_addr, sizeof from.in.sin_addr);
+    } else if (from.any.sa_family == AF_INET6) {
+        memcpy(s->address, &from.in6.sin6_addr, NET_ADDRESS);
+    }
+    const uint64_t host = get_u64(s->address + (memcmp(s->address, mapped, sizeof mapped) ? 0 : 8));
+    s->share = (unsigned)(host * (s->listener->seed | 1u) / (UINT64_MAX / NET_SHARES + 1));
+}
+
+static bool evict(struct net_listener *l)
+{
+    struct net_stream *found = NULL;
+    unsigned most = 0;
+    for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
+        const unsigned has = l->of_share[s->share];
+        if (!s->paused && (found == NULL || has > most || (has == most && s->turn < found->turn))) {
+            found = s;
+            most = has;
+        }
+    }
+    if (found != NULL) {
+        net_close(found);
+    }
+    return found != NULL;
+}
+
+static bool open_tls(const struct net_options *o, struct tls_conn **out)
+{
+    if (o->tls == NULL) {
+        return true;
+    }
+    struct tls_context *context = o->tls(o->arg);
+    return context != NULL && tls_conn_open(context, out) == ERR_OK;
+}
+
+void net_adopt(struct net_listener *l, int fd)
+{
+    const int on = 1;
+    struct tls_conn *tls = NULL;
+    struct net_stream *s = calloc(1, sizeof *s + l->o.state_size);
+    if (s == NULL || !open_tls(&l->o, &tls) || uv_poll_init(l->sweep.loop, &s->poll, fd) != 0) {
+        tls_conn_close(tls);
+        free(s);
+        (void)close(fd);
+        return;
+    }
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    s->poll.data = s;
+    s->listener = l;
+    s->fd = fd;
+    s->tls = tls;
+    identify(s);
+    LIST_INSERT_HEAD(&l->streams, s, link);
+    l->handles++;
+    l->of_share[s->share]++;
+    net_deadline(s, l->o.first_ms);
+    net_watch(s);
+    if (++l->count > l->o.connections) {
+        (void)evict(l);
+    }
+}
+
+static void on_connection(uv_poll_t *poll, int status, int events)
+{
+    struct net_listener *l = poll->data;
+    (void)status, (void)events;
+    for (unsigned i = 0; i < ACCEPTS; i++) {
+        const int fd = accept4(l->o.fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        if (fd < 0) {
+            /* Only the first attempt is known to have a connection waiting. */
+            const bool stuck = i == 0 && errno != EAGAIN && errno != ECONNABORTED;
+            if (stuck && !(errno == EMFILE && evict(l))) {
+                (void)uv_poll_stop(poll); /* until the next sweep, or it would spin */
+            }
+            return;
+        }
+        net_adopt(l, fd);
+    }
+}
+
+static void expire(struct net_stream *s, uint64_t now_ms)
+{
+    if (!s->finishing && net_unsent(s) == 0 && s->listener->o.late != NULL) {
+        s->listener->o.late(s);
+    }
+    if (s->deadline_ms <= now_ms) {
+        net_close(s);
+    }
+}
+
+/* A closed stream keeps its link until the loop frees it, so iterations may close streams. */
+static void on_sweep(uv_timer_t *timer)
+{
+    struct net_listener *l = timer->data;
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    if (l->o.fd >= 0 && !uv_is_active((uv_handle_t *)&l->poll)) {
+        (void)uv_poll_start(&l->poll, UV_READABLE, on_connection);
+    }
+    for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
+        if (s->deadline_ms <= now_ms) {
+            expire(s, now_ms);
+        } else if (s->grown && s->shaken) {
+            s->grown = false;
+            tls_trim(s->tls);
+        }
+    }
+}
+
+void net_each(struct net_listener *l, void (*visit)(struct net_stream *s))
+{
+    for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
+        visit(s);
+    }
+}
+
+unsigned net_connections(const struct net_listener *l)
+{
+    return l->count;
+}
+
+enum err net_listener_open(uv_loop_t *loop, const struct net_options *o, struct net_listener **out)
+{
+    struct net_listener *l = calloc(1, sizeof *l);
+    if (l == NULL || crypt_init() != ERR_OK ||
+        crypt_random((uint8_t *)&l->seed, sizeof l->seed) != ERR_OK ||
+        (o->fd >= 0 && uv_poll_init(loop, &l->poll, o->fd) != 0)) {
+        free(l);
+        if (o->fd >= 0) {
+            (void)close(o->fd);
+        }
+        return ERR_NOMEM;
+    }
+    l->o = *o;
+    l->handles = 1;
+    l->poll.data = l->sweep.data = l;
+    (void)uv_timer_init(loop, &l->sweep);
+    (void)uv_timer_start(&l->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
+    if (o->fd >= 0) {
+        l->handles++;
+        (void)uv_poll_start(&l->poll, UV_READABLE, on_connection);
+    }
+    *out = l;
+    return ERR_OK;
+}
+
+void net_release(struct net_listener *l)
+{
+    if (--l->handles > 0) {
+        return;
+    }
+    if (l->o.ended != NULL) {
+        l->o.ended(l->o.arg);
+    }
+    free(l);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    net_release(handle->data);
+}
+
+void net_listener_stop(struct net_listener *l)
+{
+    if (l->o.fd >= 0) {
+        uv_close((uv_handle_t *)&l->poll, on_closed);
+        (void)close(l->o.fd);
+        l->o.fd = -1;
+    }
+}
+
+void net_listener_close(struct net_listener *l)
+{
+    if (l != NULL) {
+        net_listener_stop(l);
+        net_each(l, net_close);
+        uv_close((uv_handle_t *)&l->sweep, on_closed);
+    }
+}

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collects a request's head and body from llhttp, which runs in its strict mode. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "base/text.h"
+#include "http/message.h"
+
+#define HEAD_USUAL 512u
+#define FRAMING 6u /* bytes on the wire per byte of body, in chunks of one byte */
+#define TOO_LARGE "the body exceeds the request size limit"
+#define NO_MEMORY "too many large requests are in progress: retry shortly"
+
+void http_reject(struct http_message *m, unsigned status, const char *why)
+{
+    if (m->status == 0) {
+        m->status = status;
+        m->why = why;
+    }
+}
+
+/* -- the body ------------------------------------------------------------------------------ */
+
+static void set_charge(struct http_message *m, size_t size)
+{
+    m->budget->used = m->budget->used - m->charged + size;
+    m->budget->of_share[m->share] = m->budget->of_share[m->share] - m->charged + size;
+    m->charged = size;
+}
+
+static void drop_body(struct http_message *m)
+{
+    if (m->r.body != NULL) {
+        bytes_wipe(m->r.body, m->r.body_size);
+        free(m->r.body);
+    }
+}
+
+static bool reserve(struct http_message *m, size_t capacity)
+{
+    const struct http_budget *b = m->budget;
+    const size_t more = capacity > LIMIT_HTTP_SMALL ? capacity - m->charged : 0;
+    const bool fits =
+        more == 0 || (b->used + more <= b->limit && b->of_share[m->share] + more <= b->limit / 2);
+    uint8_t *body = fits ? malloc(capacity + 1) : NULL;
+    if (body == NULL) {
+        http_reject(m, 503, NO_MEMORY);
+        return false;
+    }
+    if (m->r.body != NULL) {
+        memcpy(body, m->r.body, m->r.body_size);
+    }
+    drop_body(m);
+    set_charge(m, m->charged + more);
+    m->r.body = body;
+    m->capacity = capacity;
+    return true;
+}
+
+void http_admit_body(struct http_message *m)
+{
+    if (m->parser.content_length > m->r.body_limit) {
+        http_reject(m, 413, TOO_LARGE);
+    } else {
+        (void)reserve(m, (size_t)m->parser.content_length);
+    }
+}
+
+static int on_chunk(llhttp_t *p)
+{
+    struct http_message *m = p->data;
+    if (p->content_length > m->r.body_limit - m->r.body_size) {
+        http_reject(m, 413, TOO_LARGE);
+        return -1;
+    }
+    const size_t need = m->r.body_size + (size_t)p->content_length;
+    const size_t twice = m->capacity < m->r.body_limit / 2 ? m->capacity * 2 : m->r.body_limit;
+    return need <= m->capacity || reserve(m, need > twice ? need : twice) ? 0 : -1;
+}
+
+static int on_body(llhttp_t *p, const char *at, size_t size)
+{
+    struct http_message *m = p->data;
+    if (size > m->capacity - m->r.body_size) {
+        return -1;
+    }
+    memcpy(m->r.body + m->r.body_size, at, size);
+    m->r.body_size += size;
+    return 0;
+}
+
+static int on_complete(llhttp_t *p)
+{
+    struct http_message *m = p->data;
+    m->r.body[m->r.body_size] = '\0';
+    m->stage = HTTP_COMPLETE;
+    return HPE_PAUSED;
+}
+
+void http_message_drop(struct http_message *m)
+{
+    drop_body(m);
+    set_charge(m, 0);
+    buf_drop(&m->head);
+}
+
+/* -- the head ------------------------------------------------------------------------------ */
+
+static void reject_head(struct http_message *m)
+{
+    if (m->fields == 0) {
+        http_reject(m, 414, "the URL exceeds the size limit");
+    } else {
+        http_reject(m, 431, "the request's headers exceed the size limit");
+    }
+}
+
+/* Trailers are dropped, so that they cannot pass for headers. */
+static int on_text(llhttp_t *p, const char *at, size_t size)
+{
+    struct http_message *m = p->data;
+    if (m->stage == HTTP_IN_HEAD &&
+        buf_append(&m->head, bytes_of(at, size), LIMIT_HTTP_HEAD) != ERR_OK) {
+        reject_head(m);
+        return -1;
+    }
+    return 0;
+}
+
+static int on_text_end(llhttp_t *p)
+{
+    struct http_message *m = p->data;
+    while (m->head.size > 0 && text_is_blank((char)m->head.data[m->head.size - 1])) {
+        m->head.size--;
+    }
+    if (on_text(p, "", 1) != 0) {
+        return -1;
+    }
+    m->fields = m->fields == 0 ? m->head.size : m->fields;
+    return 0;
+}
+
+static int on_head(llhttp_t *p)
+{
+    struct http_message *m = p->data;
+    p->upgrade = 0; /* a server may ignore Upgrade (RFC 9110, 7.8) */
+    m->stage = HTTP_IN_BODY;
+    m->has_body = p->content_length > 0 || (p->flags & F_CHUNKED) != 0;
+    m->keeps_alive = llhttp_should_keep_alive(p) != 0 && (p->flags & F_CONNECTION_CLOSE) == 0;
+    http_check_head(m);
+    return HPE_PAUSED;
+}
+
+static const llhttp_settings_t callbacks = {
+    .on_url = on_text,
+    .on_url_complete = on_text_end,
+    .on_header_field = on_text,
+    .on_header_field_complete = on_text_end,
+    .on_header_value = on_text,
+    .on_header_value_complete = on_text_end,
+    .on_headers_complete = on_head,
+    .on_chunk_header = on_chunk,
+    .on_body = on_body,
+    .on_message_complete = on_complete,
+};
+
+/* llhttp has a fixed list of methods, without LIST. A request's framing does not depend on its
+ * method, so we read the method and llhttp always sees PUT. */
+static void begin_head(struct http_message *m)
+{
+    static const char *const names[] = {
+        [HTTP_METHOD_GET] = "GET",       [HTTP_METHOD_HEAD] = "HEAD",
+        [HTTP_METHOD_POST] = "POST",     [HTTP_METHOD_PUT] = "PUT",
+        [HTTP_METHOD_DELETE] = "DELETE", [HTTP_METHOD_OPTIONS] = "OPTIONS",
+        [HTTP_METHOD_LIST] = "LIST",
+    };
+    uint8_t *at = NULL;
+    for (unsigned i = HTTP_METHOD_GET; i < sizeof names / sizeof names[0]; i++) {
+        m->r.method = strcmp(m->method, names[i]) == 0 ? (enum http_method)i : m->r.method;
+    }
+    m->stage = HTTP_IN_HEAD;
+    llhttp_init(&m->parser, HTTP_REQUEST, &callbacks);
+    m->parser.data = m;
+    (void)llhttp_execute(&m->parser, "PUT ", 4);
+    if (buf_reserve(&m->head, HEAD_USUAL, LIMIT_HTTP_HEAD, &at) != ERR_OK) {
+        http_reject(m, 503, NO_MEMORY);
+    }
+}
+
+static size_t parse_method(struct http_message *m, struct bytes data)
+{
+    size_t used = 0;
+    while (used < data.size && m->stage == HTTP_IN_METHOD && m->status == 0) {
+        const uint8_t c = data.data[used++];
+        if (c == ' ' && m->parsed > 0) {
+            begin_head(m);
+        } else if (m->parsed + 1 < sizeof m->method && ((c >= 'A' && c <= 'Z') || c == '-')) {
+            m->method[m->parsed++] = (char)c;
+        } else {
+            http_reject(m, 400, "the request does not begin with an HTTP method");
+        }
+    }
+    return used;
+}
+
+static const char *cause(llhttp_errno_t e)
+{
+    if (e == HPE_UNEXPECTED_CONTENT_LENGTH || e == HPE_INVALID_CONTENT_LENGTH ||
+        e == HPE_INVALID_TRANSFER_ENCODING) {
+        return "send either one decimal Content-Length or Transfer-Encoding: chunked";
+    }
+    return e == HPE_INVALID_CHUNK_SIZE ? "malformed chunk size" : "malformed HTTP/1.1 request";
+}
+
+size_t http_parse(struct http_message *m, struct bytes data)
+{
+    const size_t method = parse_method(m, data);
+    if (m->stage == HTTP_IN_METHOD || m->status != 0) {
+        return method;
+    }
+    const char *text = (const char *)data.data + method;
+    size_t used = data.size - method;
+    const llhttp_errno_t e = llhttp_execute(&m->parser, text, used);
+    if (e == HPE_PAUSED) {
+        used = (size_t)(llhttp_get_error_pos(&m->parser) - text);
+        llhttp_resume(&m->parser);
+    } else if (e != HPE_OK) {
+        http_reject(m, 400, cause(e));
+    }
+    /* Also limits what is not stored: blanks, chunk extensions and trailers. */
+    m->parsed += used;
+    if (m->parsed > LIMIT_HTTP_HEAD + FRAMING * m->r.body_size) {
+        reject_head(m);
+    }
+    return method + used;
+}

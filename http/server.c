@@ -1,0 +1,386 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Takes each connection through its requests, and writes the responses. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "http/message.h"
+
+struct http_server {
+    struct http_options o;
+    struct net_listener *listener;
+    unsigned holders; /* the listener and each message */
+    struct http_budget budget;
+    time_t date_s;
+    char date[48];
+    char head[LIMIT_HTTP_HEAD]; /* of the response being written */
+    size_t head_size;           /* beyond the array: it did not fit */
+};
+
+struct connection {
+    struct http_message *message; /* NULL: between requests */
+    size_t charged;               /* for the unsent response */
+    bool used, last;              /* has had a request; ends after the next response */
+};
+
+static void release(void *arg)
+{
+    struct http_server *s = arg;
+    if (--s->holders == 0) {
+        free(s);
+    }
+}
+
+static void free_message(struct http_message *m)
+{
+    struct http_server *s = m->server;
+    http_message_drop(m);
+    bytes_wipe(m->user, s->o.user_size);
+    free(m);
+    release(s);
+}
+
+/* -- responses ----------------------------------------------------------------------------- */
+
+static const char *reason(unsigned status)
+{
+    static const struct {
+        unsigned status;
+        const char *text;
+    } rows[] = {
+        { 200, "OK" },
+        { 204, "No Content" },
+        { 303, "See Other" },
+        { 400, "Bad Request" },
+        { 401, "Unauthorized" },
+        { 403, "Forbidden" },
+        { 404, "Not Found" },
+        { 405, "Method Not Allowed" },
+        { 408, "Request Timeout" },
+        { 409, "Conflict" },
+        { 413, "Content Too Large" },
+        { 414, "URI Too Long" },
+        { 415, "Unsupported Media Type" },
+        { 417, "Expectation Failed" },
+        { 429, "Too Many Requests" },
+        { 431, "Request Header Fields Too Large" },
+        { 500, "Internal Server Error" },
+        { 501, "Not Implemented" },
+        { 503, "Service Unavailable" },
+        { 504, "Gateway Timeout" },
+        { 505, "HTTP Version Not Supported" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (rows[i].status == status) {
+            return rows[i].text;
+        }
+    }
+    return "";
+}
+
+static void add(struct http_server *s, const char *text)
+{
+    const struct bytes more = bytes_of_text(text == NULL ? "" : text);
+    if (s->head_size + more.size <= sizeof s->head) {
+        memcpy(s->head + s->head_size, more.data, more.size);
+    }
+    s->head_size += more.size;
+}
+
+static void add_number(struct http_server *s, size_t number)
+{
+    char digits[24] = "", *at = digits + sizeof digits - 1;
+    do {
+        *--at = (char)('0' + number % 10);
+        number /= 10;
+    } while (number > 0);
+    add(s, at);
+}
+
+static void add_date(struct http_server *s)
+{
+    const time_t now = (time_t)clock_wall_s(clock_system());
+    struct tm parts;
+    if (now != s->date_s && gmtime_r(&now, &parts) != NULL) {
+        s->date_s = now;
+        (void)strftime(s->date, sizeof s->date, "\r\ndate: %a, %d %b %Y %H:%M:%S GMT", &parts);
+    }
+    add(s, s->date);
+}
+
+static void send_response(const struct http_message *m, const struct http_response *a, bool keeps)
+{
+    struct http_server *s = m->server;
+    const bool empty = a->status == 204 || a->status == 304;
+    s->head_size = 0;
+    add(s, "HTTP/1.1 ");
+    add_number(s, a->status);
+    add(s, " ");
+    add(s, reason(a->status));
+    add_date(s);
+    if (a->type != NULL) {
+        add(s, "\r\ncontent-type: ");
+        add(s, a->type);
+    }
+    if (!empty) {
+        add(s, "\r\ncontent-length: ");
+        add_number(s, a->body.size);
+    }
+    if (!keeps || m->parser.http_minor == 0) {
+        add(s, keeps ? "\r\nconnection: keep-alive" : "\r\nconnection: close");
+    }
+    add(s, a->status == 429 || a->status == 503 ? "\r\nretry-after: 1\r\n" : "\r\n");
+    add(s, s->o.headers);
+    add(s, a->headers);
+    add(s, "\r\n");
+    if (s->head_size > sizeof s->head) {
+        s->head_size = sizeof s->head;
+        net_close(m->stream);
+    } else {
+        net_send(m->stream, bytes_of(s->head, s->head_size),
+                 empty || m->r.method == HTTP_METHOD_HEAD ? bytes_of(NULL, 0) : a->body);
+    }
+    bytes_wipe(s->head, s->head_size); /* may hold a cookie */
+}
+
+/* A response cannot be refused any more, so it may overdraw the budget, which keeps further large
+ * requests out. At twice the budget, a peer that does not read loses its connection. */
+static void charge_unsent(struct net_stream *stream, size_t size)
+{
+    struct http_budget *b = &((struct http_server *)net_arg(stream))->budget;
+    struct connection *c = net_state(stream);
+    size_t *share = &b->of_share[net_share(stream)];
+    if (size > LIMIT_HTTP_SMALL && (b->used / 2 > b->limit || *share > b->limit)) {
+        net_close(stream);
+    }
+    b->used = b->used - c->charged + size;
+    *share = *share - c->charged + size;
+    c->charged = size;
+}
+
+void http_reply(struct http_request *r, const struct http_response *response)
+{
+    struct http_message *m = (void *)r;
+    struct net_stream *stream = m->stream;
+    if (stream != NULL) {
+        const struct http_options *o = &m->server->o;
+        struct connection *c = net_state(stream);
+        /* An unread body must never be taken for the next request. */
+        const bool keeps = m->keeps_alive && !c->last && m->status == 0 &&
+                           (m->stage == HTTP_COMPLETE || !m->has_body);
+        c->message = NULL;
+        send_response(m, response, keeps);
+        const size_t unsent = net_unsent(stream);
+        charge_unsent(stream, unsent);
+        if (keeps) {
+            net_deadline(stream, unsent == 0 ? o->idle_ms
+                                             : o->transfer_ms + unsent * 1000 / LIMIT_HTTP_RATE);
+            net_resume(stream);
+        } else {
+            net_finish(stream);
+        }
+    }
+    free_message(m);
+}
+
+static void refuse(struct http_message *m)
+{
+    const struct http_options *o = &m->server->o;
+    const struct http_response plain = { m->status, "text/plain; charset=utf-8", NULL,
+                                         bytes_of_text(m->why) };
+    if (o->refuse != NULL) {
+        o->refuse(o->arg, &m->r, m->status, m->why);
+    } else {
+        http_reply(&m->r, &plain);
+    }
+}
+
+/* -- requests ------------------------------------------------------------------------------ */
+
+struct tls_conn *http_tls(const struct http_request *r)
+{
+    const struct http_message *m = (const void *)r;
+    return m->stream == NULL ? NULL : net_tls(m->stream);
+}
+
+static struct http_message *new_message(struct net_stream *stream)
+{
+    struct http_server *s = net_arg(stream);
+    struct http_message *m = malloc(sizeof *m + s->o.user_size);
+    if (m == NULL) {
+        net_close(stream);
+        return NULL;
+    }
+    *m = (struct http_message){ .r = { .path = "", .query = "", .body_limit = s->o.body_limit },
+                                .server = s,
+                                .stream = stream,
+                                .budget = &s->budget,
+                                .share = net_share(stream) };
+    memcpy(m->r.address, net_address(stream), NET_ADDRESS);
+    m->r.user = s->o.user_size == 0 ? NULL : memset(m->user, 0, s->o.user_size);
+    s->holders++;
+    net_deadline(stream, s->o.transfer_ms);
+    return m;
+}
+
+/* The body may neither stall nor trickle. */
+static void await_body(struct http_message *m)
+{
+    const uint64_t now_ms = clock_mono_ms(clock_system()), most = m->server->o.transfer_ms;
+    if (m->body_began_ms == 0) {
+        m->body_began_ms = now_ms;
+        if (m->expects) {
+            net_send(m->stream, bytes_of_text("HTTP/1.1 100 Continue\r\n\r\n"), bytes_of(NULL, 0));
+        }
+    }
+    const uint64_t end_ms = m->body_began_ms + most + m->r.body_size * 1000 / LIMIT_HTTP_RATE;
+    const uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
+    net_deadline(m->stream, left < most ? left : most);
+}
+
+static size_t advance(struct connection *c, struct http_message *m, struct bytes data)
+{
+    const struct http_options *o = &m->server->o;
+    const bool in_head = m->stage < HTTP_IN_BODY;
+    size_t used = http_parse(m, data);
+    if (in_head && m->stage == HTTP_IN_BODY && m->status == 0) {
+        if (o->head != NULL) {
+            o->head(o->arg, &m->r);
+        }
+        if (c->message == NULL) {
+            return used;
+        }
+        http_admit_body(m);
+        used += http_parse(m, bytes_of(data.data + used, data.size - used));
+    }
+    if (m->status != 0) {
+        refuse(m);
+    } else if (m->stage == HTTP_COMPLETE) {
+        m->handed_over = true;
+        net_pause(m->stream);
+        net_deadline(m->stream, LIMIT_HTTP_HANDLER_MS);
+        o->request(o->arg, &m->r);
+    } else if (m->stage == HTTP_IN_BODY) {
+        await_body(m);
+    }
+    return used;
+}
+
+static size_t on_data(struct net_stream *stream, struct bytes data)
+{
+    struct connection *c = net_state(stream);
+    size_t blank = 0; /* empty lines before a request do not extend the deadline */
+    if (c->message == NULL) {
+        while (blank < data.size && (data.data[blank] == '\r' || data.data[blank] == '\n')) {
+            blank++;
+        }
+        c->message = blank == data.size ? NULL : new_message(stream);
+    }
+    if (c->message == NULL) {
+        return data.size;
+    }
+    c->used = true;
+    return blank + advance(c, c->message, bytes_of(data.data + blank, data.size - blank));
+}
+
+static void on_late(struct net_stream *stream)
+{
+    struct http_message *m = ((struct connection *)net_state(stream))->message;
+    if (m == NULL) {
+        net_finish(stream);
+    } else if (!m->handed_over) {
+        http_reject(m, 408, "the request arrived too slowly");
+        refuse(m);
+    }
+}
+
+static void on_drained(struct net_stream *stream)
+{
+    const struct http_server *s = net_arg(stream);
+    const struct connection *c = net_state(stream);
+    if (c->charged > 0) {
+        charge_unsent(stream, 0);
+        net_deadline(stream, s->o.idle_ms);
+    }
+}
+
+static void on_closed(struct net_stream *stream)
+{
+    struct http_message *m = ((struct connection *)net_state(stream))->message;
+    charge_unsent(stream, 0);
+    if (m != NULL && m->handed_over) {
+        m->stream = NULL;
+    } else if (m != NULL) {
+        free_message(m);
+    }
+}
+
+/* -- the server ---------------------------------------------------------------------------- */
+
+static struct tls_context *context_of(void *arg)
+{
+    const struct http_server *s = arg;
+    return s->o.tls(s->o.arg);
+}
+
+enum err http_open(uv_loop_t *loop, const struct http_options *o, struct http_server **out)
+{
+    struct http_server *s = calloc(1, sizeof *s);
+    if (s == NULL) {
+        (void)close(o->fd);
+        return ERR_NOMEM;
+    }
+    s->o = *o;
+    s->o.transfer_ms = o->transfer_ms == 0 ? LIMIT_HTTP_MS : o->transfer_ms;
+    s->o.idle_ms = o->idle_ms == 0 ? LIMIT_HTTP_IDLE_MS : o->idle_ms;
+    s->budget.limit = o->memory;
+    s->holders = 1;
+    const struct net_options net = { .fd = o->fd,
+                                     .tls = o->tls == NULL ? NULL : context_of,
+                                     .connections = o->connections,
+                                     .first_ms = s->o.transfer_ms,
+                                     .state_size = sizeof(struct connection),
+                                     .arg = s,
+                                     .data = on_data,
+                                     .late = on_late,
+                                     .drained = on_drained,
+                                     .closed = on_closed,
+                                     .ended = release };
+    const enum err e = net_listener_open(loop, &net, &s->listener);
+    if (e != ERR_OK) {
+        free(s);
+        return e;
+    }
+    *out = s;
+    return ERR_OK;
+}
+
+struct net_listener *http_listener(struct http_server *s)
+{
+    return s->listener;
+}
+
+/* Clients retry when a reused connection closes, but not when a new one does. */
+static void drain(struct net_stream *stream)
+{
+    struct connection *c = net_state(stream);
+    c->last = true;
+    if (c->message == NULL && c->used) {
+        net_finish(stream);
+    }
+}
+
+void http_drain(struct http_server *s)
+{
+    net_each(s->listener, drain);
+}
+
+void http_close(struct http_server *s)
+{
+    if (s != NULL) {
+        net_listener_close(s->listener);
+    }
+}

@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Moves a connection's bytes between its socket, TLS and the protocol. An idle stream owns no
+ * buffers, and a small exchange costs one read and one write. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "http/stream_state.h"
+
+#define READS 8u    /* per turn of the loop */
+#define GROWN 1024u /* bytes through TLS at once, after which its buffers are trimmed */
+
+void *net_state(struct net_stream *s)
+{
+    return s->state;
+}
+
+void *net_arg(const struct net_stream *s)
+{
+    return s->listener->o.arg;
+}
+
+struct tls_conn *net_tls(struct net_stream *s)
+{
+    return s->tls;
+}
+
+const uint8_t *net_address(const struct net_stream *s)
+{
+    return s->address;
+}
+
+unsigned net_share(const struct net_stream *s)
+{
+    return s->share;
+}
+
+size_t net_unsent(const struct net_stream *s)
+{
+    return s->out.size - s->sent;
+}
+
+void net_deadline(struct net_stream *s, uint64_t ms)
+{
+    s->deadline_ms = clock_mono_ms(clock_system()) + ms;
+    s->turn = s->listener->turn++;
+}
+
+/* -- output -------------------------------------------------------------------------------- */
+
+static size_t send_some(struct net_stream *s, struct bytes data)
+{
+    const ssize_t n = send(s->fd, data.data, data.size, MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (n < 0 && errno != EAGAIN && errno != EINTR) {
+        net_close(s);
+    }
+    return n < 0 ? 0 : (size_t)n;
+}
+
+static void put(struct net_stream *s, struct bytes data)
+{
+    if (s->closing || data.size == 0) {
+        return;
+    }
+    const size_t sent = net_unsent(s) > 0 ? 0 : send_some(s, data);
+    const struct bytes rest = bytes_of(data.data + sent, data.size - sent);
+    if (rest.size > 0 && buf_append(&s->out, rest, LIMIT_HTTP_UNSENT) != ERR_OK) {
+        net_close(s);
+    }
+}
+
+static void put_pending(struct net_stream *s)
+{
+    const struct bytes pending = tls_pending(s->tls);
+    if (pending.size > 0) {
+        s->grown = s->grown || pending.size > GROWN;
+        put(s, pending);
+        tls_sent(s->tls, pending.size);
+    }
+}
+
+static void put_plain(struct net_stream *s, struct bytes data)
+{
+    const size_t most = (size_t)4 * NET_RECORD;
+    if (s->tls == NULL) {
+        put(s, data);
+        return;
+    }
+    for (size_t at = 0; at < data.size && !s->closing; at += most) {
+        const size_t left = data.size - at;
+        if (tls_write(s->tls, bytes_of(data.data + at, left < most ? left : most)) != ERR_OK) {
+            net_close(s);
+        }
+        put_pending(s);
+    }
+}
+
+void net_send(struct net_stream *s, struct bytes first, struct bytes second)
+{
+    uint8_t *both = s->listener->output;
+    if (s->finishing) {
+        return;
+    }
+    if (first.size > 0 && second.size > 0 && first.size + second.size <= NET_RECORD) {
+        memcpy(both, first.data, first.size);
+        memcpy(both + first.size, second.data, second.size);
+        put_plain(s, bytes_of(both, first.size + second.size));
+        bytes_wipe(both, first.size + second.size);
+    } else {
+        put_plain(s, first);
+        put_plain(s, second);
+    }
+    net_watch(s);
+}
+
+static void flush(struct net_stream *s)
+{
+    s->sent += send_some(s, bytes_of(s->out.data + s->sent, net_unsent(s)));
+    if (net_unsent(s) > 0) {
+        return;
+    }
+    buf_drop(&s->out);
+    s->sent = 0;
+    if (s->finishing) {
+        (void)shutdown(s->fd, SHUT_WR);
+        net_deadline(s, LIMIT_HTTP_LINGER_MS);
+    } else if (s->listener->o.drained != NULL) {
+        s->listener->o.drained(s);
+    }
+}
+
+/* -- input --------------------------------------------------------------------------------- */
+
+static bool takes_input(const struct net_stream *s)
+{
+    return !s->closing && !s->finishing && !s->paused && net_unsent(s) == 0;
+}
+
+static void deliver(struct net_stream *s, size_t size)
+{
+    uint8_t *input = s->listener->input;
+    const bool now = size > 0 && takes_input(s) && s->held.size == 0;
+    const size_t used = now ? s->listener->o.data(s, bytes_of(input, size)) : 0;
+    const struct bytes rest = bytes_of(input + used, size - used);
+    if (rest.size > 0 && buf_append(&s->held, rest, (size_t)3 * NET_RECORD) != ERR_OK) {
+        net_close(s);
+    }
+    bytes_wipe(input, size);
+}
+
+static enum err decrypt(struct net_stream *s, size_t size)
+{
+    s->grown = s->grown || size > GROWN;
+    TRY(tls_feed(s->tls, bytes_of(s->listener->input, size)));
+    if (!s->shaken) {
+        TRY(tls_handshake(s->tls, &s->shaken));
+    }
+    while (s->shaken && size > 0 && !s->closing && !s->finishing && tls_has_part(s->tls)) {
+        TRY(tls_read(s->tls, s->listener->input, NET_RECORD, &size, &s->ended));
+        deliver(s, size);
+    }
+    return ERR_OK;
+}
+
+/* True: more input may be waiting. */
+static bool receive(struct net_stream *s)
+{
+    const ssize_t n = recv(s->fd, s->listener->input, NET_RECORD, MSG_DONTWAIT);
+    if (n <= 0) {
+        if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
+            net_close(s);
+        }
+        return false;
+    }
+    if (s->finishing) {
+        bytes_wipe(s->listener->input, (size_t)n);
+        return true;
+    }
+    if (s->tls == NULL) {
+        deliver(s, (size_t)n);
+    } else if (decrypt(s, (size_t)n) == ERR_OK) {
+        put_pending(s);
+    } else {
+        net_finish(s); /* sends the alert */
+    }
+    return n == NET_RECORD && takes_input(s) && s->held.size == 0 && !s->ended;
+}
+
+static void on_socket(uv_poll_t *poll, int status, int events)
+{
+    struct net_stream *s = poll->data;
+    (void)events;
+    if (status < 0) {
+        net_close(s);
+    } else if (net_unsent(s) > 0) {
+        flush(s);
+    } else if (s->paused) {
+        s->stalled = true;
+    } else if (s->held.size > 0 && !s->finishing) {
+        buf_consume(&s->held, s->listener->o.data(s, buf_bytes(&s->held)));
+        if (s->held.size == 0) {
+            buf_drop(&s->held);
+        }
+    } else if (s->ended && !s->finishing) {
+        net_finish(s);
+    } else {
+        for (unsigned i = 0; i < READS && receive(s); i++) {
+        }
+    }
+    net_watch(s);
+}
+
+/* Held input waits for a writable socket, which gives the other connections their turn first. A
+ * paused stream stays watched until input arrives, which saves system calls for every request. */
+void net_watch(struct net_stream *s)
+{
+    const bool writes = net_unsent(s) > 0 || (takes_input(s) && (s->held.size > 0 || s->ended));
+    const int reads = s->stalled ? 0 : UV_READABLE, events = writes ? UV_WRITABLE : reads;
+    if (!s->closing && events != s->events) {
+        s->events = events;
+        (void)uv_poll_start(&s->poll, events, on_socket);
+    }
+}
+
+void net_pause(struct net_stream *s)
+{
+    s->paused = true;
+}
+
+void net_resume(struct net_stream *s)
+{
+    s->paused = s->stalled = false;
+    net_watch(s);
+}
+
+/* -- closing ------------------------------------------------------------------------------- */
+
+void net_finish(struct net_stream *s)
+{
+    if (s->closing || s->finishing) {
+        return;
+    }
+    s->finishing = true;
+    if (s->tls != NULL) {
+        tls_shutdown(s->tls);
+        put_pending(s);
+    }
+    if (!s->closing && net_unsent(s) == 0) {
+        (void)shutdown(s->fd, SHUT_WR);
+    }
+    net_deadline(s, LIMIT_HTTP_LINGER_MS + net_unsent(s) * 1000 / LIMIT_HTTP_RATE);
+    net_resume(s);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct net_stream *s = handle->data;
+    struct net_listener *l = s->listener;
+    l->o.closed(s);
+    tls_conn_close(s->tls);
+    buf_drop(&s->held);
+    buf_drop(&s->out);
+    free(s);
+    net_release(l);
+}
+
+void net_close(struct net_stream *s)
+{
+    if (s->closing) {
+        return;
+    }
+    s->closing = true;
+    LIST_REMOVE(s, link);
+    s->listener->count--;
+    s->listener->of_share[s->share]--;
+    uv_close((uv_handle_t *)&s->poll, on_closed);
+    (void)close(s->fd);
+    s->fd = -1;
+}
