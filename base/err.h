@@ -105,6 +105,8 @@
       "allows")                                                                                    \
     X(84, DAMAGED, RETRY, "this member's state is damaged and is being replaced")                  \
     X(85, DOUBT, RETRY, "the members' states have diverged, and no majority agrees on one")        \
+    X(117, CONFLICT, CALLER, "another caller changed it in the meantime: try again")               \
+    X(118, KEY_VERSION, CALLER, "the key has no such version, or no longer allows it")             \
     X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
     X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \

@@ -19,13 +19,14 @@
 #define LIMIT_WRAPPED 16384u /* the largest PKCS#8 key plus the mechanism's overhead */
 #define LIMIT_PASSWORD 255u
 #define LIMIT_PASSWORD_MIN 8u
-#define LIMIT_PROGRESS_MS 200u       /* between two redraws of the CLI's progress line */
-#define LIMIT_SECRETS_FILE 65536u    /* bytes in the file of `ringkeep --secrets` */
-#define LIMIT_DATA 65536u            /* one chunk of data to sign or encrypt */
-#define LIMIT_DATA_STREAM 67108864u  /* one AES-GCM operation, sent in such chunks */
-#define LIMIT_SIGNATURE 49856u       /* SLH-DSA; RSA and curves need at most 1,024 bytes */
-#define LIMIT_ENCAPSULATED 1568u     /* an ML-KEM ciphertext */
-#define LIMIT_PARAMETER 49152u       /* an encoded mechanism parameter */
+#define LIMIT_PROGRESS_MS 200u      /* between two redraws of the CLI's progress line */
+#define LIMIT_SECRETS_FILE 65536u   /* bytes in the file of `ringkeep --secrets` */
+#define LIMIT_DATA 65536u           /* one chunk of data to sign or encrypt */
+#define LIMIT_DATA_ADDED 32u        /* what encryption may add to it: padding, or a tag and an IV */
+#define LIMIT_DATA_STREAM 67108864u /* one AES-GCM operation, sent in such chunks */
+#define LIMIT_SIGNATURE 49856u      /* SLH-DSA; RSA and curves need at most 1,024 bytes */
+#define LIMIT_ENCAPSULATED 1568u    /* an ML-KEM ciphertext */
+#define LIMIT_PARAMETER 49152u      /* an encoded mechanism parameter */
 #define LIMIT_MODULE_SESSIONS 65536u /* PKCS#11 sessions per application */
 #define LIMIT_DIGEST_STATE 65536u    /* input of a digest whose state can be saved */
 #define LIMIT_CONTINUATION 328u      /* a sealed state of a multi-part operation */
@@ -128,13 +129,19 @@
 #define LIMIT_CHANGES 65536u  /* changes per keyring that a member keeps for searches */
 #define LIMIT_QUARANTINE 256u /* request hashes refused after a worker's death */
 #define LIMIT_SESSIONS_PER_CONNECTION 256u
-#define LIMIT_LOGIN_WAITING 256u     /* queued logins per member */
-#define LIMIT_LOGIN_ROUNDS 32u       /* keyring roles whose passwords are checked at once */
-#define LIMIT_LOGIN_ROUND_MS 500u    /* how long successful logins wait for more of a role */
-#define LIMIT_PROOFS 256u            /* verified passwords that a core caches */
-#define LIMIT_PROOF_MS 10000u        /* their lifetime; then scrypt runs again */
-#define LIMIT_FIND_IN_FLIGHT 32u     /* attribute calls of one FIND in the core */
-#define LIMIT_FIND_SCAN 2048u        /* rows scanned per loop iteration */
+#define LIMIT_LOGIN_WAITING 256u   /* queued logins per member */
+#define LIMIT_LOGIN_ROUNDS 32u     /* keyring roles whose passwords are checked at once */
+#define LIMIT_LOGIN_ROUND_MS 500u  /* how long successful logins wait for more of a role */
+#define LIMIT_PROOFS 256u          /* verified passwords that a core caches */
+#define LIMIT_PROOF_MS 10000u      /* their lifetime; then scrypt runs again */
+#define LIMIT_FIND_IN_FLIGHT 32u   /* attribute calls of one FIND in the core */
+#define LIMIT_FIND_SCAN 2048u      /* rows scanned per loop iteration */
+#define LIMIT_NAMED_ATTEMPTS 1000u /* conflicts that one change of a named key survives */
+#define LIMIT_NAMED_PAUSE_MS 10u   /* longest pause after each */
+#define LIMIT_NAMED_CONTEXT 1024u  /* bytes of a derived key's context */
+#define LIMIT_ROTATION_MIN_S 3600u
+#define LIMIT_ROTATION_MAX_S 3155760000u /* 100 years */
+
 #define LIMIT_SEARCH_TURN_US 100u    /* time for all searches per loop iteration */
 #define LIMIT_SEARCHES_WAITING 4096u /* queued per client; 1/n of it if n clients wait */
 #define LIMIT_SEARCH_VALUE 1024u     /* bytes of a label or id that the search index is asked for */

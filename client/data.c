@@ -64,6 +64,15 @@ int ringkeep_parameter_gcm(struct ringkeep_data *out,
     return (int)mechanism_gcm_append(buf_of(out), &p);
 }
 
+int ringkeep_parameter_chacha(struct ringkeep_data *out,
+                              const void *nonce,
+                              size_t nonce_size,
+                              const void *aad,
+                              size_t aad_size)
+{
+    return ringkeep_parameter_gcm(out, nonce, nonce_size, aad, aad_size, 128);
+}
+
 int ringkeep_parameter_pss(struct ringkeep_data *out,
                            uint64_t hash,
                            uint64_t mgf,

@@ -32,10 +32,17 @@ bool client_gcm_stream_takes(const struct ringkeep_use *use)
            (use->operation == RINGKEEP_ENCRYPT || use->operation == RINGKEEP_DECRYPT);
 }
 
+/* There must be at least two chunks, because the first carries the size and the last the tag. A
+ * ciphertext may fit one request once its tag is removed. */
+static size_t chunk_size(size_t total)
+{
+    return total > LIMIT_DATA ? LIMIT_DATA : LIMIT_DATA / 2;
+}
+
 static struct bytes chunk_at(struct bytes data, size_t at)
 {
-    const size_t left = data.size - at;
-    return bytes_of(data.data + at, left < LIMIT_DATA ? left : LIMIT_DATA);
+    const size_t left = data.size - at, most = chunk_size(data.size);
+    return bytes_of(data.data + at, left < most ? left : most);
 }
 
 /* What the core compares before it gives the tag. */
@@ -164,7 +171,7 @@ static enum err decrypt_next(struct whole *x, struct opening *o, uint8_t *out)
 static enum err open_chunks(const struct opening *o, uint8_t *out, size_t size)
 {
     BUF_SCOPED sealed = { 0 };
-    for (size_t at = 0, i = 0; at < size; at += LIMIT_DATA, i++) {
+    for (size_t at = 0, i = 0; at < size; at += chunk_size(size), i++) {
         const struct bytes chunk = chunk_at(bytes_of(out, size), at);
         uint8_t iv[12] = { 0 };
         put_u64(iv, at);

@@ -431,7 +431,7 @@ enum err client_ops_operate(const struct ringkeep_use *use,
     if (r->type == 0) {
         return ERR_USAGE;
     }
-    if (use->data_size > LIMIT_DATA) {
+    if (use->data_size > mechanism_data_most(use->mechanism, r->type == FRAME_DECRYPT)) {
         return ERR_DATA_LENGTH;
     }
     ringkeep__operate__init(m);

@@ -222,7 +222,10 @@ int ringkeep_check_up(struct ringkeep_client *c,
         /* A large class is cheaper from the cached list when it is searched for again. */
         most = search_names_a_key(buf_bytes(&indexed)) ? most : LIMIT_SEARCH_LOCAL;
     }
-    struct pager p = { .keyring_id = keyring_id, .filter = &sent, .into = client_catalogue_make() };
+    struct pager p = { .keyring_id = keyring_id,
+                       .filter = &sent,
+                       .linearizable = sent.linearizable,
+                       .into = client_catalogue_make() };
     const enum err e = read_matches(c, &p, most);
     *out = e == ERR_OK ? client_catalogue_share(p.into) : NULL;
     client_catalogue_drop(p.into);
@@ -233,6 +236,9 @@ static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, s
 {
     struct client_catalogue *found = NULL;
     int error = ringkeep_check_up(c, keyring_id, &v->wanted, &found);
+    if (error == (int)ERR_UNSUPPORTED && v->wanted.linearizable) {
+        return ringkeep_find_linearizable(c, keyring_id, visit, v);
+    }
     if (error == (int)ERR_UNSUPPORTED) {
         error = ringkeep_check(c, keyring_id, &found);
     }
@@ -241,6 +247,16 @@ static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, s
     }
     client_catalogue_drop(found);
     return error;
+}
+
+int ringkeep_find_filtered(struct ringkeep_client *c,
+                           const uint8_t keyring_id[16],
+                           const struct ringkeep_filter *filter,
+                           ringkeep_object_cb cb,
+                           void *arg)
+{
+    struct visitor v = { .cb = cb, .arg = arg, .wanted = *filter };
+    return visit_matches(c, keyring_id, &v);
 }
 
 int ringkeep_find_matching(struct ringkeep_client *c,

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "appliance/object/condition.h"
 #include "appliance/object/create.h"
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
@@ -181,6 +182,8 @@ static void propose_destroy(struct request *r)
     Ringkeep__ObjectDestroy m = RINGKEEP__OBJECT_DESTROY__INIT;
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.object_id = wire_array(op->object_id, ID_SIZE);
+    Ringkeep__ObjectCondition condition;
+    m.condition = op_condition_of(r, &condition);
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
 

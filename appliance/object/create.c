@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "appliance/object/condition.h"
 #include "appliance/request/strict.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/query.h"
@@ -58,8 +59,8 @@ enum err op_create_origin(struct request *r,
                           struct command_origin *out)
 {
     const Ringkeep__Write *w = write;
-    struct bytes all[2 * HASH_CHUNKS + 2];
-    uint8_t sizes[HASH_CHUNKS][4], type[2];
+    struct bytes all[2 * HASH_CHUNKS + 4];
+    uint8_t sizes[HASH_CHUNKS][4], type[2], handle[8];
     unsigned n = 0;
     assert(count <= HASH_CHUNKS);
     TRY(wire_copy(w->request_id, out->request_id, ID_SIZE));
@@ -70,6 +71,12 @@ enum err op_create_origin(struct request *r,
         put_u32(sizes[i], (uint32_t)chunks[i].size);
         all[n++] = bytes_of(sizes[i], sizeof sizes[i]);
         all[n++] = chunks[i];
+    }
+    TRY(op_condition_check(r, w));
+    if (w->condition != NULL) {
+        put_u64(handle, w->condition->handle);
+        all[n++] = wire_bytes(w->condition->object_id);
+        all[n++] = bytes_of(handle, sizeof handle);
     }
     digest_sha256(all, n, out->request_hash);
     memcpy(out->client, r->client->spki_hash, sizeof out->client);
@@ -200,7 +207,7 @@ static enum err load(const struct request *r,
     }
     TRY(e);
     const struct bytes stored = wire_bytes(row->blob);
-    o->handle = row->handle;
+    o->handle = o->handle != 0 ? o->handle : row->handle;
     enum err result = blob_parse(stored, &h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
     if (result == ERR_OK) {
         o->generation = h.generation;
@@ -254,7 +261,8 @@ static bool answer_fresh(struct request *r, const struct outcome *outcome)
 
 void op_create_outcome(struct request *r, enum err e, const struct outcome *outcome)
 {
-    const struct create_op *op = r->state;
+    struct create_op *op = r->state;
+    Ringkeep__ObjectCondition condition;
     if (outcome != NULL) {
         r->index = outcome->index;
     }
@@ -264,6 +272,10 @@ void op_create_outcome(struct request *r, enum err e, const struct outcome *outc
     }
     for (unsigned i = 0; i < op->count; i++) {
         catalogue_drop_object(r->a->catalogue, r->session.keyring_id, op->object[i].object_id);
+    }
+    if (op_condition_of(r, &condition) != NULL) {
+        /* A retry must report the handle of its own write, not that of a later replacement. */
+        op->object[0].handle = outcome->number;
     }
     if (!answer_fresh(r, outcome)) {
         request_visible(r, outcome->index, on_visible);
@@ -288,6 +300,8 @@ void op_create_propose(struct request *r)
     m.objects = pointers;
     m.has_needs = op->needs != 0;
     m.needs = op->needs;
+    Ringkeep__ObjectCondition condition;
+    m.condition = op_condition_of(r, &condition);
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, op_create_outcome);
 }
 
@@ -308,7 +322,9 @@ bool op_create_find(const struct request *r,
         !bytes_equal(wire_bytes(row->request_hash), bytes_of(origin->request_hash, 32))) {
         return false; /* apply refuses it: same id, another request */
     }
-    *out = (struct outcome){ .error = err_from_wire(row->error), .index = row->index };
+    *out = (struct outcome){ .error = err_from_wire(row->error),
+                             .index = row->index,
+                             .number = row->number };
     return true;
 }
 
@@ -319,7 +335,8 @@ bool op_create_remembered(struct request *r)
     if (!op_create_find(r, &op->origin, &known)) {
         return false;
     }
-    if (op->creates) {
+    Ringkeep__ObjectCondition condition;
+    if (op->creates && op_condition_of(r, &condition) == NULL) {
         op_create_outcome(r, known.error, &known);
     } else {
         request_settle_remembered(r, &known, op_create_outcome);

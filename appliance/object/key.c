@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "appliance/object/condition.h"
 #include "appliance/object/create.h"
 #include "appliance/object/ref.h"
 #include "proto/envelope.h"
@@ -39,7 +40,7 @@ static void on_stored_blobs(struct request *r, enum err e, const struct core_rep
         request_fail(r, e);
         return;
     }
-    op_create_propose(r);
+    op_condition_propose(r);
 }
 
 /* As far as the request tells; what was made is looked at once more. */
@@ -54,13 +55,25 @@ static unsigned needs_of(const struct core_request *q)
     return template_get_u64(q->section[at], CKA_KEY_TYPE, &type) == ERR_OK ? pqc_needs(type) : 0;
 }
 
+/* Members of an earlier release could not use a ChaCha20 key. */
+static bool is_too_new(const struct request *r, const struct core_request *q)
+{
+    const size_t at =
+        q->command == CORE_IMPORT ? CORE_IN(IMPORT, template) : CORE_IN(DERIVE, template);
+    uint64_t type = 0;
+    return cluster_version(r->a->cluster) < COMMAND_WITH_CONDITIONS &&
+           (q->mechanism == CKM_CHACHA20_KEY_GEN ||
+            (template_get_u64(q->section[at], CKA_KEY_TYPE, &type) == ERR_OK &&
+             type == CKK_CHACHA20));
+}
+
 /* Asks the core, unless the store knows the answer to this request id. */
 static void make(struct request *r, const struct core_request *q, bool token)
 {
     if (token && op_create_remembered(r)) {
         return;
     }
-    const enum err e = op_create_able(r, needs_of(q));
+    const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_able(r, needs_of(q));
     if (e != ERR_OK) {
         request_fail(r, e);
         return;

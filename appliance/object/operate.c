@@ -75,7 +75,7 @@ void op_operate(struct request *r)
     OP_REF_SCOPED key = { 0 };
     assert(r->type < sizeof operations / sizeof operations[0]);
     enum err e = ERR_OK;
-    if (m->data.len > LIMIT_DATA) {
+    if (m->data.len > mechanism_data_most(m->mechanism, r->type == FRAME_DECRYPT)) {
         e = ERR_TOO_LARGE;
     } else if (r->type <= FRAME_VERIFY && m->has_signature != operations[r->type].verify) {
         /* Encryptions are exempt: their chunks use that field to describe the complete message. */

@@ -65,7 +65,14 @@ struct ringkeep_filter {
     size_t attributes_size;
     const uint8_t *object_id;
     uint64_t handle;
+    bool linearizable; /* in addition to one of them */
 };
+/* Calls cb for the objects that have the filter's attributes or object id. */
+int ringkeep_find_filtered(struct ringkeep_client *c,
+                           const uint8_t keyring_id[16],
+                           const struct ringkeep_filter *filter,
+                           ringkeep_object_cb cb,
+                           void *arg);
 /* ringkeep_check for every object that passes the filter, and possibly a few others.
  * ERR_UNSUPPORTED: the index cannot answer this, and ringkeep_check has to. */
 int ringkeep_check_up(struct ringkeep_client *c,

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AES-GCM (SP 800-38D) and AES-CCM (SP 800-38C). The output is the ciphertext, the tag, and the IV
- * if the core generated it. No plaintext is released before the tag is verified; unauthenticated
- * plaintext is wiped. */
+/* AES-GCM (SP 800-38D), AES-CCM (SP 800-38C) and ChaCha20-Poly1305 (RFC 8439). The output is the
+ * ciphertext, the tag, and the IV if the core generated it. No plaintext is released before the tag
+ * is verified; unauthenticated plaintext is wiped. */
 #include <assert.h>
 #include <openssl/evp.h>
 #include <string.h>
 
 #include "base/crypt/fresh.h"
+#include "base/crypt/scoped.h"
 #include "hsm-sim/mechanism/internal.h"
 #include "proto/key/mechanism.h"
 
@@ -15,6 +16,7 @@
 #define TAG_BITS_MAX 128u
 #define IV_USUAL 12
 #define CORE_IV 12u
+#define CHACHA_KEY 32u
 #define CCM_NONCE_MIN 7u
 #define CCM_NONCE_MAX 13u
 #define CCM_SIZE_MAX 65535u /* the maximum with a 13-byte nonce */
@@ -78,12 +80,10 @@ static enum err gcm_iv(struct aead *a)
     return ERR_OK;
 }
 
-enum err mech_gcm_encrypt(struct mech *m, struct mech_call *c)
+static enum err encrypt_with(EVP_CIPHER_CTX *ctx, struct mech_call *c)
 {
-    GCM_SCOPED *ctx = NULL;
     struct aead a;
     int n = 0, more = 0;
-    TRY(mech_aes_context(m, c, MECH_GCM, 1, &ctx));
     TRY(parse(c->parameter, GCM_TAG_BITS_MIN, &a));
     if (c->capacity < c->data.size + a.tag + CORE_IV) {
         return ERR_TOO_LARGE;
@@ -116,14 +116,12 @@ static enum err gcm_split(const struct mech_call *c, struct aead *a, size_t *siz
     return c->capacity < *size ? ERR_TOO_LARGE : ERR_OK;
 }
 
-enum err mech_gcm_decrypt(struct mech *m, struct mech_call *c)
+static enum err decrypt_with(EVP_CIPHER_CTX *ctx, struct mech_call *c)
 {
-    GCM_SCOPED *ctx = NULL;
     struct aead a;
     uint8_t tag[MECH_BLOCK];
     size_t size = 0;
     int n = 0, more = 0;
-    TRY(mech_aes_context(m, c, MECH_GCM, 0, &ctx));
     TRY(parse(c->parameter, GCM_TAG_BITS_MIN, &a));
     TRY(gcm_split(c, &a, &size));
     TRY(gcm_begin(ctx, c, 0, &a.p));
@@ -136,6 +134,49 @@ enum err mech_gcm_decrypt(struct mech *m, struct mech_call *c)
     }
     c->size = size;
     return ERR_OK;
+}
+
+enum err mech_gcm_encrypt(struct mech *m, struct mech_call *c)
+{
+    GCM_SCOPED *ctx = NULL;
+    TRY(mech_aes_context(m, c, MECH_GCM, 1, &ctx));
+    return encrypt_with(ctx, c);
+}
+
+enum err mech_gcm_decrypt(struct mech *m, struct mech_call *c)
+{
+    GCM_SCOPED *ctx = NULL;
+    TRY(mech_aes_context(m, c, MECH_GCM, 0, &ctx));
+    return decrypt_with(ctx, c);
+}
+
+/* -- ChaCha20-Poly1305: the steps of GCM, with fixed sizes ------------------------- */
+
+static enum err chacha(const struct mech *m, struct mech_call *c, int encrypt)
+{
+    struct aead a;
+    TRY(parse(c->parameter, TAG_BITS_MAX, &a));
+    if (a.p.iv.size != 0 && a.p.iv.size != CORE_IV) {
+        return ERR_MECHANISM_PARAM;
+    }
+    if (c->key->material.size != CHACHA_KEY) {
+        return ERR_KEY_SIZE;
+    }
+    CIPHER_SCOPED *ctx = EVP_CIPHER_CTX_new(); /* freeing it wipes the key */
+    if (ctx == NULL || EVP_CipherInit_ex2(ctx, m->chacha, NULL, NULL, encrypt, NULL) != 1) {
+        return ERR_CRYPTO;
+    }
+    return encrypt == 1 ? encrypt_with(ctx, c) : decrypt_with(ctx, c);
+}
+
+enum err mech_chacha_encrypt(struct mech *m, struct mech_call *c)
+{
+    return chacha(m, c, 1);
+}
+
+enum err mech_chacha_decrypt(struct mech *m, struct mech_call *c)
+{
+    return chacha(m, c, 0);
 }
 
 /* -- CCM ------------------------------------------------------------------------- */

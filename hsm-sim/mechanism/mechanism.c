@@ -52,7 +52,8 @@ static enum err open_ciphers(struct mech *m)
     for (unsigned i = 0; i < MECH_AES_SIZES * MECH_AES_MODES; i++) {
         TRY(open_cipher(m, i / MECH_AES_MODES, i % MECH_AES_MODES));
     }
-    return ERR_OK;
+    m->chacha = EVP_CIPHER_fetch(NULL, "ChaCha20-Poly1305", NULL);
+    return m->chacha != NULL ? ERR_OK : ERR_CRYPTO;
 }
 
 static enum err open_mac(const EVP_MAC *mac, const char *key, const char *value, EVP_MAC_CTX **out)
@@ -152,6 +153,7 @@ void mech_close(struct mech *m)
     EVP_MD_CTX_free(m->md_ctx);
     fastkey_digest_close(m->digest);
     close_ciphers(m);
+    EVP_CIPHER_free(m->chacha);
     for (unsigned i = 0; i < MECH_KDFS; i++) {
         EVP_KDF_free(m->kdf[i]);
     }
@@ -231,7 +233,7 @@ bool mech_approved_key(unsigned key_type, unsigned bits)
     if (key_type == SEAL_KEY_EC) {
         return bits == SEAL_CURVE_P256 || bits == SEAL_CURVE_P384 || bits == SEAL_CURVE_P521;
     }
-    return key_type != SEAL_KEY_MONTGOMERY;
+    return key_type != SEAL_KEY_MONTGOMERY && key_type != SEAL_KEY_CHACHA20;
 }
 
 /* In the table's unit: bits of RSA, bytes of a secret; curves and parameter sets have own rows. */
@@ -303,8 +305,8 @@ bool mech_approved_use(const struct mech_row *row,
 bool mech_own_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter)
 {
     struct mechanism_gcm p;
-    return row->number == CKM_AES_GCM && op == MECH_ENCRYPT &&
-           mechanism_gcm_parse(parameter, &p) == ERR_OK && p.iv.size > 0;
+    return (row->number == CKM_AES_GCM || row->number == CKM_CHACHA20_POLY1305) &&
+           op == MECH_ENCRYPT && mechanism_gcm_parse(parameter, &p) == ERR_OK && p.iv.size > 0;
 }
 
 enum err mech_run(struct mech *m, enum mech_op op, struct mech_call *c)

@@ -39,6 +39,7 @@ struct mech {
     struct fastkey_digest *digest; /* of a multi-part operation */
     EVP_CIPHER *cipher[MECH_AES_SIZES][MECH_AES_MODES];
     EVP_CIPHER_CTX *cipher_ctx[MECH_AES_SIZES][MECH_AES_MODES][2]; /* decrypt, encrypt */
+    EVP_CIPHER *chacha;
     EVP_MAC_CTX *hmac[HASH_COUNT];
     EVP_MAC_CTX *cmac[MECH_AES_SIZES];
     EVP_KDF *kdf[MECH_KDFS];

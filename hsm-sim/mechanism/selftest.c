@@ -216,6 +216,17 @@ static enum err gcm(struct mech *m, struct answer_room *out)
     return operate(m, CKM_AES_GCM, MECH_ENCRYPT, &key, &c, out);
 }
 
+static enum err chacha(struct mech *m, struct answer_room *out)
+{
+    BUF_SCOPED p = { 0 };
+    const struct key_info key = secret(SEAL_KEY_CHACHA20, bytes_of(counting, 32));
+    const struct mechanism_gcm wire = { 128, bytes_of(counting, 12), bytes_of(counting, 8) };
+    struct mech_call c = { .data = bytes_of(counting, 12) };
+    TRY(mechanism_gcm_append(&p, &wire));
+    c.parameter = buf_bytes(&p);
+    return operate(m, CKM_CHACHA20_POLY1305, MECH_ENCRYPT, &key, &c, out);
+}
+
 static enum err ccm(struct mech *m, struct answer_room *out)
 {
     uint8_t room[2][16];
@@ -454,6 +465,7 @@ static const struct {
     { "AES-ECB", ecb, "69c4e0d86a7b0430d8cdb78070b4c55a" },
     { "AES-CBC", cbc, SP_800_38_TEXT },
     { "AES-GCM", gcm, "cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919" },
+    { "ChaCha20-Poly1305", chacha, "89fa0a032d12a347bf8a35f82b7d9a2bfd65f48a699f99c8d5cd495a" },
     { "AES-CCM", ccm, "588c979a61c663d2f066d0c2c0f989806d5f6b61dac38417e8d12cfdf926e0" },
     { "AES-CMAC", cmac, "070a16b46b4d4144f79bdd9dd04a287c" },
     { "AES key wrap", wrap, "1fa68b0a8112b447aef34bd8fb5a7b829d3e862371d2cfe5" },

@@ -659,6 +659,7 @@ static const struct {
     { SEAL_CLASS_PRIVATE, SEAL_KEY_ML_DSA, import_pqc },
     { SEAL_CLASS_PRIVATE, SEAL_KEY_SLH_DSA, import_pqc },
     { SEAL_CLASS_SECRET, SEAL_KEY_AES, import_secret },
+    { SEAL_CLASS_SECRET, SEAL_KEY_CHACHA20, import_secret },
     { SEAL_CLASS_SECRET, SEAL_KEY_AES_XTS, import_secret },
     { SEAL_CLASS_SECRET, SEAL_KEY_GENERIC, import_secret },
 };

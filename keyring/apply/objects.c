@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "command.pb-c.h"
+#include "keyring/apply/revocation.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
@@ -69,6 +70,23 @@ static enum err write_keyring(struct apply *a,
     row.next_handle = old->next_handle + handles;
     row.changed_index = a->index;
     return rows_put(a->t, STORE_KEYRINGS, apply_bytes(old->keyring_id), &row);
+}
+
+static enum err check_condition(struct apply *a,
+                                ProtobufCBinaryData keyring_id,
+                                const Ringkeep__ObjectCondition *condition)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    if (condition == NULL) {
+        return ERR_OK;
+    }
+    if (!apply_sized(condition->object_id, ID_SIZE)) {
+        return ERR_MALFORMED;
+    }
+    const struct rows_key key = object_key(keyring_id, condition->object_id);
+    const enum err e = rows_get_object(a->v, rows_key_bytes(&key), &row);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    return condition->handle == (e == ERR_OK ? row->handle : 0) ? ERR_OK : ERR_CONFLICT;
 }
 
 /* -- create -------------------------------------------------------------------------------- */
@@ -159,11 +177,42 @@ static enum err write_object(struct apply *a,
                        h.kind != BLOB_PUBLIC);
 }
 
+/* The object keeps its id and gets a new handle. It leaves no tombstone, so a restore brings back
+ * the value that the backup has. */
+static enum err replace_object(struct apply *a,
+                               const Ringkeep__ObjectsCreate *create,
+                               const Ringkeep__KeyringRow *keyring)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
+    const Ringkeep__NewObject *object = create->objects[0];
+    struct blob_header h;
+    const enum err e = check_fresh(a, keyring, object);
+    TRY(e == ERR_EXISTS ? check_able(a, create) : e);
+    const struct rows_key key = object_key(create->keyring_id, object->object_id);
+    TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
+    const bool was_private =
+        blob_parse(apply_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
+    const struct rows_key handle_key =
+        rows_key_number(apply_bytes(create->keyring_id), old->handle);
+    a->out->number = keyring->next_handle;
+    a->out->object_count = 1;
+    memcpy(a->out->object_ids[0], object->object_id.data, ID_SIZE);
+    TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
+    TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
+    TRY(note_change(a, create->keyring_id, object->object_id, old->handle, 0, was_private));
+    TRY(write_object(a, create->keyring_id, object, keyring->next_handle));
+    return write_keyring(a, keyring, keyring->object_count, 1);
+}
+
 enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ObjectsCreate *create = c->objects_create;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     TRY(writable(a, create->keyring_id, &keyring));
+    TRY(check_condition(a, create->keyring_id, create->condition));
+    if (revocation_replaces(create)) {
+        return replace_object(a, create, keyring);
+    }
     TRY(check_create(a, create, keyring));
     a->out->number = keyring->next_handle;
     a->out->object_count = (unsigned)create->n_objects;
@@ -265,6 +314,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         return ERR_MALFORMED;
     }
     TRY(rows_get_keyring(a->v, apply_bytes(destroy->keyring_id), &keyring));
+    TRY(check_condition(a, destroy->keyring_id, destroy->condition));
     const struct rows_key key = object_key(destroy->keyring_id, destroy->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
     if (keyring->object_count == 0) {

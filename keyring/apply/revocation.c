@@ -46,11 +46,24 @@ static enum err see_keyring(void *arg, struct bytes key, const Ringkeep__Keyring
     return *leased ? ERR_NOTFOUND : ERR_OK;
 }
 
+bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create)
+{
+    const Ringkeep__ObjectCondition *c = create->condition;
+    if (c == NULL || c->handle == 0 || create->n_objects != 1) {
+        return false;
+    }
+    const ProtobufCBinaryData id = create->objects[0]->object_id;
+    return bytes_equal(bytes_of(id.data, id.len), bytes_of(c->object_id.data, c->object_id.len));
+}
+
 struct taking revocation_note(unsigned field, const void *op_message)
 {
     struct taking t = { .takes = takes_of(field) };
     const ProtobufCMessage *m = op_message;
     ProtobufCBinaryData id;
+    if (field == RINGKEEP__COMMAND__OP_OBJECTS_CREATE && revocation_replaces(op_message)) {
+        t.takes = TAKES_FROM_ONE;
+    }
     if (t.takes == TAKES_FROM_ONE) {
         memcpy(&id, (const uint8_t *)m + m->descriptor->fields[0].offset, sizeof id);
         if (id.len == ID_SIZE) {

@@ -15,6 +15,9 @@ struct taking {
 
 /* `field` is a field number in Command's oneof. */
 bool revocation_is_any(unsigned field);
+/* Whether the command replaces an object, which revokes the old one. */
+struct Ringkeep__ObjectsCreate;
+bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create);
 struct taking revocation_note(unsigned field, const void *op_message);
 /* Whether the revocation affects a keyring with leases in this view. Also true if the keyrings
  * cannot be read. `absent` is the result for a keyring that does not exist. */

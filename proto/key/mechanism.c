@@ -117,6 +117,14 @@ size_t mechanism_signature_most(uint64_t number)
     return most > RSA_SIGNATURE ? most : RSA_SIGNATURE;
 }
 
+size_t mechanism_data_most(uint64_t number, bool decrypts)
+{
+    const struct mechanism_row *row = decrypts ? mechanism_find(number) : NULL;
+    const bool grown =
+        row != NULL && (row->result == RESULT_TAGGED || row->result == RESULT_PADDED);
+    return LIMIT_DATA + (grown ? LIMIT_DATA_ADDED : 0);
+}
+
 unsigned mechanism_needs(uint64_t number)
 {
     const struct mechanism_row *row = mechanism_find(number);

@@ -75,6 +75,8 @@ const struct mechanism_row *mechanism_generator(uint64_t key_type);
 bool mechanism_continues(uint64_t number);
 /* Returns the size of this mechanism's longest signature, with any key. */
 size_t mechanism_signature_most(uint64_t number);
+/* The most data in one request. A decryption takes whatever an encryption can produce. */
+size_t mechanism_data_most(uint64_t number, bool decrypts);
 /* Returns the abilities (proto/key/pqc.h) that a core needs for the keys that this mechanism uses
  * or generates, or 0 if none. */
 unsigned mechanism_needs(uint64_t number);

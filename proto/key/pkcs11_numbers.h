@@ -18,6 +18,7 @@
 #ifndef CKK_EC_MONTGOMERY /* p11-kit 0.25 has it */
 #define CKK_EC_MONTGOMERY 0x41UL
 #endif
+#define CKK_CHACHA20 0x33UL
 #define CKK_AES_XTS 0x35UL
 #define CKK_SHA3_224_HMAC 0x36UL
 #define CKK_SHA3_256_HMAC 0x37UL
@@ -47,6 +48,12 @@ enum {
 #define CKD_SHA3_384_KDF 0x0cUL
 #define CKD_SHA3_512_KDF 0x0dUL
 
+struct ck_chacha20_poly1305_params {
+    CK_BYTE_PTR pNonce;
+    CK_ULONG ulNonceLen;
+    CK_BYTE_PTR pAAD;
+    CK_ULONG ulAADLen;
+};
 struct ck_ccm_params {
     CK_ULONG ulDataLen;
     CK_BYTE_PTR pNonce;

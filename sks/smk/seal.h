@@ -31,6 +31,7 @@ enum seal_key_type {
     SEAL_KEY_EC = 0x03,
     SEAL_KEY_GENERIC = 0x10,
     SEAL_KEY_AES = 0x1f,
+    SEAL_KEY_CHACHA20 = 0x33,
     SEAL_KEY_AES_XTS = 0x35,
     SEAL_KEY_EDWARDS = 0x40,
     SEAL_KEY_MONTGOMERY = 0x41,

@@ -185,6 +185,7 @@ CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct
             return encode_bytes(attributes, count, CKA_SEED, out); /* all follows from it */
         case CKK_SLH_DSA:
         case CKK_AES:
+        case CKK_CHACHA20:
         case CKK_AES_XTS:
         case CKK_GENERIC_SECRET: return encode_bytes(attributes, count, CKA_VALUE, out);
         default:

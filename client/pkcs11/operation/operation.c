@@ -201,7 +201,8 @@ static bool goes_on(const struct p11_work *w)
 /* How much one operation takes, where it is sent as a whole. */
 static size_t most_data(const struct p11_work *w)
 {
-    return w->mechanism == CKM_AES_GCM ? LIMIT_DATA_STREAM : LIMIT_DATA;
+    return mechanism_data_most(w->mechanism, w->kind == P11_DECRYPT) +
+           (w->mechanism == CKM_AES_GCM ? LIMIT_DATA_STREAM - LIMIT_DATA : 0);
 }
 
 /* To a core, which seals how far it is; any member goes on from there. */

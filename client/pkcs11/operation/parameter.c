@@ -150,6 +150,18 @@ static enum err encode_ccm(const CK_MECHANISM *m, struct buf *out)
     return append_gcm(&same, out);
 }
 
+/* PKCS#11 3.0 gives the nonce's length in bits, but most applications pass bytes. */
+static enum err encode_chacha(const CK_MECHANISM *m, struct buf *out)
+{
+    struct ck_chacha20_poly1305_params given;
+    TRY(take(m, &given, sizeof(given)));
+    const struct short_gcm same = { given.pNonce,
+                                    given.ulNonceLen == 96 ? CORE_IV : given.ulNonceLen, given.pAAD,
+                                    given.ulAADLen, 128 };
+    return same.iv_size == 0 || same.iv_size == CORE_IV ? append_gcm(&same, out)
+                                                        : ERR_MECHANISM_PARAM;
+}
+
 /* An empty context without prehash is pure EdDSA: applications pass that for Ed25519, too. */
 static enum err encode_eddsa(const CK_MECHANISM *m, struct buf *out)
 {

@@ -306,6 +306,31 @@ Test(kat_aes, gcm_iv_made_by_the_core)
     worker_fixture_drop(made, 2);
 }
 
+/* The file's first record is that of RFC 8439, A.5. */
+Test(kat_aes, chacha20_poly1305)
+{
+    static const char *const ends[] = { "Ciphertext", NULL };
+    const uint64_t mechanism = CKM_CHACHA20_POLY1305;
+    vectors_open(&v, "ciphers/ChaCha20Poly1305/openssl.txt");
+    cr_assert(vectors_next(&v, ends));
+    const struct bytes nonce = vectors_hex(&v, "IV"), plain = vectors_hex(&v, "Plaintext");
+    BUF_SCOPED key = blob_of(vectors_hex(&v, "Key"), SEAL_KEY_CHACHA20);
+    BUF_SCOPED aes = blob_of(vectors_hex(&v, "Key"), SEAL_KEY_AES);
+    BUF_SCOPED p = aead(16, nonce, vectors_hex(&v, "AAD"));
+    BUF_SCOPED short_tag = aead(12, nonce, none);
+    BUF_SCOPED short_nonce = aead(16, bytes_of(nonce.data, 8), none);
+    BUF_SCOPED sealed = joined(vectors_hex(&v, "Ciphertext"), vectors_hex(&v, "Tag"));
+    both(mechanism, &key, buf_bytes(&p), plain, buf_bytes(&sealed));
+    sealed.data[0] ^= 1;
+    expect(CORE_DECRYPT, mechanism, &key, buf_bytes(&p), buf_bytes(&sealed), ERR_DATA_INVALID,
+           none);
+    expect(CORE_ENCRYPT, mechanism, &aes, buf_bytes(&p), plain, ERR_KEY_TYPE, none);
+    expect(CORE_ENCRYPT, mechanism, &key, buf_bytes(&short_tag), plain, ERR_MECHANISM_PARAM, none);
+    expect(CORE_ENCRYPT, mechanism, &key, buf_bytes(&short_nonce), plain, ERR_MECHANISM_PARAM,
+           none);
+    vectors_close(&v);
+}
+
 static struct bytes first(struct bytes b, unsigned size)
 {
     return bytes_of(b.data, size);

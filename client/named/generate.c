@@ -1,0 +1,352 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The types of named keys, and the generation of their versions and derived keys. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "client/base/text.h"
+#include "client/named/key.h"
+#include "proto/key/curve.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+#define HMAC_SIZE 32u
+#define HMAC_SIZE_MAX 512u
+
+static const struct type {
+    const char *name;
+    uint64_t key_type;
+    unsigned size; /* bytes of a secret, bits of RSA, or the number of a curve or parameter set */
+    bool encrypts, signs; /* those that sign are pairs */
+} types[] = {
+    { "aes256-gcm96", CKK_AES, 32, true, false },
+    { "aes192-gcm96", CKK_AES, 24, true, false },
+    { "aes128-gcm96", CKK_AES, 16, true, false },
+    { "chacha20-poly1305", CKK_CHACHA20, 32, true, false },
+    { "hmac", CKK_GENERIC_SECRET, HMAC_SIZE, false, false },
+    { "ed25519", CKK_EC_EDWARDS, 0x0807, false, true },
+    { "ecdsa-p256", CKK_EC, 23, false, true },
+    { "ecdsa-p384", CKK_EC, 24, false, true },
+    { "ecdsa-p521", CKK_EC, 25, false, true },
+    { "ecdsa-secp256k1", CKK_EC, 22, false, true },
+    { "rsa-2048", CKK_RSA, 2048, true, true },
+    { "rsa-3072", CKK_RSA, 3072, true, true },
+    { "rsa-4096", CKK_RSA, 4096, true, true },
+    { "mldsa-44", CKK_ML_DSA, 1, false, true },
+    { "mldsa-65", CKK_ML_DSA, 2, false, true },
+    { "mldsa-87", CKK_ML_DSA, 3, false, true },
+};
+#define TYPES (sizeof types / sizeof types[0])
+
+static const struct type *type_named(const char *name)
+{
+    for (size_t i = 0; i < TYPES; i++) {
+        if (name == NULL || strcmp(name, types[i].name) == 0) {
+            return &types[i];
+        }
+    }
+    return NULL;
+}
+
+static uint64_t number_of(struct bytes list, uint32_t attribute)
+{
+    uint64_t value = 0;
+    return template_get_u64(list, attribute, &value) == ERR_OK ? value : 0;
+}
+
+static bool is_set(struct bytes list, uint32_t attribute)
+{
+    bool value = false;
+    return template_get_bool(list, attribute, &value) == ERR_OK && value;
+}
+
+/* The HMAC key types of single hashes count as generic secrets. */
+static uint64_t family_of(struct bytes list)
+{
+    const uint64_t type = number_of(list, CKA_KEY_TYPE);
+    return hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
+}
+
+enum err named_set_type(struct named_key *k, const struct ringkeep_named_params *p)
+{
+    const struct type *t = type_named(p->type);
+    if (t == NULL) {
+        client_text_set("unknown key type; use aes256-gcm96, chacha20-poly1305, hmac, ed25519, "
+                        "ecdsa-p256, rsa-3072, mldsa-65 or another size of these");
+        return ERR_USAGE;
+    }
+    const bool sized = t->key_type == CKK_GENERIC_SECRET && p->key_size != 0;
+    if (sized && (p->key_size < HMAC_SIZE || p->key_size > HMAC_SIZE_MAX)) {
+        client_text_set("an hmac key must have %u to %u bytes", HMAC_SIZE, HMAC_SIZE_MAX);
+        return ERR_USAGE;
+    }
+    if (p->derived && (t->signs || !t->encrypts)) {
+        client_text_set("only AES and ChaCha20 keys can be derived");
+        return ERR_USAGE;
+    }
+    (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", t->name);
+    k->shown.key_type = t->key_type;
+    k->shown.derived = p->derived;
+    k->shown.encrypts = t->encrypts;
+    k->shown.signs = k->pair = t->signs;
+    k->key_size = t->signs ? 0 : sized ? p->key_size : t->size;
+    return ERR_OK;
+}
+
+void named_describe(struct named_key *k, struct bytes attributes)
+{
+    struct bytes params = { 0 };
+    const struct curve_row *curve =
+        template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
+    const uint64_t family = family_of(attributes);
+    const struct mechanism_row *generator = mechanism_generator(family);
+    const uint64_t size = curve != NULL       ? curve->number
+                          : generator != NULL ? number_of(attributes, generator->needed)
+                                              : 0;
+    const bool generic = family == CKK_GENERIC_SECRET, signs = is_set(attributes, CKA_SIGN);
+    const char *name = "other";
+    for (size_t i = 0; i < TYPES; i++) {
+        if (types[i].key_type == family && (generic ? signs : types[i].size == size)) {
+            name = types[i].name;
+        }
+    }
+    (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", name);
+    k->pair = number_of(attributes, CKA_CLASS) == CKO_PRIVATE_KEY;
+    k->key_size = (uint32_t)number_of(attributes, CKA_VALUE_LEN);
+    k->lacks_hmac = !(generic && signs);
+    k->shown.key_type = family;
+    k->shown.imported = !is_set(attributes, CKA_LOCAL);
+    k->shown.exportable = is_set(attributes, CKA_EXTRACTABLE);
+    k->shown.encrypts = is_set(attributes, CKA_DECRYPT) || is_set(attributes, CKA_ENCRYPT);
+    k->shown.signs = k->pair && signs;
+}
+
+/* -- templates ------------------------------------------------------------------------------- */
+
+static enum err secret_template(uint64_t key_type, unsigned size, struct buf *out)
+{
+    TRY(template_put_u64(out, CKA_KEY_TYPE, key_type));
+    return template_put_u64(out, CKA_VALUE_LEN, size);
+}
+
+/* The derived keys stay in the core, whatever policy 48 (readable_derived) allows. */
+static enum err base_template(const struct named_key *k, struct buf *out)
+{
+    BUF_SCOPED derived = { 0 };
+    TRY(template_put_bool(&derived, CKA_SENSITIVE, true));
+    TRY(template_put_bool(&derived, CKA_EXTRACTABLE, false));
+    TRY(template_put(out, CKA_DERIVE_TEMPLATE, buf_bytes(&derived)));
+    TRY(template_put_bool(out, CKA_DERIVE, true));
+    return secret_template(CKK_GENERIC_SECRET, k->key_size, out);
+}
+
+static enum err first_template(const struct named_key *k, struct buf *out)
+{
+    uint8_t params[CURVE_PARAMS_MAX];
+    const struct type *t = type_named(k->shown.type);
+    if (t == NULL) {
+        return ERR_UNSUPPORTED;
+    }
+    if (!k->pair) {
+        return k->shown.derived ? base_template(k, out)
+                                : secret_template(t->key_type, k->key_size, out);
+    }
+    TRY(template_put_u64(out, CKA_KEY_TYPE, t->key_type));
+    TRY(template_put_bool(out, CKA_SIGN, true));
+    TRY(template_put_bool(out, CKA_DECRYPT, t->encrypts));
+    if (t->key_type == CKK_RSA || t->key_type == CKK_ML_DSA) {
+        return template_put_u64(out, t->key_type == CKK_RSA ? CKA_MODULUS_BITS : CKA_PARAMETER_SET,
+                                t->size);
+    }
+    return template_put(out, CKA_EC_PARAMS,
+                        bytes_of(params, curve_params(curve_find(t->size), params)));
+}
+
+/* A new version keeps every attribute of its predecessor that is not listed here. An unknown
+ * restriction is thus inherited, or makes the rotation fail, but is never dropped. */
+static enum err inherit(const struct record_store *s, const uint8_t *id, struct buf *out)
+{
+    static const uint32_t individual[] = {
+        CKA_UNIQUE_ID,
+        CKA_VALUE,
+        CKA_CHECK_VALUE,
+        CKA_MODULUS,
+        CKA_PUBLIC_EXPONENT,
+        CKA_EC_POINT,
+        CKA_LOCAL,
+        CKA_NEVER_EXTRACTABLE,
+        CKA_ALWAYS_SENSITIVE,
+        CKA_KEY_GEN_MECHANISM,
+        CKA_TRUSTED,
+        CKA_START_DATE,
+        CKA_END_DATE,
+        CKA_RINGKEEP_ASSIGNED,
+    };
+    struct ringkeep_object o;
+    TRY(record_find(s, id, 0, out, &o));
+    if (is_set(buf_bytes(out), CKA_RINGKEEP_ASSIGNED)) {
+        client_text_set("a new version would lack the key's authorization data: remove it with "
+                        "ringkeep key assign, rotate, and assign both versions");
+        return ERR_PROHIBITED;
+    }
+    for (size_t i = 0; i < sizeof individual / sizeof individual[0]; i++) {
+        TRY(template_remove(out, individual[i]));
+    }
+    return ERR_OK;
+}
+
+/* Gives the public key the size and the matching usages of the private key. */
+static enum err mirror(struct bytes own, struct buf *out)
+{
+    static const uint32_t pairs[][2] = {
+        { CKA_MODULUS_BITS, CKA_MODULUS_BITS },
+        { CKA_EC_PARAMS, CKA_EC_PARAMS },
+        { CKA_PARAMETER_SET, CKA_PARAMETER_SET },
+        { CKA_SIGN, CKA_VERIFY },
+        { CKA_DECRYPT, CKA_ENCRYPT },
+        { CKA_UNWRAP, CKA_WRAP },
+    };
+    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+        struct bytes value;
+        const bool present = template_get(own, pairs[i][0], &value) == ERR_OK;
+        TRY(present ? template_put(out, pairs[i][1], value) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+static enum err next_templates(const struct record_store *s,
+                               const struct named_key *k,
+                               uint32_t version,
+                               struct buf *own,
+                               struct buf *public_part)
+{
+    const struct ringkeep_named_version before = named_version(k, version - 1);
+    struct ringkeep_record record = named_record(k);
+    enum err e = inherit(s, before.key_id, own);
+    if (e == ERR_NOTFOUND) {
+        TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0, NULL));
+        client_text_set("version %u of the key was destroyed: restore it from a backup",
+                        before.version);
+        return record.revision == k->shown.revision ? ERR_KEY_VERSION : ERR_CONFLICT;
+    }
+    TRY(e);
+    e = before.has_public ? inherit(s, before.public_id, public_part) : ERR_OK;
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* -- generating ------------------------------------------------------------------------------ */
+
+static enum err put_names(struct buf *list, const char *label, const uint8_t *id)
+{
+    TRY(template_put(list, CKA_LABEL, bytes_of_text(label)));
+    return template_put(list, CKA_ID, bytes_of(id, ID_SIZE));
+}
+
+/* If a concurrent or interrupted rotation has generated the key, that key is the version. */
+static enum err generate(const struct record_store *s,
+                         const struct named_key *k,
+                         struct bytes own,
+                         struct bytes public_part,
+                         const uint8_t *id,
+                         const uint8_t *public_id)
+{
+    BUF_SCOPED found = { 0 };
+    struct ringkeep_object o;
+    char hex[2 * ID_SIZE + 1];
+    const struct ringkeep_record guard = named_record(k);
+    const struct mechanism_row *row = mechanism_generator(family_of(own));
+    if (row == NULL) {
+        return ERR_KEY_TYPE;
+    }
+    const struct ringkeep_keygen_params params = { row->number,      own.data,         own.size,
+                                                   public_part.data, public_part.size, true };
+    enum err e = record_generate(s, &guard, &params, id, public_id);
+    if (e != ERR_EXISTS) {
+        return e;
+    }
+    e = record_find(s, id, RINGKEEP_LINEARIZABLE, &found, &o);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
+        family_of(buf_bytes(&found)) == family_of(own)) {
+        return ERR_OK;
+    }
+    client_text_set("object %s occupies the new version's id: remove it with ringkeep key destroy",
+                    hex_from(bytes_of(e == ERR_OK ? id : public_id, ID_SIZE), hex));
+    return ERR_WRONG_STATE;
+}
+
+enum err named_generate_key(const struct record_store *s,
+                            const struct named_key *k,
+                            uint32_t version)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED public_part = { 0 };
+    char label[RINGKEEP_NAME_MAX + 32];
+    const struct ringkeep_named_version v = named_version(k, version);
+    (void)snprintf(label, sizeof label, version == 1 ? "%s" : "%s@%u", k->shown.name, version);
+    TRY(version == 1 ? first_template(k, &own) : next_templates(s, k, version, &own, &public_part));
+    TRY(put_names(&own, label, v.key_id));
+    if (k->pair) {
+        TRY(public_part.size == 0 ? mirror(buf_bytes(&own), &public_part) : ERR_OK);
+        TRY(put_names(&public_part, label, v.key_id));
+    }
+    return generate(s, k, buf_bytes(&own), buf_bytes(&public_part), v.key_id,
+                    k->pair ? v.public_id : v.key_id);
+}
+
+enum err named_generate_hmac(const struct record_store *s,
+                             const struct named_key *k,
+                             uint32_t version)
+{
+    BUF_SCOPED list = { 0 };
+    char label[RINGKEEP_NAME_MAX + 32];
+    const struct ringkeep_named_version v = named_version(k, version);
+    if (memcmp(v.hmac_id, v.key_id, ID_SIZE) == 0) {
+        return ERR_OK;
+    }
+    (void)snprintf(label, sizeof label, "%s@%u/hmac", k->shown.name, version);
+    TRY(secret_template(CKK_GENERIC_SECRET, HMAC_SIZE, &list));
+    TRY(put_names(&list, label, v.hmac_id));
+    return generate(s, k, buf_bytes(&list), bytes_of(NULL, 0), v.hmac_id, v.hmac_id);
+}
+
+/* -- derived keys ---------------------------------------------------------------------------- */
+
+static bool take_blob(void *arg, const struct ringkeep_object *o)
+{
+    return buf_append(arg, bytes_of(o->blob, o->blob_size), LIMIT_BLOB) == ERR_OK;
+}
+
+int ringkeep_named_derive(struct ringkeep_client *c,
+                          const struct ringkeep_named *key,
+                          uint32_t version,
+                          const void *context,
+                          size_t context_size,
+                          struct ringkeep_data *blob)
+{
+    BUF_SCOPED list = { 0 };
+    BUF_SCOPED parameter = { 0 };
+    const struct named_key *k = (const struct named_key *)key;
+    const struct mechanism_hkdf hkdf = {
+        .extract = true, .expand = true, .hash = CKM_SHA256, .info = bytes_of(context, context_size)
+    };
+    struct ringkeep_named_version v;
+    if (!key->derived || context_size == 0 || context_size > LIMIT_NAMED_CONTEXT) {
+        client_text_set("derivation requires a derived key and a context of 1 to %u bytes",
+                        LIMIT_NAMED_CONTEXT);
+        return ERR_USAGE;
+    }
+    TRY((enum err)ringkeep_named_select(key, version, RINGKEEP_DECRYPT, &v));
+    TRY(secret_template(key->key_type, k->key_size, &list));
+    TRY(mechanism_hkdf_append(&parameter, &hkdf));
+    const struct ringkeep_derivation with = { .base = { .object_id = v.key_id },
+                                              .mechanism = CKM_HKDF_DERIVE,
+                                              .parameter = parameter.data,
+                                              .parameter_size = parameter.size,
+                                              .template_tlv = list.data,
+                                              .template_size = list.size };
+    blob->size = 0;
+    TRY((enum err)ringkeep_derive_with(c, k->keyring_id, &with, take_blob, blob));
+    return blob->size > 0 ? ERR_OK : ERR_NOMEM;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of a named key, and the parts that maintain it (docs/internals/named-keys.md). */
+#ifndef RINGKEEP_CLIENT_NAMED_KEY_H
+#define RINGKEEP_CLIENT_NAMED_KEY_H
+
+#include "client/named/record.h"
+
+struct named_key {
+    struct ringkeep_named shown; /* first: callers hold a pointer to it */
+    uint8_t keyring_id[ID_SIZE];
+    uint8_t instance[ID_SIZE]; /* random; the object ids of the versions follow from it */
+    uint8_t adopted[ID_SIZE], adopted_public[ID_SIZE]; /* an existing key as version 1, or zero */
+    uint32_t key_size;                                 /* bytes of a secret key */
+    uint32_t oldest;                                   /* older versions are destroyed */
+    uint64_t rotated_s;                                /* start of the rotation period */
+    bool pair, deleting;
+    bool lacks_hmac;    /* the adopted key has no HMAC secret yet */
+    struct buf created; /* u64 for each version from `oldest` on */
+};
+void named_key_drop(struct named_key *k);
+#define NAMED_KEY_SCOPED __attribute__((cleanup(named_key_drop))) struct named_key
+
+/* -- state.c: no I/O -- */
+enum err named_encode(const struct named_key *k, struct buf *out) MUST_USE;
+/* ERR_UNSUPPORTED for a newer format, ERR_BAD_CONTENT. */
+enum err named_decode(struct bytes value, struct named_key *k) MUST_USE;
+/* Returns why the key cannot have these settings, or NULL. */
+const char *named_settings_problem(const struct ringkeep_named_settings *s, uint32_t latest);
+/* The objects of any version, even one that does not exist yet. */
+struct ringkeep_named_version named_version(const struct named_key *k, uint32_t version);
+enum err named_add_version(struct named_key *k, uint64_t created_s) MUST_USE;
+uint64_t named_rotate_at(const struct named_key *k);
+/* For the label of a version (NAME@2, NAME@2/hmac), the length of NAME; otherwise 0. */
+size_t named_label_stem(const char *label);
+
+/* -- read.c -- */
+/* Replaces *k with the key's record, even if it is being created or deleted, or else with the
+ * ordinary key that has this label. With ERR_NOTFOUND, *k is blank except for its name. */
+enum err named_load(const struct record_store *s,
+                    const char *name,
+                    unsigned flags,
+                    struct named_key *k) MUST_USE;
+bool named_is_usable(const struct named_key *k);
+/* Moves *k to the heap, unless out is NULL. */
+enum err named_give(struct named_key *k, struct ringkeep_named **out) MUST_USE;
+struct ringkeep_record named_record(const struct named_key *k);
+
+/* -- generate.c -- */
+/* Set the key's type and capabilities, from parameters or from an existing key's attributes. */
+enum err named_set_type(struct named_key *k, const struct ringkeep_named_params *p) MUST_USE;
+void named_describe(struct named_key *k, struct bytes attributes);
+/* Ensure that a version's key or HMAC secret exists. ERR_CONFLICT if the record has changed. */
+enum err named_generate_key(const struct record_store *s,
+                            const struct named_key *k,
+                            uint32_t version) MUST_USE;
+enum err named_generate_hmac(const struct record_store *s,
+                             const struct named_key *k,
+                             uint32_t version) MUST_USE;
+
+#endif

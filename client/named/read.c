@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds and lists named keys, and ordinary keys by their labels. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "client/base/text.h"
+#include "client/named/key.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+struct ringkeep_record named_record(const struct named_key *k)
+{
+    return (struct ringkeep_record){ RECORD_SPACE_KEYS, k->shown.name, k->shown.revision };
+}
+
+bool named_is_usable(const struct named_key *k)
+{
+    return k->shown.latest_version > 0 && !k->deleting;
+}
+
+static uint64_t class_of(const struct ringkeep_object *o)
+{
+    uint64_t class = CKO_DATA;
+    (void)!template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class);
+    return class;
+}
+
+static bool is_key(const struct ringkeep_object *o)
+{
+    return class_of(o) == CKO_SECRET_KEY || class_of(o) == CKO_PRIVATE_KEY;
+}
+
+/* -- ordinary keys --------------------------------------------------------------------------- */
+
+struct labeled {
+    struct named_key *k;
+    struct buf *attributes; /* of the secret or private key */
+    unsigned keys, public_keys;
+    enum err error;
+};
+
+static bool take_key(void *arg, const struct ringkeep_object *o)
+{
+    struct labeled *l = arg;
+    if (is_key(o) && l->keys++ == 0) {
+        memcpy(l->k->adopted, o->object_id, ID_SIZE);
+        l->error =
+            buf_append(l->attributes, bytes_of(o->attributes, o->attributes_size), LIMIT_BLOB);
+    }
+    return true;
+}
+
+/* Any user can store a public key under any label, so it must agree with the private key. */
+static bool take_public(void *arg, const struct ringkeep_object *o)
+{
+    static const uint32_t shared[] = { CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_POINT,
+                                       CKA_PARAMETER_SET };
+    struct labeled *l = arg;
+    bool same = class_of(o) == CKO_PUBLIC_KEY;
+    for (size_t i = 0; same && i < sizeof shared / sizeof shared[0]; i++) {
+        struct bytes own = { 0 }, other = { 0 };
+        same =
+            template_get(buf_bytes(l->attributes), shared[i], &own) != ERR_OK ||
+            (ringkeep_get(o, shared[i], &other.data, &other.size) == 0 && bytes_equal(own, other));
+    }
+    if (same) {
+        l->public_keys++;
+        memcpy(l->k->adopted_public, o->object_id, ID_SIZE);
+    }
+    return true;
+}
+
+/* C programs often store a label with its terminating zero. */
+static enum err each_labeled(const struct record_store *s, ringkeep_object_cb cb, struct labeled *l)
+{
+    BUF_SCOPED list = { 0 };
+    const char *name = l->k->shown.name;
+    for (size_t zero = 0; zero < 2; zero++) {
+        TRY(template_put(&list, CKA_LABEL, bytes_of(name, strlen(name) + zero)));
+        TRY((enum err)ringkeep_find_matching(s->client, s->keyring_id, list.data, list.size, cb,
+                                             l));
+    }
+    return l->error;
+}
+
+static enum err load_labeled(const struct record_store *s, struct named_key *k)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct labeled l = { .k = k, .attributes = &attributes };
+    TRY(named_label_stem(k->shown.name) > 0 ? ERR_NOTFOUND : each_labeled(s, take_key, &l));
+    if (l.keys > 1) {
+        client_text_set("%u keys have this label: relabel or destroy all but one", l.keys);
+        return ERR_USAGE;
+    }
+    TRY(l.keys == 0 ? ERR_NOTFOUND : named_add_version(k, 0));
+    named_describe(k, buf_bytes(&attributes));
+    TRY(k->pair ? each_labeled(s, take_public, &l) : ERR_OK);
+    if (l.public_keys > 1) {
+        memset(k->adopted_public, 0, ID_SIZE);
+    }
+    return ERR_OK;
+}
+
+/* -- named keys ------------------------------------------------------------------------------ */
+
+static enum err load_record(const struct record_store *s,
+                            const char *name,
+                            unsigned flags,
+                            struct named_key *k)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, flags,
+                                      (struct ringkeep_data *)&value));
+    k->shown.revision = record.revision;
+    return named_decode(buf_bytes(&value), k);
+}
+
+enum err named_load(const struct record_store *s,
+                    const char *name,
+                    unsigned flags,
+                    struct named_key *k)
+{
+    named_key_drop(k);
+    *k = (struct named_key){ .oldest = 1, .shown.settings.min_decryption_version = 1 };
+    memcpy(k->keyring_id, s->keyring_id, ID_SIZE);
+    (void)snprintf(k->shown.name, sizeof k->shown.name, "%s", name == NULL ? "" : name);
+    enum err e = load_record(s, name, flags, k);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(load_labeled(s, k));
+    e = load_record(s, name, 0, k); /* it may be version 1 of a key that was just created */
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+enum err named_give(struct named_key *k, struct ringkeep_named **out)
+{
+    if (out == NULL) {
+        return ERR_OK;
+    }
+    struct named_key *copy = malloc(sizeof *copy);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *copy = *k;
+    copy->shown.rotate_at_s = named_rotate_at(k);
+    k->created = (struct buf){ 0 };
+    *out = &copy->shown;
+    return ERR_OK;
+}
+
+void ringkeep_named_free(struct ringkeep_named *key)
+{
+    if (key != NULL) {
+        named_key_drop((struct named_key *)key);
+        free(key);
+    }
+}
+
+int ringkeep_named_get(struct ringkeep_client *c,
+                       const uint8_t keyring_id[16],
+                       const char *name,
+                       unsigned flags,
+                       struct ringkeep_named **out)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    const struct record_store s = { c, keyring_id };
+    enum err e = named_load(&s, name, flags, &k);
+    const bool missing = e == ERR_NOTFOUND || (e == ERR_OK && !named_is_usable(&k));
+    if (missing && (flags & RINGKEEP_LINEARIZABLE) == 0) {
+        e = named_load(&s, name, RINGKEEP_LINEARIZABLE, &k);
+    }
+    TRY(e);
+    return (int)(named_is_usable(&k) ? named_give(&k, out) : ERR_NOTFOUND);
+}
+
+static bool take_label(void *arg, const struct ringkeep_object *o)
+{
+    char label[RINGKEEP_NAME_MAX + 1];
+    return !is_key(o) || !record_name_of(o, CKA_LABEL, label) || named_label_stem(label) > 0 ||
+           record_names_add(arg, label, 0);
+}
+
+int ringkeep_named_list(struct ringkeep_client *c,
+                        const uint8_t keyring_id[16],
+                        unsigned flags,
+                        ringkeep_record_cb cb,
+                        void *arg)
+{
+    RECORD_NAMES_SCOPED names = { .space = RECORD_SPACE_KEYS };
+    const struct record_store s = { c, keyring_id };
+    TRY(record_names_read(&s, flags, &names));
+    if ((flags & RINGKEEP_NAMED_LABELS) != 0) {
+        TRY((enum err)ringkeep_find(c, keyring_id, take_label, &names));
+    }
+    return (int)record_names_each(&names, cb, arg);
+}

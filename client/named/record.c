@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Records: private data objects whose id is a hash of their name, which makes the name unique, and
+ * whose handle is their revision (docs/internals/named-keys.md). */
+#include "client/named/record.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
+#include "client/link/internal.h"
+#include "client/ops.h"
+#include "client/route.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+#define MINOR_OF_CONDITIONS 4u
+#define SPACE_MAX 32u
+#define LABEL_PREFIX "ringkeep/"
+#define STORED_MAX (ID_SIZE + RINGKEEP_RECORD_MAX)
+
+_Static_assert(RINGKEEP_ERR_CONFLICT == ERR_CONFLICT && RINGKEEP_ERR_KEY_VERSION == ERR_KEY_VERSION,
+               "the public numbers are those of base/err.h");
+
+static bool fits(const char *text, size_t most)
+{
+    return text != NULL && text[0] != '\0' && strnlen(text, most + 1) <= most;
+}
+
+static enum err id_of(const struct ringkeep_record *r, uint8_t out[ID_SIZE])
+{
+    static const char domain[] = "ringkeep/1/named-record";
+    uint8_t hash[DIGEST_SIZE];
+    if (!fits(r->space, SPACE_MAX) || !fits(r->name, RINGKEEP_NAME_MAX)) {
+        client_text_set("a name must have 1 to %u bytes, and a record's space 1 to %u",
+                        RINGKEEP_NAME_MAX, SPACE_MAX);
+        return ERR_USAGE;
+    }
+    const struct bytes parts[] = { bytes_of(domain, sizeof domain),
+                                   bytes_of(r->space, strlen(r->space) + 1),
+                                   bytes_of_text(r->name) };
+    digest_sha256(parts, sizeof parts / sizeof parts[0], hash);
+    memcpy(out, hash, ID_SIZE);
+    return ERR_OK;
+}
+
+/* All records of a space share one label, so the search index can list them. */
+static enum err space_template(const char *space, struct buf *out)
+{
+    char label[sizeof LABEL_PREFIX + SPACE_MAX];
+    (void)snprintf(label, sizeof label, LABEL_PREFIX "%.32s", space);
+    TRY(template_put_u64(out, CKA_CLASS, CKO_DATA));
+    TRY(template_put_bool(out, CKA_PRIVATE, true));
+    return template_put(out, CKA_LABEL, bytes_of_text(label));
+}
+
+/* -- reading --------------------------------------------------------------------------------- */
+
+/* Without a user's login, private objects would seem not to exist. */
+static enum err check_login(const struct record_store *s)
+{
+    const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
+    return role == 0 ? ERR_LOGIN_REQUIRED : role == RINGKEEP_ROLE_KRSO ? ERR_ROLE : ERR_OK;
+}
+
+struct finding {
+    struct buf *attributes;
+    struct ringkeep_object *out;
+    enum err error;
+};
+
+static bool take_found(void *arg, const struct ringkeep_object *o)
+{
+    struct finding *f = arg;
+    buf_clear(f->attributes);
+    f->error = buf_append(f->attributes, bytes_of(o->attributes, o->attributes_size), LIMIT_BLOB);
+    *f->out = *o;
+    f->out->attributes = f->attributes->data;
+    return true;
+}
+
+enum err record_find(const struct record_store *s,
+                     const uint8_t id[ID_SIZE],
+                     unsigned flags,
+                     struct buf *attributes,
+                     struct ringkeep_object *out)
+{
+    struct finding f = { attributes, out, ERR_NOTFOUND };
+    const struct ringkeep_filter filter = { .object_id = id,
+                                            .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };
+    *out = (struct ringkeep_object){ .handle = 0 };
+    TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, take_found, &f));
+    TRY(check_login(s));
+    return f.error;
+}
+
+/* The stored value starts with the record's id, so one record cannot pass for another. */
+static enum err read_value(const struct record_store *s, const uint8_t *id, struct buf *out)
+{
+    BUF_SCOPED stored = { 0 };
+    const struct ringkeep_key key = { .object_id = id };
+    size_t size = STORED_MAX;
+    uint8_t *at = NULL;
+    TRY(buf_reserve(&stored, size, size, &at));
+    TRY((enum err)ringkeep_reveal(s->client, s->keyring_id, &key, at, &size));
+    stored.size = size;
+    if (size < ID_SIZE || memcmp(at, id, ID_SIZE) != 0) {
+        return ERR_BAD_CONTENT;
+    }
+    buf_clear(out);
+    return buf_append(out, bytes_of(at + ID_SIZE, size - ID_SIZE), RINGKEEP_RECORD_MAX);
+}
+
+int ringkeep_record_get(struct ringkeep_client *c,
+                        const uint8_t keyring_id[16],
+                        struct ringkeep_record *record,
+                        unsigned flags,
+                        struct ringkeep_data *value)
+{
+    BUF_SCOPED attributes = { 0 };
+    const struct record_store s = { c, keyring_id };
+    struct ringkeep_object o;
+    uint8_t id[ID_SIZE];
+    char hex[2 * ID_SIZE + 1];
+    record->revision = 0;
+    TRY(id_of(record, id));
+    TRY(record_find(&s, id, flags, &attributes, &o));
+    if (!o.is_private) { /* even a CU can create a public object */
+        client_text_set("public object %s occupies this name: remove it with ringkeep key destroy",
+                        hex_from(bytes_of(id, ID_SIZE), hex));
+        return ERR_BAD_CONTENT;
+    }
+    TRY(value == NULL ? ERR_OK : read_value(&s, id, (struct buf *)value));
+    record->revision = o.handle;
+    return ERR_OK;
+}
+
+/* -- writing --------------------------------------------------------------------------------- */
+
+struct guarded {
+    struct ringkeep_client *client;
+    struct client_ids ids;
+    uint8_t record_id[ID_SIZE];
+    Ringkeep__WriteCondition condition;
+    Ringkeep__Write write;
+};
+
+static enum err begin(const struct record_store *s,
+                      const struct ringkeep_record *guard,
+                      struct guarded *g)
+{
+    g->client = client_route(s->client, s->keyring_id);
+    client_ops_begin_write(g->client, &g->ids, &g->write);
+    ringkeep__write_condition__init(&g->condition);
+    g->condition.object_id = client_pb_of(g->record_id, ID_SIZE);
+    g->condition.handle = guard->revision;
+    g->write.condition = &g->condition;
+    return id_of(guard, g->record_id);
+}
+
+static enum err check_member(struct client_call *call, void *arg)
+{
+    (void)arg;
+    if (call->first.conn->minor >= MINOR_OF_CONDITIONS) {
+        return ERR_OK;
+    }
+    client_text_set("named keys and records need release 0.4.0: upgrade every member");
+    return ERR_RELEASE;
+}
+
+enum err record_generate(const struct record_store *s,
+                         const struct ringkeep_record *guard,
+                         const struct ringkeep_keygen_params *params,
+                         const uint8_t id[ID_SIZE],
+                         const uint8_t public_id[ID_SIZE])
+{
+    Ringkeep__Generate m;
+    struct guarded g = { 0 };
+    struct client_request r = { .keyring_id = s->keyring_id, .prepare = check_member };
+    TRY(begin(s, guard, &g));
+    memcpy(g.ids.object, id, ID_SIZE);
+    memcpy(g.ids.public_object, public_id, ID_SIZE);
+    TRY(client_ops_generate(params, &g.ids, &g.write, &m, &r));
+    return client_call_report(g.client, &r);
+}
+
+enum err record_destroy(const struct record_store *s,
+                        const struct ringkeep_record *guard,
+                        const uint8_t id[ID_SIZE])
+{
+    Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
+    struct guarded g = { 0 };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write,
+                                .prepare = check_member };
+    TRY(begin(s, guard, &g));
+    m.object_id = client_pb_of(id, ID_SIZE);
+    m.write = &g.write;
+    return client_call_report(g.client, &r);
+}
+
+struct putting {
+    const uint8_t *keyring_id;
+    Ringkeep__Import message;
+    uint8_t challenge[ID_SIZE];
+    struct buf list, value, envelope;
+};
+static void putting_drop(struct putting *p)
+{
+    buf_drop(&p->list);
+    buf_drop(&p->value);
+    buf_drop(&p->envelope);
+}
+#define PUTTING_SCOPED __attribute__((cleanup(putting_drop))) struct putting
+
+static enum err seal_value(struct client_call *call, void *arg)
+{
+    struct putting *p = arg;
+    TRY(check_member(call, NULL));
+    TRY(client_ops_envelope(call, p->keyring_id, buf_bytes(&p->list), buf_bytes(&p->value),
+                            p->challenge, &p->envelope));
+    p->message.challenge = client_pb_of(p->challenge, ID_SIZE);
+    p->message.envelope = client_pb_of(p->envelope.data, p->envelope.size);
+    return ERR_OK;
+}
+
+static bool take_revision(void *arg, const struct ringkeep_object *o)
+{
+    *(uint64_t *)arg = o->handle;
+    return true;
+}
+
+int ringkeep_record_put(struct ringkeep_client *c,
+                        const uint8_t keyring_id[16],
+                        struct ringkeep_record *record,
+                        const void *value,
+                        size_t size)
+{
+    PUTTING_SCOPED p = { .keyring_id = keyring_id, .message = RINGKEEP__IMPORT__INIT };
+    const struct record_store s = { c, keyring_id };
+    struct guarded g = { 0 };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, IMPORT, p.message), .write = &g.write,
+                                .prepare = seal_value, .arg = &p };
+    client_text_clear();
+    TRY(begin(&s, record, &g));
+    TRY(space_template(record->space, &p.list));
+    TRY(template_put(&p.list, CKA_APPLICATION, bytes_of_text(record->name)));
+    TRY(template_put_bool(&p.list, CKA_MODIFIABLE, false));
+    TRY(buf_append(&p.value, bytes_of(g.record_id, ID_SIZE), STORED_MAX));
+    TRY(buf_append(&p.value, bytes_of(value, size), STORED_MAX));
+    p.message.template_ = client_pb_of(p.list.data, p.list.size);
+    p.message.object_id = g.condition.object_id;
+    p.message.token = true;
+    p.message.write = &g.write;
+    return (int)client_ops_make(g.client, &r, 1, g.record_id, take_revision, &record->revision);
+}
+
+int ringkeep_record_delete(struct ringkeep_client *c,
+                           const uint8_t keyring_id[16],
+                           const struct ringkeep_record *record)
+{
+    const struct record_store s = { c, keyring_id };
+    uint8_t id[ID_SIZE];
+    TRY(id_of(record, id));
+    return record->revision == 0 ? ringkeep_destroy(c, keyring_id, id)
+                                 : (int)record_destroy(&s, record, id);
+}
+
+/* -- listing --------------------------------------------------------------------------------- */
+
+static struct ringkeep_record *rows_of(const struct record_names *n, size_t *count)
+{
+    *count = n->rows.size / sizeof(struct ringkeep_record);
+    return (void *)n->rows.data;
+}
+
+void record_names_drop(struct record_names *n)
+{
+    size_t count = 0;
+    const struct ringkeep_record *rows = rows_of(n, &count);
+    for (size_t i = 0; i < count; i++) {
+        free((void *)(uintptr_t)rows[i].name);
+    }
+    buf_drop(&n->rows);
+}
+
+bool record_name_of(const struct ringkeep_object *o,
+                    uint32_t attribute,
+                    char out[RINGKEEP_NAME_MAX + 1])
+{
+    const uint8_t *value = NULL;
+    size_t size = 0;
+    if (ringkeep_get(o, attribute, &value, &size) != 0 || size == 0 || size > RINGKEEP_NAME_MAX) {
+        return false;
+    }
+    memcpy(out, value, size);
+    out[size] = '\0';
+    return out[0] != '\0' && strlen(out) + 1 >= size; /* a label may include its final zero */
+}
+
+bool record_names_add(struct record_names *n, const char *name, uint64_t revision)
+{
+    struct ringkeep_record row = { n->space, NULL, revision };
+    uint8_t *at = NULL;
+    n->error = buf_reserve(&n->rows, sizeof row, sizeof row * LIMIT_OBJECTS_PER_KEYRING, &at);
+    if (n->error != ERR_OK) {
+        return false;
+    }
+    row.name = strdup(name);
+    memcpy(at, &row, sizeof row);
+    n->rows.size += sizeof row;
+    n->error = row.name == NULL ? ERR_NOMEM : ERR_OK;
+    return n->error == ERR_OK;
+}
+
+static bool take_name(void *arg, const struct ringkeep_object *o)
+{
+    struct record_names *n = arg;
+    char name[RINGKEEP_NAME_MAX + 1] = "";
+    uint8_t id[ID_SIZE];
+    const struct ringkeep_record record = { n->space, name, 0 };
+    const bool genuine = record_name_of(o, CKA_APPLICATION, name) && id_of(&record, id) == ERR_OK &&
+                         memcmp(id, o->object_id, ID_SIZE) == 0;
+    return !genuine || record_names_add(n, name, o->handle);
+}
+
+enum err record_names_read(const struct record_store *s, unsigned flags, struct record_names *n)
+{
+    BUF_SCOPED list = { 0 };
+    TRY(fits(n->space, SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
+    const struct ringkeep_filter filter = { .attributes = list.data,
+                                            .attributes_size = list.size,
+                                            .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };
+    TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, take_name, n));
+    TRY(n->error);
+    return check_login(s);
+}
+
+static int by_name_newest_first(const void *a, const void *b)
+{
+    const struct ringkeep_record *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+    return order != 0 ? order : (x->revision < y->revision) - (x->revision > y->revision);
+}
+
+enum err record_names_each(struct record_names *n, ringkeep_record_cb cb, void *arg)
+{
+    size_t count = 0;
+    struct ringkeep_record *rows = rows_of(n, &count);
+    bool going = true;
+    if (n->error != ERR_OK || count == 0) {
+        return n->error;
+    }
+    qsort(rows, count, sizeof *rows, by_name_newest_first);
+    for (size_t i = 0; i < count && going; i++) {
+        going = (i > 0 && strcmp(rows[i - 1].name, rows[i].name) == 0) || cb(arg, &rows[i]);
+    }
+    return ERR_OK;
+}
+
+int ringkeep_record_list(struct ringkeep_client *c,
+                         const uint8_t keyring_id[16],
+                         const char *space,
+                         unsigned flags,
+                         ringkeep_record_cb cb,
+                         void *arg)
+{
+    RECORD_NAMES_SCOPED names = { .space = space };
+    const struct record_store s = { c, keyring_id };
+    TRY(record_names_read(&s, flags, &names));
+    return (int)record_names_each(&names, cb, arg);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Conditional writes and object look-ups, on which records and named keys are built. */
+#ifndef RINGKEEP_CLIENT_NAMED_RECORD_H
+#define RINGKEEP_CLIENT_NAMED_RECORD_H
+
+#include "base/bytes.h"
+#include "client/ringkeep.h"
+
+#define RECORD_SPACE_KEYS "key"
+
+struct record_store {
+    struct ringkeep_client *client;
+    const uint8_t *keyring_id;
+};
+
+/* Finds an object by id. Its attributes are copied to *attributes, to which *out then points. */
+enum err record_find(const struct record_store *s,
+                     const uint8_t id[ID_SIZE],
+                     unsigned flags,
+                     struct buf *attributes,
+                     struct ringkeep_object *out) MUST_USE;
+/* These writes take effect only while the record has guard->revision; otherwise ERR_CONFLICT. */
+enum err record_generate(const struct record_store *s,
+                         const struct ringkeep_record *guard,
+                         const struct ringkeep_keygen_params *params,
+                         const uint8_t id[ID_SIZE],
+                         const uint8_t public_id[ID_SIZE]) MUST_USE;
+enum err record_destroy(const struct record_store *s,
+                        const struct ringkeep_record *guard,
+                        const uint8_t id[ID_SIZE]) MUST_USE;
+
+/* Collects names in order to report each once, with its highest revision. */
+struct record_names {
+    const char *space;
+    struct buf rows; /* of struct ringkeep_record, each owning its name */
+    enum err error;
+};
+void record_names_drop(struct record_names *n);
+#define RECORD_NAMES_SCOPED __attribute__((cleanup(record_names_drop))) struct record_names
+/* Copies an attribute into a name. False if it cannot be one. */
+bool record_name_of(const struct ringkeep_object *o,
+                    uint32_t attribute,
+                    char out[RINGKEEP_NAME_MAX + 1]);
+bool record_names_add(struct record_names *n, const char *name, uint64_t revision);
+/* Adds the records of n->space. */
+enum err record_names_read(const struct record_store *s,
+                           unsigned flags,
+                           struct record_names *n) MUST_USE;
+enum err record_names_each(struct record_names *n, ringkeep_record_cb cb, void *arg) MUST_USE;
+
+#endif
