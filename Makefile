@@ -302,8 +302,9 @@ install: programs
 	sed 's|@MODULES@|$(P11_MODULES)|' deploy/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
 	install -m 644 examples/*.c examples/*.h deploy/client.conf.example deploy/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(UNITS) $(DESTDIR)$(PREFIX)/lib/sysusers.d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
-	for unit in ringkeep ringkeep-authorize ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
+	for unit in ringkeep ringkeep-authorize ringkeep-tamper@ ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
 	  deploy/package/$$unit.service.in >$(DESTDIR)$(UNITS)/$$unit.service; done
+	install -m 755 deploy/package/ringkeep-tamper $(DESTDIR)$(PREFIX)/libexec/ringkeep
 	install -m 644 deploy/package/ringkeep-people.path $(DESTDIR)$(UNITS)
 	install -m 644 deploy/package/ringkeep-people.sshd.conf $(DESTDIR)$(DOCS)/examples
 	sed -i 's|/usr/libexec/|$(PREFIX)/libexec/|' $(DESTDIR)$(DOCS)/examples/ringkeep-people.sshd.conf

@@ -110,6 +110,8 @@
     X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
     X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \
+    X(123, TAMPERED, CALLER, "a tamper event has locked this member")                              \
+    X(124, ONLY_COPY, CALLER, "this core has the only copy of the SMK")                            \
     X(93, AUDIT_FULL, RETRY, "this member's audit log is full")
 
 enum err {

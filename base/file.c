@@ -101,3 +101,20 @@ enum err file_replace(const char *path, struct bytes data, mode_t mode)
     }
     return file_sync_name(path);
 }
+
+enum err file_erase(const char *path)
+{
+    static const uint8_t zeros[4096];
+    struct stat st;
+    FD_SCOPED fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) != 0) {
+        return errno == ENOENT ? ERR_OK : syserr("erase %s", path);
+    }
+    for (size_t left = (size_t)st.st_size; left > 0;) {
+        const size_t size = left < sizeof zeros ? left : sizeof zeros;
+        TRY(file_write(fd, bytes_of(zeros, size)));
+        left -= size;
+    }
+    return fsync(fd) == 0 && ftruncate(fd, 0) == 0 && fsync(fd) == 0 ? ERR_OK
+                                                                     : syserr("erase %s", path);
+}

@@ -26,6 +26,9 @@ bool file_is_private(const struct stat *st);
  * supported, since both would write PATH.new. ERR_TOO_LARGE: the path is too long. */
 enum err file_replace(const char *path, struct bytes data, mode_t mode) MUST_USE;
 
+/* Overwrites a file with zeros and leaves it empty. A missing file is not an error. */
+enum err file_erase(const char *path) MUST_USE;
+
 /* Makes creations, renames and removals in a directory durable. */
 enum err file_sync_directory(const char *directory) MUST_USE;
 /* The same for the directory that contains `path`. */

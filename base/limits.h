@@ -177,13 +177,20 @@
 /* The core */
 #define LIMIT_HANDLES 65536u
 #define LIMIT_WORKERS 16u
-#define LIMIT_FAULTY_KEYS 64u    /* keys that a worker has disabled after a fault */
-#define LIMIT_KEY_CACHE 256u     /* keyring contexts per worker */
-#define LIMIT_USE_LEASE_MS 2000u /* lease to use strict keyrings, from its request */
-#define LIMIT_USE_LEASE_SKEW 3u  /* percent: how much faster one member's clock may run */
-#define LIMIT_SETTLING 4096u     /* strict commands waiting for acknowledgments */
-#define LIMIT_CONTACT_MS 60000u  /* between a member's checks of its state's age */
-#define LIMIT_MAX_STALE_H 24u    /* default of keyring policy 53 (staleness), in hours */
+#define LIMIT_TAMPER_REASON 100u
+#define LIMIT_CONTROL_TEXT 400u      /* of a message on the launcher's socket */
+#define LIMIT_CONTROL_WAITING 16     /* connections there */
+#define LIMIT_CONTROL_SEND_MS 5000u  /* from connecting to the request */
+#define LIMIT_CONTROL_CORE_MS 15000u /* for the key manager's reply */
+#define LIMIT_CONTROL_MS 120000u     /* for the launcher's reply */
+#define LIMIT_TPM_MS 20000u          /* for one run of tpm2-tools */
+#define LIMIT_FAULTY_KEYS 64u        /* keys that a worker has disabled after a fault */
+#define LIMIT_KEY_CACHE 256u         /* keyring contexts per worker */
+#define LIMIT_USE_LEASE_MS 2000u     /* lease to use strict keyrings, from its request */
+#define LIMIT_USE_LEASE_SKEW 3u      /* percent: how much faster one member's clock may run */
+#define LIMIT_SETTLING 4096u         /* strict commands waiting for acknowledgments */
+#define LIMIT_CONTACT_MS 60000u      /* between a member's checks of its state's age */
+#define LIMIT_MAX_STALE_H 24u        /* default of keyring policy 53 (staleness), in hours */
 #define LIMIT_STALE_FOR_EVER 255u
 #define LIMIT_GRACE_DAYS 7u /* default of keyring policy 62 (grace period) */
 #define LIMIT_GRACE_MOST 90u

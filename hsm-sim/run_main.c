@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-run, the launcher. It creates the rings and sockets, starts the key manager, workers and
  * daemon, and restarts any that die. Each runs under its own uid with an empty environment and only
- * the descriptors that it needs. The launcher never handles keys or clients, and signals only the
- * pids that it has recorded. It runs in the member's directory, which only it may write. One
+ * the descriptors that it needs. The launcher never reads keys or serves clients, and signals only
+ * the pids that it has recorded. It runs in the member's directory, which only it may write. One
  * thread. */
 #include <errno.h>
 #include <poll.h>
@@ -16,12 +16,14 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/syserr.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/run_child.h"
 #include "hsm-sim/run_log.h"
 #include "hsm-sim/run_notify.h"
 #include "hsm-sim/run_setup.h"
+#include "hsm-sim/run_tamper.h"
 
 #define KEYMGR 0u
 #define BACKOFF_MIN_MS 100u
@@ -51,6 +53,7 @@ static struct {
     bool managed; /* by a service manager, which is told */
     int end;      /* exit code */
     struct run_heartbeat heartbeat;
+    struct run_tamper tamper;
 } run;
 
 static uint64_t now_ms(void)
@@ -117,6 +120,9 @@ static unsigned choose_fds(unsigned index, int *fds)
         memcpy(&fds[count], index == KEYMGR ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
         count += each;
     }
+    for (unsigned i = 0; index == KEYMGR && i < 2 && run.tamper.given[i] >= 0; i++) {
+        fds[count++] = run.tamper.given[i];
+    }
     if (index != KEYMGR && run.managed) {
         fds[count++] = run.heartbeat.pipe[1];
     }
@@ -140,9 +146,11 @@ static void start(unsigned index)
                                   multibuf, run.setup.multibuf_fd < 0 ? run.setup.multibuf : given,
                                   NULL };
     char *const daemon_argv[] = { daemon, config, file, workers, number, NULL };
-    char *environment[3] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
-    if (index == KEYMGR && run.setup.mtk[0] != 0) {
-        environment[environment[0] != NULL] = run.setup.mtk;
+    char *environment[4] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
+    if (index == KEYMGR) {
+        char **next = &environment[environment[0] != NULL];
+        next[0] = run.tamper.variable;
+        next[1] = run.setup.mtk[0] != 0 ? run.setup.mtk : NULL;
     }
     if (!c->core && run.managed) {
         environment[environment[0] != NULL] = run.heartbeat.variable;
@@ -290,13 +298,49 @@ static bool reap(void)
     return stop;
 }
 
+static void start_keymgr(void)
+{
+    struct child *c = &run.child[KEYMGR];
+    const enum err e = run_tamper_before_start(&run.tamper);
+    c->down = e != ERR_OK;
+    if (c->down) {
+        (void)dprintf(c->log.to,
+                      "ringkeep-run: error: %s. Then restart the member, or delete it from its "
+                      "cluster and join again\n",
+                      syserr_text(e));
+        report_down(c, HSM_NO_RESTART);
+        report_end(KEYMGR, HSM_STOP);
+        return;
+    }
+    start(KEYMGR);
+    run_tamper_after_start(&run.tamper);
+}
+
+static void end_workers_now(void)
+{
+    end_workers(0);
+}
+
+static void end_core(void)
+{
+    end_workers(0);
+    end(&run.child[KEYMGR]);
+    run.child[KEYMGR].due_ms = 0;
+    make_pairs();
+    report_end(KEYMGR, HSM_STOP);
+}
+
 static void start_due(void)
 {
     for (unsigned i = 0; i < run.count; i++) {
         const struct child *c = &run.child[i];
         bool worker = c->core && i != KEYMGR;
-        if (c->pid == 0 && !c->down && c->due_ms <= now_ms() &&
-            (!worker || run.child[KEYMGR].pid != 0)) {
+        if (c->pid != 0 || c->down || c->due_ms > now_ms() || (c->core && run.tamper.hold != 0)) {
+            continue;
+        }
+        if (i == KEYMGR) {
+            start_keymgr();
+        } else if (!worker || (run.child[KEYMGR].pid != 0 && run.tamper.pending.op == 0)) {
             start(i);
         }
     }
@@ -333,12 +377,13 @@ static void reload(void)
 /* Passes on what is said until a signal comes, a tick long at most; 0: none came. */
 static int next_signal(int signals)
 {
-    struct pollfd waits[LIMIT_WORKERS + 3] = { { signals, POLLIN, 0 } };
+    struct pollfd waits[LIMIT_WORKERS + 4] = { { signals, POLLIN, 0 } };
     struct signalfd_siginfo got = { 0 };
     for (unsigned i = 0; i < run.count; i++) {
         waits[i + 1] = (struct pollfd){ run.child[i].log.from, POLLIN, 0 };
     }
-    (void)poll(waits, run.count + 1, TICK_MS);
+    waits[run.count + 1] = (struct pollfd){ run.tamper.listener, POLLIN, 0 };
+    (void)poll(waits, run.count + 2, TICK_MS);
     pass_logs();
     return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
 }
@@ -383,9 +428,12 @@ static void live(void)
             reload();
         }
         start_due();
+        run_tamper_serve(&run.tamper);
         report_ready();
         got = next_signal(signals);
     } while (got != SIGTERM && got != SIGINT && !reap());
+    (void)unlink(CONTROL_SOCKET);
+    (void)close(run.tamper.listener);
     run_notify("STOPPING=1");
     say("stopping, daemon first, on", "signal", got);
     for (unsigned i = run.count; i-- > 0;) {
@@ -417,6 +465,8 @@ int main(int argc, char **argv)
     if (run.managed) {
         run_heartbeat_open(&run.heartbeat, 3 + 3 * (int)run.setup.workers);
     }
+    run_tamper_open(&run.tamper, &run.setup,
+                    &(struct run_tamper_hooks){ end_workers_now, end_core, start_keymgr, say });
     run_setup_write_pid();
     say(run.setup.isolated ? "core isolated" : "core NOT isolated: it runs as the daemon's user",
         "workers", (int)run.setup.workers);

@@ -250,7 +250,9 @@ enum {
     STATUS_POLICIES = 168,
     STATUS_UNHEALTHY = 176,
     STATUS_CLOCK_AHEAD = 180,
-    STATUS_END = 188
+    STATUS_TAMPERED = 188,
+    STATUS_TAMPER_TIME = 192,
+    STATUS_END = 200
 };
 
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE])
@@ -273,6 +275,8 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     put_u64(out + STATUS_POLICIES, s->policies);
     put_u32(out + STATUS_UNHEALTHY, s->unhealthy);
     put_u64(out + STATUS_CLOCK_AHEAD, s->clock_ahead_s);
+    put_u32(out + STATUS_TAMPERED, s->tampered);
+    put_u64(out + STATUS_TAMPER_TIME, s->tamper_s);
 }
 
 enum err core_status_decode(struct bytes b, struct core_status *out)
@@ -299,8 +303,10 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.policies = get_u64(b.data + STATUS_POLICIES);
     s.unhealthy = get_u32(b.data + STATUS_UNHEALTHY);
     s.clock_ahead_s = get_u64(b.data + STATUS_CLOCK_AHEAD);
+    s.tampered = get_u32(b.data + STATUS_TAMPERED);
+    s.tamper_s = get_u64(b.data + STATUS_TAMPER_TIME);
     if (s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 || s.locked > 1 ||
-        s.unhealthy > 1) {
+        s.unhealthy > 1 || s.tampered > 1) {
         return ERR_PROTOCOL;
     }
     *out = s;

@@ -5,6 +5,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 #include "proto/role.h"
@@ -125,6 +126,24 @@ static void set_logged_in(struct admin_request *r)
     ask_core(r, CORE_DRY_RUN, on_evaluated);
 }
 
+/* An earlier release cannot read a state in which one of these policies was changed. */
+static bool changes_tamper_response(struct bytes encoded)
+{
+    struct policy_changes c;
+    struct policy_set initial;
+    const bool valid = policy_change_decode(encoded, &c) == ERR_OK;
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    for (unsigned i = 0; valid && i < c.count; i++) {
+        const unsigned n = c.row[i].number;
+        if ((n == POLICY_HSM_DECOMMISSION || n == POLICY_HSM_NO_DECOMMISSION ||
+             n == POLICY_HSM_TAMPER_RECOVERY) &&
+            c.row[i].value != initial.value[n]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void admin_policy_set(struct admin_request *r)
 {
     struct bytes changes;
@@ -134,6 +153,11 @@ void admin_policy_set(struct admin_request *r)
         (word != NULL && strlen(word) > POLICY_CONFIRM_CODE)) {
         admin_fail(r, ERR_USAGE,
                    "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
+        return;
+    }
+    if (changes_tamper_response(changes) && cluster_is_member(r->a->cluster) &&
+        cluster_version(r->a->cluster) < COMMAND_WITH_TAMPER) {
+        admin_fail(r, ERR_RELEASE, NULL);
         return;
     }
     admin_login(r, "so", ROLE_HSM_SO, set_logged_in);

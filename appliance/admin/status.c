@@ -4,6 +4,7 @@
 #include "appliance/admin/status.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "appliance/admin/audit.h"
 #include "appliance/admin/deletion.h"
@@ -14,7 +15,9 @@
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
+#include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
+#include "base/tpm.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -49,13 +52,17 @@ static const char *state_text(const struct admin_request *r)
 static void put_core(struct admin_request *r)
 {
     const struct core_status *s = core_port_status(r->a->port);
+    struct tamper_state tamper;
+    tamper_state_now(r->a, &tamper);
+    admin_text(r, "tamper", tamper.name);
     if (!core_port_answering(r->a->port)) {
         return;
     }
     admin_text(r, "self_test", s->unhealthy != 0 ? "FAILED" : "passed");
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
-    admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : "elsewhere");
+    const char *apart = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
+    admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : apart);
     admin_hex(r, "core", bytes_of(s->core_id, ID_SIZE));
     if (s->state != CORE_UNINITIALISED) {
         admin_put_fingerprint(r);

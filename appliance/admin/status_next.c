@@ -11,6 +11,7 @@
 #include "appliance/periodic/periodic.h"
 #include "appliance/request/client_listener.h"
 #include "appliance/state/attempts.h"
+#include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 
@@ -249,7 +250,9 @@ static void put_next_data(struct admin_request *r)
 
 void status_put_next(struct admin_request *r, const struct status_tally *t)
 {
-    const char *only = step_before_cluster(r->a);
+    struct tamper_state tamper;
+    tamper_state_now(r->a, &tamper);
+    const char *only = tamper.next != NULL ? tamper.next : step_before_cluster(r->a);
     if (only != NULL) {
         admin_text(r, "next", only);
         return;

@@ -10,6 +10,7 @@
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
+#include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "appliance/monitoring/snapshot.h"
 #include "keyring/store/query.h"
@@ -95,6 +96,9 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     const char *why = monitoring_unready(a);
     *out = (struct monitoring_reported){ .reported_ms = clock_mono_ms(a->clock) };
     (void)snprintf(out->unready, sizeof out->unready, "%s", why == NULL ? "" : why);
+    struct tamper_state tamper;
+    tamper_state_now(a, &tamper);
+    out->tampered = tamper.next != NULL;
     out->answering = core_port_answering(a->port);
     out->core = *core_port_status(a->port);
     out->authorized = out->answering && appliance_state(a) == CORE_AUTHORIZED;

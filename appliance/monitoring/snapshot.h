@@ -10,9 +10,9 @@
 
 /* Published by the loop thread: publish.c. */
 struct monitoring_reported {
-    uint64_t reported_ms;            /* monotonic; 0: nothing yet */
-    char unready[MONITORING_REASON]; /* why this member serves no clients; empty: it does */
-    bool authorized, answering;      /* the core */
+    uint64_t reported_ms;                 /* monotonic; 0: nothing yet */
+    char unready[MONITORING_REASON];      /* why this member serves no clients; empty: it does */
+    bool authorized, answering, tampered; /* the core */
     struct core_status core;
     struct core_rings_stats rings;
     unsigned connections, sessions, logins_waiting;

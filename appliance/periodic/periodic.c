@@ -15,6 +15,7 @@
 #include "appliance/state/catalogue.h"
 #include "appliance/ssh/user_list.h"
 #include "appliance/request/client_listener.h"
+#include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
@@ -470,6 +471,22 @@ static bool note_clock_step(struct periodic *d)
     return stepped;
 }
 
+/* Keeps the mark in this member's row, for which its peers refuse to unseal it, up to date. */
+static void report_tamper(struct periodic *d)
+{
+    Ringkeep__MemberTamper m = RINGKEEP__MEMBER_TAMPER__INIT;
+    struct tamper_state t;
+    uint8_t member[ID_SIZE];
+    tamper_state_read(d->a, d->view, &t);
+    cluster_member_id(d->a->cluster, member);
+    m.member_id = wire_array(member, sizeof member);
+    m.was_s = t.mark_s;
+    m.tamper_s = tamper_state_wanted(d->a, &t);
+    if (m.tamper_s != m.was_s && cluster_version(d->a->cluster) >= COMMAND_WITH_TAMPER) {
+        (void)propose(d, RINGKEEP__COMMAND__OP_MEMBER_TAMPER, &m);
+    }
+}
+
 static void as_member(struct periodic *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -490,6 +507,7 @@ static void as_member(struct periodic *d)
         audit_heads_round(d->a->heads, view);
         resealer_round(d->a->resealer);
     }
+    report_tamper(d);
     if (d->rounds % EXPIRE_ROUNDS == 0) {
         expire(d);
         end_deleted(d);

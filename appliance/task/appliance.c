@@ -124,6 +124,8 @@ static const struct advice advices[] = {
     { ERR_AUDIT_FULL,
       "free up space for the audit files, or see HSM policy 59 (audit_full) in "
       "docs/operations/audit.md; if the Auditor holds the log, run ringkeep audit rotate" },
+    { ERR_TAMPERED, "inspect its machine, then have the HSM SO run ringkeep tamper clear" },
+    { ERR_ONLY_COPY, "first add a member, or create a recovery key and a backup" },
     { ERR_SELF_TEST,
       "see the ringkeep-hsm log on this member, then check its OpenSSL library and hardware" },
     { ERR_IO, "check this member's log and disk" },

@@ -182,6 +182,9 @@ static enum err read_rows(struct donor *d, struct known_rows *k)
         return e == ERR_NOTFOUND ? ERR_TOKEN : e;
     }
     const enum err e = query_member(view, d->who.member.member_id, &k->member);
+    if (e == ERR_OK && k->member->tamper_s != 0) {
+        return ERR_TAMPERED;
+    }
     return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
 }
 

@@ -39,6 +39,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The core does not respond"
           runbook: troubleshooting.md#ringkeepcoresilent
+      - alert: RingkeepTampered
+        expr: ringkeep_tampered > 0
+        for: 0s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: The member is locked by a tamper event, in transport or decommissioned"
+          runbook: troubleshooting.md#ringkeeptampered
       - alert: RingkeepCoreUnfit
         expr: ringkeep_core_fit < 1
         for: 90s

@@ -65,6 +65,17 @@ tests:
             exp_annotations: { summary: "m1:9410: The core does not respond", runbook: "troubleshooting.md#ringkeepcoresilent" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_tampered{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepTampered, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: RingkeepTampered
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The member is locked by a tamper event, in transport or decommissioned", runbook: "troubleshooting.md#ringkeeptampered" }
+  - interval: 1m
+    input_series:
       - series: 'ringkeep_core_fit{job="ringkeep",instance="m1:9410"}'
         values: 1x20 0x200
     alert_rule_test:

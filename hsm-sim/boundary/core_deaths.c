@@ -8,6 +8,7 @@
  * since it would hold a single-use authorization. All others have side effects. */
 static const uint8_t repeats[] = {
     [CORE_STATUS] = ALWAYS,
+    [CORE_TAMPER_SHOW] = ALWAYS,
     [CORE_CHALLENGE] = ALWAYS,
     [CORE_MEMBERSHIP_SEEN] = ALWAYS,
     [CORE_SIGNED_HEARTBEAT] = ALWAYS,

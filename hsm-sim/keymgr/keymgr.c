@@ -13,6 +13,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/state/policy.h"
+#include "hsm-sim/tamper/tamper.h"
 
 /* -- simple operations -- */
 
@@ -41,6 +42,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
     if (keymgr_state_membership(&k->state, &membership) == ERR_OK) {
         s.membership_version = membership.version;
     }
+    tamper_put_status(k, &s);
     core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));
     put_u32(keymgr_out_space(out, 4), k->abilities);
     out->number = s.state;
@@ -123,6 +125,7 @@ static enum err walk(struct keymgr_call *call, bool internal, struct keymgr_out 
         return ERR_TOO_LARGE;
     }
     TRY(check_state(k, row->state));
+    TRY(tamper_permits(k, call->request));
     TRY(keymgr_session_may(k, row, call->request->handle));
     TRY(may_be_recorded(k, row->command));
     return handler(call, out);
@@ -155,6 +158,7 @@ void keymgr_tick(struct keymgr *k)
 {
     keymgr_runs_sweep(&k->runs, clock_boot_ms(k->clock));
     keymgr_events_tick(k);
+    tamper_tick(k);
 }
 
 unsigned keymgr_patience_ms(const struct keymgr *k, unsigned most)

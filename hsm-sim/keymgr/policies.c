@@ -10,6 +10,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/tamper/tamper.h"
 
 /* -- POLICIES --------------------------------------------------------------- */
 
@@ -144,6 +145,11 @@ enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *o
     };
     TRY(check_flags(q));
     TRY(evaluate(&s, q->section[CORE_IN(POLICY_CORE, changes)], k->state.state >= CORE_MEMBER));
+    if (s.c.error == ERR_OK &&
+        s.c.after.value[POLICY_HSM_DECOMMISSION] > s.c.now.value[POLICY_HSM_DECOMMISSION] &&
+        tamper_is_only_copy(k)) {
+        return ERR_ONLY_COPY;
+    }
     put_verdicts(&s, out);
     if ((q->number & CORE_DRY_RUN) != 0) {
         return ERR_OK;

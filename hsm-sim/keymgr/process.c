@@ -30,6 +30,8 @@
 #include "hsm-sim/keymgr/keymgr.h"
 #include "hsm-sim/keymgr/scrypt.h"
 #include "hsm-sim/mechanism/selftest.h"
+#include "hsm-sim/state/state.h"
+#include "hsm-sim/tamper/tamper.h"
 
 #define FIRST_FD 3
 #define TICK_MS 5000
@@ -49,6 +51,8 @@ struct files {
     int state_fd[2], audit_fd;
     struct secret mtk;
     bool in_state;
+    int control_fd, tpm_fd; /* -1: none */
+    bool first, recovers;   /* see RINGKEEP_CONTROL in process.h */
 };
 
 static int open_state(struct files *f)
@@ -131,6 +135,11 @@ static int open_key(struct files *f)
     if (secret_alloc(&f->mtk, CRYPT_KEY) != ERR_OK) {
         return say(HSM_RESTART, "out of memory", "");
     }
+    if (f->tpm_fd >= 0) {
+        FD_SCOPED from = f->tpm_fd;
+        f->in_state = false;
+        return read_key(f, from, "the TPM");
+    }
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     const bool prepared = is_prepared(fd) && !state_exists(f);
     if (fd >= 0) {
@@ -180,7 +189,7 @@ struct loop {
     struct keymgr *keymgr;
     struct keymgr_scrypt *scrypt;
     unsigned workers, open_sockets;
-    struct pollfd poll[LIMIT_WORKERS + 2]; /* sockets, scrypt, signals */
+    struct pollfd poll[LIMIT_WORKERS + 3]; /* sockets, scrypt, signals, the launcher */
     uint8_t frame[LIMIT_KEYMGR_FRAME + 1];
 };
 
@@ -249,17 +258,34 @@ static void on_socket(struct loop *l, struct pollfd *p)
     }
 }
 
+static void on_control(struct loop *l, struct pollfd *p)
+{
+    CONTROL_SCOPED m = { .op = 0 };
+    enum err e = control_receive(p->fd, 0, &m);
+    if (e == ERR_OK) {
+        tamper_answer(l->keymgr, &m);
+        e = control_send(p->fd, &m);
+    }
+    if (e == ERR_UNREACHABLE) {
+        p->fd = -1;
+    }
+}
+
 static int run_loop(struct loop *l)
 {
     struct pollfd *scrypt = &l->poll[l->workers];
     struct pollfd *signals = &l->poll[l->workers + 1];
     while (l->open_sockets > 0 && !keymgr_broken(l->keymgr)) {
-        if (poll(l->poll, l->workers + 2, (int)keymgr_patience_ms(l->keymgr, TICK_MS)) < 0 &&
+        if (poll(l->poll, l->workers + 3, (int)keymgr_patience_ms(l->keymgr, TICK_MS)) < 0 &&
             errno != EINTR) {
             return say(HSM_RESTART, "poll", strerror(errno));
         }
         if ((signals->revents & POLLIN) != 0) {
             break;
+        }
+        if (l->poll[l->workers + 2].revents != 0) {
+            on_control(l, &l->poll[l->workers + 2]);
+            continue;
         }
         if ((scrypt->revents & POLLIN) != 0) {
             keymgr_scrypt_run(l->scrypt);
@@ -341,10 +367,46 @@ static int open_keymgr(struct loop *l, struct files *f, bool isolated)
     return e == ERR_OK ? HSM_STOP : say(HSM_RESTART, "cannot start the core", syserr_text(e));
 }
 
+/* Returns the first descriptor that the launcher has not given. */
+static int find_descriptors(struct files *f, unsigned workers)
+{
+    const char *how = getenv("RINGKEEP_CONTROL");
+    int next = FIRST_FD + (int)workers;
+    if (how != NULL) {
+        f->control_fd = next++;
+        f->tpm_fd = strstr(how, ",tpm") != NULL ? next++ : -1;
+        f->first = strstr(how, "first") != NULL;
+        f->recovers = strstr(how, "recover") != NULL;
+    }
+    return next;
+}
+
+/* The launcher's first message has the transport string, without which the state does not open. */
+static int recover_keymgr(struct loop *l, struct files *f, bool isolated)
+{
+    CONTROL_SCOPED m = { .op = 0 };
+    struct keymgr_slots slots = { .fd = { f->state_fd[0], f->state_fd[1] } };
+    if (control_receive(f->control_fd, LIMIT_CONTROL_CORE_MS, &m) != ERR_OK) {
+        return say(HSM_RESTART, "the launcher sent no transport string", "");
+    }
+    memcpy(slots.mtk, f->mtk.data, CRYPT_KEY);
+    enum err e = transport_recover(&slots, &m);
+    bytes_wipe(&slots, sizeof slots);
+    if (e == ERR_OK) {
+        e = open_keymgr(l, f, isolated) == HSM_STOP ? tamper_audit_recovery(l->keymgr, m.text)
+                                                    : ERR_IO;
+    }
+    m.error = e;
+    if (control_send(f->control_fd, &m) != ERR_OK || e != ERR_OK) {
+        return say(HSM_RESTART, "cannot recover from secure transport mode", syserr_text(e));
+    }
+    return HSM_STOP;
+}
+
 static int start(struct loop *l, struct files *f, unsigned workers, bool isolated)
 {
     char why[512] = "";
-    if (sandbox_begin(FIRST_FD + (int)workers) != ERR_OK) {
+    if (sandbox_begin(find_descriptors(f, workers)) != ERR_OK) {
         return say(HSM_NO_RESTART, "the sandbox cannot be prepared", "");
     }
     if (sandbox_lock(MEMORY, why, sizeof why) != ERR_OK) {
@@ -354,7 +416,11 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     code = code == HSM_STOP ? open_key(f) : code;
     code = code == HSM_STOP ? open_audit(f) : code;
     code = code == HSM_STOP ? open_loop(l, workers) : code;
-    code = code == HSM_STOP ? open_keymgr(l, f, isolated) : code;
+    l->poll[workers + 2] = (struct pollfd){ .fd = f->control_fd, .events = POLLIN };
+    code = code == HSM_STOP ? (f->recovers ? recover_keymgr : open_keymgr)(l, f, isolated) : code;
+    if (code == HSM_STOP && f->first && tamper_member_started(l->keymgr) != ERR_OK) {
+        code = say(HSM_RESTART, "cannot clear the tamper event", "");
+    }
     if (code == HSM_STOP && sandbox_seal() != ERR_OK) {
         code = say(HSM_NO_RESTART, "the sandbox cannot be sealed", "");
     }
@@ -364,7 +430,7 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
 int hsm_keymgr_run(unsigned workers, bool isolated)
 {
     static struct loop loop;
-    struct files files = { .state_fd = { -1, -1 } };
+    struct files files = { .state_fd = { -1, -1 }, .control_fd = -1, .tpm_fd = -1 };
     log_init("keeper", LOG_LEVEL_INFO, false);
     int code = start(&loop, &files, workers, isolated);
     if (code == HSM_STOP) {

@@ -110,6 +110,18 @@ static void drop_attempts(struct keymgr_state *s)
     }
 }
 
+void keymgr_drop_keys(struct keymgr *k)
+{
+    end_all(k);
+    k->life++;
+}
+
+bool keymgr_is_tampered(const struct keymgr *k)
+{
+    const struct bytes event = keymgr_section_get(&k->state, KEYMGR_SECTION_TAMPER);
+    return event.size != 0 && event.data[0] != 0;
+}
+
 enum err keymgr_leave(struct keymgr *k)
 {
     struct keymgr_state *s = &k->state;
@@ -137,6 +149,7 @@ enum err keymgr_leave(struct keymgr *k)
 enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
 {
     deauthorize(k);
+    TRY(keymgr_is_tampered(k) ? ERR_TAMPERED : ERR_OK);
     memcpy(k->cuk, cuk, CRYPT_KEY);
     k->set = *set;
     TRY(smk_id(set->primary, k->smk_id));

@@ -77,6 +77,10 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies) MUST_USE;
 /* The cluster partition is zeroized: the core is of no cluster any more, its HSM SO and
  * Auditor stay. Writes both slots. */
 enum err keymgr_leave(struct keymgr *k) MUST_USE;
+/* Wipes the keys and logins in memory, and discards the password checks in progress. */
+void keymgr_drop_keys(struct keymgr *k);
+/* While this is true, nothing authorizes the core. */
+bool keymgr_is_tampered(const struct keymgr *k);
 /* Puts the SMK into use. The core must be a cluster member. */
 enum err keymgr_authorize(struct keymgr *k,
                           const uint8_t cuk[CRYPT_KEY],

@@ -115,6 +115,8 @@ static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *o
         row->has_abilities = old->has_abilities;
         row->abilities = old->abilities;
     }
+    row->has_tamper_s = old->has_tamper_s;
+    row->tamper_s = old->tamper_s;
     if (!row->has_audit_seal) {
         row->has_audit_seal = old->has_audit_seal;
         row->audit_seal = old->audit_seal;
@@ -314,6 +316,23 @@ enum err apply_member_abilities(struct apply *a, const struct Ringkeep__Command 
     Ringkeep__MemberRow row = *m;
     row.has_abilities = put->abilities != 0;
     row.abilities = put->abilities;
+    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+}
+
+enum err apply_member_tamper(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__MemberTamper *put = c->member_tamper;
+    ROW_SCOPED Ringkeep__MemberRow *m = NULL;
+    if (!apply_sized(put->member_id, ID_SIZE)) {
+        return ERR_MALFORMED;
+    }
+    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    if (m->tamper_s != put->was_s) {
+        return ERR_REFUSED;
+    }
+    Ringkeep__MemberRow row = *m;
+    row.has_tamper_s = put->tamper_s != 0;
+    row.tamper_s = put->tamper_s;
     return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
 }
 

@@ -31,7 +31,7 @@ cluster/join
 cluster
 hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/multibuf
 hsm-sim/state
-hsm-sim/login hsm-sim/member
+hsm-sim/login hsm-sim/member hsm-sim/tamper
 hsm-sim/keymgr
 hsm-sim/worker
 hsm-sim

@@ -12,6 +12,7 @@ struct setup {
     struct cli *s;
     char name[LIMIT_LABEL + 1], host[LIMIT_ADDRESS], cluster[LIMIT_LABEL + 1];
     char mtk[PATH_MAX]; /* "": beside the state */
+    bool tpm;           /* the MTK goes there instead */
     unsigned port, invites;
     const char *token; /* NULL: a new cluster */
 };

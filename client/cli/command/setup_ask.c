@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "client/cli/command/machine.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/setup.h"
 #include "proto/invite_policies.h"
@@ -232,7 +233,8 @@ static enum err check_mtk(struct setup *x)
     static const char *const hidden[] = { "/home/",    "/root/",     "/tmp/",
                                           "/var/tmp/", "/run/user/", "/dev/" };
     const char *path = x->mtk;
-    if (strcmp(path, MTK_DEFAULT) == 0) {
+    x->tpm = strcmp(path, "tpm") == 0;
+    if (x->tpm || strcmp(path, MTK_DEFAULT) == 0) {
         x->mtk[0] = '\0';
         return ERR_OK;
     }
@@ -280,6 +282,11 @@ enum err setup_ask(struct setup *x)
         }
         TRY(ask(s, &cluster, x->cluster, sizeof(x->cluster)));
         TRY(check_text(s, "cluster's name", x->cluster));
+    }
+    if (mtk.value == NULL && machine_has_tpm() && isatty(fileno(s->err)) == 1) {
+        (void)fputs("This machine has a TPM. Answer 'tpm' to keep the MTK there, bound to the "
+                    "Secure Boot state.\n",
+                    s->err);
     }
     TRY(ask(s, &mtk, x->mtk, sizeof(x->mtk)));
     TRY(check_mtk(x));

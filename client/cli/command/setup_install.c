@@ -16,17 +16,16 @@
 #include "base/address.h"
 #include "base/clock.h"
 #include "base/config.h"
+#include "client/cli/command/machine.h"
 #include "client/cli/command/setup.h"
 
-#define SERVICE_DIRECTORY "/var/lib/ringkeep"
 #define SERVICE_CONFIG "/etc/ringkeep/ringkeepd.conf"
-#define DROP_IN "/etc/systemd/system/ringkeep.service.d"
 #define START_MS 120000u
 #define POLL_MS 200
 
 static const char *directory(const struct setup *x)
 {
-    return x->s->options.dir != NULL ? x->s->options.dir : SERVICE_DIRECTORY;
+    return x->s->options.dir != NULL ? x->s->options.dir : MACHINE_DIRECTORY;
 }
 
 /* Sets this mode regardless of root's umask, because the daemon must read the contents. */
@@ -136,8 +135,9 @@ static enum err write_drop_in(struct setup *x)
                  "[Unit]\nRequiresMountsFor=%s\n[Service]\nEnvironment=\"MTK=--mtk %s\"\n"
                  "# The core draws the key itself, once.\nReadWritePaths=-%s\n",
                  x->mtk, x->mtk, x->mtk);
-    TRY(make_directory(x->s, DROP_IN, 0755));
-    return cli_file_write(x->s, DROP_IN "/mtk.conf", bytes_of(text, (size_t)size), 0644, true);
+    TRY(make_directory(x->s, MACHINE_DROP_IN, 0755));
+    return cli_file_write(x->s, MACHINE_DROP_IN "/mtk.conf", bytes_of(text, (size_t)size), 0644,
+                          true);
 }
 
 static bool core_has(const struct setup *x, const char *name)
@@ -269,7 +269,7 @@ enum err setup_install(struct setup *x)
                          "to run a member as your own user");
     }
     TRY(place_config(x));
-    TRY(place_key(x));
+    TRY(x->tpm ? machine_tpm_setup(s) : place_key(x));
     choose_socket(x);
     if (answers(s)) {
         return ERR_OK;

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "client/cli/command/machine.h"
 #include "client/cli/command/setup.h"
 #include "client/cli/secrets_file.h"
 
@@ -100,6 +101,9 @@ void setup_passwords_list(const struct setup *x)
         (void)fputs("\nThe MTK, which seals the core's state, is on the same disk as that state.\n"
                     "To separate them, see --mtk in 'ringkeep help setup'.\n",
                     out);
+        if (machine_has_tpm()) {
+            (void)fputs("This machine's TPM can hold it: see 'ringkeep help hsm tpm'.\n", out);
+        }
     }
     if (o->domain_out != NULL) {
         (void)fprintf(out, "\nThe domain secret is in %s.\n", o->domain_out);

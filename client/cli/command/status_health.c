@@ -12,6 +12,7 @@ static const struct {
     const char *field, *ok, *problem;
     bool stops_service, has_detail;
 } own[] = {
+    { "tamper", "none", "tamper response keeps this member out of service", true, true },
     { "self_test", "passed", "the core failed its self-test", true, false },
     { "client_door", "open", "the client listener is closed", true, false },
     { "client_tls", "ok", "clients cannot connect", true, true },

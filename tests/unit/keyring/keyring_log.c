@@ -274,6 +274,23 @@ ENTRY(backup_made, RECOVERED(sample_backup_made(o, s)))
 ENTRY(audit_classes, RECOVERED(sample_audit_classes(o, s, 2)))
 ENTRY(audit_classes_older, RECOVERED(sample_audit_classes(o, s, 1)))
 
+/* Version 6. */
+ENTRY(raise_6, RECOVERED(sample_cluster_raise(o, s, 6, 90)))
+
+static void member_tamper(struct buf *o, struct sample *s, uint64_t was_s, uint64_t tamper_s)
+{
+    Ringkeep__MemberTamper m = RINGKEEP__MEMBER_TAMPER__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'M', 6);
+    m.member_id = (ProtobufCBinaryData){ sizeof id, id };
+    m.was_s = was_s;
+    m.tamper_s = tamper_s;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_MEMBER_TAMPER, &m);
+}
+ENTRY(tamper_marked, member_tamper(o, s, 0, 7))
+ENTRY(tamper_not_replaced, member_tamper(o, s, 0, 8))
+ENTRY(tamper_lifted, member_tamper(o, s, 7, 0))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
     reset,
@@ -351,6 +368,10 @@ static void (*const more[])(struct buf *, struct sample *) = {
     backup_made,
     audit_classes,
     audit_classes_older,
+    raise_6,
+    tamper_marked,
+    tamper_not_replaced,
+    tamper_lifted,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Determines this member's tamper state and its replicated mark. */
+#include "appliance/state/tamper.h"
+
+#include "appliance/task/core_port.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
+
+static uint64_t own_mark(const struct appliance *a, const struct store_view *view)
+{
+    ROW_SCOPED Ringkeep__MemberRow *row = NULL;
+    uint8_t id[ID_SIZE];
+    cluster_member_id(a->cluster, id);
+    return query_member(view, id, &row) == ERR_OK ? row->tamper_s : 0;
+}
+
+/* A disk image from before the event has not cleared it, so it cannot lift the mark unless the CO
+ * unseals it. Nor can it replace the mark by an event of its own. */
+uint64_t tamper_state_wanted(const struct appliance *a, const struct tamper_state *t)
+{
+    const struct cluster_core *core = core_port_cluster(a->port);
+    if (t->event.time_s != 0) {
+        return t->mark_s != 0 ? t->mark_s : t->event.time_s;
+    }
+    const bool cleared = core_port_status(a->port)->tamper_s == t->mark_s;
+    return cleared || core->healthy(core->impl) ? 0 : t->mark_s;
+}
+
+void tamper_state_read(const struct appliance *a,
+                       const struct store_view *view,
+                       struct tamper_state *out)
+{
+    const struct core_status *core = core_port_status(a->port);
+    *out = (struct tamper_state){ .name = "none", .mark_s = view != NULL ? own_mark(a, view) : 0 };
+    const bool held = control_load(CONTROL_HOLD, &out->event) == ERR_OK;
+    if (held && out->event.op == CONTROL_DECOMMISSION) {
+        out->name = "decommissioned";
+        out->next =
+            "this member is decommissioned: remove it with 'ringkeep member delete' on another "
+            "member; to use the machine again, empty its data directory and set it up";
+    } else if (held) {
+        out->name = "transport";
+        out->next = "this member is in secure transport mode: use 'ringkeep stm recover' as root "
+                    "on its machine";
+    } else if (control_load(CONTROL_PENDING, &out->event) == ERR_OK) {
+        out->name = "pending";
+        out->next = "a tamper event stopped the core; if it does not restart, read its log, "
+                    "restore its MTK and restart the member";
+    } else if (core->tampered != 0) {
+        out->name = "locked";
+        out->next = "a tamper event locked this member: see 'ringkeep tamper show', inspect the "
+                    "machine, then run: ringkeep tamper clear";
+    } else if (tamper_state_wanted(a, out) != 0) {
+        out->name = "marked";
+        out->next =
+            "the cluster knows a tamper event that this core has not cleared, so its disk may be "
+            "an "
+            "older image and no peer unseals it; if you trust it, run: ringkeep cluster authorize";
+    }
+    if (core->tampered != 0) {
+        out->event.time_s = core->tamper_s;
+    }
+}
+
+void tamper_state_now(const struct appliance *a, struct tamper_state *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    const bool has_row =
+        cluster_is_member(a->cluster) && store_view_open(a->store, &view) == ERR_OK;
+    tamper_state_read(a, has_row ? view : NULL, out);
+}

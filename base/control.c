@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes, transfers and stores the launcher's control messages. */
+#include "base/control.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/file.h"
+#include "base/syserr.h"
+
+#define FORMAT 1u
+
+void control_wipe(struct control *m)
+{
+    bytes_wipe(m, sizeof *m);
+}
+
+static bool is_printable(uint8_t c)
+{
+    return c >= ' ' && c != 0x7f;
+}
+
+void control_set_text(struct control *m, const char *text, size_t most)
+{
+    size_t size = strnlen(text, most < LIMIT_CONTROL_TEXT ? most : LIMIT_CONTROL_TEXT);
+    while (size > 0 && ((uint8_t)text[size] & 0xc0u) == 0x80u) {
+        size--;
+    }
+    memmove(m->text, text, size);
+    bytes_wipe(m->text + size, sizeof m->text - size);
+    for (size_t i = 0; i < size; i++) {
+        if (!is_printable((uint8_t)m->text[i])) {
+            m->text[i] = ' ';
+        }
+    }
+}
+
+size_t control_encode(const struct control *m, uint8_t out[CONTROL_MAX])
+{
+    const size_t size = strnlen(m->text, LIMIT_CONTROL_TEXT);
+    out[0] = FORMAT;
+    out[1] = m->op;
+    put_u16(out + 2, m->dry_run);
+    put_u32(out + 4, (uint32_t)m->error);
+    put_u32(out + 8, m->tag);
+    put_u64(out + 12, m->time_s);
+    memcpy(out + CONTROL_HEAD, m->text, size);
+    return CONTROL_HEAD + size;
+}
+
+enum err control_decode(struct bytes b, struct control *out)
+{
+    if (b.size < CONTROL_HEAD || b.size > CONTROL_MAX || b.data[0] != FORMAT ||
+        b.data[1] < CONTROL_TAMPER || b.data[1] > CONTROL_MTK_MOVED || get_u16(b.data + 2) > 1) {
+        return ERR_MALFORMED;
+    }
+    for (size_t i = CONTROL_HEAD; i < b.size; i++) {
+        TRY(is_printable(b.data[i]) ? ERR_OK : ERR_MALFORMED);
+    }
+    *out = (struct control){ .op = b.data[1],
+                             .dry_run = b.data[2] != 0,
+                             .error = err_from_wire(get_u32(b.data + 4)),
+                             .tag = get_u32(b.data + 8),
+                             .time_s = get_u64(b.data + 12) };
+    memcpy(out->text, b.data + CONTROL_HEAD, b.size - CONTROL_HEAD);
+    return ERR_OK;
+}
+
+enum err control_send(int fd, const struct control *m)
+{
+    uint8_t frame[CONTROL_MAX];
+    const size_t size = control_encode(m, frame);
+    const bool sent = send(fd, frame, size, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)size;
+    bytes_wipe(frame, sizeof frame);
+    return sent ? ERR_OK : ERR_UNREACHABLE;
+}
+
+enum err control_receive(int fd, unsigned wait_ms, struct control *out)
+{
+    uint8_t frame[CONTROL_MAX + 1];
+    struct pollfd p = { .fd = fd, .events = POLLIN };
+    if (poll(&p, 1, (int)wait_ms) != 1) {
+        return ERR_TIMEOUT;
+    }
+    const ssize_t size = recv(fd, frame, sizeof frame, MSG_DONTWAIT);
+    const enum err e =
+        size > 0 ? control_decode(bytes_of(frame, (size_t)size), out) : ERR_UNREACHABLE;
+    bytes_wipe(frame, sizeof frame);
+    return e;
+}
+
+/* The daemon reads these files, whatever root's umask is. */
+enum err control_save(const char *path, const struct control *m)
+{
+    uint8_t frame[CONTROL_MAX];
+    TRY(file_replace(path, bytes_of(frame, control_encode(m, frame)), 0644));
+    return chmod(path, 0644) == 0 ? ERR_OK : syserr("chmod %s", path);
+}
+
+enum err control_load(const char *path, struct control *out)
+{
+    uint8_t frame[CONTROL_MAX + 1];
+    size_t size = 0;
+    FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+    }
+    TRY(file_read(fd, frame, sizeof frame, &size));
+    return control_decode(bytes_of(frame, size), out);
+}

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `tamper signal`, `hsm decommission` and `stm`: requests on the launcher's socket. */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/clock.h"
+#include "base/control.h"
+#include "base/crypt/crypt.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "client/cli/backup/backup.h"
+#include "client/cli/command/machine.h"
+
+const char *machine_path(const struct cli *s, const char *name, char out[CLI_PATH])
+{
+    (void)snprintf(out, CLI_PATH, "%.4000s/%.64s",
+                   s->options.dir != NULL ? s->options.dir : MACHINE_DIRECTORY, name);
+    return out;
+}
+
+enum err machine_open(struct cli *s, int *fd)
+{
+    const struct cli_options *o = &s->options;
+    char path[CLI_PATH];
+    struct stat st, config;
+    if (o->via != NULL || o->member != NULL || s->seals || (o->socket != NULL && o->dir == NULL)) {
+        return cli_error(s, ERR_USAGE,
+                         "%s acts on this machine only: run it on the member's machine, and name "
+                         "the member with --dir",
+                         s->command->name);
+    }
+    *fd = open(machine_path(s, "", path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool found = *fd >= 0 && fstat(*fd, &st) == 0 &&
+                       fstatat(*fd, "ringkeepd.conf", &config, AT_SYMLINK_NOFOLLOW) == 0;
+    if (!found && errno != EACCES) {
+        return cli_error(s, ERR_NOTFOUND,
+                         "%s is not a member's data directory; name one with --dir", path);
+    }
+    return found && st.st_uid == geteuid()
+               ? ERR_OK
+               : cli_error(s, ERR_REFUSED, "run this command as the owner of %s, usually root",
+                           path);
+}
+
+/* Through /proc, because a socket's path has at most 107 bytes. -1: no launcher is running. */
+static int reach(int directory)
+{
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    const struct timeval wait = { .tv_sec = LIMIT_CONTROL_MS / 1000 };
+    (void)snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", directory,
+                   CONTROL_SOCKET);
+    const int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof wait) != 0 ||
+                    connect(fd, (const struct sockaddr *)&address, sizeof address) != 0)) {
+        (void)close(fd);
+        return -1;
+    }
+    return fd;
+}
+
+/* Replaces m by the reply. */
+static enum err ask(int directory, struct control *m)
+{
+    FD_SCOPED fd = reach(directory);
+    enum err e = control_send(fd, m);
+    control_set_text(m, "", 0);
+    e = e == ERR_OK ? control_receive(fd, LIMIT_CONTROL_MS, m) : e;
+    return e == ERR_OK ? m->error : e;
+}
+
+static enum err explain(struct cli *s, enum err e, const struct control *m)
+{
+    static const struct {
+        enum err e;
+        const char *text;
+    } texts[] = {
+        { ERR_UNREACHABLE,
+          "the member or its core is not running: start it, and see 'ringkeep status'" },
+        { ERR_TIMEOUT, "the core did not answer in time; 'ringkeep tamper show' has the outcome" },
+        { ERR_POLICY, "HSM policy 46 (no_decommission) forbids this; the HSM SO must first run "
+                      "'ringkeep policy set --policy 46=0' or 'ringkeep hsm zeroize'" },
+        { ERR_ONLY_COPY, "this core has the only copy of the SMK: first add a member, or create a "
+                         "recovery key and a backup" },
+        { ERR_UNINITIALISED, "the core has no keys to protect yet; see 'ringkeep init'" },
+        { ERR_EXISTS,
+          "the member is in secure transport mode already; see 'ringkeep stm recover'" },
+        { ERR_NOTFOUND, "the member is not in secure transport mode; see 'ringkeep tamper show'" },
+        { ERR_PIN_INCORRECT, "the transport string is wrong, or the core's state or MTK was "
+                             "altered; check the string and try again" },
+        { ERR_WRONG_STATE,
+          "the core's state is not sealed for transport: it was replaced, or an 'stm' command was "
+          "interrupted. This counts as a tamper event; see 'ringkeep tamper show'" },
+    };
+    const char *text = m->text[0] != '\0' ? m->text : err_text(e);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        text = texts[i].e == e ? texts[i].text : text;
+    }
+    return e == ERR_OK ? ERR_OK : cli_error(s, e, "%s: %s", s->command->name, text);
+}
+
+static enum err show_state(struct cli *s, const char *state, const char *next)
+{
+    struct backup_says a;
+    backup_says_begin(&a);
+    backup_says_text(&a, "tamper", state);
+    backup_says_text(&a, "next", next);
+    return backup_says_show(s, &a);
+}
+
+static enum err show_decommissioned(struct cli *s)
+{
+    return show_state(s, "decommissioned",
+                      "remove this member with 'ringkeep member delete' on another member");
+}
+
+/* An overlong reason is cut rather than refused: an alarm must not be lost to its wording. */
+enum err cli_tamper_signal(struct cli *s)
+{
+    FD_SCOPED directory = -1;
+    char path[CLI_PATH];
+    struct control event = { .op = CONTROL_TAMPER, .time_s = clock_wall_s(clock_system()) };
+    TRY(machine_open(s, &directory));
+    control_set_text(&event, s->argument[0], LIMIT_TAMPER_REASON);
+    struct control m = event;
+    enum err e = ask(directory, &m);
+    if (e == ERR_UNREACHABLE) {
+        e = access(machine_path(s, CONTROL_PENDING, path), F_OK) == 0 ? ERR_OK
+                                                                      : control_save(path, &event);
+        TRY(e == ERR_OK ? ERR_OK : cli_error(s, e, "%s", syserr_text(e)));
+        m = event;
+        e = ask(directory, &m); /* a launcher may have started meanwhile */
+    }
+    if (e == ERR_UNREACHABLE) {
+        return show_state(s, "pending",
+                          "no launcher answers; the event takes effect when the member starts");
+    }
+    TRY(explain(s, e, &m));
+    return m.op == CONTROL_DECOMMISSION
+               ? show_decommissioned(s)
+               : show_state(
+                     s, "locked",
+                     "inspect the machine, then have the HSM SO use 'ringkeep tamper clear'");
+}
+
+enum err cli_hsm_decommission(struct cli *s)
+{
+    FD_SCOPED directory = -1;
+    const bool confirmed = s->argument_count > 0 && strcmp(s->argument[0], "decommission") == 0;
+    struct control m = { .op = CONTROL_DECOMMISSION, .dry_run = s->options.dry_run || !confirmed };
+    TRY(machine_open(s, &directory));
+    const enum err e = ask(directory, &m);
+    const char *loss =
+        e == ERR_ONLY_COPY
+            ? ", and with them the only copy of the SMK: every key of the cluster is lost"
+            : "";
+    TRY(explain(s, e == ERR_ONLY_COPY ? ERR_OK : e, &m));
+    if (s->options.dry_run) {
+        return output_preview(s, "erase this core's keys, roles and MTK%s", loss);
+    }
+    return confirmed ? show_decommissioned(s)
+                     : cli_error(s, ERR_CONFIRM,
+                                 "this erases the core's keys, roles and MTK%s. To confirm, add "
+                                 "the argument: decommission",
+                                 loss);
+}
+
+/* -- secure transport mode -------------------------------------------------------------------- */
+
+/* Puts the digits into m, and into `shown` in groups of four. */
+static enum err generate_string(struct control *m, struct control *shown)
+{
+    SECRET_SCOPED bits = { 0 };
+    TRY(crypt_init());
+    TRY(secret_alloc(&bits, CONTROL_STRING / 2));
+    TRY(crypt_random(bits.data, bits.size));
+    (void)hex_from(secret_bytes(&bits), m->text);
+    memset(shown->text, '-', CONTROL_STRING + CONTROL_STRING / 4 - 1);
+    for (size_t i = 0; i < CONTROL_STRING; i++) {
+        shown->text[i + i / 4] = m->text[i];
+    }
+    return ERR_OK;
+}
+
+enum err cli_stm_transport(struct cli *s)
+{
+    FD_SCOPED directory = -1;
+    CONTROL_SCOPED m = { .op = CONTROL_TRANSPORT };
+    CONTROL_SCOPED shown = { .op = 0 };
+    const char *file = s->options.out;
+    struct backup_says a;
+    TRY(machine_open(s, &directory));
+    TRY(explain(s, generate_string(&m, &shown), &m));
+    CONTROL_SCOPED trial = m;
+    trial.dry_run = true;
+    TRY(explain(s, ask(directory, &trial), &trial));
+    TRY(file != NULL ? cli_file_write(s, file, bytes_of_text(shown.text), 0600, false) : ERR_OK);
+    const enum err e = ask(directory, &m);
+    if (e != ERR_OK) {
+        (void)fprintf(
+            s->err, "ringkeep: the state may be sealed already; keep this for 'stm recover': %s\n",
+            file != NULL ? file : shown.text);
+        return explain(s, e, &m);
+    }
+    backup_says_begin(&a);
+    backup_says_text(&a, file != NULL ? "file" : "transport_string",
+                     file != NULL ? file : shown.text);
+    backup_says_text(&a, "verification", m.text);
+    backup_says_text(&a, "next",
+                     "send both strings separately from the machine; power it off once 'ringkeep "
+                     "tamper show' lists this member");
+    return backup_says_show(s, &a);
+}
+
+enum err cli_stm_recover(struct cli *s)
+{
+    FD_SCOPED directory = -1;
+    PASSWORD_SCOPED typed = { .size = 0 };
+    CONTROL_SCOPED m = { .op = CONTROL_RECOVER };
+    struct backup_says a;
+    size_t digits = 0;
+    TRY(machine_open(s, &directory));
+    TRY(password_get(s, "", "transport string", false, &typed));
+    for (size_t i = 0; i < typed.size && digits <= CONTROL_STRING; i++) {
+        if (isxdigit(typed.data[i]) != 0) {
+            m.text[digits++] = (char)tolower(typed.data[i]);
+        }
+    }
+    if (digits != CONTROL_STRING) {
+        return cli_error(s, ERR_USAGE,
+                         "a transport string has eight groups of four hexadecimal digits, as 'stm "
+                         "transport' printed it");
+    }
+    TRY(explain(s, ask(directory, &m), &m));
+    backup_says_begin(&a);
+    backup_says_text(&a, "verification", m.text);
+    backup_says_text(
+        &a, "next",
+        "if this is the sender's verification string, have the HSM SO use 'ringkeep tamper clear'");
+    return backup_says_show(s, &a);
+}

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `hsm tpm`: moves a stopped member's MTK between its file and a TPM. The old copy is erased only
+ * after the new one has been read back, and an interrupted move can be repeated. */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/control.h"
+#include "base/crypt/crypt.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "base/tpm.h"
+#include "client/cli/backup/backup.h"
+#include "client/cli/command/machine.h"
+
+#define DEFAULT_PCRS "7"
+#define OWNER_INDEXES 0x01000000u /* the first of 2^22 */
+
+struct move {
+    struct cli *s;
+    int directory;
+    char file[CLI_PATH], record[CLI_PATH]; /* the MTK's file, and TPM_FILE */
+    bool enrolled;
+    struct tpm_index old, fresh;
+    struct secret key;
+};
+
+static void move_end(struct move *x)
+{
+    file_close(&x->directory);
+    secret_drop(&x->key);
+}
+#define MOVE_SCOPED __attribute__((cleanup(move_end))) struct move
+
+bool machine_has_tpm(void)
+{
+    return getenv("TPM2TOOLS_TCTI") != NULL || access(TPM_DEVICE, F_OK) == 0;
+}
+
+static enum err read_key(int fd, const char *name, struct secret *out)
+{
+    size_t got = 0;
+    TRY(secret_alloc(out, CRYPT_KEY + 1));
+    TRY(file_read(fd, out->data, out->size, &got));
+    if (got != CRYPT_KEY) {
+        return syserr_code(0, "use %s: an MTK has 32 bytes; name the member's MTK file with --mtk",
+                           name);
+    }
+    out->size = got;
+    return ERR_OK;
+}
+
+static enum err read_file(const char *path, struct secret *out)
+{
+    FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    return fd >= 0 ? read_key(fd, path, out)
+                   : syserr("open the MTK file %s (name another with --mtk)", path);
+}
+
+static enum err read_index(const struct tpm_index *t, struct secret *out)
+{
+    FD_SCOPED fd = -1;
+    TRY(tpm_fetch(t, &fd));
+    return read_key(fd, t->index, out);
+}
+
+static bool file_has_key(const struct move *x)
+{
+    SECRET_SCOPED found = { 0 };
+    return read_file(x->file, &found) == ERR_OK &&
+           secret_equal(secret_bytes(&found), secret_bytes(&x->key));
+}
+
+static bool has_content(int directory, const char *path)
+{
+    struct stat st;
+    return fstatat(directory, path, &st, 0) == 0 ? st.st_size > 0 : errno != ENOENT;
+}
+
+static bool is_default_file(const struct move *x)
+{
+    struct stat given, own;
+    return stat(x->file, &given) == 0 && fstatat(x->directory, "core/mtk", &own, 0) == 0 &&
+           given.st_dev == own.st_dev && given.st_ino == own.st_ino;
+}
+
+/* A core that never ran gets an MTK that is never on a disk. */
+static enum err obtain_key(struct move *x)
+{
+    const enum err e = tpm_index_load(x->record, &x->old);
+    x->enrolled = e == ERR_OK;
+    TRY(crypt_init());
+    if (e != ERR_NOTFOUND) {
+        return x->enrolled ? read_index(&x->old, &x->key) : e;
+    }
+    if (has_content(x->directory, "core/mtk") && !is_default_file(x)) {
+        return syserr_code(
+            0, "tell whether %s or core/mtk is the MTK: omit --mtk, or move core/mtk away",
+            x->file);
+    }
+    if (has_content(x->directory, "core/state.0") || has_content(x->directory, "core/state.1")) {
+        return read_file(x->file, &x->key);
+    }
+    TRY(secret_alloc(&x->key, CRYPT_KEY));
+    return crypt_random(x->key.data, x->key.size);
+}
+
+/* The service has a private /dev, and its root may not override permissions. */
+static enum err allow_device(void)
+{
+    char text[256];
+    (void)snprintf(text, sizeof text, "[Service]\nBindPaths=-%s\nDeviceAllow=%s rw\n%s", TPM_DEVICE,
+                   TPM_DEVICE, getgrnam("tss") != NULL ? "SupplementaryGroups=tss\n" : "");
+    if (mkdir(MACHINE_DROP_IN, 0755) != 0 && errno != EEXIST) {
+        return syserr("create %s", MACHINE_DROP_IN);
+    }
+    return file_replace(MACHINE_DROP_IN "/tpm.conf", bytes_of_text(text), 0644);
+}
+
+/* The core audits the move at its next start. t is NULL for a file. */
+static enum err leave_note(const struct move *x, const struct tpm_index *t)
+{
+    char path[CLI_PATH];
+    struct control note = { .op = CONTROL_MTK_MOVED, .text = "to a file" };
+    if (t != NULL) {
+        (void)snprintf(note.text, sizeof note.text, "to TPM index %s, PCRs %s", t->index, t->pcrs);
+    }
+    return control_save(machine_path(x->s, CONTROL_NOTE, path), &note);
+}
+
+static enum err choose_index(struct move *x, const char *pcrs)
+{
+    struct tpm_index *t = &x->fresh;
+    const char *tcti = getenv("TPM2TOOLS_TCTI");
+    uint32_t number = 0;
+    if (tcti == NULL) {
+        tcti = x->enrolled ? x->old.tcti : "device:" TPM_DEVICE;
+    }
+    if (pcrs == NULL) {
+        pcrs = x->enrolled ? x->old.pcrs : DEFAULT_PCRS;
+    }
+    if (tcti[0] == '\0' || strlen(tcti) >= sizeof t->tcti || strpbrk(tcti, "\r\n") != NULL) {
+        return syserr_code(EINVAL, "use TPM2TOOLS_TCTI");
+    }
+    TRY(crypt_random(&number, sizeof number));
+    (void)snprintf(t->index, sizeof t->index, "0x%08x", OWNER_INDEXES | number >> 10);
+    memmove(t->pcrs, pcrs, strlen(pcrs) + 1);
+    memmove(t->tcti, tcti, strlen(tcti) + 1);
+    return ERR_OK;
+}
+
+static enum err switch_to_index(struct move *x)
+{
+    SECRET_SCOPED back = { 0 };
+    TRY(read_index(&x->fresh, &back));
+    if (!secret_equal(secret_bytes(&back), secret_bytes(&x->key))) {
+        return syserr_code(0, "use this TPM: it returned another key than it was given");
+    }
+    TRY(x->s->options.dir == NULL ? allow_device() : ERR_OK);
+    return leave_note(x, &x->fresh);
+}
+
+static enum err enroll(struct move *x, const char *pcrs)
+{
+    TRY(obtain_key(x));
+    TRY(choose_index(x, pcrs));
+    TRY(tpm_store(&x->fresh, secret_bytes(&x->key)));
+    const enum err e = switch_to_index(x);
+    if (e != ERR_OK) {
+        TRY(tpm_erase(&x->fresh));
+        return e;
+    }
+    TRY(tpm_index_save(x->record, &x->fresh));
+    TRY(file_has_key(x) ? file_erase(x->file) : ERR_OK);
+    return x->enrolled ? tpm_erase(&x->old) : ERR_OK;
+}
+
+static enum err write_file(const struct move *x)
+{
+    struct stat core, st;
+    FD_SCOPED fd = open(x->file, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+    if (fd < 0 || fstat(fd, &st) != 0 || fstatat(x->directory, "core", &core, 0) != 0) {
+        return syserr("create %s", x->file);
+    }
+    if (!S_ISREG(st.st_mode) || st.st_size != 0 || st.st_nlink != 1) {
+        return syserr_code(EEXIST, "write the MTK to %s", x->file);
+    }
+    if (fchmod(fd, 0600) != 0 || fchown(fd, core.st_uid, core.st_gid) != 0 ||
+        file_write(fd, secret_bytes(&x->key)) != ERR_OK || fsync(fd) != 0) {
+        return syserr("write %s", x->file);
+    }
+    return file_sync_name(x->file);
+}
+
+static enum err withdraw(struct move *x)
+{
+    TRY(obtain_key(x));
+    TRY(file_has_key(x) ? ERR_OK : write_file(x));
+    TRY(leave_note(x, NULL));
+    TRY(unlink(x->record) == 0 ? file_sync_name(x->record) : syserr("remove %s", x->record));
+    return tpm_erase(&x->old);
+}
+
+static enum err begin(struct move *x, const char *file)
+{
+    TRY(machine_open(x->s, &x->directory));
+    (void)machine_path(x->s, TPM_FILE, x->record);
+    (void)machine_path(x->s, "core/mtk", x->file);
+    if (file != NULL) {
+        (void)snprintf(x->file, sizeof x->file, "%s", file);
+    }
+    return flock(x->directory, LOCK_EX | LOCK_NB) == 0
+               ? ERR_OK
+               : cli_error(x->s, ERR_WRONG_STATE,
+                           "stop the member before moving its MTK: systemctl stop ringkeep");
+}
+
+static enum err explain(struct cli *s, enum err e)
+{
+    return e == ERR_OK ? ERR_OK : cli_error(s, e == ERR_IO ? ERR_REFUSED : e, "%s", syserr_text(e));
+}
+
+enum err machine_tpm_setup(struct cli *s)
+{
+    MOVE_SCOPED x = { .s = s, .directory = -1 };
+    if (access(machine_path(s, TPM_FILE, x.record), F_OK) == 0) {
+        return ERR_OK;
+    }
+    TRY(begin(&x, NULL));
+    return explain(s, enroll(&x, NULL));
+}
+
+enum err cli_hsm_tpm(struct cli *s)
+{
+    MOVE_SCOPED x = { .s = s, .directory = -1 };
+    const char *pcrs = s->argument_count > 1 ? s->argument[1] : NULL;
+    const bool enrolls = strcmp(s->argument[0], "enroll") == 0;
+    struct backup_says a;
+    if (enrolls ? pcrs != NULL && !tpm_pcrs_valid(pcrs)
+                : pcrs != NULL || strcmp(s->argument[0], "remove") != 0) {
+        return cli_error(
+            s, ERR_USAGE,
+            "hsm tpm: use 'remove', or 'enroll' with up to eight PCRs from 0 to 23, such as 0,7");
+    }
+    TRY(begin(&x, s->options.mtk));
+    if (!enrolls && access(x.record, F_OK) != 0) {
+        return cli_error(s, ERR_NOTFOUND, "this member's MTK is not in a TPM");
+    }
+    TRY(explain(s, enrolls ? enroll(&x, pcrs) : withdraw(&x)));
+    backup_says_begin(&a);
+    backup_says_text(&a, "mtk", enrolls ? "in the TPM" : x.file);
+    if (enrolls) {
+        backup_says_text(&a, "index", x.fresh.index);
+        backup_says_text(&a, "pcrs", x.fresh.pcrs);
+    }
+    backup_says_text(&a, "next",
+                     s->options.dir != NULL
+                         ? "start the member"
+                         : "systemctl daemon-reload && systemctl start ringkeep");
+    return backup_says_show(s, &a);
+}

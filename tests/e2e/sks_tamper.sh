@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Locks and clears a lone member, and checks that nothing destroys the only copy of its SMK by accident.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/tamper.sh
+. "$here/tests/lib/tamper.sh"
+MEMBERS=1 t "a member is up" up
+t "it has a key" make_key kept
+t "only the owner reaches the launcher" is "$(stat -c %a "$DIR/m1/run.sock")" 600
+t "an event is not sent to another machine" refused_text 2 "acts on this machine only" machine m1 tamper signal x --via false
+t "a wrong directory is named" refused_text 5 "is not a member's data directory" machine secrets tamper signal x
+mkdir "$DIR/other" && : >"$DIR/other/ringkeepd.conf" && { chown nobody "$DIR/other" 2>/dev/null || chmod 0 "$DIR/other"; }
+t "another user's member is refused" refused_text 1 "run this command as the owner of" machine other tamper signal x
+chmod 700 "$DIR/other"
+t "policy 46 forbids decommissioning" refused_text 1 "HSM policy 46" machine m1 hsm decommission decommission
+t "policy 40 needs another copy" refused_text 1 "only copy.*add a member" as_so m1 policy set --policy 40=1
+t "so does transport" refused_text 1 "only copy.*add a member" machine m1 stm transport
+t "a password is no transport string" refused_text 2 "eight groups of four hexadecimal digits" machine m1 stm recover --pin-file "$(pin co)"
+t "the member still signs" signs
+
+t "root reports an event" machine m1 tamper signal "Tür geöffnet"
+t "the member is locked" shows m1 locked
+t "a second event is taken" machine m1 tamper signal "$(printf 'second\n%0500d' 0)"
+t "it restarts" restart m1
+t "and is still locked" shows m1 locked
+t "for the first reason" refused_text 0 "Tür geöffnet" admin m1 tamper show
+t "the second implementation finds it in both slots" core_state event "$DIR/m1/core" "$DIR/m1/core/mtk" "Tür geöffnet"
+t "the second event is audited too" audited m1 "tamper event.*second 000"
+t "status fails and names the remedy" refused_text 8 "run: ringkeep .*tamper clear" admin m1 status --check
+t "the CO cannot unseal it" refused_text 7 "tamper event.*tamper clear" unseal m1
+t "policies cannot change" refused 7 as_so m1 policy set --policy 48=0
+t "a wrong password clears nothing" refused 4 admin m1 tamper clear --so-pin-file "$(pin co)"
+t "the HSM SO clears it" refused_text 0 cleared as_so m1 tamper clear
+t "which is audited" audited m1 "tamper event cleared"
+t "the CO unseals it" unseal m1
+t "the key signs again" wait_ok 10 "a signature" signs
+
+t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
+t "a dry run names the loss" refused_text 0 "only copy of the SMK" machine m1 hsm decommission decommission --dry-run
+t "it needs its confirmation" refused_text 1 "To confirm, add the argument: decommission" machine m1 hsm decommission
+t "neither destroyed anything" signs
+t "root decommissions the member" machine m1 hsm decommission decommission
+t "state and MTK are gone" erased m1
+t "the audit log stays, and has the reason" audited m1 "decommission.*by root"
+t "the member says so" shows m1 decommissioned
+known_answers() { is "$(grep -cFf <(core_state known) "$here/tests/unit/hsm-sim/hsm_tamper.c")" 2; }
+t "the unit test has the second implementation's answers" known_answers
+e2e_finish

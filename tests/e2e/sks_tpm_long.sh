@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Keeps the MTK in a software TPM: enrollment, restarts, changed PCRs, another TPM, decommissioning and setup.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/tamper.sh
+. "$here/tests/lib/tamper.sh"
+command -v swtpm >/dev/null || { skip "the MTK in a TPM" "there is no swtpm: deploy/install.sh sks"; e2e_finish; }
+export TPM2TOOLS_TCTI=swtpm:path=$DIR/tpm.sock
+tpm_off() { [ -z "${tpm:-}" ] || { kill "$tpm"; wait "$tpm"; tpm=; }; }
+boot() { # boot TPM; not within t
+    tpm_off
+    mkdir -p "$DIR/tpm-$1"
+    timeout 600 swtpm socket --tpm2 --tpmstate "dir=$DIR/tpm-$1" --flags not-need-init,startup-clear \
+        --server "type=unixio,path=$DIR/tpm.sock" --ctrl "type=unixio,path=$DIR/tpm.sock.ctrl" >/dev/null 2>&1 &
+    tpm=$!
+    t "TPM $1 boots" wait_ok 10 swtpm tpm2_pcrread sha256:7
+}
+trap 'tpm_off; e2e_end' EXIT
+indexes() { is "$(tpm2_getcap handles-nv-index | wc -l)" "$1"; }
+serves() { restart m1 && becomes m1 sealed && unseal m1 && wait_ok 10 "a signature" signs; }
+fails_with() { stop_member m1 && : >"$DIR/m1/log/keeper.log" && start_member m1 && logs m1 "$1" keeper && logs m1 "not restarted" run && stop_member m1; }
+extend() { tpm2_pcrextend "$1:sha256=$(printf '%064d' 1)"; }
+
+MEMBERS=1 t "a member is up" up
+t "it has a key" make_key kept
+cp "$DIR/m1/core/mtk" "$DIR/mtk"
+t "a running member is not enrolled" refused_text 1 "stop the member before moving its MTK" machine m1 hsm tpm enroll
+t "it is stopped" stop_member m1
+t "PCRs are checked" refused_text 2 "up to eight PCRs from 0 to 23" machine m1 hsm tpm enroll 7,24
+t "there is nothing to remove" refused_text 5 "MTK is not in a TPM" machine m1 hsm tpm remove
+t "a missing TPM is named" refused_text 1 "TPM does not answer" machine m1 hsm tpm enroll
+t "so are missing tools" refused_text 1 "install tpm2-tools" env PATH="$DIR" "$BUILD/ringkeep" hsm tpm enroll --dir "$DIR/m1"
+boot own
+head -c 32 /dev/urandom >"$DIR/foreign"
+t "another file is not taken for the MTK" refused_text 1 "core/mtk" machine m1 hsm tpm enroll --mtk "$DIR/foreign"
+t "the MTK is untouched" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
+t "the member is enrolled" machine m1 hsm tpm enroll
+t "the MTK has left the disk" test ! -s "$DIR/m1/core/mtk"
+t "the TPM's owner cannot read it" refused_text 1 "authorization" tpm2_nvread -C o -s 32 "$(cut -d ' ' -f 1 "$DIR/m1/mtk.tpm")"
+boot own
+t "the member serves after a reboot" serves
+t "status names the TPM" is "$(member_field m1 mtk)" "in the TPM"
+t "the move is audited" audited m1 "MTK moved.*to TPM index"
+t "PCR 7 changes" extend 7
+t "the core does not start, and says why" fails_with "PCRs have changed"
+t "nor can the MTK be moved" refused_text 1 "PCRs have changed" machine m1 hsm tpm remove
+boot other
+t "another TPM opens nothing" fails_with "it is another TPM"
+boot own
+t "before an update the MTK returns to its file" machine m1 hsm tpm remove
+t "unchanged" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
+t "and leaves no index" indexes 0
+t "the update changes PCR 7" extend 7
+t "the member is enrolled again" machine m1 hsm tpm enroll
+t "and then for more PCRs" machine m1 hsm tpm enroll 0,7
+t "which leaves one index" indexes 1
+t "no key was lost" serves
+
+mkdir "$DIR/image" && cp -a "$DIR/m1/core" "$DIR/m1/mtk.tpm" "$DIR/image"
+t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
+tpm_off
+t "a failed erasure is reported" refused_text 70 "cannot erase TPM index" machine m1 hsm decommission decommission
+boot own
+t "and can be repeated" machine m1 hsm decommission decommission
+t "the index is gone" indexes 0
+t "the member is stopped" stop_member m1
+rm "$DIR/m1/core.hold" && cp -a "$DIR/image/." "$DIR/m1"
+t "an earlier image is unreadable" fails_with "the index was erased"
+
+set_up() {
+    "$here/tests/lib/typist.py" "MTK=tpm" -- "$BUILD/ringkeep" setup m2 --dir "$DIR/m2" --address "127.0.0.1:$((BASE + 41))" \
+        --cluster trial --policy 15=1 --policy 40=1 --invites 0 --pins "$DIR/cores" --domain-out "$DIR/domain" \
+        --so-pin-file "$(pin so-m1)" --po-pin-file "$(pin po)" --co-pin-file "$(pin co)" &
+    local asks=$!
+    wait_ok 10 "the enrollment" test -e "$DIR/m2/mtk.tpm" && flock -w 30 "$DIR/m2" true && start_member m2
+    wait "$asks"
+}
+t "setup offers the TPM" refused_text 0 "This machine has a TPM" set_up
+t "its member serves" becomes m2 authorized
+t "with an MTK that never was on the disk" test ! -e "$DIR/m2/core/mtk"
+t "policy 40 spares the only copy of an SMK" refused_text 0 locked machine m2 tamper signal lid
+t "which is only locked" shows m2 locked
+t "and keeps its index" indexes 1
+e2e_finish

@@ -1,0 +1,62 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""A second implementation of the core's state slots and of secure transport mode (docs/internals/tamper-formats.md).
+
+opens CORE_DIR MTK_FILE            prints how many slots open under the MTK alone
+event CORE_DIR MTK_FILE REASON     checks that both slots hold this tamper event
+verification CORE_DIR MTK_FILE STRING_FILE
+known                              prints the known answers of tests/unit/hsm-sim/hsm_tamper.c"""
+import hashlib
+import struct
+import sys
+from pathlib import Path
+
+from cryptography.exceptions import InvalidTag
+from migration import xaes_open
+from smk_backup import hk
+
+
+def bodies(core: str, key: bytes) -> list[bytes]:
+    out = []
+    for slot in (Path(core, name).read_bytes() for name in ("state.0", "state.1")):
+        try:
+            out.append(xaes_open(hk(key, b"", "state", slot[8:24]), slot[40:64], slot[:64], slot[64:]))
+        except InvalidTag:
+            pass
+    return out
+
+
+def transport_key(mtk: bytes, string: str) -> bytes:
+    return hk(string.strip().replace("-", "").encode(), mtk, "transport", b"")
+
+
+def verification(key: bytes, body: bytes) -> str:
+    return hk(key, b"", "transport-check", hashlib.sha256(body).digest(), 8).hex("-", 2)
+
+
+def known() -> None:
+    """An empty core with the event "lid" at time 7."""
+    body = struct.pack("<I", 5) + bytes(2 + 32 + 80 + 2 * 112 + 4 + 4 + 32 + 24 + 8) + struct.pack("<IBIBQ", 1, 1, 12, 1, 7) + b"lid"
+    key = transport_key(bytes([1] * 32), "0123456789abcdef" * 2)
+    print(key.hex(), verification(key, body), sep="\n")
+
+
+def inspect(what: str, core: str, mtk_file: str, argument: str = "") -> None:
+    mtk = Path(mtk_file).read_bytes()
+    if what == "opens":
+        print(len(bodies(core, mtk)))
+    elif what == "event":
+        reason = argument.encode()
+        first, second = bodies(core, mtk)
+        for body in first, second:
+            at = body.index(reason) - 14
+            assert body[0] == 5 and struct.unpack_from("<BIB", body, at) == (1, 9 + len(reason), 1)
+    else:
+        key = transport_key(mtk, Path(argument).read_text())
+        first, second = bodies(core, key)
+        assert first == second
+        print(verification(key, first))
+
+
+if __name__ == "__main__":
+    known() if sys.argv[1] == "known" else inspect(*sys.argv[1:])

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Secure transport mode against the known answers of tests/lib/core_state.py, including a crash
+ * between the two slots, and the parsers of control messages and of the TPM's file. */
+#include <criterion/criterion.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "base/tpm.h"
+#include "hsm-sim/state/state.h"
+#include "hsm-sim/tamper/tamper.h"
+
+#define STRING "0123456789abcdef0123456789abcdef"
+#define KEY "5429a63e710866e80a6949c635e286ec3997245c860663ee405e2bd14e3583dc"
+#define VERIFICATION "dcf1-e902-987d-6afe"
+
+TestSuite(hsm_tamper, .timeout = 60);
+
+/* Bit i of in_transport: the i-th write is under the transport key. */
+static void recover_from(unsigned in_transport)
+{
+    static const uint8_t event[] = { 1, 7, 0, 0, 0, 0, 0, 0, 0, 'l', 'i', 'd' };
+    static struct keymgr_state s;
+    struct keymgr_slots slots = { .fd = { memfd_create("0", 0), memfd_create("1", 0) } };
+    struct control right = { .text = STRING }, again = right, wrong = right;
+    wrong.text[31] = 'e';
+    policy_set_initial(POLICY_OF_HSM, &s.policy);
+    keymgr_section_set(&s, KEYMGR_SECTION_TAMPER, bytes_of(event, sizeof event));
+    for (unsigned i = 0; i < 2; i++) {
+        memset(slots.mtk, 1, CRYPT_KEY);
+        cr_assert((in_transport >> i & 1) == 0 || hex_to(KEY, slots.mtk, CRYPT_KEY) == ERR_OK);
+        cr_assert_eq(keymgr_slots_store(&slots, &s), ERR_OK);
+    }
+    memset(slots.mtk, 1, CRYPT_KEY);
+    cr_expect_eq(transport_recover(&slots, &wrong),
+                 in_transport == 3 ? ERR_PIN_INCORRECT : ERR_WRONG_STATE);
+    cr_assert_eq(transport_recover(&slots, &right), ERR_OK);
+    cr_expect_str_eq(right.text, VERIFICATION);
+    cr_expect_eq(transport_recover(&slots, &again), ERR_WRONG_STATE);
+    cr_assert_eq(keymgr_slots_load(&slots, &s), ERR_OK);
+    cr_expect(
+        bytes_equal(keymgr_section_get(&s, KEYMGR_SECTION_TAMPER), bytes_of(event, sizeof event)));
+}
+
+Test(hsm_tamper, recovery_gives_the_known_answer_after_any_interruption)
+{
+    cr_assert_eq(crypt_init(), ERR_OK);
+    for (unsigned in_transport = 1; in_transport <= 3; in_transport++) {
+        recover_from(in_transport);
+    }
+}
+
+Test(hsm_tamper, a_reason_is_one_line_of_whole_characters)
+{
+    struct control m = { .op = CONTROL_TAMPER }, back;
+    uint8_t frame[CONTROL_MAX];
+    control_set_text(&m, "a\nb\xc3\xbc", 4);
+    const size_t size = control_encode(&m, frame);
+    cr_assert_eq(control_decode(bytes_of(frame, size), &back), ERR_OK);
+    cr_expect_str_eq(back.text, "a b");
+    cr_expect_eq(control_decode(bytes_of(frame, CONTROL_HEAD - 1), &back), ERR_MALFORMED);
+    frame[size - 1] = '\n';
+    cr_expect_eq(control_decode(bytes_of(frame, size), &back), ERR_MALFORMED);
+}
+
+Test(hsm_tamper, the_tpm_file_has_one_complete_line)
+{
+    static const char *const bad[] = { "",
+                                       "0x01000001 7",
+                                       "0x01000001 24 x",
+                                       "0x01000001 7, x",
+                                       "0x81000001 7 x",
+                                       "0x01000001 7 x\ny" };
+    struct tpm_index t;
+    cr_assert_eq(tpm_index_parse(bytes_of_text("0x01000001 0,7 a:b c\r\n"), &t), ERR_OK);
+    cr_expect_str_eq(t.tcti, "a:b c");
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        cr_expect_eq(tpm_index_parse(bytes_of_text(bad[i]), &t), ERR_MALFORMED, "%s", bad[i]);
+    }
+}
