@@ -5,6 +5,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/backup/backup.h"
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
@@ -126,22 +127,39 @@ static void set_logged_in(struct admin_request *r)
     ask_core(r, CORE_DRY_RUN, on_evaluated);
 }
 
-/* An earlier release cannot read a state in which one of these policies was changed. */
-static bool changes_tamper_response(struct bytes encoded)
+static bool sets(const struct policy_changes *c, unsigned number, uint32_t value)
 {
-    struct policy_changes c;
-    struct policy_set initial;
-    const bool valid = policy_change_decode(encoded, &c) == ERR_OK;
-    policy_set_initial(POLICY_OF_HSM, &initial);
-    for (unsigned i = 0; valid && i < c.count; i++) {
-        const unsigned n = c.row[i].number;
-        if ((n == POLICY_HSM_DECOMMISSION || n == POLICY_HSM_NO_DECOMMISSION ||
-             n == POLICY_HSM_TAMPER_RECOVERY) &&
-            c.row[i].value != initial.value[n]) {
+    for (unsigned i = 0; i < c->count; i++) {
+        if (c->row[i].number == number && c->row[i].value == value) {
             return true;
         }
     }
     return false;
+}
+
+/* What the core cannot know: whether a member may still be downgraded to a release that refuses
+ * these values, and whether the recovery key has a backup. */
+static enum err check_tamper_policies(const struct appliance *a, struct bytes encoded)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct policy_changes c;
+    if (!cluster_is_member(a->cluster) || policy_change_decode(encoded, &c) != ERR_OK) {
+        return ERR_OK;
+    }
+    const bool erases = sets(&c, POLICY_HSM_DECOMMISSION, 1);
+    if ((erases || sets(&c, POLICY_HSM_NO_DECOMMISSION, 0) ||
+         sets(&c, POLICY_HSM_TAMPER_RECOVERY, 0)) &&
+        cluster_version(a->cluster) < COMMAND_WITH_TAMPER) {
+        return ERR_RELEASE;
+    }
+    if (!erases) {
+        return ERR_OK;
+    }
+    TRY(store_view_open(a->store, &view));
+    TRY(query_cluster(view, &row));
+    return store_count(view, STORE_MEMBERS) > 1 || backups_exist(a->backups, row) ? ERR_OK
+                                                                                  : ERR_ONLY_COPY;
 }
 
 void admin_policy_set(struct admin_request *r)
@@ -155,9 +173,9 @@ void admin_policy_set(struct admin_request *r)
                    "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
         return;
     }
-    if (changes_tamper_response(changes) && cluster_is_member(r->a->cluster) &&
-        cluster_version(r->a->cluster) < COMMAND_WITH_TAMPER) {
-        admin_fail(r, ERR_RELEASE, NULL);
+    const enum err unsafe = check_tamper_policies(r->a, changes);
+    if (unsafe != ERR_OK) {
+        admin_fail(r, unsafe, NULL);
         return;
     }
     admin_login(r, "so", ROLE_HSM_SO, set_logged_in);

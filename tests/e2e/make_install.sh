@@ -13,6 +13,7 @@ configs=$(pkg-config --variable=p11_module_configs p11-kit-1)
 is_there() {
     local f
     for f in bin/ringkeep libexec/ringkeep/ringkeepd libexec/ringkeep/ringkeep-run libexec/ringkeep/ringkeep-hsm lib/libringkeep.so.0 \
+        libexec/ringkeep/ringkeep-tamper lib/systemd/system/ringkeep-tamper@.service \
         lib/libringkeep.so "$modules/libringkeep-pkcs11.so" include/ringkeep.h lib/pkgconfig/ringkeep.pc \
         share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/client.conf.example; do
         [ -e "$root/usr/$f" ] || { echo "no $f"; return 1; }

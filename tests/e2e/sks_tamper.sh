@@ -40,8 +40,20 @@ t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
 t "a dry run names the loss" refused_text 0 "only copy of the SMK" machine m1 hsm decommission decommission --dry-run
 t "it needs its confirmation" refused_text 1 "To confirm, add the argument: decommission" machine m1 hsm decommission
 t "neither destroyed anything" signs
+as_service() { # with the MTK on a medium, and with the service's capabilities
+    local limit=()
+    [ "$(id -u)" -ne 0 ] || limit=(setpriv --bounding-set "-all,+chown,+ipc_lock,+kill,+setgid,+setuid")
+    stop_member m1 && mkdir -m 711 "$DIR/medium" && mv "$DIR/m1/core/mtk" "$DIR/medium" || return
+    setsid -f "${limit[@]}" "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/medium/mtk" --log - </dev/null >"$DIR/service.log" 2>&1
+    becomes m1 sealed || { cat "$DIR/service.log"; false; }
+}
+t "it restarts as a service would" as_service
+mv "$DIR/medium" "$DIR/unplugged"
+t "an MTK that is out of reach is not called erased" refused_text 70 "cannot erase .*medium/mtk" machine m1 hsm decommission decommission
+mv "$DIR/unplugged" "$DIR/medium"
 t "root decommissions the member" machine m1 hsm decommission decommission
-t "state and MTK are gone" erased m1
+t "the medium's file is empty" is "$(stat -c %s "$DIR/medium/mtk")" 0
+t "the state is gone" erased m1
 t "the audit log stays, and has the reason" audited m1 "decommission.*by root"
 t "the member says so" shows m1 decommissioned
 known_answers() { is "$(grep -cFf <(core_state known) "$here/tests/unit/hsm-sim/hsm_tamper.c")" 2; }
