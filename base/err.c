@@ -48,7 +48,7 @@ enum err_class err_class_of(enum err e)
 bool err_is_refusal(enum err e)
 {
     const enum err_class class = err_class_of(e);
-    return e != ERR_OK && e != ERR_SIGNATURE_INVALID && e != ERR_CONFLICT &&
+    return e != ERR_OK && e != ERR_SIGNATURE_INVALID && e != ERR_STC_PRIVATE && e != ERR_CONFLICT &&
            (class == ERR_CLASS_CALLER || class == ERR_CLASS_LOGIN);
 }
 

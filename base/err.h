@@ -99,6 +99,10 @@
     X(75, KEY_INDIGESTIBLE, CALLER, "the key's value may not be digested")                         \
     X(76, CONTINUATION, CALLER,                                                                    \
       "the saved state belongs to another operation, key or login: restart the operation")         \
+    X(128, STC_REQUIRED, CALLER, "this request must come through a secure trusted channel")        \
+    X(129, STC_IDENTITY, CALLER, "this client's key is not registered for STC with the keyring")   \
+    X(130, STC_CHANNEL, RETRY, "a message of the secure trusted channel was altered or replayed")  \
+    X(131, STC_PRIVATE, CALLER, "the request failed; only its client can read the cause")          \
     X(80, LAST_VOTER, CALLER, "no other member is a voter")                                        \
     X(81, STALE, RETRY,                                                                            \
       "this member has been without a quorum for longer than keyring policy 53 (max_stale) "       \

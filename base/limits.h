@@ -175,6 +175,11 @@
 #define LIMIT_DISK_FLOOR 268435456u /* bytes left free on a member's disk */
 
 /* The core */
+#define LIMIT_STC_HELLO 3584u         /* either message of a channel's handshake */
+#define LIMIT_STC_IDENTITIES 80u      /* of one keyring */
+#define LIMIT_STC_S 3600u             /* a channel then gets new keys, */
+#define LIMIT_STC_MESSAGES 400000000u /* or after this many requests */
+#define LIMIT_STC_OBJECTS 131072u     /* whose generation and handle a login remembers */
 #define LIMIT_HANDLES 65536u
 #define LIMIT_WORKERS 16u
 #define LIMIT_TAMPER_REASON 100u

@@ -140,7 +140,7 @@ struct section {
     struct client_config config;
 };
 
-#define KEYS_PER_CLUSTER 7u
+#define KEYS_PER_CLUSTER 8u
 
 struct file {
     struct section cluster[LIMIT_CLUSTERS];
@@ -180,6 +180,7 @@ static void add_cluster(struct file *f, unsigned index)
     add_text(f, files, "key", config->key);
     add_text(f, files, "ca", config->ca);
     add_text(f, files, "state", config->state);
+    add_key(f, files, "stc", CONFIG_BOOL, &config->stc, sizeof(config->stc), NULL);
     if (index > 0) {
         add_text(f, config->section, "folder", c->directory);
     }

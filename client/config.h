@@ -22,6 +22,7 @@ struct client_config {
     uint8_t cluster_id[ID_SIZE];
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
+    bool stc; /* every login uses a Secure Trusted Channel */
 };
 
 /* Finds the configuration: path if given, else RINGKEEP_CONF, the user's directory, then /etc.

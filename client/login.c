@@ -21,6 +21,8 @@
 #include "proto/password.h"
 #include "proto/policy.h"
 
+#define MINOR_OF_STC 4u
+
 /* -- pins ------------------------------------------------------------------------- */
 
 /* The newest of the file (another process may have logged in) and memory. */
@@ -233,7 +235,9 @@ enum err client_login_challenge(struct client_call *call,
         return ERR_IDENTITY;
     }
     out->list_counts = login && list_counts(call, keyring_id, &pins, reply);
-    out->has_purposes = reply->has_data && reply->data.len == ENVELOPE_IDENTITIES_SIGNATURE;
+    /* With STC, never send an unnamed purpose: a daemon could relay it as a login without STC. */
+    out->has_purposes = call->client->config.stc ||
+                        (reply->has_data && reply->data.len == ENVELOPE_IDENTITIES_SIGNATURE);
     memcpy(out->challenge, reply->challenge.data, ID_SIZE);
     buf_clear(&out->identities);
     return buf_append(&out->identities, client_pb_bytes(reply->identities),
@@ -297,6 +301,13 @@ static enum err seal_password(const struct client_call *call,
     envelope_pin_context(&context, packed);
     random_fill(random_system(), s->request_id, ID_SIZE);
     TRY(fill_pin(a, ch, &s->pin));
+    if (call->client->config.stc && !a->change) {
+        if (call->first.conn->minor < MINOR_OF_STC) {
+            client_text_set("stc = yes requires release 0.4.0 or later on every member");
+            return ERR_RELEASE;
+        }
+        s->pin.command = a->object_id == NULL ? (uint8_t)ENVELOPE_ENTER_STC : s->pin.command;
+    }
     return envelope_pin_seal(ch->key.lk_pub, packed, &s->pin, s->envelope);
 }
 

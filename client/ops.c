@@ -495,6 +495,7 @@ int ringkeep_operate(struct ringkeep_client *c,
 }
 
 struct randomness {
+    const uint8_t *keyring_id; /* through whose channel; NULL: without STC */
     uint8_t *out;
     size_t size;
 };
@@ -503,7 +504,8 @@ static enum err attempt_random(struct client_call *call, void *arg)
 {
     const struct randomness *x = arg;
     Ringkeep__Random m = RINGKEEP__RANDOM__INIT;
-    struct client_request r = { .type = FRAME_RANDOM, .message = &m, .repeatable = true };
+    struct client_request r = { CLIENT_REQUEST(x->keyring_id, RANDOM, m), .repeatable = true };
+    m.has_session = x->keyring_id != NULL;
     m.size = (uint32_t)x->size;
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len != x->size)) {
@@ -516,11 +518,27 @@ static enum err attempt_random(struct client_call *call, void *arg)
     return e;
 }
 
+/* Keyrings stay allocated until the client is closed. */
+static const uint8_t *any_login(struct ringkeep_client *c)
+{
+    client_lock(c);
+    const struct client_keyring *k = c->keyrings;
+    while (k != NULL && k->login.serial == 0) {
+        k = k->next;
+    }
+    client_unlock(c);
+    return k != NULL ? k->id : NULL;
+}
+
 int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
 {
     uint8_t *at = out;
+    const uint8_t *keyring_id = c->config.stc ? any_login(c) : NULL;
+    if (c->config.stc && keyring_id == NULL) {
+        return crypt_random(out, size); /* a daemon could read or choose the core's */
+    }
     while (size > 0) {
-        struct randomness x = { at, size < RANDOM_CHUNK ? size : RANDOM_CHUNK };
+        struct randomness x = { keyring_id, at, size < RANDOM_CHUNK ? size : RANDOM_CHUNK };
         struct client_request r = { .attempt = attempt_random,
                                     .arg = &x,
                                     .request_ms = LIMIT_REQUEST_MS };

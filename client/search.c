@@ -102,7 +102,11 @@ static enum err attempt_page(struct client_call *call, void *arg)
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m) };
     const bool new_member = call->first.conn->minor >= MINOR_OF_FILTERS;
-    if (p->filter != NULL && !new_member) {
+    /* Before a login there is no channel, and the template would show a label to the daemon. */
+    const bool exposed = call->client->config.stc && p->filter != NULL &&
+                         p->filter->attributes_size > 0 &&
+                         client_session_serial(call->client, p->keyring_id) == 0;
+    if ((p->filter != NULL && !new_member) || exposed) {
         p->verdict = ERR_UNSUPPORTED;
         return ERR_OK;
     }

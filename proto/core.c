@@ -10,6 +10,7 @@
 #define REQUEST_ADDRESS 96u
 #define REQUEST_ACCOUNT 112u
 _Static_assert(REQUEST_ACCOUNT + LIMIT_ACCOUNT == CORE_REQUEST_HEAD, "the account ends the head");
+#define SEALED_SIZE 56u
 #define REPLY_SIZES 24u
 
 #define STATE_ANY CORE_UNINITIALISED
@@ -112,12 +113,12 @@ static size_t sum_sizes(const struct bytes *section)
 
 size_t core_request_size(const struct core_request *r)
 {
-    return CORE_REQUEST_HEAD + sum_sizes(r->section);
+    return CORE_REQUEST_HEAD + sum_sizes(r->section) + r->sealed.size;
 }
 
 size_t core_reply_size(const struct core_reply *r)
 {
-    return CORE_REPLY_HEAD + sum_sizes(r->section);
+    return CORE_REPLY_HEAD + sum_sizes(r->section) + r->sealed.size;
 }
 
 static void put_sizes(const struct bytes *section, uint8_t *sizes)
@@ -127,13 +128,16 @@ static void put_sizes(const struct bytes *section, uint8_t *sizes)
     }
 }
 
-static void put_sections(const struct bytes *section, uint8_t *at)
+static void put_sections(const struct bytes *section, struct bytes sealed, uint8_t *at)
 {
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         if (section[i].size > 0) {
             memcpy(at, section[i].data, section[i].size);
             at += section[i].size;
         }
+    }
+    if (sealed.size > 0) {
+        memcpy(at, sealed.data, sealed.size);
     }
 }
 
@@ -152,7 +156,8 @@ void core_request_encode(const struct core_request *r, uint8_t *out)
     memcpy(out + REQUEST_ADDRESS, r->origin.address, sizeof r->origin.address);
     memcpy(out + REQUEST_ACCOUNT, r->origin.account, sizeof r->origin.account);
     put_sizes(r->section, out + REQUEST_SIZES);
-    put_sections(r->section, out + CORE_REQUEST_HEAD);
+    put_u64(out + SEALED_SIZE, r->sealed.size);
+    put_sections(r->section, r->sealed, out + CORE_REQUEST_HEAD);
 }
 
 void core_reply_encode_head(const struct core_reply *r, uint8_t out[CORE_REPLY_HEAD])
@@ -164,16 +169,20 @@ void core_reply_encode_head(const struct core_reply *r, uint8_t out[CORE_REPLY_H
     put_u32(out + 4, (uint32_t)total);
     put_u64(out + 8, r->number);
     put_sizes(r->section, out + REPLY_SIZES);
+    put_u64(out + SEALED_SIZE, r->sealed.size);
 }
 
 void core_reply_encode(const struct core_reply *r, uint8_t *out)
 {
     core_reply_encode_head(r, out);
-    put_sections(r->section, out + CORE_REPLY_HEAD);
+    put_sections(r->section, r->sealed, out + CORE_REPLY_HEAD);
 }
 
-/* Points the sections into the body. Returns false unless they fill it exactly. */
-static bool get_sections(struct bytes body, const uint8_t *sizes, struct bytes *section)
+/* Points the sections into the body. Returns false unless they fit; *rest follows them. */
+static bool get_sections(struct bytes body,
+                         const uint8_t *sizes,
+                         struct bytes *section,
+                         struct bytes *rest)
 {
     size_t left = body.size;
     const uint8_t *at = body.data;
@@ -186,15 +195,15 @@ static bool get_sections(struct bytes body, const uint8_t *sizes, struct bytes *
         at += size;
         left -= size;
     }
-    return left == 0;
+    *rest = bytes_of(at, left);
+    return true;
 }
 
 enum err core_request_decode(struct bytes b, struct core_request *out)
 {
     struct core_request r = { 0 };
     const struct core_command_row *row;
-    if (b.size < CORE_REQUEST_HEAD || get_u32(b.data + 4) != b.size || get_u16(b.data + 2) != 0 ||
-        get_u64(b.data + 56) != 0) {
+    if (b.size < CORE_REQUEST_HEAD || get_u32(b.data + 4) != b.size || get_u16(b.data + 2) != 0) {
         return ERR_PROTOCOL;
     }
     r.command = get_u16(b.data);
@@ -210,7 +219,8 @@ enum err core_request_decode(struct bytes b, struct core_request *out)
     memcpy(r.origin.address, b.data + REQUEST_ADDRESS, sizeof r.origin.address);
     memcpy(r.origin.account, b.data + REQUEST_ACCOUNT, sizeof r.origin.account);
     if (!get_sections(bytes_of(b.data + CORE_REQUEST_HEAD, b.size - CORE_REQUEST_HEAD),
-                      b.data + REQUEST_SIZES, r.section)) {
+                      b.data + REQUEST_SIZES, r.section, &r.sealed) ||
+        r.sealed.size != get_u64(b.data + SEALED_SIZE)) {
         return ERR_PROTOCOL;
     }
     if (!core_command_fits(row, &r)) {
@@ -223,14 +233,14 @@ enum err core_request_decode(struct bytes b, struct core_request *out)
 enum err core_reply_decode(struct bytes b, struct core_reply *out)
 {
     struct core_reply r = { 0 };
-    if (b.size < CORE_REPLY_HEAD || get_u32(b.data + 4) != b.size || get_u64(b.data + 16) != 0 ||
-        get_u64(b.data + 56) != 0) {
+    if (b.size < CORE_REPLY_HEAD || get_u32(b.data + 4) != b.size || get_u64(b.data + 16) != 0) {
         return ERR_PROTOCOL;
     }
     r.error = err_from_wire(get_u32(b.data));
     r.number = get_u64(b.data + 8);
     if (!get_sections(bytes_of(b.data + CORE_REPLY_HEAD, b.size - CORE_REPLY_HEAD),
-                      b.data + REPLY_SIZES, r.section)) {
+                      b.data + REPLY_SIZES, r.section, &r.sealed) ||
+        r.sealed.size != get_u64(b.data + SEALED_SIZE)) {
         return ERR_PROTOCOL;
     }
     *out = r;

@@ -4,11 +4,12 @@
  *
  * Request header, 144 bytes, little-endian:
  *    0 u16 command  2 u16 zero   4 u32 total size   8 u64 handle   16 u64 mechanism
- *   24 u64 number  32 request id 16   48 u64 operation   56 u64 zero   64 u32 size[8]
+ *   24 u64 number  32 request id 16   48 u64 operation   56 u64 sealed 64 u32 size[8]
  *   96 address 16  112 account 32 (48, 96 and 112: struct core_origin)
  * Reply header, 64 bytes:
- *    0 u32 error  4 u32 total size   8 u64 number   16 u64 zero   24 u32 size[8]  56 u64 zero
- * The sections follow in order, without padding.
+ *    0 u32 error  4 u32 total size   8 u64 number   16 u64 zero   24 u32 size[8]  56 u64 sealed
+ * The sections follow in order, without padding, and then the `sealed` bytes of a Secure Trusted
+ * Channel (proto/stc/message.h).
  *
  * Each worker has a SEQPACKET socket to the key manager. One packet is one frame of at most
  * LIMIT_KEYMGR_FRAME: u64 sequence, u32 flags, the request. The key manager answers with the same
@@ -24,7 +25,7 @@
 #define CORE_REQUEST_HEAD 144u
 #define CORE_REPLY_HEAD 64u
 #define CORE_FRAME_HEAD 12u
-#define CORE_FRAME_INTERNAL 1u /* flag: the worker's own request */
+#define CORE_FRAME_INTERNAL 1u /* flag: the worker's own request, or one from a channel */
 
 enum core_command {
 #define COMMAND(number, name, runs, handler, state, roles, leaves, request, reply)                 \
@@ -172,18 +173,22 @@ struct core_origin {
     uint8_t address[16]; /* IPv6, or IPv4 as ::ffff:a.b.c.d; zero: local */
     uint8_t account[LIMIT_ACCOUNT]; /* zero-padded; empty for applications and the member */
 };
+struct stc_exchange;
 struct core_request {
     unsigned command;
     uint64_t handle, mechanism, number;
     uint8_t request_id[16];
     struct core_origin origin;
     struct bytes section[CORE_SECTIONS]; /* borrowed */
+    struct bytes sealed;
+    const struct stc_exchange *exchange; /* set by the worker that opened `sealed`; not encoded */
     uint64_t share; /* the client's share for fair scheduling (base/fair_queue.h); not encoded */
 };
 struct core_reply {
     enum err error;
     uint64_t number;
     struct bytes section[CORE_SECTIONS]; /* borrowed */
+    struct bytes sealed;
 };
 
 /* Section 0 of a STATUS reply; fixed layout, little-endian, 256 bytes. */

@@ -112,11 +112,12 @@ static bool lengths_fit(unsigned command, size_t pin, size_t new_pin)
     static const struct {
         bool pin, new_pin;
     } has[] = {
-        [ENVELOPE_LOGIN] = { true, false }, [ENVELOPE_CHANGE] = { true, true },
-        [ENVELOPE_SET] = { false, true },   [ENVELOPE_ENTER] = { true, false },
-        [ENVELOPE_USE] = { true, true },    [ENVELOPE_INIT_TOKEN] = { true, false },
+        [ENVELOPE_LOGIN] = { true, false },     [ENVELOPE_CHANGE] = { true, true },
+        [ENVELOPE_SET] = { false, true },       [ENVELOPE_ENTER] = { true, false },
+        [ENVELOPE_USE] = { true, true },        [ENVELOPE_INIT_TOKEN] = { true, false },
+        [ENVELOPE_ENTER_STC] = { true, false },
     };
-    if (command < ENVELOPE_LOGIN || command > ENVELOPE_INIT_TOKEN ||
+    if (command < ENVELOPE_LOGIN || command > ENVELOPE_ENTER_STC ||
         (command == ENVELOPE_USE && new_pin != ID_SIZE)) {
         return false;
     }

@@ -11,9 +11,10 @@
  * ENVELOPE_LOGIN for all three and lets the daemon say which is meant; the keyring policy
  * unnamed_passwords (57) controls whether that is still accepted. */
 enum envelope_purpose {
-    ENVELOPE_ENTER = 4,     /* a login; pin */
-    ENVELOPE_USE = 5,       /* one use of one key; pin, and the key's id as new_pin */
-    ENVELOPE_INIT_TOKEN = 6 /* C_InitToken; pin */
+    ENVELOPE_ENTER = 4,      /* a login; pin */
+    ENVELOPE_USE = 5,        /* one use of one key; pin, and the key's id as new_pin */
+    ENVELOPE_INIT_TOKEN = 6, /* C_InitToken; pin */
+    ENVELOPE_ENTER_STC = 7   /* a login whose ticket requires a Secure Trusted Channel; pin */
 };
 
 /* Signs the cluster id and the encoded I with a core's ID key. */

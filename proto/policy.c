@@ -53,6 +53,9 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
     if (row == NULL || denial != policy_denial(row->scope, (enum policy)number)) {
         return false;
     }
+    if (!is_hsm && number == POLICY_FORCE_STC) {
+        (void)snprintf(bound, sizeof bound, ": log in with stc = yes, from release 0.4.0 or later");
+    }
     /* A worker sees only the combined value of a keyring policy and its HSM policy. */
     for (size_t i = 0; i < PAIRS && !is_hsm; i++) {
         if ((unsigned)pairs[i].keyring == number) {

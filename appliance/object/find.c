@@ -181,6 +181,8 @@ static void answer(struct request *r)
         info[count].generation = row->generation;
         info[count].attributes = wire_data(buf_bytes(&row->attributes));
         info[count].is_private = row->is_private;
+        info[count].has_trusted = info[count].trusted =
+            r->session.stc && is_trusted(op, row->object_id);
         pointers[count] = &info[count];
         count++;
     }
@@ -204,28 +206,13 @@ static void answer(struct request *r)
 
 static void ask_more(struct request *r);
 
-/* A release before this one stored objects that say more than any client lets a list say. They
- * are told without their longest attributes: a value is then asked for by itself. */
-static enum err shorten(struct buf *list)
-{
-    while (list->size > LIMIT_TEMPLATE) {
-        struct template_entry entry = { 0 }, longest = { 0 };
-        size_t at = 0;
-        while (template_next(buf_bytes(list), &at, &entry) == ERR_OK) {
-            longest = entry.value.size >= longest.value.size ? entry : longest;
-        }
-        TRY(template_remove(list, longest.type));
-    }
-    return ERR_OK;
-}
-
 static enum err keep(struct request *r, struct find_row *row, struct bytes attributes)
 {
     TRY(buf_append(&row->attributes, attributes, LIMIT_BLOB));
-    TRY(shorten(&row->attributes));
+    TRY(r->session.stc ? ERR_OK : template_shorten(&row->attributes));
     attributes = buf_bytes(&row->attributes);
     row->known = true;
-    if (((const Ringkeep__Find *)r->message)->uncached) {
+    if (((const Ringkeep__Find *)r->message)->uncached || r->session.stc) {
         return ERR_OK;
     }
     /* A catalogue that is full or out of memory only costs the next find time. */
@@ -320,7 +307,7 @@ static void ask_more(struct request *r)
     if (op->in_flight > 0) {
         return;
     }
-    if (op->error == ERR_OK) {
+    if (op->error == ERR_OK && !r->session.stc) {
         op->error = mark_trusted(op);
     }
     if (op->error != ERR_OK) {
@@ -351,7 +338,8 @@ static enum err add_row(struct request *r,
     row->generation = h->generation;
     row->changed = op->at;
     row->is_private = h->kind != BLOB_PUBLIC;
-    if (catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, h->generation,
+    if (!r->session.stc &&
+        catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, h->generation,
                       clock_mono_ms(r->a->clock), &attributes) == ERR_OK) {
         row->known = true;
         return buf_append(&row->attributes, attributes, LIMIT_BLOB);

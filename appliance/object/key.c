@@ -78,6 +78,9 @@ static void make(struct request *r, const struct core_request *q, bool token)
         request_fail(r, e);
         return;
     }
+    if (r->session.stc) { /* the attributes will be sealed */
+        ((struct create_op *)r->state)->needs = needs_of(q);
+    }
     request_core(r, q, token ? on_stored_blobs : op_create_carried);
 }
 

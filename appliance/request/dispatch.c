@@ -143,7 +143,8 @@ static enum err check_session(struct request *r)
 {
     uint64_t id = 0;
     const bool named = field_u64(r, "session", &id);
-    if (r->row->roles == ROLES_ANYONE) {
+    const bool is_open = r->row->roles == ROLES_ANYONE;
+    if (is_open && !(named && r->type == FRAME_RANDOM)) { /* which may come through a channel */
         return ERR_OK;
     }
     const struct session *s = named ? sessions_find(&r->client->sessions, id) : NULL;
@@ -152,10 +153,13 @@ static enum err check_session(struct request *r)
     }
     /* The core checks the role for every operation. This applies the same table to work that the
      * daemon does itself, such as a destroy. */
-    if ((r->row->roles & UINT32_C(1) << s->role) == 0) {
+    if (!is_open && (r->row->roles & UINT32_C(1) << s->role) == 0) {
         return s->login ? ERR_ROLE : ERR_LOGIN_REQUIRED;
     }
     r->session = *s;
+    if (s->stc) {
+        (void)dispatch_bytes(r, "stc", &r->sealed);
+    }
     return ERR_OK;
 }
 

@@ -14,6 +14,7 @@
 #include "appliance/state/uses.h"
 #include "base/crypt/digest.h"
 #include "proto/policy.h"
+#include "proto/stc/message.h"
 
 #include <client.pb-c.h>
 
@@ -69,6 +70,7 @@ static void end(struct request *r)
         r->state_drop(r->state);
     }
     free(r->state);
+    buf_drop(&r->sealed_reply);
     if (r->edit != NULL) {
         record_edit_free(&r->edit);
     }
@@ -88,6 +90,10 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
     if (r->type == FRAME_HELLO) {
         reply->has_minor = 1;
         reply->minor = PROTOCOL_MINOR;
+    }
+    if (r->sealed_reply.size > 0 && (reply->error == ERR_OK || reply->error == ERR_STC_PRIVATE)) {
+        reply->has_stc = 1;
+        reply->stc = wire_data(buf_bytes(&r->sealed_reply));
     }
     if (r->index > 0) {
         reply->has_index = 1;
@@ -166,7 +172,8 @@ void *request_state(struct request *r, size_t size, void (*drop)(void *state))
  * and the client opens another with its ticket. */
 static void note_lost_handle(struct request *r, enum err e)
 {
-    if ((e == ERR_LOGIN_REQUIRED || e == ERR_TICKET_EXPIRED) && r->session.login) {
+    if ((e == ERR_LOGIN_REQUIRED || e == ERR_TICKET_EXPIRED || e == ERR_STC_CHANNEL) &&
+        r->session.login) {
         sessions_end(r->a->sessions, &r->client->sessions, r->session.id);
     }
 }
@@ -176,6 +183,10 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
     struct request *r = arg;
     if (e == ERR_OK && reply == NULL) {
         e = ERR_PROTOCOL;
+    }
+    if (reply != NULL && reply->sealed.size > 0) {
+        buf_clear(&r->sealed_reply);
+        e = buf_append(&r->sealed_reply, reply->sealed, LIMIT_RING_LARGE) == ERR_OK ? e : ERR_NOMEM;
     }
     r->denial = e == ERR_POLICY && reply != NULL ? reply->number : 0;
     note_lost_handle(r, e);
@@ -188,6 +199,10 @@ void request_core(struct request *r, const struct core_request *q, request_core_
     own.share = r->client->share;
     if (q->command == CORE_CHALLENGE) {
         own.number = own.share; /* the core keeps each client its share of these, too */
+    }
+    if (stc_command_of(r->sealed) == q->command) {
+        own.sealed = r->sealed;
+        own.handle = r->session.handle;
     }
     r->core_cb = cb;
     task_core(&r->task, &own, on_core);

@@ -47,9 +47,11 @@ struct request {
     request_cb later_cb;
     struct record_edit *edit; /* record_edit.h; owned */
     uint64_t denial;          /* policy_denial() behind an ERR_POLICY, or 0 */
-    uint64_t awaited;         /* strict.c */
-    bool counts_uses;         /* policy 63 of that keyring */
-    uint32_t strict;          /* policy 52 of the session's keyring when the checks were made */
+    struct bytes sealed;      /* by the client, for one of this request's core calls */
+    struct buf sealed_reply;
+    uint64_t awaited; /* strict.c */
+    bool counts_uses; /* policy 63 of that keyring */
+    uint32_t strict;  /* policy 52 of the session's keyring when the checks were made */
     uint8_t recovery_epoch[ID_SIZE]; /* as the reply names it */
 };
 

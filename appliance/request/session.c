@@ -289,6 +289,11 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
         return;
     }
     note_shown(r);
+    if (core->section[CORE_OUT(OPEN, accept)].size > 0) {
+        r->client->sessions.rows[r->client->sessions.count - 1].stc = true; /* the one just added */
+        reply.has_stc = 1;
+        reply.stc = wire_data(core->section[CORE_OUT(OPEN, accept)]);
+    }
     reply.has_session = 1;
     reply.session = id;
     request_reply(r, &reply);
@@ -313,6 +318,7 @@ static void open_in(struct request *r, const struct store_view *view)
         q.section[CORE_IN(OPEN, ticket)] = wire_bytes(open->ticket);
         q.section[CORE_IN(OPEN, record)] = wire_bytes(keyring->record);
         q.section[CORE_IN(OPEN, client)] = spki;
+        q.section[CORE_IN(OPEN, hello)] = wire_bytes(open->stc);
     } else {
         q.section[CORE_IN(OPEN_PUBLIC, record)] = wire_bytes(keyring->record);
         q.section[CORE_IN(OPEN_PUBLIC, client)] = spki;
@@ -337,6 +343,10 @@ void op_open(struct request *r)
     const Ringkeep__Open *open = r->message;
     if (open->has_ticket && open->ticket.len != BLOB_TICKET_SIZE) {
         request_fail(r, ERR_MALFORMED);
+        return;
+    }
+    if (open->has_stc && cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
+        request_fail(r, ERR_RELEASE);
         return;
     }
     struct open_op *op = request_state(r, sizeof *op, NULL);

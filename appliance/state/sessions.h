@@ -15,6 +15,7 @@ struct session {
     uint64_t id, handle;
     uint8_t keyring_id[ID_SIZE];
     bool login;    /* opened with a ticket */
+    bool stc;      /* it has a Secure Trusted Channel */
     unsigned role; /* of the ticket, as the core says; else ROLE_PUBLIC */
 };
 /* Private objects are visible only to roles that can open them: the keyring's users, not its

@@ -21,6 +21,7 @@
 #include "base/crypt/fresh.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
+#include "base/crypt/tls_identity.h"
 #include "base/limits.h"
 
 #define CIPHERSUITES "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256"
@@ -212,6 +213,11 @@ enum err tls_context_open(const struct tls_options *options, struct tls_context 
     c->keyed_ms = clock_mono_ms(clock_system());
     *out = c;
     return ERR_OK;
+}
+
+struct evp_pkey_st *tls_context_key(const struct tls_context *c)
+{
+    return SSL_CTX_get0_privatekey(c->ssl_ctx);
 }
 
 void tls_context_close(struct tls_context *c)

@@ -42,8 +42,8 @@ static bool is_elsewhere(enum err e)
 
 static enum verdict evaluate(enum err e)
 {
-    static const enum err unhealthy[] = { ERR_PROTOCOL, ERR_IDENTITY, ERR_UNINITIALISED,
-                                          ERR_WRONG_STATE, ERR_NOMEM };
+    static const enum err unhealthy[] = { ERR_PROTOCOL,    ERR_IDENTITY, ERR_UNINITIALISED,
+                                          ERR_WRONG_STATE, ERR_NOMEM,    ERR_STC_CHANNEL };
     if (e == ERR_OK || e == ERR_WORKER_DIED || e == ERR_QUARANTINED) {
         return DONE; /* never elsewhere: it would end a worker there too */
     }

@@ -12,6 +12,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "client/link/state.h"
+#include "client/stc/plan.h"
 
 struct client_call;
 typedef enum err (*client_attempt_cb)(struct client_call *call, void *arg);
@@ -65,6 +66,8 @@ struct client_try {
     uint64_t asked_us;
     struct client_slot slot; /* last sent: the request or a prerequisite */
     struct client_session session;
+    struct client_channel *channel; /* through which the slot was sent, or NULL */
+    struct stc_expected expected;
 };
 
 /* The fields of the common path are adjacent, because a queue holds many calls. */

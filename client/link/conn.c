@@ -21,6 +21,7 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
+#include "client/stc/channel.h"
 
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");
 
@@ -518,6 +519,9 @@ static void free_conn(struct client_conn *c)
     buf_drop(&c->out);
     buf_drop(&c->wire);
     message_drop(&c->greeting.arena);
+    for (size_t i = 0; i < c->session_count; i++) {
+        client_stc_release(&c->sessions[i].channel);
+    }
     free(c->sessions);
     free(c);
 }
@@ -581,6 +585,8 @@ enum err client_conn_keep_session(struct client_conn *c, const struct client_ses
 {
     struct client_session *old = client_conn_session(c, s->keyring_id);
     if (old != NULL) {
+        (void)client_stc_share(s->channel);
+        client_stc_release(&old->channel);
         *old = *s;
         return ERR_OK;
     }
@@ -596,6 +602,7 @@ enum err client_conn_keep_session(struct client_conn *c, const struct client_ses
         c->sessions = more;
         c->session_capacity = capacity;
     }
+    (void)client_stc_share(s->channel);
     c->sessions[c->session_count++] = *s;
     return ERR_OK;
 }
@@ -604,6 +611,7 @@ void client_conn_forget_session(struct client_conn *c, const uint8_t keyring_id[
 {
     struct client_session *s = client_conn_session(c, keyring_id);
     if (s != NULL) {
+        client_stc_release(&s->channel);
         *s = c->sessions[--c->session_count];
     }
 }

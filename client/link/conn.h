@@ -13,6 +13,7 @@
 
 struct Ringkeep__Reply;
 struct addrinfo;
+struct client_channel;
 struct client_conn;
 struct client_waiter;
 struct ringkeep_client;
@@ -20,9 +21,10 @@ struct ringkeep_client;
 /* A session that the member holds for this connection. */
 struct client_session {
     uint8_t keyring_id[ID_SIZE];
-    uint64_t number; /* 0: it is being opened */
-    uint64_t serial; /* of the login it was opened with; 0 public */
-    uint64_t used;   /* the connection's last request when it was last wanted */
+    uint64_t number;                /* 0: it is being opened */
+    uint64_t serial;                /* of the login it was opened with; 0 public */
+    uint64_t used;                  /* the connection's last request when it was last wanted */
+    struct client_channel *channel; /* of STC; only the connection's table holds a reference */
 };
 
 /* An answer that nobody waits for: the thread that reads hands it to `take` (NULL: drops it).

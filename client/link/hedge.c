@@ -10,6 +10,7 @@
 #include "client/link/hello.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"
+#include "client/stc/channel.h"
 #include "proto/frame.h"
 
 #define MAP_AGAIN_MS 250u
@@ -207,7 +208,9 @@ static enum err advance(struct client_call *call, struct client_try *t)
         }
         fill(call, t, r);
     }
-    const enum err e = client_try_ask(call, t, r->type, r->message);
+    const enum err e = call->client->config.stc && r->keyring_id != NULL
+                           ? client_stc_ask(call, t)
+                           : client_try_ask(call, t, r->type, r->message);
     t->asked = t->slot.conn != NULL;
     return e;
 }

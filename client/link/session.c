@@ -10,6 +10,7 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/link/hedge.h"
+#include "client/stc/channel.h"
 
 #define REFRESH_AGAIN_MS 60000u /* after one that failed */
 /* On one connection; the others that a member holds are for what calls under way open. */
@@ -102,8 +103,10 @@ static enum err take_session(struct ringkeep_client *c,
     s.used = conn->request;
     const Ringkeep__Close m = close_of(&s);
     const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
-    const bool wanted =
-        (k == NULL ? 0 : k->login.serial) == s.serial && (have == NULL || have->number == 0);
+    /* The handshake of an abandoned attempt cannot be completed. */
+    const bool usable = !c->config.stc || s.serial == 0 || s.channel != NULL;
+    const bool wanted = usable && (k == NULL ? 0 : k->login.serial) == s.serial &&
+                        (have == NULL || have->number == 0);
     client_mux_notify_changed(c);
     return wanted && client_conn_keep_session(conn, &s) == ERR_OK
                ? ERR_OK
@@ -112,6 +115,7 @@ static enum err take_session(struct ringkeep_client *c,
 
 void client_session_leave(struct ringkeep_client *c, struct client_try *t)
 {
+    client_stc_release(&t->channel);
     if (t->slot.conn == NULL || t->slot.type != FRAME_OPEN) {
         client_mux_forget(c, &t->slot, NULL);
         return;
@@ -136,6 +140,10 @@ static enum err open_session(struct client_call *call,
                              : client_pb_of(login->ticket.data, login->ticket.size);
     m.min_index = call->client->index;
     m.has_min_index = m.min_index != 0;
+    if (login != NULL && call->client->config.stc) {
+        m.has_stc = 1;
+        TRY(client_stc_hello(call->client, login, t, &m.stc));
+    }
     t->fresh = true;
     const enum err e = client_try_ask(call, t, FRAME_OPEN, &m);
     if (e == CLIENT_WAITS) {
@@ -191,7 +199,10 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
         e = ERR_PROTOCOL;
         client_mux_break(c, t->conn, e);
     } else if (answered && e == ERR_OK) {
-        e = take_session(c, t->conn, &t->session, t->slot.reply);
+        struct client_session opened = t->session;
+        opened.channel = t->channel;
+        e = t->channel != NULL ? client_stc_accept(c, t) : ERR_OK;
+        e = e == ERR_OK ? take_session(c, t->conn, &opened, t->slot.reply) : e;
     } else if (answered && t->session.serial != 0 &&
                (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
         void_ticket(c, &t->session);
@@ -214,6 +225,7 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
         if (s != NULL && s->serial == serial && s->number != 0) {
             s->used = t->conn->request;
             t->session = *s;
+            t->session.channel = NULL;
             return serial == 0 ? ERR_OK : refresh(c, t->conn, s, &k->login);
         }
         if (s != NULL && s->serial == serial) { /* another call opens it */
@@ -249,7 +261,8 @@ bool client_session_again(struct client_call *call, enum err *e)
         return renew(call, r);
     }
     if (r->keyring_id == NULL || r->reply == NULL ||
-        (*e != ERR_LOGIN_REQUIRED && *e != ERR_TICKET_EXPIRED)) {
+        (*e != ERR_LOGIN_REQUIRED && *e != ERR_TICKET_EXPIRED &&
+         (*e != ERR_STC_CHANNEL || t->conn->broken))) {
         return false;
     }
     /* The member no longer holds the session: its core restarted, or dropped it. */

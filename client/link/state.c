@@ -46,6 +46,7 @@ struct client_keyring *client_keyring_find(struct ringkeep_client *c,
 void client_login_forget(struct client_login *l)
 {
     buf_drop(&l->ticket);
+    stc_known_drop(&l->known);
     bytes_wipe(l, sizeof(*l));
 }
 
@@ -74,6 +75,7 @@ void client_state_free(struct ringkeep_client *c)
     }
     client_mux_drop(c);
     free(c->slots.slot);
+    buf_drop(&c->spki);
     tls_context_close(c->tls);
     (void)pthread_mutex_destroy(&c->mutex);
     free(c);

@@ -14,6 +14,7 @@
 #include "client/config.h"
 #include "client/link/mux.h"
 #include "client/ringkeep.h"
+#include "client/stc/known.h"
 #include "proto/envelope.h"
 
 #define CLIENT_MEMBERS 64u /* of the map and of the file */
@@ -54,6 +55,7 @@ struct client_login {
     unsigned role;
     struct buf ticket;
     uint8_t ts[ENVELOPE_TS];
+    struct stc_known known;
 };
 
 struct client_keyring {
@@ -100,6 +102,7 @@ struct ringkeep_client {
     uint64_t index; /* highest seen in this recovery epoch */
     unsigned writes;
     uint8_t id_start[2]; /* of the ids of its latest writes */
+    struct buf spki;     /* of its key, from the first STC handshake on */
     bool have_pins;
     struct envelope_pinned pins;
     struct client_slots slots;    /* as last told */

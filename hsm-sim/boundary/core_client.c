@@ -23,6 +23,7 @@
 #include "hsm-sim/boundary/core_deaths.h"
 #include "hsm-sim/boundary/ring.h"
 #include "proto/key/mechanism.h"
+#include "proto/stc/message.h"
 
 #define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define LARGE_SLOTS_OF_CLIENTS (LIMIT_RING_LARGE_SLOTS - LIMIT_RING_OWN_LARGE)
@@ -120,11 +121,12 @@ static size_t expected_reply(const struct core_command_row *row, const struct co
         [CORE_LEAVES_REVEALED] = true,  [CORE_LEAVES_CONTINUATION] = false,
         [CORE_LEAVES_RECORDS] = true,
     };
+    const size_t head = CORE_REPLY_HEAD + (request->sealed.size > 0 ? STC_REPLY_OVERHEAD : 0);
     if (row->leaves == CORE_LEAVES_RANDOM && request->number <= LIMIT_DATA) {
-        return CORE_REPLY_HEAD + (size_t)request->number;
+        return head + (size_t)request->number;
     }
     if (row->leaves == CORE_LEAVES_SIGNATURE) {
-        return CORE_REPLY_HEAD + mechanism_signature_most(request->mechanism);
+        return head + mechanism_signature_most(request->mechanism);
     }
     return may_be_large[row->leaves] ? LIMIT_RING_LARGE : CORE_REPLY_HEAD;
 }

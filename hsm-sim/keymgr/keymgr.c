@@ -14,6 +14,7 @@
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/tamper/tamper.h"
+#include "hsm-sim/stc/channels.h"
 
 /* -- simple operations -- */
 
@@ -127,6 +128,7 @@ static enum err walk(struct keymgr_call *call, bool internal, struct keymgr_out 
     TRY(check_state(k, row->state));
     TRY(tamper_permits(k, call->request));
     TRY(keymgr_session_may(k, row, call->request->handle));
+    TRY(internal ? ERR_OK : keymgr_stc_gate(k, call->request));
     TRY(may_be_recorded(k, row->command));
     return handler(call, out);
 }

@@ -11,6 +11,7 @@
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/time.h"
+#include "hsm-sim/stc/channels.h"
 
 /* -- KEYRING_CREATE --------------------------------------------------------- */
 
@@ -215,6 +216,10 @@ static enum err prepare(struct keymgr_call *call,
     };
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(check_new_pin(job, command));
+    if (command == ENVELOPE_ENTER) {
+        TRY(keymgr_stc_admit(k, &job->record, job->role, job->client_spki,
+                             job->pin[0].command == ENVELOPE_ENTER_STC));
+    }
     TRY(check_age(job, get_u64(q->section[CORE_IN(LOGIN, reserved_at)].data)));
     return keymgr_count_begin(job, keymgr_keyring_counter(k, &job->record, &job->row),
                               &out->number);
@@ -262,6 +267,9 @@ static enum err make_ticket(struct keymgr_job *job, struct ticket *t)
         memcpy(t->kk, job->kk, CRYPT_KEY);
     } else {
         t->flags = TICKET_NO_KK;
+    }
+    if (job->pin[0].command == ENVELOPE_ENTER_STC) {
+        t->flags |= TICKET_STC;
     }
     return crypt_random(t->family, ID_SIZE);
 }

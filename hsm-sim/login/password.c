@@ -76,6 +76,9 @@ static enum err check_purpose(struct keymgr *k,
         }
         return e->unnamed ? ERR_OK : keymgr_deny(k, POLICY_OF_KEYRING, POLICY_UNNAMED_PASSWORDS);
     }
+    if (pin->command == ENVELOPE_ENTER_STC && e->command == ENVELOPE_ENTER) {
+        return ERR_OK;
+    }
     const bool other_key = pin->command == ENVELOPE_USE &&
                            (e->object_id == NULL || !keymgr_same_id(pin->new_pin, e->object_id));
     return pin->command == e->command && !other_key ? ERR_OK : ERR_WRONG_STATE;

@@ -11,6 +11,7 @@
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/time.h"
+#include "hsm-sim/stc/channels.h"
 #include "sks/continuation.h"
 
 #define ADMIN_MS (UINT64_C(10) * 60u * 1000u)
@@ -103,6 +104,7 @@ static enum err add_handle(struct keymgr *k, struct keymgr_handle *h, struct key
     struct keymgr_handle *added = NULL;
     TRY(derive_keys(k, h));
     TRY(keymgr_handles_add(k->handles, h, clock_boot_ms(k->clock), &added));
+    h->channel = (struct secret){ 0 }; /* the table owns it now */
     out->number = added->id;
     return ERR_OK;
 }
@@ -162,9 +164,12 @@ static enum err open_handle(struct keymgr *k,
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {
         return ERR_TICKET_EXPIRED; /* of before this core's start */
     }
+    BUF_SCOPED accept = { 0 };
+    TRY(keymgr_stc_open(k, q, record, h, &accept));
     TRY(add_handle(k, h, out));
     keymgr_out_put(out, h->ticket.family, ID_SIZE);
     keymgr_out_put(out, &h->role, 1);
+    keymgr_out_put(out, accept.data, accept.size);
     return ERR_OK;
 }
 
@@ -174,6 +179,7 @@ enum err keymgr_session_open(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_handle h = { 0 };
     TRY(keymgr_section(call->request, 2, 32));
     enum err e = open_handle(call->k, call->request, &record, &h, out);
+    secret_drop(&h.channel);
     record_wipe(&record);
     bytes_wipe(&h, sizeof h);
     return e;
@@ -280,7 +286,9 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     }
     keymgr_keys_encode(&keys, keymgr_out_space(out, KEYMGR_KEYS_SIZE));
     bytes_wipe(&keys, sizeof keys);
-    return put_past(k, h, out);
+    TRY(put_past(k, h, out));
+    keymgr_stc_keys(h, out);
+    return ERR_OK;
 }
 
 /* The context as envelope_import_context writes it, from the template's hash. */

@@ -132,6 +132,7 @@ void keymgr_handles_drop(struct keymgr_handles *h, struct keymgr_handle *handle)
     }
     unlink_handle(h, handle);
     h->count--;
+    secret_drop(&handle->channel);
     bytes_wipe(handle, sizeof *handle);
     free(handle);
 }

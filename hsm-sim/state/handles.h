@@ -17,6 +17,7 @@ struct keymgr_handle {
     uint8_t bk[CRYPT_KEY]; /* of the primary SMK; zero where has_bk is false */
     uint8_t pub[CRYPT_KEY];
     uint8_t ck[CRYPT_KEY]; /* seals states of multi-part operations */
+    struct secret channel; /* struct stc_channel, if the ticket requires one */
     bool has_bk;
     uint64_t policies;                   /* of its keyring (proto/policy.h) */
     uint32_t annex;                      /* annex_types of its keyring */

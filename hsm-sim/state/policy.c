@@ -5,6 +5,7 @@
 #include "base/crypt/digest.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
+#include "hsm-sim/stc/identities.h"
 
 void keymgr_policies_of(const struct record *r, struct policy_set *out)
 {
@@ -80,7 +81,7 @@ enum err keymgr_changes_write(const struct keymgr_changes *c, struct record *r)
     for (unsigned i = 0; i < r->row_count; i++) {
         r->row[i].max_fail = (uint8_t)c->after.value[POLICY_MAX_FAILED];
     }
-    return ERR_OK;
+    return c->after.value[POLICY_FORCE_STC] != 0 ? stc_identities_begin(r) : ERR_OK;
 }
 
 enum err keymgr_changes_initial(const struct keymgr *k,

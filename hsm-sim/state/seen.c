@@ -9,6 +9,7 @@
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
+#include "hsm-sim/stc/identities.h"
 
 /* The floor is of this version and this content, or does not know its content. */
 static bool fits_digest(const struct keymgr_floor *f,
@@ -57,6 +58,10 @@ enum err keymgr_record_open(struct keymgr *k, struct bytes sealed, struct record
 static bool still_stands(const void *arg, const struct keymgr_handle *h)
 {
     const struct record *r = arg;
+    if ((h->ticket.flags & TICKET_STC) != 0 &&
+        !stc_identities_allow(r, h->role, h->ticket.client_spki)) {
+        return false;
+    }
     return record_row_of(r, h->role) != NULL &&
            ((h->ticket.flags & TICKET_NO_KK) != 0 || keymgr_same_id(h->ticket.kk_id, r->kk_id));
 }

@@ -15,6 +15,7 @@ struct gather {
     struct held held[GATHER_MOST];
     struct held *order[GATHER_MOST]; /* the held ones first, the oldest at 0; then the free ones */
     unsigned count, most;
+    struct worker *worker;
     struct secret taken; /* LIMIT_RING_LARGE; a large request stays there */
     struct secret small; /* GATHER_MOST of LIMIT_RING_SMALL */
 };
@@ -60,6 +61,9 @@ static void hold(struct gather *g, unsigned slot, size_t size)
         bytes_wipe(g->taken.data, size);
     }
     h->decoded = core_request_decode(bytes_of(h->room, size), &h->request);
+    if (h->decoded == ERR_OK && h->request.sealed.size > 0 && g->worker != NULL) {
+        h->decoded = worker_stc_open(g->worker, h->room, &h->request, &h->exchange);
+    }
     h->family = h->decoded == ERR_OK && g->most > 1 ? family_of(&h->request) : 0;
 }
 
@@ -103,10 +107,18 @@ void gather_done(struct held *const done[MULTIBUF_WIDTH], unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         bytes_wipe(done[i]->room, done[i]->size);
+        if (done[i]->exchange.head.sequence != 0) {
+            bytes_wipe(&done[i]->exchange, sizeof done[i]->exchange);
+        }
     }
 }
 
 /* -- life --------------------------------------------------------------------------------- */
+
+void gather_use_worker(struct gather *g, struct worker *w)
+{
+    g->worker = w;
+}
 
 void gather_ahead(struct gather *g, unsigned count)
 {

@@ -7,6 +7,7 @@
 
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/multibuf/multibuf.h"
+#include "hsm-sim/stc/tunnel.h"
 #include "proto/core.h"
 
 struct held {
@@ -16,11 +17,14 @@ struct held {
     size_t size;
     enum err decoded;
     struct core_request request; /* valid if `decoded` is ERR_OK */
+    struct stc_exchange exchange;
 };
 
 struct gather;
 enum err gather_open(struct gather **out) MUST_USE;
 void gather_close(struct gather *g); /* wipes; NULL is fine */
+/* This worker opens sealed requests as they are taken, because batches depend on the mechanism. */
+void gather_use_worker(struct gather *g, struct worker *w);
 /* Sets how many requests are read ahead: 1 or GATHER_MOST. */
 #define GATHER_MOST 16u
 void gather_ahead(struct gather *g, unsigned count);

@@ -6,6 +6,7 @@
 #include "hsm-sim/audit/uses.h"
 #include "hsm-sim/mechanism/mechanism.h"
 #include "hsm-sim/object/object.h"
+#include "hsm-sim/stc/tunnel.h"
 #include "hsm-sim/worker/worker.h"
 #include "hsm-sim/worker/generator.h"
 
@@ -16,6 +17,7 @@ struct session_keys {
     struct keymgr_keys session_info; /* bk, pub and ck are zero here */
     struct seal_ring ring;
     struct xaes *ck; /* owned */
+    struct stc_channel channel;
 };
 
 /* Counts one login's failed unwraps and padding errors. */
@@ -41,6 +43,7 @@ struct worker {
     struct worker_audit audit;
     struct keymgr_link link;
     struct mech mech;
+    struct stc_tunnel stc;
     struct worker_generator *generator; /* borrowed; NULL: keys are generated inline */
     struct multibuf *multibuf;          /* borrowed */
     struct job *job;                    /* of the current request; NULL: not batched */

@@ -42,14 +42,16 @@ static void wipe_keys(struct keymgr_keys *k)
 }
 #define KEYMGR_KEYS_SCOPED __attribute__((cleanup(wipe_keys))) struct keymgr_keys
 
-/* Keys under other SMKs, as KEYS answers them. */
+/* Keys under other SMKs, and those of a channel, as KEYS answers them. */
 struct past_keys {
     size_t size;
     uint8_t data[SMK_SHARES * KEYMGR_PREVIOUS_KEYS];
+    uint8_t channel[STC_CHANNEL_SIZE]; /* zero: none */
 };
 static void wipe_past(struct past_keys *p)
 {
     bytes_wipe(p->data, p->size);
+    bytes_wipe(p->channel, sizeof p->channel);
 }
 
 static enum err ask_keys(struct worker *w,
@@ -70,7 +72,11 @@ static enum err ask_keys(struct worker *w,
         memcpy(past->data, reply.section[CORE_OUT(KEYS, previous_keys)].data, size);
         past->size = size;
     }
-    bytes_wipe(w->scratch.data, CORE_REPLY_HEAD + KEYMGR_KEYS_SIZE + size);
+    memset(past->channel, 0, sizeof past->channel);
+    if (e == ERR_OK && reply.section[CORE_OUT(KEYS, channel)].size == sizeof past->channel) {
+        memcpy(past->channel, reply.section[CORE_OUT(KEYS, channel)].data, sizeof past->channel);
+    }
+    bytes_wipe(w->scratch.data, CORE_REPLY_HEAD + KEYMGR_KEYS_SIZE + size + STC_CHANNEL_SIZE);
     return e;
 }
 
@@ -164,6 +170,8 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
     bytes_wipe(keys.pub, sizeof keys.pub);
     bytes_wipe(keys.ck, sizeof keys.ck);
     k->session_info = keys;
+    memcpy(&k->channel.keys, past.channel, sizeof k->channel.keys);
+    k->channel.expires = get_u64(past.channel + sizeof k->channel.keys);
     k->handle = handle;
     k->checked_ms = clock_mono_ms(w->clock);
     *entry = k;

@@ -32,6 +32,7 @@ struct pending {
     bool used;
     unsigned slot; /* the ring's token */
     uint64_t sequence, deadline_ms;
+    struct stc_exchange exchange;
 };
 
 /* A request that is answered when the maker has its key: as it came. */
@@ -39,6 +40,7 @@ struct kept {
     unsigned slot;
     size_t size;           /* 0: none */
     struct secret request; /* LIMIT_RING_LARGE */
+    struct stc_exchange exchange;
 };
 
 struct worker_loop {
@@ -79,6 +81,20 @@ static void reply_bytes(struct worker_loop *l, unsigned slot, struct bytes encod
 {
     if (ring_reply(l->ring, slot, encoded) == ERR_TOO_LARGE) {
         reply_error(l, slot, ERR_TOO_LARGE);
+    }
+}
+
+static void reply_sealed(struct worker_loop *l,
+                         unsigned slot,
+                         const struct stc_exchange *x,
+                         const struct core_reply *reply)
+{
+    struct bytes encoded = { 0 };
+    const enum err e = worker_stc_seal(l->worker, x, reply, &encoded);
+    if (e == ERR_OK) {
+        reply_bytes(l, slot, encoded);
+    } else {
+        reply_error(l, slot, e);
     }
 }
 
@@ -142,6 +158,7 @@ static struct pending *find_pending(struct worker_loop *l, uint64_t sequence)
 
 static void pending_end(struct worker_loop *l, struct pending *p)
 {
+    bytes_wipe(&p->exchange, sizeof p->exchange);
     p->used = false;
     l->pending_count--;
 }
@@ -154,12 +171,14 @@ static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
     if (p == NULL) {
         return;
     }
-    pending_end(l, p);
-    if (core_reply_decode(body, &reply) == ERR_OK) {
-        reply_bytes(l, p->slot, body);
-    } else {
+    if (core_reply_decode(body, &reply) != ERR_OK) {
         reply_error(l, p->slot, ERR_PROTOCOL);
+    } else if (p->exchange.head.sequence != 0) {
+        reply_sealed(l, p->slot, &p->exchange, &reply);
+    } else {
+        reply_bytes(l, p->slot, body);
     }
+    pending_end(l, p);
 }
 
 /* Reads the key manager's replies, up to the one for `wanted` (0: all). */
@@ -245,10 +264,14 @@ static void relay(struct worker_loop *l, unsigned slot, const struct core_reques
     free_one->slot = slot;
     free_one->sequence = next_sequence(l);
     free_one->deadline_ms = clock_mono_ms(l->clock) + RELAY_MS;
-    e = send_frame(l, free_one->sequence, 0, request);
+    e = send_frame(l, free_one->sequence, request->exchange != NULL ? CORE_FRAME_INTERNAL : 0,
+                   request);
     if (e != ERR_OK) {
         reply_error(l, slot, e);
         return;
+    }
+    if (request->exchange != NULL) {
+        free_one->exchange = *request->exchange;
     }
     free_one->used = true;
     ring_mark(l->ring, slot, RING_SET_ASIDE);
@@ -304,20 +327,20 @@ static void kick_in_time(struct worker_loop *l)
 }
 
 /* Parks a request until its slow key generation is done. */
-static void keep(struct worker_loop *l, unsigned slot, struct bytes frame)
+static void keep(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
-    assert(l->kept.size == 0 && frame.size <= l->kept.request.size);
-    memcpy(l->kept.request.data, frame.data, frame.size);
+    assert(l->kept.size == 0 && core_request_size(request) <= l->kept.request.size);
+    core_request_encode(request, l->kept.request.data);
+    if (request->exchange != NULL) {
+        l->kept.exchange = *request->exchange;
+    }
     l->kept.slot = slot;
-    l->kept.size = frame.size;
+    l->kept.size = core_request_size(request);
     ring_mark(l->ring, slot, RING_SET_ASIDE);
 }
 
 /* The reply is put together behind its head, in l->reply. */
-static void work(struct worker_loop *l,
-                 unsigned slot,
-                 struct bytes frame,
-                 const struct core_request *request)
+static void work(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
     struct core_reply reply;
     uint8_t *at = l->reply.data;
@@ -326,7 +349,7 @@ static void work(struct worker_loop *l,
     worker_answer(l->worker, request, at + CORE_REPLY_HEAD, l->reply.size - CORE_REPLY_HEAD,
                   &reply);
     if (worker_generator_began(l->generator)) {
-        keep(l, slot, frame);
+        keep(l, slot, request);
         return;
     }
     if (worker_multibuf_waits(l->worker)) {
@@ -337,7 +360,11 @@ static void work(struct worker_loop *l,
     /* The sections are already in order after the header, so only the header is written. */
     core_reply_encode_head(&reply, at);
     ring_report_cost(l->ring, lap(l) + l->share_ns);
-    reply_bytes(l, slot, bytes_of(at, size));
+    if (request->exchange != NULL) {
+        reply_sealed(l, slot, request->exchange, &reply);
+    } else {
+        reply_bytes(l, slot, bytes_of(at, size));
+    }
     bytes_wipe(at, size);
 }
 
@@ -353,7 +380,9 @@ static void answer_kept(struct worker_loop *l)
     assert(e == ERR_OK); /* as it was when it came */
     l->kept.size = 0;
     worker_generator_claim(l->generator);
-    work(l, l->kept.slot, frame, &request);
+    request.exchange = l->kept.exchange.head.sequence != 0 ? &l->kept.exchange : NULL;
+    work(l, l->kept.slot, &request);
+    bytes_wipe(&l->kept.exchange, sizeof l->kept.exchange);
     bytes_wipe(l->kept.request.data, frame.size);
     worker_generator_forget(l->generator);
 }
@@ -378,11 +407,11 @@ static bool handle(struct worker_loop *l, const struct held *h)
         relay(l, h->slot, request);
     } else if (is_short(request)) {
         defer(l);
-        work(l, h->slot, bytes_of(h->room, h->size), request);
+        work(l, h->slot, request);
         kick_in_time(l);
     } else {
         ring_kick(l->ring);
-        work(l, h->slot, bytes_of(h->room, h->size), request);
+        work(l, h->slot, request);
     }
     return true;
 }
@@ -406,7 +435,7 @@ static void handle_together(struct worker_loop *l,
     defer(l);
     for (unsigned i = 0; i < count; i++) {
         worker_multibuf_begin(l->worker, i, &held[i]->request);
-        work(l, held[i]->slot, bytes_of(held[i]->room, held[i]->size), &held[i]->request);
+        work(l, held[i]->slot, &held[i]->request);
         waits[i] = worker_multibuf_waits(l->worker);
         waiting += waits[i] ? 1 : 0;
     }
@@ -414,7 +443,7 @@ static void handle_together(struct worker_loop *l,
     for (unsigned i = 0; i < count; i++) {
         worker_multibuf_resume(l->worker, i);
         if (waits[i]) {
-            work(l, held[i]->slot, bytes_of(held[i]->room, held[i]->size), &held[i]->request);
+            work(l, held[i]->slot, &held[i]->request);
         }
         worker_multibuf_end(l->worker);
     }
@@ -545,6 +574,7 @@ static enum err open_parts(struct worker_loop *l, const struct clock *clock, con
     TRY(worker_generator_open(clock, &l->generator));
     TRY(worker_open(clock, &link, &l->worker));
     worker_use_generator(l->worker, l->generator);
+    gather_use_worker(l->gather, l->worker);
     return ERR_OK;
 }
 

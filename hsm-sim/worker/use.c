@@ -350,7 +350,7 @@ enum err worker_attributes(struct worker *w, const struct core_request *r, struc
 {
     KEY_USE_SCOPED use = { 0 };
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(ATTRIBUTES, blob)], SEAL_A));
-    return answer_copy(a, use.opened.a);
+    return worker_stc_attributes(w, &use, a);
 }
 
 enum err worker_open_check(struct worker *w, const struct core_request *r, struct answer *a)

@@ -86,6 +86,7 @@ static enum err open_parts(struct worker *w)
         return ERR_NOMEM;
     }
     TRY(worker_uses_open(w));
+    TRY(stc_tunnel_open(&w->stc));
     TRY(secret_alloc(&w->plain, LIMIT_BLOB));
     TRY(secret_alloc(&w->material, MATERIAL_SIZE));
     TRY(secret_alloc(&w->scratch, LIMIT_KEYMGR_FRAME));
@@ -127,6 +128,7 @@ void worker_close(struct worker *w)
     }
     worker_keys_drop(w);
     worker_uses_close(w);
+    stc_tunnel_close(&w->stc);
     free(w->cache);
     mech_close(&w->mech);
     secret_drop(&w->plain);
@@ -191,6 +193,7 @@ void worker_answer(struct worker *w,
     }
     if (handler != NULL && row != NULL) {
         e = w->unhealthy ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
+        e = e == ERR_OK ? worker_stc_gate(w, row, request) : e;
         e = e == ERR_OK ? handler(w, request, &a) : e;
         e = e == ERR_OK ? worker_tags_add(w, request, &a) : e;
     }

@@ -143,3 +143,16 @@ enum err template_remove(struct buf *list, uint32_t type)
     }
     return ERR_OK;
 }
+
+enum err template_shorten(struct buf *list)
+{
+    while (list->size > LIMIT_TEMPLATE) {
+        struct template_entry entry = { 0 }, longest = { 0 };
+        size_t at = 0;
+        while (template_next(buf_bytes(list), &at, &entry) == ERR_OK) {
+            longest = entry.value.size >= longest.value.size ? entry : longest;
+        }
+        TRY(template_remove(list, longest.type));
+    }
+    return ERR_OK;
+}

@@ -25,5 +25,8 @@ enum err template_put(struct buf *list, uint32_t type, struct bytes value) MUST_
 enum err template_put_u64(struct buf *list, uint32_t type, uint64_t value) MUST_USE;
 enum err template_put_bool(struct buf *list, uint32_t type, bool value) MUST_USE;
 enum err template_remove(struct buf *list, uint32_t type) MUST_USE; /* absent is fine */
+/* Removes the longest attributes until the list fits LIMIT_TEMPLATE. An earlier release stored
+ * larger objects; such a value is then requested by itself. */
+enum err template_shorten(struct buf *list) MUST_USE;
 
 #endif

@@ -33,8 +33,9 @@ void ticket_wipe(struct ticket *t)
 static enum err check_content(const struct ticket *t)
 {
     uint8_t id[ID_SIZE] = { 0 };
-    const bool no_kk = t->flags == TICKET_NO_KK;
-    if (t->role < RECORD_KRSO || t->role > RECORD_CU || (t->flags != 0 && !no_kk)) {
+    const bool no_kk = (t->flags & TICKET_NO_KK) != 0;
+    if (t->role < RECORD_KRSO || t->role > RECORD_CU ||
+        (t->flags & ~(TICKET_NO_KK | TICKET_STC)) != 0) {
         return ERR_BAD_CONTENT;
     }
     if (t->issued >= t->expires || (t->hard_expiry > 0 && t->expires > t->hard_expiry)) {
@@ -149,7 +150,7 @@ enum err ticket_open(struct bytes sealed,
 
 enum err ticket_reason(const struct ticket *t, const struct ticket_rules *rules)
 {
-    const bool no_kk = t->flags == TICKET_NO_KK;
+    const bool no_kk = (t->flags & TICKET_NO_KK) != 0;
     if (!secret_equal(bytes_of(t->client_spki, 32), bytes_of(rules->client_spki, 32))) {
         return ERR_REFUSED;
     }

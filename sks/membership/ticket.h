@@ -10,12 +10,12 @@
 #include "base/crypt/crypt.h"
 #include "sks/blob.h"
 
-enum ticket_flag { TICKET_NO_KK = 2 };
+enum ticket_flag { TICKET_NO_KK = 2, TICKET_STC = 4 };
 
 struct ticket {
     uint8_t keyring_id[ID_SIZE];
     uint8_t role;  /* 5..8, enum record_role */
-    uint8_t flags; /* 0 or TICKET_NO_KK: kk_id and kk zero */
+    uint8_t flags; /* TICKET_NO_KK: kk_id and kk zero; TICKET_STC: opens only a channel */
     uint64_t epoch, issued, expires;
     uint64_t hard_expiry; /* 0: none */
     uint8_t family[ID_SIZE];

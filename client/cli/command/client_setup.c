@@ -19,6 +19,7 @@
 #include "client/link/memory.h"
 #include "client/link/pins.h"
 #include "client/cli/command/client_setup.h"
+#include "client/cli/command/stc_commands.h"
 
 #define SPKI_LIMIT 1024u
 
@@ -260,7 +261,8 @@ static enum err write_config(struct cli *s,
     char head[512], hex[2 * ID_SIZE + 1];
     (void)snprintf(head, sizeof(head),
                    "# written by ringkeep client register\n[client]\ncertificate = client.crt\n"
-                   "key = client.key\nca = ca.crt\nstate = login.state\n\n[cluster]\nid = %s\n",
+                   "key = client.key\nca = ca.crt\nstate = login.state\n%s\n[cluster]\nid = %s\n",
+                   s->options.stc ? "stc = yes\n" : "",
                    hex_from(bytes_of(c->cluster_id, ID_SIZE), hex));
     TRY(buf_append(&text, bytes_of_text(head), 16384));
     TRY(add_members(s, r, &text, &members));
@@ -328,6 +330,9 @@ enum err cli_client_register(struct cli *s)
     TRY(admin_command_ask(s, &ask, &r));
     if (directory != NULL) {
         TRY(write_directory(s, directory, &r));
+        TRY(s->options.stc ? cli_stc_set_up(s, directory) : ERR_OK);
+    }
+    if (directory != NULL && s->options.keyring == NULL) {
         (void)fprintf(s->err,
                       "ringkeep: %s/ringkeep.conf is ready (--config, or RINGKEEP_CONF); give the "
                       "client a keyring: "

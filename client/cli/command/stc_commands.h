@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The part of `client register` that --stc adds. */
+#ifndef RINGKEEP_CLIENT_CLI_COMMAND_STC_COMMANDS_H
+#define RINGKEEP_CLIENT_CLI_COMMAND_STC_COMMANDS_H
+
+#include "client/cli/internal.h"
+
+/* Turns STC on in the new client's directory. With --keyring, also assigns that keyring and
+ * registers the client's key with it. */
+enum err cli_stc_set_up(struct cli *s, const char *directory) MUST_USE;
+
+#endif

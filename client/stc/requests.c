@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The plan of each request (plan.h). Each mirrors the core call that the daemon's handler makes. */
+#include <string.h>
+
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/stc/plan.h"
+#include "proto/envelope.h"
+#include "proto/frame.h"
+#include "proto/key/search.h"
+
+#define BLOB_OBJECT_ID 56u /* offset in a blob's header (docs/internals/formats.md 2) */
+
+/* The kind of a new object, as core.def numbers it. */
+static void new_object(struct stc_plan *p, size_t section, ProtobufCBinaryData id, bool token)
+{
+    p->request.number = token ? 1 : 2;
+    stc_bind(p, section, id);
+    stc_object(p, id);
+}
+
+/* The daemon commits the new record and kk_id, which begin at this section of the reply. */
+static void edits_record(struct stc_plan *p, size_t in, size_t out)
+{
+    stc_record(p, in);
+    stc_shows(p, out);
+    stc_shows(p, out + 1);
+}
+
+static void plan_operate(struct stc_plan *p, void *message)
+{
+    Ringkeep__Operate *m = message;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(VERIFY, blob), m->key);
+    stc_hide(p, CORE_IN(VERIFY, parameter), &m->parameter);
+    stc_hide(p, CORE_IN(VERIFY, data), &m->data);
+    stc_hide(p, CORE_IN(VERIFY, signature), &m->signature);
+    stc_hide(p, CORE_IN(VERIFY, continuation), &m->continuation);
+    stc_bind(p, CORE_IN(VERIFY, authorization), m->authorization);
+    STC_RETURNS(p, CORE_RESULT, data);
+}
+
+static void plan_part(struct stc_plan *p, void *message)
+{
+    Ringkeep__Part *m = message;
+    p->request.number = m->operation;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(PART, blob), m->key);
+    stc_hide(p, CORE_IN(PART, data), &m->data);
+    stc_hide(p, CORE_IN(PART, continuation), &m->continuation);
+    STC_RETURNS(p, CORE_OUT(PART, continuation), data);
+}
+
+static void plan_digest(struct stc_plan *p, void *message)
+{
+    Ringkeep__Digest *m = message;
+    p->request.number = m->end ? W | KER_DIGEST_END : W | KER_DIGEST_ON;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(DIGEST, blob), m->key);
+    stc_hide(p, CORE_IN(DIGEST, data), &m->data);
+    stc_hide(p, CORE_IN(DIGEST, continuation), &m->continuation);
+    stc_bind(p, CORE_IN(DIGEST, authorization), m->authorization);
+    STC_RETURNS(p, CORE_OUT(DIGEST, result), data);
+}
+
+static void plan_random(struct stc_plan *p, void *message)
+{
+    const Ringkeep__Random *m = message;
+    p->request.number = m->size;
+    STC_RETURNS(p, CORE_OUT(RANDOM, data), data);
+}
+
+static void plan_find(struct stc_plan *p, void *message)
+{
+    Ringkeep__Find *m = message;
+    p->expected->lists = true;
+    stc_search(p, CORE_IN(SEARCH_TAGS, template), &m->template_);
+    for (size_t i = 0; i < SEARCH_ATTRIBUTES; i++) {
+        stc_shows(p, i);
+    }
+}
+
+static void plan_generate(struct stc_plan *p, void *message)
+{
+    Ringkeep__Generate *m = message;
+    stc_mechanism(p, &m->mechanism);
+    if (!m->has_public_object_id) {
+        stc_template(p, CORE_IN(GENERATE_KEY, template), &m->template_);
+        new_object(p, CORE_IN(GENERATE_KEY, object_id), m->object_id, m->token);
+        return;
+    }
+    p->request.head.command = CORE_GENERATE_PAIR;
+    stc_template(p, CORE_IN(GENERATE_PAIR, public_template), &m->public_template);
+    stc_template(p, CORE_IN(GENERATE_PAIR, private_template), &m->template_);
+    new_object(p, CORE_IN(GENERATE_PAIR, private_id), m->object_id, m->token);
+    new_object(p, CORE_IN(GENERATE_PAIR, public_id), m->public_object_id, m->token);
+}
+
+static void plan_import(struct stc_plan *p, void *message)
+{
+    Ringkeep__Import *m = message;
+    stc_template(p, CORE_IN(IMPORT, template), &m->template_);
+    stc_bind(p, CORE_IN(IMPORT, challenge), m->challenge);
+    stc_bind(p, CORE_IN(IMPORT, envelope), m->envelope);
+    new_object(p, CORE_IN(IMPORT, object_id), m->object_id, m->token);
+}
+
+static void plan_create_public(struct stc_plan *p, void *message)
+{
+    Ringkeep__CreatePublic *m = message;
+    stc_template(p, CORE_IN(CREATE_PUBLIC, template), &m->template_);
+    stc_bind(p, CORE_IN(CREATE_PUBLIC, object_id), m->object_id);
+    stc_object(p, m->object_id);
+}
+
+static void plan_set_attributes(struct stc_plan *p, void *message)
+{
+    Ringkeep__SetAttributes *m = message;
+    stc_hide(p, CORE_IN(SET_ATTRIBUTES, template), &m->template_);
+    stc_bind(p, CORE_IN(SET_ATTRIBUTES, authorization), m->authorization);
+    if (m->blob.len >= BLOB_OBJECT_ID + ID_SIZE) {
+        stc_bind(p, CORE_IN(SET_ATTRIBUTES, blob), m->blob);
+        stc_object(p, client_pb_of(m->blob.data + BLOB_OBJECT_ID, ID_SIZE));
+    } else {
+        stc_stored(p, CORE_IN(SET_ATTRIBUTES, blob), m->object_id);
+        stc_object(p, m->object_id);
+    }
+}
+
+static void plan_destroy(struct stc_plan *p, void *message)
+{
+    const Ringkeep__Destroy *m = message;
+    stc_stored(p, CORE_IN(DESTROY_CHECK, blob), m->object_id);
+    stc_bind(p, CORE_IN(DESTROY_CHECK, authorization), m->authorization);
+}
+
+static void plan_wrap(struct stc_plan *p, void *message)
+{
+    Ringkeep__Wrap *m = message;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(WRAP, blob), m->wrapping);
+    stc_key(p, CORE_IN(WRAP, key), m->key);
+    stc_hide(p, CORE_IN(WRAP, parameter), &m->parameter);
+    stc_bind(p, CORE_IN(WRAP, authorization), m->authorization);
+    stc_record(p, CORE_IN(WRAP, record));
+    STC_RETURNS(p, CORE_OUT(WRAP, wrapped), data);
+}
+
+static void plan_unwrap(struct stc_plan *p, void *message)
+{
+    Ringkeep__Unwrap *m = message;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(UNWRAP, blob), m->key);
+    stc_template(p, CORE_IN(UNWRAP, template), &m->template_);
+    stc_hide(p, CORE_IN(UNWRAP, parameter), &m->parameter);
+    stc_hide(p, CORE_IN(UNWRAP, wrapped), &m->wrapped);
+    stc_bind(p, CORE_IN(UNWRAP, authorization), m->authorization);
+    new_object(p, CORE_IN(UNWRAP, object_id), m->object_id, m->token);
+}
+
+static void plan_derive(struct stc_plan *p, void *message)
+{
+    Ringkeep__Derive *m = message;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(DERIVE, blob), m->key);
+    stc_template(p, CORE_IN(DERIVE, template), &m->template_);
+    stc_hide(p, CORE_IN(DERIVE, parameter), &m->parameter);
+    stc_bind(p, CORE_IN(DERIVE, authorization), m->authorization);
+    new_object(p, CORE_IN(DERIVE, object_id), m->object_id, m->token);
+}
+
+static void plan_encapsulate(struct stc_plan *p, void *message)
+{
+    Ringkeep__Encapsulate *m = message;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(ENCAPSULATE, blob), m->key);
+    stc_template(p, CORE_IN(ENCAPSULATE, template), &m->template_);
+    stc_hide(p, CORE_IN(ENCAPSULATE, parameter), &m->parameter);
+    new_object(p, CORE_IN(ENCAPSULATE, object_id), m->object_id, false);
+    STC_RETURNS(p, CORE_OUT(ENCAPSULATE, ciphertext), data);
+}
+
+static void plan_decapsulate(struct stc_plan *p, void *message)
+{
+    Ringkeep__Decapsulate *m = message;
+    stc_mechanism(p, &m->mechanism);
+    stc_key(p, CORE_IN(DECAPSULATE, blob), m->key);
+    stc_template(p, CORE_IN(DECAPSULATE, template), &m->template_);
+    stc_hide(p, CORE_IN(DECAPSULATE, parameter), &m->parameter);
+    stc_hide(p, CORE_IN(DECAPSULATE, ciphertext), &m->encapsulated);
+    stc_bind(p, CORE_IN(DECAPSULATE, authorization), m->authorization);
+    new_object(p, CORE_IN(DECAPSULATE, object_id), m->object_id, m->token);
+}
+
+static void plan_copy(struct stc_plan *p, void *message)
+{
+    Ringkeep__Copy *m = message;
+    stc_key(p, CORE_IN(COPY, blob), m->key);
+    stc_template(p, CORE_IN(COPY, template), &m->template_);
+    new_object(p, CORE_IN(COPY, object_id), m->object_id, m->token);
+}
+
+static void plan_reveal(struct stc_plan *p, void *message)
+{
+    const Ringkeep__Reveal *m = message;
+    p->request.number = m->type;
+    memcpy(p->request.request_id, m->request_id.data, ID_SIZE);
+    stc_key(p, CORE_IN(REVEAL, blob), m->key);
+    stc_bind(p, CORE_IN(REVEAL, authorization), m->authorization);
+    STC_RETURNS(p, CORE_OUT(REVEAL, value), data);
+}
+
+static void plan_key_assign(struct stc_plan *p, void *message)
+{
+    const Ringkeep__KeyAssign *m = message;
+    p->request.number = ENVELOPE_KEY_ASSIGN;
+    stc_stored(p, CORE_IN(KEY_AUTH, blob), m->object_id);
+    stc_bind(p, CORE_IN(KEY_AUTH, challenge), m->challenge);
+    stc_bind(p, CORE_IN(KEY_AUTH, envelope), m->envelope);
+    stc_bind(p, CORE_IN(KEY_AUTH, authorization), m->authorization);
+    stc_object(p, m->object_id);
+}
+
+static void plan_key_authorize(struct stc_plan *p, void *message)
+{
+    const Ringkeep__KeyAuthorize *m = message;
+    p->request.number = ENVELOPE_KEY_USE;
+    stc_stored(p, CORE_IN(KEY_AUTH, blob), m->object_id);
+    stc_bind(p, CORE_IN(KEY_AUTH, challenge), m->challenge);
+    stc_bind(p, CORE_IN(KEY_AUTH, envelope), m->envelope);
+    stc_shows(p, CORE_OUT(KEY_AUTH, result));
+    STC_RETURNS(p, CORE_OUT(KEY_AUTH, result), data);
+}
+
+static void plan_key_release(struct stc_plan *p, void *message)
+{
+    const Ringkeep__KeyRelease *m = message;
+    stc_bind(p, CORE_IN(GRANT_END, authorization), m->authorization);
+}
+
+static void plan_context(struct stc_plan *p, void *message)
+{
+    const Ringkeep__Login *m = message;
+    p->request.number = m->role;
+    stc_bind(p, CORE_IN(CONTEXT, challenge), m->challenge);
+    stc_bind(p, CORE_IN(CONTEXT, envelope), m->envelope);
+    stc_bind(p, CORE_IN(CONTEXT, request_id), m->request_id);
+    stc_bind(p, CORE_IN(CONTEXT, object_id), m->object_id);
+    stc_record(p, CORE_IN(CONTEXT, record));
+    stc_leave(p, CORE_IN(CONTEXT, client));
+    stc_leave(p, CORE_IN(CONTEXT, reserved_at));
+    stc_shows(p, CORE_OUT(CONTEXT, authorization));
+    stc_shows(p, CORE_OUT(CONTEXT, login_reply));
+    STC_RETURNS(p, CORE_OUT(CONTEXT, authorization), data);
+    STC_RETURNS(p, CORE_OUT(CONTEXT, login_reply), login_reply);
+}
+
+static void plan_audit_note(struct stc_plan *p, void *message)
+{
+    Ringkeep__AuditNote *m = message;
+    stc_hide(p, CORE_IN(AUDIT_NOTE, text), &m->text);
+}
+
+static void plan_trust(struct stc_plan *p, void *message)
+{
+    const Ringkeep__Trust *m = message;
+    p->request.number = m->trusted ? 1 : 0;
+    stc_bind(p, CORE_IN(TRUST, object_id), m->object_id);
+    edits_record(p, CORE_IN(TRUST, record), CORE_OUT(TRUST, record));
+}
+
+static void plan_role_set(struct stc_plan *p, void *message)
+{
+    const Ringkeep__RoleSet *m = message;
+    p->request.number = m->role | (m->end_sessions ? KEYMGR_END_SESSIONS : 0);
+    stc_bind(p, CORE_IN(KEYRING_ROLE_SET, challenge), m->challenge);
+    stc_bind(p, CORE_IN(KEYRING_ROLE_SET, envelope), m->envelope);
+    edits_record(p, CORE_IN(KEYRING_ROLE_SET, record), CORE_OUT(KEYRING_ROLE_SET, record));
+}
+
+static void plan_role_remove(struct stc_plan *p, void *message)
+{
+    const Ringkeep__RoleRemove *m = message;
+    p->request.number = m->role;
+    edits_record(p, CORE_IN(KEYRING_ROLE_REMOVE, record), CORE_OUT(KEYRING_ROLE_REMOVE, record));
+}
+
+static void plan_init_token(struct stc_plan *p, void *message)
+{
+    const Ringkeep__InitToken *m = message;
+    stc_bind(p, CORE_IN(KEYRING_INIT_TOKEN, challenge), m->challenge);
+    stc_bind(p, CORE_IN(KEYRING_INIT_TOKEN, envelope), m->envelope);
+    edits_record(p, CORE_IN(KEYRING_INIT_TOKEN, record), CORE_OUT(KEYRING_INIT_TOKEN, record));
+}
+
+static void plan_policy_list(struct stc_plan *p, void *message)
+{
+    (void)message;
+    stc_record(p, CORE_IN(POLICIES, record));
+    STC_RETURNS(p, CORE_OUT(POLICIES, core), policies);
+    STC_RETURNS(p, CORE_OUT(POLICIES, keyring), policies);
+    STC_RETURNS(p, CORE_OUT(POLICIES, effective), policies);
+}
+
+static void plan_policy_set(struct stc_plan *p, void *message)
+{
+    const Ringkeep__PolicySet *m = message;
+    p->request.number = m->dry_run ? C | E_DRY_RUN : 0;
+    stc_bind(p, CORE_IN(POLICY_KEYRING, changes), m->changes);
+    stc_bind(p, CORE_IN(POLICY_KEYRING, confirmation), m->word);
+    edits_record(p, CORE_IN(POLICY_KEYRING, record), CORE_OUT(POLICY_KEYRING, record));
+    STC_RETURNS(p, CORE_OUT(POLICY_KEYRING, verdicts), verdicts);
+    STC_RETURNS(p, CORE_OUT(POLICY_KEYRING, confirmation), word);
+}
+
+static void plan_stc_identity(struct stc_plan *p, void *message)
+{
+    Ringkeep__StcIdentity *m = message;
+    p->request.number = m->change;
+    stc_hide(p, CORE_IN(STC_IDENTITY, client), &m->client);
+    stc_hide(p, CORE_IN(STC_IDENTITY, name), &m->name);
+    edits_record(p, CORE_IN(STC_IDENTITY, record), CORE_OUT(STC_IDENTITY, record));
+    STC_RETURNS(p, CORE_OUT(STC_IDENTITY, identities), data);
+}
+
+#define ROW(frame, message, command, plan, is_public)                                              \
+    [FRAME_##frame] = { plan, CORE_##command, offsetof(Ringkeep__##message, stc),                  \
+                        offsetof(Ringkeep__##message, has_stc), is_public }
+#define SEALED(frame, message, command, plan) ROW(frame, message, command, plan, false)
+#define PUBLIC(frame, message, command, plan) ROW(frame, message, command, plan, true)
+#define OF_DAEMON(frame) [FRAME_##frame] = { .is_public = true }
+
+static const struct stc_row rows[FRAME_ADMIN] = {
+    SEALED(SIGN, Operate, SIGN, plan_operate),
+    SEALED(VERIFY, Operate, VERIFY, plan_operate),
+    SEALED(ENCRYPT, Operate, ENCRYPT, plan_operate),
+    SEALED(DECRYPT, Operate, DECRYPT, plan_operate),
+    SEALED(PART, Part, PART, plan_part),
+    SEALED(DIGEST, Digest, DIGEST, plan_digest),
+    SEALED(RANDOM, Random, RANDOM, plan_random),
+    PUBLIC(FIND, Find, SEARCH_TAGS, plan_find),
+    SEALED(GENERATE, Generate, GENERATE_KEY, plan_generate),
+    SEALED(IMPORT, Import, IMPORT, plan_import),
+    SEALED(CREATE_PUBLIC, CreatePublic, CREATE_PUBLIC, plan_create_public),
+    SEALED(SET_ATTRIBUTES, SetAttributes, SET_ATTRIBUTES, plan_set_attributes),
+    SEALED(DESTROY, Destroy, DESTROY_CHECK, plan_destroy),
+    SEALED(WRAP, Wrap, WRAP, plan_wrap),
+    SEALED(UNWRAP, Unwrap, UNWRAP, plan_unwrap),
+    SEALED(DERIVE, Derive, DERIVE, plan_derive),
+    SEALED(ENCAPSULATE, Encapsulate, ENCAPSULATE, plan_encapsulate),
+    SEALED(DECAPSULATE, Decapsulate, DECAPSULATE, plan_decapsulate),
+    SEALED(COPY, Copy, COPY, plan_copy),
+    SEALED(REVEAL, Reveal, REVEAL, plan_reveal),
+    SEALED(KEY_ASSIGN, KeyAssign, KEY_AUTH, plan_key_assign),
+    SEALED(KEY_AUTHORIZE, KeyAuthorize, KEY_AUTH, plan_key_authorize),
+    SEALED(KEY_RELEASE, KeyRelease, GRANT_END, plan_key_release),
+    SEALED(CONTEXT, Login, CONTEXT, plan_context),
+    SEALED(AUDIT_NOTE, AuditNote, AUDIT_NOTE, plan_audit_note),
+    SEALED(TRUST, Trust, TRUST, plan_trust),
+    SEALED(ROLE_SET, RoleSet, KEYRING_ROLE_SET, plan_role_set),
+    SEALED(ROLE_REMOVE, RoleRemove, KEYRING_ROLE_REMOVE, plan_role_remove),
+    SEALED(INIT_TOKEN, InitToken, KEYRING_INIT_TOKEN, plan_init_token),
+    PUBLIC(POLICY_LIST, PolicyList, POLICIES, plan_policy_list),
+    SEALED(POLICY_SET, PolicySet, POLICY_KEYRING, plan_policy_set),
+    SEALED(STC_IDENTITY, StcIdentity, STC_IDENTITY, plan_stc_identity),
+    OF_DAEMON(ROLES),
+    OF_DAEMON(USES),
+};
+
+const struct stc_row *stc_row_of(unsigned frame_type)
+{
+    const struct stc_row *row = &rows[frame_type < FRAME_ADMIN ? frame_type : 0];
+    return row->plan != NULL || row->is_public ? row : NULL;
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The handshake of a Secure Trusted Channel (docs/internals/stc.md): an ephemeral key exchange that
+ * the ticket's secret authenticates and the client's TLS key signs. Callers supply the randomness
+ * and wipe the structs. No I/O; thread-safe. */
+#ifndef RINGKEEP_PROTO_STC_HANDSHAKE_H
+#define RINGKEEP_PROTO_STC_HANDSHAKE_H
+
+#include "base/crypt/tls_identity.h"
+#include "proto/envelope.h"
+
+enum stc_suite { STC_X25519 = 1 };
+#define STC_SEED 32u /* from which a suite makes its ephemeral keys */
+
+struct stc_keys {
+    uint8_t request[CRYPT_KEY], reply[CRYPT_KEY];
+};
+
+/* One side of one handshake. */
+struct stc_handshake {
+    uint8_t suite; /* the client chooses it */
+    uint8_t seed[STC_SEED];
+    uint8_t ts[ENVELOPE_TS];
+    uint8_t transcript[32]; /* set by stc_hello_make and stc_hello_check */
+};
+
+/* At the client. spki belongs to key, and out is empty. */
+enum err stc_hello_make(struct stc_handshake *h,
+                        struct bytes ticket,
+                        struct bytes spki,
+                        struct evp_pkey_st *key,
+                        struct buf *out) MUST_USE;
+/* At the core. client is the ticket's key hash. *share points into hello. ERR_MALFORMED,
+ * ERR_BAD_TAG, ERR_IDENTITY. */
+enum err stc_hello_check(struct stc_handshake *h,
+                         struct bytes ticket,
+                         const uint8_t client[32],
+                         struct bytes hello,
+                         struct bytes *share) MUST_USE;
+/* At the core. out is empty. ERR_UNSUPPORTED: an unknown suite. */
+enum err stc_accept_make(const struct stc_handshake *h,
+                         struct bytes share,
+                         struct buf *out,
+                         struct stc_keys *keys) MUST_USE;
+/* At the client. ERR_MALFORMED, ERR_BAD_TAG. */
+enum err stc_accept_check(const struct stc_handshake *h,
+                          struct bytes accept,
+                          struct stc_keys *keys) MUST_USE;
+
+#endif

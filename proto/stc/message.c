@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Seals and opens the requests, replies and attributes of a Secure Trusted Channel. */
+#include "proto/stc/message.h"
+
+#include <string.h>
+
+#include "base/crypt/digest.h"
+
+#define REQUEST_FIXED 34u
+#define REPLY_FIXED 12u
+#define OBJECT_FIXED 9u
+#define TABLE ((size_t)4 * CORE_SECTIONS)
+#define KIND_SHIFT 24u
+
+_Static_assert(LIMIT_FRAME_CLIENT < 1u << KIND_SHIFT, "a size leaves space for the kind");
+_Static_assert(STC_HEAD != ID_SIZE, "replies and attributes differ in their associated data");
+
+bool stc_window_take(struct stc_window *w, uint64_t slot, uint64_t sequence)
+{
+    if (slot >= STC_SLOTS || sequence > UINT32_MAX || sequence <= w->seen[slot]) {
+        return false;
+    }
+    w->seen[slot] = (uint32_t)sequence;
+    return true;
+}
+
+bool stc_is_hash_of(const struct stc_sections *s, unsigned i, struct bytes value)
+{
+    uint8_t hash[DIGEST_SIZE];
+    if (s->kind[i] != STC_HASH) {
+        return false;
+    }
+    digest_sha256(&value, 1, hash);
+    return bytes_equal(s->value[i], bytes_of(hash, sizeof hash));
+}
+
+static void put_head(const struct stc_head *h, uint8_t *out)
+{
+    put_u16(out, h->command);
+    put_u16(out + 2, h->slot);
+    put_u32(out + 4, h->sequence);
+}
+
+static size_t sections_size(const struct stc_sections *s)
+{
+    size_t size = TABLE;
+    for (unsigned i = 0; i < CORE_SECTIONS; i++) {
+        size += s->value[i].size;
+    }
+    return size;
+}
+
+static void put_sections(const struct stc_sections *s, uint8_t *out)
+{
+    uint8_t *at = out + TABLE;
+    for (size_t i = 0; i < CORE_SECTIONS; i++) {
+        put_u32(out + 4 * i, (uint32_t)s->kind[i] << KIND_SHIFT | (uint32_t)s->value[i].size);
+        if (s->value[i].size > 0) {
+            memcpy(at, s->value[i].data, s->value[i].size);
+            at += s->value[i].size;
+        }
+    }
+}
+
+/* `in` holds at least the table. */
+static enum err get_sections(struct bytes in, struct stc_sections *out)
+{
+    static const size_t sizes[STC_DAEMON + 1] = {
+        [STC_HASH] = DIGEST_SIZE, [STC_OBJECT] = STC_OBJECT_SIZE
+    };
+    size_t at = TABLE;
+    for (size_t i = 0; i < CORE_SECTIONS; i++) {
+        const uint32_t entry = get_u32(in.data + 4 * i), kind = entry >> KIND_SHIFT;
+        const size_t size = entry & ((1u << KIND_SHIFT) - 1);
+        if (kind > STC_DAEMON || size > in.size - at ||
+            (kind != STC_VALUE && size != sizes[kind])) {
+            return ERR_MALFORMED;
+        }
+        out->kind[i] = (uint8_t)kind;
+        out->value[i] = bytes_of(in.data + at, size);
+        at += size;
+    }
+    return at == in.size ? ERR_OK : ERR_MALFORMED;
+}
+
+/* -- requests: the head is the nonce, which authenticates it --------------------------------- */
+
+enum err stc_request_seal(struct aead *key, const struct stc_request *r, struct buf *out)
+{
+    uint8_t nonce[AEAD_NONCE] = { 0 }, *at = NULL;
+    for (unsigned i = 0; i < CORE_SECTIONS; i++) {
+        TRY(r->in.value[i].size <= LIMIT_FRAME_CLIENT ? ERR_OK : ERR_TOO_LARGE);
+    }
+    const size_t size = REQUEST_FIXED + sections_size(&r->in);
+    out->size = 0;
+    TRY(buf_reserve(out, STC_HEAD + size + CRYPT_TAG, LIMIT_FRAME_CLIENT, &at));
+    put_head(&r->head, nonce);
+    put_head(&r->head, at);
+    at += STC_HEAD;
+    put_u64(at, r->mechanism);
+    put_u64(at + 8, r->number);
+    memcpy(at + 16, r->request_id, ID_SIZE);
+    at[32] = r->shown;
+    at[33] = r->objects;
+    put_sections(&r->in, at + REQUEST_FIXED);
+    TRY(aead_seal(key, nonce, bytes_of(NULL, 0), at, size));
+    out->size = STC_HEAD + size + CRYPT_TAG;
+    return ERR_OK;
+}
+
+enum err stc_request_open(struct aead *key, uint8_t *sealed, size_t size, struct stc_request *out)
+{
+    uint8_t nonce[AEAD_NONCE] = { 0 };
+    if (size < STC_HEAD + REQUEST_FIXED + TABLE + CRYPT_TAG) {
+        return ERR_MALFORMED;
+    }
+    uint8_t *at = sealed + STC_HEAD;
+    size -= STC_HEAD + CRYPT_TAG;
+    memcpy(nonce, sealed, STC_HEAD);
+    TRY(aead_unseal(key, nonce, bytes_of(NULL, 0), at, size));
+    out->head = (struct stc_head){ get_u16(sealed), get_u16(sealed + 2), get_u32(sealed + 4) };
+    out->mechanism = get_u64(at);
+    out->number = get_u64(at + 8);
+    memcpy(out->request_id, at + 16, ID_SIZE);
+    out->shown = at[32];
+    out->objects = at[33];
+    if (out->objects > CORE_SECTIONS / 2) {
+        return ERR_MALFORMED;
+    }
+    return get_sections(bytes_of(at + REQUEST_FIXED, size - REQUEST_FIXED), &out->in);
+}
+
+/* -- replies -------------------------------------------------------------------------------- */
+
+size_t stc_reply_size(const struct stc_reply *r)
+{
+    return AEAD_NONCE + REPLY_FIXED + sections_size(&r->out) + CRYPT_TAG;
+}
+
+enum err stc_reply_seal(struct aead *key,
+                        const struct stc_head *to,
+                        const struct stc_reply *r,
+                        uint8_t *out)
+{
+    uint8_t head[STC_HEAD], *at = out + AEAD_NONCE;
+    put_head(to, head);
+    put_u32(at, (uint32_t)r->error);
+    put_u64(at + 4, r->number);
+    put_sections(&r->out, at + REPLY_FIXED);
+    return aead_seal(key, out, bytes_of(head, sizeof head), at,
+                     REPLY_FIXED + sections_size(&r->out));
+}
+
+enum err stc_reply_open(struct aead *key,
+                        const struct stc_head *to,
+                        uint8_t *sealed,
+                        size_t size,
+                        struct stc_reply *out)
+{
+    uint8_t head[STC_HEAD];
+    if (size < STC_REPLY_OVERHEAD) {
+        return ERR_MALFORMED;
+    }
+    uint8_t *at = sealed + AEAD_NONCE;
+    size -= AEAD_NONCE + CRYPT_TAG;
+    put_head(to, head);
+    TRY(aead_unseal(key, sealed, bytes_of(head, sizeof head), at, size));
+    out->error = err_from_wire(get_u32(at));
+    out->number = get_u64(at + 4);
+    return get_sections(bytes_of(at + REPLY_FIXED, size - REPLY_FIXED), &out->out);
+}
+
+/* -- attributes ----------------------------------------------------------------------------- */
+
+enum err stc_object_seal(struct aead *key,
+                         const uint8_t id[ID_SIZE],
+                         const struct stc_object *o,
+                         uint8_t *out)
+{
+    uint8_t *at = out + AEAD_NONCE;
+    put_u64(at, o->generation);
+    at[8] = o->is_private ? 1 : 0;
+    if (o->attributes.size > 0) {
+        memcpy(at + OBJECT_FIXED, o->attributes.data, o->attributes.size);
+    }
+    return aead_seal(key, out, bytes_of(id, ID_SIZE), at, OBJECT_FIXED + o->attributes.size);
+}
+
+enum err stc_object_open(struct aead *key,
+                         const uint8_t id[ID_SIZE],
+                         uint8_t *sealed,
+                         size_t size,
+                         struct stc_object *out)
+{
+    if (size < STC_OBJECT_OVERHEAD) {
+        return ERR_MALFORMED;
+    }
+    uint8_t *at = sealed + AEAD_NONCE;
+    TRY(aead_unseal(key, sealed, bytes_of(id, ID_SIZE), at, size - AEAD_NONCE - CRYPT_TAG));
+    *out = (struct stc_object){ get_u64(at), at[8] != 0,
+                                bytes_of(at + OBJECT_FIXED, size - STC_OBJECT_OVERHEAD) };
+    return ERR_OK;
+}
