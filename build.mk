@@ -191,6 +191,13 @@ $(BUILD)/tests/chaos/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)
 	$(CC) $(LDFLAGS) -rdynamic -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON) -ldl
 	@ln -sf ../../quick/ringkeep-hsm $(@D)/ringkeep-hsm
 
+# A daemon that records and alters its own traffic, for the tests of the Secure Trusted Channel.
+tests-build: $(BUILD)/tests/stc/bin/ringkeepd
+$(BUILD)/tests/stc/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/tests/stc/hostile_daemon.o $(DAEMON_LIBS) $(QUICK_CORE)
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -Wl,--wrap=core_rings_core,--wrap=server_send -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
+	@ln -sf ../../quick/ringkeep-hsm $(@D)/ringkeep-hsm
+
 # A daemon that acts as an older release, supporting one command version less.
 OLDER := $(BUILD)/tests/older/ringkeepd
 OLDER_VERSION = $(shell awk '/^.define COMMAND_VERSION/ { print $$3 - 1 }' keyring/store/store.h)

@@ -54,7 +54,7 @@ static void plan_part(struct stc_plan *p, void *message)
 static void plan_digest(struct stc_plan *p, void *message)
 {
     Ringkeep__Digest *m = message;
-    p->request.number = m->end ? W | KER_DIGEST_END : W | KER_DIGEST_ON;
+    p->request.number = m->end ? WORKER_DIGEST_END : WORKER_DIGEST_ON;
     stc_mechanism(p, &m->mechanism);
     stc_key(p, CORE_IN(DIGEST, blob), m->key);
     stc_hide(p, CORE_IN(DIGEST, data), &m->data);
@@ -305,7 +305,7 @@ static void plan_policy_list(struct stc_plan *p, void *message)
 static void plan_policy_set(struct stc_plan *p, void *message)
 {
     const Ringkeep__PolicySet *m = message;
-    p->request.number = m->dry_run ? C | E_DRY_RUN : 0;
+    p->request.number = m->dry_run ? CORE_DRY_RUN : 0;
     stc_bind(p, CORE_IN(POLICY_KEYRING, changes), m->changes);
     stc_bind(p, CORE_IN(POLICY_KEYRING, confirmation), m->word);
     edits_record(p, CORE_IN(POLICY_KEYRING, record), CORE_OUT(POLICY_KEYRING, record));
@@ -324,10 +324,10 @@ static void plan_stc_identity(struct stc_plan *p, void *message)
 }
 
 #define ROW(frame, message, command, plan, is_public)                                              \
-    [FRAME_##frame] = { plan, CORE_##command, offsetof(Ringkeep__##message, stc),                  \
+    [FRAME_##frame] = { plan, command, offsetof(Ringkeep__##message, stc),                         \
                         offsetof(Ringkeep__##message, has_stc), is_public }
-#define SEALED(frame, message, command, plan) ROW(frame, message, command, plan, false)
-#define PUBLIC(frame, message, command, plan) ROW(frame, message, command, plan, true)
+#define SEALED(frame, message, command, plan) ROW(frame, message, CORE_##command, plan, false)
+#define PUBLIC(frame, message, command, plan) ROW(frame, message, CORE_##command, plan, true)
 #define OF_DAEMON(frame) [FRAME_##frame] = { .is_public = true }
 
 static const struct stc_row rows[FRAME_ADMIN] = {

@@ -10,7 +10,7 @@
 #include "base/crypt/crypt.h"
 #include "sks/blob.h"
 
-enum ticket_flag { TICKET_NO_KK = 2, TICKET_STC = 4 };
+enum ticket_flag { TICKET_NO_KK = 2, TICKET_STC = 8 };
 
 struct ticket {
     uint8_t keyring_id[ID_SIZE];

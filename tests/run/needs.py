@@ -17,6 +17,7 @@ PROGRAMS = {
     "tests/attacks/attacks": ["tests/attacks/attacks"],
     "tests/chaos/bin": ["tests/chaos/bin/ringkeepd", "tests/chaos/chaos_client"],
     "tests/conformance/conformance": ["tests/conformance/conformance"],
+    "tests/stc/bin": ["tests/stc/bin/ringkeepd"],
     "tests/older": ["tests/older/ringkeepd"],
 }
 

@@ -45,7 +45,7 @@ static const struct {
     { KEYRING, 53, "appliance_policies" }, { KEYRING, 54, "kat_ec" },
     { KEYRING, 55, "hsm_policies" },       { KEYRING, 56, "keymgr_login" },
     { KEYRING, 57, "keymgr_purpose" },     { KEYRING, 62, "keyring_soft_delete" },
-    { KEYRING, 63, "appliance_uses" },
+    { KEYRING, 63, "appliance_uses" },     { KEYRING, 37, "proto_stc" },
 };
 #define COVERED (sizeof covered / sizeof covered[0])
 

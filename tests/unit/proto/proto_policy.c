@@ -29,7 +29,7 @@ Test(proto_policy, a_value_is_set_only_where_the_row_allows_it, TIMEOUT)
     cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_RAW_RSA, 1, &hsm), ERR_OK);
     cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_RAW_RSA, 2, &hsm), ERR_REFUSED);
     cr_expect_eq(policy_check(POLICY_OF_KEYRING, 8, 1, &hsm), ERR_NOTFOUND);
-    cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_FORCE_STC, 0, &hsm), ERR_UNSUPPORTED);
+    cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_NO_BLINDING, 0, &hsm), ERR_UNSUPPORTED);
     cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_STRICT, 1, &hsm), ERR_OK);
     cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_STRICT, 2, &hsm), ERR_OK);
     cr_expect_eq(policy_check(POLICY_OF_HSM, POLICY_HSM_SO_RESET, 1, NULL), ERR_OK);

@@ -127,7 +127,7 @@ Test(cli_policies, an_export_reads_back_as_it_was)
     cr_expect(has(&c, POLICY_HSM_NON_FIPS, 1), "initial values too");
     cr_assert_eq(read_template((char *)text.data, POLICY_OF_KEYRING, &c), ERR_OK, "%s", said);
     cr_expect(has(&c, POLICY_RAW_RSA, 1));
-    cr_expect_not(has(&c, POLICY_FORCE_STC, 0), "what cannot be set is left out");
+    cr_expect_not(has(&c, POLICY_NO_BLINDING, 0), "what cannot be set is left out");
 }
 
 Test(cli_policies, a_template_that_does_not_fit_says_every_line)

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Tests STC on three real members: identities, the daemons' memory, hedging, failover and a released client.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/stc.sh
+. "$here/tests/lib/stc.sh"
+t "a cluster of three is up" up
+t "client register --stc" register_secure
+hash=$(sha256sum <"$DIR/secure/client.spki" | cut -c1-64)
+listed() { is "$(plain --json stc list demo | json "' '.join(r['$1'] for r in d['rows'])")" "$2"; }
+t "stc list shows its key" listed spki_sha256 "$hash"
+t "a taken name" refused_text 6 'another key is registered as' plain stc register demo secure
+t "an empty name" refused_text 2 'bytes of printable UTF-8' plain stc register demo ''
+t "a file without a key" refused_text 2 'is neither a DER public key nor a PEM certificate' plain stc register demo x "$0"
+t "an unknown identity" refused_text 5 'has no STC identity' plain stc revoke demo nobody
+t "by certificate" plain stc register demo first "$DIR/client/client.crt"
+t "by public key, which renames it" plain stc register demo 'zweiter Schlüssel' "$DIR/client/client.spki"
+t "by hash" plain stc register demo third "${hash//?/a}"
+t "all are listed" listed name 'secure zweiter Schlüssel third'
+t "revoked by hash" plain stc revoke demo "${hash//?/a}"
+t "the audit log names the key" wait_ok 20 "the record" grep -rq "revoke ${hash//?/a}" "$DIR"/m?/audit
+mkdir "$DIR/old" && cp "$DIR/client/ringkeep.conf" "$DIR/old"
+t "a configuration that is kept" refused_text 2 'existed already: set stc = yes' admin m1 client register old --out "$DIR/old" --stc --po-pin-file "$(pin po)"
+
+# A daemon wipes a request once it is answered, so search while the workers are stopped and it is pending.
+workers() { for m in $(members); do pgrep -P "$(member_pid "$m")" -f 'ringkeep-hsm worker'; done; }
+search() { # search MARKER: prints what the daemons hold of it
+    local stopped daemons line
+    mapfile -t stopped < <(workers)
+    mapfile -t daemons < <(for m in $(members); do daemon_pid "$m"; done)
+    printf '{"data": "%s", "label": "%s"}' "$(printf %s "$1-data" | hex)" "$(printf %s "$1-label" | hex)" >"$DIR/needles"
+    kill -STOP "${stopped[@]}"
+    echo sign >&8
+    nap 0.5
+    RINGKEEP_TEST_BUILD=$BUILD python3 "$here/tests/e2e/canary.py" memory "$DIR/needles" "${daemons[@]}" 2>&1 | cut -d' ' -f1 | sort -u | xargs
+    kill -CONT "${stopped[@]}"
+    read -r -t 90 line <&7
+}
+application client open-marker
+t "a plain client signs and labels" gives OK key label sign list
+t "and searches" plain sign demo open-marker-label --in "$0" --out "$DIR/signature"
+[ "$(id -u)" -ne 0 ] || t "control: the daemons' memory has its markers" is "$(search open-marker)" "data label"
+t "policy 37" secure policy set --keyring demo --policy 37=1
+application secure hidden-marker
+t "a client with STC signs and labels" gives OK key label sign list
+t "and searches" secure sign demo hidden-marker-label --in "$0" --out "$DIR/signature2"
+if [ "$(id -u)" -eq 0 ]; then
+    t "the daemons' memory has no marker from data or labels" is "$(search hidden-marker)" ""
+else
+    skip "the daemons' memory has no marker" "needs root"
+fi
+
+if [ "$(uname -m)" = x86_64 ]; then
+    xz -dc "$here/tests/vectors/release-4db5461/module.so.xz" >"$DIR/old.so"
+    t "a released client is refused with the cause" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' env RINGKEEP_DEBUG=1 \
+        RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$DIR/old.so" --login --pin "$(cat "$(pin demo)")" -O
+fi
+t "turning policy 37 off is destructive" refused_text 0 'destr' secure policy set --keyring demo --policy 37=0 --dry-run
+
+application secure failover
+t "one login" gives OK key sign
+for m in $(members); do
+    pid=$(daemon_pid "$m")
+    kill -STOP "$pid"
+    t "signing goes on while $m is silent" gives OK sign verify
+    kill -CONT "$pid"
+done
+t "by hedged requests" gives OK hedged
+for m in $(members); do
+    kill -KILL "$(daemon_pid "$m")"
+    t "failover from $m needs no password" gives OK sign verify key label list
+    t "$m is back" wait_ok 60 "$m to be authorized" member_is "$m" authorized
+done
+t "all members agree on one digest" digests_agree
+e2e_finish

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Runs the PKCS#11 and multi-part test applications through STC, with policy 37 on. Then lets a channel expire.
+# shellcheck source=tests/lib/clock_shift.sh
+. "$(dirname "$0")/../lib/clock_shift.sh"
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/stc.sh
+. "$here/tests/lib/stc.sh"
+export RINGKEEP_CONF=$DIR/secure/ringkeep.conf
+module=$BUILD/libringkeep-pkcs11.so programs=$BUILD/tests/standalone
+shifts=$(clock_shift_begin && echo yes)
+daemon=$BUILD/tests/stc/bin/ringkeepd # only to count its handshakes
+BIN=${daemon%/*} MEMBERS=1 t "one member is up" up
+t "client register --stc" register_secure
+t "policy 37" secure policy set --keyring demo --policy 37=1
+"$programs/p11_ops" "$module" "$(pin demo)" || e2e_failed=1
+"$programs/p11_keys" "$module" "$(pin demo)" "$RINGKEEP_CONF" || e2e_failed=1
+
+(umask 077 && echo first-password >"$(pin first)")
+keyring() { # keyring NAME ROLE OPTION...: with the password of demo
+    admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy 37=1 "${@:3}" &&
+        admin m1 keyring assign "$1" secure --po-pin-file "$(pin po)" &&
+        "$BUILD/ringkeep" keyring passwd "$1" --role "$2" --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
+        secure stc register "$1" secure
+}
+t "a keyring that begins with policy 37" keyring parts krco --policy 9=1
+in_parts() { is "$(printf '%s\n' "$@" | "$programs/parts_client" "$RINGKEEP_CONF" parts "$(pin demo)" | tee /dev/stderr | grep -c '^ok')" $#; }
+t "multi-part signatures and digests" in_parts 'key ec' begin more tamper more end
+t "a key that is generated in the background" in_parts 'long 4096'
+t "a dual keyring" keyring two krso --identity dual
+"$programs/p11_roles" "$module" two "$(cat "$(pin demo)")" || e2e_failed=1
+t "policy 51" secure policy set --keyring two --policy 51=1
+"$programs/p11_roles" "$module" two "$(cat "$(pin demo)")" anew || e2e_failed=1
+if openssl list -kem-algorithms | grep -q ML-KEM; then
+    t "an ML-KEM key" secure key generate demo --type ml-kem:768 --label kem
+    t "encapsulates" secure key encapsulate demo kem --type aes:256 --label sent --out "$DIR/capsule"
+    t "and decapsulates" secure key decapsulate demo kem --type aes:256 --label received --in "$DIR/capsule"
+fi
+
+if [ -n "$shifts" ]; then
+    application secure marker
+    t "a channel" gives OK key label sign
+    hours=0
+    for command in sign list secret; do
+        : >"$DIR/m1/ctl/results"
+        clock_shift $((++hours * 3601))
+        t "an hour later, $command needs no password" gives OK "$command"
+        t "and has new keys" grep '^OPEN OK' "$DIR/m1/ctl/results"
+    done
+else
+    skip "a channel gets new keys every hour" "needs root and a mount namespace"
+fi
+e2e_finish
