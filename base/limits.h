@@ -129,16 +129,17 @@
 #define LIMIT_CHANGES 65536u  /* changes per keyring that a member keeps for searches */
 #define LIMIT_QUARANTINE 256u /* request hashes refused after a worker's death */
 #define LIMIT_SESSIONS_PER_CONNECTION 256u
-#define LIMIT_LOGIN_WAITING 256u   /* queued logins per member */
-#define LIMIT_LOGIN_ROUNDS 32u     /* keyring roles whose passwords are checked at once */
-#define LIMIT_LOGIN_ROUND_MS 500u  /* how long successful logins wait for more of a role */
-#define LIMIT_PROOFS 256u          /* verified passwords that a core caches */
-#define LIMIT_PROOF_MS 10000u      /* their lifetime; then scrypt runs again */
-#define LIMIT_FIND_IN_FLIGHT 32u   /* attribute calls of one FIND in the core */
-#define LIMIT_FIND_SCAN 2048u      /* rows scanned per loop iteration */
-#define LIMIT_NAMED_ATTEMPTS 1000u /* conflicts that one change of a named key survives */
-#define LIMIT_NAMED_PAUSE_MS 10u   /* longest pause after each */
-#define LIMIT_NAMED_CONTEXT 1024u  /* bytes of a derived key's context */
+#define LIMIT_LOGIN_WAITING 256u     /* queued logins per member */
+#define LIMIT_LOGIN_ROUNDS 32u       /* keyring roles whose passwords are checked at once */
+#define LIMIT_LOGIN_ROUND_MS 500u    /* how long successful logins wait for more of a role */
+#define LIMIT_PROOFS 256u            /* verified passwords that a core caches */
+#define LIMIT_PROOF_MS 10000u        /* their lifetime; then scrypt runs again */
+#define LIMIT_FIND_IN_FLIGHT 32u     /* attribute calls of one FIND in the core */
+#define LIMIT_FIND_SCAN 2048u        /* rows scanned per loop iteration */
+#define LIMIT_NAMED_ATTEMPTS 1000u   /* conflicts that one change of a named key survives */
+#define LIMIT_NAMED_PAUSE_MS 10u     /* longest pause after each */
+#define LIMIT_NAMED_CONTEXT 1024u    /* bytes of a derived key's context */
+#define LIMIT_CLI_RANDOM 1073741824u /* bytes of one `ringkeep random` */
 #define LIMIT_ROTATION_MIN_S 3600u
 #define LIMIT_ROTATION_MAX_S 3155760000u /* 100 years */
 

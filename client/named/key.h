@@ -40,6 +40,8 @@ enum err named_load(const struct record_store *s,
                     const char *name,
                     unsigned flags,
                     struct named_key *k) MUST_USE;
+/* Whether two attribute lists agree as those of a key pair do. */
+bool named_is_pair(struct bytes private_key, struct bytes public_key);
 bool named_is_usable(const struct named_key *k);
 /* Moves *k to the heap, unless out is NULL. */
 enum err named_give(struct named_key *k, struct ringkeep_named **out) MUST_USE;

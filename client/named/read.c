@@ -52,20 +52,28 @@ static bool take_key(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
+/* A post-quantum private key shows no public numbers, so at least its origin must agree. */
+bool named_is_pair(struct bytes private_key, struct bytes public_key)
+{
+    struct bytes own = { 0 }, other = { 0 };
+    const bool opaque = template_get(private_key, CKA_PARAMETER_SET, &own) == ERR_OK;
+    const uint32_t shared[] = { CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_PARAMETER_SET,
+                                opaque ? CKA_LOCAL : CKA_EC_POINT };
+    for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++) {
+        if (template_get(private_key, shared[i], &own) == ERR_OK &&
+            (template_get(public_key, shared[i], &other) != ERR_OK || !bytes_equal(own, other))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Any user can store a public key under any label, so it must agree with the private key. */
 static bool take_public(void *arg, const struct ringkeep_object *o)
 {
-    static const uint32_t shared[] = { CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_POINT,
-                                       CKA_PARAMETER_SET };
     struct labeled *l = arg;
-    bool same = class_of(o) == CKO_PUBLIC_KEY;
-    for (size_t i = 0; same && i < sizeof shared / sizeof shared[0]; i++) {
-        struct bytes own = { 0 }, other = { 0 };
-        same =
-            template_get(buf_bytes(l->attributes), shared[i], &own) != ERR_OK ||
-            (ringkeep_get(o, shared[i], &other.data, &other.size) == 0 && bytes_equal(own, other));
-    }
-    if (same) {
+    if (class_of(o) == CKO_PUBLIC_KEY &&
+        named_is_pair(buf_bytes(l->attributes), bytes_of(o->attributes, o->attributes_size))) {
         l->public_keys++;
         memcpy(l->k->adopted_public, o->object_id, ID_SIZE);
     }

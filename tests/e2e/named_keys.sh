@@ -5,4 +5,18 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 MEMBERS=1 t "a cluster of one is up" up
 "$BUILD/tests/standalone/named_client" "$DIR/client/ringkeep.conf" "$(pin demo)" api || e2e_failed=1
+
+cd "$DIR" || exit 1
+user() { client "$@" --pin-file "$(pin demo)"; }
+(umask 077 && printf '%02x' {0..31} >key.hex)
+grep -v '^#' "$here/tests/vectors/encrypted-file.txt" | unhex >known
+head -c 200000 /dev/urandom >plain
+t "a key is imported" user key import demo key.hex --type aes:256 --label files
+t "it is rotated by its label" refused_text 0 'latest_version +2' user key rotate demo files
+t "version 1 opens the known answer" is "$(user decrypt demo files --in known)" "known answer"
+t "a file is encrypted" user encrypt demo files --in plain --out sealed
+t "and decrypted" cmp plain <(user decrypt demo <sealed)
+truncate -s -1 sealed
+t "a cut file is refused" refused_text 1 'truncated or modified' user decrypt demo --in sealed --out opened
+t "and leaves no output" test ! -e opened
 e2e_finish

@@ -229,6 +229,36 @@ static void test_modes(CK_OBJECT_HANDLE key)
     }
 }
 
+/* The longest plaintext gives a ciphertext of more than 64 KiB. */
+static void test_longest(CK_MECHANISM m, CK_OBJECT_HANDLE key, const char *name)
+{
+    static CK_BYTE data[65535] = "plain", sealed[sizeof(data) + 28], back[sizeof(sealed)];
+    CK_ULONG size = sizeof(sealed), got = sizeof(back);
+    CK_RV rv = p11->C_EncryptInit(session, &m, key);
+    rv = rv == CKR_OK ? p11->C_Encrypt(session, data, sizeof(data), sealed, &size) : rv;
+    rv = rv == CKR_OK ? p11->C_DecryptInit(session, &m, key) : rv;
+    rv = rv == CKR_OK ? p11->C_Decrypt(session, sealed, size, back, &got) : rv;
+    report(rv == CKR_OK && got == sizeof(data) && memcmp(data, back, got) == 0, name, rv);
+}
+
+static void test_aead(CK_OBJECT_HANDLE aes)
+{
+    CK_BYTE nonce[12] = "twelve byte";
+    CK_ULONG bytes = 32;
+    CK_OBJECT_HANDLE key = 0;
+    CK_ATTRIBUTE length = { CKA_VALUE_LEN, &bytes, sizeof(bytes) };
+    CK_MECHANISM generate = { CKM_CHACHA20_KEY_GEN, NULL, 0 };
+    struct ck_ccm_params ccm = { 65535, nonce, sizeof(nonce), NULL, 0, 16 };
+    struct ck_chacha20_poly1305_params chacha = { nonce, sizeof(nonce), nonce, 3 };
+    CK_GCM_PARAMS gcm = { NULL, 0, 0, NULL, 0, 128 };
+    want(CKR_OK, p11->C_GenerateKey(session, &generate, &length, 1, &key), "a ChaCha20 key");
+    test_longest((CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof(gcm) }, aes, "AES-GCM of 65,535 bytes");
+    test_longest((CK_MECHANISM){ CKM_AES_CCM, &ccm, sizeof(ccm) }, aes, "AES-CCM of 65,535 bytes");
+    test_longest((CK_MECHANISM){ CKM_CHACHA20_POLY1305, &chacha, sizeof(chacha) }, key,
+                 "ChaCha20-Poly1305 of 65,535 bytes");
+    (void)p11->C_DestroyObject(session, key);
+}
+
 static void test_macs(CK_OBJECT_HANDLE aes)
 {
     CK_ULONG bytes = 32, ten = 10;
@@ -281,6 +311,7 @@ static void test_aes(void)
     want(CKR_KEY_SIZE_RANGE, make_aes(17, &no, &small), "AES of 17 bytes is refused");
     test_gcm(key);
     test_modes(key);
+    test_aead(key);
     test_macs(key);
     want(CKR_OK, crypt_both(&cbc, key, key, data, sizeof(data), sealed, &size),
          "AES-CBC round trip");

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep cert sign: a certificate that OpenSSL drafted gets the signature of a key in a keyring.
- * So a keyring can be a CA with keys that no module gives to OpenSSL. */
+ * So a keyring can be a CA with keys that no module gives to OpenSSL. ringkeep cert request signs a
+ * certificate request in the same way. */
 #include <string.h>
 
 #include "base/crypt/signature.h"
+#include "base/crypt/x509_request.h"
 #include "base/crypt/x509_sign.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/key/version.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -93,14 +96,13 @@ static enum err sign_body(struct ringkeep_client *c,
     return size == 0 ? ERR_PROTOCOL : buf_append(out, bytes_of(der, size), LIMIT_SIGNATURE);
 }
 
-static enum err give(struct cli *s, struct bytes pem)
+static enum err give(struct cli *s, const char *field, struct bytes pem)
 {
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, pem, 0644, true));
         client_use_ok(s);
     } else if (s->options.json) {
-        output_json(
-            s, json_pack("{sbss#}", "ok", 1, "certificate", (const char *)pem.data, (int)pem.size));
+        output_json(s, json_pack("{sbss#}", "ok", 1, field, (const char *)pem.data, (int)pem.size));
     } else {
         (void)fwrite(pem.data, 1, pem.size, s->out);
     }
@@ -110,7 +112,7 @@ static enum err give(struct cli *s, struct bytes pem)
 enum err cli_cert_sign(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY } };
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY }, .produces = true };
     BUF_SCOPED file = { 0 };
     BUF_SCOPED draft = { 0 };
     BUF_SCOPED body = { 0 };
@@ -144,5 +146,80 @@ enum err cli_cert_sign(struct cli *s)
     }
     key_owner_release(c, keyring_id, &k);
     TRY(x509_sign_end(buf_bytes(&draft), buf_bytes(&signature), &pem));
-    return give(s, buf_bytes(&pem));
+    return give(s, "certificate", buf_bytes(&pem));
+}
+
+/* -- cert request ---------------------------------------------------------------------------- */
+
+static enum err parse_names(struct cli *s, struct buf *subject, struct buf *alt_names)
+{
+    if (s->options.subject == NULL || x509_request_subject(s->options.subject, subject) != ERR_OK) {
+        return cli_error(
+            s, ERR_USAGE,
+            "cert request requires a valid --subject, such as /C=DE/O=Example/CN=host; "
+            "C has two letters and CN at most 64");
+    }
+    for (size_t i = 0; i < s->options.san_count; i++) {
+        if (x509_request_alt_name(s->options.san[i], alt_names) != ERR_OK) {
+            return cli_error(s, ERR_USAGE,
+                             "invalid --san '%.200s'; give each name its own option, in ASCII, as "
+                             "DNS:, IP:, email: or URI:",
+                             s->options.san[i]);
+        }
+    }
+    return ERR_OK;
+}
+
+/* A private key shows its public numbers, unless it is a post-quantum key. */
+static enum err public_of(struct cli *s,
+                          struct ringkeep_client *c,
+                          const uint8_t *keyring_id,
+                          const struct key_match *m,
+                          struct buf *pem)
+{
+    KEY_MATCH_SCOPED other = { .count = 0 };
+    uint64_t set = 0;
+    if (template_get_u64(buf_bytes(&m->attributes), CKA_PARAMETER_SET, &set) != ERR_OK) {
+        return key_public_pem(buf_bytes(&m->attributes), pem);
+    }
+    if (!m->version.has_public) {
+        return cli_error(s, ERR_NOTFOUND,
+                         "cert request: '%s' needs exactly one public key with the same label; see "
+                         "'ringkeep key list'",
+                         m->name);
+    }
+    TRY(key_version_take(s, c, keyring_id, m->version.public_id, &other));
+    return key_public_pem(buf_bytes(&other.attributes), pem);
+}
+
+enum err cli_cert_request(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY }, .produces = true };
+    BUF_SCOPED subject = { 0 };
+    BUF_SCOPED alt_names = { 0 };
+    BUF_SCOPED body = { 0 };
+    BUF_SCOPED signature = { 0 };
+    BUF_SCOPED pem = { 0 };
+    uint8_t keyring_id[ID_SIZE];
+    struct way way;
+    TRY(parse_names(s, &subject, &alt_names));
+    TRY(key_use_keyring(s, &c, keyring_id));
+    TRY(key_version_match(s, c, keyring_id, &m));
+    if (!find_way(buf_bytes(&m.attributes), &way)) {
+        return cli_error(s, ERR_KEY_TYPE, "cert request: the type of key '%s' cannot sign", m.name);
+    }
+    TRY(public_of(s, c, keyring_id, &m, &pem));
+    TRY(x509_request_body(buf_bytes(&subject), buf_bytes(&pem), buf_bytes(&alt_names), &body));
+    struct key_owned k = { .key = { .object_id = m.found[0] } };
+    TRY(key_owner_authorize(s, c, keyring_id, &k));
+    const enum err e = sign_body(c, keyring_id, &way, &k.key, buf_bytes(&body), &signature);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "cert request");
+    }
+    key_owner_release(c, keyring_id, &k);
+    buf_clear(&pem);
+    TRY(x509_request_end(buf_bytes(&body), bytes_of(way.der, way.size), buf_bytes(&signature),
+                         &pem));
+    return give(s, "request", buf_bytes(&pem));
 }

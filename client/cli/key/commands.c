@@ -8,6 +8,7 @@
 
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/key/version.h"
 
 /* -- slots and passwords ------------------------------------------------------------------ */
 
@@ -202,6 +203,10 @@ enum err cli_key_destroy(struct cli *s)
     uint8_t id[ID_SIZE];
     KEY_MATCH_SCOPED m = { .class = { UINT64_MAX, UINT64_MAX }, .unlisted = true };
     TRY(key_use_keyring(s, &c, id));
+    TRY(key_named_find(s, c, id, s->argument[1], &m.named));
+    if (m.named != NULL) {
+        return key_named_destroy(s, c, id, m.named);
+    }
     m.rows = json_array();
     const enum err e = m.rows == NULL ? ERR_NOMEM : destroy_all(s, c, id, &m);
     json_decref(m.rows);

@@ -388,8 +388,10 @@ static enum err make_all(struct import *im,
         if (p->there) {
             continue;
         }
+        bool is_private = false; /* as a public key that wraps is */
+        (void)!template_get_bool(buf_bytes(&p->list), CKA_PRIVATE, &is_private);
         const enum err e = (enum err)(
-            p->material.size > 0
+            p->material.size > 0 || is_private
                 ? ringkeep_import(c, keyring_id, p->list.data, p->list.size, p->material.data,
                                   p->material.size, true, key_listing_object, l)
                 : ringkeep_create_public(c, keyring_id, p->list.data, p->list.size,
@@ -475,7 +477,7 @@ static void unwrap_point(struct keyfile_public *key)
     }
 }
 
-static enum err public_pem(struct bytes list, struct buf *out)
+enum err key_public_pem(struct bytes list, struct buf *out)
 {
     struct keyfile_public key = { 0 };
     enum err e = copy_attribute(list, CKA_MODULUS, &key.modulus);
@@ -499,7 +501,7 @@ enum err cli_key_public(struct cli *s)
     uint8_t keyring_id[ID_SIZE];
     TRY(key_use_keyring(s, &c, keyring_id));
     TRY(key_match_one(s, c, keyring_id, &m));
-    const enum err e = public_pem(buf_bytes(&m.attributes), &pem);
+    const enum err e = key_public_pem(buf_bytes(&m.attributes), &pem);
     if (e != ERR_OK) {
         return cli_error(s, e,
                          "key export-public: '%s' is not a public key; see 'ringkeep key list'",

@@ -10,6 +10,7 @@
 
 #include "client/cli/format.h"
 #include "client/cli/key/type.h"
+#include "client/cli/key/version.h"
 #include "proto/key/template.h"
 
 static const char *class_name(uint64_t class)
@@ -286,6 +287,7 @@ static enum err check_up(const struct lookup *l)
 void key_match_drop(struct key_match *m)
 {
     buf_drop(&m->attributes);
+    ringkeep_named_free(m->named);
 }
 
 static bool take_unlisted(struct key_match *m)
@@ -314,8 +316,12 @@ enum err key_match_find(struct cli *s,
                         struct key_match *m)
 {
     const struct lookup l = { c, id, m };
-    m->name = s->argument[1];
+    m->name = m->name != NULL ? m->name : s->argument[1];
     enum err e = check_up(&l);
+    if (e == ERR_OK && m->count == 0 && m->or_public) {
+        m->class[0] = CKO_PUBLIC_KEY;
+        e = check_up(&l);
+    }
     e = e == ERR_OK ? m->error : e;
     if (e != ERR_OK) {
         return client_use_fail(s, e, "find");
@@ -349,6 +355,11 @@ enum err key_match_one(struct cli *s,
                        struct key_match *m)
 {
     char names[KEY_NAMES];
+    m->name = m->name != NULL ? m->name : s->argument[1];
+    TRY(key_version_find(s, c, id, m));
+    if (m->named != NULL) {
+        return ERR_OK;
+    }
     m->rows = json_array();
     enum err e = m->rows == NULL ? ERR_NOMEM : key_match_find(s, c, id, m);
     if (e == ERR_OK && m->count > 1) {

@@ -25,13 +25,19 @@ struct key_match {
     struct buf attributes; /* of the last one */
     enum err error;        /* they could not be kept */
     json_t *rows;          /* NULL, or an array for all of them, as `key list --json` shows them */
+    bool or_public;        /* if nothing else matches, a public key will do */
+    /* For named keys (version.h): */
+    bool produces;    /* it signs or encrypts, so the minimum encryption version applies */
+    bool any_version; /* the name did not select a version */
+    struct ringkeep_named *named;
+    struct ringkeep_named_version version; /* a number set beforehand replaces the latest */
 };
 void key_match_drop(struct key_match *m);
 #define KEY_MATCH_SCOPED __attribute__((cleanup(key_match_drop))) struct key_match
 /* Reports ERR_NOTFOUND. */
 enum err key_match_none(struct cli *s, const char *name) MUST_USE;
-/* Resolves the key that a command's second argument names. An object id matches only that object;
- * any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
+/* Resolves the key in m->name, or else in the command's second argument. An object id matches only
+ * that object; any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
 enum err key_match_find(struct cli *s,
                         struct ringkeep_client *c,
                         const uint8_t id[ID_SIZE],
@@ -45,6 +51,10 @@ enum err key_match_one(struct cli *s,
 #define KEY_NAMES 1024u
 int key_match_name(const json_t *row, char *out, size_t size);
 const char *key_match_names(const json_t *rows, char out[KEY_NAMES]);
+
+/* The number of --mechanism (sign.c), and a key's public part as PEM (import.c). */
+enum err key_mechanism_option(struct cli *s, uint64_t *out) MUST_USE;
+enum err key_public_pem(struct bytes list, struct buf *out) MUST_USE;
 
 /* -- objects shown ------------------------------------------------------------------------ */
 struct key_listing {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Signs and verifies files. A file that fits one request is sent complete. For a larger one the CLI
- * sends the digest if the mechanism hashes, or the file in chunks for a MAC. */
+/* Signs and verifies files, and computes their HMACs. A file that fits one request is sent
+ * complete. For a larger one the CLI sends the digest if the mechanism hashes, or the file in
+ * chunks for a MAC. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -15,6 +16,7 @@
 #include "client/cli/key/hash.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/key/version.h"
 #include "client/cli/progress.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
@@ -28,7 +30,7 @@ struct use {
     struct key_match match;
     uint64_t mechanism;
     struct buf data, parameter;
-    bool ecdsa;
+    bool ecdsa, hmac;
     int file;  /* -1: none */
     bool more; /* of it, behind data */
 };
@@ -64,10 +66,11 @@ static uint64_t usual_of(const struct key_match *m)
             return usual[i].mechanism;
         }
     }
-    return CKM_ECDSA_SHA256;
+    const unsigned hash = hash_find(HASH_BY_KEY, type);
+    return hash != HASH_NONE ? hash_row(hash)->number[HASH_BY_HMAC] : CKM_ECDSA_SHA256;
 }
 
-static enum err find_mechanism(struct cli *s, uint64_t *out)
+enum err key_mechanism_option(struct cli *s, uint64_t *out)
 {
     const char *name = s->options.mechanism;
     size_t count = 0;
@@ -157,17 +160,35 @@ static enum err read_input(struct cli *s, struct use *u)
     return e == ERR_IO ? cli_error(s, e, "%s: %s", s->options.in, strerror(errno)) : e;
 }
 
+/* The key itself if it is an HMAC key, and otherwise its version's HMAC secret. */
+static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct use *u)
+{
+    struct key_match *m = &u->match;
+    TRY(key_version_match(s, c, u->keyring_id, m));
+    if (m->version.has_hmac) {
+        return key_version_take(s, c, u->keyring_id, m->version.hmac_id, m);
+    }
+    const struct mechanism_row *row = mechanism_find(usual_of(m));
+    return row != NULL && row->key_type[0] == CKK_GENERIC_SECRET
+               ? ERR_OK
+               : cli_error(
+                     s, ERR_KEY_TYPE,
+                     "hmac: '%s' has no HMAC secret; add one with 'ringkeep key config %s %s'",
+                     m->name, s->argument[0], m->name);
+}
+
 static enum err find_key(struct cli *s, struct ringkeep_client **c, struct use *u)
 {
     TRY(key_use_keyring(s, c, u->keyring_id));
-    return key_match_one(s, *c, u->keyring_id, &u->match);
+    return u->hmac ? find_hmac_key(s, *c, u) : key_match_one(s, *c, u->keyring_id, &u->match);
 }
 
 /* Without --mechanism the key must be known before the file is read. */
 static enum err begin_use(struct cli *s, struct ringkeep_client **c, struct use *u)
 {
-    TRY(s->options.mechanism == NULL || s->options.in == NULL ? ERR_OK
-                                                              : find_mechanism(s, &u->mechanism));
+    TRY(s->options.mechanism == NULL || s->options.in == NULL
+            ? ERR_OK
+            : key_mechanism_option(s, &u->mechanism));
     TRY(open_input(s, u));
     if (s->options.mechanism != NULL) {
         TRY(read_input(s, u));
@@ -232,17 +253,20 @@ static enum err give_signature(struct cli *s, struct bytes signature)
     }
     (void)hex_from(signature, hex);
     if (s->options.json) {
-        output_json(s, json_pack("{sbss}", "ok", 1, "signature", hex));
+        output_json(s, json_pack("{sbss}", "ok", 1,
+                                 s->command->run == cli_hmac ? "hmac" : "signature", hex));
     } else {
         (void)fprintf(s->out, "%s\n", hex);
     }
     return ERR_OK;
 }
 
-enum err cli_sign(struct cli *s)
+static enum err sign_file(struct cli *s, bool hmac)
 {
     CLIENT_SCOPED *c = NULL;
-    USE_SCOPED u = { .file = -1, .match = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } } };
+    USE_SCOPED u = { .file = -1,
+                     .hmac = hmac,
+                     .match = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .produces = true } };
     uint8_t raw[LIMIT_SIGNATURE], der[ECDSA_DER_MAX];
     size_t size = sizeof(raw);
     TRY(begin_use(s, &c, &u));
@@ -250,7 +274,7 @@ enum err cli_sign(struct cli *s)
     TRY(key_owner_authorize(s, c, u.keyring_id, &k));
     const enum err e = operate(c, &u, RINGKEEP_SIGN, &k.key, bytes_of(NULL, 0), raw, &size);
     if (e != ERR_OK) {
-        return client_use_fail(s, e, "sign");
+        return client_use_fail(s, e, s->command->name);
     }
     key_owner_release(c, u.keyring_id, &k);
     if (!u.ecdsa || s->options.raw) {
@@ -290,21 +314,65 @@ static enum err verify(struct ringkeep_client *c, struct use *u, struct bytes si
     return operate(c, u, RINGKEEP_VERIFY, &key, signature, NULL, &none);
 }
 
-enum err cli_verify(struct cli *s)
+/* A signature does not name its key's version, so each allowed one is tried, newest first. */
+static enum err verify_versions(struct cli *s,
+                                struct ringkeep_client *c,
+                                struct use *u,
+                                struct bytes signature)
+{
+    struct key_match *m = &u->match;
+    struct ringkeep_named_version *v = &m->version;
+    enum err e = verify(c, u, signature);
+    while (e == ERR_SIGNATURE_INVALID && m->any_version &&
+           v->version > m->named->settings.min_decryption_version) {
+        if (u->more &&
+            (lseek(u->file, -(off_t)u->done, SEEK_CUR) < 0 || read_data(s, u) != ERR_OK)) {
+            return cli_error(s, e,
+                             "%s: no match with version %u; a pipe cannot be read again, so name "
+                             "an older version as NAME@N",
+                             s->command->name, v->version);
+        }
+        TRY((enum err)ringkeep_named_select(m->named, v->version - 1, RINGKEEP_VERIFY, v));
+        memcpy(m->found[0],
+               u->hmac         ? v->hmac_id
+               : v->has_public ? v->public_id
+                               : v->key_id,
+               ID_SIZE);
+        e = verify(c, u, signature);
+    }
+    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+}
+
+static enum err verify_file(struct cli *s, bool hmac)
 {
     CLIENT_SCOPED *c = NULL;
     BUF_SCOPED signature = { 0 };
-    USE_SCOPED u = { .file = -1, .match = { .class = { CKO_PUBLIC_KEY, CKO_SECRET_KEY } } };
+    USE_SCOPED u = { .file = -1,
+                     .hmac = hmac,
+                     .match = {
+                         .class = { hmac ? CKO_PRIVATE_KEY : CKO_PUBLIC_KEY, CKO_SECRET_KEY } } };
     if (s->options.signature == NULL) {
         return cli_error(s, ERR_USAGE,
                          "verify requires --signature FILE, as written by 'ringkeep sign'");
     }
     TRY(cli_file_read(s, s->options.signature, LIMIT_SIGNATURE, &signature));
     TRY(begin_use(s, &c, &u));
-    const enum err e = verify(c, &u, buf_bytes(&signature));
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "verify");
-    }
+    TRY(verify_versions(s, c, &u, buf_bytes(&signature)));
     client_use_ok(s);
     return ERR_OK;
+}
+
+enum err cli_sign(struct cli *s)
+{
+    return sign_file(s, false);
+}
+
+enum err cli_verify(struct cli *s)
+{
+    return verify_file(s, false);
+}
+
+enum err cli_hmac(struct cli *s)
+{
+    return s->options.signature != NULL ? verify_file(s, true) : sign_file(s, true);
 }

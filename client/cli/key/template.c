@@ -37,10 +37,10 @@ static enum err put_head(struct cli *s, struct buf *list, uint64_t class, uint64
     TRY(template_put_u64(list, CKA_CLASS, class));
     TRY(template_put_u64(list, CKA_KEY_TYPE, type));
     TRY(template_put_bool(list, CKA_TOKEN, true));
-    TRY(template_put_bool(list, CKA_PRIVATE, class != CKO_PUBLIC_KEY));
+    TRY(template_put_bool(list, CKA_PRIVATE, class != CKO_PUBLIC_KEY || s->options.usage != NULL));
     if (class != CKO_PUBLIC_KEY) {
         TRY(template_put_bool(list, CKA_SENSITIVE, true));
-        TRY(template_put_bool(list, CKA_EXTRACTABLE, false));
+        TRY(template_put_bool(list, CKA_EXTRACTABLE, s->options.extractable));
     }
     return key_template_names(s, list);
 }
@@ -58,6 +58,7 @@ static const struct {
     { CKK_ML_DSA, { CKA_SIGN }, { CKA_VERIFY } },
     { CKK_SLH_DSA, { CKA_SIGN }, { CKA_VERIFY } },
     { CKK_AES, { CKA_ENCRYPT, CKA_DECRYPT }, { 0 } },
+    { CKK_CHACHA20, { CKA_ENCRYPT, CKA_DECRYPT }, { 0 } },
     { CKK_GENERIC_SECRET, { CKA_SIGN, CKA_VERIFY }, { 0 } },
 };
 
@@ -71,11 +72,26 @@ static size_t family_of(uint64_t type)
     return i;
 }
 
+static enum err put_wrapping(struct cli *s, struct buf *list, uint64_t class, uint64_t type)
+{
+    if (strcmp(s->options.usage, "wrap") != 0 || (type != CKK_AES && type != CKK_RSA) ||
+        s->options.extractable) {
+        return cli_error(
+            s, ERR_USAGE,
+            "--usage takes only 'wrap', for an AES or RSA key that is not extractable");
+    }
+    TRY(class != CKO_PRIVATE_KEY ? template_put_bool(list, CKA_WRAP, true) : ERR_OK);
+    return class != CKO_PUBLIC_KEY ? template_put_bool(list, CKA_UNWRAP, true) : ERR_OK;
+}
+
 enum err key_template_begin(struct cli *s, struct buf *list, uint64_t class, uint64_t type)
 {
     const size_t family = family_of(type);
     const uint32_t *uses = class == CKO_PUBLIC_KEY ? families[family].pub : families[family].own;
     TRY(put_head(s, list, class, type));
+    if (s->options.usage != NULL) {
+        return put_wrapping(s, list, class, type);
+    }
     for (size_t i = 0; i < 2 && uses[i] != 0; i++) {
         TRY(template_put_bool(list, uses[i], true));
     }
@@ -117,11 +133,22 @@ static enum err make_pqc(
     return template_put_u64(pub, CKA_PARAMETER_SET, set->number);
 }
 
-static enum err make_aes(struct cli *s, unsigned long bits, uint64_t *mechanism, struct buf *own)
+/* The size in bytes, or 0 if the text names no secret key. */
+static size_t secret_size(const char *text, uint64_t *type)
 {
-    *mechanism = mechanism_generator(CKK_AES)->number;
-    TRY(key_template_begin(s, own, CKO_SECRET_KEY, CKK_AES));
-    return template_put_u64(own, CKA_VALUE_LEN, bits / 8);
+    const unsigned long aes = key_type_bits(text, "aes");
+    const bool chacha =
+        strcasecmp(text, "chacha20") == 0 || strcasecmp(text, "chacha20-poly1305") == 0;
+    *type = chacha ? CKK_CHACHA20 : aes > 0 ? CKK_AES : CKK_GENERIC_SECRET;
+    return (chacha ? 256 : aes > 0 ? aes : key_type_bits(text, "hmac")) / 8;
+}
+
+static enum err make_secret(
+    struct cli *s, uint64_t type, size_t size, uint64_t *mechanism, struct buf *own)
+{
+    *mechanism = mechanism_generator(type)->number;
+    TRY(key_template_begin(s, own, CKO_SECRET_KEY, type));
+    return template_put_u64(own, CKA_VALUE_LEN, size);
 }
 
 enum err key_template_make(struct cli *s,
@@ -132,16 +159,18 @@ enum err key_template_make(struct cli *s,
     const char *type = s->options.type == NULL ? "ec:P-256" : s->options.type;
     const struct curve_row *curve = key_type_curve(type);
     const struct pqc_row *set = key_type_pqc(type);
-    const unsigned long rsa = key_type_bits(type, "rsa"), aes = key_type_bits(type, "aes");
+    const unsigned long rsa = key_type_bits(type, "rsa");
+    uint64_t secret_type = 0;
+    const size_t secret = secret_size(type, &secret_type);
     if (curve != NULL) {
         return make_ec(s, curve, mechanism, own, public_part);
     }
     if (set != NULL) {
         return make_pqc(s, set, mechanism, own, public_part);
     }
-    if (rsa > 0 || aes > 0) {
+    if (rsa > 0 || secret > 0) {
         return rsa > 0 ? make_rsa(s, rsa, mechanism, own, public_part)
-                       : make_aes(s, aes, mechanism, own);
+                       : make_secret(s, secret_type, secret, mechanism, own);
     }
     if (strncasecmp(type, "ec", 2) == 0) {
         return cli_error(
@@ -152,6 +181,7 @@ enum err key_template_make(struct cli *s,
     }
     return cli_error(s, ERR_USAGE,
                      "unknown key type '%.64s'; use rsa:BITS, ec:CURVE, ed25519, aes:BITS, "
+                     "hmac:BITS, chacha20, "
                      "ml-dsa:44|65|87, ml-kem:512|768|1024 or slh-dsa:sha2|shake-128|192|256 with "
                      "s or f, as in slh-dsa:sha2-128s",
                      type);
@@ -160,9 +190,7 @@ enum err key_template_make(struct cli *s,
 enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size)
 {
     const char *text = s->options.type;
-    const unsigned long aes = key_type_bits(text, "aes");
-    *type = aes > 0 ? CKK_AES : CKK_GENERIC_SECRET;
-    *size = (aes > 0 ? aes : key_type_bits(text, "hmac")) / 8;
+    *size = secret_size(text, type);
     return *size > 0
                ? ERR_OK
                : cli_error(

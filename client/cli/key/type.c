@@ -110,6 +110,7 @@ struct key_type key_type_of(struct bytes attributes)
                        : set != NULL                ? set->name
                        : type == CKK_RSA            ? "RSA"
                        : type == CKK_AES            ? "AES"
+                       : type == CKK_CHACHA20       ? "ChaCha20"
                        : type == CKK_GENERIC_SECRET ? "generic"
                                                     : NULL;
     if (name != NULL) {

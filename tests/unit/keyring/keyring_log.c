@@ -291,6 +291,33 @@ ENTRY(tamper_marked, member_tamper(o, s, 0, 7))
 ENTRY(tamper_not_replaced, member_tamper(o, s, 0, 8))
 ENTRY(tamper_lifted, member_tamper(o, s, 7, 0))
 
+static Ringkeep__ObjectCondition *condition_of(uint64_t handle)
+{
+    static Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
+    static uint8_t id[ID_SIZE];
+    sample_id(id, 'O', 1);
+    condition.object_id = (ProtobufCBinaryData){ ID_SIZE, id };
+    condition.handle = handle;
+    return &condition;
+}
+static void edit_replace(void *op)
+{
+    ((Ringkeep__ObjectsCreate *)op)->condition = condition_of(1);
+}
+static void edit_destroy_if(void *op)
+{
+    ((Ringkeep__ObjectDestroy *)op)->condition = condition_of(2);
+}
+static void edit_active(void *op)
+{
+    Ringkeep__KeyringPut *put = op;
+    put->has_active = put->active = 1;
+}
+ENTRY(records_keyring, RECOVERED(EDIT(edit_active, sample_keyring_put(o, s, 63, "records", 1, 1))))
+ENTRY(record_created, RECOVERED(sample_objects_create(o, s, 63, 1, 1)))
+ENTRY(record_replaced, RECOVERED(EDIT(edit_replace, sample_objects_create(o, s, 63, 1, 1))))
+ENTRY(record_deleted, RECOVERED(EDIT(edit_destroy_if, sample_object_destroy(o, s, 63, 1))))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
     reset,
@@ -369,6 +396,11 @@ static void (*const more[])(struct buf *, struct sample *) = {
     audit_classes,
     audit_classes_older,
     raise_6,
+    records_keyring,
+    record_created,
+    record_replaced,
+    record_replaced, /* a conflict */
+    record_deleted,
     tamper_marked,
     tamper_not_replaced,
     tamper_lifted,

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key create`, `key rotate`, `key config` and `key trim`, and `key destroy` for a named key. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/key/show.h"
+#include "client/cli/key/template.h"
+#include "client/cli/key/version.h"
+#include "client/named/key.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* Returns what follows the number, or NULL if there is none below 2^32. */
+static const char *parse_number(const char *text, uint32_t *out)
+{
+    char *end = NULL;
+    const unsigned long long number = strtoull(text, &end, 10);
+    *out = (uint32_t)number;
+    return text[0] >= '0' && text[0] <= '9' && number <= UINT32_MAX ? end : NULL;
+}
+
+static enum err parse_version(struct cli *s, const char *text, uint32_t *out)
+{
+    const char *rest = text == NULL ? "" : parse_number(text, out);
+    return rest != NULL && *rest == '\0'
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "'%.64s' is not a version number; see 'ringkeep key show'",
+                           text);
+}
+
+static enum err parse_period(struct cli *s, uint64_t *out)
+{
+    const char *text = s->options.rotate_every;
+    uint32_t count = 0;
+    if (text == NULL || strcmp(text, "never") == 0 || strcmp(text, "0") == 0) {
+        return ERR_OK;
+    }
+    const char *unit = parse_number(text, &count);
+    if (unit == NULL || (strcmp(unit, "h") != 0 && strcmp(unit, "d") != 0)) {
+        return cli_error(
+            s, ERR_USAGE,
+            "invalid --rotate-every '%.64s'; use hours or days, such as 12h or 90d, or never",
+            text);
+    }
+    *out = (uint64_t)count * (*unit == 'h' ? 3600u : 86400u);
+    return ERR_OK;
+}
+
+/* Shows and frees the key that a change returned. */
+static enum err finish(struct cli *s, int error, struct ringkeep_named *key)
+{
+    if (error != 0) {
+        return client_use_fail(s, (enum err)error, s->command->name);
+    }
+    key_show(s, key, NULL);
+    ringkeep_named_free(key);
+    return ERR_OK;
+}
+
+/* Logs in, and finds the key by its name or by any of its versions. */
+static enum err find_name(struct cli *s,
+                          struct ringkeep_client **c,
+                          uint8_t id[ID_SIZE],
+                          struct ringkeep_named *out)
+{
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } };
+    TRY(key_use_keyring(s, c, id));
+    TRY(key_named_find(s, *c, id, s->argument[1], &m.named));
+    TRY(m.named == NULL ? key_match_one(s, *c, id, &m) : ERR_OK);
+    TRY(key_version_attach(s, *c, id, &m));
+    if (m.named == NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "%s: '%s' is not a secret or private key with a unique label; see 'ringkeep key list'",
+            s->command->name, s->argument[1]);
+    }
+    *out = *m.named;
+    return ERR_OK;
+}
+
+/* Accepts the transit API's type names, and those of `key generate`. */
+static enum err parse_type(struct cli *s, struct named_key *k, struct ringkeep_named_params *out)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED public_part = { 0 };
+    uint64_t mechanism = 0;
+    out->type = s->options.type;
+    if (named_set_type(k, out) == ERR_OK) {
+        return ERR_OK;
+    }
+    TRY(key_template_make(s, &mechanism, &own, &public_part));
+    named_describe(k, buf_bytes(public_part.size > 0 ? &public_part : &own));
+    out->type = k->shown.type;
+    out->key_size = k->key_size;
+    return strcmp(out->type, "other") != 0
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE,
+                           "key create does not offer this type; use 'ringkeep key generate', "
+                           "whose keys can be rotated too");
+}
+
+enum err cli_key_create(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    struct named_key described = { .oldest = 0 };
+    struct ringkeep_named_params params = { 0 };
+    struct ringkeep_named *key = NULL;
+    uint8_t id[ID_SIZE];
+    TRY(parse_period(s, &params.rotate_period_s));
+    TRY(parse_type(s, &described, &params));
+    TRY(key_use_keyring(s, &c, id));
+    const int error = ringkeep_named_create(c, id, s->argument[1], &params, &key);
+    if (error == ERR_EXISTS) {
+        return cli_error(
+            s, ERR_EXISTS,
+            "key create: '%s' already exists; choose another name, or use 'ringkeep key rotate'",
+            s->argument[1]);
+    }
+    return finish(s, error, key);
+}
+
+static enum err rotate_all(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    uint8_t id[ID_SIZE];
+    unsigned count = 0;
+    if (!s->options.if_due) {
+        return cli_error(s, ERR_USAGE,
+                         "key rotate requires a key, or --if-due for every key that is due");
+    }
+    TRY(key_use_keyring(s, &c, id));
+    const enum err e = (enum err)ringkeep_named_rotate_due(c, id, &count);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "key rotate");
+    }
+    if (s->options.json) {
+        output_json(s, json_pack("{sbsI}", "ok", 1, "rotated", (json_int_t)count));
+    } else {
+        (void)fprintf(s->out, "keys rotated: %u\n", count);
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_rotate(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    struct ringkeep_named found = { .revision = 0 }, *key = NULL;
+    uint8_t id[ID_SIZE];
+    if (s->argument_count < 2) {
+        return rotate_all(s);
+    }
+    TRY(find_name(s, &c, id, &found));
+    const int error = ringkeep_named_rotate(c, id, found.name,
+                                            s->options.if_due ? RINGKEEP_NAMED_IF_DUE : 0, &key);
+    return finish(s, error, key);
+}
+
+enum err cli_key_config(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    const struct cli_options *o = &s->options;
+    struct ringkeep_named found = { .revision = 0 }, *key = NULL;
+    struct ringkeep_named_settings set = { .deletion_allowed = o->deletion != NULL &&
+                                                               strcmp(o->deletion, "allow") == 0 };
+    const unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
+                            (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
+                            (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
+                            (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
+    uint8_t id[ID_SIZE];
+    if (o->deletion != NULL && !set.deletion_allowed && strcmp(o->deletion, "deny") != 0) {
+        return cli_error(s, ERR_USAGE, "invalid --deletion '%.64s'; use allow or deny",
+                         o->deletion);
+    }
+    TRY(parse_version(s, o->min_decryption, &set.min_decryption_version));
+    TRY(parse_version(s, o->min_encryption, &set.min_encryption_version));
+    TRY(parse_period(s, &set.rotate_period_s));
+    TRY(find_name(s, &c, id, &found));
+    const int error = ringkeep_named_configure(c, id, found.name, fields, &set, &key);
+    return finish(s, error, key);
+}
+
+static uint32_t oldest_of(const struct ringkeep_named *key)
+{
+    return key->settings.min_available_version == 0 ? 1 : key->settings.min_available_version;
+}
+
+enum err cli_key_trim(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    struct ringkeep_named found = { .revision = 0 }, *key = NULL;
+    uint8_t id[ID_SIZE];
+    uint32_t keep = 0;
+    TRY(parse_version(s, s->argument[2], &keep));
+    TRY(find_name(s, &c, id, &found));
+    struct ringkeep_named_settings set = found.settings;
+    set.min_available_version = keep;
+    const char *problem = named_settings_problem(&set, found.latest_version);
+    if (problem != NULL) {
+        return cli_error(s, ERR_USAGE, "key trim: %s; see 'ringkeep help key config'", problem);
+    }
+    if (s->options.dry_run) {
+        return keep <= oldest_of(&found)
+                   ? output_preview(s, "destroy no version of key '%s'", found.name)
+                   : output_preview(s, "destroy versions %u to %u of key '%s'", oldest_of(&found),
+                                    keep - 1, found.name);
+    }
+    const int error =
+        ringkeep_named_configure(c, id, found.name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);
+    return finish(s, error, key);
+}
+
+enum err key_named_destroy(struct cli *s,
+                           struct ringkeep_client *c,
+                           const uint8_t id[ID_SIZE],
+                           const struct ringkeep_named *key)
+{
+    if (!key->settings.deletion_allowed) {
+        return cli_error(s, ERR_PROHIBITED,
+                         "key destroy: '%s' is a named key; to destroy all its versions, first run "
+                         "'ringkeep key config %s %s --deletion allow'",
+                         key->name, s->argument[0], key->name);
+    }
+    if (s->options.dry_run) {
+        return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
+                              oldest_of(key), key->latest_version);
+    }
+    const enum err e = (enum err)ringkeep_named_delete(c, id, key->name);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "key destroy");
+    }
+    client_use_ok(s);
+    return ERR_OK;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `random`: bytes from a core's generator. It needs a registered client, but no login. */
+#include <stdlib.h>
+#include <string.h>
+
+#include <jansson.h>
+
+#include "base/crypt/base64.h"
+#include "client/cli/staged_file.h"
+#include "client/ringkeep.h"
+
+#define STEP 49152u /* a multiple of 3, so that base64 pads only the end */
+
+enum format { HEX, BASE64, RAW, FORMATS };
+
+static enum err parse(struct cli *s, unsigned *format, size_t *size)
+{
+    static const char *const names[FORMATS] = { "hex", "base64", "raw" };
+    const struct cli_options *o = &s->options;
+    const char *count = s->argument_count > 0 ? s->argument[0] : "32";
+    const char *name = o->format != NULL ? o->format : names[o->out != NULL ? RAW : HEX];
+    char *end = NULL;
+    const unsigned long long number = strtoull(count, &end, 10);
+    if (*end != '\0' || number == 0 || number > LIMIT_CLI_RANDOM) {
+        return cli_error(s, ERR_USAGE, "random: '%.64s' is not a number of bytes from 1 to %u",
+                         count, LIMIT_CLI_RANDOM);
+    }
+    *size = (size_t)number;
+    while (*format < FORMATS && strcmp(names[*format], name) != 0) {
+        ++*format;
+    }
+    if (*format == FORMATS) {
+        return cli_error(s, ERR_USAGE, "invalid --format '%.64s'; use hex, base64 or raw", name);
+    }
+    if (o->json && o->out == NULL && (*format == RAW || *size > STEP)) {
+        return cli_error(s, ERR_USAGE,
+                         "random: JSON holds up to %u bytes, as hex or base64; use --out FILE",
+                         STEP);
+    }
+    return ERR_OK;
+}
+
+/* work has room for the bytes, followed by their text. */
+static enum err fetch(struct cli *s,
+                      struct ringkeep_client *c,
+                      unsigned format,
+                      size_t size,
+                      uint8_t *work,
+                      struct bytes *out)
+{
+    char *text = (char *)work + STEP;
+    const enum err e = (enum err)ringkeep_random(c, work, size);
+    *out = bytes_of(work, size);
+    if (format != RAW) {
+        *out = bytes_of_text(format == HEX ? hex_from(*out, text) : base64_from(*out, text));
+    }
+    return e == ERR_OK ? e : client_use_fail(s, e, "random");
+}
+
+enum err cli_random(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    SECRET_SCOPED work = { 0 };
+    STAGED_SCOPED file = { .fd = -1 };
+    struct bytes data;
+    unsigned format = 0;
+    size_t size = 0;
+    TRY(parse(s, &format, &size));
+    TRY(client_use_open(s, &c));
+    TRY(secret_alloc(&work, (size_t)3 * STEP + 1));
+    if (s->options.json && s->options.out == NULL) {
+        TRY(fetch(s, c, format, size, work.data, &data));
+        output_json(s, json_pack("{sbss}", "ok", 1, "random", (const char *)data.data));
+        return ERR_OK;
+    }
+    TRY(staged_open(s, s->options.out, &file));
+    for (size_t done = 0; done < size; done += STEP) {
+        TRY(fetch(s, c, format, size - done < STEP ? size - done : STEP, work.data, &data));
+        TRY(staged_write(s, &file, data));
+    }
+    TRY(staged_write(s, &file, bytes_of_text(format == RAW ? "" : "\n")));
+    TRY(staged_commit(s, &file));
+    if (!file.direct || s->options.json) {
+        client_use_ok(s);
+    }
+    return ERR_OK;
+}

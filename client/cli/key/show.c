@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key show`, and the output of the commands that change a named key. */
+#include "client/cli/key/show.h"
+
+#include <string.h>
+
+#include "client/cli/format.h"
+#include "client/cli/key/type.h"
+#include "client/cli/key/version.h"
+#include "client/named/key.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+static void put_text(json_t *to, const char *field, const char *text)
+{
+    json_t *value = json_string(text); /* NULL unless it is UTF-8 */
+    (void)json_object_set_new(to, field, value == NULL ? json_null() : value);
+}
+
+static void put_number(json_t *to, const char *field, uint64_t number)
+{
+    (void)json_object_set_new(to, field, json_integer((json_int_t)number));
+}
+
+/* Unix seconds in JSON, and a date in text. */
+static void put_time(const struct cli *s, json_t *to, const char *field, uint64_t seconds)
+{
+    char date[FORMAT_TIME_SIZE];
+    format_time(seconds, date);
+    (void)json_object_set_new(to, field,
+                              seconds == 0      ? json_null()
+                              : s->options.json ? json_integer((json_int_t)seconds)
+                                                : json_string(date));
+}
+
+static void put_settings(const struct cli *s, json_t *to, const struct ringkeep_named *key)
+{
+    put_text(to, "name", key->name);
+    put_text(to, "type", key->type);
+    put_number(to, "latest_version", key->latest_version);
+    if (key->revision == 0) {
+        return;
+    }
+    put_number(to, "min_decryption_version", key->settings.min_decryption_version);
+    put_number(to, "min_encryption_version", key->settings.min_encryption_version);
+    put_number(to, "min_available_version", key->settings.min_available_version);
+    put_number(to, "rotate_period_s", key->settings.rotate_period_s);
+    put_time(s, to, "next_rotation", key->rotate_at_s);
+    (void)json_object_set_new(to, "deletion_allowed", json_boolean(key->settings.deletion_allowed));
+    (void)json_object_set_new(to, "derived", json_boolean(key->derived));
+}
+
+static void put_attributes(json_t *to, const struct key_match *m)
+{
+    static const struct {
+        const char *name;
+        uint32_t attribute;
+        bool usage;
+    } flags[] = {
+        { "sign", CKA_SIGN, true },
+        { "verify", CKA_VERIFY, true },
+        { "encrypt", CKA_ENCRYPT, true },
+        { "decrypt", CKA_DECRYPT, true },
+        { "wrap", CKA_WRAP, true },
+        { "unwrap", CKA_UNWRAP, true },
+        { "derive", CKA_DERIVE, true },
+        { "encapsulate", CKA_ENCAPSULATE, true },
+        { "decapsulate", CKA_DECAPSULATE, true },
+        { "sensitive", CKA_SENSITIVE, false },
+        { "extractable", CKA_EXTRACTABLE, false },
+        { "generated_here", CKA_LOCAL, false },
+        { "trusted", CKA_TRUSTED, false },
+        { "authorization_data", CKA_RINGKEEP_ASSIGNED, false },
+    };
+    struct key_listing l = { .rows = json_array() };
+    struct ringkeep_object o = { .attributes = m->attributes.data,
+                                 .attributes_size = m->attributes.size };
+    const struct key_type type = key_type_of(buf_bytes(&m->attributes));
+    memcpy(o.object_id, m->found[0], ID_SIZE);
+    (void)(l.rows != NULL && key_listing_object(&l, &o));
+    (void)json_object_update(to, json_array_get(l.rows, 0));
+    (void)json_object_del(to, "handle");
+    json_decref(l.rows);
+    put_text(to, "algorithm", type.name);
+    put_number(to, "bits", type.bits);
+    (void)json_object_set_new(to, "usage", json_array());
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        bool on = false;
+        (void)!template_get_bool(buf_bytes(&m->attributes), flags[i].attribute, &on);
+        if (!flags[i].usage) {
+            (void)json_object_set_new(to, flags[i].name, json_boolean(on));
+        } else if (on) {
+            (void)json_array_append_new(json_object_get(to, "usage"), json_string(flags[i].name));
+        }
+    }
+}
+
+static void put_versions(const struct cli *s, json_t *to, const struct ringkeep_named *key)
+{
+    const struct named_key *k = (const struct named_key *)key;
+    const uint32_t trimmed = key->settings.min_available_version;
+    json_t *rows = json_array();
+    for (uint32_t n = trimmed == 0 ? 1 : trimmed; n <= key->latest_version; n++) {
+        const struct ringkeep_named_version v = named_version(k, n);
+        char hex[2 * ID_SIZE + 1];
+        json_t *row = json_object();
+        put_number(row, "version", n);
+        put_text(row, "object", hex_from(bytes_of(v.key_id, ID_SIZE), hex));
+        put_time(s, row, "created", v.created_s);
+        (void)json_array_append_new(rows, row);
+    }
+    (void)json_object_set_new(to, "versions", rows);
+}
+
+static void print_value(FILE *out, const json_t *value)
+{
+    char text[RINGKEEP_NAME_MAX + 1] = "-";
+    if (json_is_integer(value)) {
+        (void)snprintf(text, sizeof text, "%lld", (long long)json_integer_value(value));
+    } else if (json_is_boolean(value)) {
+        (void)snprintf(text, sizeof text, "%s", json_is_true(value) ? "yes" : "no");
+    } else if (json_string_length(value) > 0) {
+        (void)snprintf(text, sizeof text, "%s", json_string_value(value));
+    }
+    output_clean(text);
+    (void)fprintf(out, " %s", text);
+}
+
+static void print_field(FILE *out, const char *name, const json_t *value)
+{
+    const bool is_table = strcmp(name, "versions") == 0;
+    (void)fprintf(out, "%-23s",
+                  is_table ? "\nVERSION OBJECT ID                        CREATED" : name);
+    if (!json_is_array(value)) {
+        print_value(out, value);
+    }
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        const json_t *item = json_array_get(value, i);
+        if (is_table) {
+            (void)fprintf(out, "\n%-7lld",
+                          (long long)json_integer_value(json_object_get(item, "version")));
+            print_value(out, json_object_get(item, "object"));
+        }
+        print_value(out, is_table ? json_object_get(item, "created") : item);
+    }
+    (void)fputc('\n', out);
+}
+
+void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m)
+{
+    json_t *all = s->options.json ? json_pack("{sb}", "ok", 1) : json_object();
+    if (key != NULL) {
+        put_settings(s, all, key);
+    }
+    if (m != NULL) {
+        put_attributes(all, m);
+    }
+    if (key != NULL && m != NULL) {
+        put_versions(s, all, key);
+    }
+    if (s->options.json) {
+        output_json(s, all);
+        return;
+    }
+    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
+        print_field(s->out, json_object_iter_key(at), json_object_iter_value(at));
+    }
+    json_decref(all);
+}
+
+enum err cli_key_show(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .or_public = true };
+    uint8_t id[ID_SIZE];
+    TRY(key_use_keyring(s, &c, id));
+    TRY(key_match_one(s, c, id, &m));
+    TRY(m.class[0] == CKO_PUBLIC_KEY ? ERR_OK : key_version_attach(s, c, id, &m));
+    key_show(s, m.named, &m);
+    return ERR_OK;
+}

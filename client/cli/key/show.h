@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Prints a key's settings, attributes and versions. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_SHOW_H
+#define RINGKEEP_CLIENT_CLI_KEY_SHOW_H
+
+#include "client/cli/key/match.h"
+
+/* Either may be NULL. The versions are listed only with both. */
+void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m);
+
+#endif

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Resolves a command's key argument to a version of a named key. */
+#include "client/cli/key/version.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/named/key.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+enum err key_named_find(struct cli *s,
+                        struct ringkeep_client *c,
+                        const uint8_t id[ID_SIZE],
+                        const char *name,
+                        struct ringkeep_named **out)
+{
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    enum err e = (enum err)ringkeep_record_get(c, id, &record, 0, NULL);
+    if (e == ERR_ROLE || e == ERR_USAGE || e == ERR_BAD_CONTENT) {
+        return ERR_OK; /* the KRSO, or a name that only an ordinary key can have */
+    }
+    e = e == ERR_OK ? (enum err)ringkeep_named_get(c, id, name, 0, out) : e;
+    return e == ERR_OK || e == ERR_NOTFOUND ? ERR_OK : client_use_fail(s, e, "find");
+}
+
+/* Cuts "@N" off the label and returns N, or 0 if there is none. */
+static uint32_t cut_version(char *label)
+{
+    const size_t stem = named_label_stem(label);
+    char *end = NULL;
+    const unsigned long long number = stem == 0 ? 0 : strtoull(label + stem + 1, &end, 10);
+    if (number == 0 || number > UINT32_MAX || *end != '\0') {
+        return 0;
+    }
+    label[stem] = '\0';
+    return (uint32_t)number;
+}
+
+static enum err select_version(struct cli *s, struct key_match *m, uint32_t number)
+{
+    const enum err e = (enum err)ringkeep_named_select(
+        m->named, number, m->produces ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT, &m->version);
+    return e == ERR_OK ? e
+                       : cli_error(s, e, "%s: %s; see 'ringkeep key show %s %s'", s->command->name,
+                                   ringkeep_last_text(), s->argument[0], m->named->name);
+}
+
+enum err key_version_take(struct cli *s,
+                          struct ringkeep_client *c,
+                          const uint8_t id[ID_SIZE],
+                          const uint8_t object_id[ID_SIZE],
+                          struct key_match *m)
+{
+    const struct record_store store = { c, id };
+    struct ringkeep_object o;
+    char hex[2 * ID_SIZE + 1];
+    const enum err e = record_find(&store, object_id, 0, &m->attributes, &o);
+    if (e == ERR_NOTFOUND) {
+        return cli_error(s, e,
+                         "%s: key %s is not in this keyring; if it was trimmed or destroyed, "
+                         "restore it from a backup",
+                         s->command->name, hex_from(bytes_of(object_id, ID_SIZE), hex));
+    }
+    memcpy(m->found[0], object_id, ID_SIZE);
+    m->count = 1;
+    return e == ERR_OK ? e : client_use_fail(s, e, "find");
+}
+
+enum err key_version_find(struct cli *s,
+                          struct ringkeep_client *c,
+                          const uint8_t id[ID_SIZE],
+                          struct key_match *m)
+{
+    char name[2 * RINGKEEP_NAME_MAX];
+    if (m->class[0] < CKO_PUBLIC_KEY || strlen(m->name) >= sizeof name) {
+        return ERR_OK;
+    }
+    memcpy(name, m->name, strlen(m->name) + 1);
+    const uint32_t number = cut_version(name);
+    TRY(key_named_find(s, c, id, name, &m->named));
+    if (m->named == NULL) {
+        return ERR_OK;
+    }
+    m->any_version = number == 0;
+    TRY(select_version(s, m, number != 0 ? number : m->version.version));
+    const bool is_public = m->class[0] == CKO_PUBLIC_KEY && m->version.has_public;
+    return key_version_take(s, c, id, is_public ? m->version.public_id : m->version.key_id, m);
+}
+
+enum err key_version_attach(struct cli *s,
+                            struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            struct key_match *m)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    const struct record_store store = { c, id };
+    char name[2 * RINGKEEP_NAME_MAX] = "";
+    struct bytes label = { 0 };
+    if (m->named != NULL || template_get(buf_bytes(&m->attributes), CKA_LABEL, &label) != ERR_OK ||
+        label.size == 0 || label.size >= sizeof name) {
+        return ERR_OK;
+    }
+    memcpy(name, label.data, label.size);
+    const uint32_t number = cut_version(name);
+    const enum err e = named_load(&store, name, 0, &k);
+    if (e != ERR_OK) {
+        const bool nameless = e == ERR_NOTFOUND || e == ERR_USAGE || e == ERR_BAD_CONTENT;
+        return nameless ? ERR_OK : client_use_fail(s, e, "find");
+    }
+    const struct ringkeep_named_version v = named_version(&k, number == 0 ? 1 : number);
+    /* A trimmed version that was restored from a backup is an ordinary key. */
+    if (!named_is_usable(&k) || memcmp(v.key_id, m->found[0], ID_SIZE) != 0 ||
+        v.version < k.shown.settings.min_available_version) {
+        return ERR_OK;
+    }
+    m->version = v;
+    return named_give(&k, &m->named);
+}
+
+enum err key_version_match(struct cli *s,
+                           struct ringkeep_client *c,
+                           const uint8_t id[ID_SIZE],
+                           struct key_match *m)
+{
+    TRY(m->count == 0 ? key_match_one(s, c, id, m) : ERR_OK);
+    TRY(key_version_attach(s, c, id, m));
+    return m->named == NULL ? ERR_OK : select_version(s, m, m->version.version);
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key wrap` and `key unwrap`. The file is the mechanism's plain output, as other HSMs expect it.
+ */
+#include <string.h>
+
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "client/cli/key/template.h"
+#include "proto/key/mechanism.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+static uint64_t number_of(const struct buf *list, uint32_t attribute)
+{
+    uint64_t value = UINT64_MAX;
+    (void)!template_get_u64(buf_bytes(list), attribute, &value);
+    return value;
+}
+
+/* The standard mechanisms do not carry a secret key's type, so they take only AES keys. */
+static enum err choose(struct cli *s,
+                       const struct buf *by,
+                       const struct buf *key,
+                       uint64_t *mechanism,
+                       struct buf *parameter)
+{
+    const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
+    const struct mechanism_rsa_aes hybrid = { .bits = 256 };
+    const bool standard =
+        number_of(key, CKA_CLASS) != CKO_SECRET_KEY || number_of(key, CKA_KEY_TYPE) == CKK_AES;
+    *mechanism = number_of(by, CKA_KEY_TYPE) == CKK_RSA ? CKM_RSA_AES_KEY_WRAP
+                 : standard                             ? CKM_AES_KEY_WRAP_KWP
+                                                        : CKM_RINGKEEP_KEY_WRAP;
+    TRY(s->options.mechanism != NULL ? key_mechanism_option(s, mechanism) : ERR_OK);
+    TRY(*mechanism == CKM_RSA_AES_KEY_WRAP ? mechanism_rsa_aes_append(parameter, &hybrid) : ERR_OK);
+    return *mechanism == CKM_RSA_AES_KEY_WRAP || *mechanism == CKM_RSA_PKCS_OAEP
+               ? mechanism_oaep_append(parameter, &oaep)
+               : ERR_OK;
+}
+
+static enum err explain(struct cli *s, enum err e)
+{
+    static const struct {
+        enum err error;
+        const char *advice;
+    } rows[] = {
+        { ERR_UNEXTRACTABLE, "only a key created with --extractable can be wrapped" },
+        { ERR_KEY_USAGE, "generate the wrapping key with --usage wrap" },
+        { ERR_KEY_SIZE, "the wrapping key must be at least as strong as the wrapped key" },
+        { ERR_NOT_WRAPPABLE, "an RSA key needs 'ringkeep key trust', and a restricted key needs "
+                             "--mechanism RINGKEEP_KEY_WRAP" },
+        { ERR_WRAPPED_KEY, "check --type and --mechanism, and name an older version as NAME@N" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (rows[i].error == e) {
+            return cli_error(s, e, "%s: %s; %s", s->command->name, err_text(e), rows[i].advice);
+        }
+    }
+    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+}
+
+enum err cli_key_wrap(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED key = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } };
+    KEY_MATCH_SCOPED by = { .name = s->options.with,
+                            .class = { CKO_PUBLIC_KEY, CKO_SECRET_KEY },
+                            .produces = true };
+    BUF_SCOPED parameter = { 0 };
+    uint8_t id[ID_SIZE], wrapped[LIMIT_WRAPPED];
+    size_t size = sizeof wrapped;
+    uint64_t mechanism = 0;
+    if (s->options.with == NULL || s->options.out == NULL) {
+        return cli_error(s, ERR_USAGE, "key wrap requires --with KEY and --out FILE");
+    }
+    TRY(key_use_keyring(s, &c, id));
+    TRY(key_match_one(s, c, id, &key));
+    TRY(key_match_one(s, c, id, &by));
+    TRY(choose(s, &by.attributes, &key.attributes, &mechanism, &parameter));
+    struct key_owned k = { .key = { .object_id = by.found[0] } };
+    TRY(key_owner_authorize(s, c, id, &k));
+    const struct ringkeep_wrapping with = {
+        k.key, { .object_id = key.found[0] }, mechanism, parameter.data, parameter.size
+    };
+    const enum err e = explain(s, (enum err)ringkeep_wrap_with(c, id, &with, wrapped, &size));
+    key_owner_release(c, id, &k);
+    TRY(e);
+    TRY(cli_file_write(s, s->options.out, bytes_of(wrapped, size), 0600, true));
+    client_use_ok(s);
+    return ERR_OK;
+}
+
+/* Names no usages, so that the key keeps those that it was wrapped with. */
+static enum err unwrap_template(struct cli *s, struct buf *out)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED public_part = { 0 };
+    uint64_t generator = 0;
+    TRY(key_template_make(s, &generator, &own, &public_part));
+    TRY(template_put_u64(out, CKA_CLASS, number_of(&own, CKA_CLASS)));
+    TRY(template_put_u64(out, CKA_KEY_TYPE, number_of(&own, CKA_KEY_TYPE)));
+    return key_template_names(s, out);
+}
+
+enum err cli_key_unwrap(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    KEY_MATCH_SCOPED by = { .name = s->options.with, .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } };
+    BUF_SCOPED parameter = { 0 };
+    BUF_SCOPED list = { 0 };
+    BUF_SCOPED wrapped = { 0 };
+    uint8_t id[ID_SIZE];
+    uint64_t mechanism = 0;
+    if (s->options.with == NULL || s->options.in == NULL || s->options.type == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "key unwrap requires --with KEY, --in FILE and the wrapped key's --type");
+    }
+    TRY(unwrap_template(s, &list));
+    TRY(cli_file_read(s, s->options.in, LIMIT_WRAPPED, &wrapped));
+    TRY(key_use_keyring(s, &c, id));
+    TRY(key_match_one(s, c, id, &by));
+    TRY(choose(s, &by.attributes, &list, &mechanism, &parameter));
+    struct key_owned k = { .key = { .object_id = by.found[0] } };
+    TRY(key_owner_authorize(s, c, id, &k));
+    struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    const struct ringkeep_unwrapping with = { k.key,          mechanism,    parameter.data,
+                                              parameter.size, wrapped.data, wrapped.size,
+                                              list.data,      list.size,    true };
+    const enum err e =
+        explain(s, (enum err)ringkeep_unwrap_with(c, id, &with, key_listing_object, &l));
+    key_listing_end(&l, e == ERR_OK);
+    key_owner_release(c, id, &k);
+    return e;
+}

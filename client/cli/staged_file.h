@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An output file of any size that gets its name only when it is complete. Standard output, pipes
+ * and devices are written directly. All functions report their errors. */
+#ifndef RINGKEEP_CLIENT_CLI_STAGED_FILE_H
+#define RINGKEEP_CLIENT_CLI_STAGED_FILE_H
+
+#include "client/cli/internal.h"
+
+struct staged_file {
+    int fd; /* initialize to -1 */
+    bool direct;
+    const char *path;
+    char target[CLI_PATH];
+    char temporary[CLI_PATH + 32]; /* empty while the file has no name */
+};
+/* path NULL or "-": standard output. A new file has mode 0600. */
+enum err staged_open(struct cli *s, const char *path, struct staged_file *f) MUST_USE;
+enum err staged_write(struct cli *s, const struct staged_file *f, struct bytes data) MUST_USE;
+enum err staged_commit(struct cli *s, struct staged_file *f) MUST_USE;
+/* Discards a file that was not committed. */
+void staged_drop(struct staged_file *f);
+#define STAGED_SCOPED __attribute__((cleanup(staged_drop))) struct staged_file
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The file format of `ringkeep encrypt` (docs/internals/named-keys.md): a header with a wrapped
+ * secret, then authenticated chunks. No I/O. */
+#ifndef RINGKEEP_PROTO_ENCRYPTED_FILE_H
+#define RINGKEEP_PROTO_ENCRYPTED_FILE_H
+
+#include "base/crypt/crypt.h"
+
+#define ENCRYPTED_FIXED 32u /* the start of the header, which gives the size of the rest */
+#define ENCRYPTED_WRAPPED_MAX 1024u
+#define ENCRYPTED_CHECK 32u
+#define ENCRYPTED_HEADER_MAX (ENCRYPTED_FIXED + ENCRYPTED_WRAPPED_MAX + ENCRYPTED_CHECK)
+#define ENCRYPTED_CHUNK 65536u /* plaintext of every chunk but the last, which is shorter */
+#define ENCRYPTED_LABEL                                                                            \
+    "ringkeep/1/file" /* additional data or OAEP label of the wrapped secret                       \
+                       */
+
+enum encrypted_method { ENCRYPTED_AES_GCM = 1, ENCRYPTED_CHACHA, ENCRYPTED_RSA_OAEP };
+
+struct encrypted_header {
+    unsigned method;
+    uint32_t key_version;
+    uint8_t key_id[ID_SIZE];
+    size_t wrapped_size;
+    uint8_t wrapped[ENCRYPTED_WRAPPED_MAX];
+    uint8_t check[ENCRYPTED_CHECK];
+};
+/* Sets *size to the header's size as far as `data` shows it, and returns ERR_DATA_LENGTH if data is
+ * shorter. ERR_MALFORMED: another kind of file. ERR_UNSUPPORTED: a newer format. */
+enum err encrypted_header_parse(struct bytes data,
+                                struct encrypted_header *out,
+                                size_t *size) MUST_USE;
+size_t encrypted_header_write(const struct encrypted_header *h, uint8_t out[ENCRYPTED_HEADER_MAX]);
+
+struct encrypted_stream {
+    struct secret key;
+    uint64_t index; /* of the next chunk */
+    bool done;      /* the last chunk has passed */
+};
+void encrypted_stream_drop(struct encrypted_stream *s);
+/* Derives the chunk key. Sealing sets h->check; opening returns ERR_BAD_TAG if it differs. */
+enum err encrypted_begin(struct encrypted_stream *s,
+                         struct bytes secret,
+                         bool seals,
+                         struct encrypted_header *h) MUST_USE;
+/* Process the next chunk; a short one is the last. out is CRYPT_TAG longer or shorter than in. */
+enum err encrypted_seal(struct encrypted_stream *s, struct bytes in, uint8_t *out) MUST_USE;
+enum err encrypted_open(struct encrypted_stream *s, struct bytes in, uint8_t *out) MUST_USE;
+
+#endif

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzzes encrypted files, the records of named keys, and the names of certificate requests. */
+#include <string.h>
+
+#include "base/crypt/x509_request.h"
+#include "client/named/key.h"
+#include "proto/encrypted_file.h"
+#include "tests/fuzz/fuzz.h"
+
+#define STREAM_SCOPED __attribute__((cleanup(encrypted_stream_drop))) struct encrypted_stream
+
+static const uint8_t secret[CRYPT_KEY];
+static const char plain[] = "the only plaintext";
+
+static void file(struct bytes data)
+{
+    static uint8_t out[ENCRYPTED_CHUNK];
+    STREAM_SCOPED s = { .index = 0 };
+    struct encrypted_header h;
+    size_t size = 0;
+    if (encrypted_header_parse(data, &h, &size) != ERR_OK) {
+        fuzz_must(size <= ENCRYPTED_HEADER_MAX, "a header is bounded");
+        return;
+    }
+    fuzz_must(encrypted_header_write(&h, out) == size && memcmp(out, data.data, size) == 0,
+              "a header has one encoding");
+    struct fuzz_input in = fuzz_open(data.data + size, data.size - size);
+    const struct bytes chunk = fuzz_bytes(&in, ENCRYPTED_CHUNK + CRYPT_TAG);
+    if (encrypted_begin(&s, bytes_of(secret, sizeof secret), false, &h) == ERR_OK &&
+        encrypted_open(&s, chunk, out) == ERR_OK) {
+        fuzz_must(s.done && chunk.size == sizeof plain + CRYPT_TAG &&
+                      memcmp(out, plain, sizeof plain) == 0,
+                  "only what was sealed opens");
+    }
+}
+
+static void record(struct bytes data)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    BUF_SCOPED again = { 0 };
+    if (named_decode(data, &k) == ERR_OK) {
+        fuzz_must(named_encode(&k, &again) == ERR_OK && bytes_equal(buf_bytes(&again), data),
+                  "a record has one encoding");
+        (void)named_version(&k, k.oldest);
+        (void)named_version(&k, k.shown.latest_version);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    BUF_SCOPED der = { 0 };
+    char text[2048] = "";
+    fuzz_must(crypt_init() == ERR_OK, "OpenSSL starts");
+    file(bytes_of(data, size));
+    record(bytes_of(data, size));
+    if (size > 0 && size < sizeof text) {
+        memcpy(text, data, size);
+    }
+    fuzz_must(named_label_stem(text) <= strlen(text), "a name is part of its label");
+    (void)!x509_request_subject(text, &der);
+    (void)!x509_request_alt_name(text, &der);
+    return 0;
+}
+
+void fuzz_seeds(void)
+{
+    STREAM_SCOPED s = { .index = 0 };
+    NAMED_KEY_SCOPED k = { .oldest = 1, .shown.settings.min_decryption_version = 1 };
+    BUF_SCOPED value = { 0 };
+    struct encrypted_header h = { .method = ENCRYPTED_AES_GCM,
+                                  .key_version = 1,
+                                  .wrapped_size = 60 };
+    uint8_t out[ENCRYPTED_HEADER_MAX + sizeof plain + CRYPT_TAG];
+    fuzz_must(crypt_init() == ERR_OK &&
+                  encrypted_begin(&s, bytes_of(secret, sizeof secret), true, &h) == ERR_OK,
+              "a header");
+    const size_t size = encrypted_header_write(&h, out);
+    fuzz_must(encrypted_seal(&s, bytes_of(plain, sizeof plain), out + size) == ERR_OK, "a chunk");
+    fuzz_seed("file", bytes_of(out, size + sizeof plain + CRYPT_TAG));
+    fuzz_must(named_add_version(&k, 1) == ERR_OK && named_encode(&k, &value) == ERR_OK, "a record");
+    fuzz_seed("record", buf_bytes(&value));
+    fuzz_seed("subject", bytes_of_text("/O=a\\/b/CN=c@2"));
+    fuzz_seed("address", bytes_of_text("IP:::1"));
+}
