@@ -56,7 +56,7 @@ export MEMBERS DIR BUILD
 help:
 	@grep '^##' Makefile | cut -c4-
 ## Run
-##   make up [MEMBERS=3] [DIR=run]   install, build, and start a cluster with a keyring
+##   make up [MEMBERS=3] [DIR=run]   install, build, and start a cluster with a keyring and a gateway
 ##   make status | down | clean-run  show it; stop it and keep its data; remove its data
 ##   make demo                       a CA and TLS servers on the keyring; kills the leader under load
 ##   make compose-up [MEMBERS=3]     the same in containers; also compose-demo, -status, -down, -clean
@@ -97,6 +97,7 @@ up:
 	@deploy/install.sh build run
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
 	@deploy/up.sh
+	@deploy/gateway.sh
 down:
 	@deploy/down.sh
 status:

@@ -2,7 +2,7 @@
 # The Makefile's build rules: one archive per directory with its subdirectories, one object per source.
 # A file named *_main.c is a program's main and stays out of its archive.
 
-FOLDERS := base http proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 bench
+FOLDERS := base http proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 gateway bench
 PROTOS := $(wildcard proto/table/*.proto)
 GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
@@ -57,13 +57,14 @@ DAEMON_LIBS := $(call A,appliance http cluster raft-glue keyring hsm-sim sks pro
 CLIENT_LIBS := $(call A,client proto base)
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
 UNUSED_fuzz := cluster raft-glue client-cli
-UNUSED_tsan := http client-cli client-pkcs11 appliance
+UNUSED_tsan := gateway http client-cli client-pkcs11 appliance
 ALSO_fuzz := $(BUILD)/raft-glue/log_names.o
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
-ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
+ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 group = -Wl,--start-group $(1) -Wl,--end-group
 
 PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUILD)/ringkeep $(BUILD)/ringkeep-people
+PROGRAMS += $(BUILD)/ringkeep-gateway
 # Built only if the net-snmp and curl libraries are installed; a member does not need it.
 PROGRAMS += $(if $(wildcard /usr/include/net-snmp/agent/*.h),$(if $(wildcard /usr/include/*/curl/curl.h),$(BUILD)/ringkeep-snmp))
 LIBRARIES := $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so
@@ -87,6 +88,9 @@ $(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/run_main.o $(call A,hsm-sim base) | $(CR
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
 $(BUILD)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli) $(CLIENT_LIBS)) $(LIBS_CLI)
+LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -luv -ljansson -lpthread
+$(BUILD)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(call A,gateway http) $(CLIENT_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,gateway http) $(CLIENT_LIBS)) $(LIBS_GATEWAY)
 $(BUILD)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) -lcrypto -lpthread
 $(BUILD)/ringkeep-snmp: $(BUILD)/appliance/snmp/snmp_main.o $(call A,appliance/snmp base)

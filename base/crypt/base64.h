@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Base64 with padding (RFC 4648, section 4). Not for secrets. Thread-safe. */
+/* Base64 with padding (RFC 4648, section 4). Not constant-time. Thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_BASE64_H
 #define RINGKEEP_BASE_CRYPT_BASE64_H
 
@@ -12,5 +12,9 @@ char *base64_from(struct bytes b, char *out);
 /* Decodes `size` characters and appends the result. ERR_MALFORMED: an invalid character, or the
  * text ends in the wrong place. */
 enum err base64_to(const char *text, size_t size, struct buf *out, size_t limit) MUST_USE;
+
+/* The same with the URL alphabet (section 5) and without padding. */
+char *base64url_from(struct bytes b, char *out);
+enum err base64url_to(const char *text, size_t size, struct buf *out, size_t limit) MUST_USE;
 
 #endif

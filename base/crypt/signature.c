@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Converts ECDSA signatures and performs the RSA public operation, using OpenSSL's DER encoder and
+/* Converts ECDSA signatures and performs the RSA public operation, using OpenSSL's DER decoder and
  * big numbers. */
 #include "base/crypt/signature.h"
 
@@ -12,24 +12,37 @@
 
 /* -- ECDSA ---------------------------------------------------------------------------------- */
 
+#define DER_OVERHEAD 9u /* a sequence's header, and two integers' headers and sign bytes */
+
+static size_t put_integer(const uint8_t *digits, size_t size, uint8_t *out)
+{
+    for (; size > 1 && digits[0] == 0; size--) {
+        digits++;
+    }
+    const size_t sign = digits[0] >= 0x80 ? 1 : 0;
+    out[0] = 0x02;
+    out[1] = (uint8_t)(sign + size);
+    out[2] = 0;
+    memcpy(out + 2 + sign, digits, size);
+    return 2 + sign + size;
+}
+
+/* Written directly, since the gateway does it for every signature and OpenSSL would allocate. */
 size_t ecdsa_to_der(struct bytes raw, uint8_t out[ECDSA_DER_MAX])
 {
-    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    const int half = (int)(raw.size / 2);
-    uint8_t *at = out;
-    ECDSA_SIG *signature = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(raw.data, half, NULL), *s = BN_bin2bn(raw.data + half, half, NULL);
-    int size = 0;
-    if (raw.size > 0 && raw.size % 2 == 0 && signature != NULL && r != NULL && s != NULL &&
-        ECDSA_SIG_set0(signature, r, s) == 1) {
-        r = s = NULL; /* now owned by the signature */
-        size = i2d_ECDSA_SIG(signature, NULL);
-        size = size > 0 && size <= (int)ECDSA_DER_MAX ? i2d_ECDSA_SIG(signature, &at) : 0;
+    const size_t half = raw.size / 2;
+    uint8_t body[ECDSA_DER_MAX];
+    if (raw.size == 0 || raw.size % 2 != 0 || raw.size > ECDSA_DER_MAX - DER_OVERHEAD) {
+        return 0;
     }
-    BN_free(r);
-    BN_free(s);
-    ECDSA_SIG_free(signature);
-    return size > 0 ? (size_t)size : 0;
+    size_t size = put_integer(raw.data, half, body);
+    size += put_integer(raw.data + half, half, body + size);
+    const size_t header = size < 0x80 ? 2 : 3;
+    out[0] = 0x30;
+    out[1] = 0x81;
+    out[header - 1] = (uint8_t)size;
+    memcpy(out + header, body, size);
+    return header + size;
 }
 
 bool ecdsa_from_der(struct bytes der, size_t half, uint8_t *out)

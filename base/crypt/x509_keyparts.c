@@ -348,7 +348,7 @@ static const char *curve_name(struct bytes params, int *nid)
     return *nid == NID_undef ? NULL : OBJ_nid2sn(*nid);
 }
 
-static enum err build_public(const struct keyfile_public *key, EVP_PKEY **out)
+enum err keyparts_public(const struct keyfile_public *key, EVP_PKEY **out)
 {
     BUILDER_SCOPED *parts = OSSL_PARAM_BLD_new();
     BN_SCOPED *n = number_of(buf_bytes(&key->modulus));
@@ -393,7 +393,7 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     if (is_plain(buf_bytes(&key->params))) {
         TRY(write_plain(key, bio));
     } else {
-        TRY(build_public(key, &pkey));
+        TRY(keyparts_public(key, &pkey));
         TRY(PEM_write_bio_PUBKEY(bio, pkey) == 1 ? ERR_OK : ERR_CRYPTO);
     }
     const long size = BIO_get_mem_data(bio, &text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Extracts the components of keys and certificates. Internal to x509_keyfile.c. */
+/* Extracts the components of keys and certificates. Internal to base/crypt. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_KEYPARTS_H
 #define RINGKEEP_BASE_CRYPT_X509_KEYPARTS_H
 
@@ -14,6 +14,8 @@ enum err keyparts_certificate(struct x509_st *cert, struct keyfile_item *out) MU
 /* Builds an ML-KEM or ML-DSA key from its seed, or an SLH-DSA key from the complete key. name is
  * OpenSSL's. ERR_ALGORITHM: this OpenSSL lacks the algorithm, or the seed is invalid. */
 enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_item *out) MUST_USE;
+/* Builds an RSA or elliptic curve public key. */
+enum err keyparts_public(const struct keyfile_public *key, struct evp_pkey_st **out) MUST_USE;
 /* Parses the single key in an "OPENSSH PRIVATE KEY" PEM block. */
 enum err keyparts_openssh(struct bytes text, struct keyfile *f) MUST_USE;
 

@@ -13,7 +13,7 @@ ban() { # ban REASON PATTERN PATHS...
         status=1
     fi
 }
-product=(base http proto sks keyring raft-glue cluster hsm-sim appliance client ':!*.md')
+product=(base http proto sks keyring raft-glue cluster hsm-sim appliance client gateway ':!*.md')
 ban "unbounded or unsafe string call" '\b(strcpy|strcat|sprintf|vsprintf|strtok|alloca|gets|rand|srand)\s*\(' "${product[@]}"
 ban "memcmp leaks time on secrets: secret_equal or bytes_equal" '\bmemcmp\s*\(' sks hsm-sim base/crypt/crypt.c 'proto/envelope*.c'
 ban "output belongs to programs: log.h" '(?<![a-z_])(printf|puts|perror)\s*\(' base proto sks keyring raft-glue cluster appliance

@@ -17,6 +17,7 @@ ALLOWED = {
     "client": {"client", "base", "proto"},
     "appliance": {"appliance", "base", "http", "proto", "sks", "keyring", "raft-glue", "cluster",
                   "hsm-sim/boundary/core_client.h"},
+    "gateway": {"gateway", "base", "http", "proto", "client"},
     "bench": {"bench", "base", "proto", "client"},
 }
 # Rooms of a folder from the top down: none includes one before it.

@@ -28,7 +28,7 @@ RETIRED = {
     r"the model(?! (?:check|of|in|for))": "Thales Luna 7",
 }
 PATTERN = re.compile(r"(?<![\w/.$-])(?:" + "|".join(f"({p})" for p in RETIRED) + r")(?![\w/-]|\.\w)", re.IGNORECASE)
-PRODUCT = ("appliance/", "base/", "client/", "cluster/", "hsm-sim/", "http/", "keyring/", "proto/", "raft-glue/", "sks/")
+PRODUCT = ("appliance/", "base/", "client/", "cluster/", "gateway/", "hsm-sim/", "http/", "keyring/", "proto/", "raft-glue/", "sks/")
 # The texts of audit records are stored, and auditors search for them.
 STORED = ("proto/table/audit.def", "hsm-sim/state/events.c")
 # Files that packages install under their released names.

@@ -13,6 +13,7 @@
 
 #include "base/crypt/x509_keyfile.h"
 #include "base/file.h"
+#include "client/base/public_key.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
@@ -445,50 +446,11 @@ enum err cli_cert_import(struct cli *s)
 
 /* -- public keys out of it ---------------------------------------------------------------- */
 
-static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out)
-{
-    struct bytes value = { NULL, 0 };
-    return template_get(list, type, &value) == ERR_OK ? buf_append(out, value, LIMIT_TEMPLATE)
-                                                      : ERR_OK;
-}
-
-/* The OID in DER, as a file has it. */
-static enum err name_set(struct bytes list, struct keyfile_public *key)
-{
-    uint64_t type = 0, set = 0;
-    if (template_get_u64(list, CKA_KEY_TYPE, &type) != ERR_OK ||
-        template_get_u64(list, CKA_PARAMETER_SET, &set) != ERR_OK) {
-        return ERR_OK; /* of another type */
-    }
-    const struct pqc_row *row = pqc_find(type, set);
-    const uint8_t head[] = { 6, PQC_OID };
-    TRY(row == NULL ? ERR_KEY_TYPE
-                    : buf_append(&key->params, bytes_of(head, sizeof(head)), LIMIT_TEMPLATE));
-    TRY(buf_append(&key->params, bytes_of(row->oid, PQC_OID), LIMIT_TEMPLATE));
-    return copy_attribute(list, CKA_VALUE, &key->point);
-}
-
-/* Without the OCTET STRING around it, if there is one. */
-static void unwrap_point(struct keyfile_public *key)
-{
-    const struct curve_row *curve = curve_of_params(buf_bytes(&key->params));
-    if (curve != NULL && key->point.size > curve->public_size) {
-        buf_consume(&key->point, key->point.size - curve->public_size);
-    }
-}
-
 enum err key_public_pem(struct bytes list, struct buf *out)
 {
     struct keyfile_public key = { 0 };
-    enum err e = copy_attribute(list, CKA_MODULUS, &key.modulus);
-    e = e == ERR_OK ? copy_attribute(list, CKA_PUBLIC_EXPONENT, &key.exponent) : e;
-    e = e == ERR_OK ? copy_attribute(list, CKA_EC_PARAMS, &key.params) : e;
-    e = e == ERR_OK ? copy_attribute(list, CKA_EC_POINT, &key.point) : e;
-    e = e == ERR_OK ? name_set(list, &key) : e;
-    if (e == ERR_OK) {
-        unwrap_point(&key);
-        e = x509_keyfile_public_pem(&key, out);
-    }
+    enum err e = client_public_key(list, &key);
+    e = e == ERR_OK ? x509_keyfile_public_pem(&key, out) : e;
     x509_keyfile_drop_public(&key);
     return e;
 }

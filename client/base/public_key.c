@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* From PKCS#11's attributes to the components that key files have. */
+#include "client/base/public_key.h"
+
+#include "base/limits.h"
+#include "proto/key/curve.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/pqc.h"
+#include "proto/key/template.h"
+
+static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out)
+{
+    struct bytes value = { NULL, 0 };
+    return template_get(list, type, &value) == ERR_OK ? buf_append(out, value, LIMIT_TEMPLATE)
+                                                      : ERR_OK;
+}
+
+/* The OID in DER, as a file has it. */
+static enum err name_set(struct bytes list, struct keyfile_public *key)
+{
+    uint64_t type = 0, set = 0;
+    if (template_get_u64(list, CKA_KEY_TYPE, &type) != ERR_OK ||
+        template_get_u64(list, CKA_PARAMETER_SET, &set) != ERR_OK) {
+        return ERR_OK; /* of another type */
+    }
+    const struct pqc_row *row = pqc_find(type, set);
+    const uint8_t head[] = { 6, PQC_OID };
+    TRY(row == NULL ? ERR_KEY_TYPE
+                    : buf_append(&key->params, bytes_of(head, sizeof(head)), LIMIT_TEMPLATE));
+    TRY(buf_append(&key->params, bytes_of(row->oid, PQC_OID), LIMIT_TEMPLATE));
+    return copy_attribute(list, CKA_VALUE, &key->point);
+}
+
+/* Without the OCTET STRING around it, if there is one. */
+static void unwrap_point(struct keyfile_public *key)
+{
+    const struct curve_row *curve = curve_of_params(buf_bytes(&key->params));
+    if (curve != NULL && key->point.size > curve->public_size) {
+        buf_consume(&key->point, key->point.size - curve->public_size);
+    }
+}
+
+enum err client_public_key(struct bytes list, struct keyfile_public *key)
+{
+    TRY(copy_attribute(list, CKA_MODULUS, &key->modulus));
+    TRY(copy_attribute(list, CKA_PUBLIC_EXPONENT, &key->exponent));
+    TRY(copy_attribute(list, CKA_EC_PARAMS, &key->params));
+    TRY(copy_attribute(list, CKA_EC_POINT, &key->point));
+    TRY(name_set(list, key));
+    unwrap_point(key);
+    return ERR_OK;
+}

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Gateways for the keyring `demo` of a cluster from up.sh. Each has the directory $DIR/NAME, and NAME begins with
+# "gateway". Source it after lib.sh.
+
+gateway() { "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" "${@:2}"; }
+
+gateway_pid() {
+    local pid
+    pid=$(cat "$DIR/$1/gateway.pid" 2>/dev/null) || return 1
+    grep -qzxF -- "$DIR/$1/gateway.conf" "/proc/$pid/cmdline" 2>/dev/null && printf '%s\n' "$pid"
+}
+
+# The CA's key is deleted, so trusting ca.crt trusts only this gateway.
+gateway_certify() (
+    local new=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 825)
+    cd "$DIR/$1" && umask 077 &&
+        "${new[@]}" -subj "/CN=Ringkeep $1 CA" -addext keyUsage=critical,keyCertSign -keyout ca.key -out ca.crt &&
+        "${new[@]}" -subj /CN=localhost -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE \
+            -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout tls.key -out tls.crt &&
+        rm ca.key
+)
+
+gateway_configure() { # gateway_configure NAME PORT: transit at PORT, monitoring at PORT + 1
+    local output
+    install -d -m 700 "$DIR/$1"
+    [ -s "$DIR/$1/tls.crt" ] || output=$(gateway_certify "$1" 2>&1) || fail "cannot create a certificate: $output"
+    [ -f "$DIR/$1/gateway.conf" ] || cat >"$DIR/$1/gateway.conf" <<EOF
+[gateway]
+client = ../client/ringkeep.conf
+access_log = access.log
+[transit]
+listen = 127.0.0.1:$2
+certificate = tls.crt
+key = tls.key
+[monitoring]
+listen = 127.0.0.1:$(($2 + 1))
+[mount]
+name = transit
+keyring = demo
+pin_file = ../secrets/demo.pin
+EOF
+}
+
+gateway_has_settled() { grep -q 'serving keyring' "$DIR/$1/gateway.log" || ! kill -0 "$2"; }
+gateway_start() {
+    local pid
+    gateway_pid "$1" >/dev/null && return 0
+    : >"$DIR/$1/gateway.log"
+    setsid "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" </dev/null >>"$DIR/$1/gateway.log" 2>&1 &
+    pid=$!
+    disown
+    echo "$pid" >"$DIR/$1/gateway.pid"
+    (wait_for 20 "$1 to log in" gateway_has_settled "$1" "$pid") && gateway_pid "$1" >/dev/null && return 0
+    tail -n 3 "$DIR/$1/gateway.log" >&2
+    say "error: $1 did not start; its settings are in $DIR/$1/gateway.conf" >&2
+    return 1
+}
+
+gateway_stop() {
+    local pid
+    pid=$(gateway_pid "$1") || return 0
+    kill -TERM "$pid"
+    for _ in $(seq 1 150); do
+        gateway_pid "$1" >/dev/null || return 0
+        nap 0.1
+    done
+    kill -KILL "$pid"
+}
+
+# Writes NAME/env, and NAME/token with a root token that never expires.
+gateway_write_env() (
+    umask 077
+    [ -s "$DIR/$1/token" ] || gateway "$1" root-token --ttl 0 >"$DIR/$1/token" 2>>"$DIR/$1/gateway.log" ||
+        fail "cannot issue a token: $(tail -n 1 "$DIR/$1/gateway.log")"
+    printf 'export %s=%q\n' VAULT_ADDR "https://$(sed -n '/^\[transit/,/^\[/s/^listen *= *//p' "$DIR/$1/gateway.conf")" \
+        VAULT_CACERT "$DIR/$1/ca.crt" VAULT_TOKEN_FILE "$DIR/$1/token" VAULT_TOKEN "$(<"$DIR/$1/token")" >"$DIR/$1/env"
+)
+
+gateway_up() { gateway_configure "$1" "$2" && gateway_start "$1" && gateway_write_env "$1"; }

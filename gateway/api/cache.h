@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Caches what is read from the cluster. A value is used for at most LIMIT_GATEWAY_STALE_MS, and is
+ * refreshed in the background after half of that. Concurrent misses share one read. Failures are
+ * not cached. */
+#ifndef RINGKEEP_GATEWAY_API_CACHE_H
+#define RINGKEEP_GATEWAY_API_CACHE_H
+
+#include "gateway/gateway.h"
+
+/* The first member of a cached value, which is immutable. Only the loop counts references. */
+struct cached {
+    unsigned references;
+    void (*drop)(struct cached *value);
+};
+void cached_release(struct cached *value); /* NULL is fine */
+
+/* Runs on a pool's thread. It sets `drop`, and *out may be set even on failure. */
+typedef enum err (*cache_load_cb)(struct gateway_mount *m, const char *name, struct cached **out);
+
+struct cache_waiter {
+    /* Called once, possibly before cache_get returns. On success it owns a reference. */
+    void (*done)(struct cache_waiter *w, enum err e, struct cached *value);
+    uint64_t share;
+    struct cache_waiter *next;
+    uint64_t serial; /* of the last read that had begun when it arrived */
+};
+
+#define CACHE_BUCKETS 1024u
+struct cache {
+    struct gateway_mount *mount;
+    cache_load_cb load;
+    struct gateway_pool *first_pool, *refresh_pool;
+    struct cache_entry *buckets[CACHE_BUCKETS];
+    size_t count;
+    uint64_t serial;
+};
+
+void cache_get(struct cache *c, const char *name, struct cache_waiter *w);
+/* Later calls of cache_get read again. NULL: every name. */
+void cache_invalidate(struct cache *c, const char *name);
+/* Frees entries that have not been used for a while. Call it periodically. */
+void cache_sweep(struct cache *c);
+
+#endif

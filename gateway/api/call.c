@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Vault's response envelope and errors, and the end of a call. */
+#include "gateway/api/call.h"
+
+#include <arpa/inet.h>
+#include <stdarg.h>
+
+#include "gateway/auth/auth.h"
+
+static void restart(struct call *c, unsigned status)
+{
+    c->status = status;
+    c->out.failed = false;
+    buf_clear(&c->out.text);
+}
+
+enum err call_fail(struct call *c, unsigned status, const char *format, ...)
+{
+    char text[768];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    restart(c, status);
+    writer_text(&c->out, "{\"errors\":[");
+    writer_string(&c->out, text);
+    writer_text(&c->out, "]}\n");
+    return ERR_REFUSED;
+}
+
+enum err call_not_found(struct call *c)
+{
+    restart(c, 404);
+    writer_text(&c->out, "{\"errors\":[]}\n");
+    return ERR_REFUSED;
+}
+
+unsigned call_status_of(enum err e)
+{
+    if (e == ERR_BUSY || e == ERR_THROTTLED) {
+        return 429;
+    }
+    if (e == ERR_ROLE) {
+        return 403;
+    }
+    const bool transient = e == ERR_CONFLICT || e == ERR_WORKER_DIED || e == ERR_NOT_EVERYWHERE ||
+                           e == ERR_LOG_FULL || e == ERR_INCARNATION || e == ERR_IDENTITY;
+    return err_class_of(e) == ERR_CLASS_CALLER && !transient ? 400 : 503;
+}
+
+void call_conclude(struct call *c, enum err e, const char *detail)
+{
+    if (e == ERR_OK || c->status >= 400) {
+        return;
+    }
+    if (e == ERR_ROLE) {
+        (void)call_fail(c, 403,
+                        "permission denied: the gateway's role in the keyring may not do this");
+    } else {
+        (void)call_fail(c, call_status_of(e), "%s%s%s", err_text(e), detail[0] == '\0' ? "" : ": ",
+                        detail);
+    }
+}
+
+enum err call_check_fields(struct call *c)
+{
+    const struct fields *f = &c->fields;
+    return f->problem == NULL ? ERR_OK : call_fail(c, 400, "%s %s", f->subject, f->problem);
+}
+
+void call_begin_data(struct call *c)
+{
+    restart(c, 200);
+    writer_text(&c->out, "{\"request_id\":\"");
+    writer_text(&c->out, c->id);
+    writer_text(&c->out, "\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":0,\"wrap_"
+                         "info\":null,\"data\":");
+}
+
+void call_end_data(struct call *c)
+{
+    writer_text(&c->out, ",\"warnings\":null,\"auth\":null}\n");
+}
+
+enum err call_data(struct call *c, json_t *data)
+{
+    call_begin_data(c);
+    writer_json(&c->out, data);
+    call_end_data(c);
+    return ERR_OK;
+}
+
+enum err call_auth(struct call *c, json_t *auth, const char *warning)
+{
+    call_begin_data(c);
+    writer_text(&c->out, "null,\"warnings\":");
+    writer_json(&c->out, warning == NULL ? json_null() : json_pack("[s]", warning));
+    writer_text(&c->out, ",\"auth\":");
+    writer_json(&c->out, auth);
+    writer_text(&c->out, "}\n");
+    return ERR_OK;
+}
+
+bool call_collect_name(void *names, const struct ringkeep_record *record)
+{
+    return !gateway_is_name(record->name) ||
+           json_array_append_new(names, json_string(record->name)) == 0;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+enum err call_list(struct call *c, const json_t *names)
+{
+    char after[RINGKEEP_NAME_MAX + 16], text[FIELD_WORD];
+    uint32_t limit = 0;
+    size_t count = 0;
+    const bool continues = http_query(c->request, "after", after, sizeof(after));
+    if (!http_query(c->request, "limit", text, sizeof(text)) || !number_parse(text, &limit) ||
+        limit == 0) {
+        limit = UINT32_MAX;
+    }
+    const char **sorted = calloc(json_array_size(names) + 1, sizeof(*sorted));
+    if (sorted == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = text_at(names, i);
+        if (!continues || strcmp(name, after) > 0) {
+            sorted[count++] = name;
+        }
+    }
+    qsort(sorted, count, sizeof(*sorted), compare_names);
+    call_begin_data(c);
+    for (size_t i = 0; i < count && i < limit; i++) {
+        writer_text(&c->out, i == 0 ? "{\"keys\":[" : ",");
+        writer_string(&c->out, sorted[i]);
+    }
+    writer_text(&c->out, "]}");
+    call_end_data(c);
+    free(sorted);
+    return count == 0 ? call_not_found(c) : ERR_OK;
+}
+
+static size_t *account_of(const struct call *c)
+{
+    return &c->api->charged[c->waiter.share % LIMIT_GATEWAY_CONNECTIONS];
+}
+
+enum err call_charge(struct call *c, size_t size)
+{
+    if (*account_of(c) + size > LIMIT_GATEWAY_SHARE ||
+        c->api->charged_total + size > LIMIT_GATEWAY_MEMORY) {
+        return ERR_BUSY;
+    }
+    *account_of(c) += size;
+    c->api->charged_total += size;
+    c->charged += size;
+    return ERR_OK;
+}
+
+static void log_call(const struct call *c)
+{
+    struct in6_addr address;
+    char peer[INET6_ADDRSTRLEN];
+    memcpy(&address, c->request->address, sizeof(address));
+    const bool mapped = IN6_IS_ADDR_V4MAPPED(&address);
+    const struct access_entry entry = {
+        .protocol = "transit",
+        .operation = c->route == NULL ? "unknown" : c->route->operation,
+        .request_id = c->id,
+        .peer = inet_ntop(mapped ? AF_INET : AF_INET6, address.s6_addr + (mapped ? 12 : 0), peer,
+                          sizeof(peer)),
+        .accessor = c->token == NULL ? NULL : c->token->accessor,
+        .name = c->token == NULL ? c->subject_name : c->token->name,
+        .mount = c->mount == NULL ? NULL : c->mount->config->name,
+        .key = c->route == NULL ? NULL : c->argument[0],
+        .subject = c->subject,
+        .status = c->status,
+        .failed = c->status >= 400,
+        .items = c->items,
+    };
+    access_log_add(c->api->gateway->log, &entry);
+}
+
+void call_finish(struct call *c)
+{
+    if (c->out.failed) {
+        (void)call_fail(c, 503, "there is not enough memory for the response");
+    }
+    c->status = c->status == 0 ? 204 : c->status;
+    if (c->route == NULL || (c->route->flags & ROUTE_PROBE) == 0) {
+        log_call(c);
+    }
+    http_reply(c->request, &(struct http_response){ c->status, "application/json", c->headers,
+                                                    buf_bytes(&c->out.text) });
+    *account_of(c) -= c->charged;
+    c->api->charged_total -= c->charged;
+    c->api->gateway->active--;
+    cached_release((struct cached *)c->token);
+    json_decref(c->body);
+    buf_drop(&c->certificates);
+    buf_drop(&c->out.text);
+    free(c);
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One request to the Vault-compatible API. server.c finds its route, checks its token and runs the
+ * handler. A call belongs to one thread at a time. */
+#ifndef RINGKEEP_GATEWAY_API_CALL_H
+#define RINGKEEP_GATEWAY_API_CALL_H
+
+#include <netinet/in.h>
+
+#include "base/crypt/digest.h"
+#include "gateway/api/cache.h"
+#include "gateway/api/fields.h"
+#include "gateway/writer.h"
+#include "http/http.h"
+
+#define API_PREFIX "/v1/"
+#define TOKEN_NAME 256u
+#define ACCESSOR_TEXT 33u
+#define CALL_ARGUMENTS 2u
+
+struct api_mount {
+    struct cache keys;
+    struct scheduler *scheduler;
+};
+
+struct api {
+    struct gateway *gateway;
+    struct gateway_mount *store; /* of tokens, policies and roles */
+    struct http_server *server;
+    struct tls_context *tls;
+    struct cache tokens;
+    struct api_mount mounts[LIMIT_GATEWAY_MOUNTS];
+    size_t charged[LIMIT_GATEWAY_CONNECTIONS]; /* bytes of running requests, by share */
+    size_t charged_total;
+    uv_timer_t sweep;
+    uint8_t request_id[ID_SIZE]; /* random at first, then counted up */
+};
+
+enum route_flag {
+    ROUTE_PUBLIC = 1,    /* needs no token */
+    ROUTE_ANY_TOKEN = 2, /* needs no policy */
+    ROUTE_CREATES = 4,   /* the capability `create` suffices too */
+    ROUTE_ON_LOOP = 8,   /* the handler does not block, and calls call_finish itself */
+    ROUTE_BULK = 16,     /* the body may be large */
+    ROUTE_CHANGES = 32,  /* outdates the cached key, or else the cached tokens */
+    ROUTE_PROBE = 64     /* answered in every state, and not logged */
+};
+
+struct call;
+struct route {
+    const char *pattern; /* `+` is a name, a final `?` an optional one, a final `*` anything */
+    const char *operation;
+    /* Writes call->out, or fails. Unless it has called call_fail, the error selects the status. */
+    enum err (*handler)(struct call *c);
+    unsigned capability; /* which also stands for the method */
+    unsigned flags;
+    unsigned variant; /* the handler's */
+};
+
+struct call {
+    struct cache_waiter waiter; /* first */
+    struct api *api;
+    struct http_request *request;
+    const struct route *route;
+    struct gateway_mount *mount; /* NULL below sys and auth */
+    struct api_mount *served;    /* likewise */
+    char argument[CALL_ARGUMENTS][RINGKEEP_NAME_MAX + 1];
+    char id[37], subject[ACCESSOR_TEXT], subject_name[TOKEN_NAME];
+    const char *token_text;
+    uint8_t token_hash[DIGEST_SIZE];
+    struct token *token;
+    unsigned capabilities; /* of the token at this path */
+    size_t charged;
+    struct fields fields;    /* the body below a mount */
+    json_t *body;            /* the body elsewhere */
+    struct buf certificates; /* the peer's, for a login */
+    struct batch *batch;
+    size_t items;
+    unsigned status; /* 0: undecided, and 204 on success */
+    char headers[64];
+    struct writer out;
+};
+
+/* Sets the route, mount and arguments, or fails. */
+enum err route_find(struct call *c) MUST_USE;
+
+/* Replaces the response with an error. Returns ERR_REFUSED. */
+enum err call_fail(struct call *c, unsigned status, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+enum err call_not_found(struct call *c); /* 404 with an empty list of errors */
+/* Makes `e` the response, unless it is ERR_OK or a failure is already set. */
+void call_conclude(struct call *c, enum err e, const char *detail);
+unsigned call_status_of(enum err e);
+/* Fails if reading call->fields has found a problem. */
+enum err call_check_fields(struct call *c) MUST_USE;
+
+/* The caller writes the value of `data` between these two. */
+void call_begin_data(struct call *c);
+void call_end_data(struct call *c);
+/* These release their value. */
+enum err call_data(struct call *c, json_t *data);
+enum err call_auth(struct call *c, json_t *auth, const char *warning); /* warning may be NULL */
+/* Answers a LIST with the sorted names, honoring `after` and `limit`. */
+enum err call_list(struct call *c, const json_t *names);
+/* A ringkeep_record_cb that appends the name to a JSON array. */
+bool call_collect_name(void *names, const struct ringkeep_record *record);
+
+/* Counts memory against the token's share until the call ends. Loop only. ERR_BUSY. */
+enum err call_charge(struct call *c, size_t size) MUST_USE;
+/* Logs, replies and frees. Loop only. */
+void call_finish(struct call *c);
+
+enum err sys_health(struct call *c);
+enum err sys_seal_status(struct call *c);
+enum err sys_mounts(struct call *c);
+enum err sys_mount_enable(struct call *c);
+enum err sys_methods(struct call *c);
+enum err sys_method_enable(struct call *c);
+
+#endif

@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A validating JSON scanner (RFC 8259). Strings of plain ASCII, such as base64, are used in place.
+ * jansson validates and decodes all others. */
+#include "gateway/api/fields.h"
+
+#include <jansson.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/crypt/base64.h"
+#include "base/limits.h"
+
+#define EVERY_BYTE(value) (0x0101010101010101ull * (value))
+
+static const char *const names[FIELD_COUNT] = {
+#define FIELD(name, text) text,
+#include "gateway/api/fields.def"
+};
+
+struct scanner {
+    const uint8_t *at, *end;
+};
+
+static bool take(struct scanner *s, uint8_t c)
+{
+    const bool found = s->at < s->end && *s->at == c;
+    s->at += found ? 1 : 0;
+    return found;
+}
+
+static void skip_space(struct scanner *s)
+{
+    while (take(s, ' ') || take(s, '\n') || take(s, '\r') || take(s, '\t')) {
+    }
+}
+
+static bool take_mark(struct scanner *s, uint8_t c)
+{
+    skip_space(s);
+    return take(s, c);
+}
+
+static bool take_word(struct scanner *s, const char *word)
+{
+    const size_t size = strlen(word);
+    const bool found = (size_t)(s->end - s->at) >= size && memcmp(s->at, word, size) == 0;
+    s->at += found ? size : 0;
+    return found;
+}
+
+static bool take_digits(struct scanner *s)
+{
+    const uint8_t *start = s->at;
+    while (s->at < s->end && *s->at >= '0' && *s->at <= '9') {
+        s->at++;
+    }
+    return s->at > start;
+}
+
+static bool take_number(struct scanner *s)
+{
+    (void)take(s, '-');
+    if (!(take(s, '0') || take_digits(s)) || (take(s, '.') && !take_digits(s))) {
+        return false;
+    }
+    if (!take(s, 'e') && !take(s, 'E')) {
+        return true;
+    }
+    (void)(take(s, '+') || take(s, '-'));
+    return take_digits(s);
+}
+
+static json_t *decode_string(struct bytes quoted)
+{
+    return json_loadb((const char *)quoted.data, quoted.size, JSON_DECODE_ANY | JSON_ALLOW_NUL,
+                      NULL);
+}
+
+/* Skips eight bytes at a time while all are ASCII above the quote, and none is a backslash. A byte
+ * that is too small borrows in the subtraction, which sets its top bit. */
+static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
+{
+    for (uint64_t word; end - at >= 8; at += 8) {
+        memcpy(&word, at, sizeof(word));
+        const uint64_t low = word - EVERY_BYTE('"' + 1);
+        const uint64_t backslash = (word ^ EVERY_BYTE('\\')) - EVERY_BYTE(1);
+        if (((word | low | backslash) & EVERY_BYTE(0x80)) != 0) {
+            break;
+        }
+    }
+    return at;
+}
+
+/* Starts after the opening quote. */
+static bool take_string(struct scanner *s)
+{
+    const uint8_t *start = s->at - 1;
+    bool plain = true;
+    s->at = skip_plain(s->at, s->end);
+    while (s->at < s->end && *s->at != '"') {
+        plain = plain && *s->at >= ' ' && *s->at < 0x80 && *s->at != '\\';
+        s->at += *s->at == '\\' && s->end - s->at > 1 ? 2 : 1;
+    }
+    if (!take(s, '"')) {
+        return false;
+    }
+    json_auto_t *decoded = plain ? NULL : decode_string(bytes_of(start, (size_t)(s->at - start)));
+    return plain || decoded != NULL;
+}
+
+/* The contents of a scanned string, which *holder may own. Its data is NULL without memory. */
+static struct bytes unquote(struct bytes quoted, json_t **holder)
+{
+    if (memchr(quoted.data, '\\', quoted.size) == NULL) {
+        return bytes_of(quoted.data + 1, quoted.size - 2);
+    }
+    *holder = decode_string(quoted);
+    return bytes_of(json_string_value(*holder), json_string_length(*holder));
+}
+
+static bool keep(struct fields *out, struct bytes quoted, struct bytes value)
+{
+    json_auto_t *holder = NULL;
+    const struct bytes name = unquote(quoted, &holder);
+    for (size_t i = 0; i < FIELD_COUNT; i++) {
+        if (bytes_equal(name, bytes_of_text(names[i]))) {
+            out->value[i] = value.data[0] == 'n' ? bytes_of(NULL, 0) : value;
+            break;
+        }
+    }
+    return name.data != NULL;
+}
+
+static bool take_value(struct scanner *s, unsigned depth, struct bytes *out);
+
+/* These two start after the opening bracket. `out` may be NULL. */
+static bool take_object(struct scanner *s, unsigned depth, struct fields *out)
+{
+    if (take_mark(s, '}')) {
+        return true;
+    }
+    do {
+        struct bytes name, value;
+        if (!take_value(s, depth, &name) || name.data[0] != '"' || !take_mark(s, ':') ||
+            !take_value(s, depth, &value) || (out != NULL && !keep(out, name, value))) {
+            return false;
+        }
+    } while (take_mark(s, ','));
+    return take(s, '}');
+}
+
+static bool take_array(struct scanner *s, unsigned depth, size_t *count)
+{
+    if (take_mark(s, ']')) {
+        return true;
+    }
+    do {
+        struct bytes value;
+        if (!take_value(s, depth, &value)) {
+            return false;
+        }
+        ++*count;
+    } while (take_mark(s, ','));
+    return take(s, ']');
+}
+
+static bool take_value(struct scanner *s, unsigned depth, struct bytes *out)
+{
+    size_t count = 0;
+    bool good = depth < LIMIT_GATEWAY_JSON_DEPTH;
+    skip_space(s);
+    const uint8_t *start = s->at;
+    if (take(s, '"')) {
+        good = take_string(s);
+    } else if (take(s, '{')) {
+        good = good && take_object(s, depth + 1, NULL);
+    } else if (take(s, '[')) {
+        good = good && take_array(s, depth + 1, &count);
+    } else {
+        good =
+            take_word(s, "null") || take_word(s, "true") || take_word(s, "false") || take_number(s);
+    }
+    *out = bytes_of(start, (size_t)(s->at - start));
+    return good;
+}
+
+bool fields_parse(struct bytes text, struct fields *out)
+{
+    struct scanner s = { text.data, text.data + text.size };
+    *out = (struct fields){ 0 };
+    (void)take_word(&s, "\xef\xbb\xbf");
+    const bool good =
+        take_mark(&s, '{') ? take_object(&s, 0, out) : s.at == s.end || take_word(&s, "null");
+    skip_space(&s);
+    if (!good || s.at != s.end) {
+        *out = (struct fields){ .subject = "the body",
+                                .problem = "is not a valid JSON object in UTF-8" };
+    }
+    return out->problem == NULL;
+}
+
+size_t fields_count(struct bytes array)
+{
+    size_t count = 0;
+    if (array.size == 0) {
+        return 0;
+    }
+    struct scanner s = { array.data, array.data + array.size };
+    return take(&s, '[') && take_array(&s, 0, &count) ? count : 0;
+}
+
+bool fields_next(struct bytes *array, struct fields *out)
+{
+    struct scanner s = { array->data, array->data + array->size };
+    *out = (struct fields){ 0 };
+    const bool good =
+        (take_mark(&s, ',') || take(&s, '[')) && take_mark(&s, '{') && take_object(&s, 0, out);
+    *array = bytes_of(s.at, (size_t)(s.end - s.at));
+    return good;
+}
+
+/* -- values ----------------------------------------------------------------------------- */
+
+bool number_parse(const char *text, uint32_t *out)
+{
+    const size_t digits = strspn(text, "0123456789");
+    const unsigned long long number = strtoull(text, NULL, 10);
+    *out = (uint32_t)number;
+    return digits > 0 && number <= UINT32_MAX &&
+           (text[digits] == '\0' || strcmp(text + digits, ".0") == 0);
+}
+
+bool flag_parse(const char *text, bool *out)
+{
+    *out = strcasecmp(text, "true") == 0 || strcasecmp(text, "t") == 0 || strcmp(text, "1") == 0;
+    return *out || strcasecmp(text, "false") == 0 || strcasecmp(text, "f") == 0 ||
+           strcmp(text, "0") == 0;
+}
+
+bool duration_parse(const char *text, uint64_t *out_s)
+{
+    double total = 0;
+    const char *at = text;
+    do {
+        char *end = NULL;
+        const double number = strtod(at, &end);
+        if (end == at || end != at + strspn(at, "0123456789.") || (*end == '\0' && at != text)) {
+            return false;
+        }
+        switch (*end) {
+            case 'd': total += number * 86400; break;
+            case 'h': total += number * 3600; break;
+            case 'm': total += number * 60; break;
+            case 's':
+            case '\0': total += number; break;
+            default: return false;
+        }
+        at = *end == '\0' ? end : end + 1;
+    } while (*at != '\0');
+    if (total > UINT32_MAX || (total > 0 && total < 1)) { /* 0 would mean no limit */
+        return false;
+    }
+    *out_s = (uint64_t)total;
+    return true;
+}
+
+void fields_refuse(struct fields *f, enum field which, const char *problem)
+{
+    if (f->problem == NULL) {
+        f->subject = names[which];
+        f->problem = problem;
+    }
+}
+
+bool fields_has(const struct fields *f, enum field which)
+{
+    const struct bytes value = f->value[which];
+    return value.size > 0 && (value.size != 2 || value.data[0] != '"');
+}
+
+const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD])
+{
+    json_auto_t *holder = NULL;
+    struct bytes value = f->value[which];
+    out[0] = '\0';
+    if (value.size == 0) {
+        return out;
+    }
+    value = value.data[0] == '"' ? unquote(value, &holder) : value;
+    if (value.data == NULL || value.size >= FIELD_WORD ||
+        memchr(value.data, 0, value.size) != NULL) {
+        fields_refuse(f, which, "has an unsupported value");
+        return out;
+    }
+    memcpy(out, value.data, value.size);
+    out[value.size] = '\0';
+    return out;
+}
+
+bool fields_flag(struct fields *f, enum field which)
+{
+    char word[FIELD_WORD];
+    bool flag = false;
+    if (fields_has(f, which) && !flag_parse(fields_word(f, which, word), &flag)) {
+        fields_refuse(f, which, "must be true or false");
+    }
+    return flag;
+}
+
+uint32_t fields_number(struct fields *f, enum field which, uint32_t otherwise)
+{
+    char word[FIELD_WORD];
+    uint32_t number = otherwise;
+    if (fields_has(f, which) && !number_parse(fields_word(f, which, word), &number)) {
+        fields_refuse(f, which, "must be an integer from 0 to 4294967295");
+    }
+    return number;
+}
+
+uint64_t fields_duration(struct fields *f, enum field which)
+{
+    char word[FIELD_WORD];
+    uint64_t seconds = 0;
+    if (fields_has(f, which) && !duration_parse(fields_word(f, which, word), &seconds)) {
+        fields_refuse(f, which, "must be seconds, or a duration such as 24h");
+    }
+    return seconds;
+}
+
+unsigned fields_choice(struct fields *f, enum field which, const char *const *choices)
+{
+    char word[FIELD_WORD];
+    if (!fields_has(f, which)) {
+        return 0;
+    }
+    (void)fields_word(f, which, word);
+    for (unsigned i = 0; choices[i] != NULL; i++) {
+        if (strcmp(word, choices[i]) == 0) {
+            return i;
+        }
+    }
+    fields_refuse(f, which, "has an unsupported value");
+    return 0;
+}
+
+/* Like Go's decoder, it accepts the line breaks that base64(1) writes. */
+static enum err decode_base64(struct bytes text, bool url, struct buf *out)
+{
+    enum err (*decode)(const char *, size_t, struct buf *, size_t) = url ? base64url_to : base64_to;
+    BUF_SCOPED joined = { 0 };
+    uint8_t *at = NULL;
+    if (decode((const char *)text.data, text.size, out, LIMIT_GATEWAY_BODY) == ERR_OK) {
+        return ERR_OK;
+    }
+    TRY(buf_reserve(&joined, text.size, LIMIT_GATEWAY_BODY, &at));
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] != '\n' && text.data[i] != '\r') {
+            at[joined.size++] = text.data[i];
+        }
+    }
+    return joined.size == 0 ? ERR_OK
+                            : decode((const char *)at, joined.size, out, LIMIT_GATEWAY_BODY);
+}
+
+static struct bytes string_of(const struct fields *f, enum field which, json_t **holder)
+{
+    const struct bytes value = f->value[which];
+    return value.size > 0 && value.data[0] == '"' ? unquote(value, holder) : bytes_of(NULL, 0);
+}
+
+void fields_base64(struct fields *f, enum field which, struct buf *out)
+{
+    json_auto_t *holder = NULL;
+    const struct bytes text = string_of(f, which, &holder);
+    if (fields_has(f, which) && (text.data == NULL || decode_base64(text, false, out) != ERR_OK)) {
+        fields_refuse(f, which, "is not valid base64");
+    }
+}
+
+uint32_t fields_versioned(struct fields *f, enum field which, bool url, struct buf *out)
+{
+    json_auto_t *holder = NULL;
+    const struct bytes text = string_of(f, which, &holder);
+    if (text.size == 0) {
+        fields_refuse(f, which, "is missing, or is not a string");
+        return 0;
+    }
+    struct scanner s = { text.data, text.data + text.size };
+    const bool prefixed = take_word(&s, "vault:v");
+    const uint8_t *digits = s.at;
+    if (!prefixed || !take_digits(&s) || s.at - digits > 9 || !take(&s, ':')) {
+        fields_refuse(f, which, "must have the form vault:vVERSION:BASE64");
+        return 0;
+    }
+    if (decode_base64(bytes_of(s.at, (size_t)(s.end - s.at)), url, out) != ERR_OK) {
+        fields_refuse(f, which, "is not valid base64");
+    }
+    const uint32_t version = (uint32_t)strtoul((const char *)digits, NULL, 10);
+    return version == 0 ? 1 : version; /* Vault's first releases wrote v0 for version 1 */
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The routes of the API (docs/reference/transit-api.md). Each resource has exactly one spelling, so
+ * that a policy's `deny` cannot be evaded with extra slashes. */
+#include "gateway/auth/auth.h"
+#include "gateway/transit/transit.h"
+
+#define USES (ROUTE_ON_LOOP | ROUTE_BULK)
+#define PROBE (ROUTE_ON_LOOP | ROUTE_PUBLIC | ROUTE_PROBE)
+#define ANY_METHOD (ACL_READ | ACL_UPDATE | ACL_DELETE | ACL_LIST)
+
+static const struct route below_mount[] = {
+    { "encrypt/+", "encrypt", transit_use, ACL_UPDATE, USES | ROUTE_CREATES, USE_ENCRYPT },
+    { "decrypt/+", "decrypt", transit_use, ACL_UPDATE, USES, USE_DECRYPT },
+    { "sign/+?", "sign", transit_use, ACL_UPDATE, USES, USE_SIGN },
+    { "verify/+?", "verify", transit_use, ACL_UPDATE, USES, USE_VERIFY },
+    { "hmac/+?", "hmac", transit_use, ACL_UPDATE, USES, USE_HMAC },
+    { "rewrap/+", "rewrap", transit_use, ACL_UPDATE, USES, USE_REWRAP },
+    { "datakey/plaintext/+", "datakey", transit_use, ACL_UPDATE, USES, USE_DATAKEY },
+    { "datakey/wrapped/+", "datakey-wrapped", transit_use, ACL_UPDATE, USES, USE_WRAPPED_KEY },
+    { "random/platform?", "random", transit_random, ACL_UPDATE, 0, 0 },
+    { "random?", "random", transit_random, ACL_UPDATE, 0, 0 },
+    { "hash?", "hash", transit_hash, ACL_UPDATE, ROUTE_BULK, 0 },
+    { "keys", "key-list", transit_key_list, ACL_LIST, 0, 0 },
+    { "keys/+", "key-read", transit_key_read, ACL_READ, 0, 0 },
+    { "keys/+", "key-create", transit_key_create, ACL_UPDATE, ROUTE_CREATES | ROUTE_CHANGES, 0 },
+    { "keys/+", "key-delete", transit_key_delete, ACL_DELETE, ROUTE_CHANGES, 0 },
+    { "keys/+/rotate", "key-rotate", transit_key_rotate, ACL_UPDATE, ROUTE_CHANGES, 0 },
+    { "keys/+/config", "key-config", transit_key_configure, ACL_UPDATE, ROUTE_CHANGES, 0 },
+    { "keys/+/trim", "key-trim", transit_key_trim, ACL_UPDATE, ROUTE_CHANGES, 0 },
+    { "keys/+/import*", "import", transit_refuse, ANY_METHOD, 0, 0 },
+    { "wrapping_key", "import", transit_refuse, ANY_METHOD, 0, 0 },
+    { "export/*", "export", transit_refuse, ANY_METHOD, 0, 0 },
+    { "byok-export/*", "export", transit_refuse, ANY_METHOD, 0, 0 },
+    { "backup/+", "backup", transit_refuse, ANY_METHOD, 0, 0 },
+    { "restore?", "restore", transit_refuse, ANY_METHOD, 0, 0 },
+    { 0 },
+};
+
+/* clang-format off */
+#define DOCUMENT(path, name, kind)                                                                 \
+    { path, name "-read", document_read, ACL_READ, 0, kind },                                      \
+    { path, name "-write", document_write, ACL_UPDATE, ROUTE_CHANGES, kind },                      \
+    { path, name "-delete", document_delete, ACL_DELETE, ROUTE_CHANGES, kind }
+#define DOCUMENTS(path, name, kind)                                                                \
+    { path, name "-list", document_list, ACL_LIST, 0, kind }, DOCUMENT(path "/+", name, kind)
+/* clang-format on */
+
+static const struct route below_sys[] = {
+    { "health", "health", sys_health, ACL_READ, PROBE, 0 },
+    { "seal-status", "health", sys_seal_status, ACL_READ, PROBE, 0 },
+    { "init", "health", sys_seal_status, ACL_READ, PROBE, 0 },
+    { "mounts", "mount-list", sys_mounts, ACL_READ, 0, 0 },
+    { "mounts/+", "mount-enable", sys_mount_enable, ACL_UPDATE, 0, 0 },
+    { "auth", "method-list", sys_methods, ACL_READ, 0, 0 },
+    { "auth/+", "method-enable", sys_method_enable, ACL_UPDATE, 0, 0 },
+    DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY),
+    DOCUMENTS("policy", "policy", DOCUMENT_POLICY),
+    { "policy", "policy-list", document_list, ACL_READ, 0, DOCUMENT_POLICY },
+    { 0 },
+};
+
+#define SELF (ROUTE_ANY_TOKEN | ROUTE_CHANGES)
+static const struct route below_auth[] = {
+    { "token/lookup-self", "token-lookup", token_lookup, ACL_READ | ACL_UPDATE, ROUTE_ANY_TOKEN,
+      BY_SELF },
+    { "token/renew-self", "token-renew", token_renew, ACL_UPDATE, SELF, BY_SELF },
+    { "token/revoke-self", "token-revoke", token_revoke, ACL_UPDATE, SELF, BY_SELF },
+    { "token/lookup", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_SECRET },
+    { "token/renew", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET },
+    { "token/revoke", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET },
+    { "token/lookup-accessor", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_ACCESSOR },
+    { "token/renew-accessor", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_ACCESSOR },
+    { "token/revoke-accessor", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES,
+      BY_ACCESSOR },
+    { "token/accessors", "token-list", token_list, ACL_LIST, 0, 0 },
+    { "token/tidy", "token-tidy", token_tidy, ACL_UPDATE, 0, 0 },
+    { "token/create", "token-create", token_create, ACL_UPDATE, 0, false },
+    { "token/create-orphan", "token-create", token_create, ACL_UPDATE, 0, true },
+    { "approle/login", "approle-login", approle_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_APPROLE },
+    DOCUMENTS("approle/role", "approle", DOCUMENT_APPROLE),
+    { "approle/role/+/role-id", "approle-read", approle_role_id, ACL_READ, 0, 0 },
+    { "approle/role/+/secret-id", "secret-id-create", approle_secret_create, ACL_UPDATE, 0, 0 },
+    { "approle/role/+/secret-id", "secret-id-list", approle_secret_list, ACL_LIST, 0, 0 },
+    { "approle/role/+/secret-id/destroy", "secret-id-destroy", approle_secret_destroy, ACL_UPDATE,
+      0, BY_SECRET },
+    { "approle/role/+/secret-id-accessor/destroy", "secret-id-destroy", approle_secret_destroy,
+      ACL_UPDATE, 0, BY_ACCESSOR },
+    { "cert/login", "cert-login", cert_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_CERT },
+    DOCUMENTS("cert/certs", "cert-role", DOCUMENT_CERT),
+    { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT },
+    DOCUMENT("jwt/config", "jwt-config", DOCUMENT_JWT_CONFIG),
+    DOCUMENTS("jwt/role", "jwt-role", DOCUMENT_JWT),
+    { "kubernetes/login", "kubernetes-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC,
+      DOCUMENT_KUBERNETES },
+    DOCUMENT("kubernetes/config", "kubernetes-config", DOCUMENT_KUBERNETES_CONFIG),
+    DOCUMENTS("kubernetes/role", "kubernetes-role", DOCUMENT_KUBERNETES),
+    { 0 },
+};
+
+static bool take_name(const char **path, char out[RINGKEEP_NAME_MAX + 1])
+{
+    const size_t size = strcspn(*path, "/");
+    if (size > RINGKEEP_NAME_MAX) {
+        return false;
+    }
+    memcpy(out, *path, size);
+    out[size] = '\0';
+    *path += size;
+    return gateway_is_name(out);
+}
+
+static bool matches(struct call *c, const struct route *route, const char *path)
+{
+    size_t count = 0;
+    c->argument[0][0] = c->argument[1][0] = '\0';
+    for (const char *at = route->pattern; *at != '\0'; at++) {
+        if (*at == '*' || (*at == '?' && *path == '\0')) {
+            return true;
+        }
+        if (*at != '+' && *path++ != (*at == '?' ? '/' : *at)) {
+            return false;
+        }
+        if ((*at == '+' || *at == '?') &&
+            (count == CALL_ARGUMENTS || !take_name(&path, c->argument[count++]))) {
+            return false;
+        }
+    }
+    return *path == '\0' || (route->capability == ACL_LIST && strcmp(path, "/") == 0);
+}
+
+static unsigned capability_of(const struct http_request *r)
+{
+    char text[FIELD_WORD];
+    bool lists = false;
+    if (r->method == HTTP_METHOD_PUT || r->method == HTTP_METHOD_POST) {
+        return ACL_UPDATE;
+    }
+    if (r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD) {
+        return http_query(r, "list", text, sizeof(text)) && flag_parse(text, &lists) && lists
+                   ? ACL_LIST
+                   : ACL_READ;
+    }
+    return r->method == HTTP_METHOD_LIST     ? ACL_LIST
+           : r->method == HTTP_METHOD_DELETE ? ACL_DELETE
+                                             : 0;
+}
+
+static enum err refuse_method(struct call *c, unsigned allowed)
+{
+    char methods[48];
+    (void)snprintf(
+        methods, sizeof(methods), "%s%s%s%s", (allowed & ACL_READ) != 0 ? ", GET, HEAD" : "",
+        (allowed & ACL_UPDATE) != 0 ? ", POST, PUT" : "",
+        (allowed & ACL_DELETE) != 0 ? ", DELETE" : "", (allowed & ACL_LIST) != 0 ? ", LIST" : "");
+    (void)snprintf(c->headers, sizeof(c->headers), "Allow:%s\r\n", methods + 1);
+    return call_fail(c, 405, "unsupported operation: this path allows%s", methods + 1);
+}
+
+enum err route_find(struct call *c)
+{
+    char first[RINGKEEP_NAME_MAX + 1];
+    const char *path = c->request->path;
+    const unsigned capability = capability_of(c->request);
+    unsigned allowed = 0;
+    const bool versioned = strncmp(path, API_PREFIX, strlen(API_PREFIX)) == 0;
+    path += versioned ? strlen(API_PREFIX) : 0;
+    if (!versioned || !take_name(&path, first) || *path != '/') {
+        return call_fail(c, 404, "unsupported path: expected /v1/MOUNT/...");
+    }
+    const struct route *route = strcmp(first, "sys") == 0    ? below_sys
+                                : strcmp(first, "auth") == 0 ? below_auth
+                                                             : below_mount;
+    if (route == below_mount) {
+        c->mount = gateway_mount_find(c->api->gateway, first);
+        if (c->mount == NULL) {
+            return call_fail(c, 404, "no handler for route: the gateway has no mount '%s'", first);
+        }
+        c->served = &c->api->mounts[c->mount - c->api->gateway->mounts];
+    }
+    for (; route->pattern != NULL; route++) {
+        allowed |= matches(c, route, path + 1) ? route->capability : 0;
+        if ((allowed & capability) != 0) {
+            c->route = route;
+            return ERR_OK;
+        }
+    }
+    return allowed != 0 ? refuse_method(c, allowed)
+                        : call_fail(c, 404,
+                                    "unsupported path, or a name with other characters than "
+                                    "letters, digits, '_', '.' and '-'");
+}

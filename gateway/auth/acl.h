@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Policies in Vault's notation, as HCL or JSON: paths with capabilities. Pure functions. */
+#ifndef RINGKEEP_GATEWAY_AUTH_ACL_H
+#define RINGKEEP_GATEWAY_AUTH_ACL_H
+
+#include "base/bytes.h"
+
+enum acl_capability {
+    ACL_CREATE = 1,
+    ACL_READ = 2,
+    ACL_UPDATE = 4,
+    ACL_DELETE = 8,
+    ACL_LIST = 16,
+    ACL_PATCH = 32,
+    ACL_SUDO = 64,
+    ACL_ALL = 127,
+    ACL_DENY = 128
+};
+
+struct acl {
+    struct buf rules; /* each a byte of capabilities, a pattern and a NUL */
+};
+
+/* Adds a policy's rules. On failure *why is a static sentence, and acl must be dropped. */
+enum err acl_add(struct acl *acl, const char *policy, const char **why) MUST_USE;
+/* The capabilities of the most specific matching pattern. A list's path ends in a slash, which the
+ * request and the pattern may omit. */
+unsigned acl_capabilities(const struct acl *acl, const char *path, bool lists);
+/* `*` stands for any text. */
+bool glob_matches(const char *pattern, struct bytes text);
+
+#endif

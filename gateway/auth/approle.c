@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* AppRole: a login with a role's id and one of its secret ids. A secret id names the role's
+ * `instance`, so it does not work for a later role of the same name. */
+#include "base/clock.h"
+#include "base/random.h"
+#include "gateway/auth/auth.h"
+
+static enum err ensure_id(json_t *role, const char *name)
+{
+    uint8_t id[ID_SIZE];
+    char hex[2 * ID_SIZE + 1];
+    random_fill(random_system(), id, sizeof(id));
+    return text_of(role, name)[0] != '\0'
+               ? ERR_OK
+               : set_value(role, name, json_string(hex_from(bytes_of(id, ID_SIZE), hex)));
+}
+
+enum err approle_check(struct call *c, json_t *role)
+{
+    (void)c;
+    TRY(ensure_id(role, "instance"));
+    return ensure_id(role, "role_id");
+}
+
+static bool belongs_to(const json_t *secret, const json_t *role)
+{
+    return strcmp(text_of(secret, "owner"), text_of(role, "instance")) == 0;
+}
+
+enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t **role)
+{
+    TRY(document_get(m, DOCUMENT_APPROLE, text_of(secret, "role"), role));
+    return belongs_to(secret, *role) && !credential_has_expired(secret) ? ERR_OK : ERR_NOTFOUND;
+}
+
+static enum err role_in_path(struct call *c, json_t **role)
+{
+    const enum err e = document_get(c->api->store, DOCUMENT_APPROLE, c->argument[0], role);
+    return e == ERR_NOTFOUND ? call_fail(c, 404, "role %s does not exist", c->argument[0]) : e;
+}
+
+enum err approle_role_id(struct call *c)
+{
+    json_auto_t *role = NULL;
+    TRY(role_in_path(c, &role));
+    return call_data(c, json_pack("{ss}", "role_id", text_of(role, "role_id")));
+}
+
+enum err approle_secret_create(struct call *c)
+{
+    static const struct setting none[] = { { 0 } };
+    CREDENTIAL_SCOPED id = { 0 };
+    json_auto_t *role = NULL;
+    TRY(settings_apply(c, none, c->body, NULL));
+    TRY(role_in_path(c, &role));
+    const json_int_t ttl = (json_int_t)number_of(role, "secret_id_ttl"),
+                     uses = (json_int_t)number_of(role, "secret_id_num_uses");
+    json_auto_t *secret = json_pack("{ss ss sI sI}", "role", c->argument[0], "owner",
+                                    text_of(role, "instance"), "uses", uses, "expires",
+                                    ttl == 0 ? 0 : ttl + (json_int_t)clock_wall_s(clock_system()));
+    TRY(credential_issue(c->api->store, SPACE_SECRET_ID, secret, &id));
+    memcpy(c->subject, id.accessor, ACCESSOR_TEXT);
+    return call_data(c, json_pack("{ss ss sI sI}", "secret_id", id.text, "secret_id_accessor",
+                                  id.accessor, "secret_id_ttl", ttl, "secret_id_num_uses", uses));
+}
+
+static enum err find_secret(struct call *c,
+                            const json_t *role,
+                            const char *accessor,
+                            unsigned flags)
+{
+    json_auto_t *secret = NULL;
+    TRY(store_read(c->api->store, &(struct ringkeep_record){ SPACE_SECRET_ID, accessor, 0 }, flags,
+                   &secret));
+    return belongs_to(secret, role) ? ERR_OK : ERR_NOTFOUND;
+}
+
+enum err approle_secret_list(struct call *c)
+{
+    json_auto_t *role = NULL;
+    json_auto_t *names = json_array();
+    TRY(role_in_path(c, &role));
+    TRY(store_names(c->api->store, SPACE_SECRET_ID, names));
+    for (size_t i = json_array_size(names); i-- > 0;) {
+        const enum err e = find_secret(c, role, text_at(names, i), 0);
+        TRY(e == ERR_NOTFOUND && json_array_remove(names, i) == 0 ? ERR_OK : e);
+    }
+    return call_list(c, names);
+}
+
+enum err approle_secret_destroy(struct call *c)
+{
+    const enum credential_naming by = (enum credential_naming)c->route->variant;
+    json_auto_t *role = NULL;
+    TRY(credential_select(c, by == BY_ACCESSOR ? "secret_id_accessor" : "secret_id", by));
+    TRY(role_in_path(c, &role));
+    const enum err e = find_secret(c, role, c->subject, RINGKEEP_LINEARIZABLE);
+    TRY(e == ERR_NOTFOUND ? call_fail(c, 400, "role %s has no such secret id", c->argument[0]) : e);
+    return store_delete(c->api->store, SPACE_SECRET_ID, c->subject);
+}
+
+/* The use is counted by a conditional write before the token exists. */
+static enum err log_in_once(struct call *c)
+{
+    struct gateway_mount *m = c->api->store;
+    json_auto_t *secret = NULL;
+    json_auto_t *role = NULL;
+    struct ringkeep_record r = { SPACE_SECRET_ID, c->subject, 0 };
+    TRY(store_read(m, &r, RINGKEEP_LINEARIZABLE, &secret));
+    TRY(approle_role_of(m, secret, &role));
+    if (!credential_matches(secret, text_of(c->body, "secret_id")) ||
+        !secret_equal(bytes_of_text(text_of(role, "role_id")),
+                      bytes_of_text(text_of(c->body, "role_id")))) {
+        return ERR_NOTFOUND;
+    }
+    const uint64_t uses = number_of(secret, "uses");
+    if (uses == 1) {
+        TRY((enum err)ringkeep_record_delete(m->client, m->keyring_id, &r));
+    } else if (uses > 1) {
+        TRY(set_number(secret, "uses", uses - 1));
+        TRY(store_write(m, &r, secret));
+    }
+    return token_grant(c, text_of(secret, "role"), role, c->subject);
+}
+
+enum err approle_login(struct call *c)
+{
+    const enum err e = credential_select(c, "secret_id", BY_SECRET) == ERR_OK
+                           ? store_retry(c, log_in_once)
+                           : ERR_NOTFOUND;
+    return e == ERR_NOTFOUND ? call_fail(c, 400, "invalid role or secret ID") : e;
+}

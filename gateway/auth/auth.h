@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tokens, policies and login methods. They are JSON documents in private records of one keyring
+ * (docs/internals/gateway.md), so all gateways share them. Functions that take a mount or a call
+ * block, and run on a pool's thread. */
+#ifndef RINGKEEP_GATEWAY_AUTH_AUTH_H
+#define RINGKEEP_GATEWAY_AUTH_AUTH_H
+
+#include "gateway/api/call.h"
+#include "gateway/auth/acl.h"
+
+/* -- settings.c: typed fields of a document --------------------------------------------- */
+
+/* These return "", 0 or false for a missing value or one of another type. */
+const char *text_of(const json_t *object, const char *name);
+const char *text_at(const json_t *array, size_t index);
+uint64_t number_of(const json_t *object, const char *name);
+bool flag_of(const json_t *object, const char *name);
+bool list_has(const json_t *array, const char *text);
+enum err set_value(json_t *object, const char *name, json_t *value) MUST_USE; /* takes value */
+enum err set_number(json_t *object, const char *name, uint64_t number) MUST_USE;
+
+enum setting_kind {
+    SETTING_TEXT,
+    SETTING_FLAG,
+    SETTING_NUMBER,
+    SETTING_DURATION,
+    SETTING_LIST,
+    SETTING_MAP,
+    SETTING_CHOICE
+};
+struct setting {
+    const char *name; /* NULL ends a table */
+    enum setting_kind kind;
+    const char *other; /* an older name, or the choices as "|a|b|" */
+};
+/* Converts the fields of `given` and sets them in `out`. An unknown field fails unless it is empty,
+ * because it may be a restriction. */
+enum err settings_apply(struct call *c,
+                        const struct setting *table,
+                        json_t *given,
+                        json_t *out) MUST_USE;
+
+/* -- store.c: records and credentials --------------------------------------------------- */
+
+#define SPACE_TOKEN "gateway/token"
+#define SPACE_SECRET_ID "gateway/secret-id"
+
+/* `flags` are those of ringkeep_record_get. */
+enum err store_read(struct gateway_mount *m,
+                    struct ringkeep_record *r,
+                    unsigned flags,
+                    json_t **out) MUST_USE;
+enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value) MUST_USE;
+enum err store_delete(struct gateway_mount *m,
+                      const char *space,
+                      const char *name) MUST_USE; /* if any */
+enum err store_names(struct gateway_mount *m, const char *space, json_t *names) MUST_USE;
+/* Repeats a step of reading and writing while it loses the race. */
+enum err store_retry(struct call *c, enum err (*step)(struct call *c)) MUST_USE;
+
+/* A token or a secret id. Only its hash is stored, under the accessor: the hash's first half. */
+struct credential {
+    char text[68], accessor[ACCESSOR_TEXT];
+};
+void credential_wipe(struct credential *c);
+#define CREDENTIAL_SCOPED __attribute__((cleanup(credential_wipe))) struct credential
+bool credential_has_form(const char *text);
+void credential_hash(const char *text, uint8_t hash[DIGEST_SIZE], char accessor[ACCESSOR_TEXT]);
+bool credential_matches(const json_t *record, const char *text);
+bool credential_has_expired(const json_t *record);
+uint64_t credential_share(const char *owner); /* never 0 */
+/* Generates a credential and stores its record. ERR_FULL: the record's `owner` has too many. */
+enum err credential_issue(struct gateway_mount *m,
+                          const char *space,
+                          json_t *record,
+                          struct credential *out) MUST_USE;
+/* How a request names a credential. */
+enum credential_naming { BY_SELF, BY_SECRET, BY_ACCESSOR };
+/* Sets c->subject to the accessor of the credential in this field. */
+enum err credential_select(struct call *c, const char *field, enum credential_naming by) MUST_USE;
+/* Deletes the credentials that can no longer be used. */
+enum err auth_tidy(struct gateway_mount *m) MUST_USE;
+
+/* -- documents.c: policies, roles and issuers ------------------------------------------- */
+
+enum document_kind {
+    DOCUMENT_POLICY,
+    DOCUMENT_APPROLE,
+    DOCUMENT_CERT,
+    DOCUMENT_JWT,
+    DOCUMENT_KUBERNETES,
+    DOCUMENT_JWT_CONFIG,
+    DOCUMENT_KUBERNETES_CONFIG,
+    DOCUMENT_KINDS
+};
+#define CONFIG_NAME "config"
+const char *document_space(unsigned kind);
+const char *document_label(unsigned kind);
+/* A linearizable read. */
+enum err document_get(struct gateway_mount *m,
+                      unsigned kind,
+                      const char *name,
+                      json_t **out) MUST_USE;
+enum err document_read(struct call *c);
+enum err document_write(struct call *c);
+enum err document_delete(struct call *c);
+enum err document_list(struct call *c);
+enum err policies_check(struct call *c, const json_t *policies) MUST_USE;
+
+/* -- token.c ---------------------------------------------------------------------------- */
+
+/* What a request needs to know about its token. */
+struct token {
+    struct cached cached; /* first */
+    uint8_t hash[DIGEST_SIZE];
+    char accessor[ACCESSOR_TEXT], name[TOKEN_NAME];
+    uint64_t expires_s; /* with the first of its ancestors; 0: never */
+    uint64_t share;
+    bool root;
+    struct acl acl;
+};
+enum err token_load(struct gateway_mount *m, const char *accessor, struct cached **out) MUST_USE;
+/* ERR_NOTFOUND: the token or an ancestor has expired or is revoked. */
+enum err token_expiry(struct gateway_mount *m,
+                      const json_t *record,
+                      unsigned flags,
+                      uint64_t *out_s) MUST_USE;
+enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct credential *out) MUST_USE;
+/* Answers a successful login. `who` is what the method knows about the caller. */
+enum err token_grant(struct call *c, const char *role_name, const json_t *role, const char *who);
+enum err token_create(struct call *c);
+enum err token_lookup(struct call *c);
+enum err token_renew(struct call *c);
+enum err token_revoke(struct call *c);
+enum err token_list(struct call *c);
+enum err token_tidy(struct call *c);
+
+/* -- approle.c, cert.c and jwt_login.c. The checks validate a document before it is stored. */
+
+enum err approle_check(struct call *c, json_t *role);
+/* ERR_NOTFOUND: the secret id has expired, or its role was deleted. */
+enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t **role) MUST_USE;
+enum err approle_role_id(struct call *c);
+enum err approle_secret_create(struct call *c);
+enum err approle_secret_list(struct call *c);
+enum err approle_secret_destroy(struct call *c);
+enum err approle_login(struct call *c);
+enum err cert_check(struct call *c, json_t *role);
+enum err cert_login(struct call *c);
+enum err jwt_check_config(struct call *c, json_t *config);
+enum err jwt_check_role(struct call *c, json_t *role);
+enum err kubernetes_check_role(struct call *c, json_t *role);
+enum err jwt_login(struct call *c);
+bool any_glob_matches(const json_t *patterns, struct bytes text);
+
+#endif

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Converts the loosely typed fields of Vault's clients into one stored form. */
+#include "base/text.h"
+#include "gateway/auth/auth.h"
+
+static const char *text_or_empty(const json_t *value)
+{
+    const char *text = json_string_value(value);
+    return text == NULL ? "" : text;
+}
+
+const char *text_of(const json_t *object, const char *name)
+{
+    return text_or_empty(json_object_get(object, name));
+}
+
+const char *text_at(const json_t *array, size_t index)
+{
+    return text_or_empty(json_array_get(array, index));
+}
+
+uint64_t number_of(const json_t *object, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, name));
+}
+
+bool flag_of(const json_t *object, const char *name)
+{
+    return json_object_get(object, name) == json_true();
+}
+
+bool list_has(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        if (strcmp(text_at(array, i), text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool any_glob_matches(const json_t *patterns, struct bytes text)
+{
+    for (size_t i = 0; i < json_array_size(patterns); i++) {
+        if (glob_matches(text_at(patterns, i), text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err set_value(json_t *object, const char *name, json_t *value)
+{
+    return json_object_set_new(object, name, value) == 0 ? ERR_OK : ERR_NOMEM;
+}
+
+enum err set_number(json_t *object, const char *name, uint64_t number)
+{
+    return set_value(object, name, json_integer((json_int_t)number));
+}
+
+/* A string's contents, or the JSON text of another short value. */
+static const char *word_of(const json_t *value, char out[FIELD_WORD])
+{
+    if (json_is_string(value)) {
+        return text_or_empty(value);
+    }
+    const size_t size = json_dumpb(value, out, FIELD_WORD, JSON_ENCODE_ANY);
+    out[size < FIELD_WORD ? size : 0] = '\0';
+    return out[0] == '\0' ? "?" : out;
+}
+
+static bool is_among(const char *word, const char *choices)
+{
+    char framed[FIELD_WORD];
+    return strchr(word, '|') == NULL &&
+           snprintf(framed, sizeof(framed), "|%s|", word) < (int)sizeof(framed) &&
+           strstr(choices, framed) != NULL;
+}
+
+static json_t *list_from(json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (text_at(value, i)[0] == '\0') {
+            return NULL;
+        }
+    }
+    if (!json_is_string(value)) {
+        return json_is_array(value) ? json_copy(value) : NULL;
+    }
+    json_auto_t *list = json_array();
+    char *copy = strdup(text_or_empty(value)), *rest = copy;
+    bool good = copy != NULL;
+    while (good && rest != NULL) {
+        const char *element = text_trim(strsep(&rest, ","));
+        good = element[0] == '\0' || json_array_append_new(list, json_string(element)) == 0;
+    }
+    free(copy);
+    return good ? json_incref(list) : NULL;
+}
+
+static json_t *convert(const struct setting *s, json_t *value)
+{
+    char buffer[FIELD_WORD];
+    const char *word = word_of(value, buffer);
+    uint64_t seconds = 0;
+    uint32_t number = 0;
+    bool flag = false;
+    switch (s->kind) {
+        case SETTING_TEXT: return json_is_string(value) ? json_incref(value) : NULL;
+        case SETTING_FLAG: return flag_parse(word, &flag) ? json_boolean(flag) : NULL;
+        case SETTING_NUMBER: return number_parse(word, &number) ? json_integer(number) : NULL;
+        case SETTING_DURATION:
+            return duration_parse(word, &seconds) ? json_integer((json_int_t)seconds) : NULL;
+        case SETTING_LIST: return list_from(value);
+        case SETTING_MAP: return json_is_object(value) ? json_incref(value) : NULL;
+        case SETTING_CHOICE: return is_among(word, s->other) ? json_incref(value) : NULL;
+        default: return NULL;
+    }
+}
+
+static enum err apply(
+    struct call *c, const struct setting *s, const char *name, json_t *value, json_t *out)
+{
+    static const char *const expected[] = {
+        "a string",          "true or false", "an integer", "seconds or a duration such as 1h",
+        "a list of strings", "an object",     "one of "
+    };
+    char buffer[FIELD_WORD];
+    const char *word = word_of(value, buffer);
+    const bool empty = is_among(word, "||0|0s|false|null|[]|{}|");
+    while (s->name != NULL && strcmp(s->name, name) != 0 &&
+           (s->other == NULL || strcmp(s->other, name) != 0)) {
+        s++;
+    }
+    if (s->name == NULL) {
+        return empty ? ERR_OK : call_fail(c, 400, "the field '%.64s' is not supported", name);
+    }
+    const bool superseded = strcmp(s->name, name) != 0 && json_object_get(c->body, s->name) != NULL;
+    if (json_is_null(value) || (superseded && empty) ||
+        (word[0] == '\0' && s->kind != SETTING_TEXT && s->kind != SETTING_LIST)) {
+        return ERR_OK;
+    }
+    json_t *converted = convert(s, value);
+    if (converted == NULL) {
+        return call_fail(c, 400, "%s must be %s%s", name, expected[s->kind],
+                         s->kind == SETTING_CHOICE ? s->other : "");
+    }
+    return set_value(out, s->name, converted);
+}
+
+enum err settings_apply(struct call *c, const struct setting *table, json_t *given, json_t *out)
+{
+    for (void *at = json_object_iter(given); at != NULL; at = json_object_iter_next(given, at)) {
+        TRY(apply(c, table, json_object_iter_key(at), json_object_iter_value(at), out));
+    }
+    return ERR_OK;
+}

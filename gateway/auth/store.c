@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* JSON documents in the library's records, and the credentials among them. */
+#include "base/clock.h"
+#include "base/crypt/crypt.h"
+#include "gateway/auth/auth.h"
+
+#define PREFIX "rk."
+#define SECRET_SIZE 32u
+#define OWNER_SLOTS 16384u
+
+/* Stored credentials by owner: what the last tidying counted, and what this process issued since.
+ */
+static atomic_uint issued[OWNER_SLOTS];
+
+enum err store_read(struct gateway_mount *m,
+                    struct ringkeep_record *r,
+                    unsigned flags,
+                    json_t **out)
+{
+    __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
+    TRY(gateway_is_name(r->name) ? ERR_OK : ERR_NOTFOUND);
+    TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
+    json_auto_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
+    /* A later release's document may have restrictions that this one would overlook. */
+    if (number_of(stored, "format") != 1) {
+        return ERR_VERSION;
+    }
+    (void)json_object_del(stored, "format");
+    json_decref(*out);
+    *out = json_incref(stored);
+    return ERR_OK;
+}
+
+enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value)
+{
+    struct writer w = { 0 };
+    TRY(set_number(value, "format", 1));
+    writer_json(&w, json_incref(value));
+    const int e = w.failed
+                      ? ERR_NOMEM
+                      : ringkeep_record_put(m->client, m->keyring_id, r, w.text.data, w.text.size);
+    buf_drop(&w.text);
+    return (enum err)e;
+}
+
+enum err store_delete(struct gateway_mount *m, const char *space, const char *name)
+{
+    struct ringkeep_record r = { space, name, 0 };
+    /* A lagging member must not turn a revocation into "nothing to delete". */
+    int e = ringkeep_record_get(m->client, m->keyring_id, &r, RINGKEEP_LINEARIZABLE, NULL);
+    r.revision = 0;
+    e = e == ERR_OK ? ringkeep_record_delete(m->client, m->keyring_id, &r) : e;
+    return e == ERR_NOTFOUND ? ERR_OK : (enum err)e;
+}
+
+enum err store_names(struct gateway_mount *m, const char *space, json_t *names)
+{
+    return (enum err)ringkeep_record_list(m->client, m->keyring_id, space, RINGKEEP_LINEARIZABLE,
+                                          call_collect_name, names);
+}
+
+enum err store_retry(struct call *c, enum err (*step)(struct call *c))
+{
+    enum err e = ERR_CONFLICT;
+    for (unsigned i = 0; i < LIMIT_GATEWAY_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        e = step(c);
+    }
+    return e;
+}
+
+/* -- credentials ------------------------------------------------------------------------ */
+
+void credential_wipe(struct credential *c)
+{
+    bytes_wipe(c, sizeof(*c));
+}
+
+bool credential_has_form(const char *text)
+{
+    return strlen(text) == strlen(PREFIX) + (size_t)2 * SECRET_SIZE &&
+           strncmp(text, PREFIX, strlen(PREFIX)) == 0;
+}
+
+void credential_hash(const char *text, uint8_t hash[DIGEST_SIZE], char accessor[ACCESSOR_TEXT])
+{
+    const struct bytes all = bytes_of_text(text);
+    digest_sha256(&all, 1, hash);
+    (void)hex_from(bytes_of(hash, ID_SIZE), accessor);
+}
+
+bool credential_matches(const json_t *record, const char *text)
+{
+    uint8_t given[DIGEST_SIZE], stored[DIGEST_SIZE];
+    char accessor[ACCESSOR_TEXT];
+    credential_hash(text, given, accessor);
+    return hex_to(text_of(record, "hash"), stored, DIGEST_SIZE) == ERR_OK &&
+           secret_equal(bytes_of(given, DIGEST_SIZE), bytes_of(stored, DIGEST_SIZE));
+}
+
+bool credential_has_expired(const json_t *record)
+{
+    const uint64_t expires = number_of(record, "expires");
+    return expires != 0 && expires <= clock_wall_s(clock_system());
+}
+
+uint64_t credential_share(const char *owner)
+{
+    const struct bytes all = bytes_of_text(owner);
+    uint8_t hash[DIGEST_SIZE];
+    digest_sha256(&all, 1, hash);
+    return get_u64(hash) | 1ull << 63;
+}
+
+static size_t slot_of(const json_t *record)
+{
+    return credential_share(text_of(record, "owner")) % OWNER_SLOTS;
+}
+
+enum err credential_issue(struct gateway_mount *m,
+                          const char *space,
+                          json_t *record,
+                          struct credential *out)
+{
+    SECRET_SCOPED secret = { 0 };
+    uint8_t hash[DIGEST_SIZE];
+    char hex[2 * DIGEST_SIZE + 1];
+    TRY(secret_alloc(&secret, SECRET_SIZE));
+    TRY(crypt_random(secret.data, secret.size));
+    memcpy(out->text, PREFIX, sizeof(PREFIX));
+    (void)hex_from(secret_bytes(&secret), out->text + strlen(PREFIX));
+    credential_hash(out->text, hash, out->accessor);
+    TRY(set_value(record, "hash", json_string(hex_from(bytes_of(hash, DIGEST_SIZE), hex))));
+    if (text_of(record, "owner")[0] == '\0') {
+        TRY(set_value(record, "owner", json_string(out->accessor)));
+    }
+    TRY(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS ? ERR_OK : ERR_FULL);
+    TRY(store_write(m, &(struct ringkeep_record){ space, out->accessor, 0 }, record));
+    issued[slot_of(record)]++;
+    return ERR_OK;
+}
+
+enum err credential_select(struct call *c, const char *field, enum credential_naming by)
+{
+    const char *text = by == BY_SELF ? c->token_text : text_of(c->body, field);
+    uint8_t hash[DIGEST_SIZE];
+    if (by == BY_ACCESSOR ? hex_to(text, hash, ID_SIZE) != ERR_OK : !credential_has_form(text)) {
+        return call_fail(c, 400, "%s is missing or invalid", field);
+    }
+    if (by == BY_ACCESSOR) {
+        (void)hex_from(bytes_of(hash, ID_SIZE), c->subject);
+    } else {
+        credential_hash(text, hash, c->subject);
+    }
+    return ERR_OK;
+}
+
+/* -- tidying ---------------------------------------------------------------------------- */
+
+static enum err tidy_one(struct gateway_mount *m, struct ringkeep_record r, unsigned *counts)
+{
+    json_auto_t *record = NULL;
+    json_auto_t *role = NULL;
+    uint64_t expires = 0;
+    TRY(store_read(m, &r, 0, &record));
+    const enum err e = strcmp(r.space, SPACE_TOKEN) == 0
+                           ? token_expiry(m, record, RINGKEEP_LINEARIZABLE, &expires)
+                           : approle_role_of(m, record, &role);
+    if (e == ERR_NOTFOUND) { /* conditional, so a concurrent renewal wins */
+        return (enum err)ringkeep_record_delete(m->client, m->keyring_id, &r);
+    }
+    counts[slot_of(record)]++;
+    return e;
+}
+
+static enum err tidy_space(struct gateway_mount *m, const char *space, unsigned *counts)
+{
+    json_auto_t *names = json_array();
+    TRY(store_names(m, space, names));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const enum err e =
+            tidy_one(m, (struct ringkeep_record){ space, text_at(names, i), 0 }, counts);
+        TRY(e == ERR_NOTFOUND || e == ERR_CONFLICT || e == ERR_VERSION || e == ERR_BAD_CONTENT
+                ? ERR_OK
+                : e);
+    }
+    return ERR_OK;
+}
+
+enum err auth_tidy(struct gateway_mount *m)
+{
+    unsigned counts[OWNER_SLOTS] = { 0 };
+    TRY(tidy_space(m, SPACE_TOKEN, counts));
+    TRY(tidy_space(m, SPACE_SECRET_ID, counts));
+    for (size_t i = 0; i < OWNER_SLOTS; i++) {
+        issued[i] = counts[i];
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Issuing, reading, renewing and revoking tokens. A child token is valid only while its ancestors
+ * are, so revoking a tree is one write. */
+#include "base/clock.h"
+#include "gateway/auth/auth.h"
+
+static uint64_t now_s(void)
+{
+    return clock_wall_s(clock_system());
+}
+
+/* 0 stands for no limit. */
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
+enum err token_expiry(struct gateway_mount *m,
+                      const json_t *record,
+                      unsigned flags,
+                      uint64_t *out_s)
+{
+    const json_t *ancestors = json_object_get(record, "ancestors");
+    *out_s = number_of(record, "expires");
+    for (size_t i = 0; i < json_array_size(ancestors); i++) {
+        json_auto_t *ancestor = NULL;
+        TRY(store_read(m, &(struct ringkeep_record){ SPACE_TOKEN, text_at(ancestors, i), 0 }, flags,
+                       &ancestor));
+        *out_s = least(*out_s, number_of(ancestor, "expires"));
+    }
+    return *out_s != 0 && *out_s <= now_s() ? ERR_NOTFOUND : ERR_OK;
+}
+
+static enum err read_valid(struct gateway_mount *m,
+                           struct ringkeep_record *r,
+                           unsigned flags,
+                           json_t **out,
+                           uint64_t *expires_s)
+{
+    TRY(store_read(m, r, flags, out));
+    return token_expiry(m, *out, flags, expires_s);
+}
+
+/* Needs a majority only to deny that a token exists, so valid tokens work without one. */
+static enum err find_valid(struct gateway_mount *m,
+                           const char *accessor,
+                           json_t **out,
+                           uint64_t *expires_s)
+{
+    struct ringkeep_record r = { SPACE_TOKEN, accessor, 0 };
+    const enum err e = read_valid(m, &r, 0, out, expires_s);
+    return e == ERR_NOTFOUND ? read_valid(m, &r, RINGKEEP_LINEARIZABLE, out, expires_s) : e;
+}
+
+static void drop_token(struct cached *value)
+{
+    buf_drop(&((struct token *)value)->acl.rules);
+    free(value);
+}
+
+static enum err add_policy(struct gateway_mount *m, const char *name, struct acl *acl)
+{
+    json_auto_t *policy = NULL;
+    const char *why = NULL;
+    const enum err e = store_read(
+        m, &(struct ringkeep_record){ document_space(DOCUMENT_POLICY), name, 0 }, 0, &policy);
+    if (e == ERR_OK) {
+        return acl_add(acl, text_of(policy, "policy"), &why);
+    }
+    /* ERR_BAD_CONTENT: a public object has the name. It must not disable every token. */
+    return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
+}
+
+enum err token_load(struct gateway_mount *m, const char *accessor, struct cached **out)
+{
+    json_auto_t *record = NULL;
+    struct token *t = calloc(1, sizeof(*t));
+    if (t == NULL) {
+        return ERR_NOMEM;
+    }
+    t->cached.drop = drop_token;
+    *out = &t->cached;
+    TRY(find_valid(m, accessor, &record, &t->expires_s));
+    TRY(hex_to(text_of(record, "hash"), t->hash, DIGEST_SIZE));
+    (void)snprintf(t->accessor, sizeof(t->accessor), "%s", accessor);
+    (void)snprintf(t->name, sizeof(t->name), "%s", text_of(record, "display_name"));
+    t->share = credential_share(text_of(record, "owner"));
+    const json_t *policies = json_object_get(record, "policies");
+    t->root = list_has(policies, "root");
+    for (size_t i = 0; i < json_array_size(policies) && !t->root; i++) {
+        TRY(add_policy(m, text_at(policies, i), &t->acl));
+    }
+    return ERR_OK;
+}
+
+/* -- issuing ---------------------------------------------------------------------------- */
+
+/* Returns the new lease through *lease_s, which holds the requested one. */
+static enum err extend(json_t *record, uint64_t *lease_s)
+{
+    const uint64_t now = now_s(), period = number_of(record, "period");
+    const uint64_t most = least(number_of(record, "explicit_max_ttl"),
+                                period != 0 ? 0 : number_of(record, "max_ttl"));
+    const uint64_t ttl = period != 0 ? period : *lease_s;
+    const uint64_t expires =
+        least(ttl == 0 ? 0 : now + ttl, most == 0 ? 0 : number_of(record, "created") + most);
+    *lease_s = expires > now ? expires - now : 0;
+    return set_number(record, "expires", expires);
+}
+
+static enum err issue(struct gateway_mount *m, json_t *record, struct credential *out)
+{
+    uint64_t lease = number_of(record, "ttl");
+    TRY(set_number(record, "created", now_s()));
+    TRY(extend(record, &lease));
+    TRY(set_number(record, "ttl", lease));
+    TRY(set_value(
+        record, "renewable",
+        json_boolean(lease != 0 && json_object_get(record, "renewable") != json_false())));
+    return credential_issue(m, SPACE_TOKEN, record, out);
+}
+
+static json_t *auth_of(const struct call *c,
+                       const json_t *record,
+                       const char *token,
+                       uint64_t lease_s)
+{
+    json_t *policies = json_object_get(record, "policies");
+    return json_pack("{ss ss sO sO sO? sI sb sb ss ss}", "client_token", token, "accessor",
+                     c->subject, "policies", policies, "token_policies", policies, "metadata",
+                     json_object_get(record, "meta"), "lease_duration", (json_int_t)lease_s,
+                     "renewable", flag_of(record, "renewable"), "orphan",
+                     json_object_get(record, "ancestors") == NULL, "entity_id", "", "token_type",
+                     "service");
+}
+
+static enum err issue_and_answer(struct call *c, json_t *record, bool with_default)
+{
+    CREDENTIAL_SCOPED token = { 0 };
+    json_t *policies = json_object_get(record, "policies");
+    if (with_default && !list_has(policies, "default") &&
+        json_array_append_new(policies, json_string("default")) != 0) {
+        return ERR_NOMEM;
+    }
+    const enum err e = issue(c->api->store, record, &token);
+    TRY(e == ERR_FULL ? call_fail(c, 429,
+                                  "the role, parent or keyring has too many tokens: reuse them, or "
+                                  "shorten their TTL")
+                      : e);
+    memcpy(c->subject, token.accessor, ACCESSOR_TEXT);
+    (void)snprintf(c->subject_name, sizeof(c->subject_name), "%s", text_of(record, "display_name"));
+    const bool depends = json_object_get(record, "ancestors") != NULL && c->token->expires_s != 0;
+    return call_auth(c, auth_of(c, record, token.text, number_of(record, "ttl")),
+                     depends ? "this token expires with its parent; auth/token/create-orphan "
+                               "issues an independent one"
+                             : NULL);
+}
+
+enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct credential *out)
+{
+    json_auto_t *record = json_pack("{ss s[s] sI}", "display_name", "root", "policies", "root",
+                                    "explicit_max_ttl", (json_int_t)ttl_s);
+    return issue(m, record, out);
+}
+
+static json_int_t duration_or(const json_t *role, const char *name, uint64_t otherwise)
+{
+    return (json_int_t)(number_of(role, name) != 0 ? number_of(role, name) : otherwise);
+}
+
+enum err token_grant(struct call *c, const char *role_name, const json_t *role, const char *who)
+{
+    const char *method = document_label(c->route->variant);
+    json_t *policies = json_object_get(role, "token_policies");
+    json_auto_t *record = json_pack(
+        "{so so ss s{ss ss ss} so sI sI sI sI}", "display_name",
+        json_sprintf("%s-%s-%s", method, role_name, who), "owner",
+        json_sprintf("%s/%s", method, role_name), "role_space", document_space(c->route->variant),
+        "meta", "role", role_name, "role_name", role_name, "identity", who, "policies",
+        policies == NULL ? json_array() : json_copy(policies), "ttl",
+        duration_or(role, "token_ttl", LIMIT_GATEWAY_TOKEN_S), "max_ttl",
+        duration_or(role, "token_max_ttl", LIMIT_GATEWAY_TOKEN_MAX_S), "explicit_max_ttl",
+        duration_or(role, "token_explicit_max_ttl", 0), "period",
+        duration_or(role, "token_period", 0));
+    return issue_and_answer(c, record, !flag_of(role, "token_no_default_policy"));
+}
+
+static enum err choose_policies(struct call *c, json_t *record, json_t *own)
+{
+    const json_t *wanted = json_object_get(record, "policies");
+    if (json_array_size(wanted) == 0) {
+        return set_value(record, "policies", json_copy(own));
+    }
+    for (size_t i = 0; i < json_array_size(wanted); i++) {
+        const char *name = text_at(wanted, i);
+        if (!list_has(own, name) &&
+            ((c->capabilities & ACL_SUDO) == 0 || strcmp(name, "root") == 0)) {
+            return call_fail(c, 400, "child policies must be a subset of the parent's");
+        }
+    }
+    return policies_check(c, wanted);
+}
+
+static enum err choose_lifetime(struct call *c, json_t *record)
+{
+    const bool privileged = (c->capabilities & ACL_SUDO) != 0,
+               lasting = flag_of(record, "no_expiry");
+    const uint64_t ttl = number_of(record, "ttl"), period = number_of(record, "period");
+    if (!privileged && (lasting || period != 0 || flag_of(record, "no_parent"))) {
+        return call_fail(c, 400, "period, no_parent and no_expiry require root or sudo");
+    }
+    if (lasting) {
+        return ttl + period == 0 ? ERR_OK : call_fail(c, 400, "no_expiry excludes ttl and period");
+    }
+    TRY(set_number(record, "ttl", ttl == 0 ? LIMIT_GATEWAY_TOKEN_MAX_S : ttl));
+    return set_number(record, "max_ttl",
+                      privileged && ttl > LIMIT_GATEWAY_TOKEN_MAX_S ? ttl
+                                                                    : LIMIT_GATEWAY_TOKEN_MAX_S);
+}
+
+static enum err link_to_parent(struct call *c, json_t *record, const json_t *parent)
+{
+    json_t *older = json_object_get(parent, "ancestors");
+    if (json_array_size(older) >= LIMIT_GATEWAY_ANCESTORS) {
+        return call_fail(c, 400, "a token has at most %u ancestors", LIMIT_GATEWAY_ANCESTORS);
+    }
+    TRY(set_value(record, "ancestors", json_pack("[s]", c->token->accessor)));
+    return older == NULL || json_array_extend(json_object_get(record, "ancestors"), older) == 0
+               ? ERR_OK
+               : ERR_NOMEM;
+}
+
+static enum err check_known(struct call *c, enum err e)
+{
+    return e == ERR_NOTFOUND ? call_fail(c, 403, "permission denied: bad token") : e;
+}
+
+enum err token_create(struct call *c)
+{
+    static const struct setting settings[] = {
+        { "policies", SETTING_LIST, NULL },      { "display_name", SETTING_TEXT, NULL },
+        { "meta", SETTING_MAP, NULL },           { "ttl", SETTING_DURATION, "lease" },
+        { "period", SETTING_DURATION, NULL },    { "explicit_max_ttl", SETTING_DURATION, NULL },
+        { "renewable", SETTING_FLAG, NULL },     { "no_parent", SETTING_FLAG, NULL },
+        { "no_expiry", SETTING_FLAG, NULL },     { "no_default_policy", SETTING_FLAG, NULL },
+        { "type", SETTING_CHOICE, "|service|" }, { 0 },
+    };
+    json_auto_t *record = json_object();
+    json_auto_t *parent = NULL;
+    struct ringkeep_record r = { SPACE_TOKEN, c->token->accessor, 0 };
+    uint64_t expires = 0;
+    const bool privileged = (c->capabilities & ACL_SUDO) != 0;
+    TRY(settings_apply(c, settings, c->body, record));
+    TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &parent, &expires)));
+    TRY(choose_policies(c, record, json_object_get(parent, "policies")));
+    TRY(choose_lifetime(c, record));
+    /* The prefix keeps a chosen name from passing for a login's in the access log. */
+    const char *name = text_of(record, "display_name");
+    TRY(set_value(record, "display_name",
+                  name[0] == '\0' ? json_string("token") : json_sprintf("token-%s", name)));
+    if (c->route->variant == 0 && !flag_of(record, "no_parent")) {
+        TRY(link_to_parent(c, record, parent));
+    }
+    if (!privileged) { /* more tokens must not mean more shares */
+        TRY(set_value(record, "owner", json_string(text_of(parent, "owner"))));
+    }
+    return issue_and_answer(
+        c, record,
+        !flag_of(record, "no_default_policy") &&
+            !list_has(json_object_get(record, "policies"), "root") &&
+            (privileged || list_has(json_object_get(parent, "policies"), "default")));
+}
+
+/* -- existing tokens -------------------------------------------------------------------- */
+
+static enum err select_token(struct call *c)
+{
+    return credential_select(c, c->route->variant == BY_ACCESSOR ? "accessor" : "token",
+                             (enum credential_naming)c->route->variant);
+}
+
+static const char *selected_text(const struct call *c)
+{
+    return c->route->variant == BY_SELF ? c->token_text : text_of(c->body, "token");
+}
+
+enum err token_lookup(struct call *c)
+{
+    json_auto_t *t = NULL;
+    char issued[TIME_TEXT], expiry[TIME_TEXT];
+    uint64_t expires = 0;
+    const uint64_t now = now_s();
+    TRY(select_token(c));
+    TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
+    return call_data(
+        c,
+        json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? si ss ss}", "id", selected_text(c),
+                  "accessor", c->subject, "display_name", text_of(t, "display_name"), "policies",
+                  json_object_get(t, "policies"), "meta", json_object_get(t, "meta"), "renewable",
+                  flag_of(t, "renewable"), "orphan", json_object_get(t, "ancestors") == NULL, "ttl",
+                  (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
+                  duration_or(t, "ttl", 0), "explicit_max_ttl",
+                  duration_or(t, "explicit_max_ttl", 0), "period", duration_or(t, "period", 0),
+                  "creation_time", (json_int_t)number_of(t, "created"), "issue_time",
+                  time_text(number_of(t, "created"), issued), "expire_time",
+                  expires == 0 ? NULL : time_text(expires, expiry), "num_uses", 0, "type",
+                  "service", "entity_id", ""));
+}
+
+static enum err check_role(struct call *c, const json_t *record)
+{
+    json_auto_t *role = NULL;
+    const json_t *policies = json_object_get(record, "policies");
+    struct ringkeep_record r = { text_of(record, "role_space"),
+                                 text_of(json_object_get(record, "meta"), "role"), 0 };
+    if (r.space[0] == '\0') {
+        return ERR_OK;
+    }
+    enum err e = store_read(c->api->store, &r, RINGKEEP_LINEARIZABLE, &role);
+    for (size_t i = 0; e == ERR_OK && i < json_array_size(policies); i++) {
+        const char *name = text_at(policies, i);
+        if (strcmp(name, "default") != 0 &&
+            !list_has(json_object_get(role, "token_policies"), name)) {
+            e = ERR_NOTFOUND;
+        }
+    }
+    return e == ERR_NOTFOUND
+               ? call_fail(c, 400,
+                           "the token's role was deleted or has lost a policy: log in again")
+               : e;
+}
+
+static enum err renew_once(struct call *c)
+{
+    static const struct setting settings[] = {
+        { "increment", SETTING_DURATION, NULL },
+        { "token", SETTING_TEXT, NULL },
+        { "accessor", SETTING_TEXT, NULL },
+        { 0 },
+    };
+    json_auto_t *asked = json_object();
+    json_auto_t *record = NULL;
+    struct ringkeep_record r = { SPACE_TOKEN, c->subject, 0 };
+    uint64_t expires = 0;
+    TRY(settings_apply(c, settings, c->body, asked));
+    TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &record, &expires)));
+    if (!flag_of(record, "renewable")) {
+        return call_fail(c, 400, "lease is not renewable");
+    }
+    TRY(check_role(c, record));
+    uint64_t lease = (uint64_t)duration_or(asked, "increment", number_of(record, "ttl"));
+    const uint64_t before = number_of(record, "expires");
+    TRY(extend(record, &lease));
+    if (number_of(record, "expires") != before) {
+        TRY(store_write(c->api->store, &r, record));
+    }
+    return call_auth(c, auth_of(c, record, selected_text(c), lease), NULL);
+}
+
+enum err token_renew(struct call *c)
+{
+    TRY(select_token(c));
+    return store_retry(c, renew_once);
+}
+
+enum err token_revoke(struct call *c)
+{
+    TRY(select_token(c));
+    return store_delete(c->api->store, SPACE_TOKEN, c->subject);
+}
+
+enum err token_list(struct call *c)
+{
+    json_auto_t *names = json_array();
+    TRY(store_names(c->api->store, SPACE_TOKEN, names));
+    return call_list(c, names);
+}
+
+enum err token_tidy(struct call *c)
+{
+    return auth_tidy(c->api->store);
+}

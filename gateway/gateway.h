@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep-gateway serves keyrings over other products' protocols. This is what the protocols
+ * share: one event loop, the mounts, threads for blocking calls, and the access log. Everything
+ * runs on the loop unless it says otherwise. */
+#ifndef RINGKEEP_GATEWAY_GATEWAY_H
+#define RINGKEEP_GATEWAY_GATEWAY_H
+
+#include <uv.h>
+
+#include "gateway/access_log.h"
+#include "gateway/config.h"
+#include "gateway/mount.h"
+#include "gateway/pool.h"
+
+struct gateway {
+    uv_loop_t *loop;
+    const struct gateway_config *config;
+    struct gateway_mount mounts[LIMIT_GATEWAY_MOUNTS];
+    size_t mount_count;
+    /* Separate, so that writes, uses of keys, cache refreshes and unauthenticated callers cannot
+     * delay one another. */
+    struct gateway_pool *work, *bulk, *lookups, *logins;
+    struct access_log *log;
+    struct net_listener *listener; /* of the transit API, or NULL */
+    unsigned active;               /* its requests in progress */
+};
+
+/* Returns the mount of this name, or NULL. Any thread. */
+struct gateway_mount *gateway_mount_find(struct gateway *g, const char *name);
+
+/* A protocol. `open` leaves *out NULL if it is not configured, and logs why it fails. `stop` stops
+ * accepting requests. The process then exits once accepted work is done, and frees nothing. */
+struct gateway_service {
+    enum err (*open)(struct gateway *g, void **out);
+    void (*stop)(void *service);
+    void (*reload)(void *service); /* on SIGHUP; may be NULL */
+};
+
+#endif

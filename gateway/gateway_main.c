@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* ringkeep-gateway: arguments, signals, and the order in which services start and stop. */
+#include <getopt.h>
+#include <malloc.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/crypt/crypt.h"
+#include "base/log.h"
+#include "gateway/auth/auth.h"
+#include "gateway/services.h"
+
+#define EXIT_USAGE 2
+#define STOP_POLL_MS 50u
+#define HEAP_KEPT (16 * 1024 * 1024) /* so that batches reuse pages instead of mapping new ones */
+
+static const struct gateway_service *const services[] = {
+    &api_service,
+    &monitoring_service,
+    &upkeep_service,
+};
+#define SERVICES (sizeof(services) / sizeof(services[0]))
+
+struct process {
+    struct gateway_config config;
+    struct gateway gateway;
+    void *running[SERVICES];
+    uv_signal_t signals[3];
+    uv_prepare_t flush;
+    uv_timer_t stopping;
+    uint64_t stop_at_ms;
+};
+
+static const char usage[] =
+    "usage: ringkeep-gateway [--config FILE]\n"
+    "       ringkeep-gateway [--config FILE] check\n"
+    "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n\n"
+    "Serves Ringkeep's keyrings over the network. FILE defaults to "
+    "/etc/ringkeep-gateway/gateway.conf.\n"
+    "  check       Check the configuration and log in to every mount\n"
+    "  root-token  Print a new transit token that may do everything. It expires after\n"
+    "              DURATION (default 1h), or never if that is 0\n";
+
+static void on_stopping(uv_timer_t *timer)
+{
+    const struct process *p = timer->data;
+    const struct gateway *g = &p->gateway;
+    const unsigned sending = g->listener == NULL ? 0 : net_connections(g->listener);
+    if (g->active + sending + gateway_pool_pending(g->work) + gateway_pool_pending(g->bulk) == 0 ||
+        clock_mono_ms(clock_system()) >= p->stop_at_ms) {
+        uv_stop(g->loop);
+    }
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    struct process *p = handle->data;
+    if (p->stop_at_ms != 0) {
+        return;
+    }
+    log_info("%s", number == SIGHUP ? "reopening the access log and certificates" : "stopping");
+    for (size_t i = 0; i < SERVICES; i++) {
+        void (*action)(void *) = number == SIGHUP ? services[i]->reload : services[i]->stop;
+        if (p->running[i] != NULL && action != NULL) {
+            action(p->running[i]);
+        }
+    }
+    if (number == SIGHUP) {
+        access_log_reopen(p->gateway.log);
+        return;
+    }
+    p->stop_at_ms = clock_mono_ms(clock_system()) + LIMIT_GATEWAY_STOP_MS;
+    (void)uv_timer_start(&p->stopping, on_stopping, STOP_POLL_MS, STOP_POLL_MS);
+}
+
+static void on_flush(uv_prepare_t *handle)
+{
+    access_log_flush(handle->data);
+}
+
+static enum err serve(struct process *p)
+{
+    static const int signals[] = { SIGTERM, SIGINT, SIGHUP };
+    struct gateway *g = &p->gateway;
+    g->loop = uv_default_loop();
+    TRY(access_log_open(p->config.access_log, &g->log));
+    TRY(gateway_pool_open(g->loop, &g->work));
+    TRY(gateway_pool_open(g->loop, &g->bulk));
+    TRY(gateway_pool_open(g->loop, &g->lookups));
+    TRY(gateway_pool_open(g->loop, &g->logins));
+    (void)uv_timer_init(g->loop, &p->stopping);
+    p->stopping.data = p;
+    /* libuv runs the first prepare handle last, so this follows those that send replies. */
+    (void)uv_prepare_init(g->loop, &p->flush);
+    p->flush.data = g->log;
+    (void)uv_prepare_start(&p->flush, on_flush);
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++) {
+        (void)uv_signal_init(g->loop, &p->signals[i]);
+        p->signals[i].data = p;
+        (void)uv_signal_start(&p->signals[i], on_signal, signals[i]);
+    }
+    for (size_t i = 0; i < SERVICES; i++) {
+        TRY(services[i]->open(g, &p->running[i]));
+    }
+    (void)uv_run(g->loop, UV_RUN_DEFAULT);
+    access_log_flush(g->log);
+    return ERR_OK;
+}
+
+static enum err check(struct gateway *g)
+{
+    for (size_t i = 0; i < g->mount_count; i++) {
+        TRY(gateway_mount_check(&g->mounts[i]));
+    }
+    return ERR_OK;
+}
+
+static enum err print_root_token(struct gateway *g, uint64_t ttl_s)
+{
+    struct gateway_mount *m = gateway_mount_find(g, g->config->transit.auth_mount);
+    CREDENTIAL_SCOPED token = { 0 };
+    TRY(gateway_mount_check(m));
+    const enum err e = token_issue_root(m, ttl_s, &token);
+    if (e != ERR_OK) {
+        log_error("cannot store the token: %s %s", err_text(e), ringkeep_last_text());
+        return e;
+    }
+    log_info("issued a root token with the accessor %s", token.accessor);
+    return puts(token.text) >= 0 && fflush(stdout) == 0 ? ERR_OK : ERR_IO;
+}
+
+/* JSON values may hold tokens and plaintext. */
+static void wipe_and_free(void *memory)
+{
+    bytes_wipe(memory, malloc_usable_size(memory));
+    free(memory);
+}
+
+static enum err set_up(struct process *p, const char *path)
+{
+    struct rlimit files;
+    (void)prctl(PR_SET_DUMPABLE, 0);
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT);
+    (void)mallopt(M_MMAP_THRESHOLD, LIMIT_GATEWAY_INLINE_BODY);
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &files);
+    }
+    json_set_alloc_funcs(malloc, wipe_and_free);
+    log_init("gateway", LOG_LEVEL_INFO, false);
+    TRY(crypt_init());
+    TRY(gateway_config_read(path, &p->config));
+    p->gateway.config = &p->config;
+    p->gateway.mount_count = p->config.mount_count;
+    for (size_t i = 0; i < p->config.mount_count; i++) {
+        TRY(gateway_mount_open(&p->gateway.mounts[i], &p->config.mounts[i]));
+    }
+    return ERR_OK;
+}
+
+int main(int count, char **arguments)
+{
+    static const struct option options[] = { { "config", required_argument, NULL, 'c' },
+                                             { "ttl", required_argument, NULL, 't' },
+                                             { "help", no_argument, NULL, 'h' },
+                                             { "version", no_argument, NULL, 'v' },
+                                             { 0 } };
+    static struct process p;
+    const char *path = "/etc/ringkeep-gateway/gateway.conf", *ttl = NULL;
+    uint64_t ttl_s = LIMIT_GATEWAY_TOKEN_S;
+    for (int option; (option = getopt_long(count, arguments, "h", options, NULL)) != -1;) {
+        switch (option) {
+            case 'c': path = optarg; break;
+            case 't': ttl = optarg; break;
+            case 'h': return fputs(usage, stdout) < 0;
+            case 'v': return puts("ringkeep-gateway " RINGKEEP_VERSION) < 0;
+            default: (void)fputs(usage, stderr); return EXIT_USAGE;
+        }
+    }
+    const char *command = optind + 1 == count ? arguments[optind] : "";
+    const bool issues = strcmp(command, "root-token") == 0, checks = strcmp(command, "check") == 0;
+    if ((optind < count && !issues && !checks) ||
+        (ttl != NULL && (!issues || !duration_parse(ttl, &ttl_s)))) {
+        (void)fputs(usage, stderr);
+        return EXIT_USAGE;
+    }
+    enum err e = set_up(&p, path);
+    if (e == ERR_OK) {
+        e = issues ? print_root_token(&p.gateway, ttl_s) : checks ? check(&p.gateway) : serve(&p);
+    }
+    if (e == ERR_NOMEM) {
+        log_error("cannot start: out of memory or threads");
+    }
+    /* Exit handlers would free OpenSSL under threads that still wait for a member. */
+    _exit(e == ERR_OK ? EXIT_SUCCESS : e == ERR_CONFIG ? EXIT_USAGE : EXIT_FAILURE);
+}

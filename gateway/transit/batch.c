@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a batch on the loop: read it, find its key, and run it. */
+#include "gateway/transit/batch.h"
+
+#include "gateway/auth/acl.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define ITEM_MEMORY 1024u /* of an item and its result, beyond the request's own size */
+#define ML_DSA_MEMORY 8192u
+
+void batch_finish(struct batch *b)
+{
+    struct call *c = b->call;
+    bool outdated = b->fresh.named != NULL;
+    for (size_t i = 0; b->items != NULL && i < b->count; i++) {
+        struct item *item = &b->items[i];
+        outdated = outdated || item->error == ERR_NOTFOUND;
+        buf_drop(&item->data);
+        buf_drop(&item->context);
+        buf_drop(&item->associated);
+        buf_drop(&item->signature);
+        ringkeep_data_free(&item->parameter);
+    }
+    if (outdated) {
+        cache_invalidate(&c->served->keys, c->argument[0]);
+    }
+    bytes_wipe(b->data_key, sizeof(b->data_key));
+    ringkeep_named_free(b->fresh.named);
+    cached_release(b->cached);
+    free(b->items);
+    free(b);
+    call_finish(c);
+}
+
+static void finish_if_failed(struct batch *b, enum err e)
+{
+    if (e != ERR_OK) {
+        call_conclude(b->call, e, "");
+        batch_finish(b);
+    }
+}
+
+static enum err post(struct batch *b, executor_work_cb work, executor_done_cb done)
+{
+    return gateway_pool_post(b->call->api->gateway->bulk, b->call->waiter.share, work, done, b);
+}
+
+static void on_done(void *arg)
+{
+    batch_finish(arg);
+}
+
+static void read_request(void *arg)
+{
+    struct batch *b = arg;
+    if (batch_read_options(b) == ERR_OK) {
+        call_conclude(b->call, batch_read_items(b), "");
+    }
+}
+
+static enum err start(struct batch *b)
+{
+    const bool large =
+        b->use == USE_SIGN && b->key != NULL && b->key->named->key_type == CKK_ML_DSA;
+    TRY(b->call->status == 0 ? ERR_OK : ERR_REFUSED);
+    TRY(call_charge(b->call, b->count * (large ? ML_DSA_MEMORY : ITEM_MEMORY)));
+    if (b->key != NULL) {
+        TRY(batch_check_key(b));
+    }
+    return batch_must_block(b) ? post(b, batch_run_blocking, on_done)
+                               : scheduler_add(b->call->served->scheduler, b);
+}
+
+static void on_read(void *arg)
+{
+    finish_if_failed(arg, start(arg));
+}
+
+static enum err accept_key(struct batch *b, enum err found)
+{
+    struct call *c = b->call;
+    if (found == ERR_NOTFOUND && b->use != USE_ENCRYPT) {
+        return transit_key_missing(c);
+    }
+    if (found == ERR_NOTFOUND && (c->capabilities & ACL_CREATE) == 0) {
+        return call_fail(
+            c, 403, "permission denied: key %s does not exist, and the token may not create it",
+            c->argument[0]);
+    }
+    if (found == ERR_OK && (c->capabilities & ACL_UPDATE) == 0) {
+        return call_fail(
+            c, 403, "permission denied: using an existing key requires the capability 'update'");
+    }
+    TRY(found == ERR_NOTFOUND ? ERR_OK : found);
+    if (c->request->body_size > LIMIT_GATEWAY_INLINE_BODY) {
+        return post(b, read_request, on_read);
+    }
+    read_request(b);
+    return start(b);
+}
+
+static void on_key(struct cache_waiter *waiter, enum err e, struct cached *value)
+{
+    struct batch *b = ((struct call *)waiter)->batch;
+    b->cached = value;
+    b->key = (const struct transit_key *)value;
+    finish_if_failed(b, accept_key(b, e));
+}
+
+enum err transit_use(struct call *c)
+{
+    c->batch = calloc(1, sizeof(*c->batch));
+    if (c->batch == NULL) {
+        return ERR_NOMEM;
+    }
+    c->batch->call = c;
+    c->batch->use = (enum transit_use)c->route->variant;
+    c->waiter.done = on_key;
+    cache_get(&c->served->keys, c->argument[0], &c->waiter);
+    return ERR_OK;
+}

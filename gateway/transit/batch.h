@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A request that uses a key, as a batch of one or more items. format.c reads and writes it, and
+ * item.c turns an item into calls of the library. Usually scheduler.c makes these calls from the
+ * loop. A batch that needs more than the library's queue offers goes to blocking.c. */
+#ifndef RINGKEEP_GATEWAY_TRANSIT_BATCH_H
+#define RINGKEEP_GATEWAY_TRANSIT_BATCH_H
+
+#include "base/fair_queue.h"
+#include "gateway/transit/transit.h"
+#include "proto/key/mechanism.h"
+
+#define NONCE_SIZE 12u
+#define TAG_SIZE 16u
+#define SALT_AUTO UINT32_MAX
+#define SALT_HASH (UINT32_MAX - 1)
+
+struct item {
+    struct batch *batch;
+    struct bytes reference; /* JSON text */
+    struct buf data;        /* the input, and then the result */
+    struct buf context, associated, signature;
+    uint32_t wanted_version, given_version; /* to encrypt or sign with; in the input */
+    bool is_hmac, decrypted, valid;
+    enum err error;
+    const char *subject, *problem; /* static; NULL: the text of `error` */
+    /* The current call. */
+    struct ringkeep_named_version version;
+    struct ringkeep_use use;
+    struct ringkeep_data parameter;
+};
+
+struct batch {
+    struct fair_queue_call turn; /* first */
+    struct call *call;
+    enum transit_use use;
+    const struct transit_key *key; /* cached or fresh; NULL if it does not exist */
+    struct cached *cached;
+    struct transit_key fresh;
+    bool listed; /* the request has batch_input */
+    bool prehashed, pss, jws;
+    const struct hash_row *hash; /* NULL: unknown */
+    uint32_t salt, partial_status;
+    uint8_t data_key[64];
+    size_t data_key_size;
+    struct item *items;
+    size_t count, started, finished;
+    uint32_t cost_ns;     /* estimated, of one item */
+    enum err unavailable; /* the cluster failed an item, so the rest is not tried */
+};
+
+/* Reads the options and counts the items. */
+enum err batch_read_options(struct batch *b) MUST_USE;
+enum err batch_read_items(struct batch *b) MUST_USE;
+void batch_write(struct batch *b);
+/* Replies and frees. Loop only. */
+void batch_finish(struct batch *b);
+
+/* Fails the call if the key or the options do not suit the operation. */
+enum err batch_check_key(struct batch *b) MUST_USE;
+bool batch_must_block(const struct batch *b);
+void batch_run_blocking(void *batch);
+/* Runs the batch in its token's turn, then writes and finishes it. */
+enum err scheduler_add(struct scheduler *s, struct batch *b) MUST_USE;
+
+/* Fills item->use. False: the item has failed. */
+bool item_prepare(struct item *item);
+/* Takes the call's result. True: the item needs another call. */
+bool item_complete(struct item *item, enum err e, struct bytes result);
+/* A core needs the exact salt length, so the gateway verifies PSS if any length is accepted. */
+bool item_verifies_locally(const struct item *item);
+
+#endif

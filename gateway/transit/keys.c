@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Key management: transit's routes on the library's named keys. Everything here blocks. */
+#include "client/base/public_key.h"
+#include "gateway/transit/transit.h"
+#include "proto/key/curve.h"
+#include "proto/key/pkcs11_numbers.h"
+
+static void free_named(struct ringkeep_named **key)
+{
+    ringkeep_named_free(*key);
+}
+#define NAMED_SCOPED __attribute__((cleanup(free_named))) struct ringkeep_named
+
+struct public_reading {
+    struct keyfile_public *out;
+    enum err error;
+};
+
+static bool read_public(void *arg, const struct ringkeep_object *object)
+{
+    struct public_reading *r = arg;
+    x509_keyfile_drop_public(r->out);
+    r->error = client_public_key(bytes_of(object->attributes, object->attributes_size), r->out);
+    return false;
+}
+
+/* The private object's copy comes first, because anyone with the SMK can forge public objects. */
+enum err transit_public_key(struct gateway_mount *m,
+                            const struct ringkeep_named_version *version,
+                            struct keyfile_public *out)
+{
+    struct public_reading r = { out, ERR_NOTFOUND };
+    TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->key_id, read_public, &r));
+    if (r.error == ERR_OK && out->modulus.size + out->point.size == 0 && version->has_public) {
+        TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->public_id,
+                                           read_public, &r));
+    }
+    return r.error;
+}
+
+enum err transit_key_get(struct gateway_mount *m,
+                         const char *name,
+                         unsigned flags,
+                         struct transit_key *key)
+{
+    PUBLIC_PARTS_SCOPED parts = { 0 };
+    struct ringkeep_named_version latest;
+    struct ringkeep_named *named = NULL;
+    TRY((enum err)ringkeep_named_get(m->client, m->keyring_id, name, flags, &named));
+    ringkeep_named_free(key->named);
+    key->named = named;
+    if (named->key_type != CKK_RSA && named->key_type != CKK_EC) {
+        return ERR_OK;
+    }
+    TRY((enum err)ringkeep_named_select(named, 0, RINGKEEP_VERIFY, &latest));
+    TRY(transit_public_key(m, &latest, &parts));
+    const struct curve_row *curve = curve_of_params(buf_bytes(&parts.params));
+    key->bits = curve != NULL ? curve->bits : 8 * parts.modulus.size;
+    for (unsigned bit = 0x80; parts.modulus.size > 0 && bit > parts.modulus.data[0]; bit >>= 1) {
+        key->bits--;
+    }
+    return ERR_OK;
+}
+
+static void drop_key(struct cached *value)
+{
+    ringkeep_named_free(((struct transit_key *)value)->named);
+    free(value);
+}
+
+enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out)
+{
+    struct transit_key *key = calloc(1, sizeof(*key));
+    if (key == NULL) {
+        return ERR_NOMEM;
+    }
+    key->cached.drop = drop_key;
+    *out = &key->cached;
+    return transit_key_get(m, name, 0, key);
+}
+
+/* -- describing a key ------------------------------------------------------------------- */
+
+static enum err write_pair(struct call *c,
+                           const struct ringkeep_named *key,
+                           const struct ringkeep_named_version *version)
+{
+    PUBLIC_PARTS_SCOPED parts = { 0 };
+    BUF_SCOPED pem = { 0 };
+    char created[TIME_TEXT];
+    const enum err e = transit_public_key(c->mount, version, &parts);
+    TRY(e == ERR_NOTFOUND ? ERR_OK
+                          : e); /* a version that PKCS#11 destroyed must not hide the rest */
+    const struct curve_row *curve =
+        key->key_type == CKK_EC ? curve_of_params(buf_bytes(&parts.params)) : NULL;
+    writer_format(&c->out, "{\"creation_time\":\"%s\",\"name\":\"%s\",\"public_key\":",
+                  time_text(version->created_s, created), curve != NULL ? curve->name : key->type);
+    if (parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0)) {
+        TRY(x509_keyfile_public_pem(&parts, &pem));
+        writer_json(&c->out, json_stringn((const char *)pem.data, pem.size));
+    } else {
+        writer_text(&c->out, "\"");
+        writer_base64(&c->out, buf_bytes(&parts.point), false);
+        writer_text(&c->out, "\"");
+    }
+    writer_text(&c->out, "}");
+    return ERR_OK;
+}
+
+static void write_flag(struct writer *w, const char *name, bool value)
+{
+    writer_format(w, "\"%s\":%s,", name, value ? "true" : "false");
+}
+
+static enum err describe(struct call *c, const struct ringkeep_named *key)
+{
+    const struct ringkeep_named_settings *s = &key->settings;
+    const uint64_t type = key->key_type;
+    const bool pair =
+        type == CKK_RSA || type == CKK_EC || type == CKK_EC_EDWARDS || type == CKK_ML_DSA;
+    struct writer *w = &c->out;
+    call_begin_data(c);
+    writer_format(w, "{\"name\":\"%s\",\"type\":\"%s\",\"latest_version\":%u,", c->argument[0],
+                  key->type, key->latest_version);
+    writer_format(w, "\"min_decryption_version\":%u,\"min_encryption_version\":%u,",
+                  s->min_decryption_version, s->min_encryption_version);
+    writer_format(w, "\"min_available_version\":%u,\"auto_rotate_period\":%llu,",
+                  s->min_available_version, (unsigned long long)s->rotate_period_s);
+    write_flag(w, "derived", key->derived);
+    write_flag(w, "exportable", false);
+    write_flag(w, "allow_plaintext_backup", false);
+    write_flag(w, "deletion_allowed", s->deletion_allowed);
+    write_flag(w, "imported_key", key->imported);
+    write_flag(w, "supports_encryption", key->encrypts);
+    write_flag(w, "supports_decryption", key->encrypts);
+    write_flag(w, "supports_signing", key->signs && pair);
+    write_flag(w, "supports_derivation", type == CKK_AES || type == CKK_CHACHA20);
+    writer_text(w, key->derived ? "\"kdf\":\"hkdf_sha256\",\"convergent_encryption\":false," : "");
+    writer_text(w, "\"keys\":{");
+    for (uint32_t number = s->min_decryption_version; number <= key->latest_version; number++) {
+        struct ringkeep_named_version version;
+        TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_DECRYPT, &version));
+        writer_format(w, "%s\"%u\":", number == s->min_decryption_version ? "" : ",", number);
+        if (pair) {
+            TRY(write_pair(c, key, &version));
+        } else {
+            writer_number(w, version.created_s);
+        }
+    }
+    writer_text(w, "}}");
+    call_end_data(c);
+    return ERR_OK;
+}
+
+/* -- routes ----------------------------------------------------------------------------- */
+
+enum err transit_key_missing(struct call *c)
+{
+    const unsigned use = c->route->variant;
+    return call_fail(c, 400, "%s key not found: %s",
+                     use == USE_SIGN || use == USE_VERIFY ? "signing" : "encryption",
+                     c->argument[0]);
+}
+
+static enum err check_found(struct call *c, int e)
+{
+    return e == ERR_NOTFOUND ? call_fail(c, 400, "key not found: %s", c->argument[0]) : (enum err)e;
+}
+
+enum err transit_refuse(struct call *c)
+{
+    return call_fail(c, 400,
+                     "%s is not supported, because keys never pass through the gateway: use "
+                     "'ringkeep key import', 'ringkeep key wrap' or the cluster's backups",
+                     c->route->operation);
+}
+
+void transit_check_unsupported(struct fields *f)
+{
+    static const enum field flags[] = { FIELD_EXPORTABLE, FIELD_PLAINTEXT_BACKUP,
+                                        FIELD_CONVERGENT };
+    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
+        if (fields_flag(f, flags[i])) {
+            fields_refuse(f, flags[i], "is not supported");
+        }
+    }
+}
+
+enum err transit_key_list(struct call *c)
+{
+    json_auto_t *names = json_array();
+    TRY((enum err)ringkeep_named_list(c->mount->client, c->mount->keyring_id, RINGKEEP_NAMED_LABELS,
+                                      call_collect_name, names));
+    return call_list(c, names);
+}
+
+enum err transit_key_read(struct call *c)
+{
+    NAMED_SCOPED *key = NULL;
+    const int e =
+        ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key);
+    TRY(e == ERR_NOTFOUND ? call_not_found(c) : (enum err)e);
+    return describe(c, key);
+}
+
+enum err transit_key_ensure(struct call *c, bool derived)
+{
+    struct fields *f = &c->fields;
+    char type[FIELD_WORD];
+    (void)fields_word(f, FIELD_TYPE, type);
+    const struct ringkeep_named_params params = {
+        .type = type[0] == '\0' ? NULL : type,
+        .key_size = strcmp(type, "hmac") == 0 ? fields_number(f, FIELD_KEY_SIZE, 0) : 0,
+        .derived = derived,
+        .rotate_period_s = fields_duration(f, FIELD_ROTATE_PERIOD),
+    };
+    transit_check_unsupported(f);
+    TRY(call_check_fields(c));
+    const int e = ringkeep_named_create(c->mount->client, c->mount->keyring_id, c->argument[0],
+                                        &params, NULL);
+    return e == ERR_EXISTS ? ERR_OK : (enum err)e;
+}
+
+enum err transit_key_create(struct call *c)
+{
+    TRY(transit_key_ensure(c, fields_flag(&c->fields, FIELD_DERIVED)));
+    return transit_key_read(c);
+}
+
+enum err transit_key_delete(struct call *c)
+{
+    const int e = ringkeep_named_delete(c->mount->client, c->mount->keyring_id, c->argument[0]);
+    if (e == ERR_PROHIBITED) {
+        return call_fail(
+            c, 400, "deletion is not allowed for this key: set deletion_allowed at keys/%s/config",
+            c->argument[0]);
+    }
+    return check_found(c, e);
+}
+
+enum err transit_key_rotate(struct call *c)
+{
+    NAMED_SCOPED *key = NULL;
+    TRY(check_found(
+        c, ringkeep_named_rotate(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key)));
+    return describe(c, key);
+}
+
+static enum err configure(struct call *c,
+                          unsigned which,
+                          const struct ringkeep_named_settings *settings)
+{
+    NAMED_SCOPED *key = NULL;
+    TRY(call_check_fields(c));
+    TRY(check_found(c, ringkeep_named_configure(c->mount->client, c->mount->keyring_id,
+                                                c->argument[0], which, settings, &key)));
+    return describe(c, key);
+}
+
+enum err transit_key_configure(struct call *c)
+{
+    struct fields *f = &c->fields;
+    const uint32_t oldest = fields_number(f, FIELD_MIN_DECRYPTION, 0);
+    const struct ringkeep_named_settings settings = {
+        .min_decryption_version = oldest == 0 ? 1 : oldest,
+        .min_encryption_version = fields_number(f, FIELD_MIN_ENCRYPTION, 0),
+        .rotate_period_s = fields_duration(f, FIELD_ROTATE_PERIOD),
+        .deletion_allowed = fields_flag(f, FIELD_DELETION_ALLOWED),
+    };
+    const unsigned which =
+        (fields_has(f, FIELD_MIN_DECRYPTION) ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
+        (fields_has(f, FIELD_MIN_ENCRYPTION) ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
+        (fields_has(f, FIELD_ROTATE_PERIOD) ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
+        (fields_has(f, FIELD_DELETION_ALLOWED) ? RINGKEEP_SET_DELETION_ALLOWED : 0);
+    transit_check_unsupported(f);
+    return configure(c, which, &settings);
+}
+
+enum err transit_key_trim(struct call *c)
+{
+    const uint32_t oldest = fields_number(&c->fields, FIELD_MIN_AVAILABLE, 0);
+    if (oldest == 0) {
+        fields_refuse(&c->fields, FIELD_MIN_AVAILABLE, "must be at least 1");
+    }
+    return configure(c, RINGKEEP_SET_MIN_AVAILABLE,
+                     &(struct ringkeep_named_settings){ .min_available_version = oldest });
+}

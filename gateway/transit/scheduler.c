@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Feeds a mount's queue from the loop. The cluster sees the gateway as one client, so tokens must
+ * get their fair shares here: only a few milliseconds of work are in flight, and the token that has
+ * used the least goes next. Everything that is ready leaves in one write before the loop sleeps. */
+#include "base/clock.h"
+#include "gateway/transit/batch.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define GROUP 8u /* operations in a core's multi-buffer batch */
+#define TURN_NS 1600000u
+
+struct scheduler {
+    struct gateway_mount *mount;
+    struct fair_queue *turns;
+    struct batch *current;  /* has the turn */
+    size_t turn_left;       /* its items that are paid for */
+    size_t waiting, flying; /* items */
+    uint64_t flying_ns;
+    uv_prepare_t prepare;
+    uv_timer_t timer;
+    uv_poll_t poll;
+    bool watching, must_poll;
+};
+
+/* Only the ratios matter. They are those of docs/reference/performance.md, rounded. */
+static uint32_t estimate_ns(const struct batch *b)
+{
+    const size_t bits = b->key->bits;
+    size_t us = 10;
+    switch (b->use == USE_HMAC ? CKK_GENERIC_SECRET : b->key->named->key_type) {
+        case CKK_RSA:
+            us = b->use == USE_VERIFY || b->use == USE_ENCRYPT ? 40
+                                                               : bits * bits / 1024 * bits / 90000;
+            break;
+        case CKK_EC:
+            us = strcmp(b->key->named->type, "ecdsa-p256") != 0 ? 200
+                 : b->use == USE_SIGN                           ? 15
+                                                                : 50;
+            break;
+        case CKK_EC_EDWARDS: us = 100; break;
+        case CKK_ML_DSA: us = 1000; break;
+        default: break;
+    }
+    const size_t ns = 1000 * us + 2 * b->call->request->body_size / b->count;
+    return (uint32_t)(b->use == USE_REWRAP ? 2 * ns : ns);
+}
+
+static void finish_items(struct batch *b, size_t count)
+{
+    b->finished += count;
+    if (b->finished == b->count) {
+        batch_write(b);
+        batch_finish(b);
+    }
+}
+
+static void on_result(void *arg, const struct ringkeep_result *result);
+
+static void submit(struct scheduler *s, struct item *item)
+{
+    if (item_prepare(item)) {
+        const int e = ringkeep_queue_operate(s->mount->queue, &item->use, on_result, item);
+        if (e == RINGKEEP_OK) {
+            s->flying++;
+            s->flying_ns += item->batch->cost_ns;
+            return;
+        }
+        (void)item_complete(item, (enum err)e, bytes_of(NULL, 0));
+    }
+    finish_items(item->batch, 1);
+}
+
+static void on_result(void *arg, const struct ringkeep_result *result)
+{
+    struct item *item = arg;
+    struct scheduler *s = item->batch->call->served->scheduler;
+    s->flying--;
+    s->flying_ns -= item->batch->cost_ns;
+    if (item_complete(item, (enum err)result->error, bytes_of(result->data, result->size))) {
+        submit(s, item);
+    } else {
+        finish_items(item->batch, 1);
+    }
+}
+
+/* Gives up the items that have not started. */
+static void abandon(struct scheduler *s, struct batch *b, enum err e)
+{
+    const size_t rest = b->count - b->started;
+    b->unavailable = e;
+    b->started = b->count;
+    s->waiting -= rest;
+    finish_items(b, rest);
+}
+
+static enum err await_turn(struct scheduler *s, struct batch *b)
+{
+    const size_t rest = b->count - b->started, most = TURN_NS / b->cost_ns + 1;
+    b->turn.cost_ns = (uint32_t)(rest < most ? rest : most) * b->cost_ns;
+    b->turn.deadline_ms = clock_mono_ms(clock_system()) + LIMIT_CALL_MS;
+    return fair_queue_put(s->turns, b->call->waiter.share, &b->turn);
+}
+
+static void start_one(struct scheduler *s)
+{
+    if (s->turn_left == 0) {
+        struct fair_queue_call *turn = fair_queue_next(s->turns, 1u << FAIR_QUEUE_SMALL);
+        fair_queue_take(s->turns, turn);
+        fair_queue_end(s->turns, turn, turn->cost_ns);
+        s->current = (struct batch *)turn;
+        s->turn_left = turn->cost_ns / s->current->cost_ns;
+    }
+    struct batch *b = s->current;
+    struct item *item = &b->items[b->started++];
+    s->waiting--;
+    if (--s->turn_left == 0 && b->started < b->count && await_turn(s, b) != ERR_OK) {
+        abandon(s, b, ERR_BUSY);
+    }
+    submit(s, item);
+}
+
+/* While a group is in flight, an incomplete one waits for company: it would cost a core as much as
+ * a complete one. */
+static void start_groups(struct scheduler *s, bool incomplete)
+{
+    const uint64_t window_ns =
+        fair_queue_shared(s->turns) ? LIMIT_GATEWAY_SHARED_NS : LIMIT_GATEWAY_ALONE_NS;
+    while (s->waiting >= (incomplete || s->flying < GROUP ? 1 : GROUP) &&
+           (s->flying_ns < window_ns || s->flying <= GROUP) &&
+           s->flying + GROUP <= LIMIT_GATEWAY_DEPTH) {
+        for (unsigned i = 0; i < GROUP && s->waiting > 0; i++) {
+            start_one(s);
+        }
+        s->must_poll = true;
+    }
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct scheduler *s = timer->data;
+    start_groups(s, true);
+    s->must_poll = true;
+    if (s->flying == 0) {
+        (void)uv_timer_stop(timer);
+        (void)uv_poll_stop(&s->poll);
+    }
+}
+
+static void on_readable(uv_poll_t *poll, int status, int events)
+{
+    struct scheduler *s = poll->data;
+    (void)status;
+    (void)events;
+    s->must_poll = true;
+}
+
+static void on_prepare(uv_prepare_t *prepare)
+{
+    struct scheduler *s = prepare->data;
+    start_groups(s, false);
+    /* The second round sends what the first one's results made space for. */
+    for (unsigned round = 0; round < 2 && s->must_poll; round++) {
+        s->must_poll = false;
+        (void)ringkeep_queue_poll(s->mount->queue, 0);
+        start_groups(s, false);
+    }
+    if (s->must_poll) { /* continue at once, but read new requests first */
+        (void)uv_timer_start(&s->timer, on_timer, 0, LIMIT_HEDGE_MS);
+    }
+}
+
+enum err scheduler_add(struct scheduler *s, struct batch *b)
+{
+    if (!s->watching &&
+        uv_poll_init(s->timer.loop, &s->poll, ringkeep_queue_fd(s->mount->queue)) != 0) {
+        return ERR_NOMEM;
+    }
+    s->watching = true;
+    s->poll.data = s;
+    if (uv_is_active((uv_handle_t *)&s->poll) == 0) {
+        (void)uv_poll_start(&s->poll, UV_READABLE, on_readable);
+        (void)uv_timer_start(&s->timer, on_timer, LIMIT_HEDGE_MS, LIMIT_HEDGE_MS);
+    }
+    b->cost_ns = estimate_ns(b);
+    TRY(await_turn(s, b));
+    s->waiting += b->count;
+    return ERR_OK;
+}
+
+void scheduler_sweep(struct scheduler *s)
+{
+    struct fair_queue_call *late = fair_queue_expire(s->turns, clock_mono_ms(clock_system()));
+    while (late != NULL) {
+        struct batch *b = (struct batch *)late;
+        late = late->next;
+        abandon(s, b, ERR_TIMEOUT);
+    }
+    fair_queue_sweep(s->turns, false);
+}
+
+enum err scheduler_open(uv_loop_t *loop, struct gateway_mount *m, struct scheduler **out)
+{
+    /* call_charge has already limited each token's requests. */
+    static const struct fair_queue_bounds bounds = { .waiting = LIMIT_GATEWAY_REQUESTS *
+                                                                LIMIT_GATEWAY_CONNECTIONS };
+    struct scheduler *s = calloc(1, sizeof(*s));
+    *out = s;
+    if (s == NULL) {
+        return ERR_NOMEM;
+    }
+    s->mount = m;
+    TRY(fair_queue_open(&bounds, &s->turns));
+    (void)uv_timer_init(loop, &s->timer);
+    (void)uv_prepare_init(loop, &s->prepare);
+    s->timer.data = s->prepare.data = s;
+    (void)uv_prepare_start(&s->prepare, on_prepare);
+    return ERR_OK;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The routes that use no key: random and hash. */
+#include "gateway/transit/transit.h"
+#include "proto/key/mechanism.h"
+
+const struct hash_row *transit_hash_of(struct fields *f, const char *in_path)
+{
+    char word[FIELD_WORD];
+    const enum field field =
+        fields_has(f, FIELD_HASH_ALGORITHM) ? FIELD_HASH_ALGORITHM : FIELD_ALGORITHM;
+    const char *name = in_path[0] != '\0' ? in_path : fields_word(f, field, word);
+    if (name[0] == '\0') {
+        return hash_row(HASH_SHA256);
+    }
+    for (unsigned hash = HASH_NONE + 1; hash < HASH_COUNT; hash++) {
+        if (strcasecmp(name, hash_row(hash)->name) == 0) {
+            return hash_row(hash);
+        }
+    }
+    return NULL;
+}
+
+void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out)
+{
+    if (hash->kind == DIGEST_SHA256) { /* fetched in advance */
+        digest_sha256(&data, 1, out);
+        return;
+    }
+    struct digest_run *run = digest_run_begin(hash->kind);
+    digest_run_add(run, data);
+    digest_run_end(run, out);
+}
+
+static enum err answer(struct call *c, const char *name, struct bytes value, bool hex)
+{
+    call_begin_data(c);
+    writer_format(&c->out, "{\"%s\":\"", name);
+    if (hex) {
+        writer_hex(&c->out, value);
+    } else {
+        writer_base64(&c->out, value, false);
+    }
+    writer_text(&c->out, "\"}");
+    call_end_data(c);
+    return ERR_OK;
+}
+
+enum err transit_random(struct call *c)
+{
+    static const char *const formats[] = { "base64", "hex", NULL };
+    BUF_SCOPED random = { 0 };
+    uint8_t *at = NULL;
+    uint32_t size = fields_number(&c->fields, FIELD_BYTES, 32);
+    const bool hex = fields_choice(&c->fields, FIELD_FORMAT, formats) == 1;
+    TRY(call_check_fields(c));
+    if ((c->argument[0][0] != '\0' && !number_parse(c->argument[0], &size)) || size == 0 ||
+        size > LIMIT_GATEWAY_RANDOM) {
+        return call_fail(c, 400, "bytes must be from 1 to %u", LIMIT_GATEWAY_RANDOM);
+    }
+    TRY(buf_reserve(&random, size, size, &at));
+    TRY((enum err)ringkeep_random(c->mount->client, at, size));
+    return answer(c, "random_bytes", bytes_of(at, size), hex);
+}
+
+enum err transit_hash(struct call *c)
+{
+    static const char *const formats[] = { "hex", "base64", NULL };
+    BUF_SCOPED input = { 0 };
+    uint8_t sum[DIGEST_KIND_SIZE];
+    const struct hash_row *hash = transit_hash_of(&c->fields, c->argument[0]);
+    const bool hex = fields_choice(&c->fields, FIELD_FORMAT, formats) == 0;
+    if (c->fields.value[FIELD_INPUT].size == 0) {
+        fields_refuse(&c->fields, FIELD_INPUT, "is missing");
+    }
+    fields_base64(&c->fields, FIELD_INPUT, &input);
+    TRY(call_check_fields(c));
+    if (hash == NULL) {
+        return call_fail(c, 400, "unsupported hash algorithm: use a name such as sha2-256");
+    }
+    transit_digest(hash, buf_bytes(&input), sum);
+    return answer(c, "sum", bytes_of(sum, hash->size), hex);
+}

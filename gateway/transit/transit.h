@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The routes below a mount. */
+#ifndef RINGKEEP_GATEWAY_TRANSIT_TRANSIT_H
+#define RINGKEEP_GATEWAY_TRANSIT_TRANSIT_H
+
+#include "base/crypt/x509_keyfile.h"
+#include "gateway/api/call.h"
+
+enum transit_use {
+    USE_ENCRYPT,
+    USE_DECRYPT,
+    USE_REWRAP,
+    USE_DATAKEY,
+    USE_WRAPPED_KEY,
+    USE_SIGN,
+    USE_VERIFY,
+    USE_HMAC
+};
+enum err transit_use(struct call *c);
+
+enum err transit_key_list(struct call *c);
+enum err transit_key_read(struct call *c);
+enum err transit_key_create(struct call *c);
+enum err transit_key_delete(struct call *c);
+enum err transit_key_rotate(struct call *c);
+enum err transit_key_configure(struct call *c);
+enum err transit_key_trim(struct call *c);
+enum err transit_refuse(struct call *c);
+enum err transit_random(struct call *c);
+enum err transit_hash(struct call *c);
+
+struct transit_key {
+    struct cached cached; /* first */
+    struct ringkeep_named *named;
+    size_t bits; /* of an RSA modulus or a curve */
+};
+/* These four block. */
+enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out) MUST_USE;
+/* Replaces the contents of *key. `flags` are those of ringkeep_named_get. */
+enum err transit_key_get(struct gateway_mount *m,
+                         const char *name,
+                         unsigned flags,
+                         struct transit_key *key) MUST_USE;
+/* Creates the call's key from its fields, unless it exists. */
+enum err transit_key_ensure(struct call *c, bool derived) MUST_USE;
+#define PUBLIC_PARTS_SCOPED __attribute__((cleanup(x509_keyfile_drop_public))) struct keyfile_public
+enum err transit_public_key(struct gateway_mount *m,
+                            const struct ringkeep_named_version *version,
+                            struct keyfile_public *out) MUST_USE;
+
+enum err transit_key_missing(struct call *c);
+/* Records a problem if the fields ask for a kind of key that Ringkeep does not offer. */
+void transit_check_unsupported(struct fields *f);
+
+/* The hash that the path, or else the fields, select. NULL: unknown. */
+const struct hash_row *transit_hash_of(struct fields *f, const char *in_path);
+void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out);
+
+enum err scheduler_open(uv_loop_t *loop, struct gateway_mount *m, struct scheduler **out) MUST_USE;
+void scheduler_sweep(struct scheduler *s);
+
+#endif

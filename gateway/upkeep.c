@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Periodic tasks: checking each mount's login, scheduled rotation, and removing expired
+ * credentials. Every gateway runs them; the cluster's conditional writes make that safe. */
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "gateway/auth/auth.h"
+#include "gateway/services.h"
+
+struct task {
+    uv_timer_t timer;
+    struct gateway *gateway;
+    struct gateway_mount *mount;
+    struct gateway_pool *pool;
+    executor_work_cb work;
+    unsigned pause_ms; /* until the next run; `work` may change it */
+    bool stopped;
+};
+
+struct upkeep {
+    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS];
+    size_t count;
+};
+
+static void check_login(void *arg)
+{
+    const struct task *t = arg;
+    (void)gateway_mount_check(t->mount);
+}
+
+static void maintain(void *arg)
+{
+    struct task *t = arg;
+    struct gateway_mount *m = t->mount;
+    const struct gateway_config *config = t->gateway->config;
+    unsigned rotated = 0;
+    t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
+    if (!m->healthy) {
+        return;
+    }
+    t->pause_ms = LIMIT_GATEWAY_UPKEEP_MS;
+    const int e = ringkeep_named_rotate_due(m->client, m->keyring_id, &rotated);
+    if (e != RINGKEEP_OK) {
+        log_warn("mount %s: scheduled rotation failed: %s", m->config->name,
+                 ringkeep_error_text(e));
+    }
+    if (rotated > 0) {
+        log_info("mount %s: rotated %u keys on schedule", m->config->name, rotated);
+    }
+    if (config->transit.listen[0] != '\0' &&
+        strcmp(m->config->name, config->transit.auth_mount) == 0) {
+        const enum err tidied = auth_tidy(m);
+        if (tidied != ERR_OK) {
+            log_warn("cannot remove expired tokens: %s", err_text(tidied));
+        }
+    }
+}
+
+static void on_due(uv_timer_t *timer);
+
+static void on_done(void *arg)
+{
+    struct task *t = arg;
+    (void)uv_timer_start(&t->timer, on_due, t->pause_ms, 0);
+}
+
+static void on_due(uv_timer_t *timer)
+{
+    struct task *t = timer->data;
+    if (!t->stopped && gateway_pool_post(t->pool, 0, t->work, on_done, t) != ERR_OK) {
+        on_done(t);
+    }
+}
+
+static void start(struct task *t, struct task plan)
+{
+    *t = plan;
+    t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
+    (void)uv_timer_init(t->gateway->loop, &t->timer);
+    t->timer.data = t;
+    on_due(&t->timer);
+}
+
+static enum err open_upkeep(struct gateway *g, void **out)
+{
+    struct upkeep *u = calloc(1, sizeof(*u));
+    if (u == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = u;
+    for (struct gateway_mount *m = g->mounts; m < g->mounts + g->mount_count; m++) {
+        start(&u->tasks[u->count++],
+              (struct task){ .gateway = g, .mount = m, .pool = g->lookups, .work = check_login });
+        if (m->config->role != RINGKEEP_ROLE_CU) {
+            start(&u->tasks[u->count++],
+                  (struct task){ .gateway = g, .mount = m, .pool = g->work, .work = maintain });
+        }
+    }
+    return ERR_OK;
+}
+
+static void stop_upkeep(void *service)
+{
+    struct upkeep *u = service;
+    for (size_t i = 0; i < u->count; i++) {
+        u->tasks[i].stopped = true;
+    }
+}
+
+const struct gateway_service upkeep_service = { .open = open_upkeep, .stop = stop_upkeep };

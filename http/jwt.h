@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Verifies signed JSON Web Tokens (RFC 7519): RS, PS and ES with 256, 384 or 512, and Ed25519. Only
+ * the caller's keys are used, never one that a token contains or points to. No I/O; any thread. On
+ * failure, *why is a static sentence. */
+#ifndef RINGKEEP_HTTP_JWT_H
+#define RINGKEEP_HTTP_JWT_H
+
+#include <jansson.h>
+
+#include "base/crypt/public_key.h"
+#include "base/limits.h"
+
+struct jwt_keys {
+    struct public_key *key[LIMIT_JWT_KEYS];
+    size_t count;
+};
+void jwt_keys_drop(struct jwt_keys *keys);
+#define JWT_KEYS_SCOPED __attribute__((cleanup(jwt_keys_drop))) struct jwt_keys
+
+enum err jwt_keys_add_pem(struct jwt_keys *keys, struct bytes pem, const char **why) MUST_USE;
+/* Adds the usable signing keys of a key set (RFC 7517), and fails if there is none. */
+enum err jwt_keys_add_jwks(struct jwt_keys *keys, struct bytes text, const char **why) MUST_USE;
+
+/* Checks the signature, `exp` (required), `nbf`, `iat`, and `iss` unless issuer is NULL. The caller
+ * must check the audience, and release *claims. ERR_MALFORMED; ERR_SIGNATURE_INVALID: no key
+ * matches; ERR_REFUSED: a claim is wrong. */
+enum err jwt_verify(const struct jwt_keys *keys,
+                    struct bytes token,
+                    const char *issuer,
+                    uint64_t now_s,
+                    json_t **claims,
+                    const char **why) MUST_USE;
+bool jwt_has_audience(const json_t *claims, const char *audience);
+
+#endif
