@@ -43,9 +43,9 @@ enum err transport_seal(struct keymgr *k, struct control *m)
     SECRET_SCOPED key = { 0 };
     TRY(secret_alloc(&key, CRYPT_KEY));
     TRY(derive(k->slots.mtk, m->text, key.data));
-    TRY(put_verification(key.data, &k->state, m));
-    keymgr_events_close(k);
+    keymgr_events_close(k); /* first, because it may advance the latest time in the state */
     k->broken = true;
+    TRY(put_verification(key.data, &k->state, m));
     memcpy(k->slots.mtk, key.data, CRYPT_KEY);
     return store_both(&k->slots, &k->state);
 }
