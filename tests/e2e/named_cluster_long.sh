@@ -45,6 +45,9 @@ t "a copy is restored" restore --label copy --pin-file "$pin"
 t "and assigned" admin m1 keyring assign copy demo-client "${po[@]}"
 t "its key decrypts and rotates" works copy
 
+t "an STC client is registered" admin m1 client register secure --out "$DIR/secure" --stc --keyring demo "${po[@]}" --pin-file "$pin"
+t "the C API works through STC" "$BUILD/tests/standalone/named_client" "$DIR/secure/ringkeep.conf" "$pin" api
+
 t "another cluster is up" there up
 core=$(there admin m1 --json keyring request --out "$DIR/request" | json 'd["core"]')
 t "the keyring is exported" admin m1 keyring export demo --to "$DIR/request" --out "$DIR/moved" --core "$core" "${co[@]}"

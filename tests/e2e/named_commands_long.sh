@@ -27,7 +27,7 @@ part() { tail -c +$((125 + $1 * 65552)) "${2:-sealed}" | head -c 65552; }
 bad() { refused_text 1 "$1" user decrypt demo aes --in bad --out out/file && is "$(ls -A out)" ""; }
 for size in 20 100 124 $((124 + 65552)) 100000; do
     head -c "$size" sealed >bad
-    t "a file cut at $size leaves nothing" bad truncated
+    t "a file cut at $size leaves nothing" bad 'is truncated; get a complete copy|is truncated or modified after'
 done
 { head -c 124 sealed && part 1 && part 0 && part 2 && part 3; } >bad
 t "nor do reordered chunks" bad modified
@@ -35,28 +35,30 @@ t "nor do reordered chunks" bad modified
 t "nor a chunk of another file" bad 'after 65536 bytes'
 { cat sealed && echo; } >bad
 t "nor appended data" bad modified
-for at in 0:'not written by' 6:'newer format' 13:header 20:'another key' 40:header 100:header 500:modified; do
+for at in 0:'not written by' 6:'newer format' 13:header 20:'another key' 40:'has a damaged header' 100:header 500:modified; do
     cp sealed bad && flip_byte bad "${at%%:*}"
     t "nor a changed byte at ${at%%:*}" bad "${at#*:}"
 done
 t "a failure" refused 1 user decrypt demo --in bad --out back
 t "keeps an existing file" cmp plain back
-t "a wrong key is named" refused_text 1 'another key' user decrypt demo chacha --in sealed
+t "a wrong key is named" refused_text 1 'names another key' user decrypt demo chacha --in sealed
+t "a terminal is no input" refused_text 2 'the input is missing' "$here/tests/lib/typist.py" -- "$BUILD/ringkeep" encrypt demo aes
 t "a full disk is reported" refused_text 1 'no space' user encrypt demo aes --in plain --out /dev/full
 t "256 MiB stream through" is "$(head -c 256M /dev/zero | user encrypt demo aes | user decrypt demo | wc -c)" 268435456
 
 # -- versions -------------------------------------------------------------------------------------
 opens() { user decrypt demo "${@:2}" --in "$1" --out back && cmp plain back; }
-t "an ordinary key has no HMAC secret" refused_text 1 'key config' user hmac demo aes --in plain
+t "an ordinary key has no HMAC secret" refused_text 1 'has no HMAC secret' user hmac demo aes --in plain
 t "a key is rotated by its id" refused_text 0 'latest_version +2' user key rotate demo 0a
 t "an HMAC is made" user hmac demo aes --in plain --out mac
 t "it is rotated again" user key rotate demo aes
 t "the old file opens" opens sealed aes
 t "the old HMAC verifies" user hmac demo aes --in plain --signature mac
 t "but not with the new secret" refused 1 user hmac demo aes@3 --in plain --signature mac
+t "a pipe is read only once" refused_text 1 'a pipe cannot be read again' user hmac demo aes --in <(cat plain) --signature mac
 t "key show lists the versions" refused_text 0 '^3 +[0-9a-f]{32} 20' user key show demo aes
-t "an unknown version" refused_text 1 'no version 4' user encrypt demo aes@4 --in plain
-t "a trim needs the minimums" refused_text 2 'must both be set' user key trim demo aes 2
+t "an unknown version" refused_text 1 "no version 4.*see 'ringkeep key show" user encrypt demo aes@4 --in plain
+t "a trim needs the minimums" refused_text 2 'must both be set.*ringkeep help key config' user key trim demo aes 2
 t "they are set" user key config demo aes --min-decryption 2 --min-encryption 3 --rotate-every 90d
 t "the old file is refused" refused_text 1 'too old' opens sealed
 t "so is an old version's id" refused_text 1 'too old' user encrypt demo "$(object aes@2)" --in plain
@@ -64,7 +66,7 @@ t "a minimum is lowered" user key config demo aes --min-decryption 1
 t "and the file opens again" opens sealed
 t "nothing is due" refused_text 0 'rotated: 0' user key rotate demo --if-due
 t "a bad period" refused_text 2 '12h or 90d' user key config demo aes --rotate-every soon
-t "a name is unique" refused 6 user key create demo aes
+t "a name is unique" refused_text 6 'already exists; choose another name' user key create demo aes
 t "an unknown type" refused 2 user key create demo new --type des
 p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" "$@"; }
 t "PKCS#11 lists the versions" refused_text 0 'label: +aes@3$' p11 --login --pin "$(cat "$(pin demo)")" -O --type secrkey
@@ -82,6 +84,7 @@ echo "${key:0:32}" >short.hex
 t "a peer's public key" user key import demo peer.pub --usage wrap --label peer
 t "and a key for the peer" user key import demo short.hex --type aes:128 --label short --extractable
 to_peer() { user key wrap demo short --with peer --out wrapped "$@"; }
+t "a public key has no versions" refused_text 2 'is not a secret or private key' user key rotate demo "$(object peer)"
 t "it must be trusted" refused_text 1 'key trust' to_peer
 t "the KRSO trusts it" user key trust demo "$(object peer)"
 t "it wraps" to_peer
@@ -94,6 +97,7 @@ t "a dry run" refused_text 0 'versions 1 to 2' user key trim demo aes 3 --dry-ru
 t "destroys nothing" refused_text 0 'aes@2' user key list demo
 t "a trim" user key trim demo aes 3
 t "is final" refused_text 1 trimmed opens sealed aes
+t "and the key is gone" refused_text 5 'if it was trimmed or destroyed' opens sealed
 t "a named key is protected" refused_text 1 'deletion allow' user key destroy demo aes
 t "until that is lifted" user key config demo aes --deletion allow
 t "it is destroyed" user key destroy demo aes
@@ -113,11 +117,17 @@ openssl list -signature-algorithms | grep -q ML-DSA && types+=(ml-dsa:44)
 for type in "${types[@]}"; do t "$type: old signatures verify, and OpenSSL accepts the CSR" request "$type"; done
 t "with its subject" refused_text 0 'O=Müller, Inc., CN=a.example' openssl req -in csr -noout -subject -nameopt utf8
 t "and names" refused_text 0 'DNS:a.example, IP Address:0:0:0:0:0:0:0:1' openssl req -in csr -noout -text
+t "a secret key has no CSR" refused_text 1 'cert request: the type of key' user cert request demo kek --subject /CN=a
+if [ "${#types[@]}" -gt 3 ]; then
+    t "an ML-DSA pair" user key generate demo --type ml-dsa:44 --label half
+    t "loses its public key" user key destroy demo "$(user key list demo | awk '$2 == "public" && $4 == "half" { print $1 }')"
+    t "and has no CSR" refused_text 5 'needs exactly one public key' user cert request demo half --subject /CN=a
+fi
 t "a bad subject" refused 2 user cert request demo ed25519 --subject /C=Germany
 t "a bad name" refused 2 user cert request demo ed25519 --subject /CN=a --san IP:a.example
 t "RSA encrypts a file" user encrypt demo rsa:2048 --in plain --out sealed
 t "and decrypts it" opens sealed
-t "a signing key does not" refused_text 1 'cannot encrypt' user encrypt demo ed25519 --in plain
+t "a signing key does not" refused_text 1 'cannot encrypt files' user encrypt demo ed25519 --in plain
 
 # -- hmac and random ------------------------------------------------------------------------------
 t "an HMAC key is imported" user key import demo key.hex --type hmac:256 --label mac --id 0c

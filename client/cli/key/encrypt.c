@@ -82,7 +82,7 @@ static enum err read_header(struct job *j)
     }
     return e == ERR_OK
                ? e
-               : cli_error(j->s, ERR_BAD_CONTENT, "decrypt: %s %s", j->input_name,
+               : cli_error(j->s, ERR_BAD_CONTENT, "%s %s", j->input_name,
                            e == ERR_DATA_LENGTH   ? "is truncated; get a complete copy"
                            : e == ERR_UNSUPPORTED ? "has a newer format; upgrade ringkeep"
                                                   : "was not written by 'ringkeep encrypt'");
@@ -184,7 +184,7 @@ static enum err begin_stream(struct job *j)
     enum err e = use_key(j, c, id, k.key);
     if (!j->encrypts &&
         (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH || e == ERR_BAD_TAG || e == ERR_KEY_TYPE)) {
-        e = cli_error(s, ERR_BAD_TAG, "decrypt: %s %s", j->input_name,
+        e = cli_error(s, ERR_BAD_TAG, "%s %s", j->input_name,
                       memcmp(m.found[0], j->header.key_id, ID_SIZE) == 0
                           ? "has a damaged header; get an intact copy"
                           : "names another key; omit the key argument to use that one");
