@@ -111,6 +111,13 @@
     X(85, DOUBT, RETRY, "the members' states have diverged, and no majority agrees on one")        \
     X(117, CONFLICT, CALLER, "another caller changed it in the meantime: try again")               \
     X(118, KEY_VERSION, CALLER, "the key has no such version, or no longer allows it")             \
+    X(96, APPROVAL, CALLER, "the operation requires approval")                                     \
+    X(97, APPROVAL_REJECTED, CALLER, "the approvers rejected the request")                         \
+    X(98, APPROVAL_INVALID, CALLER, "the approval's signature is not valid for this request")      \
+    X(99, APPROVAL_EXPIRED, CALLER, "the approval request has expired")                            \
+    X(100, APPROVAL_USED, CALLER, "the approval request was already used")                         \
+    X(101, KEY_GUARDED, CALLER, "an approval rule forbids this for a guarded key or keyring")      \
+    X(102, APPROVAL_ELSEWHERE, CALLER, "the request is approved for another member") \
     X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
     X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \

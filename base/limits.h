@@ -245,6 +245,23 @@
 #define LIMIT_CLOCK_EARLIEST_S 1796083200u   /* 2026-12-01: a clock before this date is wrong */
 #define LIMIT_CERT_CA_MISDATED_S 2051222400u /* 2035-01-01: a CA that ends sooner is misdated */
 
+/* Quorum approval (docs/operations/approvals.md) */
+#define LIMIT_APPROVERS 16u /* per rule */
+#define LIMIT_APPROVER_NAME 32u
+#define LIMIT_APPROVAL_RULE 1104u        /* all rules share one LIMIT_ANNEX_SECTION */
+#define LIMIT_APPROVAL_TEXT 6144u        /* of a request */
+#define LIMIT_SSH_SIGNATURE 2304u        /* with its key; enough for RSA-8192 */
+#define LIMIT_APPROVAL_SIGNATURES 36896u /* one from each approver, each with a u16 size */
+#define LIMIT_APPROVAL_S 604800u         /* longest lifetime of a request */
+#define LIMIT_APPROVAL_USUAL_S 86400u
+#define LIMIT_APPROVAL_LEAST_S 60u
+#define LIMIT_APPROVALS 256u           /* open requests in a cluster */
+#define LIMIT_APPROVALS_OF_ONE 32u     /* of those, per client, and reserved for administrators */
+#define LIMIT_APPROVAL_USED_S 600u     /* how long a used request is kept */
+#define LIMIT_APPROVAL_DRAFTS 64u      /* guarded operations that a core has in progress */
+#define LIMIT_APPROVAL_READY_MS 60000u /* from presenting the signatures to the operation */
+#define LIMIT_APPROVALS_SPENT 1024u    /* executed requests that a core remembers singly */
+
 /* The audit log (docs/operations/audit.md) */
 #define LIMIT_AUDIT_LINE 4096u        /* of a record or a seal */
 #define LIMIT_AUDIT_BATCH 128u        /* records under one seal */

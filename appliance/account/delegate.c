@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/request.h"
 #include "appliance/state/accounts.h"
@@ -18,22 +19,7 @@
 /* "8h", "30m", "2d"; NULL: the usual. 0: none of these, or too long. */
 static uint64_t seconds_of(const char *text)
 {
-    static const struct {
-        char unit;
-        unsigned seconds;
-    } units[] = { { 'm', 60 }, { 'h', 3600 }, { 'd', 86400 } };
-    char *end = NULL;
-    if (text == NULL) {
-        return USUAL_S;
-    }
-    const unsigned long count = *text >= '0' && *text <= '9' ? strtoul(text, &end, 10) : 0;
-    for (size_t i = 0; i < sizeof units / sizeof units[0] && count > 0; i++) {
-        if (*end == units[i].unit && end[1] == '\0' &&
-            count <= LIMIT_DELEGATE_S / units[i].seconds) {
-            return (uint64_t)count * units[i].seconds;
-        }
-    }
-    return 0;
+    return text == NULL ? USUAL_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);
 }
 
 static void on_delegation(struct admin_request *r, const struct core_reply *core)

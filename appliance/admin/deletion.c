@@ -13,6 +13,7 @@
 #include "appliance/admin/preview.h"
 #include "appliance/state/catalogue.h"
 #include "keyring/store/command.h"
+#include "sks/blob.h"
 
 #include <command.pb-c.h>
 
@@ -156,15 +157,13 @@ static void on_deleted(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, deleted);
 }
 
-static void propose_delete(struct admin_request *r)
+static void propose_delete(struct admin_request *r, const struct core_reply *core)
 {
-    struct deletion *d = r->state;
+    const struct deletion *d = r->state;
     Ringkeep__KeyringDelete gone = RINGKEEP__KEYRING_DELETE__INIT;
     Ringkeep__KeyringSoftDelete soft_delete = RINGKEEP__KEYRING_SOFT_DELETE__INIT;
     Ringkeep__KeyringEnd end = RINGKEEP__KEYRING_END__INIT;
-    if (!find_purging(r, d)) {
-        return;
-    }
+    (void)core;
     gone.keyring_id = soft_delete.keyring_id = end.keyring_id = wire_array(d->keyring_id, ID_SIZE);
     gone.keep_slots = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
     gone.has_keep_slots = end.has_keep_slots = end.keep_slots = gone.keep_slots;
@@ -179,6 +178,28 @@ static void propose_delete(struct admin_request *r)
     } else {
         admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, &soft_delete,
                       "deleting the keyring", on_deleted);
+    }
+}
+
+/* Approval rules are in the cluster record's annex. */
+static void check_approval(struct admin_request *r)
+{
+    struct deletion *d = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct blob_record_header h;
+    if (!find_purging(r, d) || !admin_view(r, &view, &row)) {
+        return;
+    }
+    const struct core_request q = { .command = CORE_APPROVAL_DELETE,
+                                    .handle = r->handle,
+                                    .number = d->days,
+                                    .section = { bytes_of(d->keyring_id, ID_SIZE) } };
+    if (blob_record_parse(wire_bytes(row->cluster_record), BLOB_CLUSTER_RECORD, &h) == ERR_OK &&
+        !h.has_annex) {
+        propose_delete(r, NULL);
+    } else {
+        admin_core(r, &q, "checking the approval rules", propose_delete);
     }
 }
 
@@ -212,7 +233,7 @@ void admin_keyring_delete(struct admin_request *r)
         require_confirmation(r, d);
         return;
     }
-    admin_act(r, "co", ROLE_CO, propose_delete);
+    admin_act(r, "co", ROLE_CO, check_approval);
 }
 
 void admin_keyring_delete_preview(struct admin_request *r)

@@ -17,6 +17,19 @@ static const struct {
     { "init", ERR_WRONG_STATE,
       "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
       "zeroize" },
+    { "approval approve", ERR_EXISTS,
+      "this approver has already voted: each approver counts once, and a rejection is final" },
+    { "approval reject", ERR_EXISTS, "this approver has already rejected the request" },
+    { "approval rule", ERR_FULL,
+      "the cluster record has no space for this rule: remove one, or guard a whole keyring with a "
+      "single rule" },
+    { "approval remove-rule", ERR_NOTFOUND, "there is no such rule: see ringkeep approval rules" },
+    { "approval remove-rule", ERR_WRONG_KEY,
+      "the rule was set before the present recovery key existed: only its approvers can remove "
+      "it" },
+    { "approval remove-rule", ERR_KEY_AUTH,
+      "the shares do not form the recovery key: there are too few, or a share or its PIN is "
+      "wrong" },
     { "audit note", ERR_POLICY,
       "the note was not recorded: it requires the audit classes external and success, which the "
       "Auditor enables with ringkeep audit classes" },

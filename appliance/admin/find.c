@@ -3,6 +3,7 @@
  * thread. */
 #include "appliance/admin/find.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/crypt/x509.h"
@@ -145,6 +146,22 @@ void admin_find_rows(struct admin_request *r, admin_walk walk)
         return;
     }
     admin_done(r);
+}
+
+uint64_t admin_find_duration_s(const char *text, uint64_t most_s)
+{
+    static const struct {
+        char unit;
+        unsigned seconds;
+    } units[] = { { 'm', 60 }, { 'h', 3600 }, { 'd', 86400 } };
+    char *end = NULL;
+    const unsigned long count = *text >= '0' && *text <= '9' ? strtoul(text, &end, 10) : 0;
+    for (size_t i = 0; i < sizeof units / sizeof units[0] && count > 0; i++) {
+        if (*end == units[i].unit && end[1] == '\0' && count <= most_s / units[i].seconds) {
+            return (uint64_t)count * units[i].seconds;
+        }
+    }
+    return 0;
 }
 
 bool admin_find_resets(const struct core_reply *policies)

@@ -27,6 +27,8 @@ bool admin_find_affinity(struct admin_request *r,
                          const struct store_view *view,
                          const char *name,
                          uint64_t *out);
+/* The seconds of "30m", "8h" or "2d"; 0 for any other text, or above most_s. */
+uint64_t admin_find_duration_s(const char *text, uint64_t most_s);
 /* SPKI hash of this member's own TLS key. */
 enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32]) MUST_USE;
 /* True if the row belongs on this page: it follows the argument `after` (a key in hex) and fits. If

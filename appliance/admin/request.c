@@ -11,6 +11,7 @@
 #include <sys/statvfs.h>
 
 #include "appliance/account/access.h"
+#include "appliance/approval/obtain.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
@@ -79,6 +80,7 @@ static void end(struct admin_request *r)
         sessions_close_handle(r->a->sessions, r->handle);
     }
     free(r->advice);
+    secret_drop(&r->asked);
     record_edit_free(&r->edit);
     if (r->reply != NULL) {
         wipe_fields(r->reply);
@@ -406,9 +408,29 @@ static void fail_password(struct admin_request *r, enum err e, uint64_t number)
     admin_fail(r, e, text);
 }
 
+static void on_core(void *arg, enum err e, const struct core_reply *reply);
+
+static void on_approval(void *arg, enum err e, const char *text)
+{
+    struct admin_request *r = arg;
+    SECRET_SCOPED asked = secret_take(&r->asked);
+    struct core_request q = { 0 };
+    e = e == ERR_OK ? core_request_decode(secret_bytes(&asked), &q) : e;
+    if (e != ERR_OK) {
+        admin_fail(r, e, text);
+        return;
+    }
+    task_core(&r->task, &q, on_core);
+}
+
 static void on_core(void *arg, enum err e, const struct core_reply *reply)
 {
     struct admin_request *r = arg;
+    if (e == ERR_APPROVAL && reply != NULL && r->asked.size > 0) {
+        approval_obtain(&r->task, reply->number, bytes_of("", 0), on_approval);
+        return;
+    }
+    e = e == ERR_APPROVAL ? ERR_APPROVAL_USED : e; /* an equal command was faster */
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && reply != NULL && r->role != 0) {
         fail_password(r, e, reply->number);
         return;
@@ -433,6 +455,14 @@ void admin_core(struct admin_request *r,
 {
     r->doing = doing;
     r->core_cb = cb;
+    secret_drop(&r->asked);
+    if (q->handle != 0) {
+        if (secret_alloc(&r->asked, core_request_size(q)) != ERR_OK) {
+            admin_fail(r, ERR_NOMEM, NULL);
+            return;
+        }
+        core_request_encode(q, r->asked.data);
+    }
     task_core(&r->task, q, on_core);
 }
 

@@ -42,6 +42,7 @@ struct admin_request {
     admin_outcome_cb outcome_cb;
     admin_cb next, act;
     struct command_record record;
+    struct secret asked;      /* the last core request, encoded, to repeat it once it is approved */
     struct record_edit *edit; /* record_edit.h; owned */
     enum err error;           /* of a failure whose record is being written */
     char *advice;             /* the same; owned */

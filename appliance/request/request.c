@@ -6,7 +6,9 @@
 #include <assert.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "appliance/approval/obtain.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
 #include "appliance/state/counts.h"
@@ -19,6 +21,8 @@
 #include <client.pb-c.h>
 
 #include "appliance/task/wire.h"
+
+#define MINOR_WITH_APPROVALS 4u
 
 static uint64_t now_ms(const struct request *r)
 {
@@ -71,6 +75,7 @@ static void end(struct request *r)
     }
     free(r->state);
     buf_drop(&r->sealed_reply);
+    free(r->advice);
     if (r->edit != NULL) {
         record_edit_free(&r->edit);
     }
@@ -104,6 +109,9 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
 /* A client of minor version 1 takes these for a broken answer, and the member for a broken one. */
 static enum err known_to(const struct client *c, enum err e)
 {
+    if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_APPROVAL && e <= ERR_APPROVAL_ELSEWHERE) {
+        return ERR_POLICY;
+    }
     return c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY) ? ERR_MECHANISM : e;
 }
 
@@ -114,6 +122,9 @@ static enum err send_failure(struct request *r, enum err e)
     char denial[LIMIT_ERROR_TEXT];
     const bool named = e == ERR_POLICY && policy_denial_text(r->denial, denial);
     reply.text = wire_text(named ? denial : appliance_advice(e));
+    if (r->advice != NULL) {
+        reply.text = r->advice;
+    }
     fill(r, &reply);
     return server_send(r->client->conn, r->type | FRAME_REPLY, r->number, &reply);
 }
@@ -178,9 +189,25 @@ static void note_lost_handle(struct request *r, enum err e)
     }
 }
 
+/* Once the core has the signatures, the client sends the request again, as it does when it is
+ * directed to another member. */
+static void on_approval(void *arg, enum err e, const char *text)
+{
+    struct request *r = arg;
+    const struct core_reply reply = { .error = e == ERR_OK ? ERR_APPROVAL_ELSEWHERE : e };
+    free(r->advice);
+    r->advice = text != NULL ? strdup(text) : NULL;
+    r->core_cb(r, reply.error, &reply);
+}
+
 static void on_core(void *arg, enum err e, const struct core_reply *reply)
 {
     struct request *r = arg;
+    if (e == ERR_APPROVAL && reply != NULL && r->client->minor >= MINOR_WITH_APPROVALS) {
+        approval_obtain(&r->task, reply->number,
+                        bytes_of(r->client->spki_hash, sizeof r->client->spki_hash), on_approval);
+        return;
+    }
     if (e == ERR_OK && reply == NULL) {
         e = ERR_PROTOCOL;
     }

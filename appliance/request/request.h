@@ -45,6 +45,7 @@ struct request {
     request_outcome_cb outcome_cb;
     request_index_cb index_cb;
     request_cb later_cb;
+    char *advice;             /* replaces the usual text of a failure; owned */
     struct record_edit *edit; /* record_edit.h; owned */
     uint64_t denial;          /* policy_denial() behind an ERR_POLICY, or 0 */
     struct bytes sealed;      /* by the client, for one of this request's core calls */

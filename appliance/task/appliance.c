@@ -137,6 +137,12 @@ static const struct advice advices[] = {
     { ERR_EXISTS, "choose another name" },
     { ERR_KEY_DATE, "keyring policy 39 (key_dates) enforces them" },
     { ERR_POLICY, "see ringkeep policy list" },
+    { ERR_APPROVAL,
+      "an approval rule guards this operation, which needs a client of release 0.4.0 or later" },
+    { ERR_APPROVAL_EXPIRED, "repeat the operation to open a new request" },
+    { ERR_APPROVAL_USED, "repeat the operation to open a new request" },
+    { ERR_KEY_GUARDED, "a guarded key cannot be copied, wrapped, exported or used in several "
+                       "parts: see ringkeep approval rules" },
     { ERR_CONFIRM,
       "run the command with --dry-run, then pass the confirmation code with --confirm" },
 };

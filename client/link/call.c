@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
+#include "client/link/approval.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"
 #include "client/link/hedge.h"
@@ -37,7 +38,7 @@ static enum verdict evaluate_class(enum err e)
  */
 static bool is_elsewhere(enum err e)
 {
-    return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_ALGORITHM;
+    return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_APPROVAL_ELSEWHERE || e == ERR_ALGORITHM;
 }
 
 static enum verdict evaluate(enum err e)
@@ -48,7 +49,7 @@ static enum verdict evaluate(enum err e)
         return DONE; /* never elsewhere: it would end a worker there too */
     }
     if (is_elsewhere(e)) {
-        return NEXT;
+        return e == ERR_APPROVAL_ELSEWHERE ? AGAIN : NEXT; /* its own member is asked twice */
     }
     for (size_t i = 0; i < sizeof(unhealthy) / sizeof(unhealthy[0]); i++) {
         if (e == unhealthy[i]) {
@@ -319,7 +320,7 @@ static enum err drive(struct client_call *call, enum err (*step)(struct client_c
     }
 }
 
-enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
+static enum err run_once(struct ringkeep_client *c, struct client_request *r)
 {
     struct client_sleeper sleeper = { .event = -1 };
     struct client_call call = { .waiter.sleeper = &sleeper };
@@ -331,6 +332,17 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
     client_call_begin(&call, c, r);
     const enum err e = drive(&call, client_call_step);
     client_unlock(c);
+    return e;
+}
+
+enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
+{
+    uint64_t waited_s = 0;
+    enum err e = run_once(c, r);
+    while (e == ERR_APPROVAL && client_approval_wait(&waited_s)) {
+        message_drop(&r->arena);
+        e = run_once(c, r);
+    }
     return e;
 }
 

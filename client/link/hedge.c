@@ -117,6 +117,10 @@ enum err client_try_ask(struct client_call *call,
         return report(call, t, slot->error);
     }
     client_call_note(call->client, t->member, slot->reply);
+    if (slot->reply->error == ERR_APPROVAL || slot->reply->error == ERR_APPROVAL_ELSEWHERE) {
+        call->request->repeatable = false; /* an abandoned hedge could spend the approval */
+        call->second_at_ms = UINT64_MAX;
+    }
     if (slot->reply->error != ERR_OK && slot->reply->text != NULL) {
         client_text_set_foreign(slot->reply->text);
     } else {

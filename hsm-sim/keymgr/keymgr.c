@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "hsm-sim/approval/quorum.h"
 #include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/login/officer.h"
 #include "hsm-sim/login/session.h"
@@ -130,6 +131,7 @@ static enum err walk(struct keymgr_call *call, bool internal, struct keymgr_out 
     TRY(keymgr_session_may(k, row, call->request->handle));
     TRY(internal ? ERR_OK : keymgr_stc_gate(k, call->request));
     TRY(may_be_recorded(k, row->command));
+    TRY(approval_gate(call));
     return handler(call, out);
 }
 

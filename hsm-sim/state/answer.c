@@ -74,7 +74,7 @@ void keymgr_out_send(struct keymgr_out *out,
     e = keymgr_act_end(k, act, e);
     const bool says = e == ERR_OK || e == ERR_PIN_WAIT || e == ERR_PIN_INCORRECT;
     struct core_reply reply = { .error = e, .number = says ? out->number : 0 };
-    if (e == ERR_POLICY) {
+    if (e == ERR_POLICY || e == ERR_APPROVAL) {
         reply.number = k->denial;
     }
     k->denial = 0;

@@ -55,6 +55,7 @@ static void end_logins(struct keymgr *k)
     keymgr_handles_clear(k->handles);
     keymgr_grants_clear(k->grants);
     keymgr_annexes_clear(k);
+    secret_drop(&k->drafts);
     keymgr_proofs_clear(k->proofs);
 }
 
@@ -227,6 +228,7 @@ void keymgr_memory_close(struct keymgr *k)
     keymgr_handles_close(k->handles);
     keymgr_grants_close(k->grants);
     keymgr_annexes_clear(k);
+    secret_drop(&k->drafts);
     keymgr_proofs_close(k->proofs);
     struct secret memory = k->memory;
     secret_drop(&memory);

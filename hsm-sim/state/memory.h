@@ -32,7 +32,7 @@ struct keymgr {
     unsigned scrypt_waiting;
     uint64_t op;     /* of the request under way, as the daemon says (struct core_origin) */
     bool noted;      /* the request under way has its line in the security log */
-    uint64_t denial; /* policy_denial() for the next reply, or 0 */
+    uint64_t denial; /* policy_denial() or an approval draft for the next reply, or 0 */
     uint64_t notes, refusals; /* lines since the start */
     uint64_t started_s;       /* when this key manager started */
     uint64_t abandoned_s;     /* the latest time that CLOCK_ACCEPT has abandoned */
@@ -60,6 +60,7 @@ struct keymgr {
     struct keymgr_proofs *proofs;
     struct keymgr_challenge challenge[LIMIT_CHALLENGES];
     struct secret annex[LIMIT_KEYRING_FLOORS]; /* annexes.h */
+    struct secret drafts; /* hsm-sim/approval/quorum.c; allocated at first use */
     struct keymgr_runs runs;
     struct keymgr_state state;
 };

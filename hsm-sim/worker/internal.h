@@ -54,6 +54,8 @@ struct worker {
     struct core_origin origin; /* of the current request */
     uint64_t log_s;            /* second of the refusals counted in log_lines */
     unsigned log_lines;
+    const struct core_request *request; /* while its handler runs */
+    uint64_t approval;      /* the draft that it must spend (hsm-sim/approval/key.h), or 0 */
     uint64_t denial;        /* policy_denial() of the current request, or 0 */
     struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
     struct secret material; /* a key being made or imported */

@@ -4,6 +4,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "hsm-sim/approval/key.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
@@ -174,6 +175,9 @@ enum err key_use_open(
     u->worker = w;
     u->size = blob.size - BLOB_OVERHEAD;
     u->info = &u->opened.info;
+    if (worker_approval_applies(u->keys) && (sections & SEAL_K) != 0) {
+        TRY(worker_approval_key(u, blob));
+    }
     return header.kind == BLOB_PUBLIC ? public_info(u) : ERR_OK;
 }
 

@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/log.h"
+#include "hsm-sim/approval/key.h"
 #include "hsm-sim/mechanism/selftest.h"
 #include "hsm-sim/worker/internal.h"
 
@@ -192,10 +193,14 @@ void worker_answer(struct worker *w,
         return;
     }
     if (handler != NULL && row != NULL) {
+        w->request = request;
+        w->approval = 0;
         e = w->unhealthy ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
         e = e == ERR_OK ? worker_stc_gate(w, row, request) : e;
         e = e == ERR_OK ? handler(w, request, &a) : e;
         e = e == ERR_OK ? worker_tags_add(w, request, &a) : e;
+        e = e == ERR_OK && w->approval != 0 ? worker_approval_spend(w, out, &a) : e;
+        w->request = NULL;
     }
     if (ERR_peek_error() != 0) {
         ERR_clear_error();
@@ -211,7 +216,7 @@ void worker_answer(struct worker *w,
     if (e != ERR_OK) {
         memset(reply, 0, sizeof *reply);
         wipe_partial(request, out, out_size);
-        reply->number = e == ERR_POLICY ? w->denial : 0;
+        reply->number = e == ERR_POLICY || e == ERR_APPROVAL ? w->denial : 0;
     }
     reply->error = e;
 }

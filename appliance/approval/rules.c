@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Handles `approval rule`, `approval remove-rule` and `approval rules`. Loop thread. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/admin/find.h"
+#include "appliance/admin/handlers.h"
+#include "appliance/admin/record_edit.h"
+#include "base/crypt/base64.h"
+#include "proto/account.h"
+#include "proto/approval.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define FINGERPRINT_DIGITS 43u
+/* Until the other members have shown the record to their cores, and workers have asked again. */
+#define SPREAD_MS (2u * LIMIT_KEY_CHECK_MS + 200u)
+
+/* -- listing -- */
+
+static bool is_recoverable(const struct approval_rule *rule, const struct core_reply *core)
+{
+    const struct bytes key = core->section[CORE_OUT(APPROVAL_RULES, recovery_key)];
+    return key.size >= ID_SIZE && approval_names(rule->recovery) &&
+           bytes_equal(bytes_of(key.data, ID_SIZE), bytes_of(rule->recovery, ID_SIZE));
+}
+
+static void put_target(struct admin_request *r, const struct approval_target *t)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    char hex[2 * ID_SIZE + 1];
+    const char *keyring = "";
+    if (approval_names(t->keyring_id)) {
+        const bool exists = store_view_open(r->a->store, &view) == ERR_OK &&
+                            query_keyring(view, t->keyring_id, &row) == ERR_OK;
+        keyring = exists ? row->label : hex_from(bytes_of(t->keyring_id, ID_SIZE), hex);
+    }
+    admin_text(r, "operation", approval_operation_name(t->operation));
+    admin_text(r, "keyring", keyring);
+    admin_text(r, "key",
+               approval_names(t->object_id) ? hex_from(bytes_of(t->object_id, ID_SIZE), hex) : "");
+}
+
+static void put_rule(struct admin_request *r, const struct approval_rule *rule, bool recoverable)
+{
+    char
+        approvers[LIMIT_APPROVERS * (LIMIT_APPROVER_NAME + ACCOUNT_KEY_TEXT + 2)] = "",
+                                                                              key[ACCOUNT_KEY_TEXT];
+    for (unsigned i = 0; i < rule->count; i++) {
+        const size_t at = strlen(approvers);
+        (void)snprintf(approvers + at, sizeof approvers - at, "%s%.32s=%s", i > 0 ? "," : "",
+                       rule->approver[i].name,
+                       account_key_text(ACCOUNT_SSH, rule->approver[i].key, key));
+    }
+    admin_row_begin(r);
+    put_target(r, &rule->target);
+    admin_number(r, "need", rule->need);
+    admin_number(r, "lifetime_s", rule->life_s);
+    admin_text(r, "recoverable", recoverable ? "yes" : "no");
+    admin_text(r, "approvers", approvers);
+    admin_row_end(r);
+}
+
+static void on_rules(struct admin_request *r, const struct core_reply *core)
+{
+    const uint32_t smk =
+        1u << APPROVAL_INVITE | 1u << APPROVAL_RECOVERY_KEY | 1u << APPROVAL_SMK_BACKUP;
+    struct bytes list = core->section[CORE_OUT(APPROVAL_RULES, rules)];
+    struct approval_rule rule;
+    uint32_t guarded = 0;
+    bool recoverable = true;
+    while (list.size > 0) {
+        if (approval_rule_next(&list, &rule) != ERR_OK) {
+            admin_fail(r, ERR_PROTOCOL, NULL);
+            return;
+        }
+        put_rule(r, &rule, is_recoverable(&rule, core));
+        guarded |= 1u << rule.target.operation;
+        recoverable = recoverable && is_recoverable(&rule, core);
+    }
+    if (!recoverable) {
+        admin_text(
+            r, "next",
+            "a rule that is not recoverable becomes permanent if its approvers lose their keys: "
+            "set it again once the cluster has its recovery key (ringkeep backup key)");
+    }
+    if (guarded != 0 && (guarded & smk) != smk) {
+        admin_text(r, "next",
+                   "set rules for invite, recovery-key and smk-backup: without them, an officer "
+                   "can take the SMK to where no rule applies");
+    }
+    admin_done(r);
+}
+
+static void list_rules(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    if (admin_view(r, &view, &row)) {
+        const struct core_request q = { .command = CORE_APPROVAL_RULES,
+                                        .section = { wire_bytes(row->cluster_record) } };
+        admin_core(r, &q, "reading the approval rules", on_rules);
+    }
+}
+
+void admin_approval_rules(struct admin_request *r)
+{
+    admin_read_barrier(r, list_rules);
+}
+
+/* -- arguments; these functions return what is wrong, or NULL -- */
+
+static const char *parse_operation(const struct admin_request *r,
+                                   struct approval_target *t,
+                                   char text[LIMIT_ERROR_TEXT])
+{
+    const char *name = admin_argument(r, "operation"), *key = admin_argument(r, "key");
+    const bool keyring = admin_argument(r, "keyring") != NULL;
+    size_t count = 0;
+    const struct approval_operation_row *rows = approval_operations(&count), *row = NULL;
+    (void)snprintf(text, LIMIT_ERROR_TEXT, "the operation must be one of:");
+    for (size_t i = 0; i < count; i++) {
+        const size_t at = strlen(text);
+        (void)snprintf(text + at, LIMIT_ERROR_TEXT - at, " %s", rows[i].name);
+        row = name != NULL && strcmp(name, rows[i].name) == 0 ? &rows[i] : row;
+    }
+    if (row == NULL) {
+        return text;
+    }
+    t->operation = (uint8_t)row->number;
+    if (row->scope == APPROVAL_OF_CLUSTER && keyring) {
+        return "this operation concerns the whole cluster: leave out the keyring";
+    }
+    if (row->scope != APPROVAL_OF_KEY) {
+        return key != NULL ? "only the operation 'key' takes a key" : NULL;
+    }
+    if (key != NULL &&
+        (hex_to(key, t->object_id, ID_SIZE) != ERR_OK || !approval_names(t->object_id))) {
+        return "give the key's object id, the 32 hex digits that 'ringkeep key list' shows";
+    }
+    return keyring ? NULL : "name the keyring whose keys are to be guarded";
+}
+
+/* NAME=SHA256:DIGITS */
+static bool parse_approver(const char *text, size_t size, struct approver *out)
+{
+    static const char middle[] = "=SHA256:";
+    BUF_SCOPED key = { 0 };
+    char digits[FINGERPRINT_DIGITS + 1];
+    const size_t name = strcspn(text, "=");
+    if (name > LIMIT_APPROVER_NAME || size != name + strlen(middle) + FINGERPRINT_DIGITS ||
+        strncmp(text + name, middle, strlen(middle)) != 0) {
+        return false;
+    }
+    memcpy(out->name, text, name);
+    memcpy(digits, text + size - FINGERPRINT_DIGITS, FINGERPRINT_DIGITS);
+    digits[FINGERPRINT_DIGITS] = '=';
+    if (base64_to(digits, sizeof digits, &key, sizeof digits) != ERR_OK ||
+        key.size != sizeof out->key) {
+        return false;
+    }
+    memcpy(out->key, key.data, key.size);
+    return approver_name_valid(out->name);
+}
+
+static const char *parse_quorum(const struct admin_request *r, struct approval_rule *rule)
+{
+    const char *need = admin_argument(r, "need"), *at = admin_argument(r, "approvers");
+    const char *life = admin_argument(r, "for");
+    uint8_t encoded[LIMIT_APPROVAL_RULE];
+    struct approval_rule checked;
+    char *end = NULL;
+    while (at != NULL) {
+        const size_t size = strcspn(at, ",");
+        if (rule->count == LIMIT_APPROVERS ||
+            !parse_approver(at, size, &rule->approver[rule->count++])) {
+            return "give 1 to 16 approvers as NAME=SHA256:FINGERPRINT, separated by commas; a name "
+                   "has up to 32 letters, digits and . _ @ -";
+        }
+        at = at[size] == ',' ? at + size + 1 : NULL;
+    }
+    const unsigned long number = strtoul(need != NULL ? need : "", &end, 10);
+    if (number == 0 || number > rule->count || *end != '\0') {
+        return "the number of approvals must be between 1 and the number of approvers";
+    }
+    rule->need = (uint8_t)number;
+    rule->life_s = life == NULL ? LIMIT_APPROVAL_USUAL_S
+                                : (uint32_t)admin_find_duration_s(life, LIMIT_APPROVAL_S);
+    if (rule->life_s == 0) {
+        return "give the lifetime of requests as in 30m, 8h or 2d; at most 7d";
+    }
+    checked = *rule;
+    checked.target =
+        (struct approval_target){ .operation = APPROVAL_INVITE }; /* not resolved yet */
+    struct bytes list = bytes_of(encoded, approval_rule_encode(&checked, encoded));
+    return approval_rule_next(&list, &checked) == ERR_OK
+               ? NULL
+               : "two approvers have the same name or the same key";
+}
+
+/* -- changing -- */
+
+/* A rule outlives its keyring and key, so a removal takes any id. False: the request has ended. */
+static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    struct approval_target *t = &rule->target;
+    const char *keyring = admin_argument(r, "keyring");
+    struct blob_header h;
+    if (keyring == NULL ||
+        (rule->count == 0 && hex_to(keyring, t->keyring_id, ID_SIZE) == ERR_OK)) {
+        return true;
+    }
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->keyring_id)) {
+        return false;
+    }
+    if (rule->count > 0 && approval_names(t->object_id) &&
+        (query_object(view, t->keyring_id, t->object_id, &object) != ERR_OK ||
+         blob_parse(wire_bytes(object->blob), &h) != ERR_OK || h.kind == BLOB_PUBLIC)) {
+        admin_fail(
+            r, ERR_NOTFOUND,
+            "the keyring has no private or secret key with this object id: see ringkeep key list");
+        return false;
+    }
+    return true;
+}
+
+static void on_changed(struct admin_request *r, const struct core_reply *core)
+{
+    (void)core;
+    admin_later(r, SPREAD_MS, list_rules);
+}
+
+static void change_rule(struct admin_request *r)
+{
+    struct approval_rule *rule = r->state;
+    uint8_t encoded[LIMIT_APPROVAL_RULE];
+    struct core_request q = { .command = CORE_APPROVAL_RULE };
+    struct bytes challenge, shares;
+    if (!resolve_target(r, rule)) {
+        return;
+    }
+    if (admin_envelope(r, "shares", &challenge, &shares) == ERR_OK) {
+        q.section[CORE_IN(APPROVAL_RULE, challenge)] = challenge;
+        q.section[CORE_IN(APPROVAL_RULE, envelope)] = shares;
+    }
+    q.section[CORE_IN(APPROVAL_RULE, rule)] =
+        bytes_of(encoded, approval_rule_encode(rule, encoded));
+    admin_record_edit(r, NULL, &q, "changing the approval rule", on_changed);
+}
+
+static void begin_change(struct admin_request *r,
+                         const struct approval_rule *rule,
+                         const char *problem)
+{
+    if (problem != NULL) {
+        admin_fail(r, ERR_USAGE, problem);
+        return;
+    }
+    struct approval_rule *kept = admin_state(r, sizeof *kept, NULL);
+    if (kept != NULL) {
+        *kept = *rule;
+        admin_act(r, "po", ROLE_PO, change_rule);
+    }
+}
+
+void admin_approval_rule(struct admin_request *r)
+{
+    struct approval_rule rule = { 0 };
+    char text[LIMIT_ERROR_TEXT];
+    const char *problem = parse_operation(r, &rule.target, text);
+    begin_change(r, &rule, problem != NULL ? problem : parse_quorum(r, &rule));
+}
+
+void admin_approval_remove_rule(struct admin_request *r)
+{
+    struct approval_rule rule = { 0 };
+    char text[LIMIT_ERROR_TEXT];
+    begin_change(r, &rule, parse_operation(r, &rule.target, text));
+}

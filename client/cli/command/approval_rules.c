@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `approval rule`, which turns public key files into fingerprints, and `approval remove-rule`,
+ * which can take the recovery shares in place of a quorum. */
+#include <string.h>
+
+#include "admin.pb-c.h"
+#include "client/cli/backup/backup.h"
+#include "proto/account.h"
+#include "proto/role.h"
+
+#define APPROVERS 2u /* its place among the arguments */
+
+static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOUNT_KEY_TEXT])
+{
+    BUF_SCOPED text = { 0 };
+    struct account_ssh_key key;
+    const char *why = "";
+    TRY(cli_file_text(s, path, LIMIT_SECRETS_FILE, &text));
+    if (account_ssh_key_parse((const char *)text.data, &key, &why) != ERR_OK) {
+        return cli_error(s, ERR_DATA_INVALID, "%s %s", path, why);
+    }
+    (void)account_key_text(ACCOUNT_SSH, key.id, out);
+    return ERR_OK;
+}
+
+/* NAME=SHA256:.., NAME=FILE, or NAME.pub. An account's SSH shell opens no files. */
+static enum err add_approver(struct cli *s, const char *entry, struct buf *list)
+{
+    char fingerprint[ACCOUNT_KEY_TEXT];
+    const char *equals = strchr(entry, '='), *slash = strrchr(entry, '/');
+    struct bytes name = bytes_of_text(slash != NULL ? slash + 1 : entry);
+    if (s->confined || entry[0] == '\0' || strstr(entry, "SHA256:") != NULL) {
+        return buf_append(list, bytes_of_text(entry), LIMIT_SHELL_LINE);
+    }
+    if (equals != NULL) {
+        name = bytes_of(entry, (size_t)(equals - entry));
+    } else if (name.size > 4 && strcmp(entry + strlen(entry) - 4, ".pub") == 0) {
+        name.size -= 4;
+    }
+    TRY(read_fingerprint(s, equals != NULL ? equals + 1 : entry, fingerprint));
+    TRY(buf_append(list, name, LIMIT_SHELL_LINE));
+    TRY(buf_append(list, bytes_of_text("="), LIMIT_SHELL_LINE));
+    return buf_append(list, bytes_of_text(fingerprint), LIMIT_SHELL_LINE);
+}
+
+enum err cli_approval_rule(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED list = { 0 };
+    const char *argument[CLI_ARGUMENTS];
+    struct cli_ask ask = { .command = command_admin(s->command->name),
+                           .argument = argument,
+                           .argument_count = s->argument_count };
+    for (const char *at = s->argument[APPROVERS]; at != NULL;) {
+        char entry[CLI_PATH];
+        const size_t size = strcspn(at, ",");
+        (void)snprintf(entry, sizeof entry, "%.*s", (int)size, at);
+        TRY(add_approver(s, entry, &list));
+        TRY(buf_append(&list, bytes_of(at + size, 1), LIMIT_SHELL_LINE)); /* the comma or NUL */
+        at = at[size] == ',' ? at + size + 1 : NULL;
+    }
+    memcpy(argument, s->argument, sizeof argument);
+    argument[APPROVERS] = (const char *)list.data;
+    if (s->options.lasting != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "for", .text = s->options.lasting };
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+static void line_wipe(struct backup_line *l)
+{
+    bytes_wipe(l, sizeof *l);
+}
+
+enum err cli_approval_remove_rule(struct cli *s)
+{
+    static const char *const names[] = { "operation", "keyring", "key" };
+    REPLY_SCOPED r = { 0 };
+    PASSWORD_SCOPED po = { .size = 0 };
+    PASSWORD_SCOPED shares = { .size = 0 };
+    __attribute__((cleanup(line_wipe))) struct backup_line l;
+    struct backup_looked given = { .share_manifest.count = LIMIT_SHARES };
+    if (s->options.share_count == 0) {
+        return admin_command_run(s);
+    }
+    /* More shares than the threshold give the same secret. */
+    given.share_manifest.needed =
+        (uint8_t)(s->options.share_count < LIMIT_SHARES_NEEDED ? s->options.share_count
+                                                               : LIMIT_SHARES_NEEDED);
+    for (unsigned i = 0; i < LIMIT_SHARES; i++) {
+        (void)snprintf(given.share_manifest.row[i].holder,
+                       sizeof given.share_manifest.row[i].holder, "holder %u", i + 1);
+    }
+    TRY(backup_line_begin(s, &l, s->command->name));
+    TRY(backup_shares(s, &given, &shares));
+    TRY(password_get(s, "po", "PO password", false, &po));
+    for (size_t i = 0; i < s->argument_count && i < sizeof names / sizeof names[0]; i++) {
+        backup_line_text(&l, names[i], s->argument[i]);
+    }
+    TRY(backup_line_seal(s, &l, "po", ROLE_PO, false, &po));
+    TRY(backup_line_seal(s, &l, "shares", 0, true, &shares));
+    TRY(admin_socket_ask(s, &l.m, &r));
+    return output_reply(s, &r);
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `approval show`, `approve` and `reject`. The member is not trusted: the text must hash to the id
+ * that the user typed. ssh-keygen makes the signature, so this process never sees a private key. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/crypt/crypt.h"
+#include "base/file.h"
+#include "client/cli/backup/backup.h"
+#include "client/cli/key/hash.h"
+#include "proto/approval.h"
+
+#define ARMORED ((size_t)4 * LIMIT_SSH_SIGNATURE)
+#define NOT_STARTED 127
+
+static void close_fd(const int *fd)
+{
+    if (*fd >= 0) {
+        (void)close(*fd);
+    }
+}
+#define DESCRIPTOR_SCOPED __attribute__((cleanup(close_fd))) const int
+
+/* -- is the request about this file? -- */
+
+static bool names_mechanism(const char *text, uint64_t mechanism)
+{
+    char end[32];
+    (void)snprintf(end, sizeof end, " (0x%" PRIx64 ")\n", mechanism);
+    return strstr(text, end) != NULL;
+}
+
+static bool names_data(const char *text, const uint8_t hash[DIGEST_SIZE])
+{
+    char line[96], hex[2 * DIGEST_SIZE + 1];
+    (void)snprintf(line, sizeof line, "\nData SHA-256: %s\n",
+                   hex_from(bytes_of(hash, DIGEST_SIZE), hex));
+    return strstr(text, line) != NULL;
+}
+
+static enum err hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SIZE])
+{
+    uint8_t chunk[16384];
+    size_t size = sizeof chunk;
+    struct digest_run *run = digest_run_begin(kind);
+    enum err e = lseek(fd, 0, SEEK_SET) == 0 ? ERR_OK : ERR_IO;
+    while (e == ERR_OK && size == sizeof chunk) {
+        e = file_read(fd, chunk, sizeof chunk, &size);
+        digest_run_add(run, bytes_of(chunk, e == ERR_OK ? size : 0));
+    }
+    digest_run_end(run, out);
+    return e;
+}
+
+/* A mechanism that signs a digest must be given the file's digest, never the file itself, whose
+ * first bytes could be the digest of something else. */
+static enum err match_file(int fd, const char *text)
+{
+    uint8_t digest[DIGEST_KIND_SIZE];
+    size_t count = 0;
+    const struct mechanism_row *rows = mechanism_rows(&count);
+    const bool signs = strstr(text, "\nOperation: sign\n") != NULL;
+    bool takes_digest = false;
+    for (size_t i = 0; signs && i < count; i++) {
+        BUF_SCOPED input = { 0 };
+        struct key_hash h;
+        if (!key_hash_find(rows[i].number, &h) || !names_mechanism(text, h.raw) ||
+            h.hash->size < DIGEST_SIZE) {
+            continue;
+        }
+        takes_digest = true;
+        TRY(hash_file(fd, h.hash->kind, digest));
+        TRY(key_hash_input(&h, digest, &input));
+        const struct bytes data = buf_bytes(&input);
+        digest_sha256(&data, 1, digest);
+        if (names_data(text, digest)) {
+            return ERR_OK;
+        }
+    }
+    TRY(takes_digest ? ERR_DATA_INVALID : hash_file(fd, DIGEST_SHA256, digest));
+    return names_data(text, digest) ? ERR_OK : ERR_DATA_INVALID;
+}
+
+static enum err check_file(struct cli *s, const char *text)
+{
+    DESCRIPTOR_SCOPED fd = open(s->options.in, O_RDONLY | O_CLOEXEC);
+    const enum err e = fd < 0 ? ERR_IO : match_file(fd, text);
+    if (e == ERR_DATA_INVALID) {
+        return cli_error(s, e, "the request is not for the content of %s", s->options.in);
+    }
+    return e == ERR_OK ? e : cli_error(s, e, "cannot read %s: %s", s->options.in, strerror(errno));
+}
+
+/* -- the request -- */
+
+static enum err fetch(struct cli *s, struct cli_reply *r)
+{
+    const struct cli_ask ask = { .command = command_admin("approval show"),
+                                 .argument = s->argument,
+                                 .argument_count = 1 };
+    char id[APPROVAL_ID_TEXT];
+    TRY(crypt_init());
+    TRY(admin_command_ask(s, &ask, r));
+    const char *text = backup_field(r, "text");
+    bool intact = strcasecmp(approval_id(bytes_of_text(text), id), s->argument[0]) == 0;
+    for (const char *at = text; *at != '\0'; at++) {
+        intact = intact && (*at == '\n' || (*at >= ' ' && *at <= '~'));
+    }
+    if (!intact) {
+        return cli_error(s, ERR_APPROVAL_INVALID,
+                         "the member sent an altered request, which does not match its id: do not "
+                         "trust this member");
+    }
+    return s->options.in != NULL ? check_file(s, text) : ERR_OK;
+}
+
+enum err cli_approval_show(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(fetch(s, &r));
+    const char *text = backup_field(&r, "text");
+    if (s->options.out != NULL) {
+        TRY(cli_file_write(s, s->options.out, bytes_of_text(text), 0644, true));
+    }
+    if (!s->options.json) {
+        (void)fprintf(s->out, "%s\nReported by the member, and not signed:\n", text);
+        r.reply->n_fields--; /* the text is the last one */
+    }
+    return output_reply(s, &r);
+}
+
+/* -- voting -- */
+
+/* Returns ssh-keygen's exit code. It asks for a passphrase or a touch at the terminal. */
+static int run_signer(const char *key, const char *name_space, int in, int out)
+{
+    int status = 0;
+    const pid_t pid = fork();
+    if (pid == 0) {
+        if (dup2(in, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0) {
+            (void)execlp("ssh-keygen", "ssh-keygen", "-q", "-Y", "sign", "-n", name_space, "-f",
+                         key, (char *)NULL);
+        }
+        _exit(NOT_STARTED);
+    }
+    return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status)
+                                                                           : 1;
+}
+
+static enum err sign(struct cli *s, const char *name_space, const char *text, struct buf *signature)
+{
+    DESCRIPTOR_SCOPED in = memfd_create("request", MFD_CLOEXEC);
+    DESCRIPTOR_SCOPED out = memfd_create("signature", MFD_CLOEXEC);
+    if (in < 0 || out < 0 || pwrite(in, text, strlen(text), 0) != (ssize_t)strlen(text)) {
+        return ERR_NOMEM;
+    }
+    (void)fprintf(s->err, "%s\n", text);
+    (void)fflush(s->err);
+    const int code = run_signer(s->options.ssh_key, name_space, in, out);
+    if (code != 0 || lseek(out, 0, SEEK_SET) != 0) {
+        return cli_error(s, ERR_APPROVAL_INVALID, "ssh-keygen did not sign with %s%s",
+                         s->options.ssh_key,
+                         code == NOT_STARTED ? ": install the package openssh-client" : "");
+    }
+    TRY(buf_read(signature, out, ARMORED));
+    return buf_append(signature, bytes_of("", 1), ARMORED + 1);
+}
+
+enum err cli_approval_vote(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED signature = { 0 };
+    const bool approves = strcmp(s->command->name, "approval approve") == 0;
+    if ((s->options.ssh_key != NULL) + (s->options.signature != NULL) + (s->argument_count > 1) !=
+        1) {
+        return cli_error(
+            s, ERR_USAGE,
+            "give one of --ssh-key FILE, --signature FILE and the signature as an argument");
+    }
+    TRY(s->options.ssh_key != NULL || s->options.in != NULL ? fetch(s, &r) : ERR_OK);
+    if (s->options.ssh_key != NULL) {
+        TRY(sign(s, approves ? APPROVAL_APPROVE : APPROVAL_REJECT, backup_field(&r, "text"),
+                 &signature));
+    } else if (s->options.signature != NULL) {
+        TRY(cli_file_text(s, s->options.signature, ARMORED, &signature));
+    }
+    const char *argument[] = { s->argument[0], s->argument_count > 1
+                                                   ? s->argument[1]
+                                                   : (const char *)signature.data };
+    const struct cli_ask ask = { .command = command_admin(s->command->name),
+                                 .argument = argument,
+                                 .argument_count = 2 };
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}

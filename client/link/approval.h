@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets a blocking call wait for its approval, if RINGKEEP_APPROVAL_WAIT gives a number of seconds.
+ * That serves applications that cannot repeat a call with the same data. Thread-safe. */
+#ifndef RINGKEEP_CLIENT_LINK_APPROVAL_H
+#define RINGKEEP_CLIENT_LINK_APPROVAL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* After ERR_APPROVAL, without the client's lock. True: it has slept, and the call is to be made
+ * again. *waited_s starts at 0. */
+bool client_approval_wait(uint64_t *waited_s);
+
+#endif

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Describes the use of a guarded key, and asks the key manager whether it is approved. */
+#include "hsm-sim/approval/key.h"
+
+#include <inttypes.h>
+
+#include "hsm-sim/approval/text.h"
+#include "proto/key/mechanism.h"
+
+#define ANY ""
+#define EMPTY NULL
+static const struct key_use_row {
+    unsigned command;
+    const char *text; /* NULL: free */
+    const char *section[CORE_SECTIONS];
+} uses[] = {
+#define USE(command, text, ...) { CORE_##command, text, { ANY, __VA_ARGS__ } },
+#define FREE(command) { CORE_##command, NULL, { ANY } },
+#include "hsm-sim/approval/key_uses.def"
+#undef USE
+#undef FREE
+};
+
+static const struct key_use_row *find_use(unsigned command)
+{
+    for (size_t i = 0; i < sizeof uses / sizeof uses[0]; i++) {
+        if (uses[i].command == command) {
+            return &uses[i];
+        }
+    }
+    return NULL;
+}
+
+/* Every member stores the request, so it shows only hashes of the data. False: this request cannot
+ * be approved. */
+static bool describe(const struct key_use_row *row,
+                     const struct core_request *r,
+                     struct approval_text *t)
+{
+    const struct mechanism_row *mechanism = mechanism_find(r->mechanism);
+    approval_text_line(t, "Operation: %s", row->text);
+    if (r->mechanism != 0) {
+        approval_text_line(t, "Mechanism: %s (0x%" PRIx64 ")",
+                           mechanism != NULL ? mechanism->name : "unknown", r->mechanism);
+    }
+    if (r->number != 0) {
+        approval_text_line(t, "Object kind: %" PRIu64, r->number);
+    }
+    for (unsigned i = 0; i < CORE_SECTIONS; i++) {
+        struct blob_header h;
+        if (r->section[i].size == 0) {
+            continue;
+        }
+        if (row->section[i] == EMPTY) {
+            return false;
+        }
+        if (r->command == CORE_WRAP && i == CORE_IN(WRAP, key) &&
+            blob_parse(r->section[i], &h) == ERR_OK) {
+            approval_text_hex(t, row->section[i], bytes_of(h.object_id, ID_SIZE));
+        }
+        if (row->section[i][0] != '\0') {
+            approval_text_digest(t, row->section[i], r->section[i]);
+        }
+    }
+    return !t->overflowed;
+}
+
+/* Without details, the key manager refuses whatever a rule covers. */
+static enum err ask(struct worker *w,
+                    uint64_t handle,
+                    unsigned operation,
+                    const uint8_t object_id[ID_SIZE],
+                    struct bytes details)
+{
+    struct core_reply reply;
+    const struct core_request q = { .command = CORE_APPROVAL_CHECK,
+                                    .handle = handle,
+                                    .number = operation,
+                                    .section = { bytes_of(object_id, ID_SIZE), details } };
+    const enum err e = worker_ask(w, &q, &reply);
+    if (e == ERR_APPROVAL) {
+        w->denial = reply.number;
+    }
+    if (e != ERR_OK || reply.number == 0) {
+        return e;
+    }
+    if (w->approval != 0) {
+        return ERR_KEY_GUARDED; /* one approval, one use */
+    }
+    w->approval = reply.number;
+    worker_multibuf_end(w); /* a batch's results leave without passing worker_approval_spend */
+    return ERR_OK;
+}
+
+enum err worker_approval_key(const struct key_use *u, struct bytes blob)
+{
+    const struct core_request *r = u->worker->request;
+    const struct key_use_row *row = r != NULL ? find_use(r->command) : NULL;
+    const bool is_private = u->info->class == SEAL_CLASS_PRIVATE;
+    struct approval_text details = { 0 };
+    if (!is_private && u->info->class != SEAL_CLASS_SECRET) {
+        return ERR_OK;
+    }
+    if (row != NULL && (row->text == NULL || (is_private && r->command == CORE_VERIFY))) {
+        return ERR_OK;
+    }
+    if (row == NULL || blob.data != r->section[0].data || blob.size != r->section[0].size ||
+        !describe(row, r, &details)) {
+        details.size = 0;
+    }
+    return ask(u->worker, u->keys->handle, APPROVAL_KEY, u->opened.header.object_id,
+               approval_text_bytes(&details));
+}
+
+enum err worker_approval_spend(struct worker *w, uint8_t *out, const struct answer *a)
+{
+    struct core_reply reply;
+    const struct core_request q = { .command = CORE_APPROVAL_SPEND,
+                                    .handle = w->request->handle,
+                                    .number = w->approval };
+    const enum err e = worker_ask(w, &q, &reply);
+    if (e != ERR_OK) {
+        bytes_wipe(out, (size_t)(a->at - out));
+    }
+    return e;
+}

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes, validates and matches approval rules. */
+#include "proto/approval.h"
+
+#include <string.h>
+
+#define RULE_HEAD 64u
+#define APPROVER_HEAD (DIGEST_SIZE + 1u)
+_Static_assert(RULE_HEAD + LIMIT_APPROVERS * (APPROVER_HEAD + LIMIT_APPROVER_NAME) ==
+                   LIMIT_APPROVAL_RULE,
+               "the longest rule");
+
+static const struct approval_operation_row operations[] = {
+#define OPERATION(number, name, text, scope) { text, number, APPROVAL_OF_##scope },
+#include "proto/table/approval.def"
+#undef OPERATION
+};
+
+const struct approval_operation_row *approval_operations(size_t *count)
+{
+    *count = sizeof operations / sizeof operations[0];
+    return operations;
+}
+
+static const struct approval_operation_row *find_operation(unsigned number)
+{
+    for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
+        if (operations[i].number == number) {
+            return &operations[i];
+        }
+    }
+    return NULL;
+}
+
+const char *approval_operation_name(unsigned number)
+{
+    const struct approval_operation_row *row = find_operation(number);
+    return row == NULL ? "" : row->name;
+}
+
+char *approval_id(struct bytes text, char out[APPROVAL_ID_TEXT])
+{
+    uint8_t hash[DIGEST_SIZE];
+    digest_sha256(&text, 1, hash);
+    return hex_from(bytes_of(hash, ID_SIZE), out);
+}
+
+static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
+{
+    return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
+}
+
+bool approval_same_target(const struct approval_target *a, const struct approval_target *b)
+{
+    return a->operation == b->operation && same_id(a->keyring_id, b->keyring_id) &&
+           same_id(a->object_id, b->object_id);
+}
+
+bool approver_name_valid(const char *name)
+{
+    const size_t size =
+        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._@-");
+    return size > 0 && size <= LIMIT_APPROVER_NAME && name[size] == '\0';
+}
+
+unsigned approval_rule_approver(const struct approval_rule *r, const uint8_t key[DIGEST_SIZE])
+{
+    unsigned i = 0;
+    while (i < r->count &&
+           !bytes_equal(bytes_of(r->approver[i].key, DIGEST_SIZE), bytes_of(key, DIGEST_SIZE))) {
+        i++;
+    }
+    return i;
+}
+
+size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APPROVAL_RULE])
+{
+    size_t at = RULE_HEAD;
+    out[0] = r->target.operation;
+    out[1] = r->need;
+    out[2] = r->count;
+    out[3] = 0;
+    put_u32(out + 4, r->life_s);
+    put_u64(out + 8, r->version);
+    memcpy(out + 16, r->target.keyring_id, ID_SIZE);
+    memcpy(out + 32, r->target.object_id, ID_SIZE);
+    memcpy(out + 48, r->recovery, ID_SIZE);
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct bytes name = bytes_of_text(r->approver[i].name);
+        memcpy(out + at, r->approver[i].key, DIGEST_SIZE);
+        out[at + DIGEST_SIZE] = (uint8_t)name.size;
+        memcpy(out + at + APPROVER_HEAD, name.data, name.size);
+        at += APPROVER_HEAD + name.size;
+    }
+    return at;
+}
+
+static bool target_valid(const struct approval_target *t)
+{
+    const struct approval_operation_row *row = find_operation(t->operation);
+    if (row == NULL) {
+        return false;
+    }
+    if (row->scope == APPROVAL_OF_KEY) {
+        return approval_names(t->keyring_id);
+    }
+    return !approval_names(t->object_id) &&
+           (row->scope == APPROVAL_OF_KEYRING || !approval_names(t->keyring_id));
+}
+
+/* Appends one approver, whose key and name must be new to the rule. */
+static enum err decode_approver(struct bytes *in, struct approval_rule *r)
+{
+    struct approver *a = &r->approver[r->count];
+    if (in->size < APPROVER_HEAD) {
+        return ERR_MALFORMED;
+    }
+    const size_t size = in->data[DIGEST_SIZE];
+    if (size > LIMIT_APPROVER_NAME || size > in->size - APPROVER_HEAD) {
+        return ERR_MALFORMED;
+    }
+    memcpy(a->key, in->data, DIGEST_SIZE);
+    memcpy(a->name, in->data + APPROVER_HEAD, size);
+    bool valid = strlen(a->name) == size && approver_name_valid(a->name) &&
+                 approval_rule_approver(r, a->key) == r->count;
+    for (unsigned i = 0; i < r->count; i++) {
+        valid = valid && strcmp(r->approver[i].name, a->name) != 0;
+    }
+    *in = bytes_of(in->data + APPROVER_HEAD + size, in->size - APPROVER_HEAD - size);
+    r->count++;
+    return valid ? ERR_OK : ERR_MALFORMED;
+}
+
+enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
+{
+    const uint8_t *at = list->data;
+    memset(out, 0, sizeof *out);
+    if (list->size < RULE_HEAD) {
+        return ERR_MALFORMED;
+    }
+    const unsigned count = at[2];
+    out->target.operation = at[0];
+    out->need = at[1];
+    out->life_s = get_u32(at + 4);
+    out->version = get_u64(at + 8);
+    memcpy(out->target.keyring_id, at + 16, ID_SIZE);
+    memcpy(out->target.object_id, at + 32, ID_SIZE);
+    memcpy(out->recovery, at + 48, ID_SIZE);
+    if (at[3] != 0 || count > LIMIT_APPROVERS || out->need > count ||
+        out->life_s > LIMIT_APPROVAL_S ||
+        (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_LEAST_S)) ||
+        !target_valid(&out->target)) {
+        return ERR_MALFORMED;
+    }
+    *list = bytes_of(at + RULE_HEAD, list->size - RULE_HEAD);
+    while (out->count < count) {
+        TRY(decode_approver(list, out));
+    }
+    return ERR_OK;
+}
+
+/* 0 if the rule does not cover the target; higher for a more specific rule. */
+static unsigned rank(const struct approval_target *rule, const struct approval_target *t)
+{
+    const bool keyring = approval_names(rule->keyring_id), object = approval_names(rule->object_id);
+    if (rule->operation != t->operation || (keyring && !same_id(rule->keyring_id, t->keyring_id)) ||
+        (object && !same_id(rule->object_id, t->object_id))) {
+        return 0;
+    }
+    return 1u + (keyring ? 1u : 0u) + (object ? 1u : 0u);
+}
+
+enum err approval_rule_find(struct bytes list,
+                            const struct approval_target *target,
+                            struct approval_rule *out)
+{
+    unsigned best = 0;
+    while (list.size > 0) {
+        struct approval_rule rule;
+        TRY(approval_rule_next(&list, &rule));
+        if (rank(&rule.target, target) > best) {
+            best = rank(&rule.target, target);
+            *out = rule;
+        }
+    }
+    return best > 0 ? ERR_OK : ERR_NOTFOUND;
+}

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Quorum approval on one member, with ssh-keygen as the approvers' tool: a guarded command, a guarded key, bad input.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/approval.sh
+. "$here/tests/lib/approval.sh"
+cd "$DIR" || exit 1
+MEMBERS=1 t "a cluster starts" up
+t "it reaches version 6" wait_ok 30 "version 6" has_annex
+new_approver alice && new_approver bob ecdsa && new_approver carol && new_approver mallory
+sed 's/$/\r/' carol.pub | iconv -t UTF-16 >windows.txt
+three=alice.pub,bob.pub,carol=windows.txt
+
+t "an unknown operation lists the known ones" refused_text 2 'one of: key invite' po m1 approval rule x 2 $three
+t "a quorum must be reachable" refused_text 2 'between 1 and' po m1 approval rule invite 4 $three
+t "one key is not two approvers" refused_text 2 'same key' po m1 approval rule invite 2 a=alice.pub,b=alice.pub
+t "a private key is not sent" refused_text 1 'is a private key' po m1 approval rule invite 1 alice
+t "requests last a week at most" refused_text 2 'at most 7d' po m1 approval rule invite 2 $three --for 8d
+t "a missing rule is named" refused_text 5 'there is no such rule' po m1 approval remove-rule invite
+t "a rule is set" po m1 approval rule invite 2 $three
+
+t "an invite opens a request" asks po m1 member invite
+t "its text names the operation" shows '^Operation: invite a member'
+t "a vote needs a signature" refused_text 2 'give one of --ssh-key FILE' admin m1 approval approve "$(request)"
+t "a missing key file is named" refused_text 1 'ssh-keygen did not sign with' vote approve nobody
+t "a stranger is refused" refused_text 1 'is not an approver' vote approve mallory
+t "one approves" vote approve alice
+t "the same approver does not count twice" refused_text 6 'this approver has already voted' vote approve alice
+t "one approval is not enough" refused_text 1 "$(request) has 1 of 2" po m1 member invite
+t "one rejects" vote reject carol
+t "and only once" refused_text 6 'has already rejected the request' vote reject carol
+t "and is named" shows 'rejected.by +carol'
+admin m1 approval show "$(request)" --out text >/dev/null
+sed 's/invite a/invite no/' text >altered
+ssh-keygen -q -Y sign -n ringkeep-approve -f bob text altered
+t "a signature of an altered text is refused" refused_text 1 'does not match' admin m1 approval approve "$(request)" --signature altered.sig
+t "an approval is no rejection" refused_text 1 'does not match' admin m1 approval reject "$(request)" --signature text.sig
+t "a second approves offline" admin m1 approval approve "$(request)" --signature text.sig
+t "two of three suffice, despite the rejection" po m1 member invite
+t "the audit log names the first approver" audited "$(request) approved by alice SHA256:"
+t "and the second" audited "$(request) approved by bob SHA256:"
+t "the approval is used up" refused_text 1 '0 of 2 approvals .the earlier request was used' po m1 member invite
+t "the PO alone cannot remove the rule" asks po m1 approval remove-rule invite
+
+echo release >file && echo malware >other
+t "a key is made" make_key ca
+t "the public half cannot be guarded by mistake" refused_text 5 'no private or secret key' po m1 approval rule key 2 $three demo "$(object_id ca public)"
+t "the key is guarded" po m1 approval rule key 2 $three demo "$(object_id ca private)"
+t "signing opens a request" asks user sign demo ca --in file --out sig
+t "an approver notices other data" refused_text 1 'the request is not for the content of' vote approve alice --in other
+t "or a missing file" refused_text 70 'cannot read none' vote approve alice --in none
+t "and recognizes the right data" vote approve alice --in file
+t "a second approves" vote approve carol
+t "a guarded key signs nothing else" asks user sign demo ca --in other --out sig
+t "a guarded key signs the approved data" user sign demo ca --in file --out sig
+t "the signature verifies" user verify demo ca --in file --signature sig
+t "a guarded key signs only once" asks user sign demo ca --in file --out sig
+e2e_finish
