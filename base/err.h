@@ -117,7 +117,7 @@
     X(99, APPROVAL_EXPIRED, CALLER, "the approval request has expired")                            \
     X(100, APPROVAL_USED, CALLER, "the approval request was already used")                         \
     X(101, KEY_GUARDED, CALLER, "an approval rule forbids this for a guarded key or keyring")      \
-    X(102, APPROVAL_ELSEWHERE, CALLER, "the request is approved for another member") \
+    X(102, APPROVAL_ELSEWHERE, CALLER, "the request is approved for another member")               \
     X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
     X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \

@@ -398,11 +398,12 @@
 #define LIMIT_GATEWAY_SMALL_BODY 65536u    /* of a route without bulk data */
 #define LIMIT_GATEWAY_INLINE_BODY 1048576u /* larger ones are decoded off the event loop */
 #define LIMIT_GATEWAY_RESPONSE 134217728u
-#define LIMIT_GATEWAY_MEMORY 536870912u   /* bytes of all requests in progress */
-#define LIMIT_GATEWAY_SHARE 134217728u    /* of those, for one token or role */
-#define LIMIT_GATEWAY_REQUESTS 4096u      /* in progress for one token or role */
-#define LIMIT_GATEWAY_PLAINTEXT 25034752u /* leaves 170 KiB of a decrypt request for other fields  \
-                                           */
+#define LIMIT_GATEWAY_MEMORY 536870912u /* bytes of all requests in progress */
+#define LIMIT_GATEWAY_SHARE 134217728u  /* of those, for one token or role */
+#define LIMIT_GATEWAY_REQUESTS 4096u    /* in progress for one token or role */
+#define LIMIT_GATEWAY_PLAINTEXT                                                                    \
+    25034752u /* leaves 170 KiB of a decrypt request for other fields                              \
+               */
 #define LIMIT_GATEWAY_ASSOCIATED (LIMIT_PARAMETER - 64u) /* leaves space for the nonce */
 #define LIMIT_GATEWAY_CONTEXT 1024u
 #define LIMIT_GATEWAY_RANDOM 131072u

@@ -67,10 +67,7 @@ void admin_record_edit(struct admin_request *r,
     struct core_request filled = *q;
     const enum err e = record_edit_begin(r->a, keyring_id, &filled, &r->edit);
     if (e != ERR_OK) {
-        admin_fail(r, e,
-                   e == ERR_VERSION
-                       ? "this needs release 0.4.0 on every member: finish the upgrade first"
-                       : NULL);
+        admin_fail(r, e, NULL);
         return;
     }
     filled.handle = q->handle != 0 ? q->handle : r->handle;

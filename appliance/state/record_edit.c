@@ -31,7 +31,7 @@ enum err record_edit_begin(const struct appliance *a,
                            struct record_edit **out)
 {
     if (cluster_version(a->cluster) < COMMAND_WITH_ANNEX) {
-        return ERR_VERSION;
+        return ERR_RELEASE;
     }
     struct record_edit *x = calloc(1, sizeof *x);
     if (x == NULL) {

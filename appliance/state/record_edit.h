@@ -20,7 +20,7 @@ struct record_edit {
     void (*done)(void);      /* the caller's callback, cast */
 };
 /* Puts the stored record into q, which then borrows from *out. keyring_id NULL: the cluster record.
- * ERR_VERSION: not every member can read an annex. The caller frees *out in any case. */
+ * ERR_RELEASE: not every member can read an annex. The caller frees *out in any case. */
 enum err record_edit_begin(const struct appliance *a,
                            const uint8_t *keyring_id,
                            struct core_request *q,

@@ -206,12 +206,12 @@ enum err worker_stc_attributes(struct worker *w, const struct key_use *use, stru
     return add_object(w, &use->opened.header, use->opened.a, a);
 }
 
-/* The daemon acts on transient errors, ended logins and counted attempts. */
+/* The daemon acts on transient errors, ended logins, counted attempts and missing approvals. */
 static bool is_private_error(unsigned command, enum err e)
 {
     const struct core_command_row *row = core_command_find(command);
-    return e != ERR_OK && err_class_of(e) == ERR_CLASS_CALLER && command != CORE_KEY_AUTH &&
-           row != NULL && row->runs == CORE_RUNS_WORKER;
+    return e != ERR_OK && e != ERR_APPROVAL && err_class_of(e) == ERR_CLASS_CALLER &&
+           command != CORE_KEY_AUTH && row != NULL && row->runs == CORE_RUNS_WORKER;
 }
 
 /* Gives each section to the daemon (a), or only to the client (inner). */

@@ -24,6 +24,8 @@ t "an invite opens a request" asks po m1 member invite
 t "its text names the operation" shows '^Operation: invite a member'
 t "a vote needs a signature" refused_text 2 'give one of --ssh-key FILE' admin m1 approval approve "$(request)"
 t "a missing key file is named" refused_text 1 'ssh-keygen did not sign with' vote approve nobody
+t "so is a missing ssh-keygen" refused_text 1 'install the package openssh-client' \
+    env PATH=/nonexistent "$BUILD/ringkeep" --socket m1/ctl/admin.sock approval approve "$(request)" --ssh-key alice
 t "a stranger is refused" refused_text 1 'is not an approver' vote approve mallory
 t "one approves" vote approve alice
 t "the same approver does not count twice" refused_text 6 'this approver has already voted' vote approve alice

@@ -71,6 +71,8 @@ for round in 1 2 3; do
     t "the client finds the executing member, round $round" approved user sign demo ca --in big --out sig
 done
 t "a large file is recognized by its digest" admin m1 approval show "$(request)" --in big
+t "a client with a Secure Trusted Channel" po m1 client register secure --out secure --stc --keyring demo --pin-file "$(pin demo)"
+t "gets its approval the same way" approved "$BUILD/ringkeep" --config secure/ringkeep.conf sign demo ca --in text --out sig --pin-file "$(pin demo)"
 p11_sign() {
     RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo \
         --login --pin "$(cat "$(pin demo)")" --sign -m ECDSA-SHA256 --id ca -i text -o p11.sig -f openssl
@@ -104,6 +106,18 @@ t "a backup with rules" admin m1 backup create --out backup
 t "can be restored" "$BUILD/ringkeep" backup drill backup --share "${shares[0]}" --share "${shares[1]}"
 t "a recovery key" approved po m1 backup key 1 w --out shares2
 t "deleting a keyring" approved co m1 keyring delete demo delete
+
+crowd=$(for i in $(seq 16); do printf '%032d=SHA256:%042dA\n' "$i" "$i"; done | paste -sd ,)
+fill() {
+    local operation
+    for operation in invite keyring-export; do po m1 approval rule $operation 1 "$crowd" || return; done
+    for i in 1 2 3 4 5 6; do
+        co m1 keyring create "k$i" --password-pin-file "$(pin demo)" && po m1 approval rule key 1 "$crowd" "k$i" || return
+    done
+}
+t "rules are bounded" refused_text 1 'has no space for this rule' fill
+stop_member m3 && start_member m3
+t "a member unseals with that many" wait_ok 60 "m3" member_is m3 authorized
 
 is_gone() { ! admin m1 approval list | grep -q "$expiring" || { sleep 2; false; }; }
 t "the short-lived request expires" wait_ok 70 "the expiry" is_gone

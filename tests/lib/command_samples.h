@@ -71,6 +71,14 @@ void sample_membership_put(struct buf *out,
 void sample_smk_restored(
     struct buf *out, struct sample *s, uint64_t version, unsigned member, unsigned before);
 void sample_invite_put(struct buf *out, struct sample *s, unsigned invite, uint64_t expiry);
+/* The subject's nth request, which replaces the one before and lasts a minute. Client 0 is an
+ * administrator. */
+void sample_approval_open(
+    struct buf *out, struct sample *s, unsigned subject, uint8_t nth, uint8_t client);
+void sample_approval_vote(
+    struct buf *out, struct sample *s, unsigned subject, uint8_t nth, bool approves);
+void sample_approval_close(
+    struct buf *out, struct sample *s, unsigned subject, uint8_t nth, bool used);
 void sample_invite_spend(struct buf *out, struct sample *s, unsigned invite);
 /* label NULL: none given. */
 void sample_keyring_put(struct buf *out,

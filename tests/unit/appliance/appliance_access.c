@@ -294,6 +294,11 @@ static void begin(struct admin_ask *a,
         add_argument(a, "verbs", "status");
         add_argument(a, "id", "ab");
     }
+    if (strncmp(command, "approval ", 9) == 0) {
+        add_argument(a, "operation", "key");
+        add_argument(a, "need", "1");
+        add_argument(a, "approvers", "a=SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA");
+    }
     if (strcmp(command, "audit classes") == 0) {
         add_argument(a, "classes", "access");
     }

@@ -98,6 +98,11 @@ static const char *const governs[] = { "backup key",  "backup delete",  "backup 
                                        "backup open", "backup try",     "smk backup",
                                        "smk restore", "keyring export", "keyring import" };
 
+/* Every account may vote: the signature is the credential. */
+static const char *const approves[] = { "approval rules", "approval list", "approval show",
+                                        "approval approve", "approval reject" };
+static const char *const sets_rules[] = { "approval rule", "approval remove-rule" };
+
 static bool is_in(const char *command, const char *const *list, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -111,6 +116,9 @@ static bool is_in(const char *command, const char *const *list, size_t count)
 
 static bool may(enum account_role role, const char *command)
 {
+    if (IN(command, approves) || IN(command, sets_rules)) {
+        return role == ACCOUNT_ADMIN || IN(command, approves);
+    }
     switch (role) {
         case ACCOUNT_ADMIN: return true;
         case ACCOUNT_OPERATOR:

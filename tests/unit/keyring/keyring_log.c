@@ -277,6 +277,11 @@ ENTRY(audit_classes_older, RECOVERED(sample_audit_classes(o, s, 1)))
 /* Version 6. */
 ENTRY(raise_6, RECOVERED(sample_cluster_raise(o, s, 6, 90)))
 
+ENTRY(approval_opened, RECOVERED(sample_approval_open(o, s, 1, 1, 1)))
+ENTRY(approval_voted, RECOVERED(sample_approval_vote(o, s, 1, 1, true)))
+ENTRY(approval_used, RECOVERED(sample_approval_close(o, s, 1, 1, true)))
+ENTRY(approval_replaced, RECOVERED(sample_approval_open(o, s, 1, 2, 1)))
+
 static void member_tamper(struct buf *o, struct sample *s, uint64_t was_s, uint64_t tamper_s)
 {
     Ringkeep__MemberTamper m = RINGKEEP__MEMBER_TAMPER__INIT;
@@ -401,6 +406,10 @@ static void (*const more[])(struct buf *, struct sample *) = {
     record_replaced,
     record_replaced, /* a conflict */
     record_deleted,
+    approval_opened,
+    approval_voted,
+    approval_used,
+    approval_replaced,
     tamper_marked,
     tamper_not_replaced,
     tamper_lifted,

@@ -290,6 +290,7 @@ static enum err work(unsigned command,
                                     .handle = user,
                                     .mechanism = mechanism,
                                     .number = number,
+                                    .request_id = { 1 },
                                     .section = { a, b, c } };
     worker_answer(worker, &q, out, sizeof out, &result);
     draft = result.error == ERR_APPROVAL ? result.number : draft;
