@@ -297,7 +297,7 @@ install: programs
 	install -m 644 $(BUILD)/libringkeep.so.0 $(DESTDIR)$(LIBDIR)
 	ln -sf libringkeep.so.0 $(DESTDIR)$(LIBDIR)/libringkeep.so
 	install -m 644 $(BUILD)/libringkeep-pkcs11.so $(DESTDIR)$(P11_MODULES)
-	install -m 644 client/ringkeep.h client/ringkeep_named.h $(DESTDIR)$(PREFIX)/include
+	install -m 644 client/ringkeep*.h $(DESTDIR)$(PREFIX)/include
 	install -d $(DESTDIR)$(DOCS)/examples
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
 	sed 's|@MODULES@|$(P11_MODULES)|' deploy/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module

@@ -105,6 +105,9 @@ $(BUILD)/libringkeep-pkcs11.so: $(call A,client/pkcs11) $(CLIENT_LIBS) client/pk
 # The benchmark driver (bench/lib.sh), an ordinary client application.
 $(BUILD)/ringkeep-bench: $(BUILD)/bench/bench_main.o $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT)
+$(BUILD)/ringkeep-bench-blobs: $(BUILD)/bench/blobs_main.o $(call A,bench) $(CLIENT_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT)
+bench-build: $(BUILD)/ringkeep-bench-blobs
 # The benchmark for any PKCS#11 module.
 $(BUILD)/ringkeep-bench-p11: $(BUILD)/bench/p11_loop_main.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,base)) -lssl -lcrypto -lpthread -ldl

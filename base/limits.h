@@ -47,6 +47,13 @@
 #define LIMIT_ENDING_DAYS 30u /* days of warning before a certificate expires */
 #define LIMIT_OBJECTS_PER_COMMAND 2u
 
+/* Applications' blobs and cloning (docs/internals/blob-formats.md) */
+#define LIMIT_CONTAINER_OBJECTS 128u  /* per blob or transfer, within LIMIT_BLOB bytes */
+#define LIMIT_CONTAINER_INPUT 86016u  /* those objects, each under its own seal */
+#define LIMIT_CONTAINER_REPLY 126976u /* the same with their attributes; fits a client frame */
+#define LIMIT_DOMAINS 3u              /* per keyring */
+#define LIMIT_DOMAIN_OFFER (80u + 32u * LIMIT_DOMAINS)
+
 /* The cluster */
 #define LIMIT_MEMBERS 32u
 #define LIMIT_AFFINITY_GROUPS 64u

@@ -529,6 +529,8 @@ RINGKEEP_API int ringkeep_operate_many(struct ringkeep_client *c,
                                        struct ringkeep_item *items,
                                        size_t count);
 
+/* ringkeep_blobs.h adds blobs that the application keeps, and cloning between keyrings. */
+
 /* Wrapping, derivation and object changes. docs/reference/objects.md has the rules. */
 
 /* Wraps key with the key `by`. It uses by->authorization and ignores key->authorization. out and

@@ -30,6 +30,12 @@ static const struct {
     { POLICY_SECRET_CLONING, POLICY_HSM_CLONING },
     { POLICY_PRIVATE_MASKING, POLICY_HSM_MASKING },
     { POLICY_SECRET_MASKING, POLICY_HSM_MASKING },
+    { POLICY_PRIVATE_UNMASKING, POLICY_HSM_UNMASKING },
+    { POLICY_SECRET_UNMASKING, POLICY_HSM_UNMASKING },
+    { POLICY_PRIVATE_MASKING, POLICY_HSM_OFFBOARD },
+    { POLICY_SECRET_MASKING, POLICY_HSM_OFFBOARD },
+    { POLICY_PRIVATE_UNMASKING, POLICY_HSM_OFFBOARD },
+    { POLICY_SECRET_UNMASKING, POLICY_HSM_OFFBOARD },
     { POLICY_SHARED_BATCHES, POLICY_HSM_LOW_LEVEL_MATH },
 };
 #define PAIRS (sizeof pairs / sizeof pairs[0])
@@ -60,8 +66,9 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
     for (size_t i = 0; i < PAIRS && !is_hsm; i++) {
         if ((unsigned)pairs[i].keyring == number) {
             policy_name(policy_find(POLICY_OF_HSM, pairs[i].hsm), name);
-            (void)snprintf(bound, sizeof bound, " or HSM policy %u (%s)", (unsigned)pairs[i].hsm,
-                           name);
+            const size_t used = strlen(bound);
+            (void)snprintf(bound + used, sizeof bound - used, " or HSM policy %u (%s)",
+                           (unsigned)pairs[i].hsm, name);
         }
     }
     policy_name(row, name);
@@ -155,6 +162,19 @@ uint64_t policy_bits(const struct policy_set *keyring)
         }
     }
     return bits;
+}
+
+const struct policy_row *policy_looser(uint64_t source, uint64_t target)
+{
+    for (size_t i = 0; i < ROWS; i++) {
+        const struct policy_row *row = &rows[i];
+        const bool on = policy_on(target, (enum policy)row->number);
+        if (row->scope == POLICY_OF_KEYRING && on != policy_on(source, (enum policy)row->number) &&
+            (row->destructive & row->looser & (on ? POLICY_UP : POLICY_DOWN)) != 0) {
+            return row;
+        }
+    }
+    return NULL;
 }
 
 uint64_t policy_bound(uint64_t bits, const struct policy_set *hsm)

@@ -71,6 +71,9 @@ uint32_t policy_effective(const struct policy_row *row,
  * policies. Workers receive the restricted bits with the keys. */
 uint64_t policy_bits(const struct policy_set *keyring);
 uint64_t policy_bound(uint64_t bits, const struct policy_set *hsm);
+/* Compares two keyrings' bits. Returns a policy in which the target is more permissive than the
+ * source could become without losing its keys, or NULL. */
+const struct policy_row *policy_looser(uint64_t source, uint64_t target);
 static inline bool policy_on(uint64_t bits, enum policy policy)
 {
     return (bits >> policy & 1u) != 0;

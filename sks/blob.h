@@ -27,6 +27,7 @@ enum blob_kind {
     BLOB_OFFBOARD = 3,
     BLOB_PUBLIC = 4,
     BLOB_SYSTEM = 5,
+    BLOB_DOMAIN_OFFER = 80, /* see sks/domain.h */
     BLOB_RECORD = 16,
     BLOB_TICKET = 17,
     BLOB_MEMBERSHIP = 18,

@@ -30,6 +30,15 @@ static const struct {
     { "approval remove-rule", ERR_KEY_AUTH,
       "the shares do not form the recovery key: there are too few, or a share or its PIN is "
       "wrong" },
+    { "domain add", ERR_FULL,
+      "the keyring has three domains already: remove one with ringkeep domain remove" },
+    { "domain add", ERR_EXISTS,
+      "the keyring already has this domain or this label: see ringkeep domain list" },
+    { "domain add", ERR_POLICY,
+      "a second domain needs keyring policy 44 (extended_domains): the KRSO enables it with "
+      "ringkeep policy set" },
+    { "domain remove", ERR_NOTFOUND,
+      "the keyring has no domain with this label: see ringkeep domain list" },
     { "audit note", ERR_POLICY,
       "the note was not recorded: it requires the audit classes external and success, which the "
       "Auditor enables with ringkeep audit classes" },

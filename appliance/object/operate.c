@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "appliance/masking/transfer.h"
 #include "appliance/object/ref.h"
 #include "keyring/store/query.h"
 #include "proto/key/mechanism.h"
@@ -74,6 +75,9 @@ void op_operate(struct request *r)
     const Ringkeep__Operate *m = r->message;
     OP_REF_SCOPED key = { 0 };
     assert(r->type < sizeof operations / sizeof operations[0]);
+    if (!transfer_key_passes(r, m->key)) {
+        return;
+    }
     enum err e = ERR_OK;
     if (m->data.len > mechanism_data_most(m->mechanism, r->type == FRAME_DECRYPT)) {
         e = ERR_TOO_LARGE;

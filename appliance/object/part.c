@@ -2,6 +2,7 @@
 /* Handles the parts of multi-part operations, with one core call each and no state in the daemon.
  * The state returned to the client is sealed by a core, so the client may continue at any member.
  * Loop thread. */
+#include "appliance/masking/transfer.h"
 #include "appliance/object/ref.h"
 
 #include <client.pb-c.h>
@@ -11,6 +12,9 @@
 void op_part(struct request *r)
 {
     const Ringkeep__Part *m = r->message;
+    if (!transfer_key_passes(r, m->key)) {
+        return;
+    }
     OP_REF_SCOPED key = { 0 };
     struct core_request q = { .command = CORE_PART,
                               .handle = r->session.handle,

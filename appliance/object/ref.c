@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "keyring/store/query.h"
+#include "proto/key/container.h"
 #include "proto/key/inline_key.h"
 #include "sks/blob.h"
 
@@ -27,6 +28,13 @@ static enum err carried(const struct request *r, struct bytes blob, struct op_re
         (r->type == FRAME_VERIFY || r->type == FRAME_ENCRYPT || r->type == FRAME_PART)) {
         out->blob = blob;
         return ERR_OK;
+    }
+    if (container_is(blob) &&
+        ((r->type >= FRAME_SIGN && r->type <= FRAME_DECRYPT) || r->type == FRAME_PART)) {
+        out->blob = blob;
+        return session_sees_private(&r->session) ? ERR_OK
+               : r->session.login                ? ERR_ROLE
+                                                 : ERR_LOGIN_REQUIRED;
     }
     TRY(blob_parse(blob, &h));
     if (!session_sees_private(&r->session)) {

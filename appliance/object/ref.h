@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key that a request names: a stored object by id, or the client's own session object as a
- * blob of kind 2; no other blob is taken from a client (docs/internals/formats.md 2). While
+ * blob of kind 2 (docs/internals/formats.md 2). Key operations also take an extracted blob. While
  * r->view is open; loop thread. */
 #ifndef RINGKEEP_APPLIANCE_OBJECT_REF_H
 #define RINGKEEP_APPLIANCE_OBJECT_REF_H

@@ -64,6 +64,7 @@ static void add_purposes(struct table *t)
     add_purpose(t, "");
     add_purpose(t, "new");
     add_purpose(t, "file");
+    add_purpose(t, "target");
     for (size_t n = 0; command_at(n) != NULL; n++) {
         size_t count = 0;
         if (command_logins(command_at(n), login, &count) != ERR_OK) {

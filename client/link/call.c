@@ -38,7 +38,9 @@ static enum verdict evaluate_class(enum err e)
  */
 static bool is_elsewhere(enum err e)
 {
-    return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_APPROVAL_ELSEWHERE || e == ERR_ALGORITHM;
+    /* ERR_BLOB_FOREIGN: the member may not have the newest masking key yet. */
+    return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_APPROVAL_ELSEWHERE || e == ERR_BLOB_FOREIGN ||
+           e == ERR_ALGORITHM;
 }
 
 static enum verdict evaluate(enum err e)

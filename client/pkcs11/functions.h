@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The prototypes of functions.def; included by p11.h alone. */
+/* The prototypes of functions.def and vendor.def; included by p11.h alone. */
 #ifndef RINGKEEP_CLIENT_PKCS11_FUNCTIONS_H
 #define RINGKEEP_CLIENT_PKCS11_FUNCTIONS_H
 
 #define FUNCTION(name, parameters, ...) CK_RV p11_##name parameters;
 #define FUNCTION_3 FUNCTION
 #define FUNCTION_3_2 FUNCTION
+#define VENDOR FUNCTION
 #include "client/pkcs11/functions.def"
+#include "client/pkcs11/vendor.def"
+#undef VENDOR
 #undef FUNCTION
 #undef FUNCTION_3
 #undef FUNCTION_3_2

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/ringkeep_pkcs11.h"
 #include "base/clock.h"
 #include "proto/password.h"
 #include "proto/role.h"
@@ -171,11 +172,19 @@ static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK
     return e == (int)ERR_NOTFOUND ? CKR_USER_PIN_NOT_INITIALIZED : rv_from_err(e);
 }
 
+/* Luna's numbers for the same roles. */
+static CK_USER_TYPE own_type(CK_USER_TYPE user)
+{
+    return user == CKU_CRYPTO_USER              ? CKU_RK_CU
+           : user == CKU_LIMITED_CRYPTO_OFFICER ? CKU_RK_LCO
+                                                : user;
+}
+
 CK_RV p11_Login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 {
     P11_ENTER(s, session);
     return user == CKU_CONTEXT_SPECIFIC ? p11_context_login(s, pin, size)
-                                        : login(s, user, pin, size);
+                                        : login(s, own_type(user), pin, size);
 }
 
 CK_RV p11_Logout(CK_SESSION_HANDLE session)
@@ -237,7 +246,7 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
     if (name == NULL && name_size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_USER_TYPE known = user_named(user, name, name_size);
+    const CK_USER_TYPE known = user_named(own_type(user), name, name_size);
     return known == CKU_INVALID ? CKR_USER_TYPE_INVALID : p11_Login(session, known, pin, size);
 }
 

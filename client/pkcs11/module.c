@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The function lists of PKCS#11 2.40, 3.0, 3.1 and 3.2, and the three symbols that the module
+/* The function lists of PKCS#11 2.40, 3.0, 3.1 and 3.2, and the symbols that the module
  * exports. What this module does not offer says so; there is no NULL entry. */
 #include "client/pkcs11/refusal.h"
 
 #include <string.h>
+
+#include "client/ringkeep_pkcs11.h"
 
 /* Wraps each function in the application's own mutex, and reports its refusals. */
 #define FUNCTION(name, parameters, arguments, ...)                                                 \
@@ -173,6 +175,20 @@ static CK_INTERFACE interfaces[] = {
 #define INTERFACES (sizeof(interfaces) / sizeof(interfaces[0]))
 
 #define EXPORTED __attribute__((visibility("default")))
+
+#define VENDOR(function, parameters, arguments, ...)                                               \
+    EXPORTED CK_RV CA_##function parameters                                                        \
+    {                                                                                              \
+        const bool taken = p11_guard_take();                                                       \
+        p11_reason_clear();                                                                        \
+        const CK_RV rv = p11_##function arguments;                                                 \
+        p11_guard_give(taken);                                                                     \
+        return rv == CKR_OK                                                                        \
+                   ? rv                                                                            \
+                   : p11_reported("CA_" #function, rv, &(struct p11_asked){ __VA_ARGS__ });        \
+    }
+#include "client/pkcs11/vendor.def"
+#undef VENDOR
 
 EXPORTED CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
 {

@@ -10,6 +10,7 @@
 #include "client/base/pb.h"
 #include "client/base/text.h"
 #include "client/link/hedge.h"
+#include "proto/key/container.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "proto/stc/handshake.h"
@@ -175,7 +176,7 @@ static enum err take_fields(const struct stc_expected *x,
         }
     }
     /* The core returns the blobs of a pair in the other order. */
-    for (unsigned i = 0; i < reply->n_blobs; i++) {
+    for (unsigned i = 0; i < reply->n_blobs && !x->unpacks; i++) {
         if (i >= x->ids || !stc_is_hash_of(out, x->ids - 1 - i, client_pb_bytes(reply->blobs[i]))) {
             return ERR_BAD_TAG;
         }
@@ -215,12 +216,31 @@ static enum err take_object(const struct client_try *t,
     return ERR_OK;
 }
 
+/* client/transfer.c compares the blobs with the receipts. */
+static enum err take_unpacked(const Ringkeep__Reply *reply, struct stc_known *known)
+{
+    struct bytes list = client_pb_bytes(reply->data), item;
+    for (size_t i = 0; i < reply->n_objects; i++) {
+        const uint64_t handle = reply->objects[i]->handle;
+        if (!container_list_next(&list, &item) || item.size < CONTAINER_RECEIPT) {
+            return ERR_BAD_CONTENT;
+        }
+        const uint64_t generation = get_u64(item.data + CONTAINER_RECEIPT_GENERATION);
+        TRY(known != NULL && handle != 0 ? stc_known_add(known, item.data, handle, generation, true)
+                                         : ERR_OK);
+    }
+    return reply->has_stc ? ERR_OK : ERR_BAD_TAG;
+}
+
 static enum err take_objects(struct client_call *call, const struct client_try *t)
 {
     const struct stc_expected *x = &t->expected;
     const Ringkeep__Reply *reply = t->slot.reply;
     const bool writes = call->request->write != NULL;
     struct stc_known *known = x->lists || writes ? known_of(call->client, t) : NULL;
+    if (x->unpacks) {
+        return take_unpacked(reply, known_of(call->client, t));
+    }
     if (!x->lists && (reply->n_objects != x->ids || reply->n_blobs != (writes ? 0 : x->ids))) {
         return ERR_BAD_CONTENT;
     }

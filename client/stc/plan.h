@@ -18,7 +18,8 @@ struct stc_expected {
     uint16_t field[CORE_SECTIONS], has[CORE_SECTIONS]; /* offsets in Reply; 0: not returned */
     unsigned ids;                                      /* of the objects in it, in order */
     uint8_t id[LIMIT_OBJECTS_PER_COMMAND][ID_SIZE];
-    bool lists; /* any objects, and possibly nothing else from the core */
+    bool unpacks; /* the objects of a container, with the core's receipts in data */
+    bool lists;   /* any objects, and possibly nothing else from the core */
 };
 
 #define STC_OUTLINE 32u

@@ -4,11 +4,14 @@
 
 #include "client.pb-c.h"
 #include "client/base/pb.h"
+#include "client/stc/known.h"
 #include "client/stc/plan.h"
 #include "proto/envelope.h"
 #include "proto/frame.h"
 #include "proto/key/search.h"
+#include "proto/transfer.h"
 
+#define BLOB_GENERATION 88u
 #define BLOB_OBJECT_ID 56u /* offset in a blob's header (docs/internals/formats.md 2) */
 
 /* The kind of a new object, as core.def numbers it. */
@@ -200,6 +203,52 @@ static void plan_copy(struct stc_plan *p, void *message)
     new_object(p, CORE_IN(COPY, object_id), m->object_id, m->token);
 }
 
+static void want_objects(struct stc_plan *p, Ringkeep__Transfer *m)
+{
+    for (size_t i = 0; i < m->n_objects; i++) {
+        const Ringkeep__KeyRef *key = m->objects[i];
+        uint8_t *at = m->wanted.data + i * CONTAINER_WANTED;
+        memset(at, 0, CONTAINER_WANTED);
+        if (key->has_object_id) {
+            memcpy(at, key->object_id.data, ID_SIZE);
+            put_u64(at + ID_SIZE, stc_known_generation(p->known, at));
+        } else if (key->blob.len >= BLOB_GENERATION + 8) {
+            memcpy(at, key->blob.data + BLOB_OBJECT_ID, ID_SIZE);
+            memcpy(at + ID_SIZE, key->blob.data + BLOB_GENERATION, 8);
+        }
+    }
+    stc_leave(p, CORE_IN(BLOB_EXTRACT, blobs));
+    stc_hide(p, CORE_IN(BLOB_EXTRACT, wanted), &m->wanted);
+}
+
+static void plan_transfer(struct stc_plan *p, void *message)
+{
+    Ringkeep__Transfer *m = message;
+    const struct transfer_step *step = transfer_step_find(m->step);
+    p->request.head.command = (uint16_t)step->command;
+    p->request.number = m->step;
+    if (step->data < CORE_SECTIONS) {
+        stc_hide(p, step->data, &m->data);
+    }
+    if (m->has_envelope) {
+        stc_bind(p, CORE_IN(BLOB_INSERT, challenge), m->challenge);
+        stc_bind(p, CORE_IN(BLOB_INSERT, envelope), m->envelope);
+    }
+    if (step->effect == TRANSFER_PACKS) {
+        want_objects(p, m);
+    }
+    if (step->effect == TRANSFER_EDITS) {
+        edits_record(p, CORE_IN(MASKING_CREATE, record), CORE_OUT(MASKING_CREATE, record));
+    } else if (step->effect == TRANSFER_UNPACKS) {
+        p->expected->unpacks = true;
+        stc_shows(p, CORE_OUT(BLOB_INSERT, blobs));
+        stc_shows(p, CORE_OUT(BLOB_INSERT, tags));
+        STC_RETURNS(p, CORE_OUT(BLOB_INSERT, attributes), data);
+    } else {
+        STC_RETURNS(p, CORE_RESULT, data);
+    }
+}
+
 static void plan_reveal(struct stc_plan *p, void *message)
 {
     const Ringkeep__Reveal *m = message;
@@ -350,6 +399,8 @@ static const struct stc_row rows[FRAME_ADMIN] = {
     SEALED(ENCAPSULATE, Encapsulate, ENCAPSULATE, plan_encapsulate),
     SEALED(DECAPSULATE, Decapsulate, DECAPSULATE, plan_decapsulate),
     SEALED(COPY, Copy, COPY, plan_copy),
+    SEALED(BLOB, Transfer, BLOB_EXTRACT, plan_transfer),
+    SEALED(CLONE, Transfer, DOMAIN_OFFER, plan_transfer),
     SEALED(REVEAL, Reveal, REVEAL, plan_reveal),
     SEALED(KEY_ASSIGN, KeyAssign, KEY_AUTH, plan_key_assign),
     SEALED(KEY_AUTHORIZE, KeyAuthorize, KEY_AUTH, plan_key_authorize),

@@ -141,11 +141,12 @@ static enum err refuse_escape(struct keymgr_call *call)
 {
     uint8_t id[ID_SIZE] = { 0 };
     const bool copy = call->request->command == CORE_KEYRING_COPY;
-    if (!copy && call->request->command != CORE_MIGRATION_SEAL) {
+    const bool masking = call->request->command == CORE_MASKING_SEND; /* it opens earlier blobs */
+    if (!copy && !masking && call->request->command != CORE_MIGRATION_SEAL) {
         return ERR_OK;
     }
     _Static_assert(CORE_IN(KEYRING_COPY, record) == CORE_IN(MIGRATION_SEAL, record), "one place");
-    TRY(find_keyring(call, CORE_IN(KEYRING_COPY, record), id));
+    TRY(find_keyring(call, masking ? SESSION : CORE_IN(KEYRING_COPY, record), id));
     return approval_names_keyring(call->k, copy ? 0 : APPROVAL_KEY, id) ? ERR_KEY_GUARDED : ERR_OK;
 }
 

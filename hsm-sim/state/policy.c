@@ -45,7 +45,12 @@ bool keymgr_policies_unnamed(const struct record *r, unsigned command)
 uint64_t keymgr_policies_number(const struct keymgr *k)
 {
     uint8_t values[POLICY_VALUES], hash[DIGEST_SIZE];
-    policy_change_encode_set(&k->state.policy, values);
+    struct policy_set set = k->state.policy;
+    /* These defaults were 0 up to 0.3.0, and unchanged cores of both releases must agree. */
+    set.value[POLICY_HSM_MASKING] ^= 1;
+    set.value[POLICY_HSM_OFFBOARD] ^= 1;
+    set.value[POLICY_HSM_UNMASKING] ^= 1;
+    policy_change_encode_set(&set, values);
     const struct bytes chunk = bytes_of(values, sizeof values);
     digest_sha256(&chunk, 1, hash);
     return get_u64(hash) | 1;

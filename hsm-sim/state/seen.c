@@ -10,6 +10,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/stc/identities.h"
+#include "sks/masking.h"
 
 /* The floor is of this version and this content, or does not know its content. */
 static bool fits_digest(const struct keymgr_floor *f,
@@ -135,6 +136,9 @@ enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_ou
     uint8_t sealed[LIMIT_RECORD];
     size_t size = 0;
     r->version++;
+    if (!masking_exists(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id)) {
+        annex_remove(&r->annex, ANNEX_MASKING_KEY); /* it is erased with KK */
+    }
     TRY(record_seal(r, &k->opener[SMK_RECORD], sealed, &size));
     keymgr_out_put(out, sealed, size);
     keymgr_out_put(out, r->kk_id, ID_SIZE);

@@ -6,6 +6,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "base/crypt/digest.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/envelope.h"
@@ -23,16 +24,28 @@ static unsigned grant_of(const struct key_info *k)
     return each ? KEYMGR_GRANT_LOGIN_ONCE : 0;
 }
 
-static struct bytes object_id_of(const struct key_use *u)
+/* Clients choose object ids, and the id of a key that exists only in a blob is free. An owner's
+ * authorizations and failures therefore belong to the key's value as well, or a key made under the
+ * same id could earn the one and clear the other. */
+static void subject_of(const struct key_use *u, uint8_t out[DIGEST_SIZE])
 {
-    return bytes_of(u->opened.header.object_id, ID_SIZE);
+    const struct bytes parts[] = { bytes_of(u->opened.header.object_id, ID_SIZE),
+                                   u->info->material };
+    if ((u->info->flags & SEAL_PKA_ASSIGNED) != 0) {
+        digest_sha256(parts, 2, out);
+    } else {
+        memcpy(out, u->opened.header.object_id, ID_SIZE);
+    }
 }
 
-static enum err ask(struct key_use *u, struct core_request *q, struct core_reply *reply)
+static enum err ask(struct key_use *u, const struct core_request *q, struct core_reply *reply)
 {
-    q->handle = u->keys->handle;
-    q->section[CORE_IN(GRANT, object_id)] = object_id_of(u);
-    return worker_ask(u->worker, q, reply);
+    struct core_request own = *q;
+    uint8_t subject[DIGEST_SIZE];
+    subject_of(u, subject);
+    own.handle = u->keys->handle;
+    own.section[CORE_IN(GRANT, object_id)] = bytes_of(subject, ID_SIZE);
+    return worker_ask(u->worker, &own, reply);
 }
 
 static enum err use_grant(struct key_use *u, unsigned grant, struct bytes authorization)

@@ -242,7 +242,7 @@ enum err worker_gcm_stream(struct worker *w,
     if (r->mechanism != CKM_AES_GCM) {
         return ERR_MECHANISM;
     }
-    TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(ENCRYPT, blob)], SEAL_K));
+    TRY(key_use_open_for(&use, w, r, op));
     TRY(key_use_check(&use, &act));
     return run(&use, r, &act, a);
 }

@@ -75,8 +75,9 @@ enum err worker_guess_failed(const struct key_use *u, enum err e)
     if (g->count >= LIMIT_GUESSES && g->count % LIMIT_GUESSES == 0) {
         worker_note(u->worker, "alarm",
                     hex_from(bytes_of(u->opened.header.object_id, ID_SIZE), hex),
-                    "too many padding or unwrap failures with this key in one login: CBC_PAD "
-                    "decryption and unwrapping are blocked for some seconds; the cause is damaged "
+                    "too many padding or unwrap failures with this key in one login, or wrong blob "
+                    "passwords: CBC_PAD decryption, unwrapping and such blobs are blocked for some "
+                    "seconds; the cause is damaged "
                     "data, a wrong key or an attack",
                     ERR_THROTTLED);
     }

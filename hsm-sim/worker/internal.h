@@ -9,6 +9,8 @@
 #include "hsm-sim/stc/tunnel.h"
 #include "hsm-sim/worker/worker.h"
 #include "hsm-sim/worker/generator.h"
+#include "sks/container.h"
+#include "sks/masking.h"
 
 /* One handle's keys as AES schedules. Wiped when it leaves the cache. */
 struct session_keys {
@@ -18,6 +20,7 @@ struct session_keys {
     struct seal_ring ring;
     struct xaes *ck; /* owned */
     struct stc_channel channel;
+    struct container_key masking[MASKING_KEYS]; /* fetched on first use; the current one first */
 };
 
 /* Counts one login's failed unwraps and padding errors. */
@@ -35,6 +38,7 @@ struct worker_audit {
     uint64_t *first;         /* owned: uses that were seen */
     uint64_t run;            /* random, chosen at startup */
     uint64_t reported_ns;
+    bool noted; /* the handler has recorded the current request's success */
     bool holds; /* the key manager knows that uses may be pending */
 };
 
@@ -60,6 +64,8 @@ struct worker {
     struct secret plain;    /* LIMIT_BLOB: sections of the blob in use */
     struct secret material; /* a key being made or imported */
     struct secret scratch;  /* LIMIT_KEYMGR_FRAME: key manager replies; a key being unwrapped */
+    /* LIMIT_BLOB: a body being packed or unpacked */
+    struct secret container;
     struct guesses guesses[WORKER_GUESSERS];
     /* Keys with a result that failed its own check: not used again by this worker. */
     uint8_t faulty[LIMIT_FAULTY_KEYS][ID_SIZE];
@@ -102,6 +108,10 @@ struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
 
 /* hsm-sim/worker/uses.c: call once before each reply. If it fails, its error becomes the reply. */
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
+/* For a handler that succeeds with several objects: one record for each of the ids. */
+enum err worker_uses_note_each(struct worker *w,
+                               const struct core_request *r,
+                               struct bytes ids) MUST_USE;
 enum err worker_uses_open(struct worker *w) MUST_USE;
 void worker_uses_close(struct worker *w);
 
@@ -156,6 +166,23 @@ typedef enum err (*worker_handler)(struct worker *w,
 /* hsm-sim/worker/tags.c: adds the search tags to the reply of an operation that sealed stored
  * objects. */
 enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a) MUST_USE;
+
+/* The tags of one object that was just sealed. Writes nothing for a session object. */
+enum err worker_tags_of(const struct session_keys *keys,
+                        struct bytes blob,
+                        struct bytes attributes,
+                        uint8_t *out) MUST_USE;
+
+/* hsm-sim/worker/restore.c: a generation above any that a returning object can have had. Caches
+ * know attributes by id and generation, and STC refuses a lower one than it has seen. */
+uint64_t worker_later_generation(const struct worker *w, const struct session_keys *keys);
+
+/* hsm-sim/worker/masking.c: opens the one key of a blob that an application keeps. */
+enum err key_use_open_masked(struct key_use *u,
+                             struct worker *w,
+                             uint64_t handle,
+                             struct bytes blob) MUST_USE;
+void worker_masking_drop(struct session_keys *keys);
 
 /* hsm-sim/worker/gcm_stream.c: ENCRYPT or DECRYPT of more data than one request carries. */
 enum err worker_gcm_stream(struct worker *w,

@@ -11,6 +11,7 @@
 static void entry_drop(struct session_keys *k)
 {
     seal_ring_drop(&k->ring);
+    worker_masking_drop(k);
     xaes_close(k->ck);
     bytes_wipe(k, sizeof *k);
 }
@@ -173,6 +174,7 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
     memcpy(&k->channel.keys, past.channel, sizeof k->channel.keys);
     k->channel.expires = get_u64(past.channel + sizeof k->channel.keys);
     k->handle = handle;
+    worker_masking_drop(k);
     k->checked_ms = clock_mono_ms(w->clock);
     *entry = k;
     return ERR_OK;

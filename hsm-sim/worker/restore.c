@@ -1,6 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reseals an object out of a backup for its live keyring, or for a copy of that keyring. */
+#include <time.h>
+
 #include "hsm-sim/worker/internal.h"
+
+/* In microseconds, because an object can leave and return several times in a second. */
+uint64_t worker_later_generation(const struct worker *w, const struct session_keys *keys)
+{
+    struct timespec t = { 0 };
+    const uint64_t core_s = worker_now_s(w, keys);
+    (void)clock_gettime(CLOCK_REALTIME, &t);
+    const uint64_t now_s = core_s > (uint64_t)t.tv_sec ? core_s : (uint64_t)t.tv_sec;
+    return now_s * 1000000u + (uint64_t)t.tv_nsec / 1000u;
+}
 
 /* Keys leave their keyring only for the copy that the same login made (KEYRING_COPY), which has the
  * same policies and password. */
@@ -29,9 +41,7 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
         return ERR_REFUSED;
     }
     TRY(r->number != 0 ? find_copy(&use, r->number, &target) : ERR_OK);
-    /* Caches know attributes by id and generation, and the object may have changed after the
-     * backup. The time is above every generation that was counted up. */
-    const uint64_t now = worker_now_s(w, use.keys);
+    const uint64_t now = worker_later_generation(w, use.keys);
     h->generation = h->generation > now ? h->generation : now;
     TRY(seal_again(&target->ring, &use.opened, a->at, a->left, &size));
     answer_add(a, size);

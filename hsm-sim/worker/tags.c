@@ -23,6 +23,18 @@ static enum err tags_of(const struct seal_key *key, struct bytes attributes, uin
     return ERR_OK;
 }
 
+enum err worker_tags_of(const struct session_keys *keys,
+                        struct bytes blob,
+                        struct bytes attributes,
+                        uint8_t *out)
+{
+    struct blob_header h;
+    const struct seal_key *key = NULL;
+    TRY(blob_parse(blob, &h));
+    TRY(seal_ring_find(&keys->ring, &h, &key));
+    return h.kind == BLOB_SESSION ? ERR_OK : tags_of(key, attributes, out);
+}
+
 /* The number of objects at the start of the operation's reply: their blobs, then their
  * attributes. */
 static unsigned objects_in_answer(unsigned command)

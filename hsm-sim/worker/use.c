@@ -204,6 +204,10 @@ enum err key_use_open_for(struct key_use *u,
                           const struct core_request *r,
                           enum mech_op op)
 {
+    if (container_is(r->section[CORE_IN(VERIFY, blob)])) {
+        TRY(key_use_open_masked(u, w, r->handle, r->section[CORE_IN(VERIFY, blob)]));
+        return is_faulty(w, u->opened.header.object_id) ? ERR_FAULT : ERR_OK;
+    }
     return (op == MECH_VERIFY || op == MECH_ENCRYPT) &&
                    inline_key_is(r->section[CORE_IN(VERIFY, blob)])
                ? open_inline(u, w, r)

@@ -81,7 +81,9 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
     const struct audit_act *act = audit_act_of(r->command);
     const struct session_keys *keys = act == NULL ? NULL : worker_keys_known(w, r->handle);
     struct audit_use use;
-    if (keys == NULL || (keys->session_info.audit & (act->class | AUDIT_FIRST)) == 0) {
+    const bool noted = w->audit.noted && e == ERR_OK;
+    w->audit.noted = false;
+    if (noted || keys == NULL || (keys->session_info.audit & (act->class | AUDIT_FIRST)) == 0) {
         return ERR_OK;
     }
     fill(r, act, &keys->session_info, e, &use);
@@ -98,6 +100,30 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
     return act->class == AUDIT_KEYMANAGE
                ? report(w, AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u))
                : ERR_OK;
+}
+
+enum err worker_uses_note_each(struct worker *w, const struct core_request *r, struct bytes ids)
+{
+    const struct audit_act *act = audit_act_of(r->command);
+    const struct session_keys *keys = worker_keys_known(w, r->handle);
+    const unsigned how = AUDIT_REPORT_EVENTS | (w->audit.holds ? AUDIT_REPORT_HOLDS : 0u);
+    struct audit_use use;
+    if (act == NULL || keys == NULL) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    w->audit.noted = true;
+    fill(r, act, &keys->session_info, ERR_OK, &use);
+    if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
+        return ERR_OK;
+    }
+    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
+        memcpy(use.object, ids.data + at, ID_SIZE);
+        if (audit_uses_add(w->audit.uses, &use) == ERR_FULL) {
+            TRY(report(w, how));
+            TRY(audit_uses_add(w->audit.uses, &use));
+        }
+    }
+    return report(w, how);
 }
 
 void worker_tick(struct worker *w, uint64_t now_ns)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's dispatcher and long-lived state: contexts, keyring keys by handle, and three locked
+/* The worker's dispatcher and long-lived state: contexts, keyring keys by handle, and locked
  * buffers. One thread and one operation at a time. Any failure that a client can cause becomes an
  * error in the reply. */
 #include "hsm-sim/worker/worker.h"
@@ -89,6 +89,7 @@ static enum err open_parts(struct worker *w)
     TRY(worker_uses_open(w));
     TRY(stc_tunnel_open(&w->stc));
     TRY(secret_alloc(&w->plain, LIMIT_BLOB));
+    TRY(secret_alloc(&w->container, LIMIT_BLOB));
     TRY(secret_alloc(&w->material, MATERIAL_SIZE));
     TRY(secret_alloc(&w->scratch, LIMIT_KEYMGR_FRAME));
     TRY(warm_up(w));
@@ -133,6 +134,7 @@ void worker_close(struct worker *w)
     free(w->cache);
     mech_close(&w->mech);
     secret_drop(&w->plain);
+    secret_drop(&w->container);
     secret_drop(&w->material);
     secret_drop(&w->scratch);
     free(w);

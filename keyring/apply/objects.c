@@ -223,6 +223,58 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
     return write_keyring(a, keyring, keyring->object_count + create->n_objects, create->n_objects);
 }
 
+/* -- insert -------------------------------------------------------------------------------- */
+
+/* *is_new: neither the keyring nor an earlier object of the command has this id. */
+static enum err check_inserted(struct apply *a,
+                               const Ringkeep__KeyringRow *keyring,
+                               const Ringkeep__ObjectsCreate *m,
+                               size_t i,
+                               bool *is_new)
+{
+    const Ringkeep__NewObject *object = m->objects[i];
+    struct blob_header h;
+    TRY(check_blob(object->blob, m->keyring_id, object->object_id, &h));
+    TRY(check_key(keyring, &h));
+    TRY(check_tags(object->has_tags, object->tags));
+    const struct rows_key key = object_key(m->keyring_id, object->object_id);
+    const enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&key));
+    *is_new = e == ERR_NOTFOUND;
+    for (size_t j = 0; j < i && *is_new; j++) {
+        *is_new = !apply_same(object->object_id, m->objects[j]->object_id);
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* The outcome's number is the first handle if every object is new, and otherwise 0. */
+enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__ObjectsCreate *m = c->objects_insert;
+    const Ringkeep__NewObject *added[LIMIT_CONTAINER_OBJECTS];
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    size_t count = 0;
+    TRY(writable(a, m->keyring_id, &keyring));
+    if (m->n_objects == 0 || m->n_objects > LIMIT_CONTAINER_OBJECTS) {
+        return ERR_MALFORMED;
+    }
+    TRY(check_able(a, m));
+    for (size_t i = 0; i < m->n_objects; i++) {
+        bool is_new = false;
+        TRY(check_inserted(a, keyring, m, i, &is_new));
+        if (is_new) {
+            added[count++] = m->objects[i];
+        }
+    }
+    if (keyring->object_count + count > LIMIT_OBJECTS_PER_KEYRING) {
+        return ERR_FULL;
+    }
+    a->out->number = count == m->n_objects ? keyring->next_handle : 0;
+    for (size_t i = 0; i < count; i++) {
+        TRY(write_object(a, m->keyring_id, added[i], keyring->next_handle + i));
+    }
+    return count == 0 ? ERR_OK : write_keyring(a, keyring, keyring->object_count + count, count);
+}
+
 /* -- restore ------------------------------------------------------------------------------- */
 
 static enum err forget_tombstone(struct apply *a, uint64_t stamp, const struct rows_key *object)

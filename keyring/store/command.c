@@ -120,7 +120,8 @@ static bool is_command(struct bytes command, Ringkeep__Command__OpCase op)
 
 bool command_grows(struct bytes command)
 {
-    return is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_CREATE);
+    return is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_CREATE) ||
+           is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_INSERT);
 }
 
 bool command_begins(struct bytes command)

@@ -12,7 +12,8 @@ suite() { # BUILD GROUP..: its lines
 }
 t "make up makes a cluster of three" up
 suite "$BUILD" || e2e_failed=1
-exported() { test "$(nm -D --defined-only "$module" | awk '{ print $3 }' | sort | tr '\n' ' ')" = "C_GetFunctionList C_GetInterface C_GetInterfaceList "; }
+vendor_functions() { sed -n 's/^CK_RV \(CA_[A-Za-z]*\)(.*/\1/p' "$here/client/ringkeep_pkcs11.h" | LC_ALL=C sort | tr '\n' ' '; }
+exported() { test "$(nm -D --defined-only "$module" | awk '{ print $3 }' | LC_ALL=C sort | tr '\n' ' ')" = "$(vendor_functions)C_GetFunctionList C_GetInterface C_GetInterfaceList "; }
 # A forked child cannot reach what other threads' stacks pointed at: no leaks counted there.
 valgrind_finds_nothing() {
     "${checked[@]}" --leak-check=full --errors-for-leak-kinds=definite "${driver[@]}" objects digests operations recover stress logins finalize &&

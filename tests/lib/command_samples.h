@@ -170,6 +170,8 @@ void sample_keyring_stage(
 /* destroyed_s 0: no tombstone is named. */
 void sample_object_restore(
     struct buf *out, struct sample *s, unsigned keyring, unsigned object, uint64_t destroyed_s);
+/* Objects `first` and the next one. */
+void sample_objects_insert(struct buf *out, struct sample *s, unsigned keyring, unsigned first);
 void sample_keyring_rename(struct buf *out, struct sample *s, unsigned keyring, const char *label);
 /* KeyringDelete that remembers the assignments, and KeyringRestore that gives them back. */
 void sample_keyring_retire(struct buf *out, struct sample *s, unsigned keyring);

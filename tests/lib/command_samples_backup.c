@@ -160,6 +160,28 @@ void sample_object_restore(
     sample_command(out, s, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m);
 }
 
+void sample_objects_insert(struct buf *out, struct sample *s, unsigned keyring, unsigned first)
+{
+    Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
+    Ringkeep__NewObject o[2], *list[] = { &o[0], &o[1] };
+    struct buf blob[2] = { 0 };
+    uint8_t keyring_id[ID_SIZE], object_id[2][ID_SIZE];
+    sample_id(keyring_id, 'K', keyring);
+    for (unsigned i = 0; i < 2; i++) {
+        sample_id(object_id[i], 'O', first + i);
+        sample_blob(&blob[i], BLOB_TOKEN, keyring, first + i, 1000, 60);
+        ringkeep__new_object__init(&o[i]);
+        o[i].object_id = binary(bytes_of(object_id[i], ID_SIZE));
+        o[i].blob = binary(buf_bytes(&blob[i]));
+    }
+    m.keyring_id = binary(bytes_of(keyring_id, ID_SIZE));
+    m.n_objects = 2;
+    m.objects = list;
+    sample_command(out, s, RINGKEEP__COMMAND__OP_OBJECTS_INSERT, &m);
+    buf_drop(&blob[0]);
+    buf_drop(&blob[1]);
+}
+
 void sample_restore_rows(struct buf *out, struct sample *s, unsigned keyring, unsigned object)
 {
     Ringkeep__RestoreRows restore = RINGKEEP__RESTORE_ROWS__INIT;

@@ -32,6 +32,7 @@ cluster
 hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/multibuf
 hsm-sim/state
 hsm-sim/login hsm-sim/member hsm-sim/tamper
+hsm-sim/masking
 hsm-sim/keymgr
 hsm-sim/worker
 hsm-sim
@@ -39,7 +40,7 @@ appliance/task
 appliance/state
 appliance/ssh
 appliance/listener
-appliance/request appliance/object
+appliance/request appliance/object appliance/masking
 appliance/periodic
 appliance/admin appliance/account appliance/backup
 appliance/monitoring

@@ -107,48 +107,6 @@ enum err cli_key_list(struct cli *s)
 
 /* -- one object by name ------------------------------------------------------------------- */
 
-static size_t count_class(const json_t *rows, const char *class)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        count += strcmp(json_string_value(json_object_get(json_array_get(rows, i), "class")),
-                        class) == 0;
-    }
-    return count;
-}
-
-static bool share_their_id(const json_t *rows)
-{
-    const json_t *first = json_object_get(json_array_get(rows, 0), "id");
-    for (size_t i = 1; i < json_array_size(rows); i++) {
-        if (!json_equal(first, json_object_get(json_array_get(rows, i), "id"))) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the
- * others may be objects that nobody means. Without a CKA_ID, only a pair belongs together. */
-static bool is_one_key(const json_t *rows)
-{
-    const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");
-    const size_t private = count_class(rows, "private key");
-    const size_t public = count_class(rows, "public key");
-    const bool has_id = json_string_length(json_object_get(json_array_get(rows, 0), "id")) > 0;
-    return secret + private <= 1 && secret + public <= 1 && count < KEY_MATCHES &&
-           share_their_id(rows) && (has_id || count == 1 || count == private + public);
-}
-
-static enum err say_several(struct cli *s, const json_t *rows)
-{
-    char list[KEY_NAMES];
-    return cli_error(s, ERR_USAGE,
-                     "key destroy: '%s' matches several keys, so nothing was destroyed; select one "
-                     "by its object id: %s",
-                     s->argument[1], key_match_names(rows, list));
-}
-
 static enum err destroy_one(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],
@@ -177,10 +135,7 @@ static enum err destroy_all(struct cli *s,
                             struct key_match *m)
 {
     struct key_listing l = { .s = s, .rows = m->rows };
-    TRY(key_match_find(s, c, id, m));
-    if (!is_one_key(m->rows)) {
-        return say_several(s, m->rows);
-    }
+    TRY(key_match_whole(s, c, id, m, "destroyed"));
     if (s->options.dry_run) {
         char list[KEY_NAMES];
         return output_preview(s, "destroy %s", key_match_names(m->rows, list));

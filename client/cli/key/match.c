@@ -370,3 +370,53 @@ enum err key_match_one(struct cli *s,
     m->rows = NULL;
     return e;
 }
+
+static size_t count_class(const json_t *rows, const char *class)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        count += strcmp(json_string_value(json_object_get(json_array_get(rows, i), "class")),
+                        class) == 0;
+    }
+    return count;
+}
+
+static bool share_their_id(const json_t *rows)
+{
+    const json_t *first = json_object_get(json_array_get(rows, 0), "id");
+    for (size_t i = 1; i < json_array_size(rows); i++) {
+        if (!json_equal(first, json_object_get(json_array_get(rows, i), "id"))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the
+ * others may be objects that nobody means. Without a CKA_ID, only a pair belongs together. */
+static bool is_one_key(const json_t *rows)
+{
+    const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");
+    const size_t private = count_class(rows, "private key");
+    const size_t public = count_class(rows, "public key");
+    const bool has_id = json_string_length(json_object_get(json_array_get(rows, 0), "id")) > 0;
+    return secret + private <= 1 && secret + public <= 1 && count < KEY_MATCHES &&
+           share_their_id(rows) && (has_id || count == 1 || count == private + public);
+}
+
+enum err key_match_whole(struct cli *s,
+                         struct ringkeep_client *c,
+                         const uint8_t id[ID_SIZE],
+                         struct key_match *m,
+                         const char *done)
+{
+    char list[KEY_NAMES];
+    TRY(key_match_find(s, c, id, m));
+    if (is_one_key(m->rows)) {
+        return ERR_OK;
+    }
+    return cli_error(s, ERR_USAGE,
+                     "%s: '%s' matches several keys, so nothing was %s; select one by its object "
+                     "id: %s",
+                     s->command->name, m->name, done, key_match_names(m->rows, list));
+}

@@ -47,6 +47,13 @@ enum err key_match_one(struct cli *s,
                        struct ringkeep_client *c,
                        const uint8_t id[ID_SIZE],
                        struct key_match *m) MUST_USE;
+/* The same for one key with its public key and certificates. Requires m->rows. `done` completes
+ * "nothing was" in the message of ERR_USAGE. */
+enum err key_match_whole(struct cli *s,
+                         struct ringkeep_client *c,
+                         const uint8_t id[ID_SIZE],
+                         struct key_match *m,
+                         const char *done) MUST_USE;
 /* A row as "private key 4d1f.. 'web'", and all rows with commas between them. */
 #define KEY_NAMES 1024u
 int key_match_name(const json_t *row, char *out, size_t size);

@@ -276,6 +276,8 @@ ENTRY(audit_classes_older, RECOVERED(sample_audit_classes(o, s, 1)))
 
 /* Version 6. */
 ENTRY(raise_6, RECOVERED(sample_cluster_raise(o, s, 6, 90)))
+ENTRY(inserted, RECOVERED(sample_objects_insert(o, s, 9, 70)))
+ENTRY(inserted_partly, RECOVERED(sample_objects_insert(o, s, 9, 71)))
 
 ENTRY(approval_opened, RECOVERED(sample_approval_open(o, s, 1, 1, 1)))
 ENTRY(approval_voted, RECOVERED(sample_approval_vote(o, s, 1, 1, true)))
@@ -410,6 +412,8 @@ static void (*const more[])(struct buf *, struct sample *) = {
     approval_voted,
     approval_used,
     approval_replaced,
+    inserted,
+    inserted_partly,
     tamper_marked,
     tamper_not_replaced,
     tamper_lifted,

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Logs a keyring role in at the admin socket, with the request's envelope "password". The attempt
+ * is reserved and resolved in the log like an application's (docs/internals/replication.md 3), so
+ * this gives nobody extra guesses. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_ADMIN_KEYRING_LOGIN_H
+#define RINGKEEP_APPLIANCE_ADMIN_KEYRING_LOGIN_H
+
+#include "appliance/admin/request.h"
+#include "sks/blob.h"
+
+/* Must be the first member of r->state. The caller sets keyring_id. */
+struct admin_keyring_login {
+    uint8_t keyring_id[ID_SIZE];
+    uint8_t ticket[BLOB_TICKET_SIZE]; /* the result */
+    uint8_t attempt_id[ID_SIZE];
+    unsigned role;
+    uint64_t start_ms;
+    enum err result;
+    admin_cb next;
+};
+/* A tail call: next runs only on success. */
+void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next);
+
+#endif

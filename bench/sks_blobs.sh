@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Part of `make bench-sks`: P-256 signatures from BLOBS different blobs beside those of one stored key, and the time
+# to clone CLONES key pairs beside the time to create them. Variables: these two, and SECONDS_EACH.
+# shellcheck source=bench/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/lib/blobs.sh
+. "$here/tests/lib/blobs.sh"
+measure() { "$BUILD/ringkeep-bench-blobs" "$1" "$DIR/client/ringkeep.conf" users "$DIR/secrets/demo.pin" "${@:2}"; }
+
+say "starting three members"
+cluster_up
+"$BUILD/ringkeep" domain new "$DIR/domain" >/dev/null
+for keyring in users copies; do
+    new_keyring "$keyring" private_masking=1 private_cloning=1 >/dev/null
+    add_domain "$keyring" "$DIR/domain" >/dev/null
+done
+say "machine: $(machine); $(date -u +%F); 64 calls in flight, three rounds of $SECONDS_EACH s each"
+measure sign "${BLOBS:-100000}" "$SECONDS_EACH"
+measure clone "${CLONES:-10000}" copies

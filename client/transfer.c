@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Builds BLOB and CLONE requests, and delivers the objects of their replies. */
+#include "client/transfer.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
+#include "client/route.h"
+
+#define MINOR_OF_TRANSFERS 4u
+
+struct transfer_wire {
+    Ringkeep__Transfer message;
+    Ringkeep__Write write;
+    struct client_ids ids;
+    Ringkeep__KeyRef ref[LIMIT_CONTAINER_OBJECTS], *refs[LIMIT_CONTAINER_OBJECTS];
+    uint8_t wanted[LIMIT_CONTAINER_OBJECTS][CONTAINER_WANTED]; /* filled in by the STC plan */
+    uint8_t challenge[ID_SIZE];
+    struct buf envelope;
+};
+
+void client_transfer_drop(struct client_transfer *t)
+{
+    message_drop(&t->request.arena);
+    if (t->wire != NULL) {
+        buf_drop(&t->wire->envelope);
+    }
+    free(t->wire);
+    t->wire = NULL;
+}
+
+enum err client_transfer_begin(struct client_transfer *t,
+                               struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE],
+                               enum container_step step,
+                               struct bytes data)
+{
+    const struct transfer_step *row = transfer_step_find(step);
+    assert(row != NULL);
+    client_transfer_drop(t);
+    t->wire = calloc(1, sizeof *t->wire);
+    if (t->wire == NULL) {
+        return ERR_NOMEM;
+    }
+    t->client = client_route(c, keyring_id);
+    ringkeep__transfer__init(&t->wire->message);
+    t->wire->message.step = step;
+    t->wire->message.has_data = data.size > 0;
+    t->wire->message.data = client_pb_of(data.data, data.size);
+    t->request = (struct client_request){ CLIENT_REQUEST_AT(keyring_id, BLOB, t->wire->message),
+                                          .request_ms = LIMIT_REQUEST_MS };
+    t->request.type = row->frame;
+    t->passwords = bytes_of(NULL, 0);
+    return ERR_OK;
+}
+
+void client_transfer_writes(struct client_transfer *t)
+{
+    client_ops_begin_write(t->client, &t->wire->ids, &t->wire->write);
+    t->wire->message.write = t->request.write = &t->wire->write;
+    t->request.request_ms = 0;
+}
+
+enum err client_transfer_objects(struct client_transfer *t,
+                                 const struct ringkeep_key *objects,
+                                 size_t count)
+{
+    size_t n = 0, size = 0;
+    for (; n < count && n < LIMIT_CONTAINER_OBJECTS; n++) {
+        TRY(client_ops_ref(&objects[n], &t->wire->ref[n]));
+        size += t->wire->ref[n].blob.len;
+        if (size > LIMIT_CONTAINER_INPUT) {
+            break;
+        }
+        t->wire->refs[n] = &t->wire->ref[n];
+    }
+    t->wire->message.n_objects = t->objects = n;
+    t->wire->message.objects = t->wire->refs;
+    t->wire->message.wanted = client_pb_of(t->wire->wanted, n * CONTAINER_WANTED);
+    return ERR_OK;
+}
+
+enum err client_transfer_check_member(const struct client_call *call)
+{
+    if (call->first.conn->minor >= MINOR_OF_TRANSFERS) {
+        return ERR_OK;
+    }
+    client_text_set("the member at %s runs an older release without blobs and cloning: upgrade it",
+                    call->first.conn->address);
+    return ERR_RELEASE;
+}
+
+static enum err prepare(struct client_call *call, void *arg)
+{
+    struct client_transfer *t = arg;
+    TRY(client_transfer_check_member(call));
+    if (t->passwords.size == 0) {
+        return ERR_OK;
+    }
+    TRY(client_ops_envelope(call, t->request.keyring_id, t->purpose, t->passwords,
+                            t->wire->challenge, &t->wire->envelope));
+    t->wire->message.has_challenge = t->wire->message.has_envelope = 1;
+    t->wire->message.challenge = client_pb_of(t->wire->challenge, ID_SIZE);
+    t->wire->message.envelope = client_pb_of(t->wire->envelope.data, t->wire->envelope.size);
+    return ERR_OK;
+}
+
+enum err client_transfer_run(struct client_transfer *t)
+{
+    t->request.prepare = prepare;
+    t->request.arg = t;
+    return client_call_run(t->client, &t->request);
+}
+
+struct bytes client_transfer_result(const struct client_transfer *t)
+{
+    return client_pb_bytes(t->request.reply->data);
+}
+
+struct delivery {
+    ringkeep_object_cb *cb;
+    void *arg;
+    size_t count;
+};
+
+static bool deliver(void *arg, const struct ringkeep_object *object)
+{
+    struct delivery *d = arg;
+    d->count++;
+    if (!(*d->cb)(d->arg, object)) {
+        *d->cb = NULL;
+    }
+    return false;
+}
+
+/* `item` is the core's receipt and the attributes. The daemon supplied the blob and the handle. */
+static bool read_object(struct bytes item,
+                        struct bytes blob,
+                        uint64_t handle,
+                        struct ringkeep_object *out)
+{
+    uint8_t hash[DIGEST_SIZE] = { 0 };
+    if (blob.size > 0) {
+        digest_sha256(&blob, 1, hash);
+    }
+    if (item.size < CONTAINER_RECEIPT ||
+        memcmp(item.data + CONTAINER_RECEIPT_HASH, hash, sizeof hash) != 0) {
+        return false;
+    }
+    *out = (struct ringkeep_object){ .handle = blob.size > 0 ? 0 : handle,
+                                     .is_private = item.data[CONTAINER_RECEIPT_PRIVATE] != 0,
+                                     .attributes = item.data + CONTAINER_RECEIPT,
+                                     .attributes_size = item.size - CONTAINER_RECEIPT,
+                                     .blob = blob.size > 0 ? blob.data : NULL,
+                                     .blob_size = blob.size };
+    memcpy(out->object_id, item.data, ID_SIZE);
+    return true;
+}
+
+enum err client_transfer_show(const struct client_transfer *t,
+                              size_t count,
+                              ringkeep_object_cb *cb,
+                              void *arg)
+{
+    const Ringkeep__Reply *reply = t->request.reply;
+    struct bytes list = client_transfer_result(t), a;
+    struct delivery d = { cb, arg, 0 };
+    for (size_t i = 0; i < count && *cb != NULL; i++) {
+        struct ringkeep_object o;
+        if (reply->n_objects != count || reply->n_blobs != count ||
+            !container_list_next(&list, &a) ||
+            !read_object(a, client_pb_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
+            client_text_set("a member returned a malformed list of new objects; repeat the call");
+            return ERR_PROTOCOL;
+        }
+        if (o.handle != 0 || o.blob != NULL) {
+            (void)deliver(&d, &o);
+            continue;
+        }
+        TRY((enum err)ringkeep_find_object(t->client, t->request.keyring_id, o.object_id, deliver,
+                                           &d));
+        if (d.count <= i) {
+            client_text_set("an object was destroyed just after it was stored; repeat the call");
+            return ERR_NOTFOUND;
+        }
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One step of a BLOB or CLONE request (proto/transfer.h), shared by blobs.c and clone.c. */
+#ifndef RINGKEEP_CLIENT_TRANSFER_H
+#define RINGKEEP_CLIENT_TRANSFER_H
+
+#include "client/ops.h"
+#include "client/ringkeep_blobs.h"
+#include "proto/transfer.h"
+
+struct client_transfer {
+    struct ringkeep_client *client; /* of the keyring's cluster */
+    struct client_request request;
+    size_t objects;                  /* that the request names */
+    struct bytes purpose, passwords; /* if set, each attempt seals them in an envelope */
+    struct transfer_wire *wire;      /* owned: the message */
+};
+void client_transfer_drop(struct client_transfer *t);
+#define CLIENT_TRANSFER_SCOPED __attribute__((cleanup(client_transfer_drop))) struct client_transfer
+
+/* t is {0} or an earlier step, which is dropped. `data` is borrowed. */
+enum err client_transfer_begin(struct client_transfer *t,
+                               struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE],
+                               enum container_step step,
+                               struct bytes data) MUST_USE;
+/* Lets the step change the keyring. */
+void client_transfer_writes(struct client_transfer *t);
+/* Names as many of the objects as one request takes: t->objects. */
+enum err client_transfer_objects(struct client_transfer *t,
+                                 const struct ringkeep_key *objects,
+                                 size_t count) MUST_USE;
+/* ERR_RELEASE if the attempt's member is too old. */
+enum err client_transfer_check_member(const struct client_call *call) MUST_USE;
+enum err client_transfer_run(struct client_transfer *t) MUST_USE;
+struct bytes client_transfer_result(const struct client_transfer *t);
+/* Passes the reply's `count` new objects to *cb, and clears *cb once that returns false. */
+enum err client_transfer_show(const struct client_transfer *t,
+                              size_t count,
+                              ringkeep_object_cb *cb,
+                              void *arg) MUST_USE;
+
+#endif

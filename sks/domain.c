@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes cloning domains and offers, and derives the key of a transfer. */
+#include "sks/domain.h"
+
+#include <string.h>
+
+#include "sks/blob.h"
+#include "sks/wipe.h"
+
+enum { AT_CHALLENGE = 8, AT_KEYRING_ID = 24, AT_LK = 40, AT_POLICIES = 72 };
+_Static_assert(sizeof(struct domain) == DOMAIN_PUBLIC + CRYPT_KEY, "the struct is the encoding");
+_Static_assert(CONTAINER_TRANSFER_HEAD == DOMAIN_OFFER_HEAD + 32, "an offer and a public key");
+
+void domains_wipe(struct domains *d)
+{
+    bytes_wipe(d, sizeof *d);
+}
+
+void domain_transfer_wipe(struct domain_transfer *t)
+{
+    bytes_wipe(t, sizeof *t);
+}
+
+enum err domains_decode(struct bytes section, struct domains *out)
+{
+    if (section.size > sizeof out->domain || section.size % sizeof out->domain[0] != 0) {
+        return ERR_BAD_CONTENT;
+    }
+    domains_wipe(out);
+    out->count = (unsigned)(section.size / sizeof out->domain[0]);
+    if (section.size > 0) {
+        memcpy(out->domain, section.data, section.size);
+    }
+    return ERR_OK;
+}
+
+struct bytes domains_bytes(const struct domains *d)
+{
+    return bytes_of(d->domain, d->count * sizeof d->domain[0]);
+}
+
+static void write_head(const struct domain_offer *offer, uint8_t out[DOMAIN_OFFER_HEAD])
+{
+    blob_prefix_write(BLOB_DOMAIN_OFFER, out);
+    memcpy(out + AT_CHALLENGE, offer->challenge, ID_SIZE);
+    memcpy(out + AT_KEYRING_ID, offer->keyring_id, ID_SIZE);
+    memcpy(out + AT_LK, offer->lk_pub, sizeof offer->lk_pub);
+    put_u64(out + AT_POLICIES, offer->policies);
+}
+
+static void read_head(const uint8_t in[DOMAIN_OFFER_HEAD], struct domain_offer *offer)
+{
+    memcpy(offer->challenge, in + AT_CHALLENGE, ID_SIZE);
+    memcpy(offer->keyring_id, in + AT_KEYRING_ID, ID_SIZE);
+    memcpy(offer->lk_pub, in + AT_LK, sizeof offer->lk_pub);
+    offer->policies = get_u64(in + AT_POLICIES);
+}
+
+static enum err offer_mac(const struct domain *d, const uint8_t *head, uint8_t out[DOMAIN_MAC])
+{
+    return crypt_hk(bytes_of(d->key, CRYPT_KEY), bytes_of(NULL, 0), "domain-offer",
+                    bytes_of(head, DOMAIN_OFFER_HEAD), out, DOMAIN_MAC);
+}
+
+enum err domain_offer_write(const struct domain_offer *offer, const struct domains *d, uint8_t *out)
+{
+    write_head(offer, out);
+    for (unsigned i = 0; i < d->count; i++) {
+        TRY(offer_mac(&d->domain[i], out, out + DOMAIN_OFFER_HEAD + i * DOMAIN_MAC));
+    }
+    return ERR_OK;
+}
+
+enum err domain_offer_check(struct bytes encoded,
+                            const struct domains *d,
+                            struct domain_offer *offer,
+                            const struct domain **common)
+{
+    uint8_t mac[DOMAIN_MAC];
+    TRY(blob_prefix_check(encoded, DOMAIN_OFFER_HEAD, LIMIT_DOMAIN_OFFER, BLOB_DOMAIN_OFFER));
+    read_head(encoded.data, offer);
+    for (unsigned i = 0; i < d->count; i++) {
+        TRY(offer_mac(&d->domain[i], encoded.data, mac));
+        for (size_t at = DOMAIN_OFFER_HEAD; at + DOMAIN_MAC <= encoded.size; at += DOMAIN_MAC) {
+            if (secret_equal(bytes_of(mac, sizeof mac), bytes_of(encoded.data + at, sizeof mac))) {
+                *common = &d->domain[i];
+                return ERR_OK;
+            }
+        }
+    }
+    return ERR_DOMAIN;
+}
+
+static enum err agree(const struct domain *d,
+                      const uint8_t own[32],
+                      const uint8_t other[32],
+                      struct domain_transfer *t)
+{
+    KEY_SCOPED(shared);
+    TRY(x25519_shared(own, other, shared));
+    return crypt_hk(bytes_of(shared, sizeof shared), bytes_of(d->key, CRYPT_KEY), "domain-transfer",
+                    bytes_of(t->head, sizeof t->head), t->key, CRYPT_KEY);
+}
+
+enum err domain_send(const struct domain *common,
+                     const struct domain_offer *offer,
+                     struct domain_transfer *out)
+{
+    KEY_SCOPED(ephemeral);
+    write_head(offer, out->head);
+    memcpy(out->domain_id, common->id, ID_SIZE);
+    TRY(crypt_random(ephemeral, sizeof ephemeral));
+    TRY(x25519_public(ephemeral, out->head + DOMAIN_OFFER_HEAD));
+    return agree(common, ephemeral, offer->lk_pub, out);
+}
+
+enum err domain_transfer_parse(struct bytes transfer,
+                               enum container_purpose purpose,
+                               struct domain_transfer *t,
+                               struct container_header *h,
+                               struct bytes *container)
+{
+    if (transfer.size < sizeof t->head) {
+        return ERR_BLOB_INVALID;
+    }
+    *container = bytes_of(transfer.data + sizeof t->head, transfer.size - sizeof t->head);
+    TRY(container_parse(*container, h));
+    memcpy(t->head, transfer.data, sizeof t->head);
+    memcpy(t->domain_id, h->key_id, ID_SIZE);
+    return h->purpose == purpose ? ERR_OK : ERR_BLOB_INVALID;
+}
+
+enum err domain_receive(const struct domains *d,
+                        const uint8_t lk_private[32],
+                        struct domain_transfer *t,
+                        struct domain_offer *offer)
+{
+    read_head(t->head, offer);
+    for (unsigned i = 0; i < d->count; i++) {
+        if (blob_id_order(d->domain[i].id, t->domain_id) == 0) {
+            return agree(&d->domain[i], lk_private, t->head + DOMAIN_OFFER_HEAD, t);
+        }
+    }
+    return ERR_DOMAIN;
+}

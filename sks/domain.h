@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A keyring's cloning domains, and the exchange that gives two keyrings of one domain the key for
+ * one container (docs/internals/blob-formats.md). Thread-safe. */
+#ifndef RINGKEEP_SKS_DOMAIN_H
+#define RINGKEEP_SKS_DOMAIN_H
+
+#include "base/crypt/crypt.h"
+#include "proto/key/container.h"
+
+struct domain {
+    uint8_t id[ID_SIZE];
+    uint8_t label[LIMIT_LABEL]; /* padded with zeros */
+    uint8_t key[CRYPT_KEY];
+};
+#define DOMAIN_PUBLIC (ID_SIZE + LIMIT_LABEL) /* the start of the struct, which may be shown */
+struct domains {
+    unsigned count;
+    struct domain domain[LIMIT_DOMAINS];
+};
+void domains_wipe(struct domains *d);
+#define DOMAINS_SCOPED __attribute__((cleanup(domains_wipe))) struct domains
+/* The annex section. domains_bytes borrows from d. */
+enum err domains_decode(struct bytes section, struct domains *out) MUST_USE;
+struct bytes domains_bytes(const struct domains *d);
+
+/* What the target states about itself. Encoded, it is followed by one MAC for each domain. */
+struct domain_offer {
+    uint8_t challenge[ID_SIZE], keyring_id[ID_SIZE], lk_pub[32];
+    uint64_t policies;
+};
+#define DOMAIN_OFFER_HEAD 80u
+#define DOMAIN_MAC ((size_t)32)
+/* Writes DOMAIN_OFFER_HEAD + d->count * DOMAIN_MAC bytes. */
+enum err domain_offer_write(const struct domain_offer *offer,
+                            const struct domains *d,
+                            uint8_t *out) MUST_USE;
+/* Finds the first of our domains that authenticates the offer. ERR_MALFORMED, ERR_DOMAIN. */
+enum err domain_offer_check(struct bytes encoded,
+                            const struct domains *d,
+                            struct domain_offer *offer,
+                            const struct domain **common) MUST_USE;
+
+/* The head of a transfer repeats the offer, and adds the source's ephemeral key. */
+struct domain_transfer {
+    uint8_t head[CONTAINER_TRANSFER_HEAD];
+    uint8_t domain_id[ID_SIZE];
+    uint8_t key[CRYPT_KEY];
+};
+void domain_transfer_wipe(struct domain_transfer *t);
+#define DOMAIN_TRANSFER_SCOPED __attribute__((cleanup(domain_transfer_wipe))) struct domain_transfer
+enum err domain_send(const struct domain *common,
+                     const struct domain_offer *offer,
+                     struct domain_transfer *out) MUST_USE;
+/* Splits a transfer, setting t->head and t->domain_id. ERR_BLOB_INVALID, also for another purpose.
+ */
+enum err domain_transfer_parse(struct bytes transfer,
+                               enum container_purpose purpose,
+                               struct domain_transfer *t,
+                               struct container_header *h,
+                               struct bytes *container) MUST_USE;
+/* Sets t->key. The offer is authentic once that key has opened the container. ERR_DOMAIN. */
+enum err domain_receive(const struct domains *d,
+                        const uint8_t lk_private[32],
+                        struct domain_transfer *t,
+                        struct domain_offer *offer) MUST_USE;
+
+#endif

@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Blobs across members, rollovers, password changes and the loss of a quorum, and the remote-signing example.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/blobs.sh
+. "$here/tests/lib/blobs.sh"
+t "the known answers are those of the second implementation" cmp <("$here/tests/lib/blobs.py" vectors) "$here/tests/vectors/blobs.txt"
+t "a cluster of three is up" up
+cd "$DIR" && umask 077 || exit
+t "a keyring allows masking" new_keyring users private_masking=1
+clients_at m1 m3
+t "for both clients" admin m1 keyring assign users at-m1 at-m3 --po-pin-file "$(pin po)"
+echo password-of-the-auditor >auditor.pin
+t "an Auditor exists" admin m1 auditor init --auditor-pin-file auditor.pin
+t "and records key management" admin m1 audit classes access,manage,keymanage,success,failure local --auditor-pin-file auditor.pin
+CONF=$(at m1)
+t "a key is generated" as_user key generate users --label alice
+as_user key export-public users alice --out alice.pem >/dev/null
+before=$(objects_of users)
+racers=()
+for n in 1 2 3; do
+    CONF='' as_user key extract users alice --out "race$n" >/dev/null &
+    racers+=($!)
+done
+wait "${racers[@]}"
+for n in 1 2 3; do t "simultaneous first extraction $n gives a blob that opens" as_user key insert users "race$n"; done
+t "the key leaves at m1" as_user key extract users --all-objects --out old --destroy
+is_audited() { admin m1 audit export | grep 'object extracted into a blob' | grep "$1"; }
+while read -r id _; do t "the audit log names each object" wait_ok 10 "the record" is_audited "$id"; done <<<"$before"
+echo "another password" >next.pin
+t "the empty keyring's password changes" as_user keyring passwd users --new-pin-file next.pin
+cp next.pin "$(pin demo)"
+CONF=$(at m3) t "the key returns at m3" as_user key insert users old
+t "with its ids and labels" is "$(objects_of users)" "$before"
+
+sanitize=()
+[[ $BUILD != */asan ]] || sanitize=("-fsanitize=address,undefined")
+t "the example compiles" cc -std=c11 -Wall -Wextra -Wpedantic -Werror "${sanitize[@]}" -I"$here/client" -o service \
+    "$here/examples/remote_signing.c" "$BUILD/libringkeep.so.0" -Wl,-rpath,"$BUILD" -lsqlite3
+coproc SERVICE { RINGKEEP_CONF=$CONF timeout 600 ./service users "$(pin demo)" keys.db; }
+exec {to}>&"${SERVICE[1]}" {from}<&"${SERVICE[0]}"
+service=$SERVICE_PID
+ask() { echo "$*" >&"$to" && read -r -t 60 -u "$from" && echo "$REPLY"; }
+answers() { ask "${@:2}" | tee /dev/stderr | grep -qE "$1"; }
+digest=$(printf contract | sha256sum | cut -c1-64)
+point=$(ask enroll bob bobs-password)
+bob_signs() { python3 -B "$here/tests/lib/blobs.py" verify "${point#ok }" "$(ask sign bob bobs-password "$digest" | cut -c4-)" contract; }
+t "the service signs with its user's key" bob_signs
+t "not with another password" answers 'passwords are wrong' sign bob eves-password "$digest"
+t "a user's key is never replaced" answers 'already enrolled' enroll bob eves-password
+t "another user enrolls" answers '^ok 04' enroll carol carols-password
+t "the keyring stores neither key" is "$(objects_of users)" "$before"
+
+t "a rollover starts" as_user keyring rollover start users
+t "only once" refused_text 1 'already in progress' as_user keyring rollover start users
+t "a dry run of its end" as_user keyring rollover end users --dry-run
+t "leaves old blobs valid" as_user key insert users old
+CONF=$(at m3) t "the key is extracted again" as_user key extract users alice --out new --destroy
+t "and so is one user's" answers '^ok' renew bob bobs-password
+t "the rollover ends" as_user keyring rollover end users
+t "the old blob is refused" refused_text 1 'after a keyring rollover' as_user key insert users old
+t "and that of the other user" answers 'masking key' sign carol carols-password "$digest"
+t "the new one opens" as_user key insert users new
+t "and its key signs" signs_as users alice alice.pem
+
+t "m2 stops" stop_member m2
+t "m3 stops" stop_member m3
+t "signing needs no quorum, so it writes no log entry" bob_signs
+guess() { for _ in $(seq 1 40); do ask sign bob eves-password "$digest"; done | grep -c 'try again in ten seconds'; }
+t "guessing is throttled" guess
+kill "$service"
+e2e_finish
