@@ -237,6 +237,7 @@ $(FEATURE_BENCHES): bench-%:
 	@set -e; for script in bench/$**.sh; do $$script; done
 bench-build: programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11
 .PHONY: $(FEATURE_BENCHES) bench-build
+bench-build: $(BUILD)/tests/standalone/index_client $(BUILD)/tests/standalone/key_generator
 # PAGE= writes no page.
 compose-bench:
 	@deploy/compose/need_engine.sh

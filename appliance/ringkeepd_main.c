@@ -469,6 +469,7 @@ static int start(struct daemon *d, uv_loop_t *loop)
     d->a.random = random_system();
     d->a.settings = &d->settings;
     d->a.find_at = cluster_find_at;
+    d->a.fetch_keys = cluster_fetch_keys;
     d->a.restart = fatal;
     if (uv_loop_init(loop) != 0 || uv_loop_init(&d->consensus) != 0) {
         return fail(EXIT_RESTART, "start", syserr("create an event loop"), NULL);

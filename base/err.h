@@ -127,6 +127,14 @@
     X(100, APPROVAL_USED, CALLER, "the approval request was already used")                         \
     X(101, KEY_GUARDED, CALLER, "an approval rule forbids this for a guarded key or keyring")      \
     X(102, APPROVAL_ELSEWHERE, CALLER, "the request is approved for another member")               \
+    X(103, ROLLOVER, CALLER, "an SMK rollover is in progress: see ringkeep smk rollover status")   \
+    X(104, NO_ROLLOVER, CALLER, "no SMK rollover is in progress")                                  \
+    X(105, SMK_NEEDED, CALLER, "the old SMK is still needed: see ringkeep smk rollover status")    \
+    X(106, SMK_SWITCHED, CALLER,                                                                   \
+      "the new SMK is already in use: finish with ringkeep smk rollover end")                      \
+    X(107, SMK_SHARES, CALLER,                                                                     \
+      "the keyring has objects under too many older SMKs: log in to it, so that they are "         \
+      "resealed")                                                                                  \
     X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
     X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \

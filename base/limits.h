@@ -352,6 +352,19 @@
 #define LIMIT_ROLLBACK_MS 1000u   /* between writes of the rollback detection state */
 #define LIMIT_HAND_OVER_MS 2000u  /* for a leadership transfer; then an election follows */
 
+/* SMK rollover (docs/internals/rollover.md) */
+#define LIMIT_SYSTEM_BLOB 2048u         /* the sealed key of the CA */
+#define LIMIT_ROLLOVER_DRAFT_MS 300000u /* a core keeps a new SMK for its start to be committed */
+#define LIMIT_ROLLOVER_SKIPPED 1024u    /* aborted rollovers that a starting core may have missed */
+#define LIMIT_ROLLOVER_EVERY_S 315360000u /* longest interval of the schedule: 3,650 days */
+#define LIMIT_ROLLOVER_SMKS 8u            /* older SMKs that a keyring's census tells apart */
+#define LIMIT_ROLLOVER_CENSUS 4096u       /* objects counted per command; part of the log format */
+#define LIMIT_ROLLOVER_KEYRINGS 64u       /* keyrings per such command */
+#define LIMIT_ROLLOVER_RECORDS 16u        /* records being resealed at once */
+#define LIMIT_ROLLOVER_BATCH 98304u       /* bytes of objects per core call and command */
+#define LIMIT_ROLLOVER_BATCHES 4u /* batches under way per member; one while clients are busy */
+#define LIMIT_ROLLOVER_NAMES 8u   /* waiting keyrings that `status` names */
+
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_SHARES 16u       /* shares of a recovery key */
 #define LIMIT_SHARES_NEEDED 7u /* largest threshold for opening a backup */

@@ -353,3 +353,8 @@ enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_a
     act(c, find_there, &f);
     return f.error;
 }
+
+void cluster_fetch_keys(struct cluster *c, uint64_t raft_id)
+{
+    atomic_store(&c->keys_from, raft_id);
+}

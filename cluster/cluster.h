@@ -66,6 +66,8 @@ enum err cluster_find_at(struct cluster *c, uint64_t raft_id, const char *peer_a
 bool cluster_members_settled(const struct cluster *c);
 /* Asks peers for the SMK now. A sealed member also does so every few seconds. */
 void cluster_peer_unseal(struct cluster *c);
+/* Has an unsealed core fetch this member's SMK set, once and by the same handshake. */
+void cluster_fetch_keys(struct cluster *c, uint64_t raft_id);
 
 /* -- recovery from a permanently lost majority: remains.c -- */
 /* These functions work on the data of a stopped member. The process must exit afterwards. */

@@ -242,8 +242,9 @@ struct keymgr_keys {
 };
 #define KEYMGR_KEYS_SIZE 256u
 /* One entry follows for each other SMK under which objects of the keyring are sealed: its id 16,
- * u64 time when it stopped being this cluster's SMK, pub 32, bk 32 (zero in a public session). */
-#define KEYMGR_PREVIOUS_KEYS 88u
+ * u64 time when it stopped being this cluster's SMK, pub 32, bk 32 (zero in a public session),
+ * ck 32. */
+#define KEYMGR_PREVIOUS_KEYS 120u
 void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZE]);
 enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out) MUST_USE;
 

@@ -10,8 +10,10 @@
 #include "base/log.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
+#include "keyring/store/rollover.h"
 #include "raft-glue/internal.h"
 #include "raft-glue/workarounds/manifest.h"
+#include "raft-glue/workarounds/payload.h"
 
 #define LEASE_CHECK_MS 100u
 #define RETRY_MS 1000u
@@ -40,6 +42,18 @@ static size_t size_of(const struct raft *raft, raft_index index)
     return e != NULL ? e->buf.len : 0;
 }
 
+/* An SMK rollover sends every object through the log, which must not fill the memory. */
+static size_t weight_of(const struct raft *raft, raft_index index)
+{
+    enum { SMALL = 4096, BATCH_WEIGHT = 8 };
+    const struct raft_entry *e = workarounds_entry(raft, index);
+    struct bytes command;
+    const bool batch = e != NULL && e->buf.len > SMALL &&
+                       payload_read(bytes_of(e->buf.base, e->buf.len), index, &command) == ERR_OK &&
+                       rollover_is_batch(command);
+    return size_of(raft, index) * (batch ? BATCH_WEIGHT : 1);
+}
+
 void snapshots_measure(struct replica *r)
 {
     struct log_size *l = &r->snapshots.size;
@@ -50,16 +64,17 @@ void snapshots_measure(struct replica *r)
     }
     while (l->last < last) {
         l->bytes += size_of(&r->raft, ++l->last);
+        l->weight += weight_of(&r->raft, l->last);
     }
 }
 
 /* How many of the newest entries up to `index` hold at most `bytes`; at least 1. */
 static unsigned count_fitting(const struct raft *raft, raft_index index, size_t bytes)
 {
-    size_t sum = size_of(raft, index);
+    size_t sum = weight_of(raft, index);
     unsigned n = 1;
-    while (index - n > raft->log.offset && sum + size_of(raft, index - n) <= bytes) {
-        sum += size_of(raft, index - n);
+    while (index - n > raft->log.offset && sum + weight_of(raft, index - n) <= bytes) {
+        sum += weight_of(raft, index - n);
         n++;
     }
     return n;
@@ -68,7 +83,7 @@ static unsigned count_fitting(const struct raft *raft, raft_index index, size_t 
 /* Whether the log's size makes a snapshot due, even if few entries were applied. */
 static bool is_heavy(const struct replica *r)
 {
-    return r->snapshots.size.bytes > r->snapshots.log_bytes / 2;
+    return r->snapshots.size.weight > r->snapshots.log_bytes / 2;
 }
 
 /* Whether the log is too large for any transfer lease to hold it. The join then fails, and writes

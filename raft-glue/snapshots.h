@@ -19,6 +19,7 @@ struct log_size {
     raft_index offset, last;
     uint64_t truncations;
     size_t bytes;
+    size_t weight; /* decides when the log is cut */
 };
 
 struct snapshots {

@@ -287,3 +287,24 @@ enum err blob_invite_parse(struct bytes invite, struct blob_invite_header *out)
     memcpy(out->nonce, invite.data + 56, sizeof(out->nonce));
     return ERR_OK;
 }
+
+enum err blob_take(struct bytes *rest, size_t extra, struct bytes *out)
+{
+    if (rest->size < BLOB_OVERHEAD) {
+        return ERR_MALFORMED;
+    }
+    const uint64_t size =
+        (uint64_t)BLOB_OVERHEAD + get_u32(rest->data + 96) + get_u32(rest->data + 100);
+    if (size > LIMIT_BLOB || size + extra > rest->size) {
+        return ERR_MALFORMED;
+    }
+    *out = bytes_of(rest->data, (size_t)size);
+    *rest = bytes_of(rest->data + out->size + extra, rest->size - out->size - extra);
+    return ERR_OK;
+}
+
+const uint8_t *blob_smk_id(struct bytes sealed)
+{
+    static const uint8_t none[ID_SIZE];
+    return sealed.size >= BLOB_PREFIX + ID_SIZE ? sealed.data + BLOB_PREFIX : none;
+}

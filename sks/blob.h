@@ -57,6 +57,10 @@ struct blob_header {
     uint8_t nonce[BLOB_NONCE];
 };
 enum err blob_parse(struct bytes blob, struct blob_header *out) MUST_USE;
+/* Takes the first of several blobs, each followed by `extra` bytes, off *rest. ERR_MALFORMED. */
+enum err blob_take(struct bytes *rest, size_t extra, struct bytes *out) MUST_USE;
+/* The SMK that a blob, record or membership list names; zeros if it is too short. Borrowed. */
+const uint8_t *blob_smk_id(struct bytes sealed);
 /* Writes the 128 bytes. The header must be one that blob_parse would accept. */
 void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER]);
 /* Validates a header before it is written. ERR_MALFORMED. */

@@ -144,6 +144,13 @@ enum err record_row_unwrap(const struct record_row *row,
                            const uint8_t kk_id[ID_SIZE],
                            const uint8_t dk[RECORD_DK],
                            uint8_t kk[CRYPT_KEY]) MUST_USE;
+/* Wraps another key under the same password and salt; kk_id must be new, so that the wrap key is.
+ * ERR_LOGIN_REQUIRED: dk is not of this row. */
+enum err record_row_rewrap(struct record_row *row,
+                           const uint8_t owner_id[ID_SIZE],
+                           const uint8_t kk_id[ID_SIZE],
+                           const uint8_t dk[RECORD_DK],
+                           const uint8_t kk[CRYPT_KEY]) MUST_USE;
 /* Derives, compares and unwraps in one call. kk may be NULL, and is zeroed if the row has no
  * wrapped key. */
 enum err record_row_login(const struct record_row *row,

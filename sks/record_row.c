@@ -210,6 +210,18 @@ static enum err make_wrap(struct record_row *row,
                     row->wrap + CRYPT_KEY);
 }
 
+enum err record_row_rewrap(struct record_row *row,
+                           const uint8_t owner_id[ID_SIZE],
+                           const uint8_t kk_id[ID_SIZE],
+                           const uint8_t dk[RECORD_DK],
+                           const uint8_t kk[CRYPT_KEY])
+{
+    if (record_row_compare(row, owner_id, dk) != ERR_OK) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    return (row->flags & RECORD_NO_WRAP) != 0 ? ERR_OK : make_wrap(row, owner_id, kk_id, dk, kk);
+}
+
 enum err record_row_set_with(struct record_row *row,
                              const uint8_t owner_id[ID_SIZE],
                              const uint8_t kk_id[ID_SIZE],

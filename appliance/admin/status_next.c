@@ -6,6 +6,7 @@
 #include "appliance/account/custom_role.h"
 #include "appliance/admin/audit.h"
 #include "appliance/admin/reachability.h"
+#include "appliance/admin/rollover_status.h"
 #include "appliance/admin/status.h"
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/periodic.h"
@@ -282,6 +283,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     put_next_expiry(r);
     custom_role_put_next(r);
     backups_put_next(r);
+    admin_rollover_put(r);
     if (core_port_status(r->a->port)->mtk_in_state != 0) {
         admin_text(
             r, "next",

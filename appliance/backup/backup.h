@@ -44,6 +44,7 @@ void backups_put_status(struct admin_request *r);
 /* Writes a warning for someone about to destroy this core's SMK if no other core has it; otherwise
  * an empty string. */
 void backups_smk_fate(const struct appliance *a, char *out, size_t size);
+uint64_t backups_smk_time(const struct Ringkeep__ClusterRow *cluster); /* 0: no SMK backup */
 void backups_put_next(struct admin_request *r); /* for `status`, if no backup has the SMK */
 /* True if this member has its data and was not removed, but its core holds none of the cluster's
  * keys. The SMK may then be restored from a Backup HSM. */

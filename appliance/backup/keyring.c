@@ -13,6 +13,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
+#include "proto/rollover.h"
 
 /* -- which keyring ----------------------------------------------------------------------------- */
 
@@ -146,6 +147,25 @@ static void undelete(struct restore *x)
 
 /* -- a live keyring ---------------------------------------------------------------------------- */
 
+static void on_shares(struct admin_request *r, const struct core_reply *core)
+{
+    (void)core;
+    restore_consent_begin(restore_of(r));
+}
+
+/* The backup's objects may be under SMKs whose shares the live record has dropped. */
+static void open_shares(struct restore *x)
+{
+    const struct core_request q = { .command = CORE_ROLLOVER_BACKUP,
+                                    .handle = x->request->handle,
+                                    .section = { wire_bytes(x->keyring->record) } };
+    if (cluster_version(x->b->a->cluster) < COMMAND_WITH_ROLLOVER) {
+        restore_consent_begin(x);
+    } else {
+        admin_core(x->request, &q, "opening the keyring's record in the backup", on_shares);
+    }
+}
+
 static enum err refuse(struct restore *x, enum err e, const char *text)
 {
     (void)snprintf(x->text, sizeof x->text, "%s", text);
@@ -235,7 +255,7 @@ static enum err decide(struct restore *x, void (**next)(struct restore *x))
     TRY(store_view_open(x->b->a->store, &view));
     enum err e = query_keyring(view, x->keyring->keyring_id.data, &live);
     if (e == ERR_OK) {
-        *next = restore_consent_begin;
+        *next = open_shares;
         TRY(admin_argument(x->request, "label") != NULL ? check_label(x, view) : ERR_OK);
         return check_live(x, live);
     }

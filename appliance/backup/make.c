@@ -19,12 +19,15 @@
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
+#include "keyring/store/rollover.h"
 
 struct make {
     struct backups *b;
     struct store_view *view;
     struct secret key;
     struct buf front;
+    bool first_of_smk; /* since a rollover */
+    uint8_t smk_id[ID_SIZE];
     struct backup_head head;
     uint8_t keyring_id[ID_SIZE]; /* where it is one for another cluster */
     bool scheduled, rotate;
@@ -72,8 +75,26 @@ static void drop(void *arg)
     free(m);
 }
 
+static void on_announced(void *arg, enum err e, const struct outcome *outcome)
+{
+    (void)arg, (void)e, (void)outcome; /* if it failed, `status` asks for another backup */
+}
+
+static void announce_smk(struct make *m)
+{
+    Ringkeep__BackupMade made = RINGKEEP__BACKUP_MADE__INIT;
+    made.has_smk_id = 1;
+    made.smk_id = wire_array(m->smk_id, ID_SIZE);
+    task_extend(&m->b->task, LIMIT_REQUEST_MS);
+    (void)!task_send(&m->b->task, NULL, RINGKEEP__COMMAND__OP_BACKUP_MADE, &made, on_announced,
+                     NULL);
+}
+
 static void finish(struct make *m, enum err e, const char *text)
 {
+    if (e == ERR_OK && m->first_of_smk) {
+        announce_smk(m);
+    }
     if (m->scheduled) {
         backup_schedule_ended(m->b, e, text);
     }
@@ -309,8 +330,11 @@ static enum err ask_core(struct make *m)
         .number = store_view_index(m->view),
         .mechanism = m->unconfirmed ? 1 : 0,
         .section = { wire_bytes(row->membership), wire_bytes(row->cluster_record),
-                     wire_bytes(row->recovery), secret_bytes(&m->key), bytes_of_text(row->label) }
+                     wire_bytes(row->recovery), secret_bytes(&m->key), bytes_of_text(row->label),
+                     wire_bytes(rollover_of(row)->recovery_smk_id) }
     };
+    m->first_of_smk = rollover_of(row)->has_previous && !rollover_of(row)->backed_up;
+    memcpy(m->smk_id, rollover_smk(row), ID_SIZE);
     task_extend(&b->task, LIMIT_REQUEST_MS);
     return task_ask(&b->task, &q, on_front, m);
 }

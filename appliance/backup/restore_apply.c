@@ -354,6 +354,7 @@ void restore_cluster_begin(struct restore *x)
     from.has_next_account = old->has_next_account;
     from.next_account = old->next_account;
     from.recovery = old->recovery;
+    from.rollover = old->rollover;
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));
     m.cluster_id = wire_array(x->head.cluster_id, ID_SIZE);
     m.recovery_epoch = wire_array(x->recovery_epoch, ID_SIZE);

@@ -157,7 +157,8 @@ static const char *find_obstacle(const struct appliance *a,
     }
     if (blob_membership_parse(wire_bytes(row->membership), &h) != ERR_OK ||
         !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(said.smk_id, ID_SIZE))) {
-        return "this member's data is encrypted under a different SMK than the one in the file";
+        return "this member's data is encrypted under a different SMK than the one in the file: "
+               "use an SMK backup from after the last rollover, or restore a full backup";
     }
     return backups_smk_is_lost(a)
                ? NULL

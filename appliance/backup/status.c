@@ -30,7 +30,7 @@ static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
 }
 
 /* The time of the newest SMK backup, from its row in the membership list (sks/smk/box.c). */
-static uint64_t smk_backup_time(const Ringkeep__ClusterRow *cluster)
+uint64_t backups_smk_time(const Ringkeep__ClusterRow *cluster)
 {
     static const uint8_t successor[9] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xff };
     const struct bytes membership = wire_bytes(cluster->membership);
@@ -49,7 +49,7 @@ static const char *smk_backup_text(const struct backups *b,
                                    const Ringkeep__ClusterRow *cluster,
                                    char out[DATE_TEXT])
 {
-    const uint64_t at = smk_backup_time(cluster);
+    const uint64_t at = backups_smk_time(cluster);
     if (at != 0) {
         return date_of(at, "", out);
     }
@@ -88,7 +88,7 @@ void backups_put_next(struct admin_request *r)
         admin_text(r, "next",
                    "there is a recovery key but no backup yet, so losing all members would lose "
                    "all keys; run: ringkeep backup create --out FILE");
-    } else if (smk_backup_time(row) == 0) {
+    } else if (backups_smk_time(row) == 0) {
         admin_text(
             r, "next",
             "nothing is backed up: if every core loses the master key (SMK), all keys are lost; "
@@ -114,7 +114,7 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
             return;
         }
     }
-    const uint64_t at = smk_backup_time(row);
+    const uint64_t at = backups_smk_time(row);
     if (at == 0 && !backups_exist(a->backups, row)) {
         (void)snprintf(
             out, size,

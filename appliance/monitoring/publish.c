@@ -7,6 +7,7 @@
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/export.h"
 #include "appliance/request/client_listener.h"
+#include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
@@ -77,6 +78,19 @@ static void report_audit(const struct appliance *a, struct monitoring_reported *
     }
 }
 
+static void report_smk(const struct appliance *a, struct monitoring_reported *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    const struct rollover_progress progress = rollover_recent(a);
+    const bool known =
+        store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
+    out->smk_age_s = known ? (double)rollover_smk_age_s(a, row) : (double)NAN;
+    out->smk_phase = known ? (double)rollover_of(row)->phase : (double)NAN;
+    out->smk_keyrings = progress.waiting;
+    out->smk_objects = (double)progress.objects_left;
+}
+
 static void report_backups(const struct appliance *a, struct monitoring_reported *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -114,6 +128,7 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     }
     report_audit(a, out);
     report_backups(a, out);
+    report_smk(a, out);
 }
 
 /* -- members --------------------------------------------------------------------------- */

@@ -26,6 +26,7 @@ struct monitoring_reported {
     bool audited; /* the audit log is known */
     int audit_percent;
     uint64_t audit_records, audit_lost;
+    double smk_age_s, smk_phase, smk_keyrings, smk_objects;
     double backup_missing, backup_failing; /* NAN: no recovery key; no schedule */
 };
 

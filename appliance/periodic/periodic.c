@@ -12,6 +12,7 @@
 #include "appliance/periodic/grace.h"
 #include "appliance/periodic/heads.h"
 #include "appliance/periodic/resealer.h"
+#include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/ssh/user_list.h"
 #include "appliance/request/client_listener.h"
@@ -256,8 +257,12 @@ static void report_record(void *arg, struct session_keyring *k)
     }
     const struct core_request q = { .command = CORE_RECORD_SEEN,
                                     .section = { wire_bytes(row->record) } };
-    if (row->version > k->seen && task_ask(in_time(d), &q, on_record_reported, d) == ERR_OK) {
+    /* A rollover changes a record's shares and seal, but not its version. */
+    const uint64_t tag = get_u64(row->record.data + row->record.len - sizeof tag);
+    if ((row->version > k->seen || tag != k->seen_tag) &&
+        task_ask(in_time(d), &q, on_record_reported, d) == ERR_OK) {
         k->seen = row->version;
+        k->seen_tag = tag;
         d->reporting++;
         d->held++;
     }
@@ -603,9 +608,10 @@ static void on_timer(uv_timer_t *timer)
 enum err periodic_open(struct appliance *a, struct periodic **out)
 {
     struct periodic *d = calloc(1, sizeof *d);
-    if (d == NULL || resealer_open(a) != ERR_OK || audit_export_open(a, &a->audit) != ERR_OK ||
-        audit_heads_open(a, &a->heads) != ERR_OK) {
+    if (d == NULL || rollover_open(a) != ERR_OK || resealer_open(a) != ERR_OK ||
+        audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &a->heads) != ERR_OK) {
         resealer_close(a);
+        rollover_close(a);
         audit_export_close(a->audit);
         free(d);
         return ERR_NOMEM;
@@ -644,6 +650,7 @@ void periodic_close(struct periodic *d)
         audit_heads_close(d->a->heads);
         d->a->heads = NULL;
         resealer_close(d->a);
+        rollover_close(d->a);
         grace_save(&d->grace);
         audit_export_close(d->a->audit);
         d->a->audit = NULL;

@@ -6,6 +6,7 @@
 
 #include "appliance/task/core_port.h"
 #include "appliance/request/ops.h"
+#include "appliance/rollover/rollover.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
@@ -319,6 +320,7 @@ static void open_in(struct request *r, const struct store_view *view)
         q.section[CORE_IN(OPEN, record)] = wire_bytes(keyring->record);
         q.section[CORE_IN(OPEN, client)] = spki;
         q.section[CORE_IN(OPEN, hello)] = wire_bytes(open->stc);
+        rollover_login(r->a, view, keyring, &q);
     } else {
         q.section[CORE_IN(OPEN_PUBLIC, record)] = wire_bytes(keyring->record);
         q.section[CORE_IN(OPEN_PUBLIC, client)] = spki;

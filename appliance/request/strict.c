@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "appliance/request/dispatch.h"
+#include "appliance/rollover/rollover.h"
 #include "appliance/state/sessions.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
@@ -81,6 +82,10 @@ static bool is_fresh_enough(const struct request *r, const struct query_uses *us
 bool strict_passes(struct request *r, const struct store_view *view)
 {
     struct query_uses uses;
+    if (r->row->state == CORE_AUTHORIZED && !rollover_serves(r->a, view)) {
+        request_fail(r, ERR_LAGGING);
+        return false;
+    }
     if (r->session.id == 0 || r->row->state != CORE_AUTHORIZED) {
         return true;
     }

@@ -59,7 +59,7 @@ unsigned sessions_count(const struct sessions *s);
 struct session_keyring {
     uint8_t keyring_id[ID_SIZE];
     unsigned sessions, logins;
-    uint64_t seen;
+    uint64_t seen, seen_tag;
     struct strict_sync strict_sync;
     uint64_t reseal_ms; /* when the resealer is to look at it next */
 };

@@ -27,6 +27,7 @@ struct periodic;
 struct audit_export;
 struct audit_heads;
 struct resealer;
+struct rollover;
 struct counts;
 struct uses;
 struct web;
@@ -53,6 +54,7 @@ struct appliance {
     struct audit_export *audit; /* owned by the periodic tasks; NULL in most tests */
     struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
+    struct rollover *rollover;  /* the same */
     /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
@@ -63,6 +65,7 @@ struct appliance {
     struct backups *backups; /* NULL in most tests */
     /* cluster_find_at; NULL where the members are a test's. */
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
+    void (*fetch_keys)(struct cluster *c, uint64_t raft_id); /* cluster_fetch_keys, likewise */
     /* A restore of the whole cluster is unfinished, so this member serves nobody. */
     bool restoring;
     char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */

@@ -146,6 +146,7 @@ enum err cli_stm_transport(struct cli *s);
 enum err cli_stm_recover(struct cli *s);
 enum err cli_member_join(struct cli *s);
 enum err cli_member_remove(struct cli *s);
+enum err cli_rollover_start(struct cli *s);
 enum err cli_client_init(struct cli *s);
 enum err cli_client_doctor(struct cli *s);
 enum err cli_client_register(struct cli *s);

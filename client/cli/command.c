@@ -78,14 +78,17 @@ const struct cli_command *command_admin(const char *name)
 /* The number of words that match the name, or 0 if they name another command. */
 static size_t matches(const char *name, const char *const *words, size_t count)
 {
-    const char *blank = strchr(name, ' ');
-    if (blank == NULL) {
-        return count >= 1 && strcmp(name, words[0]) == 0 ? 1 : 0;
+    for (size_t i = 0; i < count; i++) {
+        const size_t size = strcspn(name, " ");
+        if (strlen(words[i]) != size || memcmp(name, words[i], size) != 0) {
+            return 0;
+        }
+        if (name[size] == '\0') {
+            return i + 1;
+        }
+        name += size + 1;
     }
-    const size_t first = (size_t)(blank - name);
-    const bool both = count >= 2 && strlen(words[0]) == first &&
-                      memcmp(name, words[0], first) == 0 && strcmp(blank + 1, words[1]) == 0;
-    return both ? 2 : 0;
+    return 0;
 }
 
 const struct cli_command *command_find(const char *const *words, size_t count, size_t *used)

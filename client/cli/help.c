@@ -150,7 +150,8 @@ bool help_is_page(const char *word)
 
 enum err cli_help(struct cli *s)
 {
-    size_t used = 0, n = 0;
+    char group[LIMIT_NAME];
+    size_t used = 0;
     const struct cli_command *v = s->command->run != cli_help
                                       ? s->command /* COMMAND --help */
                                       : command_find(s->argument, s->argument_count, &used);
@@ -163,8 +164,8 @@ enum err cli_help(struct cli *s)
         help_list(s, NULL, NULL);
     } else if (strcmp(word, "options") == 0) {
         show_common_options(s);
-    } else if (strchr(word, ' ') == NULL && help_next_command(word, &n) != NULL) {
-        show_group(s, word);
+    } else if (help_group(s->argument, s->argument_count, group) == s->argument_count) {
+        show_group(s, group);
     } else {
         return options_unknown(s, s->argument, s->argument_count);
     }

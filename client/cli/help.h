@@ -23,6 +23,8 @@ bool help_next_item(const char **list, char out[LIMIT_NAME]);
 /* Iterates over the commands that users can type and that start with this word, or over all of them
  * if it is NULL. *n starts at 0. Returns NULL at the end. */
 const struct cli_command *help_next_command(const char *group, size_t *n);
+/* The group of commands that the first one or two words name. Returns how many do, or 0. */
+size_t help_group(const char *const *words, size_t count, char out[LIMIT_NAME]);
 /* The command's arguments as users see them. */
 const char *help_arguments(const struct cli_command *v);
 

@@ -175,3 +175,17 @@ size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPT
     add_passwords(&l);
     return l.count;
 }
+
+size_t help_group(const char *const *words, size_t count, char out[LIMIT_NAME])
+{
+    for (size_t named = count < 2 ? count : 2; named > 0 && strchr(words[0], ' ') == NULL;
+         named--) {
+        size_t n = 0;
+        (void)snprintf(out, LIMIT_NAME, "%.30s%s%.30s", words[0], named == 2 ? " " : "",
+                       named == 2 ? words[1] : "");
+        if (help_next_command(out, &n) != NULL) {
+            return named;
+        }
+    }
+    return 0;
+}

@@ -264,24 +264,25 @@ enum err options_unknown(struct cli *s, const char *const *words, size_t count)
 {
     char meant[LIMIT_NAME], all[512] = "";
     size_t n = 0;
-    const bool is_word = strchr(words[0], ' ') == NULL;
-    for (const struct cli_command *v; is_word && (v = help_next_command(words[0], &n)) != NULL;) {
+    char group[LIMIT_NAME];
+    const size_t named = help_group(words, count, group);
+    for (const struct cli_command *v; named > 0 && (v = help_next_command(group, &n)) != NULL;) {
         const size_t used = strlen(all);
         (void)snprintf(all + used, sizeof(all) - used, "%s%s", used == 0 ? "" : ",",
-                       v->name + strlen(words[0]));
+                       v->name + strlen(group));
     }
     const bool is_group = all[0] != '\0';
-    if (is_group && count < 2) {
-        return cli_error(s, ERR_USAGE, "'%s' requires a subcommand:%s", words[0], all);
+    if (is_group && count == named) {
+        return cli_error(s, ERR_USAGE, "'%s' requires a subcommand:%s", group, all);
     }
-    if (suggest_command(words, count, NULL, NULL, meant)) {
+    if (named < 2 && suggest_command(words, count, NULL, NULL, meant)) {
         const bool both = count > 1 && strchr(meant, ' ') != NULL;
         return cli_error(s, ERR_USAGE, "unknown command '%s%s%s'; did you mean '%s'?", words[0],
                          both ? " " : "", both ? words[1] : "", meant);
     }
     if (is_group) {
-        return cli_error(s, ERR_USAGE, "'%s' has no subcommand '%s'; use one of:%s", words[0],
-                         words[1], all);
+        return cli_error(s, ERR_USAGE, "'%s' has no subcommand '%s'; use one of:%s", group,
+                         words[named], all);
     }
     return cli_error(s, ERR_USAGE, "unknown command '%s': see 'ringkeep help'", words[0]);
 }

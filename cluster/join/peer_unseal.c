@@ -5,6 +5,8 @@
  * membership lists. Loop thread. */
 #include <string.h>
 
+#include <stdatomic.h>
+
 #include "base/log.h"
 #include "proto/core.h"
 #include "cluster/join/internal.h"
@@ -167,10 +169,13 @@ static bool choose_donor(struct cluster *c)
 static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
 {
     struct peer_unseal *in = &c->join->peer_unseal;
-    if (in->busy || now_ms < in->next_ms) {
+    const uint64_t wanted = atomic_exchange(&c->keys_from, 0);
+    if (in->busy || (wanted == 0 && now_ms < in->next_ms)) {
         return;
     }
-    if (is_authorized(c) ? !find_newer(c) : !choose_donor(c)) {
+    if (wanted != 0) {
+        in->donor_raft_id = wanted;
+    } else if (is_authorized(c) ? !find_newer(c) : !choose_donor(c)) {
         in->next_ms = now_ms + NOBODY_MS;
         return;
     }

@@ -191,6 +191,7 @@ struct cluster_events {
 struct cluster {
     struct cluster_options o; /* strings point into the fields below */
     const struct cluster_events *events;
+    _Atomic uint64_t keys_from; /* cluster_fetch_keys, from any thread; 0: nobody */
     char name[LIMIT_NAME + 1];
     char client_address[LIMIT_ADDRESS], peer_address[LIMIT_ADDRESS], join_address[LIMIT_ADDRESS];
     char peer_bind[LIMIT_ADDRESS], join_bind[LIMIT_ADDRESS];

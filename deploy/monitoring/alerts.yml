@@ -186,6 +186,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The last restore drill failed"
           runbook: troubleshooting.md#ringkeepdrillfailed
+      - alert: RingkeepSmkOld
+        expr: ringkeep_smk_age_seconds > 63072000
+        for: 3600s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: The SMK is more than two years old"
+          runbook: troubleshooting.md#ringkeepsmkold
+      - alert: RingkeepSmkRolloverOpen
+        expr: ringkeep_smk_rollover_phase > 0
+        for: 86400s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: An SMK rollover has not ended for a day"
+          runbook: troubleshooting.md#ringkeepsmkrolloveropen
+      - alert: RingkeepSmkKeyringsWaiting
+        expr: ringkeep_smk_keyrings_waiting > 0
+        for: 86400s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: Keyrings have had objects under an older SMK for a day"
+          runbook: troubleshooting.md#ringkeepsmkkeyringswaiting
       - alert: RingkeepBackupOld
         expr: ringkeep_backup_age_seconds > 691200
         for: 3600s

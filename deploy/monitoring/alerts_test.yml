@@ -312,6 +312,42 @@ tests:
             exp_annotations: { summary: "m1:9410: The last restore drill failed", runbook: "troubleshooting.md#ringkeepdrillfailed" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_smk_age_seconds{job="ringkeep",instance="m1:9410"}'
+        values: 63072000x20 63072001x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepSmkOld, exp_alerts: [] }
+      - { eval_time: 80m, alertname: RingkeepSmkOld, exp_alerts: [] }
+      - eval_time: 82m
+        alertname: RingkeepSmkOld
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The SMK is more than two years old", runbook: "troubleshooting.md#ringkeepsmkold" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_smk_rollover_phase{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepSmkRolloverOpen, exp_alerts: [] }
+      - { eval_time: 1460m, alertname: RingkeepSmkRolloverOpen, exp_alerts: [] }
+      - eval_time: 1462m
+        alertname: RingkeepSmkRolloverOpen
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: An SMK rollover has not ended for a day", runbook: "troubleshooting.md#ringkeepsmkrolloveropen" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_smk_keyrings_waiting{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepSmkKeyringsWaiting, exp_alerts: [] }
+      - { eval_time: 1460m, alertname: RingkeepSmkKeyringsWaiting, exp_alerts: [] }
+      - eval_time: 1462m
+        alertname: RingkeepSmkKeyringsWaiting
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: Keyrings have had objects under an older SMK for a day", runbook: "troubleshooting.md#ringkeepsmkkeyringswaiting" }
+  - interval: 1m
+    input_series:
       - series: 'ringkeep_backup_age_seconds{job="ringkeep",instance="m1:9410"}'
         values: 691200x20 691201x200
     alert_rule_test:

@@ -8,34 +8,10 @@
 #include <string.h>
 
 #include "hsm-sim/state/answer.h"
+#include "hsm-sim/state/class_tags.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/time.h"
 #include "proto/audit/classes.h"
-
-#define TAG 32u
-
-/* Both tags cover everything that precedes them. The auditor's needs the CUK, too, so that the
- * replicated state alone does not let anyone test guesses of the password. */
-static enum err make_tag(const struct keymgr *k,
-                         const uint8_t *setting,
-                         size_t offset,
-                         uint8_t out[TAG])
-{
-    const bool of_auditor = offset == AUDIT_SETTING_AUDITOR_TAG;
-    const struct bytes salt = of_auditor
-                                  ? bytes_of(audit_log_shared(k->acts.log)->auditor_key, CRYPT_KEY)
-                                  : bytes_of(k->state.cluster_id, ID_SIZE);
-    return crypt_hk(bytes_of(k->cuk, CRYPT_KEY), salt,
-                    of_auditor ? "audit-classes-auditor" : "audit-classes",
-                    bytes_of(setting, offset), out, TAG);
-}
-
-static bool has_tag(const struct keymgr *k, const uint8_t *setting, size_t offset)
-{
-    uint8_t tag[TAG];
-    return make_tag(k, setting, offset, tag) == ERR_OK &&
-           bytes_equal(bytes_of(tag, TAG), bytes_of(setting + offset, TAG));
-}
 
 enum err keymgr_audit_classes_issue(struct keymgr_call *call, struct keymgr_out *out)
 {
@@ -52,8 +28,8 @@ enum err keymgr_audit_classes_issue(struct keymgr_call *call, struct keymgr_out 
     put_u32(setting, audit_log_choice(k->acts.log));
     put_u64(setting + AUDIT_SETTING_GENERATION, (own > current ? own : current) + 1);
     memcpy(setting + AUDIT_SETTING_ISSUER, k->state.core_id, ID_SIZE);
-    TRY(make_tag(k, setting, AUDIT_SETTING_AUDITOR_TAG, setting + AUDIT_SETTING_AUDITOR_TAG));
-    return make_tag(k, setting, AUDIT_SETTING_CLUSTER_TAG, setting + AUDIT_SETTING_CLUSTER_TAG);
+    TRY(class_tags_put(k, setting, AUDIT_SETTING_AUDITOR_TAG));
+    return class_tags_put(k, setting, AUDIT_SETTING_CLUSTER_TAG);
 }
 
 /* `hold` is left to the core's own auditor, because only that role can free a held log. */
@@ -66,7 +42,7 @@ static unsigned classes_to_apply(const struct keymgr *k, struct bytes setting)
         return wanted & ~(unsigned)AUDIT_HOLD;
     }
     const bool same_auditor = !bytes_all_zero(bytes_of(key, CRYPT_KEY)) &&
-                              has_tag(k, setting.data, AUDIT_SETTING_AUDITOR_TAG);
+                              class_tags_has(k, setting.data, AUDIT_SETTING_AUDITOR_TAG);
     return same_auditor ? wanted : own | (wanted & ~(unsigned)AUDIT_HOLD);
 }
 
@@ -102,7 +78,7 @@ enum err keymgr_audit_classes_seen(struct keymgr_call *call, struct keymgr_out *
         return ERR_UNSUPPORTED;
     }
     TRY(keymgr_section(call->request, 0, AUDIT_SETTING));
-    if (!has_tag(k, setting.data, AUDIT_SETTING_CLUSTER_TAG)) {
+    if (!class_tags_has(k, setting.data, AUDIT_SETTING_CLUSTER_TAG)) {
         return keymgr_refuse(k, "audit", "class setting is not from this cluster", ERR_BAD_TAG);
     }
     out->number = audit_setting_generation(setting);

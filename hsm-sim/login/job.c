@@ -245,6 +245,9 @@ enum err keymgr_job_compare(struct keymgr_job *job)
     if (e == ERR_OK && (job->row.flags & RECORD_NO_WRAP) == 0) {
         e = record_row_unwrap(&job->row, job->owner_id, job->kk_id, dk, job->kk);
     }
+    if (e == ERR_OK) {
+        memcpy(job->password_key, dk, sizeof dk);
+    }
     bytes_wipe(dk, sizeof dk);
     return e;
 }

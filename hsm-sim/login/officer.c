@@ -143,7 +143,10 @@ static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
         TRY(e);
         keymgr_note(k, "authorize", "authorized by the CO", ERR_OK);
     }
-    TRY(keymgr_home_see(k, bytes_of(job->sealed, job->sealed_size), &newer));
+    const struct bytes record = bytes_of(job->sealed, job->sealed_size);
+    /* A core that missed an SMK rollover can catch up only once it is authorized. */
+    TRY(keymgr_same_id(blob_smk_id(record), k->smk_id) ? keymgr_home_see(k, record, &newer)
+                                                       : ERR_OK);
     if (newer) {
         keymgr_note(k, "authorize", "the password used was older than the cluster's", ERR_OK);
     }
@@ -165,6 +168,9 @@ static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
     TRY(auditor_key_keep(job, false));
     if (job->role == RECORD_CO) {
         TRY(authorize(k, job));
+    }
+    if (job->role == RECORD_PO || job->role == RECORD_CO) {
+        memcpy(handle.password_key, job->password_key, sizeof handle.password_key);
     }
     memcpy(handle.ticket.ts, job->pin[0].ts, sizeof handle.ticket.ts);
     enum err e = keymgr_handles_add(k->handles, &handle, clock_boot_ms(k->clock), &added);

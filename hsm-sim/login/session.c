@@ -11,6 +11,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/shares.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/stc/channels.h"
 #include "sks/continuation.h"
@@ -95,6 +96,9 @@ static enum err derive_keys(struct keymgr *k, struct keymgr_handle *h)
     enum err e = continuation_key(t, ks, k->smk_id, h->ck);
     if (e == ERR_OK && h->has_bk) {
         e = smk_blob_key(t->kk, ks, k->smk_id, t->keyring_id, t->kk_id, h->bk);
+    }
+    if (e == ERR_OK) {
+        memcpy(h->smk_id, k->smk_id, ID_SIZE);
     }
     bytes_wipe(ks, sizeof ks);
     return e;
@@ -236,21 +240,23 @@ enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out
     return ticket_seal(&h->ticket, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
-/* Objects that migrated with the keyring are sealed under the source cluster's SMK. */
+/* Objects are sealed under other SMKs after a migration or a rollover. */
 static enum err put_past(struct keymgr *k, const struct keymgr_handle *h, struct keymgr_out *out)
 {
-    const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
+    SMK_SHARES_SCOPED shares = { 0 };
     const struct ticket *t = &h->ticket;
-    if (f == NULL || f->share_count == 0) {
+    TRY(keymgr_shares_of_session(k, h, &shares));
+    if (shares.count == 0) {
         return ERR_OK;
     }
-    uint8_t *at = keymgr_out_space(out, f->share_count * (size_t)KEYMGR_PREVIOUS_KEYS);
-    for (unsigned i = 0; i < f->share_count; i++, at += KEYMGR_PREVIOUS_KEYS) {
-        const struct record_share *s = &f->share[i];
+    uint8_t *at = keymgr_out_space(out, shares.count * (size_t)KEYMGR_PREVIOUS_KEYS);
+    for (unsigned i = 0; i < shares.count; i++, at += KEYMGR_PREVIOUS_KEYS) {
+        const struct record_share *s = &shares.share[i];
         memcpy(at, s->smk_id, ID_SIZE);
         put_u64(at + 16, s->retired);
         memcpy(at + 24, s->pub, CRYPT_KEY);
         memset(at + 56, 0, CRYPT_KEY);
+        TRY(continuation_key(t, s->ks, s->smk_id, at + 88));
         TRY(h->has_bk ? smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56)
                       : ERR_OK);
     }
@@ -266,6 +272,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_keys keys = { 0 };
     TRY(keymgr_session(k, call->request->handle, &h));
     TRY(keymgr_act_may(k, AUDIT_USAGE));
+    TRY(keymgr_same_id(h->smk_id, k->smk_id) ? ERR_OK : derive_keys(k, h));
     memcpy(keys.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(keys.smk_id, k->smk_id, ID_SIZE);
     memcpy(keys.pub, h->pub, sizeof keys.pub);

@@ -229,6 +229,17 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
     return known && goes_on(&k->state, &own, g) ? ERR_OK : ERR_REFUSED;
 }
 
+/* A sealed core opens its own set with the CUK that it received. If that is another one, the newer
+ * cluster record shows that a rollover has replaced it. */
+static enum err merge_sets(const struct keymgr *k, struct key_set *g)
+{
+    __attribute__((cleanup(smk_set_wipe))) struct smk_set own = k->set;
+    const enum err e = k->authorized ? ERR_OK
+                                     : smk_set_open(bytes_of(k->state.set, sizeof k->state.set),
+                                                    g->taken.cuk, k->state.cluster_id, &own);
+    return e == ERR_OK ? smk_set_merge(&own, &g->taken.set) : e == ERR_BAD_TAG ? ERR_OK : e;
+}
+
 static enum err take_key_set(struct keymgr *k,
                              struct bytes m3,
                              struct key_set *g,
@@ -240,6 +251,7 @@ static enum err take_key_set(struct keymgr *k,
     TRY(clone_joiner_take_m3(&j->joiner, m3, own, &g->taken));
     TRY(open_key_set(p.cluster_id, g));
     TRY(evaluate_key_set(k, &p, g));
+    TRY(p.purpose == CLONE_JOIN ? ERR_OK : merge_sets(k, g));
     TRY(clone_joiner_fingerprint(&j->joiner, words));
     const struct keymgr_membership m = {
         .cluster_id = p.cluster_id,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "hsm-sim/login/session.h"
+#include "hsm-sim/member/login_keys.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
@@ -63,6 +64,15 @@ static uint64_t next_key_version(struct keymgr *k, const struct membership *seen
     }
     const uint64_t row = (uint64_t)(own - seen->row);
     return smk_lk_version_next(old, seen->version * LIMIT_MEMBERSHIP_ROWS + row);
+}
+
+enum err keymgr_login_keys_generate(struct keymgr *k, struct smk_set *set)
+{
+    struct membership list;
+    TRY(keymgr_state_membership(&k->state, &list));
+    set->lk_version = next_key_version(k, &list);
+    TRY(crypt_random(set->tk, CRYPT_KEY));
+    return crypt_random(set->lk_private, CRYPT_KEY);
 }
 
 static enum err generate_keys(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct smk_set *set)

@@ -11,6 +11,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/shares.h"
 #include "hsm-sim/state/time.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/migration.h"
@@ -133,6 +134,7 @@ static enum err seal(struct keymgr *k,
     TRY(check_request(k, &to));
     TRY(keymgr_record_see(k, q->section[CORE_IN(MIGRATION_SEAL, record)], r));
     TRY(check_record(k, r));
+    TRY(keymgr_shares_carry(k, r));
     TRY(fill_box(k, r, q->section[CORE_IN(MIGRATION_SEAL, rows_key)], b));
     TRY(fill_head(k, q, &to, &head));
     head.box_size = (uint32_t)migration_box_size(b);
@@ -210,6 +212,7 @@ static enum err take_record(struct keymgr *k,
     memcpy(share.ks, b->ks, CRYPT_KEY);
     memcpy(share.pub, b->pub, CRYPT_KEY);
     record_share_put(r, &share);
+    memcpy(r->smk_id, k->smk_id, ID_SIZE);
     bytes_wipe(&share, sizeof share);
     return ERR_OK;
 }

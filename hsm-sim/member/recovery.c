@@ -111,6 +111,9 @@ static enum err fill_box(struct keymgr *k, struct bytes rows_key, struct recover
     memcpy(b->domain_id, k->state.domain_id, ID_SIZE);
     memcpy(b->rows_key, rows_key.data, CRYPT_KEY);
     b->set = k->set;
+    if (b->set.pending) {
+        smk_set_settle(&b->set); /* the next SMK seals nothing yet */
+    }
     b->membership_size = k->state.membership_size;
     memcpy(b->membership, k->state.membership, b->membership_size);
     const enum err e =
@@ -125,7 +128,8 @@ static enum err fill_head(struct keymgr *k,
                           struct backup_head *h)
 {
     memcpy(h->cluster_id, k->state.cluster_id, ID_SIZE);
-    memcpy(h->smk_id, k->smk_id, ID_SIZE);
+    const struct bytes older = q->section[CORE_IN(BACKUP_BEGIN, recovery_smk_id)];
+    memcpy(h->smk_id, older.size == ID_SIZE ? older.data : k->smk_id, ID_SIZE);
     memcpy(h->core_id, k->state.core_id, ID_SIZE);
     memcpy(h->id_pub, k->id_pub, sizeof h->id_pub);
     memcpy(h->recovery_pub, recovery->ak_pub, sizeof h->recovery_pub);

@@ -13,6 +13,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/shares.h"
 #include "hsm-sim/state/time.h"
 #include "proto/backup/share.h"
 
@@ -109,7 +110,8 @@ static enum err check_box(struct opening *o, struct bytes end)
     uint8_t id[ID_SIZE], hash[DIGEST_SIZE];
     struct backup_end said;
     TRY(smk_id(b->set.primary, id));
-    if (!keymgr_same_id(id, o->head.smk_id)) {
+    /* After a rollover, the head names the SMK under which the recovery key was created. */
+    if (b->set.generation == 0 && !keymgr_same_id(id, o->head.smk_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_make(&b->set, SMK_MEMBERSHIP, o->head.cluster_id, &o->opener));
@@ -152,6 +154,18 @@ static enum err restart(struct keymgr_call *call, struct opening *o, struct keym
     return keymgr_rebuild_successors(&o->membership, o->key.id_private, out);
 }
 
+/* A keyring in the backup may be under an SMK that this cluster has replaced. */
+static void keep_smks(struct keymgr *k, const struct opening *o)
+{
+    struct keymgr_backup *b = &k->runs.backup;
+    bytes_wipe(b, sizeof *b);
+    if (k->authorized && (k->set.generation != 0 || o->r->box.set.generation != 0) &&
+        keymgr_same_id(o->head.cluster_id, k->state.cluster_id)) {
+        b->set = o->r->box.set;
+        b->until_ms = clock_boot_ms(k->clock) + UINT64_C(1000) * LIMIT_RESTORE_S;
+    }
+}
+
 static enum err open_backup(struct keymgr_call *call, struct opening *o, struct keymgr_out *out)
 {
     const struct core_request *q = call->request;
@@ -165,6 +179,7 @@ static enum err open_backup(struct keymgr_call *call, struct opening *o, struct 
     TRY(check_box(o, q->section[CORE_IN(RESTORE_OPEN, end)]));
     if (q->number == KEYMGR_ROWS_ONLY) {
         keymgr_out_put(out, o->r->box.rows_key, CRYPT_KEY);
+        keep_smks(call->k, o);
         bytes_wipe(o->r, sizeof *o->r);
         return ERR_OK;
     }
@@ -236,10 +251,10 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
 {
     struct keymgr *k = call->k;
     const struct bytes sealed = call->request->section[CORE_IN(KEYRING_RESTORE, record)];
-    struct blob_record_header h;
+    SMK_SHARES_SCOPED shares = { 0 };
     struct record record = { 0 };
-    TRY(blob_record_parse(sealed, BLOB_RECORD, &h));
-    enum err e = record_open(sealed, BLOB_RECORD, h.owner_id, &k->opener[SMK_RECORD], &record);
+    enum err e = keymgr_shares_of_backup(k, sealed, &record, &shares);
+    e = e == ERR_OK ? smk_shares_store(&shares, k->smk_id, &record) : e;
     if (e == ERR_OK) {
         record.version = smk_lk_version_next(record.version, keymgr_now_s(k));
         record.epoch = smk_lk_version_next(record.epoch, keymgr_now_s(k));

@@ -45,6 +45,9 @@ static enum err fill_box(struct keymgr *k, const uint8_t successor[32], uint8_t 
     if (co == NULL) {
         return ERR_NOTFOUND;
     }
+    if (keys.set.pending) {
+        smk_set_settle(&keys.set); /* the next SMK seals nothing yet */
+    }
     box.co = *co;
     memcpy(box.cuk_id, k->state.home.kk_id, ID_SIZE);
     memcpy(keys.successor, successor, sizeof keys.successor);

@@ -9,13 +9,19 @@
 
 struct keymgr_handle {
     uint64_t id;
-    bool admin;            /* login to the core: role HSM SO, PO, CO */
-    bool delegation;       /* logged in with a delegation token (sks/delegation.h) */
-    uint8_t role;          /* 0: public session */
-    uint64_t used_ms;      /* boot clock; of a login to the core: when it was made */
-    struct ticket ticket;  /* keyring_id alone in a public session; ts alone if admin */
-    uint8_t bk[CRYPT_KEY]; /* of the primary SMK; zero where has_bk is false */
-    uint8_t pub[CRYPT_KEY];
+    bool admin;              /* login to the core: role HSM SO, PO, CO */
+    bool delegation;         /* logged in with a delegation token (sks/delegation.h) */
+    uint8_t role;            /* 0: public session */
+    uint64_t used_ms;        /* boot clock; of a login to the core: when it was made */
+    struct ticket ticket;    /* keyring_id alone in a public session; ts alone if admin */
+    uint8_t smk_id[ID_SIZE]; /* from which bk, pub and ck are derived */
+    union {
+        struct {
+            uint8_t bk[CRYPT_KEY]; /* zero where has_bk is false */
+            uint8_t pub[CRYPT_KEY];
+        };
+        uint8_t password_key[2 * CRYPT_KEY]; /* of a PO or CO: wraps the CUK of a rollover */
+    };
     uint8_t ck[CRYPT_KEY]; /* seals states of multi-part operations */
     struct secret channel; /* struct stc_channel, if the ticket requires one */
     bool has_bk;

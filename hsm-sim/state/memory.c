@@ -9,6 +9,7 @@
 #include "base/syserr.h"
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/answer.h"
+#include "hsm-sim/state/shares.h"
 #include "hsm-sim/state/time.h"
 
 #ifdef RINGKEEP_TEST_HOOKS
@@ -158,6 +159,10 @@ enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const 
     for (unsigned use = 0; use < SMK_USES; use++) {
         TRY(smk_opener_make(set, (enum smk_use)use, k->state.cluster_id, &k->opener[use]));
     }
+    /* Whoever has the previous SMK must not be able to name members or officers with it. */
+    for (unsigned use = 0; use < SMK_USES && smk_set_phase(set) == ROLLOVER_RESEAL; use++) {
+        k->opener[use].count = use == SMK_RECORD ? 2 : 1;
+    }
     k->authorized = true;
 #ifdef RINGKEEP_TEST_HOOKS
     memcpy(k->marker, marker, KEYMGR_MARKER);
@@ -188,6 +193,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
         !secret_equal(bytes_of(k->set.tk, CRYPT_KEY), bytes_of(m->set->tk, CRYPT_KEY))) {
         end_logins(k); /* another member has ended them */
     }
+    TRY(k->authorized ? keymgr_shares_follow(k, m->set) : ERR_OK);
     TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
     s->state = CORE_MEMBER;
     memmove(s->cluster_id, m->cluster_id, ID_SIZE);
@@ -201,6 +207,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
         s->lk_version = m->set->lk_version;
     }
     TRY(keymgr_store(k));
+    TRY(m->set->generation != 0 ? keymgr_store(k) : ERR_OK); /* the other slot has older keys */
     return keymgr_authorize(k, m->cuk, m->set);
 }
 

@@ -16,6 +16,12 @@ void keymgr_runs_end_joiner(struct keymgr_joiner *j)
 
 void keymgr_runs_sweep(struct keymgr_runs *r, uint64_t now_ms)
 {
+    if (r->draft.until_ms != 0 && now_ms >= r->draft.until_ms) {
+        bytes_wipe(&r->draft, sizeof r->draft);
+    }
+    if (r->backup.until_ms != 0 && now_ms >= r->backup.until_ms) {
+        bytes_wipe(&r->backup, sizeof r->backup);
+    }
     for (unsigned i = 0; i < LIMIT_CLONE_RUNS; i++) {
         if (r->donor[i].id != 0 && r->donor[i].until_ms <= now_ms) {
             keymgr_runs_end_donor(&r->donor[i]);
@@ -39,5 +45,7 @@ void keymgr_runs_clear(struct keymgr_runs *r)
     }
     keymgr_runs_end_joiner(&r->joiner);
     bytes_wipe(&r->restore, sizeof r->restore);
+    bytes_wipe(&r->draft, sizeof r->draft);
+    bytes_wipe(&r->backup, sizeof r->backup);
     bytes_wipe(&r->migration, sizeof r->migration);
 }

@@ -8,6 +8,7 @@
 #include "sks/membership/invite.h"
 #include "sks/record.h"
 #include "sks/recovery.h"
+#include "sks/smk/rollover.h"
 
 #define KEYMGR_CLONE_MS (UINT64_C(1000) * LIMIT_CLONE_S)
 
@@ -52,7 +53,26 @@ struct keymgr_migration {
     struct record record;   /* with the share of the SMK there */
 };
 
+/* The next SMK, until the start of its rollover is committed. */
+struct keymgr_draft {
+    uint64_t until_ms; /* 0: none */
+    uint8_t smk[CRYPT_KEY], smk_id[ID_SIZE];
+    uint32_t generation;
+    uint8_t absent;
+    bool for_cause;
+};
+
+/* The SMKs of a backup until one keyring is chosen from it, and then that keyring's shares. */
+struct keymgr_backup {
+    uint64_t until_ms; /* 0: none */
+    struct smk_set set;
+    uint8_t keyring_id[ID_SIZE];
+    struct smk_shares shares;
+};
+
 struct keymgr_runs {
+    struct keymgr_draft draft;
+    struct keymgr_backup backup;
     struct keymgr_donor donor[LIMIT_CLONE_RUNS];
     struct keymgr_joiner joiner;
     struct keymgr_restore restore;

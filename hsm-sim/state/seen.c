@@ -9,6 +9,7 @@
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
+#include "hsm-sim/state/shares.h"
 #include "hsm-sim/stc/identities.h"
 #include "sks/masking.h"
 
@@ -19,6 +20,11 @@ static bool fits_digest(const struct keymgr_floor *f,
 {
     return r->version != f->version || bytes_all_zero(bytes_of(f->digest, sizeof f->digest)) ||
            bytes_equal(bytes_of(f->digest, sizeof f->digest), bytes_of(digest, DIGEST_SIZE));
+}
+
+static bool may_be_resealed(const struct keymgr *k, const struct record *r)
+{
+    return k->set.generation > 1 || keymgr_same_id(r->smk_id, k->smk_id) != k->set.pending;
 }
 
 static enum err open_record(struct keymgr *k,
@@ -41,7 +47,15 @@ static enum err open_record(struct keymgr *k,
                              ERR_LAGGING);
     }
     digest_sha256(&sealed, 1, digest);
-    if (f != NULL && !fits_digest(f, out, digest)) {
+    bool fits = f == NULL || fits_digest(f, out, digest);
+    if (k->set.generation != 0) {
+        /* A floor from before the first rollover cannot recognize its record once that is resealed.
+         */
+        TRY(record_content_digest(out, digest));
+        fits = fits || fits_digest(f, out, digest) ||
+               (!record_is_content_digest(f->digest) && may_be_resealed(k, out));
+    }
+    if (!fits) {
         record_wipe(out);
         return keymgr_refuse(k, "record", "conflicting keyring record with a known version",
                              ERR_REFUSED);
@@ -91,6 +105,7 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
     TRY(open_record(k, sealed, digest, out));
     struct keymgr_floor *f = keymgr_floor_use(&k->state, out->owner_id);
     TRY(keymgr_annex_keep(k, f, out));
+    memcpy(f->smk_id, out->smk_id, ID_SIZE);
     if (f->share_count != 0 || out->share_count != 0) {
         memcpy(f->share, out->share, sizeof f->share);
         f->share_count = out->share_count;
@@ -135,6 +150,7 @@ enum err keymgr_record_give(struct keymgr *k, struct record *r, struct keymgr_ou
 {
     uint8_t sealed[LIMIT_RECORD];
     size_t size = 0;
+    TRY(keymgr_shares_carry(k, r));
     r->version++;
     if (!masking_exists(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id)) {
         annex_remove(&r->annex, ANNEX_MASKING_KEY); /* it is erased with KK */
@@ -152,6 +168,19 @@ static bool same_salt(const struct record *a, const struct record *b, unsigned r
            bytes_equal(bytes_of(x->salt, sizeof x->salt), bytes_of(y->salt, sizeof y->salt));
 }
 
+void keymgr_home_follow(struct keymgr *k, const struct record *r)
+{
+    if (r->epoch > k->state.home.epoch) {
+        keymgr_handles_end_admin(k->handles, ROLES_PO | ROLES_CO);
+    }
+    for (unsigned role = RECORD_PO; role <= RECORD_CO; role++) {
+        if (!same_salt(&k->state.home, r, role)) {
+            k->state.failures[role] = k->state.in_flight[role];
+            k->state.wait_until[role] = 0;
+        }
+    }
+}
+
 enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
 {
     struct record r = { 0 };
@@ -159,6 +188,9 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
     *newer = false;
     if (sealed.size == 0) {
         return ERR_OK;
+    }
+    if (keymgr_is_second(k, ROLLOVER_DISTRIBUTE, blob_smk_id(sealed))) {
+        return ERR_LAGGING; /* it takes effect with the switch */
     }
     enum err e = record_open(sealed, BLOB_CLUSTER_RECORD, k->state.cluster_id,
                              &k->opener[SMK_CLUSTER_RECORD], &r);
@@ -177,15 +209,7 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer)
     }
     if (r.version > k->state.home.version) {
         *newer = true;
-        if (r.epoch > k->state.home.epoch) {
-            keymgr_handles_end_admin(k->handles, ROLES_PO | ROLES_CO);
-        }
-        for (unsigned role = RECORD_PO; role <= RECORD_CO; role++) {
-            if (!same_salt(&k->state.home, &r, role)) {
-                k->state.failures[role] = k->state.in_flight[role];
-                k->state.wait_until[role] = 0;
-            }
-        }
+        keymgr_home_follow(k, &r);
         k->state.home = r;
         e = keymgr_store(k);
     }

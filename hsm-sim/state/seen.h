@@ -29,6 +29,8 @@ enum err keymgr_home_see(struct keymgr *k, struct bytes sealed, bool *newer) MUS
 enum err keymgr_home_edit(struct keymgr *k, struct bytes sealed, struct record *out) MUST_USE;
 /* Replies with the cluster record's next version, which takes effect once it is seen. */
 enum err keymgr_home_give(struct keymgr *k, struct record *r, struct keymgr_out *out) MUST_USE;
+/* Before a newer cluster record is adopted: ends the logins and counts that it outdates. */
+void keymgr_home_follow(struct keymgr *k, const struct record *r);
 /* Verifies a membership list, refuses one older than the highest seen, and stores a newer one.
  * ERR_SEALED: the list removes this core, whose keys have been erased. */
 enum err keymgr_membership_see(struct keymgr *k,

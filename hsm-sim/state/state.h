@@ -39,6 +39,7 @@ struct keymgr_floor {
     /* The first bytes of each row's salt, which tie the failures to a password; zero: unknown. */
     uint8_t salt[KEYMGR_KEYRING_ROLES][KEYMGR_SALT];
     /* Shares of other SMKs that seal some of its objects, from its record; not on disk. */
+    uint8_t smk_id[ID_SIZE]; /* that sealed this record */
     uint8_t share_count;
     struct record_share share[SMK_SHARES];
 };

@@ -7,9 +7,14 @@
 
 /* None of these uses a key or reveals an object's content. */
 static const bool unsealed[CORE_COMMAND_NUMBERS] = {
-    [CORE_CLOSE] = true,          [CORE_REFRESH] = true,    [CORE_TRUSTED_LIST] = true,
-    [CORE_OBJECT_TAGS] = true,    [CORE_OPEN_CHECK] = true, [CORE_AUDIT_OUTCOME] = true,
+    [CORE_CLOSE] = true,
+    [CORE_REFRESH] = true,
+    [CORE_TRUSTED_LIST] = true,
+    [CORE_OBJECT_TAGS] = true,
+    [CORE_OPEN_CHECK] = true,
+    [CORE_AUDIT_OUTCOME] = true,
     [CORE_RESTORE_OBJECT] = true, /* its handler requires a login at the admin socket */
+    [CORE_ROLLOVER_OBJECTS] = true,
 };
 
 static bool is_allowed(const struct stc_session *s, const struct core_request *r)

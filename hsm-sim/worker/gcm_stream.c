@@ -71,7 +71,7 @@ static enum err unseal(const struct session_keys *keys,
                        struct state *s)
 {
     uint8_t plain[CONTINUATION_STATE];
-    if (continuation_open(keys->ck, c, sealed, plain) != ERR_OK) {
+    if (worker_keys_resume(keys, c, sealed, plain) != ERR_OK) {
         return ERR_CONTINUATION;
     }
     s->whole.tag = plain[AT_TAG];

@@ -11,6 +11,8 @@
 #include "hsm-sim/worker/generator.h"
 #include "sks/container.h"
 #include "sks/masking.h"
+#include "sks/continuation.h"
+#include "sks/smk/smk.h"
 
 /* One handle's keys as AES schedules. Wiped when it leaves the cache. */
 struct session_keys {
@@ -21,6 +23,12 @@ struct session_keys {
     struct xaes *ck; /* owned */
     struct stc_channel channel;
     struct container_key masking[MASKING_KEYS]; /* fetched on first use; the current one first */
+    unsigned past_count;
+    struct {
+        uint8_t smk_id[ID_SIZE];
+        uint64_t retired;
+        struct xaes *ck; /* owned */
+    } past[SMK_SHARES + 1];
 };
 
 /* Counts one login's failed unwraps and padding errors. */
@@ -86,6 +94,11 @@ enum err answer_copy(struct answer *a, struct bytes b) MUST_USE;
 /* hsm-sim/worker/keys.c */
 enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out) MUST_USE;
 void worker_keys_drop(struct worker *w);
+/* continuation_open under whichever of the session's SMKs the continuation names. */
+enum err worker_keys_resume(const struct session_keys *k,
+                            const struct continuation *wanted,
+                            struct bytes sealed,
+                            uint8_t state[CONTINUATION_STATE]) MUST_USE;
 /* The core's time for this login: the wall clock, but never behind the key manager's time. */
 uint64_t worker_now_s(const struct worker *w, const struct session_keys *k);
 /* Calls the key manager. The reply's sections are in w->scratch until worker_scratch_wipe. */

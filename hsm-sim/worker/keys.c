@@ -13,6 +13,9 @@ static void entry_drop(struct session_keys *k)
     seal_ring_drop(&k->ring);
     worker_masking_drop(k);
     xaes_close(k->ck);
+    for (unsigned i = 0; i < k->past_count; i++) {
+        xaes_close(k->past[i].ck);
+    }
     bytes_wipe(k, sizeof *k);
 }
 
@@ -46,7 +49,7 @@ static void wipe_keys(struct keymgr_keys *k)
 /* Keys under other SMKs, and those of a channel, as KEYS answers them. */
 struct past_keys {
     size_t size;
-    uint8_t data[SMK_SHARES * KEYMGR_PREVIOUS_KEYS];
+    uint8_t data[(SMK_SHARES + 1) * KEYMGR_PREVIOUS_KEYS];
     uint8_t channel[STC_CHANNEL_SIZE]; /* zero: none */
 };
 static void wipe_past(struct past_keys *p)
@@ -93,12 +96,40 @@ static bool same_keys(const struct keymgr_keys *a, const struct keymgr_keys *b)
            same_id(a->kk_id, b->kk_id) && a->has_bk == b->has_bk;
 }
 
+static bool same_past(const struct session_keys *k, const struct past_keys *past)
+{
+    bool same = past->size == (size_t)k->past_count * KEYMGR_PREVIOUS_KEYS;
+    for (size_t i = 0; same && i < k->past_count; i++) {
+        const uint8_t *at = past->data + i * KEYMGR_PREVIOUS_KEYS;
+        same = same_id(k->past[i].smk_id, at) && k->past[i].retired == get_u64(at + 16);
+    }
+    return same;
+}
+
+enum err worker_keys_resume(const struct session_keys *k,
+                            const struct continuation *wanted,
+                            struct bytes sealed,
+                            uint8_t state[CONTINUATION_STATE])
+{
+    for (unsigned i = 0; i < k->past_count; i++) {
+        if (same_id(k->past[i].smk_id, blob_smk_id(sealed))) {
+            struct continuation other = *wanted;
+            memcpy(other.smk_id, k->past[i].smk_id, ID_SIZE);
+            return continuation_open(k->past[i].ck, &other, sealed, state);
+        }
+    }
+    return continuation_open(k->ck, wanted, sealed, state);
+}
+
 static enum err add_past(struct session_keys *k,
                          const struct keymgr_keys *keys,
                          const struct past_keys *past)
 {
     for (const uint8_t *at = past->data; at < past->data + past->size; at += KEYMGR_PREVIOUS_KEYS) {
         const uint64_t retired = get_u64(at + 16);
+        TRY(xaes_open(at + 88, &k->past[k->past_count].ck));
+        memcpy(k->past[k->past_count].smk_id, at, ID_SIZE);
+        k->past[k->past_count++].retired = retired;
         TRY(seal_ring_add(&k->ring, SEAL_PUBLIC_KEY, at, retired, at + 24));
         TRY(keys->has_bk != 0 ? seal_ring_add(&k->ring, SEAL_BLOB_KEY, at, retired, at + 56)
                               : ERR_OK);
@@ -158,7 +189,7 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
         }
         return e;
     }
-    if (k == NULL || !same_keys(&k->session_info, &keys)) {
+    if (k == NULL || !same_keys(&k->session_info, &keys) || !same_past(k, &past)) {
         k = k == NULL ? find_oldest(w) : k;
         entry_drop(k);
         e = fill_ring(k, &keys, &past);

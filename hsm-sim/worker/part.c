@@ -38,7 +38,7 @@ static enum err resume(struct worker *w,
                        struct bytes sealed)
 {
     STATE_SCOPED state = { { 0 } };
-    enum err e = continuation_open(keys->ck, wanted, sealed, state.bytes);
+    enum err e = worker_keys_resume(keys, wanted, sealed, state.bytes);
     e = e == ERR_OK ? fastkey_digest_put(w->mech.digest, digest_size, state.bytes) : e;
     return e == ERR_OK ? ERR_OK : ERR_CONTINUATION;
 }

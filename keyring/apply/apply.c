@@ -189,7 +189,8 @@ static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
     if (e != ERR_OK) {
         a->out->object_count = 0;
     }
-    return c->has_request_id && !mutant(not_remembered) ? remember(a, c) : ERR_OK;
+    return c->has_request_id && e != ERR_LAGGING && !mutant(not_remembered) ? remember(a, c)
+                                                                            : ERR_OK;
 }
 
 static enum err decide(struct apply *a, const Ringkeep__Command *c)

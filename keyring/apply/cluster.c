@@ -6,6 +6,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "keyring/store/internal.h"
+#include "keyring/store/rollover.h"
 #include "sks/blob.h"
 
 #define CLUSTER_VERSION 1u /* of a new one; the leader raises it (cluster/health/raise.c) */
@@ -72,6 +73,12 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
     row.label = init->label;
     row.cluster_version = CLUSTER_VERSION;
     row.next_order = ORDER_FIRST;
+    Ringkeep__RolloverRow rollover;
+    if (init->restored != NULL && init->restored->rollover != NULL) {
+        rollover = *init->restored->rollover;
+        apply_rollover_abort(&rollover); /* the backup has no next SMK */
+        row.rollover = &rollover;
+    }
     if (init->restored != NULL) {
         const Ringkeep__ClusterRestored *from = init->restored;
         row.cluster_version = c->version; /* its rows may use newer features */
@@ -105,6 +112,14 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
         return ERR_REFUSED;
     }
     Ringkeep__ClusterRow row = *a->cluster;
+    Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
+    /* While an SMK is distributed, the next version is already sealed under it. */
+    TRY(rollover.begin != NULL ? ERR_ROLLOVER : apply_rollover_sealed(a, fresh.smk_id));
+    if (put->has_rollover_every_s) {
+        rollover.every_s = put->rollover_every_s;
+        rollover.due_s = a->stamp + rollover.every_s;
+        row.rollover = &rollover;
+    }
     row.cluster_record = put->record;
     row.cluster_record_version = fresh.version;
     a->out->number = fresh.version;
@@ -154,7 +169,11 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
 enum err apply_backup_made(struct apply *a, const struct Ringkeep__Command *c)
 {
     Ringkeep__ClusterRow row = *a->cluster;
-    (void)c;
+    Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
+    if (rollover.has_previous && apply_is_id(c->backup_made->smk_id, rollover_smk(a->cluster))) {
+        rollover.backed_up = 1;
+        row.rollover = &rollover;
+    }
     row.has_backed_up = 1;
     row.backed_up = 1;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);

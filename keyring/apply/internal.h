@@ -62,6 +62,21 @@ enum err apply_restore_note(struct apply *a,
  * (KeyringStage). */
 bool apply_restore_waits(const struct apply *a, struct bytes purging);
 
+/* After an SMK rollover, these refuse what a core sealed too early, with ERR_LAGGING. That outcome
+ * is not remembered, so the client's retry is sealed again. _sealed accepts the current SMK, _opens
+ * also the previous one while cores hold it, and _object that of a keyring without a census. */
+enum err apply_rollover_sealed(const struct apply *a, const uint8_t smk_id[ID_SIZE]) MUST_USE;
+enum err apply_rollover_opens(const struct apply *a, const uint8_t smk_id[ID_SIZE]) MUST_USE;
+enum err apply_rollover_object(const struct apply *a,
+                               const struct Ringkeep__KeyringRow *k,
+                               const uint8_t smk_id[ID_SIZE]) MUST_USE;
+/* Takes a blob that is replaced or destroyed out of the census. The caller then writes the row. */
+void apply_rollover_forget(const struct apply *a,
+                           struct Ringkeep__KeyringRow *k,
+                           struct bytes blob);
+/* In a shallow copy of the row, gives up a rollover that has not switched. */
+struct Ringkeep__RolloverRow;
+void apply_rollover_abort(struct Ringkeep__RolloverRow *r);
 /* Deletes a few rows of deleted keyrings; bounded work after each command. */
 enum err apply_keyrings_sweep(struct apply *a) MUST_USE;
 /* Validate and write a MemberRow, both in ClusterInit and later. The row is checked against a

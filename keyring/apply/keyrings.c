@@ -219,6 +219,7 @@ enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
     const Ringkeep__KeyringPut *put = c->keyring_put;
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     TRY(check_record(a, put));
+    TRY(apply_rollover_sealed(a, blob_smk_id(apply_bytes(put->record))));
     const enum err e = rows_get_keyring(a->v, apply_bytes(put->keyring_id), &old);
     if (e == ERR_NOTFOUND) {
         return create(a, put);
@@ -361,6 +362,7 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     }
     TRY(rows_get_keyring(a->v, id, &old));
     TRY(check_reset(a, reset, old));
+    TRY(apply_rollover_sealed(a, blob_smk_id(apply_bytes(reset->record))));
     Ringkeep__KeyringRow row = *old;
     row.label = reset->label;
     row.record = reset->record;
@@ -369,6 +371,7 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     row.object_count = 0;
     row.changed_index = a->index;
     row.active = 0;
+    row.census = NULL;
     row.max_fail = reset->has_max_fail ? reset->max_fail : old->max_fail;
     if (reset->has_delay) {
         row.has_delay = reset->delay;

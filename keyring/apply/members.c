@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/rollover.h"
 #include "sks/blob.h"
 
 #define SIGNED_HEARTBEAT_SIZE 128u /* b || signature; b begins with the member id */
@@ -157,6 +158,7 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
         h.version != a->cluster->membership_version + 1) {
         return ERR_REFUSED;
     }
+    TRY(apply_rollover_sealed(a, h.smk_id));
     /* The cluster version rose while it joined. */
     if (put->member != NULL && (put->has_knows ? put->knows : 1) < a->cluster->cluster_version) {
         return ERR_RELEASE;
@@ -205,7 +207,10 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     Ringkeep__ClusterRow row = *a->cluster;
     row.membership = put->membership;
     row.membership_version = put->version;
+    Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
     if (put->has_recovery) {
+        rollover.recovery_smk_id.len = 0;
+        row.rollover = row.rollover != NULL ? &rollover : NULL;
         row.has_recovery = 1;
         row.recovery = put->recovery;
     }
@@ -243,6 +248,9 @@ enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__ClusterRow row = *a->cluster;
     row.membership = put->membership;
     row.membership_version = put->version;
+    Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
+    apply_rollover_abort(&rollover); /* the backup has no next SMK */
+    row.rollover = row.rollover != NULL ? &rollover : NULL;
     row.has_successors = 1;
     row.successors = put->successors;
     a->out->number = put->version;

@@ -43,11 +43,14 @@ static enum err check_blob(ProtobufCBinaryData blob,
 
 /* Refuses a blob sealed under an outdated keyring key, which comes from an earlier login at a
  * member that had not seen the new key. No core could ever open it, so that login is ended. */
-static enum err check_key(const Ringkeep__KeyringRow *keyring, const struct blob_header *h)
+static enum err check_key(const struct apply *a,
+                          const Ringkeep__KeyringRow *keyring,
+                          const struct blob_header *h)
 {
     const bool other =
         keyring->has_kk_id && h->kind == BLOB_TOKEN && !apply_is_id(keyring->kk_id, h->kk_id);
-    return other && !mutant(foreign_key) ? ERR_TICKET_EXPIRED : ERR_OK;
+    return other && !mutant(foreign_key) ? ERR_TICKET_EXPIRED
+                                         : apply_rollover_object(a, keyring, h->smk_id);
 }
 
 static enum err check_tags(bool present, ProtobufCBinaryData tags)
@@ -97,7 +100,7 @@ static enum err check_fresh(struct apply *a,
 {
     struct blob_header h;
     TRY(check_blob(object->blob, keyring->keyring_id, object->object_id, &h));
-    TRY(check_key(keyring, &h));
+    TRY(check_key(a, keyring, &h));
     TRY(check_tags(object->has_tags, object->tags));
     if (h.generation != 1) {
         return ERR_REFUSED;
@@ -181,7 +184,7 @@ static enum err write_object(struct apply *a,
  * the value that the backup has. */
 static enum err replace_object(struct apply *a,
                                const Ringkeep__ObjectsCreate *create,
-                               const Ringkeep__KeyringRow *keyring)
+                               Ringkeep__KeyringRow *keyring)
 {
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     const Ringkeep__NewObject *object = create->objects[0];
@@ -196,6 +199,7 @@ static enum err replace_object(struct apply *a,
         rows_key_number(apply_bytes(create->keyring_id), old->handle);
     a->out->number = keyring->next_handle;
     a->out->object_count = 1;
+    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
     memcpy(a->out->object_ids[0], object->object_id.data, ID_SIZE);
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
@@ -235,7 +239,7 @@ static enum err check_inserted(struct apply *a,
     const Ringkeep__NewObject *object = m->objects[i];
     struct blob_header h;
     TRY(check_blob(object->blob, m->keyring_id, object->object_id, &h));
-    TRY(check_key(keyring, &h));
+    TRY(check_key(a, keyring, &h));
     TRY(check_tags(object->has_tags, object->tags));
     const struct rows_key key = object_key(m->keyring_id, object->object_id);
     const enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&key));
@@ -301,7 +305,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     TRY(writable(a, m->keyring_id, &keyring));
     TRY(check_blob(m->object->blob, m->keyring_id, m->object->object_id, &h));
     TRY(check_tags(m->object->has_tags, m->object->tags));
-    TRY(check_key(keyring, &h));
+    TRY(check_key(a, keyring, &h));
     const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
     const enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&key));
     if (e != ERR_NOTFOUND) {
@@ -336,7 +340,7 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     struct blob_header fresh, stored;
     TRY(writable(a, update->keyring_id, &keyring));
     TRY(check_blob(update->blob, update->keyring_id, update->object_id, &fresh));
-    TRY(check_key(keyring, &fresh));
+    TRY(check_key(a, keyring, &fresh));
     TRY(check_tags(update->has_tags, update->tags));
     const struct rows_key key = object_key(update->keyring_id, update->object_id);
     TRY(load_object(a, &key, &old, &stored));
@@ -347,6 +351,7 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__ObjectRow row = *old;
     row.blob = update->blob;
+    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(update->has_tags
@@ -379,6 +384,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         h.kind = BLOB_TOKEN; /* one that cannot be read can be destroyed, too */
     }
     a->out->number = old->handle;
+    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
@@ -418,6 +424,13 @@ static enum err reseal_object(struct apply *a,
     }
     if (row->handle != object->handle || h.generation != object->generation) {
         return ERR_OK;
+    }
+    /* An SMK rollover keeps the generation, and writes tags under the new key. */
+    const enum err tagged = a->cluster->rollover != NULL
+                                ? tags_exist(a->v, keyring_id.data, row->handle)
+                                : ERR_NOTFOUND;
+    if (tagged != ERR_NOTFOUND) {
+        return tagged;
     }
     a->out->number++;
     return tags_put(a->t, keyring_id.data, row->handle,

@@ -55,6 +55,7 @@ static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
     const struct bytes id = apply_bytes(old->keyring_id);
     Ringkeep__KeyringRow row = *old;
     row.changed_index = a->index;
+    row.census = NULL;
     TRY(rows_put(a->t, STORE_KEYRINGS, id, &row));
     TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(row.label), id));
     return changes_cut(a->t, id, a->index);
@@ -86,7 +87,7 @@ static enum err take_soft_deleted(struct apply *a, struct bytes key, struct byte
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     TRY(check_keyring(row->keyring));
-    if (!bytes_equal(apply_bytes(row->keyring->keyring_id), key)) {
+    if (!bytes_equal(apply_bytes(row->keyring->keyring_id), key) || row->keyring->census != NULL) {
         return ERR_REFUSED;
     }
     row->keyring->changed_index = a->index;
@@ -236,6 +237,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     const struct bytes id = apply_bytes(given->keyring_id);
     uint64_t waiting = 0;
     TRY(check_keyring(given));
+    TRY(apply_rollover_opens(a, blob_smk_id(apply_bytes(given->record))));
     TRY(count_waiting(a, id, &waiting));
     const enum err taken = rows_exist(a->v, STORE_LABELS, bytes_of_text(given->label));
     if (taken != ERR_NOTFOUND) {

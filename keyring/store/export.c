@@ -90,6 +90,7 @@ static enum err give_soft_deleted(struct walk *w, struct bytes key, const void *
     Ringkeep__SoftDeletedRow row = *old;
     Ringkeep__KeyringRow keyring = *old->keyring;
     keyring.changed_index = 0;
+    keyring.census = NULL;
     row.keyring = &keyring;
     return give(w, EXPORT_SOFT_DELETED, key, &row);
 }
@@ -99,6 +100,7 @@ static enum err give_keyring(struct walk *w, struct bytes key, const void *messa
     const Ringkeep__KeyringRow *old = message;
     Ringkeep__KeyringRow row = *old;
     row.changed_index = 0;
+    row.census = NULL;
     return give(w, EXPORT_KEYRING, key, &row);
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "command.pb-c.h"
+#include "keyring/store/rollover.h"
 #include "proto/account.h"
 #include "proto/key/pqc.h"
 
@@ -95,6 +96,17 @@ enum err query_uses(const struct store_view *v,
         out->counts = field == COUNT_FIELD ? value != 0 : out->counts;
     }
     return ERR_OK;
+}
+
+bool rollover_is_batch(struct bytes command)
+{
+    uint64_t field = 0, value = 0;
+    while (command.size > 0 && take_field(&command, &field, &value) == ERR_OK) {
+        if (field == RINGKEEP__COMMAND__OP_SMK_OBJECTS) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Must also work on a row from a newer release, because store_open calls it. */

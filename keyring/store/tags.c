@@ -158,6 +158,12 @@ enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], un
 
 /* -- one object ------------------------------------------------------------------------------ */
 
+enum err tags_exist(const struct store_view *v, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
+{
+    struct bytes tags;
+    return get_tags(v, keyring_id, handle, &tags);
+}
+
 enum err tags_remove(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
 {
     struct rows_key rows[TAGS_ROWS];

@@ -39,6 +39,10 @@ enum err tags_advance(struct store_txn *t,
                       unsigned most) MUST_USE;
 
 /* -- readers ------------------------------------------------------------------------------ */
+/* ERR_NOTFOUND: the object is not in the index. */
+enum err tags_exist(const struct store_view *v,
+                    const uint8_t keyring_id[ID_SIZE],
+                    uint64_t handle) MUST_USE;
 enum err tags_cursor(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t *out) MUST_USE;

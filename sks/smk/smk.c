@@ -96,6 +96,9 @@ void smk_set_encode(const struct smk_set *s, uint8_t out[SMK_SET_SIZE])
     assert(s->count == 1 || s->count == 2);
     memset(out, 0, SMK_SET_SIZE);
     out[0] = s->count;
+    put_u32(out + 1, s->generation);
+    out[5] = s->pending ? 1 : 0;
+    out[6] = s->absent;
     memcpy(out + 8, s->primary, CRYPT_KEY);
     if (s->count == 2) {
         memcpy(out + 40, s->rollover, CRYPT_KEY);
@@ -111,13 +114,17 @@ enum err smk_set_decode(struct bytes plain, struct smk_set *out)
     if (plain.size != SMK_SET_SIZE || (at[0] != 1 && at[0] != 2)) {
         return ERR_BAD_CONTENT;
     }
-    if (!bytes_all_zero(bytes_of(at + 1, 7))) {
+    const bool pending = at[5] == 1 && at[0] == 2 && get_u32(at + 1) != 0;
+    if (at[7] != 0 || (!pending && (at[5] != 0 || at[6] != 0))) {
         return ERR_BAD_CONTENT;
     }
     if (bytes_all_zero(bytes_of(at + 40, CRYPT_KEY)) != (at[0] == 1)) {
         return ERR_BAD_CONTENT;
     }
     out->count = at[0];
+    out->generation = get_u32(at + 1);
+    out->pending = pending;
+    out->absent = at[6];
     memcpy(out->primary, at + 8, CRYPT_KEY);
     memcpy(out->rollover, at + 40, CRYPT_KEY);
     memcpy(out->tk, at + 72, CRYPT_KEY);

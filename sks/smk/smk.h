@@ -50,6 +50,9 @@ struct smk_set {
     uint8_t tk[CRYPT_KEY];
     uint8_t lk_private[CRYPT_KEY];
     uint64_t lk_version;
+    uint32_t generation; /* of the last rollover that this set took part in */
+    bool pending;        /* `rollover` is the next SMK, not the previous one */
+    uint8_t absent;      /* while pending: members that the switch need not wait for */
 };
 void smk_set_encode(const struct smk_set *s, uint8_t out[SMK_SET_SIZE]);
 /* ERR_BAD_CONTENT; also for another size (the set is always sealed content). */

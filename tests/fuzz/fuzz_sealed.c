@@ -49,6 +49,11 @@ static void raw_blob(struct bytes b)
         blob_header_write(&h, back);
         fuzz_must(memcmp(back, b.data, sizeof back) == 0, "a blob header has one encoding");
     }
+    struct bytes rest = b, one;
+    while (blob_take(&rest, 48, &one) == ERR_OK) {
+        fuzz_must(one.data + one.size + 48 + rest.size == b.data + b.size,
+                  "a batch is split within its bounds");
+    }
 }
 
 static void raw_records(struct bytes b)

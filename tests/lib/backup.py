@@ -121,7 +121,7 @@ def open_box(b: Backup, secret: bytes) -> bytes:
     key = hk(shared, b.box[:32] + public, "backup", b"")
     plain = AESGCM(key).decrypt(bytes(12), b.box[32:], b.clear)
     smk = plain[120:152]
-    assert hk16(smk) == b.smk_id, "the SMK is that of the head"
+    assert hk16(smk) == b.smk_id or plain[113:117] != bytes(4), "until a rollover, the SMK is that of the head"
     assert plain[184:248] == bytes(64), "neither ticket nor login key"
     return plain
 

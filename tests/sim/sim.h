@@ -355,6 +355,13 @@ void sim_rollback_create(struct sim_member *m);
 void sim_rollback_start(void);
 void sim_rollback_heal(void);
 
+/* sim_rollover.c. Its members run the newest release from the start. */
+static inline bool sim_rolls_over(void)
+{
+    return (sim.mix >> FAULT_ROLLOVER & 1u) != 0;
+}
+void sim_rollover_start(void);
+
 /* sim_update.c: a rolling upgrade, in seeds that have one. */
 void sim_update_start(void);
 bool sim_update_is_through(void);

@@ -15,6 +15,7 @@
 #include "keyring/apply/revocation.h"
 #include "proto/frame.h"
 #include "tests/lib/command_samples.h"
+#include "tests/lib/command_samples_rollover.h"
 
 enum { CLIENTS = 8, MINE = 32, ATTEMPT_MS = 2000, TAKING_MS = 5000, WAIT_MS = 1500 };
 
@@ -304,6 +305,9 @@ static bool prepare(struct sim_member *m, struct attempt *a, struct buf *out)
         return false;
     }
     build(a, row, out);
+    if (sim_rolls_over()) {
+        sample_under(out->data, out->size, sample_current_smk(view));
+    }
     check_at_taking(view, a, buf_bytes(out));
     return true;
 }

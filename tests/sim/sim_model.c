@@ -10,6 +10,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "proto/frame.h"
+#include "proto/key/search.h"
 #include "sks/blob.h"
 #include "tests/lib/command_samples.h"
 
@@ -19,6 +20,7 @@ struct object {
     uint64_t created, destroyed; /* indexes; 0 not yet */
     uint64_t generation, handle;
     unsigned request;
+    unsigned smk;
     bool forbidden;
 };
 
@@ -54,6 +56,12 @@ static struct {
         bool active;
     } keyring;
     uint64_t versions[SIM_INDEXES]; /* of the keyring, after each command */
+    struct {
+        unsigned current, next, previous; /* that cores hold; 0: none */
+        unsigned generation, switches, of_record;
+        uint32_t confirmed; /* like rows */
+        bool counted, share[256];
+    } smk;
     unsigned failed, pending;
     struct {
         unsigned attempt, member;
@@ -77,6 +85,7 @@ void sim_model_begin(void)
     model.next_handle = 1;
     model.recovery_epoch = 1;
     model.release = 1;
+    model.smk.current = model.smk.of_record = 1;
     model.membership = 1;
     model.rows = (1u << sim.members) - 1;
 }
@@ -86,6 +95,23 @@ static unsigned key_of(ProtobufCBinaryData blob)
 {
     struct blob_header h;
     return blob_parse(bytes_of(blob.data, blob.len), &h) == ERR_OK ? sim_number(h.kk_id) : 0;
+}
+
+static unsigned smk_of(ProtobufCBinaryData sealed)
+{
+    return sim_number(sealed.data + BLOB_PREFIX);
+}
+
+static enum err check_smk(ProtobufCBinaryData sealed)
+{
+    return smk_of(sealed) == model.smk.current ? ERR_OK : ERR_LAGGING;
+}
+
+/* A core that seals a record under a new SMK adds the old one's share. */
+static void carry_share(void)
+{
+    model.smk.share[model.smk.of_record] |= model.smk.of_record != model.smk.current;
+    model.smk.of_record = model.smk.current;
 }
 
 /* -- verbs -------------------------------------------------------------------------------- */
@@ -109,7 +135,8 @@ static enum err check_key(ProtobufCBinaryData blob)
     if (!model.keyring.active) {
         return ERR_WRONG_STATE;
     }
-    return key_of(blob) == model.keyring.key ? ERR_OK : ERR_TICKET_EXPIRED;
+    TRY(key_of(blob) == model.keyring.key ? ERR_OK : ERR_TICKET_EXPIRED);
+    return !model.smk.counted && smk_of(blob) == model.smk.of_record ? ERR_OK : check_smk(blob);
 }
 
 static enum err create(const Ringkeep__ObjectsCreate *c, struct expected *x)
@@ -125,6 +152,7 @@ static enum err create(const Ringkeep__ObjectsCreate *c, struct expected *x)
     }
     o->created = x->index;
     o->generation = 1;
+    o->smk = smk_of(c->objects[0]->blob);
     o->handle = model.next_handle++;
     o->request = x->request;
     x->number = o->handle;
@@ -146,6 +174,7 @@ static enum err update(const Ringkeep__ObjectUpdate *u, struct expected *x)
         return ERR_REFUSED;
     }
     x->number = ++o->generation;
+    o->smk = smk_of(u->blob);
     return ERR_OK;
 }
 
@@ -169,12 +198,14 @@ static bool is_next(uint64_t version, uint64_t epoch)
 static enum err put_keyring(const Ringkeep__KeyringPut *p, struct expected *x)
 {
     const unsigned key = number_of(p->kk_id);
+    TRY(check_smk(p->record));
     if (!is_next(p->version, p->epoch) || (key != model.keyring.key && model.count > 0)) {
         return ERR_REFUSED;
     }
     model.keyring.version = x->number = p->version;
     model.keyring.epoch = p->epoch;
     model.keyring.key = key;
+    carry_share();
     model.keyring.active = p->active;
     return ERR_OK;
 }
@@ -184,6 +215,9 @@ static enum err reset_keyring(const Ringkeep__KeyringReset *r, struct expected *
     if (!is_next(r->version, r->epoch)) {
         return ERR_REFUSED;
     }
+    TRY(check_smk(r->record));
+    carry_share();
+    model.smk.counted = false;
     model.keyring.version = r->version;
     model.keyring.epoch = r->epoch;
     model.keyring.key = number_of(r->kk_id);
@@ -208,6 +242,7 @@ static enum err put_membership(const Ringkeep__MembershipPut *p, struct expected
     if (p->version != model.membership + 1 || blob_membership_parse(membership, &h) != ERR_OK) {
         return ERR_REFUSED;
     }
+    TRY(check_smk(p->membership));
     if (p->member != NULL && (p->has_knows ? p->knows : 1) < model.release) {
         return ERR_RELEASE;
     }
@@ -329,6 +364,112 @@ static enum err resolve(const Ringkeep__LoginResolve *r, struct expected *x)
     return ERR_OK;
 }
 
+/* -- SMK rollover ------------------------------------------------------------------------------ */
+
+static void check_opens(const struct object *o)
+{
+    if (lives(o) && o->smk != model.smk.current && o->smk != model.smk.previous &&
+        !model.smk.share[o->smk]) {
+        sim_violation("an object is lost: nobody has SMK %u or its share", o->smk);
+    }
+}
+
+static enum err smk_begin(const Ringkeep__SmkBegin *m)
+{
+    TRY(model.smk.next == 0 && model.smk.previous == 0 ? ERR_OK : ERR_ROLLOVER);
+    TRY(m->generation > model.smk.generation &&
+                get_u64(m->cluster_record.data + 40) == model.smk.switches + 2
+            ? ERR_OK
+            : ERR_REFUSED);
+    model.smk.generation = m->generation;
+    model.smk.next = smk_of(m->cluster_record);
+    model.smk.confirmed = 0;
+    return ERR_OK;
+}
+
+static enum err smk_confirm(const Ringkeep__SmkConfirm *m)
+{
+    const uint32_t member = 1u << (sim_number(m->confirmation.data) - 1);
+    TRY(model.smk.next != 0 && m->generation == model.smk.generation ? ERR_OK : ERR_NO_ROLLOVER);
+    TRY((model.rows & member) != 0 ? ERR_OK : ERR_NOTFOUND);
+    model.smk.confirmed = (model.smk.confirmed | member) & model.rows;
+    return ERR_OK;
+}
+
+static enum err smk_switch(const Ringkeep__SmkSwitch *m)
+{
+    TRY(model.smk.next != 0 ? ERR_OK : ERR_NO_ROLLOVER);
+    if (smk_of(m->membership) != model.smk.next ||
+        get_u64(m->membership.data + 40) != model.membership) {
+        return ERR_REFUSED;
+    }
+    TRY((model.rows & ~model.smk.confirmed) == 0 ? ERR_OK : ERR_NOT_EVERYWHERE);
+    model.smk.previous = model.smk.current;
+    model.smk.current = model.smk.next;
+    model.smk.next = 0;
+    model.smk.switches++;
+    model.smk.counted = false;
+    return ERR_OK;
+}
+
+static enum err smk_end(const Ringkeep__SmkEnd *m)
+{
+    if (model.smk.next + model.smk.previous == 0 || m->generation != model.smk.generation) {
+        return ERR_NO_ROLLOVER;
+    }
+    if (m->abort) {
+        model.smk.next = 0;
+        return model.smk.previous == 0 ? ERR_OK : ERR_SMK_SWITCHED;
+    }
+    TRY(model.smk.next == 0 && model.smk.of_record == model.smk.current ? ERR_OK : ERR_SMK_NEEDED);
+    model.smk.previous = 0;
+    sim_count(FAULT_ROLLOVER);
+    for (unsigned i = 0; i < SIM_OBJECTS; i++) {
+        check_opens(&model.objects[i]);
+    }
+    return ERR_OK;
+}
+
+static enum err smk_census(struct expected *x)
+{
+    TRY(model.smk.switches > 0 ? ERR_OK : ERR_NO_ROLLOVER);
+    model.smk.counted = true;
+    x->number = 1;
+    return ERR_OK;
+}
+
+static enum err smk_record(const Ringkeep__SmkRecord *m)
+{
+    TRY(check_smk(m->record));
+    TRY(model.smk.counted && get_u64(m->record.data + 40) == model.keyring.version ? ERR_OK
+                                                                                   : ERR_LAGGING);
+    for (const struct object *o = model.objects; o < model.objects + SIM_OBJECTS; o++) {
+        for (size_t at = 0; lives(o) && at < m->dropped.len; at += ID_SIZE) {
+            TRY(o->smk != sim_number(m->dropped.data + at) ? ERR_OK : ERR_SMK_NEEDED);
+        }
+    }
+    carry_share();
+    for (size_t at = 0; at < m->dropped.len; at += ID_SIZE) {
+        model.smk.share[sim_number(m->dropped.data + at)] = false;
+    }
+    return ERR_OK;
+}
+
+static enum err smk_objects(const Ringkeep__SmkObjects *m, struct expected *x)
+{
+    struct bytes rest = bytes_of(m->objects.data, m->objects.len), blob;
+    struct blob_header h;
+    TRY(rest.size > 0 ? check_smk(m->objects) : ERR_OK);
+    while (blob_take(&rest, SEARCH_TAGS, &blob) == ERR_OK && blob_parse(blob, &h) == ERR_OK) {
+        struct object *o = object_at(sim_number(h.object_id));
+        if (lives(o) && o->generation == h.generation && o->smk != model.smk.current) {
+            o->smk = model.smk.current;
+            x->number++;
+        }
+    }
+    return model.smk.switches > 0 ? ERR_OK : ERR_NO_ROLLOVER;
+}
+
 static enum err evaluate(const Ringkeep__Command *c, struct expected *x)
 {
     switch ((int)c->op_case) {
@@ -342,6 +483,13 @@ static enum err evaluate(const Ringkeep__Command *c, struct expected *x)
         case RINGKEEP__COMMAND__OP_MEMBERSHIP_PUT: return put_membership(c->membership_put, x);
         case RINGKEEP__COMMAND__OP_KEYRING_PUT: return put_keyring(c->keyring_put, x);
         case RINGKEEP__COMMAND__OP_KEYRING_RESET: return reset_keyring(c->keyring_reset, x);
+        case RINGKEEP__COMMAND__OP_SMK_BEGIN: return smk_begin(c->smk_begin);
+        case RINGKEEP__COMMAND__OP_SMK_CONFIRM: return smk_confirm(c->smk_confirm);
+        case RINGKEEP__COMMAND__OP_SMK_SWITCH: return smk_switch(c->smk_switch);
+        case RINGKEEP__COMMAND__OP_SMK_END: return smk_end(c->smk_end);
+        case RINGKEEP__COMMAND__OP_SMK_CENSUS: return smk_census(x);
+        case RINGKEEP__COMMAND__OP_SMK_RECORD: return smk_record(c->smk_record);
+        case RINGKEEP__COMMAND__OP_SMK_OBJECTS: return smk_objects(c->smk_objects, x);
         default: x->known = false; return ERR_OK; /* of the beginning, and of the operator */
     }
 }
@@ -387,7 +535,7 @@ static void decide(const Ringkeep__Command *c, struct expected *x)
     const bool recovers = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
     const bool other = !recovers && number_of(c->recovery_epoch) != model.recovery_epoch;
     x->error = other ? ERR_INCARNATION : old ? ERR_TOO_OLD : evaluate(c, x);
-    if (x->request != 0) {
+    if (x->request != 0 && x->error != ERR_LAGGING) {
         remember(x);
     }
 }
@@ -472,8 +620,10 @@ static enum err check_object(void *arg, struct bytes key, const Ringkeep__Object
     const struct object *o = object_at(sim_number(key.data + ID_SIZE));
     struct blob_header h;
     uint64_t *count = arg;
+    check_opens(o);
     const bool whole = blob_parse(bytes_of(row->blob.data, row->blob.len), &h) == ERR_OK;
-    if (!lives(o) || !whole || h.generation != o->generation || row->handle != o->handle) {
+    if (!lives(o) || !whole || smk_of(row->blob) != o->smk || h.generation != o->generation ||
+        row->handle != o->handle) {
         sim_violation("object %u is in a store and should not be so",
                       sim_number(key.data + ID_SIZE));
     }

@@ -10,6 +10,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "tests/lib/command_samples.h"
+#include "tests/lib/command_samples_rollover.h"
 
 /* -- partitions ---------------------------------------------------------------------- */
 
@@ -273,6 +274,7 @@ static void put_row(struct sim_member *leader, uint64_t raft_id, bool joins)
     s.knows = joins ? sim_member_of(raft_id)->knows : 0;
     sample_membership_put(&command, &s, cluster->membership_version + 1, active, 0,
                           joins ? number : 0);
+    sample_under(command.data, command.size, sample_current_smk(view));
     struct row_change *change = sim_alloc(sizeof(*change));
     *change = (struct row_change){ leader, joins ? NULL : sim_member_of(raft_id) };
     if (change->member != NULL) {

@@ -107,6 +107,7 @@ void sim_seed(
     sim_clients_start();
     sim_nemesis_start();
     sim_update_start();
+    sim_rollover_start();
     sim_run(FAULTY_S * (uint64_t)SIM_S, NULL);
     sim_nemesis_heal();
     sim_trace("healed");

@@ -16,7 +16,7 @@ static struct {
 
 uint32_t sim_update_release(void)
 {
-    return update.begun ? SAMPLE_NEXT : 1;
+    return update.begun || sim_rolls_over() ? SAMPLE_NEXT : 1;
 }
 
 bool sim_update_is_through(void)
@@ -106,7 +106,7 @@ static void on_step(struct sim_member *none, void *arg)
 
 void sim_update_start(void)
 {
-    if ((sim.mix >> FAULT_UPDATE & 1u) != 0) {
+    if ((sim.mix >> FAULT_UPDATE & 1u) != 0 || sim_rolls_over()) {
         update.begins = sim_generate(3, 9) * SIM_S;
         sim_after(2 * (uint64_t)SIM_S, 'u', NULL, on_step, NULL);
     }

@@ -165,6 +165,10 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
                                                                                     : "created",
                    or_none(status_text(reply, "smk_backup")));
     print_wrapped(s, "Recovery key:", 15, text);
+    if (*status_text(reply, "smk") != '\0') {
+        (void)snprintf(text, sizeof(text), "%s", status_text(reply, "smk"));
+        print_wrapped(s, "Master key:", 15, text);
+    }
 }
 
 /* The command gets a line of its own and is never wrapped, so that it can be copied. */

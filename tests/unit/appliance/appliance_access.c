@@ -202,6 +202,7 @@ static const struct need {
     { "member delete", "member", "m3", 0 },
     { "member promote", "member", "m2", 0 },
     { "member demote", "member", "m2", 0 },
+    { "smk rollover schedule", "interval", "90d", 0 },
     { "client register", "spki", "3059", 0 },
     { "client affinity", "group", "team", 0 },
     { "affinity create", "group", "fresh", 0 },
@@ -361,7 +362,7 @@ static void try_password(struct appliance_fixture *k,
     cr_expect_gt(k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD], 0,
                  "%s by %s never asked for a password: %s", row->command, role_name(role),
                  err_name(e));
-    if (role == own) {
+    if (role == own && strcmp(row->logins, "po:3:login co:4:login") != 0) { /* that takes both */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {
         cr_expect_eq(e, ERR_PIN_INCORRECT, "%s by %s: %s", row->command, role_name(role),

@@ -15,6 +15,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "proto/frame.h"
+#include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define LINE ((size_t)2 * LIMIT_COMMAND + 64)
@@ -440,8 +441,14 @@ static void record(const char *path)
     FILE *file = fopen(path, "w");
     cr_assert(hex != NULL && file != NULL);
     fixture_open(&f, 0);
-    for (unsigned i = 0; i < SAMPLE_LOG + MORE; i++) {
-        make(&f.command, i);
+    for (unsigned i = 0; i < SAMPLE_LOG + MORE + SAMPLE_STEPS; i++) {
+        if (i < SAMPLE_LOG + MORE) {
+            make(&f.command, i);
+        } else { /* last, since every other entry is sealed under the first SMK */
+            STORE_VIEW_SCOPED *v = fixture_view(&f);
+            cr_assert(sample_rollover(&f.command, &f.sample, v,
+                                      (enum sample_step)(i - SAMPLE_LOG - MORE)));
+        }
         fixture_apply_at(&f, i + 1);
         (void)fprintf(file, "%u %s %s\n", i + 1, err_name(f.last.error),
                       hex_from(buf_bytes(&f.command), hex));

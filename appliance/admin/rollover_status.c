@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The phase and progress of an SMK rollover, whom it waits for, and what to do next. */
+#include "appliance/admin/rollover_status.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/admin/handlers.h"
+#include "appliance/backup/backup.h"
+#include "appliance/rollover/rollover.h"
+#include "appliance/task/core_port.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define DAY_S 86400u
+#define NAMES (LIMIT_ROLLOVER_NAMES * (LIMIT_NAME + 2u) + 8u)
+#define TEXT (NAMES + 320u)
+
+struct names {
+    unsigned count;
+    char text[NAMES];
+};
+
+struct report {
+    struct admin_request *r;
+    const struct store_view *view;
+    const Ringkeep__ClusterRow *cluster;
+    const Ringkeep__RolloverRow *state;
+    struct rollover_progress progress;
+    struct names keyrings;
+    bool lists;
+};
+
+static void add_name(struct names *n, const char *name)
+{
+    const size_t at = strlen(n->text);
+    if (n->count++ <= LIMIT_ROLLOVER_NAMES) {
+        (void)snprintf(n->text + at, sizeof n->text - at, "%s%.64s", at > 0 ? ", " : "",
+                       n->count > LIMIT_ROLLOVER_NAMES ? "..." : name);
+    }
+}
+
+static const char *phase_text(const struct report *x)
+{
+    if (x->state->phase == ROLLOVER_IDLE) {
+        return x->state->aborted ? "aborted" : x->state->has_previous ? "ended" : "none";
+    }
+    if (x->state->phase == ROLLOVER_DISTRIBUTE) {
+        return "distributing";
+    }
+    return x->progress.records_left > 0 ? "resealing" : "ready to end";
+}
+
+static enum err put_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *k)
+{
+    struct report *x = arg;
+    if (!rollover_keyring_waits(x->cluster, k)) {
+        return ERR_OK;
+    }
+    const Ringkeep__KeyringCensus *census = rollover_census(x->cluster, k);
+    const bool counted = census != NULL && !census->has_cursor;
+    const bool needs_login = counted && rollover_left(census) > census->public_left;
+    const bool deleted = rows_exist(x->view, STORE_KEYRINGS, key) != ERR_OK;
+    if (needs_login) {
+        add_name(&x->keyrings, k->label);
+    }
+    if (x->lists && admin_row_count(x->r) < ADMIN_ROWS) {
+        admin_row_begin(x->r);
+        admin_text(x->r, "label", k->label);
+        admin_text(x->r, "record",
+                   rollover_is_current(x->cluster, wire_bytes(k->record)) ? "resealed" : "waiting");
+        admin_number(x->r, "objects_left", counted ? rollover_left(census) : k->object_count);
+        admin_text(x->r, "needs",
+                   !needs_login ? "nothing"
+                   : deleted    ? "undelete or destroy"
+                                : "a login");
+        admin_row_end(x->r);
+    }
+    return ERR_OK;
+}
+
+static void put_next_members(const struct report *x)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    struct names awaited = { 0 }, full = { 0 };
+    char text[TEXT];
+    const unsigned count = cluster_members(x->r->a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        if (rollover_awaits(x->state, members[i].member_id)) {
+            add_name(&awaited, members[i].name);
+        }
+        if (members[i].space == CLUSTER_SPACE_SHORT) {
+            add_name(&full, members[i].name);
+        }
+    }
+    if (awaited.count > 0) {
+        (void)snprintf(text, sizeof text,
+                       "the new SMK is not yet confirmed by %s. That takes seconds; if a member is "
+                       "down or sealed, bring it back, or run: ringkeep smk rollover abort",
+                       awaited.text);
+        admin_text(x->r, "next", text);
+    }
+    if (full.count > 0 && (x->state->phase != ROLLOVER_IDLE || x->progress.waiting > 0)) {
+        (void)snprintf(
+            text, sizeof text,
+            "the disk of %s is full: free up space, and the SMK rollover continues by itself",
+            full.text);
+        admin_text(x->r, "next", text);
+    } else if (x->progress.error != ERR_OK) {
+        (void)snprintf(text, sizeof text,
+                       "a step of the SMK rollover failed and is being repeated: %s",
+                       err_text(x->progress.error));
+        admin_text(x->r, "next", text);
+    }
+}
+
+static void put_next_backups(const struct report *x)
+{
+    const uint64_t smk_backup_s = backups_smk_time(x->cluster);
+    if (x->state->has_previous && x->cluster->has_recovery && !x->state->backed_up) {
+        admin_text(x->r, "next",
+                   "no backup holds the new SMK, and earlier ones still hold the old one; run: "
+                   "ringkeep backup create");
+    }
+    if (smk_backup_s != 0 && smk_backup_s < x->state->switched_s) {
+        admin_text(x->r, "next",
+                   "the SMK backup is from before the rollover and no longer opens this cluster's "
+                   "data; run: ringkeep smk backup DIRECTORY/SLOT");
+    }
+}
+
+static void put_next(const struct report *x)
+{
+    const struct appliance *a = x->r->a;
+    const Ringkeep__RolloverRow *s = x->state;
+    char text[TEXT];
+    if (s->has_previous && appliance_state(a) == CORE_AUTHORIZED &&
+        memcmp(core_port_status(a->port)->smk_id, rollover_smk(x->cluster), ID_SIZE) != 0) {
+        admin_text(x->r, "next",
+                   "this member's core does not use the current SMK yet, so it serves no clients: "
+                   "keep an unsealed member reachable until it has fetched the key");
+    }
+    put_next_members(x);
+    if (s->phase == ROLLOVER_RESEAL && x->progress.records_left == 0) {
+        admin_text(x->r, "next",
+                   "the cores no longer need the previous SMK; to erase it, run: ringkeep smk "
+                   "rollover end");
+    }
+    if (x->keyrings.count > 0) {
+        (void)snprintf(text, sizeof text,
+                       "keyrings with private objects under an older SMK (%u): %s. They keep "
+                       "working, and a login reseals them, such as: ringkeep key list KEYRING",
+                       x->keyrings.count, x->keyrings.text);
+        admin_text(x->r, "next", text);
+    }
+    if (s->phase == ROLLOVER_IDLE && s->every_s != 0 && clock_wall_s(a->clock) > s->due_s) {
+        admin_text(x->r, "next",
+                   "a scheduled SMK rollover is due, and starts once every member is unsealed: see "
+                   "ringkeep member list");
+    }
+    put_next_backups(x);
+}
+
+static void put_schedule(const struct report *x)
+{
+    const uint64_t now = clock_wall_s(x->r->a->clock);
+    const unsigned s = x->state->every_s, unit = s % DAY_S == 0 ? DAY_S : s % 3600 == 0 ? 3600 : 60;
+    char text[32];
+    (void)snprintf(text, sizeof text, "every %u%c", s / unit,
+                   unit == DAY_S ? 'd'
+                   : unit == 60  ? 'm'
+                                 : 'h');
+    admin_text(x->r, "schedule", s != 0 ? text : "off");
+    if (s != 0) {
+        admin_number(x->r, "due_in_s", x->state->due_s > now ? x->state->due_s - now : 0);
+    }
+}
+
+static void put_details(const struct report *x)
+{
+    const struct rollover_progress *p = &x->progress;
+    admin_text(x->r, "phase", phase_text(x));
+    admin_hex(x->r, "smk_id", bytes_of(rollover_smk(x->cluster), ID_SIZE));
+    admin_number(x->r, "smk_age_days", rollover_smk_age_s(x->r->a, x->cluster) / DAY_S);
+    put_schedule(x);
+    if (!x->state->has_previous || x->state->phase == ROLLOVER_DISTRIBUTE) {
+        return;
+    }
+    const uint64_t all = p->objects + p->keyrings, left = p->objects_left + p->records_left;
+    admin_number(x->r, "percent", all == 0 ? 100 : 100 * (all - left) / all);
+    admin_number(x->r, "records_left", p->records_left);
+    admin_number(x->r, "objects_left", p->objects_left);
+    admin_number(x->r, "keyrings_waiting", p->waiting);
+    if (p->seconds_left != 0) {
+        admin_number(x->r, "seconds_left", p->seconds_left);
+    }
+}
+
+static enum err put(struct admin_request *r, bool lists)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
+    char text[96];
+    TRY(store_view_open(r->a->store, &view));
+    TRY(query_cluster(view, &c));
+    struct report x = {
+        .r = r, .view = view, .cluster = c, .state = rollover_of(c), .lists = lists
+    };
+    TRY(rollover_progress(r->a, view, c, &x.progress));
+    TRY(x.progress.waiting > 0 ? rollover_each_keyring(view, put_keyring, &x) : ERR_OK);
+    if (lists) {
+        put_details(&x);
+    } else {
+        const unsigned long long days = rollover_smk_age_s(r->a, c) / DAY_S;
+        (void)snprintf(text, sizeof text, "%llu %s old; rollover: %s", days,
+                       days == 1 ? "day" : "days", phase_text(&x));
+        admin_text(r, "smk", text);
+    }
+    put_next(&x);
+    return ERR_OK;
+}
+
+void admin_rollover_put(struct admin_request *r)
+{
+    (void)!put(r, false); /* the rest of the status says what is wrong with the store */
+}
+
+void admin_rollover_report(struct admin_request *r)
+{
+    const enum err e = put(r, true);
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+    } else {
+        admin_done(r);
+    }
+}
+
+void admin_rollover_status(struct admin_request *r)
+{
+    admin_read_barrier(r, admin_rollover_report);
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shared by the parts of the rollover task: phases.c, records.c, objects.c and progress.c. */
+#ifndef RINGKEEP_APPLIANCE_ROLLOVER_INTERNAL_H
+#define RINGKEEP_APPLIANCE_ROLLOVER_INTERNAL_H
+
+#include "appliance/rollover/rollover.h"
+#include "appliance/task/task.h"
+
+/* After this long, every worker has fetched what the key manager holds. */
+#define ROLLOVER_WORKERS_MS (LIMIT_KEY_CHECK_MS + 100u)
+#define ROLLOVER_PAUSE_MS 2000u                    /* after a failure */
+#define ROLLOVER_ROWS ((size_t)2 * LIMIT_KEYRINGS) /* live and soft-deleted */
+
+struct rollover_phases {
+    bool asking, proposing, lacks_key, has_next;
+    uint32_t generation, phase; /* as last told to the core */
+    uint64_t ask_ms, propose_ms, fetch_ms, start_ms, held_ms;
+    unsigned donor;
+    uint8_t next[ID_SIZE], confirmation[ROLLOVER_CONFIRMATION];
+};
+
+struct rollover_queue {
+    size_t count, next;
+    unsigned running;
+    uint8_t id[ROLLOVER_ROWS][ID_SIZE];
+};
+
+/* One pass over a keyring's objects. */
+struct rollover_pass {
+    struct rollover *s;
+    uint8_t keyring_id[ID_SIZE], cursor[ID_SIZE], first[ID_SIZE];
+    uint64_t handle;     /* the core's; 0 while it is being opened */
+    uint64_t expires_ms; /* it rests until then; a finished one keeps the next away */
+    unsigned running;
+    bool used, owns_handle, public_only, wrapped, done;
+    bool failed;  /* a batch did, so the pass is repeated */
+    bool damaged; /* an object did not open */
+};
+
+struct rollover {
+    struct appliance *a;
+    struct task task;
+    uv_timer_t timer;
+    unsigned held; /* by the timer and by each call */
+    bool closing, leads;
+    /* Only during a round: */
+    const struct store_view *view;
+    const struct Ringkeep__ClusterRow *cluster;
+    /* The store's SMK as of `index`, and the next one once all workers can open under it. */
+    uint64_t index, serves_ms, changed_ms;
+    uint8_t current[ID_SIZE], usable[ID_SIZE];
+    bool rolled; /* the cluster has replaced an SMK */
+    struct rollover_phases phases;
+    struct rollover_queue census, records;
+    struct rollover_pass *pass; /* ROLLOVER_ROWS of them; owned */
+    size_t turn;                /* where the search for the next one begins */
+    size_t passes;              /* none is used from here on */
+    unsigned batches, since_mark, requests, opening;
+    bool clients_busy;
+    uint64_t batch_ms, mark_index, next_mark_index, mark_ms;
+    struct rollover_progress progress;
+    double rate; /* objects per second */
+    uint64_t survey_ms, surveyed_ms, error_ms;
+    enum err error;
+};
+
+static inline uint64_t rollover_now(const struct rollover *s)
+{
+    return clock_mono_ms(s->a->clock);
+}
+
+/* calls.c. On ERR_OK, cb runs once and must call rollover_resumes first. If that returns false,
+ * the daemon is stopping and s may be gone. */
+enum err rollover_ask(struct rollover *s,
+                      const struct core_request *q,
+                      core_reply_cb cb,
+                      void *arg) MUST_USE;
+enum err rollover_send(
+    struct rollover *s, unsigned field, const void *m, replica_outcome_cb cb, void *arg) MUST_USE;
+bool rollover_resumes(struct rollover *s) MUST_USE;
+void rollover_soon(struct rollover *s, uint64_t delay_ms);
+/* Keeps a failure for `status`. Returns the call's error, or else the outcome's. */
+enum err rollover_note(struct rollover *s, enum err e, const struct outcome *outcome);
+
+void rollover_phases_round(struct rollover *s);
+void rollover_records_consider(struct rollover *s, const struct Ringkeep__KeyringRow *k);
+void rollover_records_round(struct rollover *s);
+void rollover_objects_consider(struct rollover *s, const struct Ringkeep__KeyringRow *k);
+void rollover_objects_round(struct rollover *s);
+void rollover_progress_add(struct rollover_progress *p,
+                           const struct Ringkeep__ClusterRow *c,
+                           const struct Ringkeep__KeyringRow *k);
+
+#endif

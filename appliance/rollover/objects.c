@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reseals objects in pipelined batches: all of a keyring that has a login at this member, and at
+ * the leader the public ones of every other keyring. Several members may have a login, so each
+ * begins its pass at a random object id, and gives way when it meets another's work. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "appliance/rollover/internal.h"
+#include "appliance/state/sessions.h"
+#include "sks/blob.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+#define SCAN 2048u          /* objects that one batch examines */
+#define MARK_OBJECTS 16384u /* between two looks at the slowest member */
+#define REST 2u /* while clients are busy, a batch is followed by this many times its duration */
+
+/* -- passes ----------------------------------------------------------------------------------- */
+
+/* NULL: the keyring has one that covers this. */
+static struct rollover_pass *add_pass(struct rollover *s,
+                                      const uint8_t *keyring_id,
+                                      bool public_only)
+{
+    struct rollover_pass *p = NULL;
+    for (struct rollover_pass *x = s->pass; x < s->pass + s->passes; x++) {
+        if (!x->used) {
+            p = p != NULL ? p : x;
+        } else if (memcmp(x->keyring_id, keyring_id, ID_SIZE) == 0) {
+            if (public_only || !x->public_only) {
+                return NULL;
+            }
+            x->done = true;
+        }
+    }
+    if (p == NULL && s->passes == ROLLOVER_ROWS) {
+        return NULL;
+    }
+    p = p != NULL ? p : &s->pass[s->passes++];
+    *p = (struct rollover_pass){ .s = s, .used = true, .public_only = public_only };
+    memcpy(p->keyring_id, keyring_id, ID_SIZE);
+    random_fill(s->a->random, p->first, ID_SIZE);
+    memcpy(p->cursor, p->first, ID_SIZE);
+    return p;
+}
+
+static void on_opened(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct rollover_pass *p = arg;
+    if (!rollover_resumes(p->s)) {
+        return;
+    }
+    p->running--;
+    p->s->opening--;
+    p->owns_handle = e == ERR_OK;
+    p->handle = e == ERR_OK ? reply->number : 0;
+    /* Neither a bad ticket nor a KRSO's may keep the next login from resealing. */
+    p->used = e == ERR_OK;
+    if (e == ERR_OK && reply->section[CORE_OUT(OPEN, role)].size == 1) {
+        p->public_only = reply->section[CORE_OUT(OPEN, role)].data[0] == ROLE_KRSO;
+    }
+}
+
+static void open_pass(struct rollover_pass *p, const struct core_request *q)
+{
+    p->used = rollover_ask(p->s, q, on_opened, p) == ERR_OK;
+    p->running += p->used ? 1 : 0;
+    p->s->opening += p->used ? 1 : 0;
+}
+
+void rollover_login(const struct appliance *a,
+                    const struct store_view *view,
+                    const Ringkeep__KeyringRow *k,
+                    const struct core_request *open)
+{
+    ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
+    struct rollover *s = a->rollover;
+    if (s == NULL || !s->rolled || query_cluster(view, &c) != ERR_OK ||
+        !rollover_keyring_waits(c, k)) {
+        return;
+    }
+    struct rollover_pass *p = add_pass(s, k->keyring_id.data, false);
+    if (p != NULL) {
+        open_pass(p, open);
+    }
+}
+
+void rollover_objects_consider(struct rollover *s, const Ringkeep__KeyringRow *k)
+{
+    const Ringkeep__KeyringCensus *census = rollover_census(s->cluster, k);
+    if (census == NULL || census->has_cursor || rollover_left(census) == 0) {
+        return;
+    }
+    const struct session_keyring *open = sessions_keyring(s->a->sessions, k->keyring_id.data);
+    const uint64_t handle = open != NULL ? sessions_user_handle(open) : 0;
+    if (handle == 0 && (!s->leads || census->public_left == 0)) {
+        return;
+    }
+    struct rollover_pass *p = add_pass(s, k->keyring_id.data, handle == 0);
+    if (p != NULL) {
+        p->handle = handle;
+    }
+}
+
+/* -- one batch -------------------------------------------------------------------------------- */
+
+struct batch {
+    struct rollover_pass *pass;
+    uint64_t begun_ms, next_handle, count;
+    unsigned scanned;
+    size_t size;
+    uint8_t blobs[LIMIT_ROLLOVER_BATCH];
+};
+
+/* A pass outlasts a passing failure, since its login may not come again. */
+static void end_batch(struct batch *b, enum err e)
+{
+    struct rollover_pass *p = b->pass;
+    struct rollover *s = p->s;
+    const uint64_t now = rollover_now(s),
+                   rest_ms = s->clients_busy ? REST * (now - b->begun_ms) : 0;
+    const bool again = e != ERR_OK && (err_class_of(e) == ERR_CLASS_RETRY || e == ERR_FULL);
+    s->batch_ms =
+        now + (again || rest_ms > LIMIT_RESEAL_RETRY_MS ? LIMIT_RESEAL_RETRY_MS : rest_ms);
+    p->failed = p->failed || again;
+    p->done = p->done || (e != ERR_OK && !again);
+    p->running--;
+    s->batches--;
+    free(b);
+}
+
+static void on_committed(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct batch *b = arg;
+    struct rollover_pass *p = b->pass;
+    struct rollover *s = p->s;
+    if (!rollover_resumes(s)) {
+        free(b);
+        return;
+    }
+    e = rollover_note(s, e, outcome);
+    if (e == ERR_OK && outcome->number < b->count / 2) {
+        p->expires_ms = rollover_now(s) + ROLLOVER_PAUSE_MS;
+    }
+    s->since_mark += (unsigned)b->count;
+    if (e == ERR_OK && s->since_mark >= MARK_OBJECTS) {
+        s->since_mark = 0;
+        s->mark_index = s->next_mark_index;
+        s->next_mark_index = outcome->index;
+        s->mark_ms = rollover_now(s) + LIMIT_REQUEST_MS;
+    }
+    end_batch(b, e);
+}
+
+static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct batch *b = arg;
+    struct rollover *s = b->pass->s;
+    Ringkeep__SmkObjects m = RINGKEEP__SMK_OBJECTS__INIT;
+    if (!rollover_resumes(s)) {
+        free(b);
+        return;
+    }
+    if (e == ERR_OK) {
+        b->pass->damaged = b->pass->damaged || reply->number < b->count;
+        b->count = reply->number;
+        m.keyring_id = wire_array(b->pass->keyring_id, ID_SIZE);
+        m.objects = wire_data(reply->section[CORE_OUT(ROLLOVER_OBJECTS, objects)]);
+        m.next_handle = b->next_handle;
+        e = b->count > 0 ? rollover_send(s, RINGKEEP__COMMAND__OP_SMK_OBJECTS, &m, on_committed, b)
+                         : ERR_OK;
+    }
+    if (e != ERR_OK || b->count == 0) {
+        end_batch(b, rollover_note(s, e, NULL));
+    }
+}
+
+static enum err take_object(void *arg, struct bytes blob)
+{
+    struct batch *b = arg;
+    struct rollover_pass *p = b->pass;
+    struct blob_header h;
+    p->done = p->wrapped && blob_id_order(p->cursor, p->first) >= 0;
+    if (p->done || b->scanned++ == SCAN) {
+        return ERR_FULL;
+    }
+    if (rollover_is_current(p->s->cluster, blob) || blob_parse(blob, &h) != ERR_OK ||
+        (p->public_only && h.kind != BLOB_PUBLIC)) {
+        return ERR_OK;
+    }
+    if (b->count == LIMIT_RESEAL_BATCH || blob.size > sizeof b->blobs - b->size) {
+        return ERR_FULL;
+    }
+    memcpy(b->blobs + b->size, blob.data, blob.size);
+    b->size += blob.size;
+    b->count++;
+    return ERR_OK;
+}
+
+static enum err fill(struct rollover_pass *p, struct batch *b)
+{
+    while (!p->done) {
+        const enum err e =
+            rollover_each_object(p->s->view, p->keyring_id, p->cursor, take_object, b);
+        if (e != ERR_OK) {
+            return e == ERR_FULL ? ERR_OK : e;
+        }
+        p->done = p->wrapped;
+        p->wrapped = true;
+        memset(p->cursor, 0, ID_SIZE);
+    }
+    return ERR_OK;
+}
+
+static void begin_batch(struct rollover_pass *p, const Ringkeep__KeyringRow *k)
+{
+    struct rollover *s = p->s;
+    struct batch *b = calloc(1, sizeof *b);
+    if (b == NULL) {
+        return;
+    }
+    b->pass = p;
+    b->begun_ms = rollover_now(s);
+    b->next_handle = k->next_handle;
+    p->running++;
+    s->batches++;
+    enum err e = fill(p, b);
+    const struct core_request q = { .command = CORE_ROLLOVER_OBJECTS,
+                                    .handle = p->handle,
+                                    .section = { bytes_of(s->current, ID_SIZE),
+                                                 bytes_of(b->blobs, b->size) } };
+    e = e == ERR_OK && b->count > 0 ? rollover_ask(s, &q, on_resealed, b) : e;
+    if (e != ERR_OK || b->count == 0) {
+        end_batch(b, rollover_note(s, e, NULL));
+    }
+}
+
+/* -- the round -------------------------------------------------------------------------------- */
+
+/* The log keeps few of these large commands, so a member that fell behind would need a transfer. */
+static bool members_keep_up(struct rollover *s)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count =
+        rollover_now(s) < s->mark_ms ? cluster_members(s->a->cluster, members, LIMIT_MEMBERS) : 0;
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].alive && members[i].applied_index < s->mark_index) {
+            return false;
+        }
+    }
+    s->mark_ms = 0;
+    return true;
+}
+
+static void advance(struct rollover_pass *p)
+{
+    static const uint8_t no_client[32];
+    ROLLOVER_KEYRING_SCOPED k = { 0 };
+    struct rollover *s = p->s;
+    if (rollover_keyring_get(s->view, bytes_of(p->keyring_id, ID_SIZE), &k) != ERR_OK ||
+        !rollover_keyring_waits(s->cluster, k.row)) {
+        p->done = true;
+    } else if (rollover_census(s->cluster, k.row) == NULL) {
+        p->expires_ms = rollover_now(s) + LIMIT_RESEAL_RETRY_MS; /* old blobs may still arrive */
+    } else if (p->handle == 0) {
+        const struct core_request q = { .command = CORE_OPEN_PUBLIC,
+                                        .section = { wire_bytes(k.row->record),
+                                                     bytes_of(no_client, sizeof no_client) } };
+        open_pass(p, &q);
+    } else {
+        begin_batch(p, k.row);
+    }
+}
+
+static void finish(struct rollover_pass *p, uint64_t now)
+{
+    if (p->failed) {
+        p->failed = p->done = p->wrapped = false;
+        memcpy(p->cursor, p->first, ID_SIZE);
+        return;
+    }
+    if (p->owns_handle) {
+        sessions_close_handle(p->s->a->sessions, p->handle);
+    }
+    p->owns_handle = false;
+    p->expires_ms = p->damaged ? now + LIMIT_RESEAL_CHECK_MS : p->expires_ms;
+    p->damaged = false;
+    p->used = now < p->expires_ms;
+}
+
+/* Begins at most one batch, so that clients' requests run in between. */
+void rollover_objects_round(struct rollover *s)
+{
+    const uint64_t now = rollover_now(s);
+    const size_t from = s->turn;
+    struct rollover_pass *next = NULL;
+    for (size_t i = 0; i < s->passes; i++) {
+        struct rollover_pass *p = &s->pass[(from + i) % s->passes];
+        if (p->used && p->done && p->running == 0) {
+            finish(p, now);
+        }
+        const bool ready =
+            p->used && !p->done && now >= p->expires_ms && (p->handle != 0 || p->running == 0);
+        next = next == NULL && ready ? p : next;
+    }
+    while (s->passes > 0 && !s->pass[s->passes - 1].used) {
+        s->passes--;
+    }
+    if (next == NULL || s->batches >= (s->clients_busy ? 1 : LIMIT_ROLLOVER_BATCHES) ||
+        s->opening >= LIMIT_ROLLOVER_BATCHES || !members_keep_up(s)) {
+        return;
+    }
+    if (now >= s->batch_ms) {
+        advance(next);
+        s->turn = next->done ? (size_t)(random_u64(s->a->random) % ROLLOVER_ROWS)
+                             : (size_t)(next - s->pass);
+    }
+    rollover_soon(s, s->batch_ms > now ? s->batch_ms - now : 0);
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How far resealing has come, for the status commands and the metrics. */
+#include "appliance/rollover/internal.h"
+#include "base/crypt/x509.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+bool rollover_keyring_waits(const Ringkeep__ClusterRow *c, const Ringkeep__KeyringRow *k)
+{
+    const Ringkeep__KeyringCensus *census = rollover_census(c, k);
+    const bool uncounted = k->object_count > 0 && (census == NULL || census->has_cursor);
+    return rollover_of(c)->has_previous && (uncounted || rollover_left(census) > 0 ||
+                                            !rollover_is_current(c, wire_bytes(k->record)));
+}
+
+void rollover_progress_add(struct rollover_progress *p,
+                           const Ringkeep__ClusterRow *c,
+                           const Ringkeep__KeyringRow *k)
+{
+    const Ringkeep__KeyringCensus *census = rollover_census(c, k);
+    const bool counted = census != NULL && !census->has_cursor;
+    p->keyrings++;
+    p->records_left += rollover_is_current(c, wire_bytes(k->record)) ? 0 : 1;
+    p->waiting += rollover_keyring_waits(c, k) ? 1 : 0;
+    p->objects += counted ? census->total : k->object_count;
+    p->objects_left += counted ? rollover_left(census) : k->object_count;
+    p->public_left += counted ? census->public_left : 0;
+}
+
+struct tally {
+    struct rollover_progress *p;
+    const Ringkeep__ClusterRow *cluster;
+};
+
+static enum err add(void *arg, struct bytes key, const Ringkeep__KeyringRow *k)
+{
+    const struct tally *t = arg;
+    (void)key;
+    rollover_progress_add(t->p, t->cluster, k);
+    return ERR_OK;
+}
+
+enum err rollover_progress(const struct appliance *a,
+                           const struct store_view *view,
+                           const Ringkeep__ClusterRow *c,
+                           struct rollover_progress *out)
+{
+    const struct rollover *s = a->rollover;
+    struct tally t = { out, c };
+    *out = (struct rollover_progress){ .error = s != NULL ? s->error : ERR_OK };
+    TRY(rollover_of(c)->has_previous ? rollover_each_keyring(view, add, &t) : ERR_OK);
+    if (s != NULL && s->rate >= 1 && out->objects_left > 0) {
+        out->seconds_left = 1 + (uint64_t)((double)out->objects_left / s->rate);
+    }
+    return ERR_OK;
+}
+
+struct rollover_progress rollover_recent(const struct appliance *a)
+{
+    return a->rollover != NULL ? a->rollover->progress : (struct rollover_progress){ 0 };
+}
+
+/* The first SMK is as old as the cluster's CA, whose certificate dates only its end. */
+uint64_t rollover_smk_age_s(const struct appliance *a, const Ringkeep__ClusterRow *c)
+{
+    const uint64_t now = clock_wall_s(a->clock), switched_s = rollover_of(c)->switched_s;
+    int64_t age_s = (int64_t)now - (int64_t)switched_s, left_s = 0;
+    if (switched_s == 0) {
+        const enum err e = x509_cert_remaining_s(wire_bytes(c->ca_cert), now, &left_s);
+        age_s = e == ERR_OK ? INT64_C(86400) * LIMIT_CERT_CA_DAYS - left_s : 0;
+    }
+    return age_s > 0 ? (uint64_t)age_s : 0;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* This member's part in SMK rollovers (docs/internals/rollover.md). Every step follows from the
+ * replicated state, so a restarted member or a new leader simply goes on. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_ROLLOVER_ROLLOVER_H
+#define RINGKEEP_APPLIANCE_ROLLOVER_ROLLOVER_H
+
+#include "appliance/task/appliance.h"
+#include "keyring/store/rollover.h"
+
+/* Sets a->rollover. The other functions also work without it. */
+enum err rollover_open(struct appliance *a) MUST_USE;
+void rollover_close(struct appliance *a);
+/* Takes the next step without waiting for the timer. */
+void rollover_wake(const struct appliance *a);
+/* The request that brings a core to this state. It borrows from the row. */
+struct core_request rollover_seen_request(const struct Ringkeep__ClusterRow *c);
+/* False while the core lacks the SMK of this view: the client must go to another member. */
+bool rollover_serves(const struct appliance *a, const struct store_view *view);
+/* A client opens a session with this CORE_OPEN. If the keyring has objects to reseal, the member
+ * opens one of its own, since the client's may last only milliseconds. */
+void rollover_login(const struct appliance *a,
+                    const struct store_view *view,
+                    const struct Ringkeep__KeyringRow *k,
+                    const struct core_request *open);
+
+struct rollover_progress {
+    unsigned keyrings;
+    unsigned records_left; /* still under the previous SMK */
+    unsigned waiting;      /* keyrings with anything left to count or reseal */
+    uint64_t objects, objects_left, public_left;
+    uint64_t seconds_left; /* at the recent rate; 0: nothing is moving */
+    enum err error;        /* why this member's part has paused */
+};
+bool rollover_keyring_waits(const struct Ringkeep__ClusterRow *c,
+                            const struct Ringkeep__KeyringRow *k);
+enum err rollover_progress(const struct appliance *a,
+                           const struct store_view *view,
+                           const struct Ringkeep__ClusterRow *c,
+                           struct rollover_progress *out) MUST_USE;
+/* The same as of the last few seconds, at no cost. */
+struct rollover_progress rollover_recent(const struct appliance *a);
+uint64_t rollover_smk_age_s(const struct appliance *a, const struct Ringkeep__ClusterRow *c);
+
+#endif

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `make bench-sks [OBJECTS=896000]`: creates the objects at three members, then replaces the SMK twice: on an otherwise
+# idle cluster, as the objects were created, and while one client signs at full speed and another writes.
+# shellcheck source=bench/lib.sh
+. "$(dirname "$0")/lib.sh"
+OBJECTS=${OBJECTS:-896000}
+[[ $OBJECTS =~ ^[0-9]+$ ]] && [ "$OBJECTS" -ge 2 ] && [ "$OBJECTS" -le 950000 ] || fail "OBJECTS is a number from 2 to 950000, not '$OBJECTS'"
+keyring=("$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin")
+po=(--po-pin-file "$DIR/secrets/po.pin")
+rollover() { admin m1 smk rollover "$@"; }
+since() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }'; }
+ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.3f", a / b }'; }
+signs() { "$BUILD/ringkeep-bench" p256_sign "${keyring[@]}" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)"; }
+is_ready() { rollover status | grep 'ready to end'; }
+is_done() { [[ $(rollover status --json) == *'"keyrings_waiting": 0'* ]]; }
+memory() { for pid in $daemons; do awk -v pid="$pid" '/^RssAnon/ { print pid, $2 }' "/proc/$pid/status"; done >>"$DIR/memory"; }
+begin() {
+    began=$EPOCHREALTIME deadline=$((SECONDS + 3600))
+    rollover start "${po[@]}" --co-pin-file "$DIR/secrets/co.pin" >/dev/null
+    wait_for 120 "the records" is_ready
+}
+goes_on() {
+    [ "$SECONDS" -lt "$deadline" ] || fail "the rollover has not finished in an hour"
+    memory
+    ! is_done
+}
+
+cluster_up
+daemons=$(daemon_pids | tr , ' ') began=$EPOCHREALTIME
+"$BUILD/tests/standalone/index_client" "${keyring[@]}" fill $((OBJECTS / 2))
+create_s=$(since "$began")
+sleep 2
+memory
+
+begin
+"$BUILD/tests/standalone/index_client" "${keyring[@]}" sign label-of-key-0
+while goes_on; do sleep 0.5; done
+rollover end "${po[@]}" >/dev/null
+took_s=$(since "$began")
+echo "bench smk_rollover_time ratio=$(ratio "$took_s" "$create_s") objects=$OBJECTS seconds=$took_s create_seconds=$create_s goal_at_most=1.0"
+
+"$BUILD/tests/standalone/key_generator" "${keyring[@]}" 3600 1 "$DIR/enough" 100 >"$DIR/writes" &
+bench_pids+=($!)
+base=$(signs | awk '{ print $3 }')
+begin
+signs >"$DIR/signs"
+while goes_on; do signs >>"$DIR/signs"; done
+rollover end "${po[@]}" >/dev/null
+took_s=$(since "$began")
+touch "$DIR/enough"
+wait "${bench_pids[-1]}" || fail "a write failed: $(grep -m 1 error "$DIR/writes")"
+# The last run outlasted the rollover, so it counts only if there is no other.
+read -r rate errors < <(awk '{ sum += last; last = $3; errors += $6 } END { printf "%.0f %d\n", (NR > 1 ? sum / (NR - 1) : last), errors }' "$DIR/signs")
+pause_ms=$(awk '$1 == "acked" { if (last && $3 - last > most) most = $3 - last; last = $3 } END { print most - 100 }' "$DIR/writes")
+growth=$(awk '!($1 in idle) { idle[$1] = $2 } $2 - idle[$1] > most { most = $2 - idle[$1] } END { printf "%.0f", most / 1024 }' "$DIR/memory")
+echo "bench smk_rollover_signing ratio=$(ratio "$rate" "$base") ops=$rate errors=$errors time_ratio=$(ratio "$took_s" "$create_s") goal=0.8"
+echo "bench smk_rollover_writes longest_pause_ms=$pause_ms goal_at_most=1000"
+echo "bench smk_rollover_memory daemon_growth_mib=$growth goal_at_most=64"

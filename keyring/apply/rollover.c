@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies the phases of an SMK rollover, and keeps data under a replaced SMK out of the store. */
+#include <string.h>
+
+#include "command.pb-c.h"
+#include "keyring/apply/internal.h"
+#include "keyring/store/rollover.h"
+#include "proto/audit/classes.h"
+#include "sks/blob.h"
+
+enum err apply_rollover_sealed(const struct apply *a, const uint8_t smk_id[ID_SIZE])
+{
+    return !rollover_of(a->cluster)->has_previous ||
+                   blob_id_order(smk_id, rollover_smk(a->cluster)) == 0
+               ? ERR_OK
+               : ERR_LAGGING;
+}
+
+enum err apply_rollover_opens(const struct apply *a, const uint8_t smk_id[ID_SIZE])
+{
+    const Ringkeep__RolloverRow *r = rollover_of(a->cluster);
+    return r->phase == ROLLOVER_RESEAL && apply_is_id(r->previous, smk_id)
+               ? ERR_OK
+               : apply_rollover_sealed(a, smk_id);
+}
+
+void apply_rollover_abort(Ringkeep__RolloverRow *r)
+{
+    r->aborted = r->aborted || r->phase == ROLLOVER_DISTRIBUTE;
+    r->phase = r->phase == ROLLOVER_RESEAL ? ROLLOVER_RESEAL : ROLLOVER_IDLE;
+    r->begin = NULL;
+    r->confirmations.len = 0;
+}
+
+static enum err put(struct apply *a, const Ringkeep__ClusterRow *cluster, Ringkeep__RolloverRow *r)
+{
+    Ringkeep__ClusterRow row = *cluster;
+    row.rollover = r;
+    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
+}
+
+enum err apply_smk_begin(struct apply *a, const struct Ringkeep__Command *c)
+{
+    Ringkeep__SmkBegin *m = c->smk_begin;
+    Ringkeep__RolloverRow r = *rollover_of(a->cluster);
+    struct blob_record_header h;
+    if (!apply_sized(m->member_id, ID_SIZE) || m->without.len % ID_SIZE != 0 ||
+        m->without.len / ID_SIZE >= LIMIT_MEMBERS) {
+        return ERR_MALFORMED;
+    }
+    TRY(blob_record_parse(apply_bytes(m->cluster_record), BLOB_CLUSTER_RECORD, &h));
+    if (r.phase != ROLLOVER_IDLE) {
+        return ERR_ROLLOVER;
+    }
+    if (m->generation <= r.generation || h.version != a->cluster->cluster_record_version + 1 ||
+        !apply_is_id(a->cluster->cluster_id, h.owner_id) ||
+        rollover_is_current(a->cluster, apply_bytes(m->cluster_record))) {
+        return ERR_REFUSED;
+    }
+    r.generation = m->generation;
+    r.phase = ROLLOVER_DISTRIBUTE;
+    r.flags = m->flags;
+    r.started_s = a->stamp;
+    r.aborted = 0;
+    r.begin = m;
+    return put(a, a->cluster, &r);
+}
+
+/* Also drops the confirmations of members that were removed, which bounds the list. */
+enum err apply_smk_confirm(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__SmkConfirm *m = c->smk_confirm;
+    Ringkeep__RolloverRow r = *rollover_of(a->cluster);
+    uint8_t all[LIMIT_MEMBERS][ROLLOVER_CONFIRMATION];
+    size_t count = 0;
+    if (!apply_sized(m->confirmation, ROLLOVER_CONFIRMATION)) {
+        return ERR_MALFORMED;
+    }
+    if (r.begin == NULL || r.generation != m->generation) {
+        return ERR_NO_ROLLOVER;
+    }
+    TRY(rows_exist(a->v, STORE_MEMBERS, bytes_of(m->confirmation.data, ID_SIZE)));
+    memcpy(all[count++], m->confirmation.data, sizeof all[0]);
+    for (size_t at = 0; at < r.confirmations.len && count < LIMIT_MEMBERS; at += sizeof all[0]) {
+        const uint8_t *other = r.confirmations.data + at;
+        const enum err e = rows_exist(a->v, STORE_MEMBERS, bytes_of(other, ID_SIZE));
+        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (e == ERR_OK && blob_id_order(other, all[0]) != 0) {
+            memcpy(all[count++], other, sizeof all[0]);
+        }
+    }
+    r.confirmations = apply_binary(bytes_of(all, count * sizeof all[0]));
+    return put(a, a->cluster, &r);
+}
+
+/* Each part must be the stored one, resealed: any of them may have changed meanwhile. */
+static enum err check_switch(const Ringkeep__ClusterRow *old,
+                             const Ringkeep__SmkSwitch *m,
+                             const uint8_t next[ID_SIZE])
+{
+    const size_t rows_at = BLOB_PREFIX + ID_SIZE;
+    struct blob_membership_header list;
+    struct blob_header ca, old_ca;
+    TRY(blob_membership_parse(apply_bytes(m->membership), &list));
+    TRY(blob_parse(apply_bytes(m->ca_blob), &ca));
+    TRY(blob_parse(apply_bytes(old->ca_blob), &old_ca));
+    const size_t clear =
+        BLOB_MEMBERSHIP_HEADER + (size_t)list.count * BLOB_MEMBERSHIP_ROW - rows_at;
+    const bool same_list = m->membership.len == old->membership.len &&
+                           bytes_equal(bytes_of(m->membership.data + rows_at, clear),
+                                       bytes_of(old->membership.data + rows_at, clear));
+    const bool same_ca = ca.kind == BLOB_SYSTEM && ca.generation == old_ca.generation + 1 &&
+                         blob_id_order(ca.object_id, old_ca.object_id) == 0;
+    const bool same_classes = m->audit_classes.len == old->audit_classes.len &&
+                              audit_setting_generation(apply_bytes(m->audit_classes)) ==
+                                  audit_setting_generation(apply_bytes(old->audit_classes));
+    const bool resealed =
+        blob_id_order(list.smk_id, next) == 0 && blob_id_order(ca.smk_id, next) == 0;
+    return same_list && same_ca && same_classes && resealed ? ERR_OK : ERR_REFUSED;
+}
+
+/* They are sealed under the previous SMK, which must no longer admit anyone. */
+static enum err delete_invites(struct apply *a)
+{
+    const struct bytes any = bytes_of(NULL, 0);
+    struct bytes key, value;
+    enum err e = ERR_OK;
+    while ((e = store_seek(a->v, STORE_INVITES, any, any, &key, &value)) == ERR_OK) {
+        TRY(store_txn_delete(a->t, STORE_INVITES, key));
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__SmkSwitch *m = c->smk_switch;
+    Ringkeep__ClusterRow row = *a->cluster;
+    Ringkeep__RolloverRow r = *rollover_of(a->cluster);
+    if (r.begin == NULL) {
+        return ERR_NO_ROLLOVER;
+    }
+    TRY(check_switch(a->cluster, m, blob_smk_id(apply_bytes(r.begin->cluster_record))));
+    TRY(rollover_may_switch(a->v, &r));
+    row.membership = m->membership;
+    row.ca_blob = m->ca_blob;
+    row.audit_classes = m->audit_classes;
+    row.cluster_record = r.begin->cluster_record;
+    row.cluster_record_version++;
+    r.has_previous = 1;
+    r.previous = apply_binary(bytes_of(rollover_smk(a->cluster), ID_SIZE));
+    r.recovery_smk_id =
+        row.has_recovery && r.recovery_smk_id.len == 0 ? r.previous : r.recovery_smk_id;
+    r.phase = ROLLOVER_RESEAL;
+    r.switched_s = a->stamp;
+    r.due_s = a->stamp + r.every_s;
+    r.backed_up = 0;
+    r.begin = NULL;
+    r.confirmations.len = 0;
+    TRY(delete_invites(a));
+    return put(a, &row, &r);
+}
+
+static enum err check_resealed(void *arg, struct bytes key, const Ringkeep__KeyringRow *k)
+{
+    const struct apply *a = arg;
+    (void)key;
+    return rollover_is_current(a->cluster, apply_bytes(k->record)) ? ERR_OK : ERR_SMK_NEEDED;
+}
+
+enum err apply_smk_end(struct apply *a, const struct Ringkeep__Command *c)
+{
+    const Ringkeep__SmkEnd *m = c->smk_end;
+    Ringkeep__RolloverRow r = *rollover_of(a->cluster);
+    if (r.phase == ROLLOVER_IDLE || r.generation != m->generation) {
+        return ERR_NO_ROLLOVER;
+    }
+    if (m->abort) {
+        apply_rollover_abort(&r);
+        return r.phase == ROLLOVER_IDLE ? put(a, a->cluster, &r) : ERR_SMK_SWITCHED;
+    }
+    if (r.phase != ROLLOVER_RESEAL || a->cluster->restoring) {
+        return ERR_SMK_NEEDED;
+    }
+    TRY(rollover_each_keyring(a->v, check_resealed, a));
+    r.phase = ROLLOVER_IDLE;
+    return put(a, a->cluster, &r);
+}

@@ -1,0 +1,105 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# SMK rollovers over time: keyrings unused through five of them, delegation, the schedule, --for-cause, and restores
+# from backups of before, during and after.
+# shellcheck source=tests/lib/clock_shift.sh
+. "$(dirname "$0")/../lib/clock_shift.sh"
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/rollover.sh
+. "$here/tests/lib/rollover.sh"
+clock_shift_begin && shifts=yes
+share=$DIR/shares/share-1.txt
+second() { python3 "$here/tests/lib/rollover.py" "$@" "$share"; }
+backup() { admin m1 backup create --out "$DIR/$1"; }
+restore() { admin m1 backup restore "$DIR/$1" --share "$share" --so-pin-file "$(pin so-m1)" "${co[@]}" "${@:2}"; }
+new_core() { rm -f "$DIR/secrets/cores" && wait_ok 20 "the member" admin m1 --json status && admin m1 init m1 --so-pin-file "$(pin so-m1)"; }
+MEMBERS=1 t "a cluster of one is up" up
+for k in unused deleted gone; do t "keyring $k has a key" add_keyring "$k"; done
+t "so has demo" make_key key
+t "and another" client key generate demo --type ec:P-256 --label lost --id 0a "${krco[@]}"
+t "a recovery key is created" admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
+t "a backup" backup before
+t "and an SMK backup" admin m1 smk backup "$DIR/smk-before" "${po[@]}"
+t "a keyring is soft-deleted" admin m1 keyring delete deleted delete "${co[@]}"
+t "another is destroyed" admin m1 keyring delete gone destroy "${co[@]}"
+t "and so is a key" client key destroy demo 0a "${krco[@]}"
+for role in po co; do
+    (umask 077 && admin m1 --json "$role" delegate root 2d "--$role-pin-file" "$(pin "$role")" | json 'd["power"]' >"$DIR/token.$role")
+done
+tokens=(--po-pin-file "$DIR/token.po" --co-pin-file "$DIR/token.co")
+
+t "rollover 1 starts" start
+t "a backup is created while the SMK is distributed" backup distributing
+has_switched() { ! field_is phase distributing; }
+t "it switches" wait_ok 20 "the switch" has_switched
+t "and one while records are resealed" wait_ok 20 "a backup" backup resealing
+t "it ends" finish
+t "demo is used" sign demo key
+t "delegation tokens start none for cause" refused_text 1 'password' rollover start --for-cause "${tokens[@]}"
+t "and set no schedule" refused_text 1 'password' rollover schedule 1d "${tokens[@]}"
+t "but those from before start rollover 2" rollover start "${tokens[@]}"
+t "which ends" finish
+t "a backup follows" backup second
+t "without passwords the CUK stays" is "$(second cuk "$DIR/resealing" "$DIR/second")" kept
+for n in 3 4; do t "rollover $n" roll; done
+version=$(member_field m1 login_key_version)
+t "rollover 5 is for cause" roll --for-cause
+t "it replaced the login key" test "$(member_field m1 login_key_version)" -gt "$version"
+t "and the ticket key" refused_text 4 'delegation token' rollover start "${tokens[@]}"
+t "status says what the deleted keyring needs" refused_text 0 'deleted .*undelete or destroy' rollover status
+t "a keyring unused through five rollovers opens" sign unused key
+t "the deleted one returns" admin m1 keyring undelete deleted "${co[@]}"
+t "and opens" sign deleted key
+
+t "a key returns from under the first SMK" restore before --keyring demo --key lost "${krco[@]}"
+t "and signs" sign demo lost
+t "a destroyed keyring returns" restore before --keyring gone
+t "and signs" sign gone key
+t "a copy returns from the middle of a rollover" restore resealing --keyring demo --label copy "${krco[@]}"
+t "it is assigned" admin m1 keyring assign copy demo-client "${po[@]}"
+t "and signs" sign copy key
+t "everything is resealed" reaches keyrings_waiting 0
+
+t "a schedule needs a valid interval" refused_text 2 'such as 90d' rollover schedule soon "${po[@]}" "${co[@]}"
+t "the officers set one" refused_text 0 'every 14h' rollover schedule 14h "${po[@]}" "${co[@]}"
+if [ -n "${shifts:-}" ]; then
+    smk=$(field smk_id)
+    clock_shift $((13 * 3600))
+    has_no_shares() { sleep 2 && backup later && is "$(second shares "$DIR/later")" "0 0 0 0 0"; }
+    t "after 12 hours no record keeps a share" wait_ok 10 "the shares to go" has_no_shares
+    t "the schedule is not due yet" field_is smk_id "$smk"
+    clock_shift $((15 * 3600))
+    has_rolled() { ! field_is smk_id "$smk" && field_is phase ended; }
+    t "then a rollover starts and ends by itself" wait_ok 20 "a scheduled rollover" has_rolled
+else
+    skip "the schedule runs" "the clock cannot be shifted here"
+fi
+t "the schedule is turned off" refused_text 0 'schedule +off' rollover schedule off "${po[@]}" "${co[@]}"
+t "the audit log has the rollovers" refused_text 0 'switched to the new SMK' admin m1 audit search
+
+t "status asks for an SMK backup" status_has m1 'the SMK backup is from before the rollover'
+t "which is created" admin m1 smk backup "$DIR/smk-after" "${po[@]}"
+t "and a last backup" backup after
+smk_restore() { admin m1 smk restore "$DIR/$1" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)" "${co[@]}"; }
+t "the core loses the SMK" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+t "and is initialized" new_core
+t "the old SMK backup is refused" refused_text 1 'from after the last rollover' smk_restore smk-before
+t "the new one is restored" smk_restore smk-after
+
+new_client() {
+    rm -rf "$DIR/client" && admin m1 client register later --out "$DIR/client" "${po[@]}" && admin m1 keyring assign unused later "${po[@]}"
+}
+for file in before distributing resealing after; do
+    stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,audit,backup,ctl,run.pid}
+    start_member m1
+    t "$file: an empty member" new_core
+    t "$file: the original share restores the cluster" restore "$file"
+    t "$file: a client is registered" new_client
+    case $file in
+        distributing) field_is phase aborted && t "$file: another rollover succeeds" roll ;;
+        resealing) t "$file: the rollover continues" finish ;;
+    esac
+    t "$file: the key signs" wait_ok 20 "a signature" sign unused key
+done
+e2e_finish

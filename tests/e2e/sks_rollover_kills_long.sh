@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Kills a worker, a key manager, a daemon and a launcher in each phase of an SMK rollover, then all members at once.
+# Also: a member that is down, left out, or joining. No key is lost.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/rollover.sh
+. "$here/tests/lib/rollover.sh"
+# shellcheck source=tests/lib/scale.sh
+. "$here/tests/lib/scale.sh"
+PAIRS=${PAIRS:-500} kills=0
+index_client() { "$BUILD/tests/standalone/index_client" "$RINGKEEP_CONF" demo "$(pin demo)" "$@"; }
+t "a cluster of three is up" up
+t "with $PAIRS key pairs" index_client fill "$PAIRS"
+t "and a keyring without a login" add_keyring idle
+clients_at m3
+signs_at_m3() { "$BUILD/ringkeep" --config "$(at m3)" sign demo label-of-key-7 --in "$0" --out "$DIR/signature" "${krco[@]}"; }
+has_smk() { member_is "$1" authorized && ! status_has "$1" 'does not use the current SMK'; }
+objects() { client key list demo "${krco[@]}" | sort | sha256sum; }
+before=$(objects)
+
+are_gone() { ! ps -o stat= -p "$1" | grep -v Z; }
+kill_one() { # kill_one MEMBER KIND
+    local run pids
+    run=$(member_pid "$1") || return 1
+    case $2 in
+        launcher) pids=$run,$(pgrep -d, -P "$run") ;;
+        daemon) pids=$(daemon_pid "$1") ;;
+        *) pids=$(pgrep -o -P "$run" -f "ringkeep-hsm $2") ;;
+    esac
+    kill -KILL "${pids%%,*}" && wait_ok 20 "the end of $pids" are_gone "$pids" || return 1
+    [ "$2" != launcher ] || start_member "$1"
+}
+# kill_in PHASE KIND: at the leader, which drives the rollover.
+kill_in() {
+    victim=$(await_role leader) kills=$((kills + 1))
+    t "$1: the $2 of the leader is killed" kill_one "$victim" "$2"
+    t "$1: it is back" wait_ok 30 "$victim" member_is "$victim" authorized
+}
+has_switched() { [[ $(field phase) == re* ]]; }
+for kind in worker keeper daemon launcher; do
+    leads=$(await_role leader)
+    for AT in m1 m2; do [ "$AT" = "$leads" ] || break; done
+    t "a rollover starts" wait_ok 20 "the start" start
+    kill_in distributing "$kind"
+    t "it switches" wait_ok 30 "the switch" has_switched
+    kill_in "resealing records" "$kind"
+    t "the records are resealed" reaches phase "ready to end"
+    index_client sign label-of-key-1 >/dev/null
+    kill_in "resealing objects" "$kind"
+    t "it ends" wait_ok 20 "the end" end
+    kill_in ending "$kind"
+    t "every object is there" is "$(objects)" "$before"
+done
+
+AT=m1
+power_fails() {
+    for m in m1 m2 m3; do kill -KILL "$(pgrep -o -P "$(member_pid "$m")" -f 'ringkeep-hsm keeper')" "$(daemon_pid "$m")"; done
+    wait_ok 20 "the CO's login" admin m1 cluster authorize "${co[@]}" && wait_ok 30 "all members" all_authorized
+}
+t "a rollover starts" wait_ok 20 "the start" start
+t "all members restart sealed, and the CO unseals one" power_fails
+t "it switches" wait_ok 30 "the switch" has_switched
+t "all restart again" power_fails
+t "it ends" finish
+
+# -- a member is down -----------------------------------------------------------------------------
+t "m3 stops" stop_member m3
+is_missed() { admin m1 --json status | grep '"alive": "no"'; }
+t "and is missed" wait_ok 20 "m1 to notice" is_missed
+t "a start names it and the choices" refused_text 1 'member m3 is not responding.*--without m3' start
+t "a rollover runs without it" roll --without m3
+t "and one for cause" roll --without m3 --for-cause
+start_member m3
+t "the CO unseals it with its old keys" wait_ok 20 "the CO's login" admin m3 cluster authorize "${co[@]}"
+t "it catches up" digests_agree
+t "and fetches the SMK" wait_ok 30 "m3" has_smk m3
+t "its client signs" wait_ok 20 "a signature" signs_at_m3
+
+smk=$(field smk_id) keymgr=$(pgrep -o -P "$(member_pid m3)" -f 'ringkeep-hsm keeper')
+t "a rollover starts" wait_ok 20 "the start" start
+kill -STOP "$keymgr"
+t "status names the member that hangs" wait_ok 20 "two confirmations" status_has m1 'not yet confirmed by m3.'
+t "it cannot end" refused_text 1 'still needed' end
+t "nor does an officer's password change" refused_text 1 'rollover is in progress' admin m1 po password "${po[@]}" --new-pin-file "$(pin demo)"
+t "it is aborted" refused_text 0 aborted rollover abort "${po[@]}"
+kill -CONT "$keymgr"
+t "the SMK is the same" field_is smk_id "$smk"
+
+# -- a member joins -------------------------------------------------------------------------------
+write_conf m4 4
+t "all members are unsealed" wait_ok 30 "all members" has_smk m3
+t "the next rollover starts" wait_ok 20 "the start" start
+t "and reseals the records" reaches phase "ready to end"
+t "a member joins before its end" begin_join m4
+AT=m4 t "and ends it" wait_ok 20 "the end" end
+t "the keyring without a login signs" sign idle key
+t "searches agree with the full list" index_client agree "$BUILD/libringkeep-pkcs11.so"
+t "everything is resealed" reaches keyrings_waiting 0
+t "after $kills kills, all $((2 * PAIRS)) objects are there" is "$(objects)" "$before"
+t "the digests agree" digests_agree
+e2e_finish

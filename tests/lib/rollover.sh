@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Helpers for the SMK rollover tests; source after e2e.sh. AT names the member that is asked.
+po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)") krco=(--pin-file "$(pin demo)")
+export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+
+rollover() { admin "${AT:-m1}" smk rollover "$@"; }
+start() { rollover start "${po[@]}" "${co[@]}" "$@"; }
+end() { rollover end "${po[@]}"; }
+field() { [[ $(rollover status --json) =~ \"$1\":\ \"?([^\",}]*) ]] && echo "${BASH_REMATCH[1]}"; }
+field_is() { [ "$(field "$1")" = "$2" ]; }
+reaches() { wait_ok 10 "$1 to be $2" field_is "$1" "$2" || { rollover status; return 1; }; }
+finish() { reaches phase "ready to end" && end; }
+roll() { start "$@" && finish; }
+sign() { client sign "$1" "$2" --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" "${krco[@]}"; }
+# add_keyring LABEL: with the password of demo, and a key pair named "key".
+add_keyring() {
+    admin m1 keyring create "$1" "${co[@]}" --password-pin-file "$(pin po)" && admin m1 keyring assign "$1" demo-client "${po[@]}" &&
+        client keyring passwd "$1" --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
+        client key generate "$1" --type ec:P-256 --label key "${krco[@]}"
+}
+
+# application_begin MODULE, not within t: two processes log in once. Until application_end, one signs, and the other
+# keeps multi-part operations open.
+stays() { foreign "$BUILD/tests/standalone/p11_stays" "$1" demo "$(pin demo)" >"$DIR/application.$2" 2>&1; }
+until_end() { while [ -d "$DIR" ] && [ ! -e "$DIR/end" ]; do "$@" && nap 0.02; done; }
+application_begin() {
+    until_end echo sign | stays "$1" signs &
+    signer=$!
+    { printf 'begin\nmore\n' && until_end true; printf 'more\nend\n'; } | stays "$1" parts &
+    application=$!
+    for part in signs parts; do t "an application runs: $part" wait_ok 20 "its first calls" awk 'END { exit NR < 3 }' "$DIR/application.$part"; done
+}
+application_saw_no_error() { ! grep -v -x -e ready -e 0x0 "$DIR"/application.*; }
+application_end() {
+    touch "$DIR/end"
+    wait "$signer" && wait "$application"
+    t "the application ends normally" is $? 0
+    t "none of its $(grep -c 0x "$DIR/application.signs") calls failed, with one login" application_saw_no_error
+}
