@@ -295,12 +295,30 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
     return distrust(call->client, t);
 }
 
+/* Nothing authenticates a list from before the login. An application must not find a private key
+ * in it, because the daemon would then choose which key has that label. */
+static enum err take_public(struct client_call *call, const struct client_try *t)
+{
+    for (size_t i = 0; i < t->slot.reply->n_objects; i++) {
+        const Ringkeep__ObjectInfo *info = t->slot.reply->objects[i];
+        uint64_t class = 0;
+        if (info->is_private ||
+            template_get_u64(client_pb_bytes(info->attributes), CKA_CLASS, &class) != ERR_OK ||
+            class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY) {
+            return distrust(call->client, t);
+        }
+    }
+    return ERR_OK;
+}
+
 enum err client_stc_ask(struct client_call *call, struct client_try *t)
 {
     if (t->slot.conn == NULL) {
         return send_request(call, t);
     }
     const enum err e = client_try_ask(call, t, t->slot.type, NULL);
-    const bool answered = t->slot.done && t->slot.error == ERR_OK;
-    return answered && t->channel != NULL ? take_reply(call, t, e) : e;
+    if (t->channel == NULL) {
+        return e == ERR_OK ? take_public(call, t) : e;
+    }
+    return t->slot.done && t->slot.error == ERR_OK ? take_reply(call, t, e) : e;
 }

@@ -39,12 +39,12 @@ search() { # search MARKER: prints what the daemons hold of it
 }
 application client open-marker
 t "a plain client signs and labels" gives OK key label sign list
-t "and searches" plain sign demo open-marker-label --in "$0" --out "$DIR/signature"
+t "and searches" plain sign demo open-marker-label --in "$here/VERSION" --out "$DIR/signature"
 [ "$(id -u)" -ne 0 ] || t "control: the daemons' memory has its markers" is "$(search open-marker)" "data label"
 t "policy 37" secure policy set --keyring demo --policy 37=1
 application secure hidden-marker
 t "a client with STC signs and labels" gives OK key label sign list
-t "and searches" secure sign demo hidden-marker-label --in "$0" --out "$DIR/signature2"
+t "and searches" secure sign demo hidden-marker-label --in "$here/VERSION" --out "$DIR/signature2"
 if [ "$(id -u)" -eq 0 ]; then
     t "the daemons' memory has no marker from data or labels" is "$(search hidden-marker)" ""
 else

@@ -44,7 +44,7 @@ t "policy 37: a plain login is refused with the cause" refused_text 1 'policy 37
 application secure hidden-marker
 t "a client with STC works" under record gives OK key sign verify label list
 t "recording: no signature is readable" is "$(results 'SIGN OK 0') $(results SIGN)" "1 1"
-t "a search by label works" secure sign demo hidden-marker-label --in "$0" --out "$DIR/signature"
+t "a search by label works" secure sign demo hidden-marker-label --in "$here/VERSION" --out "$DIR/signature"
 t "recording: no marker from data or labels" not recorded hidden-marker
 t "the core's error reaches the client" gives SIGNATURE_INVALID verify-other
 t "recording: but not the daemon" has_results 'VERIFY STC_PRIVATE' 1
@@ -77,4 +77,8 @@ t "the login has survived all of it" gives OK sign verify list
 t "the KRSO revokes the identity" plain stc revoke demo secure
 t "revoked: the open channel signs nothing" no_signature none STC_IDENTITY
 t "revoked: a login names the cause" refused_text 4 'not registered for STC.*stc register' secure key list demo
+t "the client logs out" gives OK logout
+t "without a channel it sends no data" gives LOGIN_REQUIRED verify
+t "and lists only public objects" gives NOTFOUND list
+t "reply: a private key among them is refused" under invent-key gives STC_CHANNEL list
 e2e_finish

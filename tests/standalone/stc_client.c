@@ -77,6 +77,11 @@ static int list_all(void)
     return found ? ERR_OK : ERR_NOTFOUND;
 }
 
+static int log_out(void)
+{
+    return ringkeep_logout(f.client, f.keyring_id);
+}
+
 static int hedged(void)
 {
     struct ringkeep_counters counters;
@@ -96,15 +101,11 @@ static int sign_briefly(void)
 static const struct {
     const char *name;
     int (*run)(void);
-} commands[] = { { "key\n", key },
-                 { "sign\n", sign },
-                 { "verify\n", verify },
-                 { "verify-other\n", verify_other },
-                 { "secret\n", secret },
-                 { "label\n", set_label },
-                 { "list\n", list_all },
-                 { "hedged\n", hedged },
-                 { "sign-briefly\n", sign_briefly } };
+} commands[] = { { "key\n", key },        { "sign\n", sign },
+                 { "verify\n", verify },  { "verify-other\n", verify_other },
+                 { "secret\n", secret },  { "label\n", set_label },
+                 { "list\n", list_all },  { "hedged\n", hedged },
+                 { "logout\n", log_out }, { "sign-briefly\n", sign_briefly } };
 
 int main(int argc, char **argv)
 {

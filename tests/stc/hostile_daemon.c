@@ -180,6 +180,8 @@ static void change_reply(unsigned type, Ringkeep__Reply *r)
     } else if (type == FRAME_VERIFY && (is("claim-valid") || is("drop-verdict"))) {
         r->error = ERR_OK;
         r->has_stc = r->has_stc && is("claim-valid");
+    } else if (r->n_objects > 0 && is("invent-key")) {
+        r->objects[0]->attributes.data[8] = 3; /* CKA_CLASS is first: CKO_PRIVATE_KEY */
     } else if (r->n_objects >= 2 && (is("swap-labels") || is("swap-handles"))) {
         const Ringkeep__ObjectInfo first = *r->objects[0];
         r->objects[0]->attributes = r->objects[1]->attributes;
