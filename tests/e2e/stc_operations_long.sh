@@ -16,6 +16,8 @@ t "client register --stc" register_secure
 t "policy 37" secure policy set --keyring demo --policy 37=1
 "$programs/p11_ops" "$module" "$(pin demo)" || e2e_failed=1
 "$programs/p11_keys" "$module" "$(pin demo)" "$RINGKEEP_CONF" || e2e_failed=1
+"$programs/named_client" "$RINGKEEP_CONF" "$(pin demo)" api || e2e_failed=1
+"$BUILD/tests/conformance/conformance" "$module" demo "$(pin demo)" objects changes operations programs three fork || e2e_failed=1
 
 (umask 077 && echo first-password >"$(pin first)")
 keyring() { # keyring NAME ROLE OPTION...: with the password of demo

@@ -19,6 +19,7 @@
 #include "hsm-sim/exit.h"
 #include "hsm-sim/worker/loop.h"
 #include "proto/key/template.h"
+#include "proto/policy.h"
 #include "sks/blob.h"
 
 static struct ring *listener;
@@ -211,7 +212,7 @@ static void give_keys(const struct asked *question)
                                              .role = 6,
                                              .has_bk = 1,
                                              .expires = UINT64_MAX,
-                                             .policies = UINT64_MAX };
+                                             .policies = ~(UINT64_C(1) << POLICY_FORCE_STC) };
     uint8_t bytes[KEYMGR_KEYS_SIZE];
     cr_assert_eq(question->request.command, CORE_KEYS);
     keymgr_keys_encode(&keys, bytes);
