@@ -140,6 +140,11 @@ $(FEATURE_TESTS): %-test:
 	@deploy/install.sh build run test $*
 	@FULL=1 ONLY=$$(printf '^%s_\n' $(SCRIPTS_$*) | paste -sd,) tests/run/run.sh
 .PHONY: $(FEATURE_TESTS)
+gateway-test: transit-clients
+transit-clients:
+	@deploy/install.sh gateway
+	@tests/clients/transit/build.sh
+.PHONY: transit-clients
 test-release:
 	@tests/run/release.sh $(RELEASE)
 test-busy:
@@ -324,6 +329,16 @@ install: programs
 	install -m 644 deploy/package/rsyslog/*.conf $(DESTDIR)$(DOCS)/examples/rsyslog
 	$(if $(MONITORING),install -m 644 $(MONITORING) $(DESTDIR)$(DOCS)/examples)
 	$(if $(SNMP),$(MAKE) -s install-snmp)
+install: install-gateway
+install-gateway: programs
+	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin $(BUILD)/ringkeep-gateway
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man8 deploy/package/ringkeep-gateway.8
+	install -D -m 644 -t $(DESTDIR)$(DOCS)-gateway deploy/package/gateway.conf.example
+	install -D -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)-gateway/licenses/llhttp
+	install -D -m 644 deploy/package/ringkeep-gateway.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-gateway.conf
+	install -d $(DESTDIR)$(UNITS)
+	sed 's|@BIN@|$(PREFIX)/bin|' deploy/package/ringkeep-gateway.service.in >$(DESTDIR)$(UNITS)/ringkeep-gateway.service
+.PHONY: install-gateway
 # Only if its libraries are installed (see build.mk).
 install-snmp:
 	install -d $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/share/snmp/mibs $(DESTDIR)$(DOCS)/examples $(DESTDIR)$(PREFIX)/share/man/man8

@@ -29,10 +29,12 @@ RUN apt-get update -qq \
  && rm -rf /packages /var/lib/apt/lists/* /var/cache/apt/* /var/log/* \
  && useradd --system --uid 990 --no-create-home --shell /usr/sbin/nologin ringkeep \
  && useradd --system --uid 991 --no-create-home --shell /usr/sbin/nologin ringkeep-core \
+ && useradd --system --uid 992 --no-create-home --shell /usr/sbin/nologin ringkeep-gateway \
  && install -d -m 0711 /var/lib/ringkeep && install -d /run/ringkeep \
  && ln -s /var/lib/ringkeep/ctl/admin.sock /run/ringkeep/admin.sock
 COPY --from=build /out/usr/libexec/ringkeep /usr/libexec/ringkeep
 COPY --from=build /out/usr/bin/ringkeep /usr/bin/ringkeep
+COPY --from=build /out/usr/bin/ringkeep-gateway /usr/bin/ringkeep-gateway
 COPY --from=build /out/usr/share/doc/ringkeep/NOTICE /out/usr/share/doc/ringkeep/licenses /usr/share/doc/ringkeep/licenses/
 COPY deploy/compose/container.sh /usr/libexec/ringkeep/container
 # Known cores of a `ringkeep` that is run in here; the rest is read-only.

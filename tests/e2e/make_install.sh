@@ -14,6 +14,7 @@ is_there() {
     local f
     for f in bin/ringkeep libexec/ringkeep/ringkeepd libexec/ringkeep/ringkeep-run libexec/ringkeep/ringkeep-hsm lib/libringkeep.so.0 \
         libexec/ringkeep/ringkeep-tamper lib/systemd/system/ringkeep-tamper@.service \
+        bin/ringkeep-gateway lib/systemd/system/ringkeep-gateway.service \
         lib/libringkeep.so "$modules/libringkeep-pkcs11.so" include/ringkeep.h lib/pkgconfig/ringkeep.pc \
         share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/client.conf.example; do
         [ -e "$root/usr/$f" ] || { echo "no $f"; return 1; }

@@ -19,7 +19,8 @@ replace_commands() {
     apt-get() { :; }
     make() {
         case $1 in
-            up | status | down) "$here/deploy/$1.sh" ;;
+            up) "$here/deploy/up.sh" && "$here/deploy/gateway.sh" ;;
+            status | down) "$here/deploy/$1.sh" ;;
             *) grep -q "^$1:" "$here/Makefile" ;;
         esac
     }

@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tokens, policies, the four login methods, and the access log."""
+import base64
+import concurrent.futures
+import datetime
+import json
+import ssl
+import time
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa, utils
+
+from common import CA, DIR, FIRST, ROOT, SECOND, Api, allow, eventually, hvac_client, run
+
+PEM, SHA = serialization.Encoding.PEM, hashes.SHA256()
+RSA, EC, ED = rsa.generate_private_key(65537, 2048), ec.generate_private_key(ec.SECP256R1()), ed25519.Ed25519PrivateKey.generate()
+RSA_PEM = RSA.public_key().public_bytes(PEM, serialization.PublicFormat.SubjectPublicKeyInfo).decode()
+admin = hvac_client()
+
+
+def is_valid(api):
+    status, _ = api.send("GET", "auth/token/lookup-self")
+    assert status in (200, 403)
+    return status == 200
+
+
+def only_encrypts(auth):
+    api = Api(auth["client_token"], SECOND)
+    api.refuses(403, "permission denied", "transit/decrypt/app", **api.put("transit/encrypt/app", plaintext=""))
+    return api
+
+
+def check_policies_limit_keys_and_operations(api):
+    for name in ("app", "app-secret"):
+        api.put("transit/keys/" + name)
+    admin.sys.create_or_update_policy("app", {"path": {"transit/encrypt/app": {"capabilities": ["update"]}}})
+    only_encrypts(admin.auth.token.create(policies=["app"])["auth"])
+    user = api.issue(allow("transit/+/app*") + "# a comment\r\n" + allow("transit/encrypt/app-secret", "deny") + allow("transit/keys", "list"))
+    user.put("transit/encrypt/app", plaintext="")
+    assert user.call("LIST", "transit/keys") == user.call("LIST", "transit/keys/")
+    for path in ("transit/encrypt/app-secret", "transit/encrypt/app%2dsecret", "transit/encrypt/app-new", "transit/encrypt/other",
+                 "auth/token/create", "sys/policy/app", "auth/approle/role/x"):
+        user.refuses(403, "permission denied", path, plaintext="")
+    assert user.send("GET", "transit/keys/app")[0] == user.send("DELETE", "transit/keys/app")[0] == 403
+    api.call("DELETE", "sys/policy/" + user.get("auth/token/lookup-self")["policies"][0])
+    user.refuses(403, "permission denied", "transit/encrypt/app", plaintext="")
+    for bad in ("path", allow("a*b"), allow("a", "write"), 'path "a" { capabilities = ["read"] denied_parameters = {} }'):
+        api.refuses(400, "invalid policy", "sys/policy/bad", policy=bad)
+
+
+def check_wrong_tokens_lock_nothing(api):
+    stranger = Api()
+    for stranger.token in ["", "x", ROOT[:-1], api.get("auth/token/lookup-self")["accessor"]] + [f"rk.{i:064x}" for i in range(20)]:
+        stranger.refuses(403, "permission denied", "transit/random")
+    assert Api("").send("PUT", "transit/random", headers={"Authorization": "Bearer " + ROOT})[0] == 200
+
+
+def check_renewal_expiry_and_revocation(api):
+    api.refuses(400, "not renewable", "auth/token/renew-self")
+    api.refuses(400, "num_uses", "auth/token/create", num_uses=1)
+    brief = api.issue(allow("transit/random"), ttl=1)
+    assert api.issue(allow("x"), no_expiry=True).get("auth/token/lookup-self")["expire_time"] is None
+    parent = api.issue(allow("auth/token/create") + allow("transit/random"), ttl="1h", explicit_max_ttl="2h")
+    renewed = parent.put("auth/token/renew-self", increment="9h")
+    assert renewed["client_token"] == parent.token and 3600 < renewed["lease_duration"] <= 7200
+    for more in ({"policies": ["root"]}, {"policies": ["app"]}, {"no_parent": True}, {"period": 60}, {"no_expiry": True}):
+        parent.refuses(400, "", "auth/token/create", **more)
+    child = parent.put("auth/token/create")
+    near, far = Api(child["client_token"]), Api(child["client_token"], SECOND)
+    assert near.put("transit/random") and far.put("transit/random")
+    api.put("auth/token/revoke-accessor", accessor=renewed["accessor"])
+    near.refuses(403, "permission denied", "transit/random")
+    time.sleep(2)
+    for user in (far, brief, parent):
+        user.refuses(403, "permission denied", "transit/random")
+    api.put("auth/token/tidy")
+    assert child["accessor"] not in api.call("LIST", "auth/token/accessors")["keys"]
+
+
+def check_approle(api):
+    admin.sys.enable_auth_method("approle")
+    admin.auth.approle.create_or_update_approle("web", token_policies=["app"], secret_id_num_uses=3, token_ttl="10m")
+    ids = {"role_id": admin.auth.approle.read_role_id("web")["data"]["role_id"],
+           "secret_id": admin.auth.approle.generate_secret_id("web")["data"]["secret_id"]}
+    for wrong in ({"role_id": "x"}, {"secret_id": ROOT}, {"secret_id": None}):
+        api.refuses(400, "invalid role or secret", "auth/approle/login", **{**ids, **wrong})
+    assert not is_valid(Api(ids["secret_id"]))
+    user = only_encrypts(hvac_client("").auth.approle.login(**ids)["auth"])
+    assert user.put("auth/token/renew-self")["lease_duration"] == 600
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        statuses = pool.map(lambda at: Api("", at).send("PUT", "auth/approle/login", ids)[0], [FIRST, SECOND] * 3)
+    assert sorted(statuses) == [200] * 2 + [400] * 4
+    kept, destroyed = (api.put("auth/approle/role/web/secret-id") for _ in range(2))
+    admin.auth.approle.destroy_secret_id("web", destroyed["secret_id"])
+    assert api.call("LIST", "auth/approle/role/web/secret-id")["keys"] == [kept["secret_id_accessor"]]
+    admin.auth.approle.delete_role("web")
+    user.refuses(400, "role was deleted", "auth/token/renew-self")
+    api.put("auth/approle/role/web", role_id=ids["role_id"])
+    api.refuses(400, "invalid", "auth/approle/login", role_id=ids["role_id"], secret_id=kept["secret_id"])
+    for bad in ({"policies": "root"}, {"token_bound_cidrs": ["127.0.0.1/32"]}, {"bind_secret_id": False}):
+        api.refuses(400, "", "auth/approle/role/web", **bad)
+    user.put("auth/token/revoke-self")
+    assert not is_valid(user)
+
+
+def certificate(name, key, signer, days=1):
+    subject, issuer = (x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, text)]) for text in (name, "ca"))
+    now, day = datetime.datetime.now(datetime.timezone.utc), datetime.timedelta(1)
+    return (x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).public_key(key.public_key())
+            .serial_number(x509.random_serial_number()).not_valid_before(now - 2 * day).not_valid_after(now + days * day)
+            .add_extension(x509.BasicConstraints(name == "ca", None), True).sign(signer, SHA).public_bytes(PEM))
+
+
+def presenting(pem):
+    (DIR / "login.pem").write_bytes(pem + EC.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+    tls = ssl.create_default_context(cafile=CA)
+    tls.load_cert_chain(DIR / "login.pem")
+    return Api("", tls=tls)
+
+
+def check_certificates(api):
+    authority = certificate("ca", RSA, RSA)
+    api.put("auth/cert/certs/hosts", certificate=authority.decode(), allowed_common_names="*.web", policies="app")
+    for name in ("hosts", None):
+        only_encrypts(presenting(certificate("a.web", EC, RSA)).put("auth/cert/login", name=name))
+    for bad in (certificate("a.db", EC, RSA), certificate("a.web", EC, RSA, -1), certificate("a.web", EC, EC) + authority):
+        presenting(bad).refuses(400, "no role accepts", "auth/cert/login")
+    api.refuses(400, "certificate is required", "auth/cert/login")
+    api.refuses(400, "PEM", "auth/cert/certs/bad", certificate="text")
+
+
+def url64(data):
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def jwt(alg="RS256", **claims):
+    claims = {"iss": "issuer", "aud": ["gateway"], "sub": "ci", "exp": time.time() + 3600, "git": {"ref": "main"}, **claims}
+    text = ".".join(url64(json.dumps(part).encode()) for part in ({"alg": alg}, claims)).encode()
+    signers = {"PS256": lambda: RSA.sign(text, padding.PSS(padding.MGF1(SHA), 32), SHA), "EdDSA": lambda: ED.sign(text),
+               "ES256": lambda: b"".join(n.to_bytes(32, "big") for n in utils.decode_dss_signature(EC.sign(text, ec.ECDSA(SHA))))}
+    return text.decode() + "." + url64(signers.get(alg, lambda: RSA.sign(text, padding.PKCS1v15(), SHA))())
+
+
+def check_jwt(api):
+    point = EC.public_key().public_numbers()
+    keys = [{"kty": "RSA", "n": url64(RSA.public_key().public_numbers().n.to_bytes(256, "big")), "e": "AQAB"}, {"kty": "oct"},
+            {"kty": "EC", "crv": "P-256", "x": url64(point.x.to_bytes(32, "big")), "y": url64(point.y.to_bytes(32, "big"))},
+            {"kty": "OKP", "crv": "Ed25519", "x": url64(ED.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw))}]
+    api.put("auth/jwt/config", jwks=json.dumps({"keys": keys}), bound_issuer="issuer")
+    admin.auth.jwt.create_role("ci", "sub", [], bound_audiences=["gateway"], bound_subject="ci",
+                               bound_claims={"/git/ref": ["main", "stable"]}, token_policies=["app"])
+    for alg in ("RS256", "PS256", "ES256", "EdDSA"):
+        only_encrypts(hvac_client("").auth.jwt.jwt_login("ci", jwt(alg))["auth"])
+    forged = jwt().rpartition(".")[0] + "." + jwt(sub="x").rpartition(".")[2]
+    for text, bad in (("malformed", "a.b"), ("malformed", ".."), ("algorithm", jwt("none")), ("algorithm", jwt("HS256")),
+                      ("signature", forged), ("expired", jwt(exp=1)), ("expiry", jwt(exp=None)), ("yet", jwt(nbf=time.time() + 3000)),
+                      ("issuer", jwt(iss="x")), ("aud", jwt(aud="x")), ("sub", jwt(sub="x")), ("ref", jwt(git={}))):
+        api.refuses(400, text, "auth/jwt/login", role="ci", jwt=bad)
+    api.refuses(400, "jwks_url", "auth/jwt/config", jwks_url=FIRST)
+    api.refuses(400, "bound_audiences", "auth/jwt/role/open", user_claim="sub")
+
+
+def check_kubernetes(api):
+    api.refuses(400, "pem_keys", "auth/kubernetes/config", kubernetes_host=FIRST)
+    assert "never contacted" in api.send("PUT", "auth/kubernetes/config", {"kubernetes_host": FIRST, "pem_keys": RSA_PEM})[1]["warnings"][0]
+    admin.auth.kubernetes.create_role("pods", ["web-*"], ["shop"], policies=["app"])
+    good = {"sub": "system:serviceaccount:shop:web-1", "aud": "issuer"}
+    only_encrypts(hvac_client("").auth.kubernetes.login("pods", jwt(**good))["auth"])
+    for bad in ({"sub": "system:serviceaccount:other:web-1"}, {"sub": "system:serviceaccount:shop:db"}, {"sub": "x"}, {"aud": "x"}):
+        api.refuses(400, "does not accept", "auth/kubernetes/login", role="pods", jwt=jwt(**{**good, **bad}))
+
+
+def check_each_use_is_attributed(api):
+    user, log = api.issue(allow("transit/encrypt/app"), display_name='José\n"'), DIR / "gateway/access.log"
+    accessor = user.get("auth/token/lookup-self")["accessor"]
+    request = user.send("PUT", "transit/encrypt/app", {"batch_input": [{"plaintext": "c2VjcmV0"}] * 2})[1]["request_id"]
+    eventually(lambda: request.encode() in log.read_bytes())
+    lines = [json.loads(line) for line in log.read_bytes().splitlines()]
+    assert lines[-1].items() >= {"accessor": accessor, "name": 'token-José\n"', "operation": "encrypt", "key": "app", "items": 2,
+                                 "peer": "127.0.0.1", "status": 200}.items(), lines[-1]
+    assert any(line["operation"] == "token-create" and line.get("subject") == accessor for line in lines)
+    assert b"rk." not in log.read_bytes() and b"c2VjcmV0" not in log.read_bytes()
+
+
+run(globals())

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The transit API on two gateways, with hvac: every route, the logins, bad input and the metrics.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/gateway.sh
+. "$here/tests/lib/gateway.sh"
+MEMBERS=1 gateways_up
+checks routes.py
+checks logins.py
+
+metrics() {
+    curl -fsS "http://127.0.0.1:$((BASE + 1798))/ready" && curl -fsS "http://127.0.0.1:$((BASE + 1798))/metrics" >"$DIR/metrics" &&
+        promtool check metrics <"$DIR/metrics" && grep -x 'ringkeep_gateway_mount_up{mount="transit"} 1' "$DIR/metrics" &&
+        grep -x 'ringkeep_gateway_requests_total{protocol="transit",operation="decrypt",status="207"} 1' "$DIR/metrics"
+}
+t "the metrics count requests" metrics
+t "only the owner can read the token" is "$(stat -c %a "$DIR"/gateway/{env,token} | sort -u)" 600
+
+misconfigured() { # misconfigured SED_SCRIPT MESSAGE
+    sed "$1" "$DIR/gateway/gateway.conf" >"$DIR/gateway/bad.conf"
+    refused_text 2 "$2" timeout 60 "$BUILD/ringkeep-gateway" --config "$DIR/gateway/bad.conf"
+}
+t "a misspelled setting is named" misconfigured s/^keyring/keyrnig/ 'bad.conf:[0-9]+: unknown key'
+t "a missing password file is named" misconfigured s/demo.pin/none.pin/ 'none.pin: No such file'
+t "a wrong TLS key is named" misconfigured s/tls.key/ca.crt/ 'ca.crt must be'
+t "a port in use is named" refused_text 1 'in use' gateway gateway
+stops() { gateway_pid gateway2 && "$here/deploy/down.sh" && ! gateway_pid gateway2 && grep stopping "$DIR/gateway/gateway.log"; }
+t "make down stops the gateways" stops
+e2e_finish

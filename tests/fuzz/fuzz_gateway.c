@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzzes the gateway's parsers, each with the same input: request JSON (compared with jansson),
+ * base64, durations, routes, policies, JWTs, key sets and certificates. */
+#include "base/crypt/base64.h"
+#include "base/crypt/crypt.h"
+#include "gateway/auth/auth.h"
+#include "http/jwt.h"
+#include "tests/fuzz/fuzz.h"
+
+static void read_every_field(struct fields *f)
+{
+    for (enum field which = 0; which < FIELD_COUNT; which++) {
+        BUF_SCOPED out = { 0 };
+        fields_base64(f, which, &out);
+        (void)fields_versioned(f, which, which == FIELD_SIGNATURE, &out);
+        (void)fields_flag(f, which);
+        (void)fields_number(f, which, 0);
+        fuzz_must(fields_duration(f, which) <= UINT32_MAX, "a duration is bounded");
+    }
+}
+
+static void try_request(struct bytes input)
+{
+    struct fields outer, inner;
+    json_error_t error;
+    json_auto_t *tree = json_loadb((const char *)input.data, input.size, JSON_ALLOW_NUL, &error);
+    if (!fields_parse(input, &outer)) {
+        return;
+    }
+    if (input.size > 0 && input.data[0] == '{') {
+        fuzz_must(tree != NULL || json_error_code(&error) == json_error_numeric_overflow ||
+                      json_error_code(&error) == json_error_null_byte_in_key,
+                  "only JSON is accepted");
+    }
+    struct bytes rest = outer.value[FIELD_BATCH_INPUT];
+    const size_t count = fields_count(rest);
+    fuzz_must(tree == NULL || count == json_array_size(json_object_get(tree, "batch_input")),
+              "both parsers see the same batch");
+    read_every_field(&outer);
+    for (size_t i = 0; i < count && fields_next(&rest, &inner); i++) {
+        read_every_field(&inner);
+    }
+}
+
+static void try_path_and_policy(const char *text)
+{
+    static const struct gateway_mount_config config = { .name = "transit" };
+    static struct gateway gateway = { .mounts = { { .config = &config } }, .mount_count = 1 };
+    static struct api api = { .gateway = &gateway };
+    struct http_request request = { .method = HTTP_METHOD_PUT, .path = text, .query = "" };
+    struct call call = { .api = &api, .request = &request };
+    struct acl acl = { 0 };
+    const char *why = NULL;
+    fuzz_must((route_find(&call) == ERR_OK) == (call.status == 0),
+              "a path has a route or an error");
+    if (acl_add(&acl, text, &why) == ERR_OK) {
+        fuzz_must(acl_capabilities(&acl, "transit/keys/a", true) <= ACL_DENY,
+                  "deny excludes the rest");
+    }
+    (void)glob_matches(text, bytes_of_text("a.example"));
+    buf_drop(&acl.rules);
+    buf_drop(&call.out.text);
+}
+
+/* Also signs the input, so that the claims are reached. */
+static void try_jwt(struct bytes input)
+{
+    static const uint8_t seed[32] = { 1 };
+    JWT_KEYS_SCOPED keys = { .count = 0 };
+    json_auto_t *claims = NULL;
+    struct writer set = { 0 }, token = { 0 };
+    uint8_t point[32], signature[64];
+    char text[BASE64_SIZE(32)];
+    const char *why = NULL;
+    fuzz_must(crypt_init() == ERR_OK && ed25519_public(seed, point) == ERR_OK, "a key");
+    writer_format(&set, "{\"keys\":[{\"kty\":\"OKP\",\"crv\":\"Ed25519\",\"x\":\"%s\"}]}",
+                  base64url_from(bytes_of(point, 32), text));
+    fuzz_must(jwt_keys_add_jwks(&keys, buf_bytes(&set.text), &why) == ERR_OK, "a key set");
+    fuzz_must(jwt_verify(&keys, input, NULL, 1000, &claims, &why) != ERR_OK, "no forgery");
+    writer_text(&token, "eyJhbGciOiJFZERTQSJ9.");
+    writer_base64(&token, input, true);
+    fuzz_must(ed25519_sign(seed, buf_bytes(&token.text), signature) == ERR_OK, "a signature");
+    writer_text(&token, ".");
+    writer_base64(&token, bytes_of(signature, 64), true);
+    if (jwt_verify(&keys, buf_bytes(&token.text), "i", 1000, &claims, &why) == ERR_OK) {
+        fuzz_must(json_number_value(json_object_get(claims, "exp")) > 1000 - LIMIT_JWT_SKEW_S,
+                  "no expired token");
+        (void)jwt_has_audience(claims, "a");
+    }
+    (void)!jwt_keys_add_jwks(&keys, input, &why);
+    (void)!jwt_keys_add_pem(&keys, input, &why);
+    buf_drop(&set.text);
+    buf_drop(&token.text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char *text = size == 0 ? NULL : strndup((const char *)data, size);
+    if (text != NULL) {
+        try_request(bytes_of(data, size));
+        try_path_and_policy(text);
+        try_jwt(bytes_of(data, size));
+        fuzz_must(public_verify_client(bytes_of(data, size), bytes_of_text(""), 1000, NULL, NULL) !=
+                      ERR_OK,
+                  "no certificate without a CA");
+    }
+    free(text);
+    return 0;
+}
+
+void fuzz_seeds(void)
+{
+    fuzz_seed(
+        "request",
+        bytes_of_text("{\"batch_input\":[{\"plaintext\":\"QU\\/"
+                      "D\\nRA==\"},{\"signature\":\"vault:v12:-_8\"}],"
+                      "\"auto_rotate_period\":\"1h30m\",\"x\":[-1.5e3,true,null,\"\\u00e9\"]}"));
+    fuzz_seed("path", bytes_of_text("/v1/transit/sign/a/sha2-256"));
+    fuzz_seed(
+        "hcl",
+        bytes_of_text("# c\npath \"transit/+/a*\" { /**/ capabilities = [\"list\", \"deny\",] }"));
+    fuzz_seed("policy", bytes_of_text("{\"path\":{\"*\":{\"capabilities\":[\"read\"]}}}"));
+    fuzz_seed("claims",
+              bytes_of_text("{\"iss\":\"i\",\"aud\":[\"a\"],\"exp\":2000,\"nbf\":1,\"iat\":1}"));
+    fuzz_seed("jwt", bytes_of_text("eyJhbGciOiJSUzI1NiJ9.e30.AAAA"));
+    fuzz_seed("jwks",
+              bytes_of_text("{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"},"
+                            "{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AA\",\"y\":\"AA\"}]}"));
+}
