@@ -68,10 +68,11 @@ gateway_stop() {
     kill -KILL "$pid"
 }
 
+gateway_write_token() { gateway "$1" root-token --ttl 0 >"$DIR/$1/token" 2>>"$DIR/$1/gateway.log"; }
 # Writes NAME/env, and NAME/token with a root token that never expires.
 gateway_write_env() (
     umask 077
-    [ -s "$DIR/$1/token" ] || gateway "$1" root-token --ttl 0 >"$DIR/$1/token" 2>>"$DIR/$1/gateway.log" ||
+    [ -s "$DIR/$1/token" ] || (wait_for 10 "a token, which needs cluster version 6" gateway_write_token "$1") ||
         fail "cannot issue a token: $(tail -n 1 "$DIR/$1/gateway.log")"
     printf 'export %s=%q\n' VAULT_ADDR "https://$(sed -n '/^\[transit/,/^\[/s/^listen *= *//p' "$DIR/$1/gateway.conf")" \
         VAULT_CACERT "$DIR/$1/ca.crt" VAULT_TOKEN_FILE "$DIR/$1/token" VAULT_TOKEN "$(<"$DIR/$1/token")" >"$DIR/$1/env"

@@ -75,6 +75,7 @@ struct call {
     struct buf certificates; /* the peer's, for a login */
     struct batch *batch;
     size_t items;
+    bool repeated;   /* once, because the cached key was gone */
     unsigned status; /* 0: undecided, and 204 on success */
     char headers[64];
     struct writer out;

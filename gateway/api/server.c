@@ -75,10 +75,6 @@ static enum err authorize(struct call *c)
 {
     const struct route *route = c->route;
     const char *path = c->request->path + strlen(API_PREFIX);
-    if (c->token->expires_s != 0 && c->token->expires_s <= clock_wall_s(clock_system())) {
-        cache_invalidate(&c->api->tokens, c->token->accessor);
-        return refuse_token(c);
-    }
     const unsigned sufficient =
         route->capability | ((route->flags & ROUTE_CREATES) != 0 ? ACL_CREATE : 0);
     c->capabilities = c->token->root
@@ -98,6 +94,13 @@ static void on_token(struct cache_waiter *waiter, enum err e, struct cached *val
 {
     struct call *c = (struct call *)waiter;
     struct token *token = (struct token *)value;
+    if (e == ERR_OK && token->expires_s != 0 && token->expires_s <= clock_wall_s(clock_system())) {
+        /* Another gateway may have renewed it. If not, the next read finds nothing. */
+        cache_invalidate(&c->api->tokens, token->accessor);
+        cache_get(&c->api->tokens, token->accessor, waiter);
+        cached_release(value);
+        return;
+    }
     if (e == ERR_OK &&
         secret_equal(bytes_of(token->hash, DIGEST_SIZE), bytes_of(c->token_hash, DIGEST_SIZE))) {
         c->token = token;

@@ -11,17 +11,17 @@
 void batch_finish(struct batch *b)
 {
     struct call *c = b->call;
-    bool outdated = b->fresh.named != NULL;
+    bool gone = false;
     for (size_t i = 0; b->items != NULL && i < b->count; i++) {
         struct item *item = &b->items[i];
-        outdated = outdated || item->error == ERR_NOTFOUND;
+        gone = gone || item->error == ERR_NOTFOUND;
         buf_drop(&item->data);
         buf_drop(&item->context);
         buf_drop(&item->associated);
         buf_drop(&item->signature);
         ringkeep_data_free(&item->parameter);
     }
-    if (outdated) {
+    if (gone || b->fresh.named != NULL) {
         cache_invalidate(&c->served->keys, c->argument[0]);
     }
     bytes_wipe(b->data_key, sizeof(b->data_key));
@@ -29,6 +29,15 @@ void batch_finish(struct batch *b)
     cached_release(b->cached);
     free(b->items);
     free(b);
+    if (gone && !c->repeated) { /* another gateway has trimmed or replaced the key */
+        c->repeated = true;
+        c->status = 0;
+        const enum err e = transit_use(c);
+        if (e == ERR_OK) {
+            return;
+        }
+        call_conclude(c, e, "");
+    }
     call_finish(c);
 }
 

@@ -193,6 +193,10 @@ def check_another_gateway_knows_a_new_version_at_once(api):
         sealed = api.put("transit/encrypt/shared", plaintext=DATA)["ciphertext"]
         assert other.put("transit/decrypt/shared", ciphertext=sealed)["plaintext"] == DATA
         api.put("transit/keys/shared/rotate")
+    api.put("transit/keys/shared/config", deletion_allowed=True)
+    api.call("DELETE", "transit/keys/shared")
+    sealed = api.put("transit/encrypt/shared", plaintext=DATA)
+    assert other.put("transit/decrypt/shared", **sealed)["plaintext"] == DATA
 
 
 def check_unsupported_features_are_refused(api):
