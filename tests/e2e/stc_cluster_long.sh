@@ -72,5 +72,14 @@ for m in $(members); do
     t "failover from $m needs no password" gives OK sign verify key label list
     t "$m is back" wait_ok 60 "$m to be authorized" member_is "$m" authorized
 done
+
+# shellcheck source=tests/lib/rollover.sh
+. "$here/tests/lib/rollover.sh"
+t "an SMK rollover starts" start
+t "the login works meanwhile" gives OK sign verify
+t "it reseals every object under policy 37" reaches phase "ready to end"
+t "private ones too" reaches objects_left 0
+t "and ends" end
+t "the login goes on" gives OK sign verify list
 t "all members agree on one digest" digests_agree
 e2e_finish
