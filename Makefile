@@ -128,6 +128,10 @@ test:
 test-full:
 	@deploy/install.sh build run test
 	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
+.PHONY: kms-kmip-clients
+gateway-test: kms-kmip-clients
+kms-kmip-clients:
+	@tests/clients/kms_kmip/build.sh
 # The long forms of one feature's scripts: those of tests/e2e whose names begin with these words.
 SCRIPTS_sks := sks
 SCRIPTS_gateway := gateway http named
@@ -324,7 +328,7 @@ install: programs
 	install -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)/licenses/llhttp
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)
 	install -m 755 examples/rest.sh examples/rest.py $(DESTDIR)$(DOCS)/examples
-	cp -r examples/ansible $(DESTDIR)$(DOCS)/examples
+	cp -r examples/ansible examples/kubernetes $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(DOCS)/examples/rsyslog
 	install -m 644 deploy/package/rsyslog/*.conf $(DESTDIR)$(DOCS)/examples/rsyslog
 	$(if $(MONITORING),install -m 644 $(MONITORING) $(DESTDIR)$(DOCS)/examples)

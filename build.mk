@@ -88,7 +88,7 @@ $(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/run_main.o $(call A,hsm-sim base) | $(CR
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
 $(BUILD)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli) $(CLIENT_LIBS)) $(LIBS_CLI)
-LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -luv -ljansson -lpthread
+LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -lnghttp2 -luv -ljansson -lpthread
 $(BUILD)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(call A,gateway http) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,gateway http) $(CLIENT_LIBS)) $(LIBS_GATEWAY)
 $(BUILD)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
@@ -123,7 +123,7 @@ UNIT := $(addprefix $(BUILD)/tests/unit/,$(basename $(notdir $(UNIT_SOURCES))))
 unit_object = $(patsubst %.c,$(BUILD)/%.o,$(filter %/$(1).c,$(UNIT_SOURCES)))
 .SECONDEXPANSION:
 STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wildcard tests/standalone/*.c))
-LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
+LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnghttp2 -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
 # There are about 180 test programs. mold, if installed, links each in an eighth of the time.
 LIBS_TEST += $(if $(shell command -v mold),-fuse-ld=mold)
 # The code under test is optimized. The tests are not, which halves their compile time.

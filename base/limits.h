@@ -450,6 +450,25 @@
 #define LIMIT_JWT_KEYS 32u
 #define LIMIT_JWT_SKEW_S 60u
 
+/* Kubernetes KMS and KMIP (docs/integrations/kubernetes.md, kmip.md) */
+#define LIMIT_KMS_CONNECTIONS 32u
+#define LIMIT_KMS_CALLS 32u /* concurrent calls per connection */
+#define LIMIT_KMS_MESSAGE 65536u
+#define LIMIT_KMS_PLAINTEXT 720u /* so that the ciphertext stays below 1 KiB */
+#define LIMIT_KMS_IDLE_MS 3600000u
+#define LIMIT_KMIP_CONNECTIONS 256u
+#define LIMIT_KMIP_CLIENTS 256u /* lines of [kmip] allow */
+#define LIMIT_KMIP_IDLE_MS 3600000u
+#define LIMIT_KMIP_REQUEST 1048576u
+#define LIMIT_KMIP_RESPONSE 2097152u
+#define LIMIT_KMIP_DEPTH 12u /* of nested structures */
+#define LIMIT_KMIP_BATCH 32u
+#define LIMIT_KMIP_VALUE 32768u /* bytes of a stored object, and of an object's attributes */
+#define LIMIT_KMIP_ATTRIBUTES 128u
+#define LIMIT_KMIP_FILTERS 4096u /* bytes of a Locate request */
+#define LIMIT_KMIP_SCAN 10000u   /* keys that a Locate without a name reads */
+#define LIMIT_KMIP_ATTEMPTS 16u  /* of a conditional write */
+
 /* REST (docs/reference/rest-api.md) */
 #define LIMIT_REST_PER_S 20u       /* requests per account */
 #define LIMIT_REST_BURST 200u      /* burst size after a pause */

@@ -45,6 +45,17 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         TEXT("transit", "certificate", c->transit.certificate),
         TEXT("transit", "key", c->transit.key),
         TEXT("transit", "auth_mount", c->transit.auth_mount),
+        TEXT("kms", "socket", c->kms.socket),
+        TEXT("kms", "mount", c->kms.mount),
+        TEXT("kms", "key", c->kms.key),
+        TEXT("kmip", "listen", c->kmip.listen),
+        TEXT("kmip", "mount", c->kmip.mount),
+        TEXT("kmip", "certificate", c->kmip.certificate),
+        TEXT("kmip", "key", c->kmip.key),
+        TEXT("kmip", "clients", c->kmip.clients),
+        { "kmip", "allow", CONFIG_LIST, c->kmip.allow, LIMIT_KMIP_CLIENTS, 0, 0,
+          &c->kmip.allow_count },
+        { "kmip", "export_keys", CONFIG_BOOL, &c->kmip.export_keys, 0, 0, 0, NULL },
     };
     struct config_key
         keys[sizeof(fixed) / sizeof(fixed[0]) + (size_t)MOUNT_KEYS * LIMIT_GATEWAY_MOUNTS];

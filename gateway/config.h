@@ -18,6 +18,18 @@ struct gateway_mount_config {
     unsigned role;
 };
 
+struct gateway_kms_config {
+    char socket[GATEWAY_PATH], mount[GATEWAY_NAME], key[256];
+};
+
+struct gateway_kmip_config {
+    char listen[LIMIT_ADDRESS], mount[GATEWAY_NAME];
+    char certificate[GATEWAY_PATH], key[GATEWAY_PATH], clients[GATEWAY_PATH];
+    char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
+    size_t allow_count;
+    bool export_keys;
+};
+
 struct gateway_config {
     char client[GATEWAY_PATH], access_log[GATEWAY_PATH];
     char monitoring[LIMIT_ADDRESS];
@@ -25,6 +37,8 @@ struct gateway_config {
         char listen[LIMIT_ADDRESS], certificate[GATEWAY_PATH], key[GATEWAY_PATH];
         char auth_mount[GATEWAY_NAME]; /* whose keyring stores tokens, policies and roles */
     } transit;
+    struct gateway_kms_config kms;
+    struct gateway_kmip_config kmip;
     struct gateway_mount_config mounts[LIMIT_GATEWAY_MOUNTS];
     size_t mount_count;
 };

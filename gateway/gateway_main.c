@@ -11,6 +11,8 @@
 #include "base/crypt/crypt.h"
 #include "base/log.h"
 #include "gateway/auth/auth.h"
+#include "gateway/kmip/kmip.h"
+#include "gateway/kms/kms.h"
 #include "gateway/services.h"
 
 #define EXIT_USAGE 2
@@ -18,9 +20,7 @@
 #define HEAP_KEPT (16 * 1024 * 1024) /* so that batches reuse pages instead of mapping new ones */
 
 static const struct gateway_service *const services[] = {
-    &api_service,
-    &monitoring_service,
-    &upkeep_service,
+    &api_service, &kms_service, &kmip_service, &monitoring_service, &upkeep_service,
 };
 #define SERVICES (sizeof(services) / sizeof(services[0]))
 

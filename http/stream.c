@@ -157,6 +157,9 @@ static enum err decrypt(struct net_stream *s, size_t size)
     TRY(tls_feed(s->tls, bytes_of(s->listener->input, size)));
     if (!s->shaken) {
         TRY(tls_handshake(s->tls, &s->shaken));
+        if (s->shaken && s->listener->o.secured != NULL) {
+            s->listener->o.secured(s);
+        }
     }
     while (s->shaken && size > 0 && !s->closing && !s->finishing && tls_has_part(s->tls)) {
         TRY(tls_read(s->tls, s->listener->input, NET_RECORD, &size, &s->ended));

@@ -25,6 +25,7 @@ struct net_options {
     unsigned first_ms; /* the first deadline, which includes the handshake */
     size_t state_size; /* of net_state */
     void *arg;
+    void (*secured)(struct net_stream *s); /* after the TLS handshake; may be NULL */
     /* Returns the number of bytes used. The rest is offered again in a later turn of the loop. */
     size_t (*data)(struct net_stream *s, struct bytes data);
     /* The deadline has passed. The stream is closed unless the callback sets another or calls

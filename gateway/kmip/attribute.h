@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists of KMIP Attribute structures, and the rules for each attribute. No I/O. */
+#ifndef RINGKEEP_GATEWAY_KMIP_ATTRIBUTE_H
+#define RINGKEEP_GATEWAY_KMIP_ATTRIBUTE_H
+
+#include "gateway/kmip/call.h"
+
+#define KMIP_AT_CREATION 1u /* a template may set it */
+#define KMIP_CHANGEABLE 3u  /* and so may later operations */
+#define KMIP_MULTIPLE 4u
+#define KMIP_BY_NAME 8u /* returned only if requested, because PyKMIP cannot parse it */
+
+#define KMIP_ATTRIBUTES(X)                                                                         \
+    X(ID, "Unique Identifier", TEXT, 0)                                                            \
+    X(NAME, "Name", STRUCTURE, KMIP_AT_CREATION | KMIP_MULTIPLE)                                   \
+    X(TYPE, "Object Type", ENUMERATION, 0)                                                         \
+    X(ALGORITHM, "Cryptographic Algorithm", ENUMERATION, KMIP_AT_CREATION)                         \
+    X(LENGTH, "Cryptographic Length", INTEGER, KMIP_AT_CREATION)                                   \
+    X(PARAMETERS, "Cryptographic Parameters", STRUCTURE, KMIP_CHANGEABLE | KMIP_MULTIPLE)          \
+    X(DOMAIN, "Cryptographic Domain Parameters", STRUCTURE, KMIP_AT_CREATION | KMIP_BY_NAME)       \
+    X(USAGE, "Cryptographic Usage Mask", INTEGER, KMIP_AT_CREATION)                                \
+    X(CERTIFICATE_TYPE, "Certificate Type", ENUMERATION, 0)                                        \
+    X(POLICY, "Operation Policy Name", TEXT, KMIP_AT_CREATION)                                     \
+    X(STATE, "State", ENUMERATION, 0)                                                              \
+    X(CREATED, "Initial Date", DATE, 0)                                                            \
+    X(CHANGED, "Last Change Date", DATE, 0)                                                        \
+    X(ORIGIN, "Original Creation Date", DATE, KMIP_AT_CREATION | KMIP_BY_NAME)                     \
+    X(ACTIVATION, "Activation Date", DATE, KMIP_CHANGEABLE)                                        \
+    X(PROCESS_START, "Process Start Date", DATE, KMIP_CHANGEABLE)                                  \
+    X(PROTECT_STOP, "Protect Stop Date", DATE, KMIP_CHANGEABLE)                                    \
+    X(DEACTIVATION, "Deactivation Date", DATE, KMIP_CHANGEABLE)                                    \
+    X(COMPROMISE, "Compromise Date", DATE, 0)                                                      \
+    X(OCCURRENCE, "Compromise Occurrence Date", DATE, 0)                                           \
+    X(REVOCATION, "Revocation Reason", STRUCTURE, KMIP_BY_NAME)                                    \
+    X(GROUP, "Object Group", TEXT, KMIP_CHANGEABLE | KMIP_MULTIPLE)                                \
+    X(LINK, "Link", STRUCTURE, KMIP_CHANGEABLE | KMIP_MULTIPLE | KMIP_BY_NAME)                     \
+    X(APPLICATION, "Application Specific Information", STRUCTURE, KMIP_CHANGEABLE | KMIP_MULTIPLE) \
+    X(CONTACT, "Contact Information", TEXT, KMIP_CHANGEABLE)                                       \
+    X(ALIAS, "Alternative Name", STRUCTURE, KMIP_CHANGEABLE | KMIP_MULTIPLE | KMIP_BY_NAME)        \
+    X(DESCRIPTION, "Description", TEXT, KMIP_CHANGEABLE | KMIP_BY_NAME)                            \
+    X(COMMENT, "Comment", TEXT, KMIP_CHANGEABLE | KMIP_BY_NAME)                                    \
+    X(SENSITIVE, "Sensitive", BOOLEAN, KMIP_AT_CREATION | KMIP_BY_NAME)                            \
+    X(EXTRACTABLE, "Extractable", BOOLEAN, KMIP_AT_CREATION | KMIP_BY_NAME)                        \
+    X(CUSTOM, "x-", ANY, KMIP_CHANGEABLE | KMIP_MULTIPLE)                                          \
+    X(UNKNOWN, "", ANY, 0)
+
+enum kmip_kind {
+#define X(kind, name, type, rules) ATTR_##kind,
+    KMIP_ATTRIBUTES(X)
+#undef X
+};
+
+struct kmip_attribute {
+    enum kmip_kind kind;
+    unsigned rules;
+    struct bytes name;
+    uint64_t index;
+    struct ttlv value;
+};
+
+/* Reads the name, index and value among a structure's fields. */
+struct kmip_attribute kmip_attribute_of(struct ttlv structure);
+/* Takes the next attribute off a list, skipping other items. */
+bool kmip_attribute_next(struct bytes *list, struct kmip_attribute *out);
+void kmip_attribute_put(struct ttlv_writer *list, const struct kmip_attribute *a);
+/* Removes the attribute with a's name and index. */
+void kmip_attribute_remove(struct ttlv_writer *list, const struct kmip_attribute *a);
+/* Checks that a client may set it: `when` is KMIP_AT_CREATION or KMIP_CHANGEABLE. */
+enum err kmip_attribute_check(struct kmip_call *c,
+                              const struct kmip_attribute *a,
+                              unsigned when) MUST_USE;
+/* Appends another instance, and sets a->index. */
+enum err kmip_attribute_add(struct kmip_call *c,
+                            struct ttlv_writer *list,
+                            struct kmip_attribute *a) MUST_USE;
+
+/* These read and replace the first instance. */
+struct ttlv kmip_value(const struct ttlv_writer *list, enum kmip_kind kind);
+uint64_t kmip_number(const struct ttlv_writer *list, enum kmip_kind kind);
+void kmip_set(struct ttlv_writer *list, enum kmip_kind kind, struct bytes value);
+void kmip_set_number(struct ttlv_writer *list, enum kmip_kind kind, uint64_t number);
+/* Whether the date is set and has come. */
+bool kmip_passed(const struct ttlv_writer *list, enum kmip_kind kind, uint64_t now_s);
+
+/* False: the text is empty, too long or contains a NUL. */
+bool kmip_text(struct bytes text, char out[RINGKEEP_NAME_MAX + 1]);
+/* Copies the attribute's text if it is a Name that only one object may have. */
+bool kmip_unique_name(const struct kmip_attribute *a, char out[RINGKEEP_NAME_MAX + 1]);
+
+#endif

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One KMIP request message and its operations. They block, so they run on a pool thread. */
+#ifndef RINGKEEP_GATEWAY_KMIP_CALL_H
+#define RINGKEEP_GATEWAY_KMIP_CALL_H
+
+#include "base/limits.h"
+#include "client/ringkeep.h"
+#include "gateway/kmip/ttlv.h"
+
+#define KMIP_UID (2 * ID_SIZE + 1) /* a Unique Identifier is an object id in hex */
+
+enum kmip_reason {
+    KMIP_SUCCESS = 0,
+    KMIP_NOT_FOUND = 1,
+    KMIP_RESPONSE_TOO_LARGE = 2,
+    KMIP_NOT_AUTHENTICATED = 3,
+    KMIP_INVALID_MESSAGE = 4,
+    KMIP_NO_OPERATION = 5,
+    KMIP_MISSING_DATA = 6,
+    KMIP_INVALID_FIELD = 7,
+    KMIP_NO_FEATURE = 8,
+    KMIP_CRYPTOGRAPHIC_FAILURE = 10,
+    KMIP_ILLEGAL_OPERATION = 11,
+    KMIP_DENIED = 12,
+    KMIP_NO_FORMAT = 16,
+    KMIP_GENERAL_FAILURE = 256
+};
+
+/* Of one batch item, for the access log. */
+struct kmip_outcome {
+    const char *operation;
+    char uid[KMIP_UID];
+    enum kmip_reason reason;
+};
+
+struct kmip_call {
+    struct ringkeep_client *client;
+    const uint8_t *keyring;
+    bool exports; /* [kmip] export_keys */
+    uint64_t now_s;
+    /* If set, every operation fails with this reason and text, and nothing blocks. */
+    enum kmip_reason refusal;
+    const char *why;
+
+    unsigned minor;
+    char placeholder[KMIP_UID]; /* the object of an item that names none */
+    struct ttlv in;             /* the current item's payload */
+    struct ttlv_writer out;     /* the contents of its response's payload */
+    char text[400];
+    struct kmip_outcome outcomes[LIMIT_KMIP_BATCH], *current;
+    size_t count;
+};
+
+/* Writes a response to any request. False: the request was not valid TTLV. */
+bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer *out);
+
+/* KMIP_FAIL(c, reason, format, ...) describes the current item's failure and yields an error. */
+#define KMIP_FAIL(...) (kmip_explain(__VA_ARGS__), (enum err)ERR_REFUSED)
+void kmip_explain(struct kmip_call *c, enum kmip_reason reason, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Fails if the structure has a field that is not in `tags`, which ends with 0. */
+enum err kmip_only(struct kmip_call *c, struct ttlv parent, const uint32_t *tags) MUST_USE;
+
+typedef enum err kmip_operation(struct kmip_call *c);
+kmip_operation kmip_create, kmip_create_pair, kmip_register;                     /* create.c */
+kmip_operation kmip_get, kmip_get_attributes, kmip_list_attributes, kmip_locate; /* read.c */
+kmip_operation kmip_encrypt, kmip_decrypt;                                       /* cipher.c */
+kmip_operation kmip_activate, kmip_revoke, kmip_destroy;                         /* change.c */
+kmip_operation kmip_add_attribute, kmip_modify_attribute, kmip_delete_attribute;
+
+#endif

@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The KMIP listener: authenticates clients, collects messages and hands them to the pool. */
+#include "gateway/kmip/kmip.h"
+
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/crypt/base64.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "gateway/kmip/call.h"
+#include "http/stream.h"
+
+struct kmip {
+    struct gateway *g;
+    struct gateway_mount *mount;
+    struct net_listener *listener;
+    struct tls_context *tls;
+    uint64_t stamp; /* of the TLS files when they were last read */
+    bool stopping;
+};
+
+struct job {
+    struct kmip *kmip;
+    struct net_stream *stream; /* NULL: it has closed */
+    bool posted, valid;
+    struct buf request;
+    struct ttlv_writer response;
+    struct kmip_call call;
+    char accessor[BASE64_SIZE(X509_SPKI_HASH)], peer[INET6_ADDRSTRLEN];
+};
+
+struct connection {
+    struct job *job; /* NULL: between requests */
+};
+
+static void free_job(struct job *j)
+{
+    buf_drop(&j->request);
+    ttlv_drop(&j->response);
+    free(j);
+}
+
+static void work(void *arg)
+{
+    struct job *j = arg;
+    j->call.now_s = clock_wall_s(clock_system());
+    j->valid = kmip_respond(&j->call, buf_bytes(&j->request), &j->response);
+}
+
+static void done(void *arg)
+{
+    struct job *j = arg;
+    const struct gateway *g = j->kmip->g;
+    for (size_t i = 0; i < j->call.count; i++) {
+        const struct kmip_outcome *o = &j->call.outcomes[i];
+        const struct access_entry entry = { .protocol = "kmip",
+                                            .operation = o->operation,
+                                            .peer = j->peer,
+                                            .accessor = j->accessor,
+                                            .mount = g->config->kmip.mount,
+                                            .key = o->uid,
+                                            .status = o->reason,
+                                            .failed = o->reason != KMIP_SUCCESS,
+                                            .items = 1 };
+        access_log_add(g->log, &entry);
+    }
+    if (j->stream != NULL) {
+        ((struct connection *)net_state(j->stream))->job = NULL;
+        if (j->response.error != ERR_OK) {
+            net_close(j->stream);
+        }
+        net_send(j->stream, buf_bytes(&j->response.buf), bytes_of(NULL, 0));
+        net_deadline(j->stream, LIMIT_KMIP_IDLE_MS);
+        net_resume(j->stream);
+        if (!j->valid || j->call.refusal == KMIP_NOT_AUTHENTICATED) {
+            net_finish(j->stream);
+        }
+    }
+    free_job(j);
+}
+
+/* Checked for each request, because a connection can outlast its certificate. */
+static bool authenticate(struct job *j, uint8_t hash[X509_SPKI_HASH])
+{
+    const struct gateway_kmip_config *c = &j->kmip->g->config->kmip;
+    struct in6_addr from;
+    memcpy(&from, net_address(j->stream), sizeof from);
+    const bool mapped = IN6_IS_ADDR_V4MAPPED(&from);
+    (void)inet_ntop(mapped ? AF_INET : AF_INET6, from.s6_addr + (mapped ? 12 : 0), j->peer,
+                    sizeof j->peer);
+    if (tls_peer_spki_hash(net_tls(j->stream), hash) != ERR_OK) {
+        return false;
+    }
+    (void)base64_from(bytes_of(hash, X509_SPKI_HASH), j->accessor);
+    bool allowed = c->allow_count == 0;
+    for (size_t i = 0; i < c->allow_count; i++) {
+        allowed = allowed || strcmp(c->allow[i], j->accessor) == 0;
+    }
+    return allowed && tls_peer_is_current(net_tls(j->stream), clock_wall_s(clock_system()));
+}
+
+static void refuse(struct job *j, enum kmip_reason reason, const char *why)
+{
+    j->call.refusal = reason;
+    j->call.why = why;
+    work(j);
+    done(j);
+}
+
+/* `defect` says why the request is incomplete, or is NULL. */
+static void submit(struct job *j, const char *defect)
+{
+    const struct kmip *k = j->kmip;
+    uint8_t hash[X509_SPKI_HASH];
+    j->call.client = k->mount->client;
+    j->call.keyring = k->mount->keyring_id;
+    j->call.exports = k->g->config->kmip.export_keys;
+    if (!authenticate(j, hash)) {
+        refuse(j, KMIP_NOT_AUTHENTICATED,
+               "the certificate has expired, or [kmip] allow does not list its key");
+    } else if (defect != NULL) {
+        refuse(j, KMIP_INVALID_MESSAGE, defect);
+    } else if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
+        refuse(j, KMIP_GENERAL_FAILURE, "the gateway is not ready: see its log");
+    } else if (gateway_pool_post(k->g->work, get_u64(hash), work, done, j) != ERR_OK) {
+        refuse(j, KMIP_GENERAL_FAILURE, "too many requests are waiting: retry shortly");
+    } else {
+        j->posted = true;
+        net_pause(j->stream);
+        net_deadline(j->stream, LIMIT_HTTP_HANDLER_MS);
+    }
+}
+
+/* Moves input to the request until that has `size` bytes. */
+static bool fill(struct job *j, struct bytes *data, size_t size)
+{
+    const size_t missing = j->request.size < size ? size - j->request.size : 0;
+    const size_t part = missing < data->size ? missing : data->size;
+    if (buf_append(&j->request, bytes_of(data->data, part), LIMIT_KMIP_REQUEST) != ERR_OK) {
+        net_close(j->stream);
+    }
+    *data = bytes_of(data->data + part, data->size - part);
+    return j->request.size >= size;
+}
+
+static size_t on_data(struct net_stream *stream, struct bytes data)
+{
+    struct connection *c = net_state(stream);
+    const size_t size = data.size;
+    if (c->job == NULL) {
+        c->job = calloc(1, sizeof *c->job);
+        if (c->job == NULL) {
+            net_close(stream);
+            return size;
+        }
+        c->job->kmip = net_arg(stream);
+        c->job->stream = stream;
+        net_deadline(stream, LIMIT_HTTP_MS);
+    }
+    if (!fill(c->job, &data, TTLV_HEAD)) {
+        return size;
+    }
+    const struct ttlv head = ttlv_head(c->job->request.data);
+    if (head.tag != TAG_REQUEST || head.type != TTLV_STRUCTURE) {
+        submit(c->job, "the message is not a KMIP request in TTLV");
+    } else if (head.value.size > LIMIT_KMIP_REQUEST - TTLV_HEAD) {
+        submit(c->job, "the request exceeds the size limit");
+    } else if (fill(c->job, &data, TTLV_HEAD + head.value.size)) {
+        submit(c->job, NULL);
+    }
+    return size - data.size;
+}
+
+static void on_late(struct net_stream *stream)
+{
+    struct job *j = ((struct connection *)net_state(stream))->job;
+    if (j == NULL) {
+        net_finish(stream);
+    } else if (!j->posted) {
+        submit(j, "the request arrived too slowly");
+    }
+}
+
+/* Clients open their connection long before they need it. */
+static void on_secured(struct net_stream *stream)
+{
+    net_deadline(stream, LIMIT_KMIP_IDLE_MS);
+}
+
+static void on_closed(struct net_stream *stream)
+{
+    struct job *j = ((struct connection *)net_state(stream))->job;
+    if (j != NULL && j->posted) {
+        j->stream = NULL;
+    } else if (j != NULL) {
+        free_job(j);
+    }
+}
+
+static uint64_t stamp_of(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) != 0 ? 1
+                                : (uint64_t)st.st_ctim.tv_sec * 1000000000u +
+                                      (uint64_t)st.st_ctim.tv_nsec + (uint64_t)st.st_size;
+}
+
+/* Reads the files again when they change. While they are half replaced, the old ones serve. */
+static struct tls_context *context_of(void *arg)
+{
+    struct kmip *k = arg;
+    const struct gateway_kmip_config *c = &k->g->config->kmip;
+    const struct tls_options o = { .server = true,
+                                   .trust = TLS_TRUST_CA,
+                                   .cert_path = c->certificate,
+                                   .key_path = c->key,
+                                   .ca_path = c->clients,
+                                   .any_purpose = true,
+                                   .tls12 = true };
+    const uint64_t stamp = stamp_of(c->certificate) + stamp_of(c->key) + stamp_of(c->clients);
+    struct tls_context *fresh = NULL;
+    if (stamp == k->stamp) {
+        return k->tls;
+    }
+    k->stamp = stamp;
+    if (tls_context_open(&o, &fresh) == ERR_OK) {
+        tls_context_close(k->tls);
+        k->tls = fresh;
+    } else {
+        log_error("[kmip]: cannot load the certificate %s, its key %s and the CA %s: each must be "
+                  "a readable, unencrypted PEM file in UTF-8",
+                  c->certificate, c->key, c->clients);
+    }
+    return k->tls;
+}
+
+static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
+{
+    struct net_options o = { .tls = context_of,
+                             .connections = LIMIT_KMIP_CONNECTIONS,
+                             .first_ms = LIMIT_HTTP_MS,
+                             .state_size = sizeof(struct connection),
+                             .arg = k,
+                             .secured = on_secured,
+                             .data = on_data,
+                             .late = on_late,
+                             .closed = on_closed };
+    if (k->mount == NULL || c->certificate[0] == '\0' || c->key[0] == '\0' ||
+        c->clients[0] == '\0') {
+        log_error("[kmip] requires certificate, key, clients, and mount with the name of a [mount] "
+                  "section");
+        return ERR_CONFIG;
+    }
+    for (size_t i = 0; i < c->allow_count; i++) {
+        if (strlen(c->allow[i]) + 1 != BASE64_SIZE(X509_SPKI_HASH)) {
+            log_error("[kmip] allow: '%s' is not a public key's SHA-256 in base64", c->allow[i]);
+            return ERR_CONFIG;
+        }
+    }
+    TRY(context_of(k) == NULL ? ERR_CONFIG : ERR_OK);
+    const enum err e = net_listen(c->listen, &o.fd);
+    if (e != ERR_OK) {
+        log_error("[kmip] listen: %s", e == ERR_CONFIG ? "expected IP:PORT" : syserr_text(e));
+        return e;
+    }
+    log_info("kmip listener open address=%s", c->listen);
+    return net_listener_open(k->g->loop, &o, &k->listener);
+}
+
+static enum err open_kmip(struct gateway *g, void **out)
+{
+    const struct gateway_kmip_config *c = &g->config->kmip;
+    if (c->listen[0] == '\0' && c->mount[0] == '\0') {
+        return ERR_OK;
+    }
+    struct kmip *k = malloc(sizeof *k);
+    if (k == NULL) {
+        return ERR_NOMEM;
+    }
+    *k = (struct kmip){ .g = g, .mount = gateway_mount_find(g, c->mount) };
+    const enum err e = start(k, c);
+    if (e != ERR_OK) {
+        tls_context_close(k->tls);
+        free(k);
+        return e;
+    }
+    *out = k;
+    return ERR_OK;
+}
+
+static void stop_kmip(void *service)
+{
+    struct kmip *k = service;
+    k->stopping = true;
+    net_listener_stop(k->listener);
+}
+
+const struct gateway_service kmip_service = { .open = open_kmip, .stop = stop_kmip };

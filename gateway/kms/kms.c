@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Serves Status, Encrypt and Decrypt on one named AES key. A key id is the version's object id,
+ * which is never reused. */
+#include "gateway/kms/kms.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/crypt/base64.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "gateway/kms/grpc.h"
+#include "kms.pb-c.h"
+#include "proto/frame.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define SERVICE "/v2.KeyManagementService/"
+#define PREFIX "vault:v"
+#define NONCE 12u
+#define TAG 16u
+#define SEALED (LIMIT_KMS_PLAINTEXT + NONCE + TAG)
+
+struct kms {
+    struct gateway *g;
+    struct gateway_mount *mount;
+    struct grpc_service service;
+    struct net_listener *listener;
+    atomic_uint announced; /* the version of the last Status; 0: none yet */
+    bool stopping;
+};
+
+struct job {
+    struct kms *kms;
+    struct grpc_call *call;
+    const struct method *method;
+    struct message_arena *arena;
+    const Ringkeep__KmsRequest *request;
+    struct ringkeep_named *key;
+    struct ringkeep_named_version version;
+    char key_id[2 * ID_SIZE + 1];
+    uint8_t data[SEALED];
+    size_t size;
+    struct buf response;
+    enum err error;
+    const char *why; /* NULL: the library knows */
+    char text[512];
+};
+
+/* -- the calls, on a pool thread ------------------------------------------------------------- */
+
+static enum err fail(struct job *j, enum err e, const char *why)
+{
+    j->why = why;
+    return e;
+}
+
+static enum err load_key(struct job *j, unsigned flags)
+{
+    const struct gateway_mount *m = j->kms->mount;
+    ringkeep_named_free(j->key);
+    j->key = NULL;
+    const enum err e = (enum err)ringkeep_named_get(m->client, m->keyring_id,
+                                                    j->kms->g->config->kms.key, flags, &j->key);
+    TRY(e == ERR_NOTFOUND ? fail(j, e, "no such key: create it, or correct [kms] key") : e);
+    return j->key->key_type == CKK_AES && !j->key->derived
+               ? ERR_OK
+               : fail(j, ERR_KEY_TYPE, "[kms] key must be an AES key that is not derived");
+}
+
+static enum err select_version(struct job *j, uint32_t version, enum ringkeep_operation operation)
+{
+    TRY((enum err)ringkeep_named_select(j->key, version, operation, &j->version));
+    (void)hex_from(bytes_of(j->version.key_id, ID_SIZE), j->key_id);
+    return ERR_OK;
+}
+
+/* Without a nonce, the core generates one and appends it. */
+static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
+{
+    const struct gateway_mount *m = j->kms->mount;
+    __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data parameter = { 0 };
+    TRY((enum err)ringkeep_parameter_gcm(&parameter, nonce, nonce == NULL ? 0 : NONCE, NULL, 0,
+                                         8 * TAG));
+    const struct ringkeep_use use = { .operation =
+                                          nonce == NULL ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT,
+                                      .key = { .object_id = j->version.key_id },
+                                      .mechanism = CKM_AES_GCM,
+                                      .parameter = parameter.data,
+                                      .parameter_size = parameter.size,
+                                      .data = data.data,
+                                      .data_size = data.size };
+    j->size = sizeof j->data;
+    TRY((enum err)ringkeep_operate_with(m->client, m->keyring_id, &use, j->data, &j->size));
+    return nonce != NULL || j->size == data.size + TAG + NONCE ? ERR_OK : ERR_PROTOCOL;
+}
+
+/* Healthy means that the key encrypts and decrypts now. */
+static enum err run_status(struct job *j)
+{
+    static char version[] = "v2", healthy[] = "ok";
+    Ringkeep__KmsStatus out = RINGKEEP__KMS_STATUS__INIT;
+    uint8_t probe[1 + TAG + NONCE] = { 0 };
+    TRY(select_version(j, 0, RINGKEEP_ENCRYPT));
+    TRY(gcm(j, NULL, bytes_of(probe, 1)));
+    memcpy(probe, j->data, sizeof probe);
+    TRY(gcm(j, probe + 1 + TAG, bytes_of(probe, 1 + TAG)));
+    j->kms->announced = j->version.version;
+    out.version = version;
+    out.healthz = healthy;
+    out.key_id = j->key_id;
+    return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
+}
+
+/* The API server rejects a key id that Status has not announced, so a rotation waits for that. */
+static enum err run_encrypt(struct job *j)
+{
+    Ringkeep__KmsResult out = RINGKEEP__KMS_RESULT__INIT;
+    uint8_t sealed[SEALED];
+    char text[sizeof PREFIX + 11 + BASE64_SIZE((size_t)SEALED)];
+    _Static_assert(sizeof text <= 1024, "Kubernetes' limit for a ciphertext");
+    if (j->request->data.len == 0 || j->request->data.len > LIMIT_KMS_PLAINTEXT) {
+        return fail(j, ERR_MALFORMED,
+                    "the plaintext is empty or too long for a ciphertext of 1 KiB");
+    }
+    if (select_version(j, j->kms->announced, RINGKEEP_ENCRYPT) != ERR_OK) {
+        TRY(select_version(j, 0, RINGKEEP_ENCRYPT));
+    }
+    TRY(gcm(j, NULL, bytes_of(j->request->data.data, j->request->data.len)));
+    memcpy(sealed, j->data + j->size - NONCE, NONCE);
+    memcpy(sealed + NONCE, j->data, j->size - NONCE);
+    const int used = snprintf(text, sizeof text, PREFIX "%u:", j->version.version);
+    (void)base64_from(bytes_of(sealed, j->size), text + used);
+    out.data = (ProtobufCBinaryData){ strlen(text), (uint8_t *)text };
+    out.key_id = j->key_id;
+    return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
+}
+
+enum err kms_parse_ciphertext(struct bytes text, uint32_t *version, struct buf *out)
+{
+    size_t at = sizeof PREFIX - 1;
+    uint64_t number = 0;
+    if (text.size <= at || memcmp(text.data, PREFIX, at) != 0) {
+        return ERR_MALFORMED;
+    }
+    for (; at < text.size && text.data[at] >= '0' && text.data[at] <= '9' && number <= UINT32_MAX;
+         at++) {
+        number = number * 10 + (uint64_t)(text.data[at] - '0');
+    }
+    if (number == 0 || number > UINT32_MAX || at == text.size || text.data[at] != ':') {
+        return ERR_MALFORMED;
+    }
+    *version = (uint32_t)number;
+    TRY(base64_to((const char *)text.data + at + 1, text.size - at - 1, out, LIMIT_KMS_MESSAGE));
+    return out->size >= NONCE + TAG && out->size <= SEALED ? ERR_OK : ERR_MALFORMED;
+}
+
+static enum err run_decrypt(struct job *j)
+{
+    const Ringkeep__KmsRequest *q = j->request;
+    Ringkeep__KmsResult out = RINGKEEP__KMS_RESULT__INIT;
+    BUF_SCOPED sealed = { 0 };
+    uint32_t version = 0;
+    if (kms_parse_ciphertext(bytes_of(q->data.data, q->data.len), &version, &sealed) != ERR_OK) {
+        return fail(j, ERR_MALFORMED, "the ciphertext was not made by this plugin");
+    }
+    TRY(version > j->key->latest_version ? load_key(j, RINGKEEP_LINEARIZABLE) : ERR_OK);
+    TRY(select_version(j, version, RINGKEEP_DECRYPT));
+    if (!bytes_equal(bytes_of(q->key_id.data, q->key_id.len), bytes_of_text(j->key_id))) {
+        return fail(j, ERR_NOTFOUND,
+                    "the key id belongs to another key: check [kms] key and mount");
+    }
+    TRY(gcm(j, sealed.data, bytes_of(sealed.data + NONCE, sealed.size - NONCE)));
+    out.data = (ProtobufCBinaryData){ j->size, j->data };
+    return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
+}
+
+static const struct method {
+    const char *path, *name;
+    enum err (*run)(struct job *j);
+} methods[] = {
+    { SERVICE "Status", "status", run_status },
+    { SERVICE "Encrypt", "encrypt", run_encrypt },
+    { SERVICE "Decrypt", "decrypt", run_decrypt },
+    { NULL, "unknown", NULL },
+};
+
+static void work(void *arg)
+{
+    struct job *j = arg;
+    j->error = j->call->abandoned ? ERR_TIMEOUT : load_key(j, 0);
+    j->error = j->error == ERR_OK ? j->method->run(j) : j->error;
+    if (j->error != ERR_OK) {
+        const char *why = j->why != NULL ? j->why : ringkeep_last_text();
+        (void)snprintf(j->text, sizeof j->text, "key %.255s: %.240s", j->kms->g->config->kms.key,
+                       why[0] != '\0' ? why : err_text(j->error));
+        j->why = j->text;
+    }
+}
+
+/* -- the loop's part ----------------------------------------------------------------------- */
+
+static enum grpc_status status_of(enum err e)
+{
+    switch ((int)e) {
+        case ERR_OK: return GRPC_OK;
+        case ERR_MALFORMED:
+        case ERR_BAD_TAG:
+        case ERR_DATA_INVALID: return GRPC_INVALID_ARGUMENT;
+        case ERR_NOTFOUND: return GRPC_NOT_FOUND;
+        case ERR_UNSUPPORTED: return GRPC_UNIMPLEMENTED;
+        default:
+            return err_class_of(e) == ERR_CLASS_CALLER ? GRPC_FAILED_PRECONDITION
+                                                       : GRPC_UNAVAILABLE;
+    }
+}
+
+static void done(void *arg)
+{
+    struct job *j = arg;
+    const struct gateway *g = j->kms->g;
+    const struct access_entry entry = { .protocol = "kms",
+                                        .operation = j->method->name,
+                                        .request_id = j->request == NULL ? NULL : j->request->uid,
+                                        .peer = g->config->kms.socket,
+                                        .mount = g->config->kms.mount,
+                                        .key = g->config->kms.key,
+                                        .status = status_of(j->error),
+                                        .failed = j->error != ERR_OK,
+                                        .items = 1 };
+    access_log_add(g->log, &entry);
+    grpc_reply(j->call, status_of(j->error),
+               j->error == ERR_OK ? buf_bytes(&j->response)
+                                  : bytes_of_text(j->why != NULL ? j->why : err_text(j->error)));
+    ringkeep_named_free(j->key);
+    message_drop(&j->arena);
+    buf_drop(&j->response);
+    bytes_wipe(j->data, sizeof j->data);
+    free(j);
+}
+
+static enum err start(struct kms *k, struct job *j)
+{
+    void *request = NULL;
+    while (j->method->path != NULL && strcmp(j->method->path, j->call->path) != 0) {
+        j->method++;
+    }
+    if (j->method->path == NULL) {
+        return fail(j, ERR_UNSUPPORTED, "unknown method: set the provider's apiVersion to v2");
+    }
+    TRY(message_hear(&ringkeep__kms_request__descriptor, j->call->message, &j->arena, &request));
+    j->request = request;
+    if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
+        return fail(j, ERR_BUSY, "the gateway is not ready: see its log");
+    }
+    return gateway_pool_post(k->g->work, (uintptr_t)k, work, done, j);
+}
+
+static void on_call(void *arg, struct grpc_call *call)
+{
+    struct job *j = calloc(1, sizeof *j);
+    if (j == NULL) {
+        grpc_reply(call, GRPC_UNAVAILABLE, bytes_of_text(err_text(ERR_NOMEM)));
+        return;
+    }
+    j->kms = arg;
+    j->call = call;
+    j->method = methods;
+    const enum err e = start(arg, j);
+    if (e != ERR_OK) {
+        j->error = e;
+        done(j);
+    }
+}
+
+/* Replaces only a socket that nobody listens on. The mode is set before the name exists. */
+static enum err listen_at(const char *path, int *out)
+{
+    struct sockaddr_un to = { .sun_family = AF_UNIX };
+    struct stat st;
+    if (strlen(path) >= sizeof to.sun_path) {
+        return syserr_code(ENAMETOOLONG, "listen at %s", path);
+    }
+    memcpy(to.sun_path, path, strlen(path) + 1);
+    FD_SCOPED probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (probe >= 0 && lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
+        connect(probe, (struct sockaddr *)&to, sizeof to) != 0 && errno == ECONNREFUSED) {
+        (void)unlink(path);
+    }
+    *out = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (*out < 0 || fchmod(*out, 0600) != 0 || bind(*out, (struct sockaddr *)&to, sizeof to) != 0 ||
+        listen(*out, SOMAXCONN) != 0) {
+        const enum err e = syserr("listen at %s", path);
+        (void)close(*out);
+        return e;
+    }
+    return ERR_OK;
+}
+
+static enum err open_kms(struct gateway *g, void **out)
+{
+    const struct gateway_kms_config *c = &g->config->kms;
+    struct gateway_mount *mount = gateway_mount_find(g, c->mount);
+    int fd = -1;
+    if (c->socket[0] == '\0' && c->key[0] == '\0' && c->mount[0] == '\0') {
+        return ERR_OK;
+    }
+    if (c->socket[0] == '\0' || c->key[0] == '\0' || mount == NULL) {
+        log_error("[kms] requires socket, key, and mount with the name of a [mount] section");
+        return ERR_CONFIG;
+    }
+    struct kms *k = malloc(sizeof *k);
+    if (k == NULL) {
+        return ERR_NOMEM;
+    }
+    *k = (struct kms){ .g = g, .mount = mount, .service = { on_call, k } };
+    enum err e = listen_at(c->socket, &fd);
+    e = e == ERR_OK ? grpc_open(g->loop, fd, &k->service, &k->listener) : e;
+    if (e != ERR_OK) {
+        log_error("[kms] socket: %s", syserr_text(e));
+        free(k);
+        return e;
+    }
+    log_info("kms listener open socket=%s", c->socket);
+    *out = k;
+    return ERR_OK;
+}
+
+static void stop_kms(void *service)
+{
+    struct kms *k = service;
+    k->stopping = true;
+    (void)unlink(k->g->config->kms.socket);
+    net_listener_stop(k->listener);
+}
+
+const struct gateway_service kms_service = { .open = open_kms, .stop = stop_kms };

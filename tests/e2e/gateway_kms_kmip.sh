@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Tests the gateway's Kubernetes KMS socket with curl, and its KMIP listener with PyKMIP.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+MEMBERS=1 t "a member is up" up
+t "a gateway" both_up gateway $((8200 + BASE))
+t "and one with export_keys" both_up gateway2 $((8210 + BASE)) "export_keys = yes"
+
+rules kms missing gateway
+(umask 077 && openssl rand -hex 32 >"$DIR/etcd.hex")
+t "a known key" client key import demo "$DIR/etcd.hex" --type aes:256 --label etcd --pin-file "$(pin demo)"
+rules kms calls gateway
+rules kmip guarded gateway gateway2
+
+broken() { # broken SED_SCRIPT: starts a gateway without transit and monitoring beside the first
+    sed -e '/^\[transit/,/^\[mount/{/^\[mount/!d}' -e "$1" "$DIR/gateway/gateway.conf" >"$DIR/gateway/broken.conf"
+    timeout 30 "$BUILD/ringkeep-gateway" --config "$DIR/gateway/broken.conf"
+}
+t "a socket in use is not taken over" refused_text 1 'kms.sock: Address already in use' broken ''
+t "nor is a file replaced" refused_text 1 'ca.crt: Address already in use' broken 's/kms.sock/ca.crt/'
+t "KMIP does not start without a CA" refused_text 2 'requires .*clients' broken 's/kms.sock/other.sock/; /^clients/d'
+
+readable() {
+    local g
+    (umask 077 && echo first-password >"$DIR/first")
+    admin m1 keyring create databases --policy readable_derived=1 --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" &&
+        admin m1 keyring assign databases demo-client --po-pin-file "$(pin po)" &&
+        client keyring passwd databases --pin-file "$DIR/first" --new-pin-file "$(pin demo)" || return
+    for g in gateway gateway2; do
+        gateway_stop $g && rm "$DIR/$g/token" && sed -i 's/^keyring = demo/keyring = databases/' "$DIR/$g/gateway.conf" &&
+            gateway_start $g && gateway_write_env $g || return
+    done
+}
+t "both serve a keyring for readable keys" readable
+rules kmip exporting gateway gateway2
