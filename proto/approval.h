@@ -20,6 +20,9 @@ static inline uint64_t approval_created_s(const uint8_t stamp[APPROVAL_STAMP])
 #define APPROVAL_ID_TEXT (2u * ID_SIZE + 1u)
 char *approval_id(struct bytes text, char out[APPROVAL_ID_TEXT]);
 
+/* In keymgr_keys.annex, where no section has this bit: extraction or cloning is guarded. */
+#define APPROVAL_GUARDS_TRANSFERS 1u
+
 enum approval_operation {
 #define OPERATION(number, name, text, scope) APPROVAL_##name = (number),
 #include "proto/table/approval.def"

@@ -71,14 +71,20 @@ enum err domain_offer_write(const struct domain_offer *offer, const struct domai
     return ERR_OK;
 }
 
+enum err domain_offer_read(struct bytes encoded, struct domain_offer *offer)
+{
+    TRY(blob_prefix_check(encoded, DOMAIN_OFFER_HEAD, LIMIT_DOMAIN_OFFER, BLOB_DOMAIN_OFFER));
+    read_head(encoded.data, offer);
+    return ERR_OK;
+}
+
 enum err domain_offer_check(struct bytes encoded,
                             const struct domains *d,
                             struct domain_offer *offer,
                             const struct domain **common)
 {
     uint8_t mac[DOMAIN_MAC];
-    TRY(blob_prefix_check(encoded, DOMAIN_OFFER_HEAD, LIMIT_DOMAIN_OFFER, BLOB_DOMAIN_OFFER));
-    read_head(encoded.data, offer);
+    TRY(domain_offer_read(encoded, offer));
     for (unsigned i = 0; i < d->count; i++) {
         TRY(offer_mac(&d->domain[i], encoded.data, mac));
         for (size_t at = DOMAIN_OFFER_HEAD; at + DOMAIN_MAC <= encoded.size; at += DOMAIN_MAC) {

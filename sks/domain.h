@@ -34,6 +34,8 @@ struct domain_offer {
 enum err domain_offer_write(const struct domain_offer *offer,
                             const struct domains *d,
                             uint8_t *out) MUST_USE;
+/* Without authenticating it. */
+enum err domain_offer_read(struct bytes encoded, struct domain_offer *offer) MUST_USE;
 /* Finds the first of our domains that authenticates the offer. ERR_MALFORMED, ERR_DOMAIN. */
 enum err domain_offer_check(struct bytes encoded,
                             const struct domains *d,

@@ -8,6 +8,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/record_edit.h"
 #include "base/crypt/base64.h"
+#include "keyring/store/rollover.h"
 #include "proto/account.h"
 #include "proto/approval.h"
 #include "sks/blob.h"
@@ -243,12 +244,16 @@ static void change_rule(struct admin_request *r)
     uint8_t encoded[LIMIT_APPROVAL_RULE];
     struct core_request q = { .command = CORE_APPROVAL_RULE };
     struct bytes challenge, shares;
-    if (!resolve_target(r, rule)) {
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    if (!resolve_target(r, rule) || !admin_view(r, &view, &row)) {
         return;
     }
     if (admin_envelope(r, "shares", &challenge, &shares) == ERR_OK) {
         q.section[CORE_IN(APPROVAL_RULE, challenge)] = challenge;
         q.section[CORE_IN(APPROVAL_RULE, envelope)] = shares;
+        q.section[CORE_IN(APPROVAL_RULE, recovery_smk_id)] =
+            wire_bytes(rollover_of(row)->recovery_smk_id);
     }
     q.section[CORE_IN(APPROVAL_RULE, rule)] =
         bytes_of(encoded, approval_rule_encode(rule, encoded));

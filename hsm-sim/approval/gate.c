@@ -8,6 +8,7 @@
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
 #include "proto/backup/migration.h"
+#include "proto/rollover.h"
 
 /* -- descriptions -- */
 
@@ -46,6 +47,22 @@ static enum err describe_smk_backup(const struct keymgr_call *call, struct appro
 {
     approval_text_hex(t, "SMK", bytes_of(call->k->smk_id, ID_SIZE));
     approval_text_quoted(t, "Label", call->request->section[CORE_IN(SMK_BACKUP, label)]);
+    return ERR_OK;
+}
+
+static enum err describe_rollover(const struct keymgr_call *call, struct approval_text *t)
+{
+    const struct core_request *q = call->request;
+    struct keymgr_handle *po = NULL;
+    approval_text_hex(t, "SMK", bytes_of(call->k->smk_id, ID_SIZE));
+    approval_text_line(t, "For cause: %s", (q->mechanism & ROLLOVER_FOR_CAUSE) != 0 ? "yes" : "no");
+    approval_text_line(t, "Members left out: %" PRIu64, q->mechanism >> ROLLOVER_ABSENT_SHIFT);
+    return keymgr_admin(call->k, q->handle, RECORD_PO, &po); /* its row admits anyone */
+}
+
+static enum err describe_schedule(const struct keymgr_call *call, struct approval_text *t)
+{
+    approval_text_line(t, "Interval (0 for never): %" PRIu64 " s", call->request->number);
     return ERR_OK;
 }
 
@@ -100,6 +117,34 @@ static enum err describe_deletion(const struct keymgr_call *call, struct approva
 {
     approval_text_line(t, "Recoverable for: %" PRIu64 " days", call->request->number);
     return ERR_OK;
+}
+
+/* Ties the request to the keyring's present state. The record is the first section. */
+static enum err describe_record(const struct keymgr_call *call, struct approval_text *t)
+{
+    struct blob_record_header h;
+    TRY(blob_record_parse(call->request->section[0], BLOB_RECORD, &h));
+    approval_text_line(t, "Keyring version: %" PRIu64, h.version);
+    return ERR_OK;
+}
+
+/* The handler checks the stated id against the sealed secret. */
+static enum err describe_new_domain(const struct keymgr_call *call, struct approval_text *t)
+{
+    approval_text_quoted(t, "Label", call->request->section[CORE_IN(DOMAIN_ADD, label)]);
+    approval_text_hex(t, "Domain", call->request->section[CORE_IN(DOMAIN_ADD, domain_id)]);
+    return keymgr_section(call->request, CORE_IN(DOMAIN_ADD, domain_id), ID_SIZE);
+}
+
+static enum err describe_old_domain(const struct keymgr_call *call, struct approval_text *t)
+{
+    approval_text_quoted(t, "Label", call->request->section[CORE_IN(DOMAIN_REMOVE, label)]);
+    return ERR_OK;
+}
+
+static enum err describe_masking_target(const struct keymgr_call *call, struct approval_text *t)
+{
+    return approval_text_offer(t, call->request->section[CORE_IN(MASKING_SEND, offer)]);
 }
 
 /* -- the gate -- */
@@ -164,12 +209,19 @@ static enum err require(struct keymgr_call *call, const struct guarded *row)
     return approval_require(call, &target, &details);
 }
 
+/* A dry run changes nothing, and the handler checks a scheduled rollover against the schedule. */
+static bool is_exempt(const struct core_request *q)
+{
+    if (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) {
+        return (q->number & CORE_DRY_RUN) != 0;
+    }
+    return q->command == CORE_ROLLOVER_START && q->mechanism == ROLLOVER_SCHEDULED;
+}
+
 enum err approval_gate(struct keymgr_call *call)
 {
     const struct core_request *q = call->request;
-    const bool dry_run = (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) &&
-                         (q->number & CORE_DRY_RUN) != 0;
-    if (approval_rules(call->k).size == 0 || dry_run) {
+    if (approval_rules(call->k).size == 0 || is_exempt(q)) {
         return ERR_OK;
     }
     TRY(refuse_escape(call));

@@ -5,7 +5,10 @@
 #include <inttypes.h>
 
 #include "hsm-sim/approval/text.h"
+#include "proto/key/container.h"
 #include "proto/key/mechanism.h"
+
+#define OBJECTS_SHOWN 64u
 
 #define ANY ""
 #define EMPTY NULL
@@ -109,6 +112,44 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
         details.size = 0;
     }
     return ask(u->worker, u->keys->handle, APPROVAL_KEY, u->opened.header.object_id,
+               approval_text_bytes(&details));
+}
+
+/* The headers are authenticated when the blobs are opened. */
+static enum err describe_objects(struct bytes blobs, struct approval_text *t)
+{
+    BUF_SCOPED ids = { 0 };
+    struct bytes blob;
+    while (container_list_next(&blobs, &blob)) {
+        struct blob_header h;
+        TRY(worker_blob_error(blob_parse(blob, &h)));
+        TRY(buf_append(&ids, bytes_of(h.object_id, ID_SIZE), LIMIT_BLOB));
+        if (ids.size / ID_SIZE <= OBJECTS_SHOWN) {
+            approval_text_hex(t, "Object", bytes_of(h.object_id, ID_SIZE));
+        }
+    }
+    approval_text_line(t, "Objects in all: %zu", ids.size / ID_SIZE);
+    approval_text_digest(t, "Object ids", buf_bytes(&ids));
+    return t->overflowed ? ERR_TOO_LARGE : ERR_OK;
+}
+
+enum err worker_approval_transfer(struct worker *w,
+                                  const struct core_request *r,
+                                  struct bytes blobs)
+{
+    static const uint8_t all[ID_SIZE];
+    const bool clones = r->command == CORE_DOMAIN_SEND;
+    struct session_keys *keys = NULL;
+    TRY(worker_keys_get(w, r->handle, &keys));
+    if ((keys->session_info.annex & APPROVAL_GUARDS_TRANSFERS) == 0) {
+        return ERR_OK;
+    }
+    struct approval_text details = { 0 };
+    approval_text_line(&details, "Operation: %s",
+                       clones ? "clone objects to another keyring" : "extract objects into a blob");
+    TRY(clones ? approval_text_offer(&details, r->section[CORE_IN(DOMAIN_SEND, offer)]) : ERR_OK);
+    TRY(describe_objects(blobs, &details));
+    return ask(w, r->handle, clones ? APPROVAL_CLONE : APPROVAL_EXTRACT, all,
                approval_text_bytes(&details));
 }
 

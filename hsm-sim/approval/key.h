@@ -13,6 +13,10 @@ static inline bool worker_approval_applies(const struct session_keys *keys)
 }
 /* For a blob whose key material was opened. ERR_APPROVAL, ERR_KEY_GUARDED. */
 enum err worker_approval_key(const struct key_use *u, struct bytes blob) MUST_USE;
+/* Before a list of blobs (proto/key/container.h) is extracted or cloned. ERR_APPROVAL. */
+enum err worker_approval_transfer(struct worker *w,
+                                  const struct core_request *r,
+                                  struct bytes blobs) MUST_USE;
 /* Spends w->approval. On failure the answer is wiped. */
 enum err worker_approval_spend(struct worker *w, uint8_t *out, const struct answer *a) MUST_USE;
 

@@ -48,9 +48,20 @@ bool approval_names_keyring(const struct keymgr *k,
     return false;
 }
 
-bool approval_binds_workers(const struct keymgr *k, const uint8_t keyring_id[ID_SIZE])
+static bool covers(const struct keymgr *k, uint8_t operation, const uint8_t keyring_id[ID_SIZE])
 {
-    return approval_names_keyring(k, APPROVAL_KEY, keyring_id);
+    struct approval_target target = { .operation = operation };
+    struct approval_rule rule;
+    memcpy(target.keyring_id, keyring_id, ID_SIZE);
+    return approval_rule_find(approval_rules(k), &target, &rule) != ERR_NOTFOUND;
+}
+
+uint32_t approval_worker_bits(const struct keymgr *k, const uint8_t keyring_id[ID_SIZE])
+{
+    const bool transfers =
+        covers(k, APPROVAL_EXTRACT, keyring_id) || covers(k, APPROVAL_CLONE, keyring_id);
+    return (approval_names_keyring(k, APPROVAL_KEY, keyring_id) ? ANNEX_BIT(ANNEX_APPROVAL) : 0) |
+           (transfers ? APPROVAL_GUARDS_TRANSFERS : 0);
 }
 
 /* -- drafts -- */

@@ -17,8 +17,8 @@ struct bytes approval_rules(const struct keymgr *k);
 bool approval_names_keyring(const struct keymgr *k,
                             unsigned operation,
                             const uint8_t keyring_id[ID_SIZE]);
-/* Whether workers must ask before they open a key of this keyring. */
-bool approval_binds_workers(const struct keymgr *k, const uint8_t keyring_id[ID_SIZE]);
+/* Bits for keymgr_keys.annex, which tell workers when to ask. */
+uint32_t approval_worker_bits(const struct keymgr *k, const uint8_t keyring_id[ID_SIZE]);
 
 /* ERR_OK: no rule covers the target (*draft is 0), or the operation is approved. In that case the
  * caller must call approval_spend before any result leaves the core. ERR_APPROVAL. */

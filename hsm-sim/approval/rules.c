@@ -71,7 +71,9 @@ static enum err check_shares(struct keymgr_call *call, const struct approval_rul
         memcpy(s.share[i].y, given.data + i * BACKUP_SHARE_SENT + 1, SHAMIR_SECRET);
     }
     TRY(shamir_join(s.share, (unsigned)count, s.secret));
-    TRY(recovery_key_make(s.secret, k->state.cluster_id, k->smk_id, &s.key));
+    const struct bytes then = call->request->section[CORE_IN(APPROVAL_RULE, recovery_smk_id)];
+    TRY(recovery_key_make(s.secret, k->state.cluster_id,
+                          then.size == ID_SIZE ? then.data : k->smk_id, &s.key));
     return keymgr_same_key(s.key.ak_pub, current) ? ERR_OK : ERR_KEY_AUTH;
 }
 

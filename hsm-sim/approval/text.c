@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/account.h"
+#include "sks/domain.h"
 
 void approval_text_add(struct approval_text *t, struct bytes lines)
 {
@@ -72,6 +73,15 @@ void approval_text_digest(struct approval_text *t, const char *name, struct byte
     digest_sha256(&value, 1, hash);
     add(t, name);
     approval_text_hex(t, " SHA-256", bytes_of(hash, sizeof hash));
+}
+
+enum err approval_text_offer(struct approval_text *t, struct bytes offer)
+{
+    struct domain_offer target;
+    TRY(domain_offer_read(offer, &target));
+    approval_text_hex(t, "Destination keyring", bytes_of(target.keyring_id, ID_SIZE));
+    approval_text_hex(t, "Destination login key", bytes_of(target.lk_pub, sizeof target.lk_pub));
+    return ERR_OK;
 }
 
 void approval_text_approvers(struct approval_text *t,

@@ -24,6 +24,8 @@ void approval_text_quoted(struct approval_text *t, const char *name, struct byte
 void approval_text_hex(struct approval_text *t, const char *name, struct bytes value);
 /* "Name SHA-256: ..". */
 void approval_text_digest(struct approval_text *t, const char *name, struct bytes value);
+/* The target of a cloning offer (sks/domain.h), without its challenge. */
+enum err approval_text_offer(struct approval_text *t, struct bytes offer) MUST_USE;
 /* One line for each approver. */
 void approval_text_approvers(struct approval_text *t,
                              const char *name,

@@ -278,8 +278,7 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(keys.pub, h->pub, sizeof keys.pub);
     memcpy(keys.ck, h->ck, sizeof keys.ck);
     keys.role = h->role;
-    keys.annex = h->annex |
-                 (approval_binds_workers(k, h->ticket.keyring_id) ? ANNEX_BIT(ANNEX_APPROVAL) : 0);
+    keys.annex = h->annex | approval_worker_bits(k, h->ticket.keyring_id);
     keys.now_s = keymgr_now_s(k);
     keys.policies = policy_bound(h->policies, &k->state.policy);
     keys.expires = h->role != 0 ? h->ticket.expires : UINT64_MAX;

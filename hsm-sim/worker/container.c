@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/approval/key.h"
 #include "hsm-sim/worker/policy.h"
 #include "proto/key/pqc.h"
 #include "proto/key/search.h"
@@ -88,11 +89,13 @@ enum err worker_container_pack(struct container_job *job, struct bytes blobs)
 {
     struct container_load load = { 0 };
     struct bytes blob;
+    const struct bytes all = blobs;
     while (container_list_next(&blobs, &blob)) {
         TRY(pack_one(job, blob, &load));
     }
     job->header.count = job->count;
-    return blobs.size == 0 && job->count > 0 ? ERR_OK : ERR_MALFORMED;
+    return blobs.size == 0 && job->count > 0 ? worker_approval_transfer(job->w, job->request, all)
+                                             : ERR_MALFORMED;
 }
 
 enum err worker_container_seal(struct container_job *job,

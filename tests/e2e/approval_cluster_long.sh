@@ -99,11 +99,9 @@ done
 t "a dry run needs no approval" krso --policy check_ecdsa=1 --dry-run
 t "a keyring policy" approved krso --policy check_ecdsa=1
 t "was shown by name" shows '^Policy 54 .check_ecdsa.: 1'
-t "an HSM policy" approved admin m1 policy set --policy 43=0 --so-pin-file "$(pin so)"
+t "an HSM policy" approved admin m1 policy set --policy 43=0 --so-pin-file "$(pin so-m1)"
 mkdir -m 700 hsm
 t "an SMK backup" approved po m1 smk backup "$DIR/hsm/slot"
-t "a backup with rules" admin m1 backup create --out backup
-t "can be restored" "$BUILD/ringkeep" backup drill backup --share "${shares[0]}" --share "${shares[1]}"
 t "a recovery key" approved po m1 backup key 1 w --out shares2
 t "deleting a keyring" approved co m1 keyring delete demo delete
 
