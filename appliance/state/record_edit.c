@@ -11,6 +11,8 @@
 
 #include "appliance/task/wire.h"
 
+#define RECORD_SECTION 0u /* of request and reply */
+
 static enum err read_record(const struct appliance *a, const uint8_t *keyring_id, struct buf *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -41,7 +43,7 @@ enum err record_edit_begin(const struct appliance *a,
     *out = x;
     x->of_keyring = keyring_id != NULL;
     TRY(read_record(a, keyring_id, &x->record.sealed));
-    q->section[0] = buf_bytes(&x->record.sealed);
+    q->section[RECORD_SECTION] = buf_bytes(&x->record.sealed);
     return ERR_OK;
 }
 
@@ -53,14 +55,14 @@ enum err record_edit_take(struct record_edit *x, const struct core_reply *core)
     x->encoded.size = core_reply_size(core);
     TRY(core_reply_decode(buf_bytes(&x->encoded), &x->reply));
     buf_clear(&x->record.sealed);
-    if (core->section[0].size == 0) {
+    if (core->section[RECORD_SECTION].size == 0) {
         return ERR_OK;
     }
     if (x->of_keyring) {
-        return new_record_take(&x->record, core, 0);
+        return new_record_take(&x->record, core, RECORD_SECTION);
     }
-    TRY(blob_record_parse(core->section[0], BLOB_CLUSTER_RECORD, &x->record.header));
-    return buf_append(&x->record.sealed, core->section[0], LIMIT_RECORD);
+    TRY(blob_record_parse(core->section[RECORD_SECTION], BLOB_CLUSTER_RECORD, &x->record.header));
+    return buf_append(&x->record.sealed, core->section[RECORD_SECTION], LIMIT_RECORD);
 }
 
 struct core_request record_edit_seen(const struct record_edit *x)

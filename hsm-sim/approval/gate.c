@@ -119,11 +119,11 @@ static enum err describe_deletion(const struct keymgr_call *call, struct approva
     return ERR_OK;
 }
 
-/* Ties the request to the keyring's present state. The record is the first section. */
-static enum err describe_record(const struct keymgr_call *call, struct approval_text *t)
+/* Ties the request to the keyring's present state. */
+static enum err describe_masking_end(const struct keymgr_call *call, struct approval_text *t)
 {
     struct blob_record_header h;
-    TRY(blob_record_parse(call->request->section[0], BLOB_RECORD, &h));
+    TRY(blob_record_parse(call->request->section[CORE_IN(MASKING_END, record)], BLOB_RECORD, &h));
     approval_text_line(t, "Keyring version: %" PRIu64, h.version);
     return ERR_OK;
 }

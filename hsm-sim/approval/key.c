@@ -107,8 +107,8 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     if (row != NULL && (row->text == NULL || (is_private && r->command == CORE_VERIFY))) {
         return ERR_OK;
     }
-    if (row == NULL || blob.data != r->section[0].data || blob.size != r->section[0].size ||
-        !describe(row, r, &details)) {
+    if (row == NULL || blob.data != r->section[CORE_IN(SIGN, blob)].data ||
+        blob.size != r->section[CORE_IN(SIGN, blob)].size || !describe(row, r, &details)) {
         details.size = 0;
     }
     return ask(u->worker, u->keys->handle, APPROVAL_KEY, u->opened.header.object_id,
