@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Three clients create and rotate one key at once while the leader is killed. The key then goes through a backup and
-# a migration.
+# Three clients create and rotate one key at once while the leader is killed. The key then goes through an SMK
+# rollover, a backup and a migration.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/rollover.sh
+. "$here/tests/lib/rollover.sh"
 there() { DIR=$DIR/there BASE=$((BASE + 50)) MEMBERS=1 "$@"; }
 end_both() {
     local code=$?
@@ -13,7 +15,7 @@ end_both() {
 }
 trap end_both EXIT
 t "a cluster of three is up" up
-each=${ROTATIONS:-30} pin=$(pin demo) top=$DIR co=(--co-pin-file "$(pin co)") po=(--po-pin-file "$(pin po)")
+each=${ROTATIONS:-30} pin=$(pin demo) top=$DIR
 user() { client "$@" --pin-file "$pin"; }
 named() { "$BUILD/tests/standalone/named_client" "$DIR/client/ringkeep.conf" "$pin" "$@"; }
 t "the keyring may be exported" krso --policy private_cloning=1 --policy secret_cloning=1
@@ -38,6 +40,12 @@ t "and agree" digests_agree
 t "a file is encrypted" user encrypt demo raced --in "$0" --out "$top/sealed"
 works() { user key rotate "$1" raced && user decrypt "$1" raced --in "$top/sealed" | cmp - "$0"; }
 restore() { admin m1 backup restore "$DIR/all.rkbackup" --keyring demo --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)" "${co[@]}" "$@"; }
+t "an SMK rollover starts" start
+t "the key works during it" works demo
+t "it ends" finish
+resealed() { user key show demo raced && field_is objects_left 0; }
+t "every object is resealed" wait_ok 20 "resealing" resealed
+t "the key works after it" works demo
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
 t "and a backup" admin m1 backup create --out "$DIR/all.rkbackup"
 t "the record is replaced afterwards" works demo
