@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
 . "$here/tests/lib/kms_kmip.sh"
-t "the Go clients compile" "$here/tests/clients/kms_kmip/build.sh"
+t "make kms-kmip-clients has built the Go clients" test -x "$here/build/go/kms_kmip"
 t "a cluster is up" up
 t "a gateway" both_up gateway $((8200 + BASE))
 t "and a second" both_up gateway2 $((8210 + BASE))
