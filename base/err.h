@@ -103,15 +103,28 @@
     X(129, STC_IDENTITY, CALLER, "this client's key is not registered for STC with the keyring")   \
     X(130, STC_CHANNEL, RETRY, "a message of the secure trusted channel was altered or replayed")  \
     X(131, STC_PRIVATE, CALLER, "the request failed; only its client can read the cause")          \
-    X(109, BLOB_INVALID, CALLER, "the blob is truncated or altered")                               \
-    X(110, BLOB_FOREIGN, CALLER, "the blob is not sealed under this keyring's masking key")        \
-    X(111, BLOB_PASSWORDS, CALLER, "the blob's passwords are wrong or too few")                    \
-    X(112, BLOB_SIZE, CALLER, "a blob holds at most 128 objects in 64 KiB")                        \
-    X(113, BLOB_KEYS, CALLER, "the blob does not hold exactly one private or secret key")          \
-    X(114, MASKING_STATE, CALLER, "the keyring's masking key is not in the required state")        \
-    X(115, DOMAIN, CALLER, "the keyrings have no cloning domain in common")                        \
+    X(109, BLOB_INVALID, CALLER,                                                                   \
+      "the blob is truncated or altered; use an intact copy, stored as binary data")               \
+    X(110, BLOB_FOREIGN, CALLER,                                                                   \
+      "the blob is not sealed under this keyring's masking key; use the keyring that extracted "   \
+      "it; after a keyring rollover, use the blob that was extracted again")                       \
+    X(111, BLOB_PASSWORDS, CALLER,                                                                 \
+      "the blob's passwords are wrong or too few; supply as many different passwords as were "     \
+      "required when it was extracted")                                                            \
+    X(112, BLOB_SIZE, CALLER,                                                                      \
+      "a blob holds at most 128 objects in 64 KiB; extract fewer objects at a time")               \
+    X(113, BLOB_KEYS, CALLER,                                                                      \
+      "the blob does not hold exactly one private or secret key; insert it, or extract each key "  \
+      "into a blob of its own")                                                                    \
+    X(114, MASKING_STATE, CALLER,                                                                  \
+      "the keyring's masking key is not in the required state; see ringkeep keyring rollover "     \
+      "status")                                                                                    \
+    X(115, DOMAIN, CALLER,                                                                         \
+      "the keyrings have no cloning domain in common; compare ringkeep domain list for both, and " \
+      "give them the same secret with ringkeep domain add")                                        \
     X(116, CLONE_LOOSER, CALLER,                                                                   \
-      "the target keyring's policies are more permissive than the source's")                       \
+      "the target keyring's policies are more permissive than the source's; compare ringkeep "     \
+      "policy list --keyring for both")                                                            \
     X(80, LAST_VOTER, CALLER, "no other member is a voter")                                        \
     X(81, STALE, RETRY,                                                                            \
       "this member has been without a quorum for longer than keyring policy 53 (max_stale) "       \

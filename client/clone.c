@@ -15,6 +15,8 @@ struct round {
     size_t count;
     struct client_transfer source, target;
     size_t sent;
+    /* Seen before the first round. No round waits until the previous one's write is visible. */
+    uint64_t source_index, target_index;
     enum err source_error; /* says nothing about the target's member */
     char source_text[LIMIT_ERROR_TEXT];
 };
@@ -31,7 +33,7 @@ static void describe(enum err e, char out[LIMIT_ERROR_TEXT])
 {
     const char *text = client_text_get();
     const bool whole = client_text_states_cause(e);
-    (void)snprintf(out, LIMIT_ERROR_TEXT, "%.120s%s%.250s", whole ? "" : err_text(e),
+    (void)snprintf(out, LIMIT_ERROR_TEXT, "%.180s%s%.200s", whole ? "" : err_text(e),
                    whole || text[0] == '\0' ? "" : "; ", text);
 }
 
@@ -41,6 +43,7 @@ static enum err ask_source(struct round *x)
     TRY(client_transfer_begin(&x->source, x->from.client, x->from.id,
                               x->objects != NULL ? CONTAINER_SEND : CONTAINER_KEY_SEND,
                               client_transfer_result(&x->target)));
+    client_transfer_since(&x->source, x->source_index);
     TRY(client_transfer_objects(&x->source, x->objects, x->count));
     TRY(client_transfer_run(&x->source));
     const struct bytes b = client_transfer_result(&x->source);
@@ -61,6 +64,7 @@ static enum err attempt(struct client_call *call, void *arg)
     TRY(client_transfer_check_member(call));
     TRY(client_transfer_begin(&x->target, x->to.client, x->to.id, CONTAINER_OFFER,
                               bytes_of(NULL, 0)));
+    client_transfer_since(&x->target, x->target_index);
     TRY(client_call_ask(call, &x->target.request));
     x->source_error = ask_source(x);
     if (x->source_error != ERR_OK) {
@@ -70,6 +74,7 @@ static enum err attempt(struct client_call *call, void *arg)
     TRY(client_transfer_begin(&x->target, x->to.client, x->to.id,
                               x->objects != NULL ? CONTAINER_RECEIVE : CONTAINER_KEY_RECEIVE,
                               client_transfer_result(&x->source)));
+    client_transfer_since(&x->target, x->target_index);
     client_transfer_writes(&x->target);
     return client_call_ask(call, &x->target.request);
 }
@@ -104,7 +109,12 @@ static enum err run(struct round *x)
 {
     struct client_request r = { .attempt = attempt, .arg = x };
     char text[LIMIT_ERROR_TEXT];
-    enum err e = client_call_run(client_route(x->to.client, x->to.id), &r);
+    struct ringkeep_client *target = client_route(x->to.client, x->to.id);
+    if (x->sent == 0) {
+        x->source_index = client_call_index(client_route(x->from.client, x->from.id));
+        x->target_index = client_call_index(target);
+    }
+    enum err e = client_call_run(target, &r);
     if (e != ERR_OK) {
         describe(e, text);
         client_text_set("target keyring: %s", text);

@@ -59,6 +59,16 @@ enum err client_transfer_begin(struct client_transfer *t,
     return ERR_OK;
 }
 
+void client_transfer_since(struct client_transfer *t, uint64_t index)
+{
+    if (index < client_call_index(t->client)) {
+        t->request.has_min_index = NULL;
+        t->request.min_index = NULL;
+        t->wire->message.has_min_index = 1;
+        t->wire->message.min_index = index;
+    }
+}
+
 void client_transfer_writes(struct client_transfer *t)
 {
     client_ops_begin_write(t->client, &t->wire->ids, &t->wire->write);

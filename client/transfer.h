@@ -23,6 +23,8 @@ enum err client_transfer_begin(struct client_transfer *t,
                                const uint8_t keyring_id[ID_SIZE],
                                enum container_step step,
                                struct bytes data) MUST_USE;
+/* Lets a member answer once it has reached this index, although the client has seen a later one. */
+void client_transfer_since(struct client_transfer *t, uint64_t index);
 /* Lets the step change the keyring. */
 void client_transfer_writes(struct client_transfer *t);
 /* Names as many of the objects as one request takes: t->objects. */

@@ -111,16 +111,12 @@ static void add(struct admin_request *r)
 {
     const struct admin_keyring_login *l = r->state;
     struct core_request q = { .command = CORE_DOMAIN_ADD };
-    const char *stated = admin_argument(r, "domain_id");
-    uint8_t id[ID_SIZE];
     if (admin_envelope(r, "secret", &q.section[CORE_IN(DOMAIN_ADD, challenge)],
                        &q.section[CORE_IN(DOMAIN_ADD, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the envelope with the domain's secret is missing");
         return;
     }
-    if (stated != NULL && hex_to(stated, id, ID_SIZE) == ERR_OK) {
-        q.section[CORE_IN(DOMAIN_ADD, domain_id)] = bytes_of(id, ID_SIZE);
-    }
+    (void)admin_argument_data(r, "domain_id", &q.section[CORE_IN(DOMAIN_ADD, domain_id)]);
     q.section[CORE_IN(DOMAIN_ADD, label)] = label_of(r);
     q.section[CORE_IN(DOMAIN_ADD, ticket)] = bytes_of(l->ticket, sizeof l->ticket);
     admin_record_edit(r, l->keyring_id, &q, "adding the domain", on_added);

@@ -135,17 +135,6 @@ static const struct advice advices[] = {
     { ERR_CORRUPT, "stop this member and run ringkeep check on its directory" },
     { ERR_VERSION, "install a newer release on that member (make install)" },
     { ERR_EXISTS, "choose another name" },
-    { ERR_BLOB_INVALID, "use an intact copy, stored as binary data" },
-    { ERR_BLOB_FOREIGN, "use the keyring that extracted it; after a keyring rollover, use the blob "
-                        "that was extracted again" },
-    { ERR_BLOB_PASSWORDS,
-      "supply as many different passwords as were required when it was extracted" },
-    { ERR_BLOB_SIZE, "extract fewer objects at a time" },
-    { ERR_BLOB_KEYS, "insert it, or extract each key into a blob of its own" },
-    { ERR_MASKING_STATE, "see ringkeep keyring rollover status" },
-    { ERR_DOMAIN, "compare ringkeep domain list for both, and give them the same secret with "
-                  "ringkeep domain add" },
-    { ERR_CLONE_LOOSER, "compare ringkeep policy list --keyring for both" },
     { ERR_KEY_DATE, "keyring policy 39 (key_dates) enforces them" },
     { ERR_POLICY, "see ringkeep policy list" },
     { ERR_APPROVAL,

@@ -52,6 +52,14 @@ t "a user's key is never replaced" answers 'already enrolled' enroll bob eves-pa
 t "another user enrolls" answers '^ok 04' enroll carol carols-password
 t "the keyring stores neither key" is "$(objects_of users)" "$before"
 
+officers=(--po-pin-file "$(pin po)" --co-pin-file "$(pin co)" --so-pin-file "$(pin so-m1)")
+t "a recovery key is made" admin m1 backup key 1 alice --out shares "${officers[@]}"
+t "and a backup" admin m1 backup create --out backup
+restore() { admin m1 backup restore backup --share shares/share-1.txt --keyring users "${officers[@]}" "$@"; }
+t "a copy of the keyring is restored" restore --label copy --pin-file "$(pin demo)"
+t "and assigned" admin m1 keyring assign copy at-m1 "${officers[@]}"
+t "it opens the original's blobs" as_user key insert copy old
+
 t "a rollover starts" as_user keyring rollover start users
 t "only once" refused_text 1 'already in progress' as_user keyring rollover start users
 t "a dry run of its end" as_user keyring rollover end users --dry-run

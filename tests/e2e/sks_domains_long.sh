@@ -22,6 +22,8 @@ policies=({private,secret}_cloning=1 private_masking=1)
 t "the source exists" new_keyring ab "${policies[@]}"
 t "the KRSO alone adds no domain" refused 4 add_domain ab "$DIR/A" demo demo
 t "nor does the CO alone" refused_text 4 'KRSO login to the keyring failed' add_domain ab "$DIR/A" co co
+sealed=$(admin m1 seal domain add ab A --secret-pin-file A --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)")
+t "the REST request has three envelopes and the domain's id" is "$(json 'len(d["logins"]), len(d["domain_id"])' <<<"$sealed")" "(3, 32)"
 t "both do" add_domain ab "$DIR/A"
 t "once" refused_text 6 'already has this domain' add_domain ab "$DIR/A"
 t "a second needs a policy" refused_text 1 'policy 44' add_domain ab "$DIR/B"

@@ -78,17 +78,16 @@ enum err cli_domain_add(struct cli *s)
     PASSWORD_SCOPED secret = { .size = 0 };
     REPLY_SCOPED r = { 0 };
     uint8_t id[ID_SIZE], domain_id[ID_SIZE] = { 0 };
-    char hex[2 * ID_SIZE + 1];
     const struct cli_ask ask = { .command = s->command,
                                  .argument = s->argument,
                                  .argument_count = s->argument_count,
-                                 .extra = { { .name = "domain_id", .text = hex } },
+                                 .extra = { { .name = "domain_id",
+                                              .data = { domain_id, ID_SIZE } } },
                                  .extra_count = 1,
                                  .keyring_id = id,
                                  .domain = &secret };
     TRY(find_keyring(s, id));
     TRY(read_secret(s, &secret, domain_id));
-    (void)hex_from(bytes_of(domain_id, ID_SIZE), hex);
     TRY(admin_command_ask(s, &ask, &r));
     return output_reply(s, &r);
 }

@@ -7,6 +7,7 @@
 #include "hsm-sim/keymgr/test.h"
 #include "hsm-sim/worker/worker.h"
 #include "proto/domain_secret.h"
+#include "proto/envelope.h"
 #include "proto/key/container.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
@@ -152,6 +153,57 @@ Test(masking, a_keyring_with_a_masking_key_never_counts_as_empty)
     cr_assert_eq(fixture_password(&c, &a.kr, ROLE_KRCO, PIN, "the-next-one", KEYMGR_EMPTY), ERR_OK);
     cr_assert_eq(fixture_handle(&c, &a.kr, ROLE_KRCO, "the-next-one", &a.handle), ERR_OK);
     (void)must(&a, CORE_BLOB_INSERT, blob, NOTHING);
+}
+
+static struct bytes key_auth(struct bytes blob, enum envelope_key purpose, const char *data)
+{
+    struct envelope_context context = { 0 };
+    struct envelope_login_key l;
+    struct blob_header h;
+    uint8_t list[ENVELOPE_KEY_PURPOSE], packed[ENVELOPE_IMPORT_CONTEXT], envelope[512];
+    cr_assert_eq(envelope_login_key_parse(must(&a, CORE_LOGIN_KEY, NOTHING, NOTHING), &l), ERR_OK);
+    cr_assert_eq(blob_parse(blob, &h), ERR_OK);
+    fixture_challenge(&c, context.challenge);
+    memcpy(context.cluster_id, c.status.cluster_id, ID_SIZE);
+    memcpy(context.kr_id, a.kr.id, ID_SIZE);
+    memcpy(context.client_spki, fixture_spki, 32);
+    envelope_key_purpose(purpose, h.object_id, list);
+    envelope_import_context(&context, bytes_of(list, sizeof list), packed);
+    cr_assert_eq(envelope_import_seal(l.lk_pub, packed, bytes_of_text(data), envelope), ERR_OK);
+    const struct core_request q = { CORE_KEY_AUTH, a.handle, 0, purpose,
+                                    .section = {
+                                        blob,
+                                        { context.challenge, ID_SIZE },
+                                        { envelope, strlen(data) + ENVELOPE_IMPORT_OVERHEAD } } };
+    cr_assert_eq(work(&q), ERR_OK);
+    return reply.section[0];
+}
+
+Test(masking, another_key_with_the_same_id_authorizes_nothing)
+{
+    static const char *const data[] = { "of the owner", "of someone else" };
+    BUF_SCOPED aes = { 0 };
+    BUF_SCOPED list = { 0 };
+    struct bytes key[2];
+    cr_assert_eq(template_put_u64(&aes, CKA_VALUE_LEN, 32), ERR_OK);
+    const struct core_request generate = { CORE_GENERATE_KEY, a.handle, CKM_AES_KEY_GEN, BLOB_TOKEN,
+                                           .section = { buf_bytes(&aes),
+                                                        bytes_of_text("one id, two keys") } };
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(work(&generate), ERR_OK);
+        key[i] = key_auth(reply.section[0], ENVELOPE_KEY_ASSIGN, data[i]);
+    }
+    set(&a, POLICY_SECRET_MASKING, 1);
+    commit(&a, must(&a, CORE_MASKING_CREATE, record_of(&a), NOTHING));
+    cr_assert_eq(container_list_add(&list, key[0]), ERR_OK);
+    struct core_request use = { CORE_ENCRYPT, a.handle, CKM_AES_CBC,
+                                .section = { must(&a, CORE_BLOB_EXTRACT, buf_bytes(&list), NOTHING),
+                                             { fixture_ts, 16 },
+                                             { fixture_ts, 16 } } };
+    for (unsigned i = 0; i < 2; i++) {
+        use.section[CORE_IN(ENCRYPT, authorization)] = key_auth(key[i], ENVELOPE_KEY_USE, data[i]);
+        cr_expect_eq(work(&use), i == 0 ? ERR_OK : ERR_KEY_AUTH);
+    }
 }
 
 /* The ticket is that of `role` in the keyring `by`. ts NULL: another party sealed the secret. */
