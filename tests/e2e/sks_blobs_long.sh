@@ -50,6 +50,9 @@ t "the service signs with its user's key" bob_signs
 t "not with another password" answers 'passwords are wrong' sign bob eves-password "$digest"
 t "a user's key is never replaced" answers 'already enrolled' enroll bob eves-password
 t "another user enrolls" answers '^ok 04' enroll carol carols-password
+python3 -c 'import sqlite3; open("bob", "wb").write(sqlite3.connect("keys.db").execute("SELECT blob FROM keys").fetchone()[0])'
+echo bobs-password >bob.pin
+t "the command line warns of a session key" refused_text 0 'a session object in the blob is not stored' as_user key insert users bob --blob-pin-file bob.pin
 t "the keyring stores neither key" is "$(objects_of users)" "$before"
 
 officers=(--po-pin-file "$(pin po)" --co-pin-file "$(pin co)" --so-pin-file "$(pin so-m1)")
@@ -59,6 +62,12 @@ restore() { admin m1 backup restore backup --share shares/share-1.txt --keyring 
 t "a copy of the keyring is restored" restore --label copy --pin-file "$(pin demo)"
 t "and assigned" admin m1 keyring assign copy at-m1 "${officers[@]}"
 t "it opens the original's blobs" as_user key insert copy old
+
+t "the cluster's SMK rollover starts" admin m1 smk rollover start "${officers[@]}"
+t "a blob signs during it" bob_signs
+t "it ends" wait_ok 20 "the end of the SMK rollover" admin m1 smk rollover end "${officers[@]}"
+t "the blob still signs" bob_signs
+t "and another opens in a new login" as_user key insert users old
 
 t "a rollover starts" as_user keyring rollover start users
 t "only once" refused_text 1 'already in progress' as_user keyring rollover start users

@@ -26,7 +26,7 @@ sealed=$(admin m1 seal domain add ab A --secret-pin-file A --co-pin-file "$(pin 
 t "the REST request has three envelopes and the domain's id" is "$(json 'len(d["logins"]), len(d["domain_id"])' <<<"$sealed")" "(3, 32)"
 t "both do" add_domain ab "$DIR/A"
 t "once" refused_text 6 'already has this domain' add_domain ab "$DIR/A"
-t "a second needs a policy" refused_text 1 'policy 44' add_domain ab "$DIR/B"
+t "a second needs a policy" refused_text 1 'needs keyring policy 44' add_domain ab "$DIR/B"
 t "which the KRSO sets" as_user policy set --keyring ab --policy extended_domains=1
 t "the source has A and B" add_domain ab "$DIR/B"
 sed 's/$/\r/' B | iconv -t UTF-16 >B-windows

@@ -99,7 +99,7 @@ Test(hsm_wire, unknown_command_is_the_daemons_fault, TIMEOUT)
 
 Test(hsm_wire, too_large_a_section_is_an_error_reply, TIMEOUT)
 {
-    static uint8_t big[LIMIT_BLOB];
+    static uint8_t big[LIMIT_RING_LARGE - CORE_REQUEST_HEAD];
     size_t count = 0;
     const struct core_command_row *rows = core_command_rows(&count);
     for (size_t i = 0; i < count; i++) {
@@ -161,7 +161,7 @@ Test(hsm_wire, table_is_whole, TIMEOUT)
         }
     }
     cr_expect_null(core_command_find(0));
-    cr_expect_null(core_command_find(200));
+    cr_expect_null(core_command_find(CORE_COMMAND_NUMBERS - 1));
 }
 
 Test(hsm_wire, status_comes_back, TIMEOUT)

@@ -511,7 +511,7 @@ Test(keymgr_policies, a_keyring_begins_with_its_template)
     struct world w = { 0 };
     uint8_t encoded[LIMIT_POLICY_CHANGES];
     fixture_must_found(&w.c);
-    cr_expect_eq(keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 3=1", encoded), 0, &w.kr),
+    cr_expect_eq(keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 16=1", encoded), 0, &w.kr),
                  ERR_POLICY);
     cr_assert_eq(
         keymgr_fixture_keyring(&w.c, 0, FIRST, changes_of("1=1 20=4 25=12", encoded), 0, &w.kr),
