@@ -16,7 +16,7 @@ HOST, PORT = os.environ["VAULT_ADDR"].removeprefix("https://").split(":")
 TLS = ssl.create_default_context(cafile=os.environ["VAULT_CACERT"])
 ROOT, SECONDS, CONNECTIONS = os.environ["VAULT_TOKEN"], float(os.environ["SECONDS_EACH"]), int(os.environ["CONNECTIONS"])
 PIDS = {name: os.environ[name.upper() + "_PIDS"].split(",") for name in ("gateway", "daemon", "core")}
-LENGTH = re.compile(rb"Content-Length: (\d+)")
+LENGTH = re.compile(rb"Content-Length: (\d+)", re.I)
 WORKS = {"aes_gcm_1k": ("aes256-gcm96", "encrypt", "plaintext", 1024), "p256_sign": ("ecdsa-p256", "sign", "input", 32),
          "rsa2048_sign": ("rsa-2048", "sign", "input", 32)}
 
@@ -74,24 +74,28 @@ class Load:
 
 
 def drive(loads, halfway=None):
-    """Returns each load's operations per second. Requests that are in flight at the end finish outside this rate."""
+    """Returns each load's operations per second. The others continue until the last load has all its answers."""
     poll, by_fd = select.epoll(), {c.socket.fileno(): c for load in loads for c in load.connections}
     start = time.monotonic()
     for fd, connection in by_fd.items():
         connection.answered = 0
         poll.register(fd, select.EPOLLIN)
         connection.socket.sendall(connection.request)
-    while (elapsed := time.monotonic() - start) < SECONDS:
+    running = set(loads[-1].connections)
+    while running:
+        elapsed = time.monotonic() - start
         if halfway and elapsed > SECONDS / 2:
             halfway = halfway()
         for fd, _ in poll.poll(0.1):
             connection = by_fd[fd]
             connection.receive()
-            connection.socket.write(connection.request)
-    rates = [load.operations() / elapsed for load in loads]
+            if elapsed >= SECONDS and connection in running:
+                running.remove(by_fd.pop(fd))
+            else:
+                connection.socket.write(connection.request)
+    rates = [load.operations() / (time.monotonic() - start) for load in loads]
     for connection in by_fd.values():
         connection.receive()
-    assert not halfway, "SECONDS_EACH is too short"
     return rates
 
 

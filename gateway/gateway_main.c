@@ -17,7 +17,7 @@
 
 #define EXIT_USAGE 2
 #define STOP_POLL_MS 50u
-#define HEAP_KEPT (16 * 1024 * 1024) /* so that batches reuse pages instead of mapping new ones */
+#define HEAP_KEPT (64 * 1024 * 1024) /* so that batches reuse pages instead of mapping new ones */
 
 static const struct gateway_service *const services[] = {
     &api_service, &kms_service, &kmip_service, &monitoring_service, &upkeep_service,
@@ -145,6 +145,7 @@ static enum err set_up(struct process *p, const char *path)
     (void)prctl(PR_SET_DUMPABLE, 0);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT);
+    (void)mallopt(M_TOP_PAD, HEAP_KEPT / 16);
     (void)mallopt(M_MMAP_THRESHOLD, LIMIT_GATEWAY_INLINE_BODY);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
         files.rlim_cur = files.rlim_max;

@@ -1,17 +1,52 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Base64. OpenSSL encodes; its decoder skips whitespace and lacks the URL alphabet. */
+/* Base64. OpenSSL's is slower, skips whitespace and lacks the URL alphabet. */
 #include "base/crypt/base64.h"
 
-#include <openssl/evp.h>
 #include <pthread.h>
 #include <string.h>
 
+static int16_t standard[256], url[256]; /* each character's value, or -1 */
+static char pairs[4096][2];             /* the characters for 12 bits */
+static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+static void fill_tables(void)
+{
+    static const char alphabet[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    memset(standard, 0xff, sizeof(standard));
+    for (size_t i = 0; i < 62; i++) {
+        standard[(uint8_t)alphabet[i]] = (int16_t)i;
+    }
+    memcpy(url, standard, sizeof(url));
+    standard['+'] = url['-'] = 62;
+    standard['/'] = url['_'] = 63;
+    for (size_t i = 0; i < 4096; i++) {
+        pairs[i][0] = alphabet[i / 64];
+        pairs[i][1] = alphabet[i % 64];
+    }
+}
+
+static inline void encode_group(const uint8_t in[3], char out[4])
+{
+    const uint32_t bits = (uint32_t)in[0] << 16 | (uint32_t)in[1] << 8 | in[2];
+    memcpy(out, pairs[bits >> 12], 2);
+    memcpy(out + 2, pairs[bits & 0xfff], 2);
+}
+
 char *base64_from(struct bytes b, char *out)
 {
-    out[0] = '\0';
-    if (b.size > 0) {
-        (void)EVP_EncodeBlock((unsigned char *)out, b.data, (int)b.size);
+    const size_t groups = b.size / 3, rest = b.size % 3;
+    uint8_t last[3] = { 0 };
+    (void)pthread_once(&once, fill_tables);
+    for (size_t i = 0; i < groups; i++) {
+        encode_group(b.data + 3 * i, out + 4 * i);
     }
+    if (rest > 0) {
+        memcpy(last, b.data + 3 * groups, rest);
+        encode_group(last, out + 4 * groups);
+        memset(out + 4 * groups + rest + 1, '=', 3 - rest);
+    }
+    out[BASE64_SIZE(b.size) - 1] = '\0';
     return out;
 }
 
@@ -25,21 +60,6 @@ char *base64url_from(struct bytes b, char *out)
     }
     *at = '\0';
     return out;
-}
-
-/* Each character's value, or -1. */
-static int16_t standard[256], url[256];
-
-static void fill_tables(void)
-{
-    static const char common[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    memset(standard, 0xff, sizeof(standard));
-    for (size_t i = 0; common[i] != '\0'; i++) {
-        standard[(uint8_t)common[i]] = (int16_t)i;
-    }
-    memcpy(url, standard, sizeof(url));
-    standard['+'] = url['-'] = 62;
-    standard['/'] = url['_'] = 63;
 }
 
 /* Returns the 24 bits, with higher ones set if a character is invalid. */
@@ -56,7 +76,6 @@ static inline uint32_t decode_group(const int16_t *table, const uint8_t in[4], u
 /* The text has no padding. */
 static enum err decode(const int16_t *table, struct bytes text, struct buf *out, size_t limit)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
     const size_t groups = text.size / 4, rest = text.size % 4;
     uint8_t *at = NULL, last[4] = { 'A', 'A', 'A', 'A' };
     uint32_t all = 0;

@@ -4,6 +4,7 @@
 #include "gateway/transit/batch.h"
 
 #define ITEM_TEXT 96u /* usual size of a result without its data */
+#define DATA_MORE 48u /* what a nonce and a tag, or a short signature, add to the input */
 #define ENVELOPE_TEXT 256u
 
 static uint32_t read_salt(struct fields *f)
@@ -72,6 +73,15 @@ enum err batch_read_options(struct batch *b)
     return ERR_OK;
 }
 
+/* A buf that grows by itself doubles, and all of its capacity is wiped later. */
+static void allocate_exactly(struct buf *empty, size_t size)
+{
+    if (empty->data == NULL) {
+        empty->data = malloc(size);
+        empty->capacity = empty->data == NULL ? 0 : size;
+    }
+}
+
 static void read_item(struct item *item, struct fields *f, uint32_t version)
 {
     const struct batch *b = item->batch;
@@ -84,12 +94,14 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
     item->is_hmac = b->use == USE_HMAC || (b->use == USE_VERIFY && fields_has(f, FIELD_HMAC));
     check_unsupported(f);
     if (b->use == USE_DECRYPT || b->use == USE_REWRAP) {
+        allocate_exactly(&item->data, f->value[FIELD_CIPHERTEXT].size / 4 * 3 + DATA_MORE);
         item->given_version = fields_versioned(f, FIELD_CIPHERTEXT, false, &item->data);
     } else if (b->data_key_size == 0) {
         const enum field input = b->use == USE_ENCRYPT ? FIELD_PLAINTEXT : FIELD_INPUT;
         if (f->value[input].size == 0) {
             fields_refuse(f, input, "is missing");
         }
+        allocate_exactly(&item->data, f->value[input].size / 4 * 3 + DATA_MORE);
         fields_base64(f, input, &item->data);
     }
     if (b->use == USE_VERIFY) {
@@ -195,7 +207,7 @@ void batch_write(struct batch *b)
         size += BASE64_SIZE(b->items[i].data.size) + ITEM_TEXT;
         failures += b->items[i].error != ERR_OK ? 1u : 0u;
     }
-    (void)writer_reserve(w, size);
+    allocate_exactly(&w->text, size);
     call_begin_data(c);
     writer_text(w, b->listed ? "{\"batch_results\":[" : "");
     for (size_t i = 0; i < b->count; i++) {
