@@ -53,7 +53,7 @@ client/link
 client
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
 client/cli client/cli/command client/cli/key client/cli/backup
-gateway gateway/api gateway/auth gateway/transit
+gateway gateway/api gateway/auth gateway/kmip gateway/kms gateway/transit
 """
 LEVEL = {room: level for level, line in enumerate(LAYERS.split("\n")) for room in line.split()}
 
