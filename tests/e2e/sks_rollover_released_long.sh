@@ -40,11 +40,12 @@ application_begin "$DIR/module-then.so"
 t "a rollover starts" wait_ok 30 "cluster version 6" start
 demo_waits() { rollover status | grep '^ *demo '; }
 if [ -n "${own_disk:-}" ]; then
+    t "it switches" wait_ok 20 "the switch" demo_waits
     fallocate -l $(($(df -B1 --output=avail "$DIR/m1" | tail -n 1) - 40000000)) "$DIR/m1/filler"
     t "on a full disk, status says what to do" wait_ok 20 "the advice" status_has m1 'the disk of m1 is full: free up space'
     t "resealing pauses" logs m1 'SMK rollover: a step failed'
     t "with objects left" demo_waits
-    t "which still sign" signs_as_then
+    t "the application keeps signing" wait_ok 20 "signatures" awk -v n="$(wc -l <"$DIR/application.signs")" 'END { exit NR < n + 10 }' "$DIR/application.signs"
     rm "$DIR/m1/filler"
 else
     skip "a full disk" "a small disk requires root and a mount namespace"

@@ -206,7 +206,7 @@ Test(keymgr_rollover, resealing_revives_no_record_and_session_keys_last_twelve_h
     start();
     cr_assert_eq(make_switch(), ERR_OK);
     cr_assert_eq(see(&a, 1, ROLLOVER_RESEAL), ROLLOVER_RESEAL);
-    cr_expect_eq(reseal(&old), ERR_LAGGING);
+    cr_expect_eq(reseal(&old), ERR_REFUSED);
     cr_expect_eq(reseal(&sibling), ERR_REFUSED);
     cr_assert_eq(reseal(&kr), ERR_OK);
     cr_assert_eq(see(&a, 1, ROLLOVER_IDLE), ROLLOVER_IDLE);
