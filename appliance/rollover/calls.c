@@ -54,7 +54,8 @@ enum err rollover_note(struct rollover *s, enum err e, const struct outcome *out
         return e;
     }
     if (e != s->error) {
-        log_warn("SMK rollover: a step failed and will be repeated: %s", e == ERR_FULL ? "a member's disk is full" : err_text(e));
+        log_warn("SMK rollover: a step failed and will be repeated: %s",
+                 e == ERR_FULL ? "a member's disk is full" : err_text(e));
     }
     s->error = e;
     s->error_ms = rollover_now(s);

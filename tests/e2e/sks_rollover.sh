@@ -28,7 +28,7 @@ AT=m3 t "it ends" end
 maker_end
 t "no creation failed" maker_well
 t "only the private key without a login is left" reaches objects_left 1
-t "status names its keyring" status_has m2 'older SMK (1): idle'
+t "status names its keyring" wait_ok 10 "m2's own count" status_has m2 'older SMK (1): idle'
 for m in m1 m2 m3; do t "the core of $m has erased the old SMK" wait_ok 20 "its log line" grep -r 'previous SMK erased' "$DIR/$m/log"; done
 t "that key still signs" sign idle key
 t "and one short login reseals it" reaches keyrings_waiting 0

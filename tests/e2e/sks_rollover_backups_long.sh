@@ -61,7 +61,7 @@ t "it is assigned" admin m1 keyring assign copy demo-client "${po[@]}"
 t "and signs" sign copy key
 t "everything is resealed" reaches keyrings_waiting 0
 
-t "a schedule needs a valid interval" refused_text 2 'such as 90d' rollover schedule soon "${po[@]}" "${co[@]}"
+t "a schedule needs a valid interval" refused_text 2 'give an interval of at most' rollover schedule soon "${po[@]}" "${co[@]}"
 t "the officers set one" refused_text 0 'every 14h' rollover schedule 14h "${po[@]}" "${co[@]}"
 if [ -n "${shifts:-}" ]; then
     smk=$(field smk_id)

@@ -93,7 +93,7 @@ t "all members are unsealed" wait_ok 30 "all members" has_smk m3
 t "the next rollover starts" wait_ok 20 "the start" start
 t "and reseals the records" reaches phase "ready to end"
 t "a member joins before its end" begin_join m4
-AT=m4 t "and ends it" wait_ok 20 "the end" end
+AT="m4" t "and ends it" wait_ok 20 "the end" end
 t "the keyring without a login signs" sign idle key
 t "searches agree with the full list" index_client agree "$BUILD/libringkeep-pkcs11.so"
 t "everything is resealed" reaches keyrings_waiting 0

@@ -525,8 +525,6 @@ static void take_line(struct replay *r, char *line)
 /* False: there is no log of this version. */
 static bool replay(uint32_t version)
 {
-    FIXTURE_SCOPED f;
-    struct replay r = { .f = &f, .version = version };
     char *line = malloc(LINE), text[200], path[64];
     (void)snprintf(path, sizeof path, "./tests/vectors/log-v%u", version);
     FILE *file = fopen(path, "r");
@@ -535,6 +533,8 @@ static bool replay(uint32_t version)
         free(line);
         return false;
     }
+    FIXTURE_SCOPED f;
+    struct replay r = { .f = &f, .version = version };
     fixture_open(&f, 0);
     while (fgets(line, (int)LINE, file) != NULL) {
         take_line(&r, line);
