@@ -103,7 +103,7 @@ cases <<'EOF'
 5|no member has this name|member remove m9 --po-pin-file $(pin po)
 2|must be host:port|member address m2 nowhere
 2|ringkeepd.conf|member address m1 127.0.0.1:1
-1|add the argument: delete|keyring delete demo nothing --co-pin-file $(pin co)
+1|objects from all clients, and destroys it after.*add the argument: delete|keyring delete demo nothing --co-pin-file $(pin co)
 1|To destroy it immediately and permanently, add: destroy|keyring delete demo other --co-pin-file $(pin co)
 5|no such deleted keyring, or its grace period has expired|keyring undelete nothing --co-pin-file $(pin co)
 4|starting with rk1-|member join rk1-nonsense --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)

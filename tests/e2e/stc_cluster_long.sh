@@ -6,7 +6,9 @@
 # shellcheck source=tests/lib/stc.sh
 . "$here/tests/lib/stc.sh"
 t "a cluster of three is up" up
-t "client register --stc" register_secure
+reports() { "${@:2}" 2>"$DIR/reported" && grep -q "$1" "$DIR/reported"; }
+t "client register --stc" reports 'is ready, and reaches keyring demo through STC' register_secure
+t "without a keyring, it names the next step" reports 'once a keyring is assigned to it' admin m1 client register later --out "$DIR/later" --stc --po-pin-file "$(pin po)"
 hash=$(sha256sum <"$DIR/secure/client.spki" | cut -c1-64)
 listed() { is "$(plain --json stc list demo | json "' '.join(r['$1'] for r in d['rows'])")" "$2"; }
 t "stc list shows its key" listed spki_sha256 "$hash"

@@ -122,7 +122,11 @@ Test(help, the_reference_is_current_and_short)
          w = strtok_r(NULL, " \n", &rest)) {
         words++;
     }
-    cr_expect_leq(words, 4000);
+    unsigned commands = 0;
+    for (size_t n = 0; help_next_command(NULL, &n) != NULL;) {
+        commands++;
+    }
+    cr_expect_leq(words, 35 * commands, "%u words for %u commands", words, commands);
 }
 
 /* whoami, for an account that may use only `member list`. */

@@ -29,7 +29,7 @@ static enum err ask(struct fixture *c, const struct core_request *q, struct fixt
 
 static enum err as_officers(unsigned command, uint64_t number, struct fixture_reply *out)
 {
-    uint8_t second[8];
+    uint8_t second[8] = { 0 };
     uint64_t co = 0;
     struct core_request q = { .command = command,
                               .number = number,
