@@ -96,7 +96,7 @@ help:
 up:
 	@deploy/install.sh build run
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
-	@deploy/up.sh
+	@CONSOLE=$(or $(CONSOLE),1) deploy/up.sh
 	@deploy/gateway.sh
 down:
 	@deploy/down.sh

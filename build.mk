@@ -41,11 +41,18 @@ $(BUILD)/%.o: %.c Makefile build.mk | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) $(CFLAGS_EXTRA) -c $< -o $@
 $(BUILD)/http/%.o $(BUILD)/tests/fuzz/fuzz_http.o: CFLAGS_EXTRA = -isystem $(LLHTTP_DIR)/usr/include
-# The status page's files are embedded. Their checksum is for compiler caches, which do not see the
+# The web console's files are embedded. Their checksum is for compiler caches, which do not see the
 # files that the assembler includes.
-PAGE := $(wildcard appliance/rest/page/*)
-$(BUILD)/appliance/rest/page.o: $(PAGE)
-$(BUILD)/appliance/rest/page.o: CFLAGS_EXTRA = -DPAGE_SUM=$(firstword $(shell cat $(PAGE) | cksum))
+PAGE_DIR := appliance/console/page
+PAGE_FILES := $(sort $(shell find $(PAGE_DIR) -type f)) appliance/console/join_modules.awk
+$(GEN)/console.js: $(PAGE_FILES)
+	@mkdir -p $(GEN)
+	awk -v root=$(PAGE_DIR) -f appliance/console/join_modules.awk >$@.new && mv $@.new $@
+$(GEN)/console.css: $(PAGE_FILES)
+	@mkdir -p $(GEN)
+	cat $(filter %.css,$^) >$@
+$(BUILD)/appliance/console/files.o: $(GEN)/console.js $(GEN)/console.css
+$(BUILD)/appliance/console/files.o: CFLAGS_EXTRA = -Wa,-I$(GEN) -DPAGE_SUM=$(firstword $(shell cat $(PAGE_FILES) | cksum))
 # A second build of the core, for tests only, with hooks: PROBE, crashes and injected faults.
 $(BUILD)/hooks/%.o: %.c Makefile build.mk | $(MADE)
 	@mkdir -p $(@D)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reloads the configuration. The log level, [monitoring] and [rest] take effect immediately. Other
- * settings need a restart, because modules copy them when they are opened. */
+/* Reloads the configuration. The log level, [monitoring], [rest] and [console] take effect
+ * immediately. Other settings need a restart, because modules copy them when they are opened. */
 #include "appliance/reload.h"
 
 #include <stdio.h>
@@ -17,7 +17,8 @@ struct changes {
 static void note(void *arg, const char *section, const char *key)
 {
     struct changes *c = arg;
-    if (strcmp(section, "monitoring") == 0 || strcmp(section, "rest") == 0) {
+    if (strcmp(section, "monitoring") == 0 || strcmp(section, "rest") == 0 ||
+        strcmp(section, "console") == 0) {
         c->monitoring = true;
     } else if (strcmp(section, "log") != 0 || strcmp(key, "level") != 0) {
         log_warn("configuration: [%s] %s has changed, which requires a restart", section, key);
@@ -37,6 +38,7 @@ static void take_watch(struct appliance *a, struct settings *now, const struct s
     memcpy(now->rest_names, next->rest_names, sizeof now->rest_names);
     memcpy(now->rest_certificate, next->rest_certificate, sizeof now->rest_certificate);
     memcpy(now->rest_key, next->rest_key, sizeof now->rest_key);
+    now->console = next->console;
     if (a->periodic != NULL && cluster_is_member(a->cluster)) {
         certificate_renew(periodic_certificate(a->periodic), NULL, NULL); /* for new names */
     }

@@ -469,6 +469,25 @@
 #define LIMIT_KMIP_SCAN 10000u   /* keys that a Locate without a name reads */
 #define LIMIT_KMIP_ATTEMPTS 16u  /* of a conditional write */
 
+/* The web console (docs/operations/console.md) */
+#define LIMIT_CONSOLE_SESSIONS 256u       /* with unused links, per member */
+#define LIMIT_CONSOLE_SESSIONS_OF_ONE 16u /* per account; the least recently used one ends */
+#define LIMIT_CONSOLE_LINK_S 600u         /* also for a sign-in at an OpenID provider */
+#define LIMIT_CONSOLE_IDLE_S 1800u        /* default */
+#define LIMIT_CONSOLE_SESSION_S 28800u    /* default */
+#define LIMIT_CONSOLE_BODY 16384u         /* bytes of a request */
+#define LIMIT_CONSOLE_PAGE 500u           /* rows */
+#define LIMIT_CONSOLE_OFFSET 20000u       /* rows before a page */
+#define LIMIT_CONSOLE_PROGRAMS 6u /* child processes for accounts, and as many for sign-ins */
+#define LIMIT_CONSOLE_PROGRAMS_OF_ONE 3u /* per account or address */
+#define LIMIT_CONSOLE_OUTPUT 16777216u   /* bytes held from one of them */
+#define LIMIT_CONSOLE_MS 240000u         /* for one request */
+#define LIMIT_OIDC_S 10u                 /* for one request to the provider */
+#define LIMIT_OIDC_CACHE_S 300u          /* of its configuration */
+#define LIMIT_LOAD_STEP_S 60u
+#define LIMIT_LOAD_STEPS 60u
+#define LIMIT_LOAD_QUERY_MS 1500u /* wait for another member's counts */
+
 /* REST (docs/reference/rest-api.md) */
 #define LIMIT_REST_PER_S 20u       /* requests per account */
 #define LIMIT_REST_BURST 200u      /* burst size after a pause */

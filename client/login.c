@@ -337,6 +337,19 @@ static enum err keep_ticket(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+enum err client_login_adopt(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            unsigned role,
+                            struct bytes login)
+{
+    const struct attempt a = { .keyring_id = keyring_id, .role = role };
+    if (login.size <= ENVELOPE_TS) {
+        return ERR_MALFORMED;
+    }
+    return keep_ticket(client_route(c, keyring_id), &a,
+                       bytes_of(login.data + ENVELOPE_TS, login.size - ENVELOPE_TS), login.data);
+}
+
 /* The answer of a core that knows ts, or nothing is pinned and no ticket kept. */
 static enum err take_reply(struct client_call *call,
                            const struct attempt *a,

@@ -28,6 +28,11 @@ enum err client_login_challenge(struct client_call *call,
 /* Does every step of a login that needs no password: reads the pins, gets a challenge, and checks
  * that the cluster's login key is trusted. Counts no attempt and saves nothing. */
 enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]) MUST_USE;
+/* Continues a login that another process made for this client. `login` is ts, then the ticket. */
+enum err client_login_adopt(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            unsigned role,
+                            struct bytes login) MUST_USE;
 /* Normalizes a new password to its text (proto/password.h). ERR_PIN_LENGTH. ERR_REFUSED: it
  * contains an invisible character. */
 struct client_new_password {

@@ -40,6 +40,13 @@ socket = ctl/admin.sock
 EOF
 }
 
+# The daemon's user may be unable to reach the build directory, so each member gets its own `ringkeep`.
+add_console() { # add_console m1 1
+    ln -f "$BUILD/ringkeep" "$DIR/$1/ringkeep" 2>/dev/null || install -m 755 "$BUILD/ringkeep" "$DIR/$1/ringkeep"
+    grep -q '^\[console]' "$DIR/$1/ringkeepd.conf" ||
+        printf '[console]\nlisten = 127.0.0.1:%s\ncommand = ./ringkeep\n' $((1790 + 10 * ($2 - 1) + BASE)) >>"$DIR/$1/ringkeepd.conf"
+}
+
 start_member() {
     member_pid "$1" >/dev/null && return 0
     rm -f "$DIR/$1/run.pid"
@@ -51,7 +58,12 @@ keep_size
 make_secrets "$MEMBERS"
 for i in $(seq 1 "$MEMBERS"); do
     write_config "m$i" "$i"
+    [ "${CONSOLE:-0}" = 0 ] || add_console "m$i" "$i"
     start_member "m$i"
 done
 serve
 tell ""
+if [ "${CONSOLE:-0}" != 0 ] && link=$(admin m1 console | grep -o 'http[^ ]*#link=[0-9a-f]*'); then
+    printf '\nThe web console is at %s\n  sign in        %s\n' "${link%#*}" "$link"
+    echo "  another link   $BUILD/ringkeep --socket $DIR/m1/ctl/admin.sock console"
+fi

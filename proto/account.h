@@ -36,8 +36,11 @@ bool account_name_valid(const char *name);
 enum account_proof {
     ACCOUNT_SSH = 1,         /* id: SHA-256 of the public key, as ssh-keygen shows it */
     ACCOUNT_CERTIFICATE = 2, /* id: SHA-256 of the certificate's public key (SPKI) */
-    ACCOUNT_TOKEN = 3        /* id: SHA-256 of the token's text */
+    ACCOUNT_TOKEN = 3,       /* id: SHA-256 of the token's text */
+    ACCOUNT_OIDC = 4         /* id: SHA-256 of "oidc:ISSUER#SUBJECT" */
 };
+#define ACCOUNT_OIDC_SINCE 6u /* cluster version */
+#define ACCOUNT_OIDC_PREFIX "oidc:"
 #define ACCOUNT_KEY_ID 32u
 
 /* A line of a .pub or authorized_keys file. */

@@ -156,6 +156,23 @@ bool answer_takes(const struct answer_command *v, const char *name, struct answe
     return false;
 }
 
+static const struct {
+    const char *command, *key; /* the field by which its rows are in order */
+} paged[] = {
+    { "objects", "handle" },         { "keyring list", "keyring" },    { "client list", "client" },
+    { "keyring clients", "client" }, { "client keyrings", "keyring" },
+};
+
+const char *answer_page_key(const char *command)
+{
+    for (size_t i = 0; i < COUNT(paged); i++) {
+        if (strcmp(paged[i].command, command) == 0) {
+            return paged[i].key;
+        }
+    }
+    return NULL;
+}
+
 const char *answer_list(const char *name)
 {
     for (size_t i = 0; i < COUNT(lists); i++) {

@@ -63,6 +63,8 @@ bool answer_next(const char **list, struct answer_name *out);
 enum err answer_argument(const char **list, struct answer_name *out) MUST_USE;
 /* Looks up a command's positional or named argument by name. */
 bool answer_takes(const struct answer_command *v, const char *name, struct answer_name *out);
+/* The field of a page's last row that is the next page's `after`. NULL: the list has no pages. */
+const char *answer_page_key(const char *command);
 /* A field that may repeat is also collected in a list. Returns the list's name, or NULL. */
 const char *answer_list(const char *name);
 

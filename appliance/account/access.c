@@ -18,6 +18,11 @@ static const struct {
 } companions[] = {
     { "challenge", NULL }, /* every password is sealed for one */
     { "whoami", NULL },
+    { "console sign-in", NULL },
+    { "console sign-out", NULL },
+    { "console passwords", NULL },
+    { "console passwd", "console login" },
+    { "console keys", "console login" },
     { "keyring batch", "keyring create" },
     { "member arrival", "member join" },
     { "backup progress", "backup create" },
@@ -113,7 +118,7 @@ bool access_revoked(struct store *s, const struct admin_who *who)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRow *account = NULL;
     char text[256];
-    return store_view_open(s, &view) == ERR_OK &&
+    return !admin_is_root(who) && store_view_open(s, &view) == ERR_OK &&
            find_account(view, who, &account, text, sizeof text) == ERR_IDENTITY;
 }
 
@@ -132,7 +137,7 @@ enum err access_check(struct store *s,
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRow *account = NULL;
-    if (who->kind == ADMIN_LOCAL) {
+    if (admin_is_root(who)) {
         return ERR_OK;
     }
     TRY(store_view_open(s, &view));
@@ -149,7 +154,7 @@ bool access_reads_backups(struct store *s, const struct admin_who *who)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRow *account = NULL;
     ROW_SCOPED Ringkeep__AccountRoleRow *made = NULL;
-    if (who->kind == ADMIN_LOCAL) {
+    if (admin_is_root(who)) {
         return true;
     }
     if (store_view_open(s, &view) != ERR_OK ||

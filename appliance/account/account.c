@@ -187,12 +187,34 @@ static void put_proof(struct admin_request *r)
     admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key", on_put);
 }
 
+static void add_identity(struct admin_request *r, struct proof *p, const char *key)
+{
+    const struct bytes whole = bytes_of_text(key);
+    const char *subject = strchr(key, '#');
+    if (subject == NULL || subject[1] == '\0' || strstr(key, "://") == NULL) {
+        admin_fail(r, ERR_USAGE,
+                   "write an OpenID Connect identity as oidc:ISSUER#SUBJECT, such as "
+                   "oidc:https://id.example.com#1234");
+    } else if (cluster_version(r->a->cluster) < ACCOUNT_OIDC_SINCE) {
+        admin_fail(r, ERR_RELEASE, NULL);
+    } else {
+        p->kind = ACCOUNT_OIDC;
+        digest_sha256(&whole, 1, p->id);
+        (void)snprintf(p->ssh.note, sizeof p->ssh.note, "%.*s", (int)LIMIT_NAME, subject + 1);
+        PO(put_proof);
+    }
+}
+
 void admin_account_add_key(struct admin_request *r)
 {
     char text[256];
     const char *why = NULL, *key = admin_argument(r, "key");
     struct proof *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
+        return;
+    }
+    if (key != NULL && strncmp(key, ACCOUNT_OIDC_PREFIX, strlen(ACCOUNT_OIDC_PREFIX)) == 0) {
+        add_identity(r, p, key);
         return;
     }
     if (key != NULL && strlen(key) == (size_t)2 * sizeof p->id &&

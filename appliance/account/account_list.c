@@ -35,7 +35,7 @@ void admin_whoami(struct admin_request *r)
     ROW_SCOPED Ringkeep__AccountRow *account = NULL;
     size_t count = 0;
     const struct admin_row *row = admin_listener_rows(&count);
-    const bool all = r->who->kind == ADMIN_LOCAL;
+    const bool all = admin_is_root(r->who);
     if (!all && !admin_view(r, &view, NULL)) {
         return;
     }
@@ -99,9 +99,10 @@ void admin_account_list(struct admin_request *r)
 
 static void put_key(struct admin_request *r, const Ringkeep__AccountKey *key)
 {
-    static const char *const kinds[] = {
-        [ACCOUNT_SSH] = "ssh", [ACCOUNT_CERTIFICATE] = "certificate", [ACCOUNT_TOKEN] = "token"
-    };
+    static const char *const kinds[] = { [ACCOUNT_SSH] = "ssh",
+                                         [ACCOUNT_CERTIFICATE] = "certificate",
+                                         [ACCOUNT_TOKEN] = "token",
+                                         [ACCOUNT_OIDC] = "oidc" };
     char id[ACCOUNT_KEY_TEXT], end[32] = "";
     const time_t when = (time_t)key->end_s;
     struct tm tm;
@@ -110,7 +111,7 @@ static void put_key(struct admin_request *r, const Ringkeep__AccountKey *key)
     }
     admin_row_begin(r);
     admin_text(r, "kind",
-               key->kind <= ACCOUNT_TOKEN && key->kind > 0 ? kinds[key->kind] : "unknown");
+               key->kind <= ACCOUNT_OIDC && key->kind > 0 ? kinds[key->kind] : "unknown");
     admin_text(r, "id", account_key_text((enum account_proof)key->kind, key->id.data, id));
     admin_text(r, "note", key->note == NULL ? "" : key->note);
     admin_text(r, "ends", end);

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/limits.h"
 #include "proto/account.h"
@@ -17,15 +18,23 @@ enum admin_listener_kind {
 };
 
 struct admin_who {
-    char account[LIMIT_ACCOUNT + 1]; /* "root" if and only if kind is ADMIN_LOCAL */
+    char account[LIMIT_ACCOUNT + 1]; /* "root": ADMIN_LOCAL, or root's console session */
     char origin[64];                 /* for display: "local", "ssh 192.0.2.7", "https 192.0.2.7" */
     uint8_t address[16];             /* as struct core_origin has it */
     enum admin_listener_kind kind;
-    /* The rest is for ADMIN_SSH. */
+    bool browser;    /* a session of the web console */
+    bool by_console; /* the console itself composed the request */
+    /* The rest is for ADMIN_SSH and the console, except that REST also notes its key. */
     const char *refusal; /* why this process maps to no account; NULL if it maps to one */
     unsigned number;     /* the account's, which a later account of its name does not share */
     bool has_key;        /* the shell reported which key sshd accepted */
     uint8_t key[ACCOUNT_KEY_ID];
 };
+
+/* No account can have this name. */
+static inline bool admin_is_root(const struct admin_who *who)
+{
+    return who->kind == ADMIN_LOCAL || (who->browser && strcmp(who->account, "root") == 0);
+}
 
 #endif

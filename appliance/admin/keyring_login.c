@@ -14,6 +14,9 @@ static void finish(void *arg, enum err e, const struct outcome *outcome)
 {
     struct admin_request *r = arg;
     const struct admin_keyring_login *l = r->state;
+    static const char *const names[ROLE_COUNT] = {
+        [ROLE_KRSO] = "KRSO", [ROLE_KRCO] = "KRCO", [ROLE_LCO] = "LCO", [ROLE_CU] = "CU"
+    };
     char text[LIMIT_ERROR_TEXT];
     (void)outcome;
     e = l->result != ERR_OK ? l->result : e;
@@ -24,8 +27,11 @@ static void finish(void *arg, enum err e, const struct outcome *outcome)
     (void)snprintf(text, sizeof text,
                    "the %s login to the keyring failed: %s; nothing was changed; see ringkeep role "
                    "list",
-                   l->role == ROLE_KRSO ? "KRSO" : "KRCO", err_text(e));
-    admin_fail(r, e, text);
+                   names[l->role], err_text(e));
+    admin_fail(r, e,
+               l->change && l->right
+                   ? "the change was not confirmed: try the new password, then the old one"
+                   : text);
 }
 
 static void resolve(struct admin_request *r, enum err result, bool compared)
@@ -36,10 +42,38 @@ static void resolve(struct admin_request *r, enum err result, bool compared)
     m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
     m.role = l->role;
     m.attempt_id = wire_array(l->attempt_id, ID_SIZE);
-    m.ok = result == ERR_OK;
+    m.ok = l->right;
     m.has_not_compared = m.not_compared = !compared;
     task_extend(&r->task, LIMIT_CALL_MS);
     task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, finish);
+}
+
+void admin_keyring_login_drop(void *state)
+{
+    struct admin_keyring_login *l = state;
+    new_record_drop(&l->record);
+}
+
+/* ERR_REFUSED: the record changed meanwhile. */
+static void on_put(void *arg, enum err e, const struct outcome *outcome)
+{
+    (void)outcome;
+    resolve(arg, e == ERR_REFUSED ? ERR_BUSY : e, true);
+}
+
+static void put_record(struct admin_request *r, const struct core_reply *core)
+{
+    struct admin_keyring_login *l = r->state;
+    Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
+    const enum err e = new_record_take(&l->record, core, 0);
+    if (e != ERR_OK) {
+        resolve(r, e, true);
+        return;
+    }
+    new_record_put(&l->record, &m);
+    m.has_active = 1;
+    m.active = (core->number & CORE_ACTIVE) != 0;
+    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
 }
 
 /* A core that did not answer may have compared. */
@@ -48,6 +82,11 @@ static void on_compared(void *arg, enum err e, const struct core_reply *core)
     struct admin_request *r = arg;
     struct admin_keyring_login *l = r->state;
     const bool compared = r->task.asked && (core == NULL || e == ERR_OK || e == ERR_PIN_INCORRECT);
+    l->right = e == ERR_OK;
+    if (e == ERR_OK && core != NULL && l->change) {
+        put_record(r, core);
+        return;
+    }
     if (e == ERR_OK && core != NULL) {
         e = wire_copy(wire_data(core->section[CORE_OUT(LOGIN, ticket)]), l->ticket,
                       sizeof l->ticket);
@@ -57,7 +96,6 @@ static void on_compared(void *arg, enum err e, const struct core_reply *core)
 
 static void compare(void *arg, enum err e, uint64_t index)
 {
-    static const uint8_t no_client[32];
     struct admin_request *r = arg;
     const struct admin_keyring_login *l = r->state;
     STORE_VIEW_SCOPED *view = NULL;
@@ -74,9 +112,13 @@ static void compare(void *arg, enum err e, uint64_t index)
         resolve(r, e, false);
         return;
     }
+    if (l->change) {
+        q.command = CORE_PASSWORD;
+        q.number |= row->has_kk_id && row->object_count == 0 ? KEYMGR_EMPTY : 0;
+    }
     put_u64(start, l->start_ms);
     q.section[CORE_IN(LOGIN, record)] = wire_bytes(row->record);
-    q.section[CORE_IN(LOGIN, client)] = bytes_of(no_client, sizeof no_client);
+    q.section[CORE_IN(LOGIN, client)] = bytes_of(l->client, sizeof l->client);
     q.section[CORE_IN(LOGIN, request_id)] = bytes_of(l->attempt_id, ID_SIZE);
     q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
     task_extend(&r->task, 1000u * LIMIT_LOGIN_AGE_S + LIMIT_CALL_MS);

@@ -6,18 +6,24 @@
 #define RINGKEEP_APPLIANCE_ADMIN_KEYRING_LOGIN_H
 
 #include "appliance/admin/request.h"
+#include "appliance/state/new_record.h"
 #include "sks/blob.h"
 
 /* Must be the first member of r->state. The caller sets keyring_id. */
 struct admin_keyring_login {
     uint8_t keyring_id[ID_SIZE];
+    uint8_t client[32];               /* that may use the ticket; zero: none */
     uint8_t ticket[BLOB_TICKET_SIZE]; /* the result */
     uint8_t attempt_id[ID_SIZE];
     unsigned role;
     uint64_t start_ms;
     enum err result;
     admin_cb next;
+    bool change; /* the caller asks to change the password instead, and drops the state */
+    bool right;  /* the password */
+    struct new_record record;
 };
+void admin_keyring_login_drop(void *state);
 /* A tail call: next runs only on success. */
 void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next);
 

@@ -12,6 +12,7 @@
 
 #include "appliance/account/access.h"
 #include "appliance/approval/obtain.h"
+#include "appliance/console/passwords.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
@@ -288,6 +289,8 @@ static void on_admitted(void *arg, enum err e)
     }
     if (r->dry_run && r->row->preview != NULL) {
         admin_read_barrier(r, r->row->preview);
+    } else if (r->who->browser && !is_question(r->row)) {
+        console_passwords_admit(r);
     } else {
         r->row->handler(r);
     }

@@ -278,6 +278,9 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
                    "certificate");
     }
     admin_audit_put_next(r);
+    if (r->who->by_console) {
+        admin_text(r, "advice", "follows");
+    }
     put_next_pair(r, t);
     put_next_version(r, t);
     put_next_expiry(r);

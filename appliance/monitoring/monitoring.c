@@ -10,6 +10,7 @@
 static void on_timer(uv_timer_t *timer)
 {
     struct monitoring *w = timer->data;
+    load_sample(w->a->counts, clock_wall_s(w->a->clock));
     monitoring_report(w->a, &w->next);
     if (pthread_mutex_trylock(&w->lock) == 0) {
         w->reported = w->next;

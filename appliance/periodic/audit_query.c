@@ -10,6 +10,7 @@
 
 #include "appliance/periodic/export.h"
 #include "appliance/periodic/heads.h"
+#include "appliance/state/load.h"
 #include "base/syserr.h"
 #include "proto/frame.h"
 
@@ -100,6 +101,9 @@ enum err audit_query_serve(void *appliance, struct bytes query, struct buf *answ
     void *message = NULL;
     TRY(message_unpack(&ringkeep__audit_query__descriptor, query, &arena, &message));
     const Ringkeep__AuditQuery *q = message;
+    if (q->load) {
+        return load_encode(((const struct appliance *)appliance)->counts, answer);
+    }
     return q->refresh ? serve_refresh(appliance, q, answer) : serve_read(appliance, q, answer);
 }
 
@@ -113,7 +117,8 @@ void audit_query_send(struct appliance *a,
     BUF_SCOPED answer = { 0 };
     enum err e = pack(&q->base, &query);
     if (e == ERR_OK && raft_id != 0) {
-        e = cluster_query(a->cluster, raft_id, buf_bytes(&query), LIMIT_AUDIT_QUERY_MS, cb, arg);
+        e = cluster_query(a->cluster, raft_id, buf_bytes(&query),
+                          q->load ? LIMIT_LOAD_QUERY_MS : LIMIT_AUDIT_QUERY_MS, cb, arg);
         if (e == ERR_OK) {
             return;
         }

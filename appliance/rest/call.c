@@ -84,25 +84,6 @@ int rest_call_fd(const struct rest_call *c)
 
 /* -- the answer --------------------------------------------------------------------------- */
 
-static void take_reply(const struct rest_call *c, struct bytes payload, struct rest_answer *out)
-{
-    MESSAGE_SCOPED *arena = NULL;
-    void *message = NULL;
-    const enum err heard =
-        message_hear(&ringkeep__admin_reply__descriptor, payload, &arena, &message);
-    if (heard != ERR_OK) {
-        rest_refuse(heard, NULL, out);
-        return;
-    }
-    const Ringkeep__AdminReply *reply = message;
-    const enum err e = err_from_wire(reply->error);
-    if (e != ERR_OK) {
-        rest_refuse(e, answer_error_text(e, reply->text), out);
-        return;
-    }
-    reply_json(200, answer_json(c->command.command, reply), out);
-}
-
 /* ERR_NOTFOUND: more is to come. */
 static enum err read_some(struct rest_call *c, struct frame *f)
 {
@@ -119,22 +100,44 @@ static enum err read_some(struct rest_call *c, struct frame *f)
     return frames_next(&c->in, f);
 }
 
-bool rest_call_hear(struct rest_call *c, struct rest_answer *out)
+enum err rest_call_reply(struct rest_call *c,
+                         struct message_arena **arena,
+                         const Ringkeep__AdminReply **reply,
+                         struct rest_answer *out)
 {
     struct frame f = { 0 };
-    const enum err e = read_some(c, &f);
+    void *message = NULL;
+    enum err e = read_some(c, &f);
     if (e == ERR_NOTFOUND) {
-        return false;
+        return e;
     }
+    e = e == ERR_OK ? message_hear(&ringkeep__admin_reply__descriptor, f.payload, arena, &message)
+                    : e;
     if (e != ERR_OK) {
         rest_refuse(e,
                     "the member ended the request without a response: check whether it took effect "
                     "before you repeat it",
                     out);
-    } else {
-        take_reply(c, f.payload, out);
+        return e;
     }
-    return true;
+    *reply = message;
+    e = err_from_wire((*reply)->error);
+    if (e != ERR_OK) {
+        rest_refuse(e, answer_error_text(e, (*reply)->text), out);
+        return ERR_REFUSED;
+    }
+    return ERR_OK;
+}
+
+bool rest_call_hear(struct rest_call *c, struct rest_answer *out)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    const Ringkeep__AdminReply *reply = NULL;
+    const enum err e = rest_call_reply(c, &arena, &reply, out);
+    if (e == ERR_OK) {
+        reply_json(200, answer_json(c->command.command, reply), out);
+    }
+    return e != ERR_NOTFOUND;
 }
 
 void rest_call_close(struct rest_call *c)

@@ -3,8 +3,6 @@
 #ifndef RINGKEEP_APPLIANCE_REST_INTERNAL_H
 #define RINGKEEP_APPLIANCE_REST_INTERNAL_H
 
-#include <jansson.h>
-
 #include "appliance/rest/rest.h"
 
 /* -- quota.c: per-account rate and concurrency limits ------------------------------------- */
@@ -30,14 +28,5 @@ struct rest {
     uint64_t log_s; /* the second of which refusals were logged last, and how many */
     unsigned log_lines;
 };
-
-/* -- page.c: public files, namely the web page and the API description -------------------- */
-/* False: there is no such file. */
-bool page_answer(const char *path, struct rest_answer *out);
-
-/* -- reply.c ------------------------------------------------------------------------------ */
-/* Takes object over. */
-void reply_json(unsigned status, json_t *object, struct rest_answer *out);
-unsigned reply_status(enum err e); /* of HTTP */
 
 #endif

@@ -50,30 +50,40 @@ static void address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
                     INET6_ADDRSTRLEN);
 }
 
-/* A token where there is one; else the certificate. */
-static enum err find_account(struct rest *r,
-                             const struct rest_head *h,
-                             char account[LIMIT_ACCOUNT + 1])
+void rest_stranger(const uint8_t address[16], struct admin_who *who)
+{
+    char from[INET6_ADDRSTRLEN] = "";
+    *who = (struct admin_who){ .kind = ADMIN_HTTPS };
+    address_text(address, from);
+    (void)snprintf(who->origin, sizeof who->origin, "https %s", from);
+    memcpy(who->address, address, sizeof who->address);
+}
+
+/* A console session, else a token, else the certificate. */
+static enum err find_account(struct rest *r, const struct rest_head *h, struct admin_who *who)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    uint8_t hash[DIGEST_SIZE];
     const uint64_t now_s = clock_wall_s(r->a->clock);
     const bool token = strncasecmp(h->authorization, BEARER, sizeof BEARER - 1) == 0;
+    if (h->session != NULL) {
+        *who = *h->session;
+        return ERR_OK;
+    }
     if (!token && h->spki == NULL) {
         return ERR_LOGIN_REQUIRED;
     }
     TRY(store_view_open(r->a->store, &view));
+    who->has_key = true;
     if (!token) {
-        return accounts_by_key(view, ACCOUNT_CERTIFICATE, h->spki, now_s, account);
+        memcpy(who->key, h->spki, sizeof who->key);
+        return accounts_by_key(view, ACCOUNT_CERTIFICATE, h->spki, now_s, who->account);
     }
     const struct bytes text = bytes_of_text(h->authorization + sizeof BEARER - 1);
-    digest_sha256(&text, 1, hash);
-    const enum err e = accounts_by_key(view, ACCOUNT_TOKEN, hash, now_s, account);
-    bytes_wipe(hash, sizeof hash);
-    return e;
+    digest_sha256(&text, 1, who->key);
+    return accounts_by_key(view, ACCOUNT_TOKEN, who->key, now_s, who->account);
 }
 
-static void log_refusal(struct rest *r, const char *from, enum err e)
+void rest_log_refusal(struct rest *r, const char *from, enum err e)
 {
     const uint64_t second = clock_mono_ms(r->a->clock) / 1000;
     if (r->log_s != second) {
@@ -90,12 +100,8 @@ bool rest_who(struct rest *r,
               struct admin_who *who,
               struct rest_answer *out)
 {
-    char from[INET6_ADDRSTRLEN] = "";
-    *who = (struct admin_who){ .kind = ADMIN_HTTPS };
-    address_text(h->address, from);
-    (void)snprintf(who->origin, sizeof who->origin, "https %s", from);
-    memcpy(who->address, h->address, sizeof who->address);
-    enum err e = find_account(r, h, who->account);
+    rest_stranger(h->address, who);
+    enum err e = find_account(r, h, who);
     if (e == ERR_LOGIN_REQUIRED) {
         rest_refuse(e,
                     "authentication required: send the header 'Authorization: Bearer TOKEN' with "
@@ -104,7 +110,7 @@ bool rest_who(struct rest *r,
         return false;
     }
     if (e == ERR_NOTFOUND) {
-        log_refusal(r, who->origin, ERR_IDENTITY);
+        rest_log_refusal(r, who->origin, ERR_IDENTITY);
         rest_refuse(ERR_IDENTITY,
                     "the token or certificate belongs to no account, or has expired: see 'ringkeep "
                     "account keys'",
@@ -145,7 +151,8 @@ bool rest_meet(struct rest *r,
                struct rest_answer *out)
 {
     static const char root[] = OPENAPI_ROOT "/";
-    if (h->gets && page_answer(h->path, out)) {
+    if (h->gets && strcmp(h->path, "/api/openapi.json") == 0) {
+        reply_json(200, openapi_document(), out);
         return false;
     }
     if (strncmp(h->path, root, sizeof root - 1) != 0 ||

@@ -8,11 +8,14 @@
 #ifndef RINGKEEP_APPLIANCE_REST_REST_H
 #define RINGKEEP_APPLIANCE_REST_REST_H
 
+#include <jansson.h>
+
 #include "appliance/account/who.h"
 #include "appliance/task/appliance.h"
 #include "proto/answer.h"
 
 struct rest;
+struct console_route;
 enum err rest_open(struct appliance *a, struct rest **out) MUST_USE;
 void rest_close(struct rest *r); /* NULL is fine */
 
@@ -24,7 +27,8 @@ struct rest_head {
     const char *path;
     const char *authorization; /* "": none */
     const uint8_t *spki; /* SHA-256 of the public key that its certificate proved; NULL: none */
-    uint8_t address[16]; /* as struct core_origin has it */
+    const struct admin_who *session; /* of the web console; NULL: none */
+    uint8_t address[16];             /* as struct core_origin has it */
 };
 struct rest_answer {
     unsigned status; /* of HTTP */
@@ -37,8 +41,13 @@ struct rest_answer {
 struct rest_visit {
     struct admin_who who;
     struct answer_command command;
+    const struct console_route *route; /* instead of the command */
 };
 
+/* A caller without an account yet. */
+void rest_stranger(const uint8_t address[16], struct admin_who *who);
+/* Writes a failed authentication to the security log, at a limited rate. */
+void rest_log_refusal(struct rest *r, const char *from, enum err e);
 /* Authenticates the account. On false, *out is the error response. */
 bool rest_who(struct rest *r,
               const struct rest_head *h,
@@ -60,8 +69,18 @@ struct rest_call *rest_ask(struct rest *r,
 int rest_call_fd(const struct rest_call *c); /* stays the call's */
 /* Call when the descriptor is readable or closed. True: *out is the response. */
 bool rest_call_hear(struct rest_call *c, struct rest_answer *out);
+/* The same without conversion. ERR_NOTFOUND: more is to come; any other error is in *out. */
+struct Ringkeep__AdminReply;
+struct message_arena;
+enum err rest_call_reply(struct rest_call *c,
+                         struct message_arena **arena,
+                         const struct Ringkeep__AdminReply **reply,
+                         struct rest_answer *out) MUST_USE;
 void rest_call_close(struct rest_call *c); /* what was asked goes on; NULL is fine */
 
+/* Takes object over. */
+void reply_json(unsigned status, json_t *object, struct rest_answer *out);
+unsigned reply_status(enum err e); /* of HTTP */
 /* An error as HTTP and JSON have it. */
 void rest_refuse(enum err e, const char *text, struct rest_answer *out);
 

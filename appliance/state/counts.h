@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "appliance/state/load.h"
 #include "appliance/task/appliance.h"
 
 #define COUNTS_KINDS 64u /* client frames; all numbers are below */
@@ -32,6 +33,7 @@ struct counts {
     counts_number admin[ERR_COUNT];
     struct counts_keyring *keyrings; /* NULL: per-keyring counters are off */
     unsigned keyrings_used;
+    struct load load; /* loop thread only */
 };
 
 enum err counts_open(bool keyrings, struct counts **out) MUST_USE;

@@ -31,6 +31,7 @@ struct rollover;
 struct counts;
 struct uses;
 struct web;
+struct console_sessions;
 struct backups;
 
 #define APPLIANCE_RUN 8u
@@ -59,10 +60,11 @@ struct appliance {
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
                           const uint8_t *keyring_id);
-    struct counts *counts;   /* NULL: monitoring is off */
-    struct uses *uses;       /* NULL in most tests */
-    struct web *web;         /* the same */
-    struct backups *backups; /* NULL in most tests */
+    struct counts *counts;             /* NULL: monitoring is off */
+    struct uses *uses;                 /* NULL in most tests */
+    struct web *web;                   /* the same */
+    struct backups *backups;           /* NULL in most tests */
+    struct console_sessions *browsers; /* NULL: the web console is off */
     /* cluster_find_at; NULL where the members are a test's. */
     enum err (*find_at)(struct cluster *c, uint64_t raft_id, const char *peer_address);
     void (*fetch_keys)(struct cluster *c, uint64_t raft_id); /* cluster_fetch_keys, likewise */

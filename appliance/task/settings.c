@@ -28,6 +28,9 @@ static void set_defaults(struct settings *s)
                             .disk_floor = LIMIT_DISK_FLOOR,
                             .audit_rotate_size = 67108864,
                             .audit_rotate_hours = 24,
+                            .console = { .idle_s = LIMIT_CONSOLE_IDLE_S,
+                                         .session_s = LIMIT_CONSOLE_SESSION_S,
+                                         .claim = "sub" },
                             .backup_keep = BACKUPS_KEPT };
     (void)snprintf(s->store, sizeof s->store, "store");
     (void)snprintf(s->raft, sizeof s->raft, "raft");
@@ -276,6 +279,16 @@ static size_t name_keys(struct settings *s, struct config_key out[KEYS_MOST])
         TEXT("rest", "names", rest_names),
         TEXT("rest", "certificate", rest_certificate),
         TEXT("rest", "key", rest_key),
+        TEXT("console", "listen", console.listen),
+        TEXT("console", "url", console.url),
+        TEXT("console", "command", console.command),
+        { "console", "idle_seconds", CONFIG_NUMBER, &s->console.idle_s, 0, 1, 86400, NULL },
+        { "console", "session_seconds", CONFIG_NUMBER, &s->console.session_s, 0, 1, 604800, NULL },
+        TEXT("console", "oidc_issuer", console.issuer),
+        TEXT("console", "oidc_client_id", console.client_id),
+        TEXT("console", "oidc_secret_file", console.secret_file),
+        TEXT("console", "oidc_ca", console.ca),
+        TEXT("console", "oidc_claim", console.claim),
         TEXT("backup", "folder", backup_directory),
         { "backup", "every_hours", CONFIG_NUMBER, &s->backup_every_h, 0, 0, 8760, NULL },
         { "backup", "keep", CONFIG_NUMBER, &s->backup_keep, 0, 1, LIMIT_BACKUPS, NULL },

@@ -13,6 +13,15 @@
 
 #define SETTINGS_PATH 512u
 
+struct settings_console {
+    char listen[LIMIT_ADDRESS];  /* plain HTTP on loopback; empty: only at [rest] listen */
+    char url[SETTINGS_PATH];     /* as browsers reach it; empty: derived */
+    char command[SETTINGS_PATH]; /* `ringkeep`; empty: the one installed with the daemon */
+    uint64_t idle_s, session_s;
+    char issuer[SETTINGS_PATH], client_id[SETTINGS_PATH]; /* empty: no OpenID Connect */
+    char secret_file[SETTINGS_PATH], ca[SETTINGS_PATH], claim[LIMIT_NAME];
+};
+
 struct settings {
     char name[LIMIT_NAME + 1];
     char client[LIMIT_ADDRESS], peer[LIMIT_ADDRESS], admin[LIMIT_ADDRESS]; /* as others connect */
@@ -28,6 +37,7 @@ struct settings {
     char rest_listen[LIMIT_ADDRESS]; /* empty: no REST */
     char rest_names[LIMIT_CERT_NAMES_TEXT];
     char rest_certificate[SETTINGS_PATH], rest_key[SETTINGS_PATH]; /* empty: tls/server.crt */
+    struct settings_console console;
     char audit[SETTINGS_PATH]; /* directory of the exported audit log */
     uint64_t audit_rotate_size, audit_rotate_hours;
     char backup_directory[SETTINGS_PATH];

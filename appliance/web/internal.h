@@ -9,12 +9,14 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "appliance/console/console.h"
 #include "appliance/monitoring/monitoring.h"
 #include "appliance/web/web.h"
 #include "http/http.h"
 
-/* The HTTP endpoints. Each has its own address, connections and rules. */
-enum web_site { WEB_MONITORING, WEB_REST, WEB_SITES };
+/* The HTTP endpoints. Each has its own address, connections and rules. WEB_CONSOLE is
+ * WEB_REST without TLS, on loopback. */
+enum web_site { WEB_MONITORING, WEB_REST, WEB_CONSOLE, WEB_SITES };
 
 /* A reference-counted response body that several connections can send. */
 struct web_text {
@@ -49,7 +51,8 @@ struct web_endpoint {
 struct web {
     struct appliance *a;
     struct monitoring *monitoring;
-    struct rest *rest; /* NULL: [rest] is off */
+    struct rest *rest;       /* NULL: [rest] and [console] are off */
+    struct console *console; /* likewise */
     pthread_t thread;
     uv_async_t stop, renew;
     /* The thread's. */

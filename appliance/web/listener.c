@@ -9,22 +9,28 @@
 #include "base/log.h"
 #include "base/syserr.h"
 
-static const char *const names[] = { [WEB_MONITORING] = "watch", [WEB_REST] = "rest" };
+static const char *const names[] = {
+    [WEB_MONITORING] = "watch", [WEB_REST] = "rest", [WEB_CONSOLE] = "console"
+};
 
 /* Of every response: what a browser may do with it, which is little. */
 static const char rules[] =
     "cache-control: no-store\r\n"
     "content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'\r\n"
+    "frame-ancestors 'none'; require-trusted-types-for 'script'\r\n"
+    "x-frame-options: DENY\r\n"
+    "cross-origin-opener-policy: same-origin\r\n"
     "cross-origin-resource-policy: same-origin\r\n"
     "referrer-policy: no-referrer\r\n"
     "x-content-type-options: nosniff\r\n";
 
 static bool is_secret(const struct settings *s, enum web_site site)
 {
-    return site == WEB_REST || !settings_is_local(s->monitoring_listen) ||
-           s->monitoring_clients[0] != '\0';
+    if (site != WEB_MONITORING) {
+        return site == WEB_REST;
+    }
+    return !settings_is_local(s->monitoring_listen) || s->monitoring_clients[0] != '\0';
 }
 
 bool web_listener_knows(const struct settings *s, enum web_site site)
@@ -107,7 +113,7 @@ static struct tls_context *context_of(void *arg)
 
 enum err web_serve(struct web_endpoint *p, int fd)
 {
-    const bool rest = p->site == WEB_REST;
+    const bool rest = p->site != WEB_MONITORING;
     const struct http_options o = { .fd = fd,
                                     .tls = p->tls == NULL ? NULL : context_of,
                                     .connections = LIMIT_WEB_CONNECTIONS,
@@ -125,7 +131,9 @@ enum err web_serve(struct web_endpoint *p, int fd)
 void web_maintain(struct web_endpoint *p, bool reload)
 {
     const struct settings *s = p->w->a->settings;
-    const char *address = p->site == WEB_REST ? s->rest_listen : s->monitoring_listen;
+    const char *const addresses[WEB_SITES] = { s->monitoring_listen, s->rest_listen,
+                                               s->console.listen };
+    const char *address = addresses[p->site];
     int fd = -1;
     if (reload && p->server != NULL) {
         http_drain(p->server);

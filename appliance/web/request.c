@@ -84,6 +84,7 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 void web_expire(struct web *w, uint64_t now_ms)
 {
     struct web_wait *next = NULL;
+    console_expire(w->console, now_ms);
     for (struct web_wait *wait = LIST_FIRST(&w->waits); wait != NULL; wait = next) {
         next = LIST_NEXT(wait, link);
         if (wait->end_ms <= now_ms) {
@@ -193,6 +194,12 @@ void web_on_rest_head(void *arg, struct http_request *r)
                            .authorization = header(r, "authorization"),
                            .spki = proved ? spki : NULL };
     memcpy(h.address, r->address, sizeof h.address);
+    struct admin_who session;
+    if (!web_is_open(path) &&
+        !console_meet(w->console, r, ((struct web_endpoint *)arg)->site == WEB_CONSOLE, &h,
+                      &session)) {
+        return;
+    }
     if (web_has(path) && (web_is_open(path) || rest_who(w->rest, &h, &visit->who, &a))) {
         send_page(w, r, path, true);
     } else if (web_has(path) || !rest_meet(w->rest, &h, visit, &a)) {
@@ -217,6 +224,10 @@ void web_on_rest(void *arg, struct http_request *r)
     struct rest_answer a = { 0 };
     struct rest_call *call = NULL;
     BUF_SCOPED text = { 0 };
+    if (((const struct rest_visit *)r->user)->route != NULL) {
+        console_request(w->console, r);
+        return;
+    }
     const enum err e = reads(r)
                            ? take_query(r->query, &text)
                            : buf_append(&text, bytes_of(r->body, r->body_size), LIMIT_REST_BODY);

@@ -72,6 +72,7 @@ static void drop(struct web *w)
     (void)uv_run(&w->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&w->loop);
     monitoring_close(w->monitoring);
+    console_close(w->console);
     rest_close(w->rest);
     web_text_release(w->metrics);
     free(w);
@@ -135,13 +136,14 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
                        s->monitoring_token);
         return ERR_CONFIG;
     }
+    TRY(console_check(&s->console, text, text_size));
     return s->rest_certificate[0] == '\0' ? ERR_OK : check_certificate(s, text, text_size);
 }
 
 enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size)
 {
     *out = NULL;
-    const bool rest = a->settings->rest_listen[0] != '\0';
+    const bool rest = a->settings->rest_listen[0] != '\0' || a->settings->console.listen[0] != '\0';
     if (a->settings->monitoring_listen[0] == '\0' && !rest) {
         return ERR_OK;
     }
@@ -161,6 +163,7 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
     (void)uv_async_init(&w->loop, &w->renew, on_renew);
     enum err e = monitoring_open(a, &w->monitoring);
     e = e == ERR_OK && rest ? rest_open(a, &w->rest) : e;
+    e = e == ERR_OK && rest ? console_open(a, w->rest, &w->loop, &w->console) : e;
     if (e != ERR_OK || start(w) != 0) {
         drop(w);
         return e == ERR_OK ? ERR_NOMEM : e;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The HTTP listener. It serves /live, /ready and /metrics on [monitoring] listen. On [rest] listen
- * it also serves the REST API (appliance/rest/rest.h) and its web page. It runs on its own
+ * it also serves the REST API (appliance/rest/rest.h) and the web console. It runs on its own
  * low-priority thread, so HTTP handling delays neither clients nor consensus, and the monitoring
  * pages never query the loop thread. http/http.h handles HTTP and TLS. */
 #ifndef RINGKEEP_APPLIANCE_WEB_WEB_H

@@ -235,6 +235,19 @@ enum err x509_cert_write(const char *path, struct bytes der)
     return write_bio(path, bio, 0644);
 }
 
+enum err x509_cert_pem(struct bytes der, struct buf *pem)
+{
+    TRY(crypt_init());
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = NULL;
+    BIO_SCOPED *bio = BIO_new(BIO_s_mem());
+    char *text = NULL;
+    TRY(parse_cert(der, &cert));
+    TRY(from_ossl(bio == NULL ? 0 : PEM_write_bio_X509(bio, cert)));
+    const size_t size = (size_t)BIO_get_mem_data(bio, &text);
+    return buf_append(pem, bytes_of(text, size), pem->size + size);
+}
+
 enum err x509_cert_read(const char *path, struct buf *der)
 {
     TRY(crypt_init());

@@ -21,6 +21,7 @@ enum err x509_key_spki(const char *key_path,
 /* Write and read one certificate: PEM in the file, DER in memory. */
 enum err x509_cert_write(const char *path, struct bytes der) MUST_USE;
 enum err x509_cert_read(const char *path, struct buf *der) MUST_USE;
+enum err x509_cert_pem(struct bytes der, struct buf *pem) MUST_USE; /* appends */
 /* Seconds until notAfter (negative once past), from wall time now_s. */
 enum err x509_cert_remaining_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
 /* Seconds since notBefore (negative if that is in the future). */

@@ -20,6 +20,7 @@
 #include "client/cli/ssh_key.h"
 #include "proto/account.h"
 #include "proto/answer_json.h"
+#include "proto/client_files.h"
 #include "proto/stream.h"
 
 #define ANSWER_MS 90000u /* scrypt of three roles and a join take their time */
@@ -60,6 +61,10 @@ enum err admin_socket_reach(struct cli *s, int *out)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     const char *path = admin_socket_path(s);
+    if (cli_stdin_is(CLIENT_STDIN_ADMIN)) {
+        *out = dup(STDIN_FILENO);
+        return *out >= 0 ? ERR_OK : cli_error(s, ERR_IO, "standard input: %s", strerror(errno));
+    }
     if (strlen(path) >= sizeof(address.sun_path)) {
         return cli_error(s, ERR_USAGE,
                          "the socket path is too long (the limit is %zu bytes): %.200s",

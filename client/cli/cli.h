@@ -127,6 +127,8 @@ int cli_login_shell(int argc, char **argv, FILE *out, FILE *err);
 /* One sentence on stderr, and remembered for --json. Returns e. */
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Whether the web console has passed this on standard input (proto/client_files.h). */
+bool cli_stdin_is(const char *what);
 /* "" or what cli_error said last. */
 const char *cli_last_error(void);
 /* docs/reference/configuration.md; every enum err has one. */

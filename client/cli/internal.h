@@ -237,6 +237,10 @@ void client_use_ok(struct cli *s);
 enum err client_use_login(struct cli *s,
                           struct ringkeep_client *c,
                           const uint8_t id[ID_SIZE]) MUST_USE;
+/* Continues the web console's login, which is on standard input. */
+enum err client_use_ticket(struct ringkeep_client *c,
+                           const uint8_t id[ID_SIZE],
+                           unsigned role) MUST_USE;
 /* cli_error with the library's text. */
 enum err client_use_fail(struct cli *s, enum err e, const char *what);
 

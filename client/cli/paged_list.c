@@ -10,13 +10,6 @@
 
 #define KEY 80u /* text of a row's key */
 
-static const struct {
-    const char *command, *key; /* the field by which its rows are in order */
-} lists[] = {
-    { "objects", "handle" },         { "keyring list", "keyring" },    { "client list", "client" },
-    { "keyring clients", "client" }, { "client keyrings", "keyring" },
-};
-
 struct pages {
     struct cli_reply *page;
     size_t count, capacity;
@@ -46,16 +39,6 @@ static struct cli_reply *add_page(struct pages *p)
     struct cli_reply *page = &p->page[p->count++];
     memset(page, 0, sizeof(*page));
     return page;
-}
-
-static const char *key_of(const struct cli *s)
-{
-    size_t i = 0;
-    while (strcmp(lists[i].command, s->command->name) != 0) {
-        i++;
-        assert(i < sizeof(lists) / sizeof(lists[0]));
-    }
-    return lists[i].key;
 }
 
 /* The key of the last row, after which the next page begins. False: there is none. */
@@ -92,7 +75,8 @@ static enum err read_page(struct cli *s, struct pages *p, char after[KEY], bool 
             (struct cli_extra){ "ending", { NULL, 0 }, s->options.ending };
     }
     TRY(admin_command_ask(s, &ask, page));
-    *more = admin_socket_field(page, "more") != NULL && last_key(page->reply, key_of(s), last) &&
+    *more = admin_socket_field(page, "more") != NULL &&
+            last_key(page->reply, answer_page_key(s->command->name), last) &&
             strcmp(last, after) != 0;
     memcpy(after, last, KEY);
     p->rows += page->reply->n_rows;

@@ -2,11 +2,13 @@
 /* Runs one command line: parses it, calls the command, and maps the result to an exit code. */
 #include <errno.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/syserr.h"
 #include "client/cli/internal.h"
 #include "client/cli/progress.h"
+#include "proto/client_files.h"
 
 static char last_error[1024];
 
@@ -29,6 +31,12 @@ enum err cli_error(struct cli *s, enum err e, const char *format, ...)
 const char *cli_last_error(void)
 {
     return last_error;
+}
+
+bool cli_stdin_is(const char *what)
+{
+    const char *value = secure_getenv(CLIENT_STDIN);
+    return value != NULL && strcmp(value, what) == 0;
 }
 
 static enum err run_command(struct cli *s)

@@ -14,31 +14,6 @@
 #include "base/file.h"
 #include "base/syserr.h"
 
-static const uint8_t pins_head[8] = { 'R', 'K', 'L', 'S', 1, 0, 0, 0 };
-
-size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX])
-{
-    memcpy(out, pins_head, sizeof(pins_head));
-    memcpy(out + 8, p->lk_pub, sizeof(p->lk_pub));
-    put_u64(out + 40, p->lk_version);
-    return CLIENT_PINS_HEAD + envelope_identities_encode(&p->identities, out + CLIENT_PINS_HEAD);
-}
-
-enum err client_pins_decode(struct bytes in, struct envelope_pinned *out)
-{
-    struct envelope_pinned p = { 0 };
-    if (in.size <= CLIENT_PINS_HEAD || in.size > CLIENT_PINS_MAX ||
-        memcmp(in.data, pins_head, sizeof(pins_head)) != 0) {
-        return ERR_MALFORMED;
-    }
-    memcpy(p.lk_pub, in.data + 8, sizeof(p.lk_pub));
-    p.lk_version = get_u64(in.data + 40);
-    const struct bytes list = bytes_of(in.data + CLIENT_PINS_HEAD, in.size - CLIENT_PINS_HEAD);
-    TRY(envelope_identities_decode(list, &p.identities));
-    *out = p;
-    return ERR_OK;
-}
-
 /* The directory's owner could replace the file anyway. */
 static bool is_trusted(const char *path, uid_t owner)
 {
@@ -121,16 +96,4 @@ enum err client_pins_save(const char *path, const struct envelope_pinned *p)
         (void)unlink(temporary);
     }
     return e;
-}
-
-enum err client_pins_first(struct bytes l, struct bytes i, struct envelope_pinned *out)
-{
-    struct envelope_login_key key;
-    struct envelope_pinned p = { 0 };
-    TRY(envelope_login_key_parse(l, &key));
-    TRY(envelope_identities_decode(i, &p.identities));
-    memcpy(p.lk_pub, key.lk_pub, sizeof(p.lk_pub));
-    p.lk_version = key.lk_version;
-    *out = p;
-    return ERR_OK;
 }

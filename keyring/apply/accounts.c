@@ -81,7 +81,9 @@ enum err apply_account_delete(struct apply *a, const struct Ringkeep__Command *c
 static bool is_key(const struct apply *a, const Ringkeep__AccountKey *key)
 {
     const bool ssh = key->kind == ACCOUNT_SSH, token = key->kind == ACCOUNT_TOKEN;
-    return (ssh || token || key->kind == ACCOUNT_CERTIFICATE) &&
+    const bool oidc =
+        key->kind == ACCOUNT_OIDC && a->cluster->cluster_version >= ACCOUNT_OIDC_SINCE;
+    return (ssh || token || oidc || key->kind == ACCOUNT_CERTIFICATE) &&
            apply_sized(key->id, ACCOUNT_KEY_ID) && ssh == (key->text != NULL) &&
            (!ssh || apply_text(key->text, LIMIT_ACCOUNT_KEY)) &&
            (key->note == NULL || apply_text(key->note, LIMIT_NAME)) &&

@@ -76,10 +76,13 @@ static void begin(void)
     (void)snprintf(fixture.settings.monitoring_listen, sizeof fixture.settings.monitoring_listen,
                    "127.0.0.1:1");
     (void)snprintf(fixture.settings.raft, sizeof fixture.settings.raft, "/tmp");
+    (void)snprintf(fixture.settings.console.command, sizeof fixture.settings.console.command,
+                   "/bin/false");
     write_token();
     web.a = &fixture.a;
     fuzz_must(monitoring_open(&fixture.a, &web.monitoring) == ERR_OK &&
-                  rest_open(&fixture.a, &web.rest) == ERR_OK && uv_loop_init(&web.loop) == 0,
+                  rest_open(&fixture.a, &web.rest) == ERR_OK && uv_loop_init(&web.loop) == 0 &&
+                  console_open(&fixture.a, web.rest, &web.loop, &web.console) == ERR_OK,
               "a loop");
     for (unsigned i = 0; i < WEB_SITES; i++) {
         web.endpoint[i] = (struct web_endpoint){ .w = &web, .site = (enum web_site)i };
@@ -205,6 +208,14 @@ static void seed_rest(void)
             "GET /live" HEAD "\r\nPOST /nothing" HEAD "Content-Length: 2\r\n\r\n{}");
     seed_at(WEB_REST, "rest-then-body",
             "GET /" HEAD "\r\nGET /api/openapi.json" HEAD "Content-Length: 3\r\n\r\na");
+    seed_at(WEB_REST, "console-list",
+            "GET /console/list/keyring/list?search=o&sort=label&limit=2" HEAD "\r\n");
+    seed_at(WEB_REST, "console-link",
+            "POST /console/sign-in HTTP/1.1\r\nHost: m1\r\nOrigin: https://m1\r\n" JSON
+            "Content-Length: 13\r\n\r\n{\"link\":\"00\"}");
+    seed_at(
+        WEB_REST, "console-session",
+        "GET /console/session HTTP/1.1\r\nHost: m1\r\nCookie: a=b\r\nX-Ringkeep-Proof: 00\r\n\r\n");
     seed_at(WEB_REST, "rest-two",
             "GET /api/v1/status" HEAD "\r\nHEAD /api/v1/member/list" HEAD "\r\n");
 }

@@ -258,12 +258,8 @@ static enum err write_config(struct cli *s,
 {
     BUF_SCOPED text = { 0 };
     struct client_setup_members members = { .count = 0 };
-    char head[512], hex[2 * ID_SIZE + 1];
-    (void)snprintf(head, sizeof(head),
-                   "# written by ringkeep client register\n[client]\ncertificate = client.crt\n"
-                   "key = client.key\nca = ca.crt\nstate = login.state\n%s\n[cluster]\nid = %s\n",
-                   s->options.stc ? "stc = yes\n" : "",
-                   hex_from(bytes_of(c->cluster_id, ID_SIZE), hex));
+    char head[CLIENT_CONFIG_HEAD];
+    client_config_head(c->cluster_id, s->options.stc, head);
     TRY(buf_append(&text, bytes_of_text(head), 16384));
     TRY(add_members(s, r, &text, &members));
     return client_setup_config(s, path, c->cluster_id, buf_bytes(&text), &members);

@@ -2,6 +2,7 @@
 /* The CLI's use of libringkeep: opens the client, finds keyrings by name, and logs in. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
@@ -9,6 +10,8 @@
 #include "client/link/internal.h"
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
+#include "client/login.h"
+#include "proto/client_files.h"
 #include "proto/role.h"
 
 enum err client_use_open(struct cli *s, struct ringkeep_client **out)
@@ -97,11 +100,21 @@ void client_use_ok(struct cli *s)
     }
 }
 
+enum err client_use_ticket(struct ringkeep_client *c, const uint8_t id[ID_SIZE], unsigned role)
+{
+    BUF_SCOPED login = { 0 };
+    TRY(buf_read(&login, STDIN_FILENO, ENVELOPE_TS + CLIENT_TICKET));
+    return client_login_adopt(c, id, role, buf_bytes(&login));
+}
+
 enum err client_use_login(struct cli *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE])
 {
     PASSWORD_SCOPED p = { .size = 0 };
     unsigned role = 0;
     TRY(client_use_role(s, ROLE_KRCO, &role));
+    if (cli_stdin_is(CLIENT_STDIN_TICKET)) {
+        return client_use_ticket(c, id, role);
+    }
     TRY(password_get(s, "", "keyring password", false, &p));
     const enum err e = (enum err)ringkeep_login(c, id, role, p.data, p.size);
     return e == ERR_OK ? e : attempts_fail(s, c, id, role, e, "login");

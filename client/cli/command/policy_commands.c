@@ -10,6 +10,8 @@
 #include "client/ringkeep.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/attempts.h"
+#include "proto/client_files.h"
+#include "proto/role.h"
 
 #define COLUMNS 9u
 #define CELL 96u
@@ -418,6 +420,11 @@ static enum err set_keyring(struct cli *s, struct setting *x)
     PASSWORD_SCOPED p = { .size = 0 };
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->options.keyring, x->keyring_id));
+    if (cli_stdin_is(CLIENT_STDIN_TICKET)) {
+        x->client = c;
+        TRY(client_use_ticket(c, x->keyring_id, ROLE_KRSO));
+        return set_all(s, x);
+    }
     TRY(password_get(s, "", "KRSO password", false, &p));
     const enum err e =
         (enum err)ringkeep_login(c, x->keyring_id, RINGKEEP_ROLE_KRSO, p.data, p.size);

@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/command/status.h"
+#include "client/cli/internal.h"
+#include "proto/status.h"
 
 #define CELL 72u
 #define NAME_SHOWN 28 /* longer member names are cut, so that the table fits */
@@ -209,17 +210,21 @@ static void show_steps(struct cli *s, const Ringkeep__AdminReply *reply)
 
 /* -- the command ----------------------------------------------------------------------------- */
 
-static void show_problem(struct cli *s, const char *problem, const char *detail)
+static void show_problem(void *arg, const char *problem, const char *detail, bool critical)
 {
+    struct cli *s = arg;
     char text[STATUS_LINE];
+    (void)critical;
     (void)detail; /* the to-do list has it */
     (void)snprintf(text, sizeof(text), "%s", problem);
     print_wrapped(s, "  -", 4, text);
 }
 
-static void report_problem(struct cli *s, const char *problem, const char *detail)
+static void report_problem(void *arg, const char *problem, const char *detail, bool critical)
 {
+    const struct cli *s = arg;
     char text[STEP_TEXT];
+    (void)critical;
     (void)snprintf(text, sizeof(text), "%s%s%s", problem, detail[0] == '\0' ? "" : ": ", detail);
     output_clean(text);
     (void)fprintf(s->err, "problem: %s\n", text);
@@ -228,7 +233,7 @@ static void report_problem(struct cli *s, const char *problem, const char *detai
 static void show_summary(struct cli *s, const Ringkeep__AdminReply *reply)
 {
     char verdict[STATUS_LINE];
-    status_verdict(reply, verdict);
+    (void)status_verdict(reply, verdict);
     print_wrapped(s, "", 0, verdict);
     if (reply->n_rows > 0) {
         (void)status_problems(s, reply, show_problem);

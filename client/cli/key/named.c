@@ -146,10 +146,22 @@ enum err cli_key_rotate(struct cli *s)
     CLIENT_SCOPED *c = NULL;
     struct ringkeep_named found = { .revision = 0 }, *key = NULL;
     uint8_t id[ID_SIZE];
+    uint32_t expected = 0;
     if (s->argument_count < 2) {
-        return rotate_all(s);
+        return s->options.if_version == NULL
+                   ? rotate_all(s)
+                   : cli_error(s, ERR_USAGE, "--if-version requires a key");
     }
+    TRY(parse_version(s, s->options.if_version, &expected));
     TRY(find_name(s, &c, id, &found));
+    if (s->options.if_version != NULL) {
+        const int got = ringkeep_named_get(c, id, found.name, RINGKEEP_LINEARIZABLE, &key);
+        if (got != 0 || key->latest_version != expected) {
+            return finish(s, got, key);
+        }
+        ringkeep_named_free(key);
+        key = NULL;
+    }
     const int error = ringkeep_named_rotate(c, id, found.name,
                                             s->options.if_due ? RINGKEEP_NAMED_IF_DUE : 0, &key);
     return finish(s, error, key);

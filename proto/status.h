@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Evaluates a member's reply to `status` (status_health.c) and summarizes it (status_command.c).
- * This happens in the command line, so that it works the same with members of every release. */
-#ifndef RINGKEEP_CLIENT_CLI_COMMAND_STATUS_H
-#define RINGKEEP_CLIENT_CLI_COMMAND_STATUS_H
+/* Evaluates a member's reply to `status`, for the command line and the web console. It works the
+ * same with members of every release. */
+#ifndef RINGKEEP_PROTO_STATUS_H
+#define RINGKEEP_PROTO_STATUS_H
 
-#include "client/cli/internal.h"
+#include <stdbool.h>
 
+struct Ringkeep__AdminReply;
 struct Ringkeep__AdminRow;
 
 #define STATUS_LINE 512u
@@ -20,12 +21,17 @@ bool status_is_self(const struct Ringkeep__AdminReply *reply, const struct Ringk
 bool status_serves(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
 
 /* Calls `found`, unless it is NULL, for each problem, and returns their number. `detail` may be
- * "". Any problem makes `status --check` fail and the verdict other than HEALTHY. */
-typedef void (*status_problem_cb)(struct cli *s, const char *problem, const char *detail);
-unsigned status_problems(struct cli *s,
+ * "". Any problem makes `status --check` fail and the verdict other than HEALTHY. A critical
+ * one stops this member's service or endangers data. */
+typedef void (*status_problem_cb)(void *arg,
+                                  const char *problem,
+                                  const char *detail,
+                                  bool critical);
+unsigned status_problems(void *arg,
                          const struct Ringkeep__AdminReply *reply,
                          status_problem_cb found);
-/* For example "demo: DEGRADED, 2 of 3 members serve; one more failure stops writes". */
-void status_verdict(const struct Ringkeep__AdminReply *reply, char out[STATUS_LINE]);
+/* For example "demo: DEGRADED, 2 of 3 members serve; one more failure stops writes". Returns
+ * the level, such as "DEGRADED". */
+const char *status_verdict(const struct Ringkeep__AdminReply *reply, char out[STATUS_LINE]);
 
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Derives the problems and the verdict from a member's reply to `status`. */
+#include "proto/status.h"
+
+#include <stdio.h>
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/command/status.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
@@ -115,27 +117,29 @@ static const char *row_problem(const Ringkeep__AdminRow *row)
     return NULL;
 }
 
-static unsigned report(struct cli *s, status_problem_cb found, const char *what, const char *detail)
+static unsigned report(
+    void *arg, status_problem_cb found, const char *what, const char *detail, bool critical)
 {
     if (what != NULL && found != NULL) {
-        found(s, what, detail);
+        found(arg, what, detail, critical);
     }
     return what != NULL ? 1 : 0;
 }
 
-unsigned status_problems(struct cli *s, const Ringkeep__AdminReply *reply, status_problem_cb found)
+unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_problem_cb found)
 {
     bool not_set_up = false;
     const char *state = state_problem(reply, &not_set_up);
-    unsigned count = report(s, found, state, "");
+    unsigned count = report(arg, found, state, "", true);
     for (size_t i = 0; i < COUNT(own); i++) {
         const char *value = status_text(reply, own[i].field);
         if (is_bad(value, own[i].ok)) {
-            count += report(s, found, own[i].problem, own[i].has_detail ? value : "");
+            count += report(arg, found, own[i].problem, own[i].has_detail ? value : "",
+                            own[i].stops_service);
         }
     }
     if (strcmp(status_text(reply, "scrub"), "DAMAGED") == 0) {
-        count += report(s, found, "scrubbing found damage in this member's store", "");
+        count += report(arg, found, "scrubbing found damage in this member's store", "", true);
     }
     for (size_t i = 0; i < reply->n_rows; i++) {
         const Ringkeep__AdminRow *row = reply->rows[i];
@@ -145,7 +149,9 @@ unsigned status_problems(struct cli *s, const Ringkeep__AdminReply *reply, statu
                               !status_row_is(row, "state", "authorized");
         if (problem != NULL && !reported) {
             (void)snprintf(line, sizeof(line), "%.64s %s", status_row_text(row, "name"), problem);
-            count += report(s, found, line, "");
+            count += report(arg, found, line, "",
+                            status_row_is(row, "alive", "yes") &&
+                                is_bad(status_row_text(row, "copy"), "sound"));
         }
     }
     return count;
@@ -208,7 +214,7 @@ static bool describe_writes(const struct quorum *q, bool healthy, char *out, siz
     return true;
 }
 
-void status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
+const char *status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
 {
     bool not_set_up = false;
     char writes[64];
@@ -218,9 +224,9 @@ void status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
     /* A removed member's table is out of date. */
     if (state != NULL &&
         (reply->n_rows == 0 || strcmp(status_text(reply, "state"), "removed") == 0)) {
-        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"),
-                       not_set_up ? "NOT SET UP" : "UNAVAILABLE", state);
-        return;
+        const char *level = not_set_up ? "NOT SET UP" : "UNAVAILABLE";
+        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"), level, state);
+        return level;
     }
     const struct quorum q = count_members(reply);
     const bool writable = describe_writes(&q, healthy, writes, sizeof(writes));
@@ -232,4 +238,5 @@ void status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
     (void)snprintf(out, STATUS_LINE, "%.64s: %s, %u of %zu member%s serve%s%s%s", name, level,
                    q.serving, reply->n_rows, reply->n_rows == 1 ? "" : "s",
                    q.serving == 1 ? "s" : "", with_writes ? "; " : "", with_writes ? writes : "");
+    return level;
 }

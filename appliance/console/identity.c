@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creates, registers and describes the console's client. */
+#include "appliance/console/identity.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "appliance/admin/find.h"
+#include "base/file.h"
+#include "base/syserr.h"
+
+#include <command.pb-c.h>
+
+#include "appliance/task/wire.h"
+
+static const char *path_of(const struct appliance *a, const char *name, char out[CONSOLE_PATH])
+{
+    (void)snprintf(out, CONSOLE_PATH, "%s/console/%.32s", a->settings->tls, name);
+    return out;
+}
+
+static json_t *hex_of(struct bytes b)
+{
+    char *hex = malloc(2 * b.size + 1);
+    json_t *text = hex == NULL ? NULL : json_string(hex_from(b, hex));
+    free(hex);
+    return text;
+}
+
+static enum err find_row(const struct appliance *a,
+                         const struct store_view *view,
+                         uint8_t hash[X509_SPKI_HASH],
+                         Ringkeep__ClientRow **row)
+{
+    BUF_SCOPED spki = { 0 };
+    char path[CONSOLE_PATH];
+    TRY(x509_key_spki(path_of(a, "client.key", path), &spki, hash));
+    return query_client(view, hash, row);
+}
+
+bool console_identity_has(const struct appliance *a,
+                          const struct store_view *view,
+                          const uint8_t keyring_id[ID_SIZE],
+                          uint8_t hash[X509_SPKI_HASH])
+{
+    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
+    return find_row(a, view, hash, &row) == ERR_OK && !row->revoked &&
+           query_assigned(view, hash, keyring_id) == ERR_OK;
+}
+
+/* Makes a key if there is none, or if the last one was revoked. */
+static enum err describe(const struct appliance *a, const char *keyring, json_t **out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
+    BUF_SCOPED spki = { 0 };
+    char key[CONSOLE_PATH], certificate[CONSOLE_PATH];
+    uint8_t hash[X509_SPKI_HASH], id[ID_SIZE];
+    if (mkdir(path_of(a, "", key), 0700) != 0 && errno != EEXIST) {
+        return syserr("create %s", key);
+    }
+    (void)path_of(a, "client.key", key);
+    (void)path_of(a, "client.crt", certificate);
+    TRY(store_view_open(a->store, &view));
+    const bool known = find_row(a, view, hash, &row) == ERR_OK;
+    if (known && row->revoked) {
+        (void)unlink(certificate);
+        (void)unlink(key);
+    }
+    TRY(x509_make_identity(key, certificate, "console"));
+    TRY(x509_key_spki(key, &spki, hash));
+    const bool valid = known && !row->revoked &&
+                       x509_cert_is_current(wire_bytes(row->cert), clock_wall_s(a->clock));
+    *out = json_pack("{so so so sb}", "client", json_sprintf("console-%.56s", a->settings->name),
+                     "client_hash", hex_of(bytes_of(hash, sizeof hash)), "spki",
+                     hex_of(buf_bytes(&spki)), "registered", valid);
+    if (keyring[0] == '\0') {
+        return ERR_OK;
+    }
+    if (!admin_find_is_keyring(view, keyring, id)) {
+        return ERR_NOTFOUND;
+    }
+    console_put(*out, "keyring_id", hex_of(bytes_of(id, ID_SIZE)));
+    console_put(*out, "assigned", json_boolean(query_assigned(view, hash, id) == ERR_OK));
+    return ERR_OK;
+}
+
+/* Puts the description into t->held. False: the task has ended. */
+static bool load(struct console_task *t)
+{
+    if (!console_permits(t, "console login")) {
+        return false;
+    }
+    const enum err e = describe(t->c->a, console_text(t->in, "keyring"), &t->held);
+    if (e == ERR_NOTFOUND) {
+        console_fail(t, e, "keyring", "no such keyring: see ringkeep keyring list");
+    } else if (e != ERR_OK) {
+        console_fail(t, e, NULL, syserr_text(e));
+    }
+    return e == ERR_OK;
+}
+
+void console_keys_state(struct console_task *t)
+{
+    if (load(t)) {
+        console_reply(t, json_incref(t->held));
+    }
+}
+
+static void on_registered(struct console_task *t, json_t *result)
+{
+    (void)result;
+    console_put(t->held, "registered", json_true());
+    console_reply(t, json_incref(t->held));
+}
+
+void console_keys_register(struct console_task *t)
+{
+    if (load(t)) {
+        console_call(t, "client register",
+                     json_pack("{ss ss sO*}", "name", console_text(t->held, "client"), "spki",
+                               console_text(t->held, "spki"), "logins",
+                               json_object_get(t->in, "logins")),
+                     on_registered);
+    }
+}
+
+static enum err update_file(const struct appliance *a, const json_t *file)
+{
+    BUF_SCOPED wanted = { 0 };
+    BUF_SCOPED present = { 0 };
+    char path[CONSOLE_PATH];
+    FD_SCOPED fd = open(path_of(a, console_text(file, "name"), path), O_RDONLY | O_CLOEXEC);
+    TRY(console_hex(file, "data", &wanted));
+    if (fd >= 0 && buf_read(&present, fd, LIMIT_FRAME_ADMIN) == ERR_OK &&
+        bytes_equal(buf_bytes(&present), buf_bytes(&wanted))) {
+        return ERR_OK;
+    }
+    return file_replace(path, buf_bytes(&wanted), 0600);
+}
+
+enum err console_identity_refresh(const struct appliance *a, json_t *challenge)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
+    BUF_SCOPED ca = { 0 };
+    uint8_t hash[X509_SPKI_HASH];
+    char path[CONSOLE_PATH];
+    TRY(store_view_open(a->store, &view));
+    if (find_row(a, view, hash, &row) != ERR_OK || row->revoked) {
+        return ERR_ROLE;
+    }
+    settings_tls_path(a->settings, "ca.crt", path, sizeof path);
+    TRY(x509_cert_read(path, &ca));
+    console_put(challenge, "certificate", hex_of(wire_bytes(row->cert)));
+    console_put(challenge, "ca", hex_of(buf_bytes(&ca)));
+    console_put(challenge, "cluster_id", json_string(console_text(challenge, "cluster")));
+    console_put(challenge, "rows", json_pack("[{ss}]", "address", a->settings->client));
+    json_auto_t *files = console_bundle(challenge);
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        TRY(update_file(a, json_array_get(files, i)));
+    }
+    return files == NULL ? ERR_SEALED : ERR_OK;
+}

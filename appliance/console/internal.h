@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Declarations private to appliance/console/. HTTP thread, unless noted. */
+#ifndef RINGKEEP_APPLIANCE_CONSOLE_INTERNAL_H
+#define RINGKEEP_APPLIANCE_CONSOLE_INTERNAL_H
+
+#include <sys/queue.h>
+
+#include "appliance/console/console.h"
+#include "appliance/console/paging.h"
+#include "appliance/console/sessions.h"
+
+#define CONSOLE_PATH (SETTINGS_PATH + 64)
+
+struct console {
+    struct appliance *a;
+    struct rest *rest;
+    uv_loop_t *loop;
+    LIST_HEAD(, console_task) tasks;
+    struct secret flow_key; /* oidc.c */
+    json_t *provider;       /* the OpenID provider's configuration, or NULL */
+    uint64_t provider_ms;
+};
+
+/* -- task.c: a request in progress. It ends exactly once, by console_reply, console_fail or
+ * console_send. console_call, console_run and console_cli are tail calls. */
+struct console_task;
+/* `result` is borrowed. */
+typedef void (*console_cb)(struct console_task *t, json_t *result);
+
+struct console_task {
+    LIST_ENTRY(console_task) link;
+    struct console *c;
+    struct http_request *r;
+    struct admin_who who; /* account "": not signed in */
+    const char *tail;     /* of the path, after the route */
+    json_t *in;           /* the body, or the query's parameters */
+    json_t *held;         /* the handler's; released at the end */
+    struct paging paging;
+    struct console_session session; /* sign_in.c */
+    char headers[256];              /* of a successful response */
+    uint64_t end_ms;
+    console_cb next;
+    uv_poll_t *poll;
+    /* An admin command. */
+    struct rest_call *call;
+    const char *command;
+    const struct Ringkeep__AdminReply *reply; /* during the callback */
+    bool may_fail; /* a failed command calls back with NULL, instead of ending the task */
+    /* A child process. */
+    pid_t pid; /* 0: none */
+    int pipe;
+    struct buf output;
+    void (*on_line)(struct console_task *t, json_t *line); /* consumes the output; optional */
+    bool succeeded;                                        /* its exit status was 0 */
+};
+
+void console_reply(struct console_task *t, json_t *object) FREES_FIRST; /* takes object over */
+void console_send(struct console_task *t, struct rest_answer *a) FREES_FIRST;
+/* `field` names the input at fault, or is NULL. */
+void console_fail(struct console_task *t, enum err e, const char *field, const char *text)
+    FREES_FIRST;
+/* Sends an admin command as t->who. Takes the arguments over. */
+void console_call(struct console_task *t, const char *command, json_t *arguments, console_cb next);
+bool console_may(const struct console_task *t, const char *command);
+/* False: the account's role lacks the command, and the task has ended. */
+bool console_permits(struct console_task *t, const char *command) MUST_USE;
+enum err console_await(struct console_task *t, int fd, uv_poll_cb cb) MUST_USE;
+void console_stop_waiting(struct console_task *t);
+/* Sends and drops the answer to a request that has no task. */
+void console_answer(struct http_request *r, struct rest_answer *a);
+
+/* A string member, or "". */
+const char *console_text(const json_t *object, const char *name);
+/* Appends the bytes of a member in hexadecimal. */
+enum err console_hex(const json_t *object, const char *name, struct buf *out) MUST_USE;
+/* Takes value over. */
+void console_put(json_t *object, const char *name, json_t *value);
+
+/* -- program.c: child processes, without a shell. Both take `arguments` over, a list of strings. */
+/* `next` gets the output as JSON, or NULL. Empty input: an admin connection as t->who. */
+void console_run(struct console_task *t,
+                 const char *program,
+                 json_t *arguments,
+                 struct bytes input,
+                 console_cb next);
+/* The same for `ringkeep --json`, with a keyring login as the input. */
+void console_cli(struct console_task *t, json_t *arguments, struct bytes login, console_cb next);
+/* False: the result is a failure, with which the task has ended. */
+bool console_cli_succeeded(struct console_task *t, json_t *result) MUST_USE;
+void console_cli_reply(struct console_task *t, json_t *result);
+void console_program_stop(struct console_task *t);
+
+/* -- address.c; any thread */
+/* Where browsers find the console, with a final slash. */
+void console_url(const struct settings *s, char out[CONSOLE_PATH]);
+/* Whether "host" or "host:port" is on loopback. */
+bool console_is_loopback(const char *authority);
+/* Whether it is HTTPS, or HTTP on loopback, and needs no quoting. */
+bool console_is_safe_url(const char *url);
+
+/* -- files.c. False: there is no such file, and nothing was sent. */
+bool console_send_file(struct http_request *r, const char *path);
+
+/* -- sign_in.c */
+bool console_identify(const struct console *c,
+                      const struct http_request *r,
+                      struct console_session *out);
+/* Signs in the account that has this credential, or fails with the text `unknown`. */
+void console_sign_in_by_key(struct console_task *t,
+                            enum console_method method,
+                            const uint8_t id[ACCOUNT_KEY_ID],
+                            const char *unknown);
+void console_refuse_sign_in(struct console_task *t, const char *text) FREES_FIRST;
+
+/* -- oidc.c */
+void console_oidc_finish(struct console_task *t);
+/* Reads the client secret as text, if one is configured. Any thread. */
+enum err console_oidc_secret(const struct settings_console *s, struct buf *out) MUST_USE;
+
+/* -- bundle.c: [{name, mode, data}] for a reply of `client register`, or NULL. */
+json_t *console_bundle(const json_t *registration);
+
+#define ROUTE(method, path, callers, handler) void handler(struct console_task *t);
+#include "appliance/console/routes.def"
+#undef ROUTE
+
+#endif

@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* OpenID Connect sign-in by the authorization code flow with PKCE (RFC 7636).
+ *
+ * The member stores nothing for a sign-in in progress. The browser tab keeps a random `flow`, from
+ * which the member derives the state, the nonce and the code verifier with a key of its own. */
+#include <ctype.h>
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "appliance/console/internal.h"
+#include "base/crypt/base64.h"
+#include "base/crypt/crypt.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "base/text.h"
+#include "http/jwt.h"
+
+#define CURL "/usr/bin/curl"
+#define FLOW 32u /* bytes: a u64 time, then random ones */
+#define DERIVED BASE64_SIZE(DIGEST_SIZE)
+#define SECRET_FILE 4096u
+#define TEXT_MOST ((size_t)4 * LIMIT_CONSOLE_BODY)
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+struct flow {
+    char state[DERIVED], nonce[DERIVED], verifier[DERIVED];
+};
+
+/* Only a matching state shows that this member issued the flow, and so that its time is true. */
+static enum err read_flow(const struct console_task *t, struct flow *out)
+{
+    char *const values[] = { out->state, out->nonce, out->verifier };
+    uint8_t input[FLOW + 1], mac[DIGEST_SIZE];
+    TRY(hex_to(console_text(t->in, "flow"), input, FLOW));
+    for (size_t i = 0; i < COUNT(values); i++) {
+        input[FLOW] = (uint8_t)i;
+        TRY(crypt_hmac_sha256(secret_bytes(&t->c->flow_key), bytes_of(input, sizeof input), mac));
+        (void)base64url_from(bytes_of(mac, sizeof mac), values[i]);
+    }
+    return clock_wall_s(t->c->a->clock) - get_u64(input) <= LIMIT_CONSOLE_LINK_S ? ERR_OK
+                                                                                 : ERR_TIMEOUT;
+}
+
+enum err console_oidc_secret(const struct settings_console *s, struct buf *out)
+{
+    const char *why = "";
+    struct stat st;
+    if (s->secret_file[0] == '\0') {
+        return ERR_OK;
+    }
+    FD_SCOPED fd = open(s->secret_file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 || fstat(fd, &st) != 0) {
+        return syserr("open %s", s->secret_file);
+    }
+    if (!file_is_private(&st) || buf_read(out, fd, SECRET_FILE) != ERR_OK) {
+        return ERR_CONFIG;
+    }
+    TRY(text_clean(out, SECRET_FILE, &why));
+    while (out->size > 0 && isspace(out->data[out->size - 1])) {
+        out->data[--out->size] = '\0';
+    }
+    return out->size > 0 ? ERR_OK : ERR_CONFIG;
+}
+
+/* -- requests to the provider ------------------------------------------------------------------ */
+
+struct part {
+    const char *literal, *value;
+};
+
+/* Appends each literal, and each value percent-encoded. */
+static enum err compose(struct buf *out, const struct part *parts, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        TRY(buf_append(out, bytes_of_text(parts[i].literal), TEXT_MOST));
+        for (const unsigned char *at = (const unsigned char *)parts[i].value; *at != '\0'; at++) {
+            char escaped[4];
+            (void)snprintf(escaped, sizeof escaped, "%%%02X", *at);
+            const bool plain = isalnum(*at) || strchr("-._~", *at) != NULL;
+            TRY(buf_append(out, plain ? bytes_of(at, 1) : bytes_of(escaped, 3), TEXT_MOST));
+        }
+    }
+    return ERR_OK;
+}
+
+/* `options` is a curl configuration, which keeps secrets out of the arguments. */
+static void fetch(struct console_task *t, const char *url, struct bytes options, console_cb next)
+{
+    const char *ca = t->c->a->settings->console.ca;
+    json_t *arguments = json_pack("[s s s s s s s o s s s s]", "--disable", "--globoff", "--silent",
+                                  "--show-error", "--stderr", "-", "--max-time",
+                                  json_sprintf("%u", LIMIT_OIDC_S), "--config", "-", "--url", url);
+    if (ca[0] != '\0') {
+        json_auto_t *trust = json_pack("[s s s s]", "--cacert", ca, "--capath", "/nonexistent");
+        (void)json_array_extend(arguments, trust);
+    }
+    console_run(t, CURL, arguments, options, next);
+}
+
+/* False: the task has ended. */
+static bool was_fetched(struct console_task *t, const json_t *result, const char *what)
+{
+    char text[LIMIT_ERROR_TEXT];
+    const char *output = (const char *)t->output.data;
+    const char *cause =
+        strncmp(output, "curl: ", strlen("curl: ")) == 0 ? output : "the response is not JSON";
+    if (t->succeeded && json_is_object(result)) {
+        return true;
+    }
+    (void)snprintf(
+        text, sizeof text,
+        "cannot get the OpenID provider's %s: %.*s; check [console] oidc_issuer and oidc_ca", what,
+        (int)strcspn(cause, "\n"), cause);
+    console_fail(t, ERR_UNREACHABLE, NULL, text);
+    return false;
+}
+
+/* -- to the provider ------------------------------------------------------------------------- */
+
+static enum err authorization_url(struct console_task *t, struct buf *out)
+{
+    const struct settings *s = t->c->a->settings;
+    const char *endpoint = console_text(t->c->provider, "authorization_endpoint");
+    uint8_t random[FLOW], hash[DIGEST_SIZE];
+    char hex[2 * FLOW + 1], challenge[DERIVED], back[CONSOLE_PATH];
+    struct flow f;
+    TRY(crypt_random(random, sizeof random));
+    put_u64(random, clock_wall_s(t->c->a->clock));
+    console_put(t->in, "flow", json_string(hex_from(bytes_of(random, FLOW), hex)));
+    TRY(read_flow(t, &f));
+    const struct bytes verifier = bytes_of_text(f.verifier);
+    digest_sha256(&verifier, 1, hash);
+    console_url(s, back);
+    const struct part parts[] = {
+        { endpoint, "" },
+        { strchr(endpoint, '?') == NULL ? "?" : "&", "" },
+        { "response_type=code&scope=",
+          strcmp(s->console.claim, "sub") == 0 ? "openid" : "openid email profile" },
+        { "&client_id=", s->console.client_id },
+        { "&redirect_uri=", back },
+        { "&state=", f.state },
+        { "&nonce=", f.nonce },
+        { "&code_challenge_method=S256&code_challenge=",
+          base64url_from(bytes_of(hash, sizeof hash), challenge) },
+    };
+    return compose(out, parts, COUNT(parts));
+}
+
+static void redirect(struct console_task *t)
+{
+    BUF_SCOPED url = { 0 };
+    const enum err e = authorization_url(t, &url);
+    if (e != ERR_OK) {
+        console_fail(t, e, NULL, NULL);
+        return;
+    }
+    console_reply(t, json_pack("{ss% ss}", "url", (const char *)url.data, url.size, "flow",
+                               console_text(t->in, "flow")));
+}
+
+static void on_configuration(struct console_task *t, json_t *result)
+{
+    static const char *const endpoints[] = { "authorization_endpoint", "token_endpoint",
+                                             "jwks_uri" };
+    const char *issuer = t->c->a->settings->console.issuer;
+    if (!was_fetched(t, result, "configuration")) {
+        return;
+    }
+    if (strcmp(console_text(result, "issuer"), issuer) != 0) {
+        console_fail(t, ERR_CONFIG, NULL,
+                     "the OpenID provider names another issuer: [console] oidc_issuer must match "
+                     "exactly, including a final slash");
+        return;
+    }
+    for (size_t i = 0; i < COUNT(endpoints); i++) {
+        const char *url = console_text(result, endpoints[i]);
+        if (!console_is_safe_url(url) || strncmp(url, issuer, strlen("https")) != 0) {
+            console_fail(t, ERR_CONFIG, NULL,
+                         "an endpoint of the OpenID provider is missing or does not use HTTPS: "
+                         "check the provider");
+            return;
+        }
+    }
+    json_decref(t->c->provider);
+    t->c->provider = json_incref(result);
+    t->c->provider_ms = clock_mono_ms(t->c->a->clock);
+    redirect(t);
+}
+
+void console_oidc_start(struct console_task *t)
+{
+    const char *issuer = t->c->a->settings->console.issuer;
+    char url[CONSOLE_PATH];
+    if (issuer[0] == '\0') {
+        console_fail(t, ERR_CONFIG, NULL, "OpenID Connect is off: set [console] oidc_issuer");
+    } else if (t->c->provider != NULL &&
+               (clock_mono_ms(t->c->a->clock) - t->c->provider_ms) / 1000 < LIMIT_OIDC_CACHE_S) {
+        redirect(t);
+    } else {
+        (void)snprintf(url, sizeof url, "%s%s.well-known/openid-configuration", issuer,
+                       issuer[strlen(issuer) - 1] == '/' ? "" : "/");
+        fetch(t, url, bytes_of_text("fail\n"), on_configuration);
+    }
+}
+
+/* -- back from the provider -------------------------------------------------------------------- */
+
+/* OpenID Connect Core 3.1.3.7. Returns why the claims are refused, or NULL. */
+static const char *check_claims(const struct console_task *t, const json_t *claims)
+{
+    const struct settings_console *s = &t->c->a->settings->console;
+    const bool shared = json_array_size(json_object_get(claims, "aud")) > 1 ||
+                        json_object_get(claims, "azp") != NULL;
+    struct flow f;
+    if (!jwt_has_audience(claims, s->client_id) ||
+        (shared && strcmp(console_text(claims, "azp"), s->client_id) != 0)) {
+        return "it is for another client";
+    }
+    if (read_flow(t, &f) != ERR_OK || strcmp(console_text(claims, "nonce"), f.nonce) != 0) {
+        return "it is for another sign-in";
+    }
+    if (strcmp(s->claim, "email") == 0 &&
+        !json_is_true(json_object_get(claims, "email_verified"))) {
+        return "the provider has not verified the email address";
+    }
+    return console_text(claims, s->claim)[0] == '\0' ? "it lacks the claim of [console] oidc_claim"
+                                                     : NULL;
+}
+
+static void on_keys(struct console_task *t, json_t *result)
+{
+    const struct settings_console *s = &t->c->a->settings->console;
+    JWT_KEYS_SCOPED keys = { .count = 0 };
+    json_auto_t *claims = NULL;
+    const char *why = "it is malformed";
+    char text[CONSOLE_PATH + 512];
+    uint8_t id[ACCOUNT_KEY_ID];
+    if (!was_fetched(t, result, "keys")) {
+        return;
+    }
+    const bool verified =
+        jwt_keys_add_jwks(&keys, buf_bytes(&t->output), &why) == ERR_OK &&
+        jwt_verify(&keys, bytes_of_text(console_text(t->held, "id_token")), s->issuer,
+                   clock_wall_s(t->c->a->clock), &claims, &why) == ERR_OK;
+    why = verified ? check_claims(t, claims) : why;
+    if (!verified || why != NULL) {
+        (void)snprintf(text, sizeof text, "the ID token is refused: %s", why);
+        console_refuse_sign_in(t, text);
+        return;
+    }
+    const char *subject = console_text(claims, s->claim);
+    const struct bytes identity[] = { bytes_of_text(ACCOUNT_OIDC_PREFIX), bytes_of_text(s->issuer),
+                                      bytes_of_text("#"), bytes_of_text(subject) };
+    digest_sha256(identity, COUNT(identity), id);
+    (void)snprintf(text, sizeof text,
+                   "this identity belongs to no account; an admin can run: ringkeep account "
+                   "add-key ACCOUNT '" ACCOUNT_OIDC_PREFIX "%s#%.255s'",
+                   s->issuer, strchr(subject, '\'') == NULL ? subject : "SUBJECT");
+    console_sign_in_by_key(t, CONSOLE_OIDC, id, text);
+}
+
+/* The keys are fetched for each sign-in, so that rotation and withdrawal take effect at once. */
+static void on_token(struct console_task *t, json_t *result)
+{
+    char text[256];
+    if (!was_fetched(t, result, "token")) {
+        return;
+    }
+    if (console_text(result, "id_token")[0] == '\0') {
+        (void)snprintf(text, sizeof text,
+                       "the OpenID provider issued no ID token (%.64s): sign in again, or check "
+                       "[console] oidc_client_id and oidc_secret_file",
+                       console_text(result, "error"));
+        console_refuse_sign_in(t, text);
+        return;
+    }
+    t->held = json_incref(result);
+    fetch(t, console_text(t->c->provider, "jwks_uri"), bytes_of_text("fail\n"), on_keys);
+}
+
+static enum err token_request(const struct console_task *t, const struct flow *f, struct buf *out)
+{
+    const struct settings *s = t->c->a->settings;
+    BUF_SCOPED secret = { 0 };
+    char back[CONSOLE_PATH];
+    console_url(s, back);
+    TRY(console_oidc_secret(&s->console, &secret));
+    const struct part parts[] = {
+        { "data = grant_type=authorization_code&code=", console_text(t->in, "code") },
+        { "&redirect_uri=", back },
+        { "&code_verifier=", f->verifier },
+        { secret.size > 0 ? "\nuser = " : "&client_id=", s->console.client_id },
+        { secret.size > 0 ? ":" : "", secret.size > 0 ? (const char *)secret.data : "" },
+        { "\n", "" },
+    };
+    return compose(out, parts, COUNT(parts));
+}
+
+void console_oidc_finish(struct console_task *t)
+{
+    BUF_SCOPED options = { 0 };
+    struct flow f;
+    if (t->c->provider == NULL || read_flow(t, &f) != ERR_OK ||
+        !secret_equal(bytes_of_text(f.state), bytes_of_text(console_text(t->in, "state")))) {
+        console_refuse_sign_in(t, "this sign-in has expired, or began in another tab or at another "
+                                  "member: sign in again");
+    } else if (token_request(t, &f, &options) != ERR_OK) {
+        console_fail(t, ERR_CONFIG, NULL, "the member cannot read [console] oidc_secret_file");
+    } else {
+        fetch(t, console_text(t->c->provider, "token_endpoint"), buf_bytes(&options), on_token);
+    }
+}

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs `ringkeep` and curl for the console. The command line already searches audit logs, checks
+ * backups and manages keys, and in a child process that work cannot stall or crash the daemon. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "appliance/admin/listener.h"
+#include "appliance/console/internal.h"
+#include "base/file.h"
+#include "proto/client_files.h"
+
+#include "appliance/task/wire.h"
+
+#define ARGUMENTS 160u
+#define CHUNK 65536u
+
+static void reap(struct console_task *t)
+{
+    int status = -1;
+    (void)TEMP_FAILURE_RETRY(waitpid(t->pid, &status, 0));
+    (void)close(t->pipe);
+    t->succeeded = status == 0;
+    t->pid = 0;
+}
+
+void console_program_stop(struct console_task *t)
+{
+    if (t->pid > 0) {
+        (void)kill(t->pid, SIGKILL);
+        reap(t);
+    }
+}
+
+static void take_lines(struct console_task *t)
+{
+    const uint8_t *at = t->output.data, *end = at + t->output.size, *stop = NULL;
+    while ((stop = memchr(at, '\n', (size_t)(end - at))) != NULL) {
+        json_auto_t *line = json_loadb((const char *)at, (size_t)(stop - at), JSON_ALLOW_NUL, NULL);
+        t->on_line(t, line);
+        at = stop + 1;
+    }
+    buf_consume(&t->output, (size_t)(at - t->output.data));
+}
+
+static void on_output(uv_poll_t *poll, int status, int events)
+{
+    struct console_task *t = poll->data;
+    uint8_t *at = NULL;
+    (void)status;
+    (void)events;
+    if (buf_reserve(&t->output, CHUNK, LIMIT_CONSOLE_OUTPUT, &at) != ERR_OK) {
+        console_fail(t, ERR_TOO_LARGE, NULL,
+                     "the result is too large for the console: use the command line");
+        return;
+    }
+    const ssize_t size = read(t->pipe, at, CHUNK);
+    if (size > 0) {
+        t->output.size += (size_t)size;
+        if (t->on_line != NULL) {
+            take_lines(t);
+        }
+    } else if (size == 0) { /* both programs close their output only by exiting */
+        *at = '\0';
+        console_stop_waiting(t);
+        reap(t);
+        json_auto_t *result =
+            json_loadb((const char *)t->output.data, t->output.size, JSON_ALLOW_NUL, NULL);
+        t->next(t, result);
+    }
+}
+
+/* Callers who have not signed in have their own pool, shared by address. */
+static bool has_share(const struct console_task *t)
+{
+    const bool stranger = t->who.account[0] == '\0';
+    unsigned all = 0, own = 0;
+    for (const struct console_task *o = LIST_FIRST(&t->c->tasks); o != NULL;
+         o = LIST_NEXT(o, link)) {
+        if (o->pid > 0 && (o->who.account[0] == '\0') == stranger) {
+            const int order = stranger ? strcmp(o->who.origin, t->who.origin)
+                                       : strcmp(o->who.account, t->who.account);
+            all++;
+            own += order == 0 ? 1 : 0;
+        }
+    }
+    return all < LIMIT_CONSOLE_PROGRAMS && own < LIMIT_CONSOLE_PROGRAMS_OF_ONE;
+}
+
+static enum err open_input(const struct console_task *t, struct bytes input, int *out)
+{
+    int pair[2];
+    if (input.size == 0) {
+        return admin_listener_connect(t->c->a->admins, &t->who, out);
+    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
+        return ERR_BUSY;
+    }
+    const ssize_t sent = send(pair[1], input.data, input.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    (void)close(pair[1]);
+    *out = pair[0];
+    return sent == (ssize_t)input.size ? ERR_OK : ERR_BUSY;
+}
+
+/* Returns an errno value. The child inherits this thread's low priority, and no other descriptor.
+ */
+static int spawn(char *const argv[], char *const environment[], int in, int out, pid_t *pid)
+{
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    sigset_t none;
+    (void)sigemptyset(&none);
+    (void)posix_spawn_file_actions_init(&files);
+    (void)posix_spawnattr_init(&attributes);
+    (void)posix_spawnattr_setsigmask(&attributes, &none);
+    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    const bool ready =
+        posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO) == 0 &&
+        posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO) == 0 &&
+        posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
+        posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1) == 0;
+    const int error =
+        ready ? posix_spawn(pid, argv[0], &files, &attributes, argv, environment) : ENOMEM;
+    (void)posix_spawn_file_actions_destroy(&files);
+    (void)posix_spawnattr_destroy(&attributes);
+    return error;
+}
+
+static int start(struct console_task *t, char *const argv[], bool admin, int in)
+{
+    char temporary[CONSOLE_PATH];
+    char *const environment[] = { wire_text(admin ? CLIENT_STDIN "=" CLIENT_STDIN_ADMIN
+                                                  : CLIENT_STDIN "=" CLIENT_STDIN_TICKET),
+                                  temporary, NULL };
+    int ends[2];
+    pid_t pid = 0;
+    (void)snprintf(temporary, sizeof temporary, "TMPDIR=%s", t->c->a->settings->backup_directory);
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return errno;
+    }
+    const int error = spawn(argv, environment, in, ends[1], &pid);
+    (void)close(ends[1]);
+    if (error != 0) {
+        (void)close(ends[0]);
+        return error;
+    }
+    t->pid = pid;
+    t->pipe = ends[0];
+    return console_await(t, t->pipe, on_output) == ERR_OK ? 0 : ENOMEM;
+}
+
+void console_run(struct console_task *t,
+                 const char *program,
+                 json_t *arguments,
+                 struct bytes input,
+                 console_cb next)
+{
+    json_auto_t *owned = arguments;
+    char *argv[ARGUMENTS + 2] = { wire_text(program) }, text[CONSOLE_PATH + 160];
+    FD_SCOPED in = -1;
+    bool valid = owned != NULL && json_array_size(owned) <= ARGUMENTS;
+    for (size_t i = 0; valid && i < json_array_size(owned); i++) {
+        argv[i + 1] = wire_text(json_string_value(json_array_get(owned, i)));
+        valid = argv[i + 1] != NULL;
+    }
+    if (!valid) {
+        console_fail(t, ERR_USAGE, NULL, "there are too many values, or one is not a string");
+        return;
+    }
+    if (!has_share(t) || open_input(t, input, &in) != ERR_OK) {
+        console_fail(t, ERR_BUSY, NULL,
+                     "too many console actions are in progress: wait for them, then try again");
+        return;
+    }
+    t->next = next;
+    buf_drop(&t->output);
+    const int error = start(t, argv, input.size == 0, in);
+    if (error != 0) {
+        (void)snprintf(text, sizeof text,
+                       "the member cannot run %s: %s; install it, and let the daemon's user run it",
+                       program, strerror(error));
+        console_fail(t, ERR_CONFIG, NULL, text);
+    }
+}
+
+/* Beside the daemon in a build directory, or in PREFIX/bin. */
+static void find_cli(char out[CONSOLE_PATH])
+{
+    char self[SETTINGS_PATH] = "";
+    const char *directory =
+        readlink("/proc/self/exe", self, sizeof self - 1) > 0 ? dirname(self) : "/usr/bin";
+    (void)snprintf(out, CONSOLE_PATH, "%s/ringkeep", directory);
+    if (access(out, X_OK) != 0) {
+        (void)snprintf(out, CONSOLE_PATH, "%s/../../bin/ringkeep", directory);
+    }
+}
+
+void console_cli(struct console_task *t, json_t *arguments, struct bytes login, console_cb next)
+{
+    const char *configured = t->c->a->settings->console.command;
+    char path[CONSOLE_PATH];
+    find_cli(path);
+    (void)json_array_insert_new(arguments, 0, json_string("--json"));
+    console_run(t, configured[0] != '\0' ? configured : path, arguments, login, next);
+}
+
+bool console_cli_succeeded(struct console_task *t, json_t *result)
+{
+    const enum err e = err_from_wire((uint32_t)json_integer_value(json_object_get(result, "code")));
+    struct rest_answer a = { 0 };
+    if (t->succeeded && json_is_object(result)) {
+        return true;
+    }
+    if (e == ERR_OK) {
+        console_fail(t, ERR_UNKNOWN_OUTCOME, NULL,
+                     "the ringkeep command ended without a result: repeat the action");
+        return false;
+    }
+    rest_refuse(e, console_text(result, "text"), &a);
+    a.status = a.status == 401 ? 403 : a.status; /* a keyring login ended, not the session */
+    console_send(t, &a);
+    return false;
+}
+
+void console_cli_reply(struct console_task *t, json_t *result)
+{
+    if (console_cli_succeeded(t, result)) {
+        console_reply(t, json_incref(result));
+    }
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A member's client requests in each minute of the last hour, derived from its counters. Loop
+ * thread. */
+#ifndef RINGKEEP_APPLIANCE_STATE_LOAD_H
+#define RINGKEEP_APPLIANCE_STATE_LOAD_H
+
+#include "base/bytes.h"
+#include "base/limits.h"
+
+struct counts;
+
+struct load_step {
+    uint64_t number; /* Unix time / LIMIT_LOAD_STEP_S */
+    uint64_t operations, errors, time_ns;
+};
+struct load {
+    struct load_step step[LIMIT_LOAD_STEPS]; /* by number, as a ring */
+    struct load_step total;                  /* at the last sample */
+};
+/* Of several members, oldest step first. */
+struct load_sum {
+    uint64_t first; /* its number */
+    struct load_step step[LIMIT_LOAD_STEPS];
+    unsigned members[LIMIT_LOAD_STEPS];
+};
+
+void load_sample(struct counts *c, uint64_t now_s);
+/* Appends each step as four u64. ERR_NOTFOUND: c is NULL. */
+enum err load_encode(const struct counts *c, struct buf *out) MUST_USE;
+/* ERR_MALFORMED. */
+enum err load_add(struct load_sum *sum, struct bytes encoded) MUST_USE;
+
+#endif

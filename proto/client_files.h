@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The files of a client directory, which the command line and the web console write. login.state:
+ *
+ *   "RKLS" u8 format=1, 3 zero, LKpub 32, lk_version u64, I (16 + 48 n) */
+#ifndef RINGKEEP_PROTO_CLIENT_FILES_H
+#define RINGKEEP_PROTO_CLIENT_FILES_H
+
+#include "proto/envelope.h"
+
+#define CLIENT_PINS_HEAD 48u
+#define CLIENT_PINS_MAX (CLIENT_PINS_HEAD + ENVELOPE_IDENTITIES_MAX)
+
+size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX]);
+enum err client_pins_decode(struct bytes in, struct envelope_pinned *out) MUST_USE;
+/* From L and I as the registration gives them: what the CLI writes at first. */
+enum err client_pins_first(struct bytes l, struct bytes i, struct envelope_pinned *out) MUST_USE;
+
+/* ringkeep.conf up to its `member` lines. */
+#define CLIENT_CONFIG_HEAD 512u
+void client_config_head(const uint8_t cluster_id[ID_SIZE], bool stc, char out[CLIENT_CONFIG_HEAD]);
+
+/* The web console runs the command line with this environment variable, which says what standard
+ * input is: a connection to the admin listener, or a login's secret followed by its ticket. */
+#define CLIENT_STDIN "RINGKEEP_STDIN"
+#define CLIENT_STDIN_ADMIN "admin"
+#define CLIENT_STDIN_TICKET "ticket"
+
+#endif
