@@ -45,7 +45,7 @@ LIBS_BASE := -lssl -lcrypto -luv
 LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) $(LLHTTP) -ljansson -lpthread -lm
 LIBS_CORE := -lseccomp -lcrypto -lpthread
 LIBS_CLIENT := -lprotobuf-c -lssl -lcrypto
-LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit
+LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit -lfido2 -ldl
 
 include build.mk
 

@@ -130,7 +130,7 @@ UNIT := $(addprefix $(BUILD)/tests/unit/,$(basename $(notdir $(UNIT_SOURCES))))
 unit_object = $(patsubst %.c,$(BUILD)/%.o,$(filter %/$(1).c,$(UNIT_SOURCES)))
 .SECONDEXPANSION:
 STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wildcard tests/standalone/*.c))
-LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnghttp2 -lseccomp -ljansson -lbsd -ledit -lpthread -ldl -lm
+LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnghttp2 -lseccomp -ljansson -lbsd -ledit -lfido2 -lpthread -ldl -lm
 # There are about 180 test programs. mold, if installed, links each in an eighth of the time.
 LIBS_TEST += $(if $(shell command -v mold),-fuse-ld=mold)
 # The code under test is optimized. The tests are not, which halves their compile time.

@@ -151,6 +151,15 @@
     X(90, RELEASE, CALLER, "not every member runs a release that supports this")                   \
     X(91, ALGORITHM, RETRY, "this member's OpenSSL lacks the algorithm")                           \
     X(92, ABILITY, CALLER, "not every member's OpenSSL supports the algorithm")                    \
+    X(150, PED_PENDING, CALLER, "the request is waiting for its key holders")                      \
+    X(151, PED_REQUIRED, CALLER, "this needs a quorum of the role's key holders")                  \
+    X(152, PED_NOT_ENROLLED, CALLER, "the role has no key holders on this core")                   \
+    X(153, PED_INACTIVE, CALLER, "the role's key holders have not activated it")                   \
+    X(154, PED_EXPIRED, CALLER,                                                                    \
+      "the quorum request has expired, was closed, or is on another member")                       \
+    X(155, PED_HOLDER, CALLER, "this is not one of the role's key holders")                        \
+    X(156, PED_SHARE, CALLER, "the holder sent a wrong share")                                     \
+    X(157, PED_SCOPE, CALLER, "the key holders did not agree to this, or it was already done")     \
     X(123, TAMPERED, CALLER, "a tamper event has locked this member")                              \
     X(124, ONLY_COPY, CALLER, "this core has the only copy of the SMK")                            \
     X(93, AUDIT_FULL, RETRY, "this member's audit log is full")

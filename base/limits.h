@@ -269,6 +269,21 @@
 #define LIMIT_APPROVAL_READY_MS 60000u /* from presenting the signatures to the operation */
 #define LIMIT_APPROVALS_SPENT 1024u    /* executed requests that a core remembers singly */
 
+/* Multifactor quorum authentication. */
+#define LIMIT_PED_HOLDERS 15u
+#define LIMIT_PED_QUORUM (52u + LIMIT_PED_HOLDERS * 128u)
+#define LIMIT_PED_REQUESTS 32u     /* pending in one core, shared fairly among accounts */
+#define LIMIT_PED_REQUEST_S 900u   /* to complete a request, and again to use it */
+#define LIMIT_PED_LOGIN_S 900u     /* a keyring role's quorum login */
+#define LIMIT_PED_DOWNTIME_S 7200u /* that auto-activation survives */
+#define LIMIT_PED_LOADED 4u        /* quorum files that a core remembers */
+#define LIMIT_PED_COMMAND 2048u    /* a command with its arguments */
+#define LIMIT_PED_TEXT 6144u       /* of a request */
+#define LIMIT_PED_FILE 65536u
+#define LIMIT_PED_ROUNDS 4u      /* quorums that one command waits for */
+#define LIMIT_PED_POLL_MS 1000u  /* longest pause between its checks */
+#define LIMIT_PED_TOUCH_MS 60000 /* for a FIDO2 device */
+
 /* The audit log (docs/operations/audit.md) */
 #define LIMIT_AUDIT_LINE 4096u        /* of a record or a seal */
 #define LIMIT_AUDIT_BATCH 128u        /* records under one seal */

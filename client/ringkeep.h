@@ -43,6 +43,7 @@ struct ringkeep_client;
 #define RINGKEEP_ERR_LOGIN_REQUIRED 22
 #define RINGKEEP_ERR_PIN_INCORRECT 23
 #define RINGKEEP_ERR_PIN_LOCKED 24
+#define RINGKEEP_ERR_PED_INACTIVE 153
 #define RINGKEEP_ERR_PIN_MUST_CHANGE 25
 #define RINGKEEP_ERR_SIGNATURE_INVALID 37
 
@@ -265,6 +266,10 @@ RINGKEEP_API int ringkeep_set_role(struct ringkeep_client *c,
                                    const void *password,
                                    size_t size,
                                    unsigned flags);
+/* Ends a role's activation by its key holders, and all the keyring's sessions. Needs no login. */
+RINGKEEP_API int ringkeep_deactivate(struct ringkeep_client *c,
+                                     const uint8_t keyring_id[16],
+                                     unsigned role);
 RINGKEEP_API int ringkeep_remove_role(
     struct ringkeep_client *c,
     const uint8_t keyring_id[16],

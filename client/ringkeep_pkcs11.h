@@ -65,6 +65,10 @@ CK_RV CA_SIMMultiSign(CK_SESSION_HANDLE session,
 /* Starts (1) or ends (0) the replacement of the keyring's masking key, not of the cluster's SMK.
  * After the end, only blobs extracted since the start can be opened. */
 CK_RV CA_SMKRollover(CK_SESSION_HANDLE session, CK_ULONG start);
+
+/* Ends the activation of a role with key holders, and every login to the token. Needs no session.
+ */
+CK_RV CA_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user);
 /* Copies an object to another keyring of the same cloning domain. `type` is ignored. */
 CK_RV CA_CloneObject(CK_SESSION_HANDLE target,
                      CK_SESSION_HANDLE source,

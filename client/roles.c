@@ -7,6 +7,7 @@
 #include "client.pb-c.h"
 #include "client/base/pb.h"
 #include "client/login.h"
+#include "client/ops.h"
 #include "client/route.h"
 #include "client/link/session.h"
 #include "client/link/internal.h"
@@ -117,6 +118,20 @@ int ringkeep_remove_role(struct ringkeep_client *c, const uint8_t keyring_id[16]
     c = client_route(c, keyring_id);
     Ringkeep__RoleRemove m = RINGKEEP__ROLE_REMOVE__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLE_REMOVE, m), .changes = true };
+    m.role = role;
+    return (int)client_call_report(c, &r);
+}
+
+int ringkeep_deactivate(struct ringkeep_client *c, const uint8_t keyring_id[16], unsigned role)
+{
+    c = client_route(c, keyring_id);
+    Ringkeep__Deactivate m = RINGKEEP__DEACTIVATE__INIT;
+    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
+    struct client_ids ids;
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, DEACTIVATE, m), .write = &write,
+                                .whole_ms = LIMIT_CALL_MS };
+    client_ops_begin_write(c, &ids, &write);
+    m.write = &write;
     m.role = role;
     return (int)client_call_report(c, &r);
 }

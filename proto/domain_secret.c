@@ -30,6 +30,13 @@ enum err domain_secret_generate(char out[DOMAIN_SECRET_TEXT + 1])
 {
     PARTS_SCOPED p = { 0 };
     TRY(crypt_random(p.raw, CRYPT_KEY));
+    return domain_secret_of(p.raw, out);
+}
+
+enum err domain_secret_of(const uint8_t random[CRYPT_KEY], char out[DOMAIN_SECRET_TEXT + 1])
+{
+    PARTS_SCOPED p = { 0 };
+    memcpy(p.raw, random, CRYPT_KEY);
     TRY(expand(&p));
     memcpy(p.raw + CRYPT_KEY, p.derived, CHECK);
     memcpy(out, PREFIX, sizeof PREFIX);

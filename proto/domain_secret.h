@@ -8,6 +8,8 @@
 
 #define DOMAIN_SECRET_TEXT 81u /* without the terminating zero */
 enum err domain_secret_generate(char out[DOMAIN_SECRET_TEXT + 1]) MUST_USE;
+enum err domain_secret_of(const uint8_t random[CRYPT_KEY],
+                          char out[DOMAIN_SECRET_TEXT + 1]) MUST_USE;
 /* Derives the domain's public id and its key. ERR_MALFORMED. */
 enum err domain_secret_derive(struct bytes text,
                               uint8_t id[ID_SIZE],

@@ -148,7 +148,8 @@ static enum err check_tamper_policies(const struct appliance *a, struct bytes en
         return ERR_OK;
     }
     const bool erases = sets(&c, POLICY_HSM_DECOMMISSION, 1);
-    if ((erases || sets(&c, POLICY_HSM_NO_DECOMMISSION, 0) ||
+    if ((erases || sets(&c, POLICY_HSM_NO_DECOMMISSION, 0) || sets(&c, POLICY_HSM_QUORUM_AUTH, 0) ||
+         sets(&c, POLICY_HSM_REMOTE_PED, 0) || sets(&c, POLICY_HSM_M_OF_N, 0) ||
          sets(&c, POLICY_HSM_TAMPER_RECOVERY, 0)) &&
         cluster_version(a->cluster) < COMMAND_WITH_TAMPER) {
         return ERR_RELEASE;

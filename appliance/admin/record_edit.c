@@ -47,6 +47,8 @@ static void on_edited(struct admin_request *r, const struct core_reply *core)
     } else if (r->edit->of_keyring) {
         Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
         new_record_put(n, &m);
+        m.n_clear_roles = r->unlocks != 0;
+        m.clear_roles = &r->unlocks;
         admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "saving the keyring's record",
                       on_put);
     } else {

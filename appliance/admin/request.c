@@ -11,6 +11,7 @@
 #include <sys/statvfs.h>
 
 #include "appliance/account/access.h"
+#include "appliance/ped/ped.h"
 #include "appliance/approval/obtain.h"
 #include "appliance/console/passwords.h"
 #include "appliance/task/core_port.h"
@@ -602,6 +603,8 @@ void admin_login(struct admin_request *r, const char *purpose, unsigned role, ad
         return;
     }
     q.section[CORE_IN(LOGIN_CORE, purpose)] = purpose_of(r, what);
+    BUF_SCOPED command = { 0 };
+    admin_ped_describe(r, &q, &command);
     admin_core(r, &q, "the login", on_login);
 }
 

@@ -44,6 +44,7 @@ struct admin_request {
     struct command_record record;
     struct secret asked;      /* the last core request, encoded, to repeat it once it is approved */
     struct record_edit *edit; /* record_edit.h; owned */
+    uint32_t unlocks;         /* the keyring role whose failures that edit clears; 0: none */
     enum err error;           /* of a failure whose record is being written */
     char *advice;             /* the same; owned */
 };

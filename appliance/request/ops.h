@@ -22,6 +22,7 @@ void op_context(struct request *r);
 /* appliance/request/roles.c */
 void op_role_set(struct request *r);
 void op_role_remove(struct request *r);
+void op_deactivate(struct request *r);
 void op_roles(struct request *r);
 void op_init_token(struct request *r);
 void op_trust(struct request *r);

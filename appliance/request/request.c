@@ -109,6 +109,9 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
 /* A client of minor version 1 takes these for a broken answer, and the member for a broken one. */
 static enum err known_to(const struct client *c, enum err e)
 {
+    if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_PED_PENDING && e <= ERR_PED_SCOPE) {
+        return e == ERR_PED_INACTIVE ? ERR_PIN_LOCKED : ERR_REFUSED;
+    }
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_APPROVAL && e <= ERR_APPROVAL_ELSEWHERE) {
         return ERR_POLICY;
     }

@@ -124,6 +124,17 @@ static const struct advice advices[] = {
     { ERR_AUDIT_FULL,
       "free up space for the audit files, or see HSM policy 59 (audit_full) in "
       "docs/operations/audit.md; if the Auditor holds the log, run ringkeep audit rotate" },
+    { ERR_PED_PENDING,
+      "when they have run ringkeep ped present, repeat the command with the same credential" },
+    { ERR_PED_REQUIRED, "add --ped ROLE; ringkeep ped enroll, ped remove and ped login do what a "
+                        "password change or a challenge secret cannot" },
+    { ERR_PED_NOT_ENROLLED,
+      "give its password, or for a domain or an SMK backup the quorum file: --ped ROLE=FILE" },
+    { ERR_PED_INACTIVE, "run ringkeep role activate, or ringkeep ped login" },
+    { ERR_PED_EXPIRED, "see ringkeep ped list there, or run the command again" },
+    { ERR_PED_HOLDER, "see ringkeep ped holders" },
+    { ERR_PED_SHARE, "ringkeep ped show names the holder, and the others can continue" },
+    { ERR_PED_SCOPE, "ask them again with a new credential" },
     { ERR_TAMPERED, "inspect its machine, then have the HSM SO run ringkeep tamper clear" },
     { ERR_ONLY_COPY, "first add a member, or create a recovery key and a backup" },
     { ERR_STC_REQUIRED, "set stc = yes in the client's configuration" },

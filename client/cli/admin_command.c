@@ -7,6 +7,7 @@
 #include "base/crypt/crypt.h"
 #include "client/base/pb.h"
 #include "client/cli/internal.h"
+#include "client/cli/ped/ped.h"
 
 #define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 1)
 
@@ -32,6 +33,12 @@ static void sealed_wipe(struct sealed *x)
 static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sealed *x, size_t i)
 {
     const struct command_login *login = &x->login[i];
+    if (ask->change != NULL) {
+        x->login[i].role = ask->change->role;
+        x->password[i] = ask->change->present;
+        x->fresh = ask->change->next;
+        return ERR_OK;
+    }
     if (login->role == 0 && ask->domain != NULL) {
         x->password[i] = *ask->domain;
         return ERR_OK;
@@ -75,7 +82,7 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
     return ERR_OK;
 }
 
-static enum err seal_all(struct cli *s, const struct cli_ask *ask, struct sealed *x)
+static enum err collect_all(struct cli *s, const struct cli_ask *ask, struct sealed *x)
 {
     if (command_logins(ask->command, x->login, &x->count) != ERR_OK) {
         return cli_error(s, ERR_CORRUPT, "internal error: the table entry of '%s' is invalid",
@@ -93,11 +100,7 @@ static enum err seal_all(struct cli *s, const struct cli_ask *ask, struct sealed
     for (size_t i = 0; i < x->count && ask->set_role != 0; i++) {
         x->login[i].role = x->login[i].set ? ask->set_role : x->login[i].role;
     }
-    TRY(collect(s, ask, x));
-    for (size_t i = 0; i < x->count; i++) {
-        TRY(seal_one(s, ask, x, i));
-    }
-    return ERR_OK;
+    return collect(s, ask, x);
 }
 
 struct line {
@@ -148,27 +151,52 @@ static void add_dry_run(struct line *l)
     l->count++;
 }
 
-enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
+static bool is_dry_run(const struct cli *s, const struct cli_ask *ask)
 {
-    SEALED_SCOPED x = { .count = 0 };
+    return s->options.dry_run && ask->command->effect == ANSWER_DESTROYS;
+}
+
+static enum err seal_and_send(struct cli *s,
+                              const struct cli_ask *ask,
+                              struct sealed *x,
+                              struct cli_reply *r)
+{
     struct line l = { .count = 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    const bool dry_run = s->options.dry_run && ask->command->effect == ANSWER_DESTROYS;
+    const bool dry_run = is_dry_run(s, ask);
     char name[LIMIT_NAME];
     TRY(fill_arguments(s, ask, &l));
-    if (dry_run) { /* it needs no password */
+    if (dry_run) {
         add_dry_run(&l);
-    } else {
-        TRY(seal_all(s, ask, &x));
+    }
+    for (size_t i = 0; i < x->count; i++) {
+        TRY(seal_one(s, ask, x, i));
     }
     (void)snprintf(name, sizeof(name), "%s%s", dry_run && !s->seals ? ANSWER_DRY_RUN : "",
                    answer_wire_name(ask->command->name));
     request.command = name;
     request.n_arguments = l.count;
     request.arguments = l.pointer;
-    request.n_envelopes = x.count;
-    request.envelopes = x.pointer;
+    request.n_envelopes = x->count;
+    request.envelopes = x->pointer;
     return admin_socket_ask(s, &request, r);
+}
+
+enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
+{
+    struct sealed none = { .count = 0 };
+    return seal_and_send(s, ask, &none, r);
+}
+
+enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
+{
+    SEALED_SCOPED x = { .count = 0 };
+    TRY(is_dry_run(s, ask) ? ERR_OK : collect_all(s, ask, &x)); /* a dry run needs no password */
+    enum err e = seal_and_send(s, ask, &x, r);
+    while (ped_repeats(s, &e)) {
+        e = seal_and_send(s, ask, &x, r);
+    }
+    return e;
 }
 
 enum err admin_command_run(struct cli *s)

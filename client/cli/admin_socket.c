@@ -17,6 +17,7 @@
 #include "client/base/pb.h"
 #include "client/base/text.h"
 #include "client/cli/internal.h"
+#include "client/cli/ped/ped.h"
 #include "client/cli/ssh_key.h"
 #include "proto/account.h"
 #include "proto/answer_json.h"
@@ -249,6 +250,9 @@ enum err admin_socket_evaluate(struct cli *s,
 {
     assert(r->reply != NULL);
     const enum err e = err_from_wire(r->reply->error);
+    if (ped_expects(e)) {
+        return e;
+    }
     if (e != ERR_OK) {
         const char *sentence = answer_error_text(e, r->reply->text);
         return cli_error(s, e, "%s: %s", answer_public_name(request->command), sentence);

@@ -163,7 +163,13 @@ struct cli_extra {
     struct bytes data;
     const char *text; /* instead of data */
 };
+/* A password change whose role and passwords the command has already chosen. */
+struct cli_change {
+    unsigned role;
+    struct cli_password present, next;
+};
 struct cli_ask {
+    const struct cli_change *change; /* or NULL */
     const struct cli_command *command;
     const char *const *argument; /* texts in the order of the help */
     size_t argument_count;
@@ -177,6 +183,8 @@ struct cli_ask {
 };
 /* Collects the passwords, seals each to the core, asks. */
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
+/* For a command without passwords. */
+enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
 /* Sends the command unchanged and prints its reply. */
 enum err admin_command_run(struct cli *s) MUST_USE;
 

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
+#include "client/cli/ped/ped.h"
 #include "client/cli/secrets_file.h"
 #include "proto/envelope.h"
 #include "proto/password.h"
@@ -275,7 +276,7 @@ enum err password_generate(struct cli *s, const char *what, struct cli_password 
 enum err password_is_given(struct cli *s, const char *purpose, bool *given)
 {
     PASSWORD_SCOPED p = { .size = 0 };
-    *given = options_source(&s->options, purpose) != NULL;
+    *given = options_source(&s->options, purpose) != NULL || ped_replaces(s, purpose);
     TRY(*given ? ERR_OK : secrets_file_get(s, purpose, &p));
     *given = *given || p.size > 0;
     return ERR_OK;
@@ -311,6 +312,9 @@ enum err password_get(
     struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
 {
     const struct cli_source *source = options_source(&s->options, purpose);
+    if (ped_replaces(s, purpose)) {
+        return ped_replacement(s, purpose, out, NULL);
+    }
     TRY(obtain(s, purpose, what, is_new, out));
     if (memchr(out->data, 0, out->size) != NULL) {
         return cli_error(s, ERR_USAGE,

@@ -7,6 +7,7 @@
 
 #include "base/syserr.h"
 #include "client/cli/internal.h"
+#include "client/cli/ped/ped.h"
 #include "client/cli/progress.h"
 #include "proto/client_files.h"
 
@@ -49,7 +50,14 @@ static enum err run_command(struct cli *s)
         return cli_help(s);
     }
     TRY(rights_check(s));
-    return s->command->run == NULL ? admin_command_run(s) : s->command->run(s);
+    TRY(ped_check_options(s));
+    const cli_command_cb run = s->command->run == NULL ? admin_command_run : s->command->run;
+    enum err e = run(s);
+    while (ped_repeats(s, &e)) { /* a command that seals its own envelopes starts again */
+        e = run(s);
+    }
+    ped_finish(s, e);
+    return e;
 }
 
 int cli_run(struct cli *s, int argc, char **argv)

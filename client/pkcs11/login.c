@@ -335,14 +335,14 @@ CK_RV p11_InitPIN(CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 /* -- C_InitToken ---------------------------------------------------------------------- */
 
 /* On success the call counts: C_Finalize waits for it. */
-static CK_RV find_token(CK_SLOT_ID id, uint8_t keyring_id[ID_SIZE])
+static CK_RV find_token(CK_SLOT_ID id, bool unused, uint8_t keyring_id[ID_SIZE])
 {
     p11_lock();
     CK_RV rv = p11_refresh_slots();
     const struct p11_slot *slot = rv == CKR_OK ? p11_slot_find(id) : NULL;
     if (rv == CKR_OK && slot == NULL) {
         rv = CKR_SLOT_ID_INVALID;
-    } else if (rv == CKR_OK && slot->sessions > 0) {
+    } else if (rv == CKR_OK && slot->sessions > 0 && unused) {
         rv = CKR_SESSION_EXISTS;
     } else if (rv == CKR_OK) {
         memcpy(keyring_id, slot->info.keyring_id, ID_SIZE);
@@ -392,7 +392,7 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
     if (pin == NULL || label == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
-    CK_RV rv = find_token(id, keyring_id);
+    CK_RV rv = find_token(id, true, keyring_id);
     if (rv != CKR_OK) {
         return rv;
     }
@@ -403,4 +403,22 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
     p11_idle();
     p11_unlock();
     return rv;
+}
+
+CK_RV p11_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user)
+{
+    uint8_t keyring_id[ID_SIZE];
+    if (!p11_running()) {
+        return CKR_CRYPTOKI_NOT_INITIALIZED;
+    }
+    const CK_RV rv =
+        role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id);
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    const int e = ringkeep_deactivate(p11_client(), keyring_id, role_of(user));
+    p11_lock();
+    p11_idle();
+    p11_unlock();
+    return rv_from_err(e);
 }

@@ -150,7 +150,9 @@ void keymgr_answer(struct keymgr *k,
     k->op = request->origin.operation;
     k->noted = false;
     keymgr_act_begin(k, request, &act);
+    ped_call_begin(k, request);
     const enum err e = walk(&call, internal, &out);
+    ped_call_end(k, e);
     assert(!call.later || e == ERR_OK);
     if (!call.later) {
         keymgr_out_send(&out, k, &act, e, cb, arg);
@@ -163,6 +165,7 @@ void keymgr_tick(struct keymgr *k)
     keymgr_runs_sweep(&k->runs, clock_boot_ms(k->clock));
     keymgr_events_tick(k);
     tamper_tick(k);
+    ped_sweep(k, clock_boot_ms(k->clock));
 }
 
 unsigned keymgr_patience_ms(const struct keymgr *k, unsigned most)

@@ -170,6 +170,7 @@ enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *o
 static void erase_keyring(struct record *r)
 {
     const bool krso_generates = r->identity_mode != KEYMGR_IDENTITY_DUAL;
+    ped_deactivate_all(r);
     record_row_remove(r, RECORD_LCO);
     record_row_remove(r, RECORD_CU);
     if (r->identity_mode == KEYMGR_IDENTITY_DUAL_RESET) {

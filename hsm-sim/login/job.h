@@ -47,6 +47,9 @@ struct keymgr_job {
     uint64_t op;
     struct keymgr_act act; /* of the request */
     unsigned role;
+    unsigned ped_action;               /* enum ped_action */
+    uint64_t ped_request, ped_until_s; /* of a quorum login; otherwise 0 */
+    uint8_t compared_salt[32];         /* of an officer's row when the job began */
     uint8_t owner_id[ID_SIZE], kk_id[ID_SIZE], domain_id[ID_SIZE];
     uint8_t object_id[ID_SIZE], family[ID_SIZE]; /* CONTEXT */
     uint8_t client_spki[32], request_id[ID_SIZE], spki_hash[32], invite_secret[32];

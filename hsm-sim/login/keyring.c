@@ -204,6 +204,11 @@ static enum err prepare(struct keymgr_call *call,
     TRY(keymgr_clock_check(k));
     TRY(keymgr_record_see(k, q->section[CORE_IN(LOGIN, record)], &job->record));
     TRY(choose_row(job, command));
+    if ((command == ENVELOPE_CHANGE || q->command == CORE_KEYRING_COPY) &&
+        ped_is_enrolled(k, &job->record, job->role)) {
+        return ERR_PED_REQUIRED; /* either would turn a challenge secret into a password */
+    }
+    TRY(ped_keyring_admit(k, &job->record, job->role, &job->ped_until_s));
     const struct keymgr_envelope e = {
         .challenge = q->section[CORE_IN(LOGIN, challenge)],
         .envelope = q->section[CORE_IN(LOGIN, envelope)],
@@ -261,6 +266,10 @@ static enum err make_ticket(struct keymgr_job *job, struct ticket *t)
     t->issued = now;
     keymgr_policies_of(&job->record, &policies);
     t->expires = now + (uint64_t)3600 * policies.value[POLICY_TICKET_HOURS];
+    if (job->ped_until_s != 0) {
+        t->expires = t->hard_expiry = job->ped_until_s;
+        TRY(now < t->expires ? ERR_OK : ERR_PED_INACTIVE);
+    }
     memcpy(t->client_spki, job->client_spki, sizeof t->client_spki);
     memcpy(t->ts, job->pin[0].ts, sizeof t->ts);
     if (wrapped) {
@@ -537,7 +546,7 @@ static bool drew_again(const struct keymgr_job *job)
            !keymgr_same_id(job->kk_id, job->record.kk_id);
 }
 
-static enum err work_password(struct keymgr_job *job)
+enum err keymgr_keyring_work_password(struct keymgr_job *job)
 {
     bool have = false;
     TRY(keymgr_job_compare(job));
@@ -578,7 +587,7 @@ static enum err prepare_password(struct keymgr_call *call,
                                  struct keymgr_out *out,
                                  struct keymgr_job *job)
 {
-    job->work = work_password;
+    job->work = keymgr_keyring_work_password;
     job->finish = finish_password;
     return prepare(call, out, ENVELOPE_CHANGE, job);
 }

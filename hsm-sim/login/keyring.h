@@ -11,5 +11,7 @@ struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record_row *row);
 /* Call after a comparison. ERR_OK: the password matched, and the earlier checks still hold. */
 enum err keymgr_keyring_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
+/* A job's `work`: compares the old password, and gives job->record the new one. */
+enum err keymgr_keyring_work_password(struct keymgr_job *job) MUST_USE;
 
 #endif

@@ -149,6 +149,7 @@ static enum err prepare_set(struct keymgr_call *call,
                               &job->record, &h));
     memcpy(job->owner_id, job->record.owner_id, ID_SIZE);
     TRY(check_right(k, h, &job->record, job->role));
+    TRY(ped_may_set_role(k, h, &job->record, job->role));
     TRY(open_password(call, h, job));
     memcpy(job->kk, h->ticket.kk, CRYPT_KEY);
     const bool forced = k->state.policy.value[POLICY_HSM_FORCE_CHANGE] != 0;
@@ -263,6 +264,8 @@ static enum err prepare_init_token(struct keymgr_call *call,
     TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_INIT_TOKEN, record)],
                               &job->record, &h));
     TRY(check_init_token(k, &job->record));
+    TRY(ped_is_enrolled(k, &job->record, RECORD_KRSO) ? ERR_PED_REQUIRED : ERR_OK);
+    ped_deactivate_all(&job->record);
     const struct record_row *row = record_row_of(&job->record, RECORD_KRSO);
     if (row == NULL) {
         return ERR_NOTFOUND;

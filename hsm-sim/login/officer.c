@@ -53,7 +53,18 @@ enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
     const enum err e = keymgr_count_end(job, "wrong password for a role of the core", &out->number);
     TRY(e == ERR_PIN_INCORRECT ? keymgr_officer_settle_full(job->k) : ERR_OK);
-    return e == ERR_OK ? job->error : e;
+    TRY(e == ERR_OK ? job->error : e);
+    return ped_is_enrolled(job->k, &job->k->state.home, job->role) ? keymgr_officer_stands(job)
+                                                                   : ERR_OK;
+}
+
+enum err keymgr_officer_stands(const struct keymgr_job *job)
+{
+    const struct keymgr_state *s = &job->k->state;
+    const struct record_row *own = job->role == RECORD_HSM_SO ? &s->so : &s->auditor;
+    const struct record_row *row =
+        job->role >= RECORD_PO ? record_row_of(&s->home, job->role) : own;
+    return row != NULL && keymgr_same_key(row->salt, job->compared_salt) ? ERR_OK : ERR_LAGGING;
 }
 
 /* The row to compare and what its scrypt is bound to. */
@@ -76,6 +87,7 @@ static enum err choose_row(struct keymgr *k, unsigned role, struct keymgr_job *j
     }
     job->role = role;
     job->row = *row;
+    memcpy(job->compared_salt, row->salt, sizeof row->salt);
     memcpy(job->owner_id, owner, ID_SIZE);
     return (row->flags & RECORD_LOCKED) != 0 ? ERR_PIN_LOCKED : ERR_OK;
 }
@@ -107,6 +119,7 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
         return ERR_PIN_MUST_CHANGE;
     }
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
+    TRY(ped_officer_login(job));
     if (command == ENVELOPE_CHANGE) {
         TRY(keymgr_new_pin_check(&job->pin[0], NULL));
     }
@@ -162,12 +175,18 @@ static enum err work_login(struct keymgr_job *job)
 static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
-    struct keymgr_handle handle = { .admin = true, .role = (uint8_t)job->role };
+    struct keymgr_handle handle = { .admin = true,
+                                    .role = (uint8_t)job->role,
+                                    .ped_request = job->ped_request };
     struct keymgr_handle *added = NULL;
     TRY(keymgr_officer_settle(job, out));
     TRY(auditor_key_keep(job, false));
     if (job->role == RECORD_CO) {
         TRY(authorize(k, job));
+        /* A sealed core learns only now that the cluster has enrolled other holders. */
+        TRY(ped_is_enrolled(k, &k->state.home, RECORD_CO) && keymgr_officer_stands(job) != ERR_OK
+                ? ERR_PED_REQUIRED
+                : ERR_OK);
     }
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
         memcpy(handle.password_key, job->password_key, sizeof handle.password_key);

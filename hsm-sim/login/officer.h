@@ -15,6 +15,10 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
                                 struct keymgr_job *job) MUST_USE;
 /* Call after the comparison. ERR_OK: the password matched. */
 enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
+/* ERR_LAGGING: the role's row was replaced during the comparison. */
+enum err keymgr_officer_stands(const struct keymgr_job *job) MUST_USE;
+/* A job's `work`: compares the old password, and gives job->row the new one. */
+enum err keymgr_officer_work_password(struct keymgr_job *job) MUST_USE;
 /* Zeroizes what a full counter requires: the core for the HSM SO, and the cluster partition for the
  * PO if HSM policy `luna_lockout` is on. Also called at startup, because a last attempt that was
  * interrupted between counting and comparison still counts as a failure. */

@@ -171,7 +171,7 @@ enum err keymgr_officer_auditor(struct keymgr_call *call, struct keymgr_out *out
 
 /* -- ROLE_PASSWORD -------------------------------------------------------------- */
 
-static enum err work_password(struct keymgr_job *job)
+enum err keymgr_officer_work_password(struct keymgr_job *job)
 {
     TRY(keymgr_job_compare(job));
     return work_set(job);
@@ -231,7 +231,7 @@ static enum err prepare_password(struct keymgr_call *call,
     if ((number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
         return ERR_MALFORMED;
     }
-    job->work = work_password;
+    job->work = keymgr_officer_work_password;
     job->finish = finish_password;
     if (of_cluster && !call->k->authorized) {
         return ERR_SEALED;
@@ -282,6 +282,9 @@ static enum err prepare_reset(struct keymgr_call *call,
                         &newer)); /* may end the handle */
     TRY(keymgr_admin(k, q->handle, RECORD_PO, &handle));
     TRY(keymgr_admin_own(k, q->handle));
+    if (ped_is_enrolled(k, &k->state.home, RECORD_CO) && handle->ped_request == 0) {
+        return ERR_PED_REQUIRED; /* one password must not replace a quorum */
+    }
     if (!co_resettable(&k->state) || k->state.policy.value[POLICY_HSM_SO_RESET] == 0) {
         return keymgr_refuse(k, "role", "the PO may not reset the CO: HSM policy 15 (so_reset)",
                              ERR_REFUSED);

@@ -118,7 +118,7 @@ enum err keymgr_envelope_open(struct keymgr *k,
     if (cause == ERR_OK && sets && e->role != 0) {
         cause = take_new_pin(out);
     }
-    return cause == ERR_OK ? ERR_OK
+    return cause == ERR_OK ? ped_envelope(k, e->role, out)
                            : keymgr_refuse(k, "login", "envelope not accepted, not counted", cause);
 }
 

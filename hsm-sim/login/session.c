@@ -32,6 +32,7 @@ enum err keymgr_admin(struct keymgr *k, uint64_t handle, unsigned role, struct k
     if (h->role != role) {
         return keymgr_refuse(k, "role", "logged in with another role", ERR_LOGIN_REQUIRED);
     }
+    TRY(ped_permits(k, h));
     *out = h;
     return ERR_OK;
 }
@@ -164,6 +165,9 @@ static enum err open_handle(struct keymgr *k,
     TRY(open_ticket(k, q->section[CORE_IN(OPEN, ticket)], record, &h->ticket));
     TRY(check_ticket(k, &h->ticket, record, q->section[CORE_IN(OPEN, client)].data));
     h->role = h->ticket.role;
+    uint64_t until_s = 0;
+    const enum err admitted = ped_keyring_admit(k, record, h->role, &until_s);
+    TRY(admitted == ERR_PED_INACTIVE ? ERR_TICKET_EXPIRED : admitted);
     h->policies = keymgr_policies_bits(record);
     h->annex = annex_types(&record->annex);
     if (!policy_on(h->policies, POLICY_AUTO_ACTIVATION) && h->ticket.issued < k->started_s) {

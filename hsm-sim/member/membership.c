@@ -41,6 +41,7 @@ static enum err settle_form(struct keymgr *k, uint64_t cluster_version)
     if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
         audit_log_allow_shared(k->acts.log);
     }
+    TRY(cluster_version >= PED_CLUSTER_VERSION ? ped_keep_voided(k) : ERR_OK);
     if (cluster_version < CLUSTER_2 || k->state.form != KEYMGR_FORM_1) {
         return ERR_OK;
     }

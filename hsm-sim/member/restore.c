@@ -256,6 +256,7 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
     enum err e = keymgr_shares_of_backup(k, sealed, &record, &shares);
     e = e == ERR_OK ? smk_shares_store(&shares, k->smk_id, &record) : e;
     if (e == ERR_OK) {
+        ped_deactivate_all(&record);
         record.version = smk_lk_version_next(record.version, keymgr_now_s(k));
         record.epoch = smk_lk_version_next(record.epoch, keymgr_now_s(k));
         e = keymgr_record_give(k, &record, out);

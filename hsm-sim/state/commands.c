@@ -28,6 +28,7 @@ static const struct rule {
     { "auditor password", AUDIT_LOGMANAGE, REFUSED },
     { "auditor status", AUDIT_LOGMANAGE, USES_RESERVE },
     { "cluster authorize", AUDIT_MANAGE, USES_RESERVE },
+    { "ped present", AUDIT_MANAGE, FREES_SPACE }, /* the Auditor's holders need it */
     { "policy set", AUDIT_MANAGE, USES_RESERVE },
     { "hsm zeroize", AUDIT_MANAGE, USES_RESERVE },
     { "hsm factory-reset", AUDIT_MANAGE, USES_RESERVE },

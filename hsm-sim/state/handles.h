@@ -9,6 +9,7 @@
 
 struct keymgr_handle {
     uint64_t id;
+    uint64_t ped_request;    /* the quorum request that confines this login; 0: none */
     bool admin;              /* login to the core: role HSM SO, PO, CO */
     bool delegation;         /* logged in with a delegation token (sks/delegation.h) */
     uint8_t role;            /* 0: public session */

@@ -114,6 +114,7 @@ static void drop_attempts(struct keymgr_state *s)
 
 void keymgr_drop_keys(struct keymgr *k)
 {
+    ped_sweep(k, UINT64_MAX);
     end_all(k);
     k->life++;
 }
@@ -224,13 +225,16 @@ enum err keymgr_memory_open(struct keymgr *k)
         return keymgr_reset(k, false);
     }
     TRY(e);
+    const uint64_t last_alive_s = k->state.latest_s;
     keymgr_time_begin(k, k->state.latest_s);
     k->started_s = keymgr_now_s(k);
+    ped_started(k, last_alive_s);
     return derive_own_keys(k);
 }
 
 void keymgr_memory_close(struct keymgr *k)
 {
+    ped_sweep(k, UINT64_MAX);
     keymgr_events_close(k);
     keymgr_handles_close(k->handles);
     keymgr_grants_close(k->grants);

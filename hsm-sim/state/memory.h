@@ -6,6 +6,7 @@
 #define RINGKEEP_HSM_SIM_STATE_MEMORY_H
 
 #include "base/clock.h"
+#include "hsm-sim/ped/ped.h"
 #include "hsm-sim/state/events.h"
 #include "hsm-sim/state/grants.h"
 #include "hsm-sim/state/handles.h"
@@ -61,6 +62,7 @@ struct keymgr {
     struct keymgr_challenge challenge[LIMIT_CHALLENGES];
     struct secret annex[LIMIT_KEYRING_FLOORS]; /* annexes.h */
     struct secret drafts; /* hsm-sim/approval/quorum.c; allocated at first use */
+    struct ped_memory ped;
     struct keymgr_runs runs;
     struct keymgr_state state;
 };

@@ -14,6 +14,7 @@ static const bool unsealed[CORE_COMMAND_NUMBERS] = {
     [CORE_OPEN_CHECK] = true,
     [CORE_AUDIT_OUTCOME] = true,
     [CORE_RESTORE_OBJECT] = true, /* its handler requires a login at the admin socket */
+    [CORE_PED_DEACTIVATE] = true, /* needs no login */
     [CORE_ROLLOVER_OBJECTS] = true,
 };
 

@@ -93,7 +93,7 @@ follow() (
 )
 
 # The first page creates the cluster, and each of the others restarts it.
-for page in docs/tutorials/first-cluster.md docs/tutorials/first-application.md README.md; do
+for page in ${PAGES:-docs/tutorials/first-cluster.md docs/tutorials/first-application.md README.md}; do
     follow "$page"
     # Not `follow || ...`: in a condition, the shell does not run the ERR trap.
     # shellcheck disable=SC2181

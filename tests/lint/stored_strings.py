@@ -22,6 +22,7 @@ HK_USES = (
     ("", r"\b(?:crypt_hk|key_box_seal|key_box_open)\([^;{]*;"),
     ("sks/smk/", r"\b(?:derive|key_of)\([^;{]*;|\buse_label\[\w*\] = \{[^;]*;"),
     ("proto/envelope.c", r"\bstruct binding \w+ = \{[^;]*;"),
+    ("proto/ped/quorum.c", r"\bstruct box \w+ = \{[^;]*;"),
 )
 
 

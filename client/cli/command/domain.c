@@ -6,6 +6,7 @@
 #include "admin.pb-c.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
+#include "client/cli/ped/ped.h"
 #include "proto/domain_secret.h"
 #include "proto/password.h"
 
@@ -43,6 +44,9 @@ enum err cli_domain_new(struct cli *s)
 static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[ID_SIZE])
 {
     PASSWORD_SCOPED given = { .size = 0 };
+    if (ped_replaces(s, "secret")) {
+        return ped_replacement(s, "secret", out, id);
+    }
     TRY(crypt_init());
     TRY(password_get(s, "secret", "cloning domain's secret", false, &given));
     out->data[password_text(bytes_of(given.data, given.size), out->data)] = 0;

@@ -386,9 +386,11 @@ Test(access,
     for (size_t i = 0; i < count; i++) {
         /* These look into a file first: tests/e2e/backup_and_restore.sh, smk_backup.sh,
          * keyring_migration.sh. */
-        const bool elsewhere = strcmp(rows[i].command, "backup open") == 0 ||
-                               strcmp(rows[i].command, "smk restore") == 0 ||
-                               strcmp(rows[i].command, "keyring import") == 0;
+        const bool elsewhere =
+            strcmp(rows[i].logins, "password:6:change") == 0 || /* keymgr_ped.c */
+            strcmp(rows[i].command, "backup open") == 0 ||
+            strcmp(rows[i].command, "smk restore") == 0 ||
+            strcmp(rows[i].command, "keyring import") == 0;
         const unsigned own = elsewhere ? 0 : first_login(rows[i].logins);
         for (unsigned role = ROLE_HSM_SO; own != 0 && role <= ROLE_CO; role++) {
             if (role != own) {

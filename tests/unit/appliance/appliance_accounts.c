@@ -129,6 +129,14 @@ static bool is_in(const char *command, const char *const *list, size_t count)
 
 static bool may(enum account_role role, const char *command)
 {
+    static const char *const holds[] = { "ped holders", "ped list", "ped show", "ped present" };
+    static const char *const enrolls[] = { "ped enroll", "ped remove" };
+    if (IN(command, holds) || IN(command, enrolls)) {
+        return role == ACCOUNT_ADMIN || IN(command, holds);
+    }
+    if (strcmp(command, "ped cancel") == 0) {
+        return role != ACCOUNT_MONITOR;
+    }
     if (IN(command, approves) || IN(command, sets_rules)) {
         return role == ACCOUNT_ADMIN || IN(command, approves);
     }

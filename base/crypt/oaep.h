@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* RSA-OAEP encryption for a key on a PKCS#11 token. Thread-safe. */
+#ifndef RINGKEEP_BASE_CRYPT_OAEP_H
+#define RINGKEEP_BASE_CRYPT_OAEP_H
+
+#include "base/bytes.h"
+
+/* Uses SHA-1, the one OAEP hash that tokens commonly support; OAEP needs no collision resistance.
+ * *size: the capacity of out, then the size written. ERR_CRYPTO, also below 2048 bits. */
+enum err oaep_encrypt(struct bytes modulus,
+                      struct bytes exponent,
+                      struct bytes plain,
+                      uint8_t *out,
+                      size_t *size) MUST_USE;
+
+#endif

@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Holder keys of every kind, and bad input to the ped commands.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/ped.sh
+. "$here/tests/lib/ped.sh"
+MEMBERS=1 t "a cluster of one is up" up
+t "holders have keys on a token" token_holders alice bob carol
+m1() { admin m1 "$@"; }
+create() { ringkeep ped key create erin --out erin.ped --new-pin-file holder.pin "$@"; }
+
+# -- key files
+says 2 "a holder's name must have" ringkeep ped key create 'a b' --out x.ped
+says 2 "a file that does not exist yet" ringkeep ped key create alice --out alice.ped
+touch taken.pub
+says 6 "belongs to another key" ringkeep ped key create erin --out taken
+says 2 "protect takes passphrase" create --protect magic
+says 2 "token protects this key" create --protect token:cards/ped
+says 2 "cannot load --token-module" create --protect token:cards/ped --token-module "$DIR/none.so"
+says 5 "no token has the label" create --protect token:none/ped --token-module "$SOFTHSM"
+says 5 "exactly one RSA private key" create --protect token:cards/none --token-module "$SOFTHSM"
+t "the token has a short key" token_key short 1024
+says 1 "use an RSA key of 2048" create --protect token:cards/short --token-module "$SOFTHSM"
+says 4 "wrong token PIN" ringkeep ped key check alice.ped --token-module "$SOFTHSM" --pin-file other.pin
+says 5 "if it is lost, use a duplicate" ringkeep ped key check lost.ped
+says 2 "is another kind of file" ringkeep ped key check alice.ped.pub
+head -n 4 alice.ped >cut.ped
+says 2 "is damaged or incomplete" ringkeep ped key check cut.ped
+echo "ringkeep-ped-key 00 6e340b9c" >future.ped
+says 2 "has an unknown format" ringkeep ped key check future.ped
+t "a key is duplicated under a passphrase" ringkeep ped key duplicate alice.ped --out spare.ped "${unlock[@]}" --new-pin-file holder.pin
+says 4 "for the key of alice: try again" ringkeep ped key check spare.ped --pin-file other.pin
+sed 's/$/\r/' bob.ped.pub | iconv -t UTF-16 >mailed.pub
+
+# -- FIDO2, with libfido2's device calls replaced
+t "the simulated device is built" gcc -shared -fPIC -o fido.so "$here/tests/ped/fido_device.c" -lcrypto
+fido() { LD_PRELOAD=$DIR/fido.so ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 "$@"; }
+says 5 "cannot open a FIDO2 device" create --protect "fido2:$DIR/none"
+says 1 "the FIDO2 device reports" fido create --protect fido2:old
+t "a FIDO2 device protects a key" fido create --protect fido2:blue
+says 4 "wrong FIDO2 PIN" fido ringkeep ped key check erin.ped --device blue --pin-file other.pin
+says 1 "belongs to another FIDO2 device" fido ringkeep ped key check erin.ped --device red --pin-file holder.pin
+
+# -- enrollment
+po=(--po-pin-file "$(pin po)")
+says 2 "how many of them must answer" m1 ped enroll po --need 3 {alice,bob}.ped.pub
+says 2 "there is no role" m1 ped enroll king --need 1 {alice,bob}.ped.pub
+says 2 "or a keyring with the role" m1 ped holders krco
+says 5 "this role does not exist" m1 ped holders cu demo
+says 2 "an SMK backup cannot be restored without it" m1 ped enroll co --need 1 {alice,bob}.ped.pub
+says 2 "add --out FILE for the quorum file: a domain is stored nowhere else" m1 ped enroll domain --need 1 {alice,bob}.ped.pub
+says 2 "one lost key locks the role for good" m1 ped enroll co --need 1 alice.ped.pub
+says 6 "two holders have the same name or key" m1 ped enroll po --need 1 bob.ped.pub mailed.pub "${po[@]}"
+says 4 "is not among the present holders" m1 ped enroll po --need 1 alice bob "${po[@]}"
+says 4 "attempts left" m1 ped enroll po --need 1 {alice,bob}.ped.pub --pin-file other.pin
+says 4 "has a password and no key holders" m1 role activate demo krco --new-pin-file other.pin
+says 4 "to end its sessions, run" m1 role deactivate demo krco
+says 4 "has no key holders on this core" m1 hsm clock --ped so
+says 2 "give the keyring by its id" m1 seal role activate demo krco --challenges none
+t "a mailed public key enrolls" quorum "alice bob" ped enroll po --need 2 alice.ped.pub mailed.pub "${po[@]}"
+t "a holder is added" quorum "alice bob" ped enroll po --need 2 alice bob erin.ped.pub
+t "the quorum file is written" m1 ped holders po --out po.quorum
+
+# -- requests
+says 2 "run ringkeep ped login first" m1 member invite --ped krco
+says 2 "allows one keyring at a time" m1 keyring create many --count 2 --ped co
+says 2 "is not a quorum credential" m1 member invite --ped po --ped-credential other.pin
+says 2 "must be sent again once its quorum is complete" m1 seal member invite --ped po
+says 2 "is not this role's quorum file" m1 domain add demo x --ped domain=po.quorum
+says 5 "expired or was closed with" quorum carol member invite --ped po
+id=$(request saved member invite --ped po)
+says 2 "give your key with --holder-key" m1 ped present "$id"
+says 2 "as its requester tells them" m1 ped show nonsense
+says 0 "erin +awaited" m1 ped show "$id"
+m1 --json ped show "$id" >request.json
+sed 's/696e76697465/696e76697466/' request.json >altered.json
+says 1 "was altered after the core signed it" present "$id" alice --in altered.json
+says 4 "not the one that you named" present "${id//?/0}" alice --in request.json
+says 2 "holds no request" present "$id" alice --in other.pin
+says 4 "another core than --core names" present "$id" alice --core babab-babab
+saved=("$BUILD/ringkeep" --socket none ped present "$id" --in request.json --holder-key alice.ped)
+says 4 "a core that you have not pinned" "${saved[@]}" --pins none
+says 2 "read the request above" setsid -w "${saved[@]}" --pins secrets/cores
+declines() { for _ in {1..20}; do sleep 0.5 && echo no || break; done | timeout 20 script -qec "${saved[*]} --pins secrets/cores" /dev/null; }
+says 1 "canceled; nothing was done" declines
+t "a duplicate answers" present "$id" spare
+t "and its original counts no more" refused 6 present "$id" alice
+t "the FIDO2 holder answers" fido present "$id" erin --device blue
+t "the command runs" m1 member invite --ped po --ped-credential saved
+t "only once" refused_text 4 "has 0 of 2" m1 member invite --ped po --ped-credential saved
+t "the token's key is replaced" pkcs11-tool --module "$SOFTHSM" --token-label cards --login --pin holder-secret --delete-object --type privkey --label ped
+t "by another" token_key ped 2048
+says 1 "is the right key and can decrypt" ringkeep ped key check alice.ped "${unlock[@]}"
+e2e_finish
