@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Tests the REST API. Accounts can do over HTTPS what the command line does, with passwords sealed on their own
-# machines, and malformed HTTP does not affect other clients. Also tests the web page if Chromium is installed.
+# machines, and malformed HTTP does not affect other clients.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 PORT=$((8443 + BASE)) URL=https://127.0.0.1:$((8443 + BASE))
@@ -58,18 +58,6 @@ deleted() {
         curl -s --noproxy '*' --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(cat "$DIR/mia.token")" "$URL/api/v1/status" | grep -q '"error": "IDENTITY"'
 }
 t "a deleted account is refused at once" deleted
-
-# -- the page ------------------------------------------------------------------------------------
-chromium=$(command -v chromium || command -v chromium-browser)
-evil() {
-    admin m1 keyring create '<img src=x onerror=alert(1)>' --co-pin-file "$(pin co)" --password-pin-file "$DIR/first"
-}
-if [ -n "$chromium" ]; then
-    t "a keyring whose name looks like HTML" evil
-    python3 "$here/tests/e2e/page.py" "$chromium" "$URL" "$(cat "$DIR/rita.token")" "$DIR" || e2e_failed=1
-else
-    skip "the page in a browser" "there is no chromium here"
-fi
 
 wait "$bad" || e2e_failed=1
 cat "$DIR/bad"

@@ -72,6 +72,7 @@ check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check attacks tests/attacks/catalogue.py
 check shell scripts
+if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi
 # Each Debian release's tools format differently and have other false alarms.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
     check format formatted

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+// A keyring's keys, after a login to it.
+import { actionButton, openAction, rowButton } from "../action.js";
+import { asFailure, may, post } from "../api.js";
+import { download, fill, focus, h } from "../dom.js";
+import { commandLine, fileName } from "../format.js";
+import { USER_ROLES, logIn, openWithAccess } from "../keyring_login.js";
+import { ROLE } from "../seal.js";
+import { list } from "../table.js";
+import { button, copyable, section, shortId } from "../widgets.js";
+import { keyringHeading } from "./keyring.js";
+
+const TYPES = {
+  "ec:P-256": "ECDSA P-256", "ec:P-384": "ECDSA P-384", ed25519: "Ed25519", "rsa:2048": "RSA 2048", "rsa:3072": "RSA 3072",
+  "rsa:4096": "RSA 4096", "ml-dsa:65": "ML-DSA-65", "aes:256": "AES 256", chacha20: "ChaCha20", "hmac:256": "HMAC 256",
+};
+
+/**
+ * Credentials by keyring. They are never stored, so a reload logs out.
+ * @type {Map<string, Json>}
+ */
+const logins = new Map();
+
+export const forgetLogins = () => logins.clear();
+
+/** @typedef {{keyring: string, role: string, call: (operation: string, args: Json) => Promise<Json>}} Keys */
+
+/** @param {Keys} keys @param {string} command @param {string} key @param {Json} [options] */
+const line = ({ keyring, role }, command, key, options) => commandLine(command, [keyring, key], { ...options, role: role !== "krco" && role });
+
+/** @param {Keys} keys @returns {Action} */
+const create = (keys) => ({
+  title: "Create key",
+  label: "Create",
+  command: "console keys",
+  fields: [{ name: "name", label: "Name" }, { name: "type", label: "Type", choices: TYPES, errors: ["ALGORITHM", "ABILITY", "MECHANISM"] }],
+  line: ({ name, type }) => line(keys, "key create", name, { type }),
+  send: (values) => keys.call("create", values),
+});
+
+/**
+ * The request names the version that it follows, so repeating it adds nothing.
+ * @param {Keys} keys @param {string} name
+ */
+async function rotate(keys, name) {
+  const { latest_version: version = 1 } = await keys.call("show", { name });
+  await openAction({
+    title: `Rotate ${name}`,
+    label: "Rotate",
+    command: "console keys",
+    about: `This adds version ${version + 1}. Earlier versions still decrypt and verify. Make a backup afterward.`,
+    line: () => line(keys, "key rotate", name),
+    send: () => keys.call("rotate", { name, version }),
+  });
+}
+
+/** @param {Json} values */
+const csrFields = ({ subject, san = "" }) => ({ subject, san: san.split(/[\s,]+/).filter(Boolean) });
+
+/** @param {string} file @param {string} pem */
+function save(file, pem) {
+  download(file, [pem]);
+  return copyable(file, pem);
+}
+
+/** @param {Keys} keys @param {Json} row */
+function downloads(keys, { label, object }) {
+  const name = label || object;
+  const file = fileName(name);
+  return [
+    rowButton({
+      title: `Public key of ${name}`,
+      label: "Public key",
+      command: "console keys",
+      about: `Downloads ${file}.pem.`,
+      line: () => line(keys, "key export-public", object, { out: `${file}.pem` }),
+      send: () => keys.call("public", { name: object }),
+      result: ({ pem }) => save(`${file}.pem`, pem),
+    }),
+    rowButton({
+      title: `Create CSR for ${name}`,
+      label: "Create CSR",
+      command: "console keys",
+      fields: [
+        { name: "subject", label: "Subject", hint: "For example /O=Example/CN=example.com" },
+        { name: "san", label: "Alternative names", optional: true, hint: "Host names or IP addresses, separated by commas." },
+      ],
+      line: (values) => line(keys, "cert request", object, { ...csrFields(values), out: `${file}.csr` }),
+      send: (values) => keys.call("csr", { ...csrFields(values), name: object }),
+      result: ({ pem }) => save(`${file}.csr`, pem),
+    }),
+  ];
+}
+
+/** @param {Keys} keys @param {Json} row */
+function actions(keys, row) {
+  const rotates = keys.role !== "cu" && /private|secret/.test(row.class) && row.label && !/@\d+\/hmac$/.test(row.label);
+  return [
+    row.class.includes("private") && downloads(keys, row),
+    rotates && button("Rotate", () => rotate(keys, row.label.replace(/@\d+$/, "")), { "aria-label": `Rotate ${row.label}` }),
+  ];
+}
+
+/** @param {Json} login @param {() => void} logOut */
+function keyList(login, logOut) {
+  /** @type {Keys} */
+  const keys = {
+    keyring: login.keyring,
+    role: login.role,
+    call: (operation, args) => post(`/console/keys/${operation}`, { ...login, ...args }).catch((thrown) => {
+      if (["TICKET_EXPIRED", "LOGIN_REQUIRED"].includes(asFailure(thrown).error)) logOut();
+      throw thrown;
+    }),
+  };
+  return section(`Logged in as ${keys.role.toUpperCase()}`, list({
+    name: "Keys",
+    load: (query) => keys.call("list", query),
+    empty: "This keyring has no keys yet.",
+    columns: [
+      { title: "Label", field: "label" },
+      { title: "Class", field: "class" },
+      { title: "Object ID", field: "object", cell: ({ object }) => shortId(object) },
+    ],
+    actions: (row) => actions(keys, row),
+  }), button("Log out", logOut), keys.role !== "cu" && actionButton(create(keys), true));
+}
+
+/** @param {string} keyring @param {() => void} after @returns {Action} */
+const enter = (keyring, after) => ({
+  title: `Log in to ${keyring}`,
+  label: "Log in",
+  command: "console login",
+  logins: `password:${ROLE.krco}:login`,
+  keyring,
+  fields: [{ name: "role", label: "Role", choices: USER_ROLES }],
+  line: ({ role }) => commandLine("key list", [keyring], { role }),
+  async send({ role }, seal) {
+    logins.set(keyring, await logIn(keyring, role, seal));
+    return {};
+  },
+  after,
+});
+
+/** @param {string} keyring */
+export function keysView(keyring) {
+  const body = h("div");
+  function logOut() {
+    logins.delete(keyring);
+    render();
+  }
+  function render() {
+    const login = logins.get(keyring);
+    fill(body, login ? keyList(login, logOut) : h("div", { class: "card empty stack" },
+      h("p", {}, "Keys require the keyring's password. The login lasts until you reload or close this tab."),
+      may("console login") && h("p", {}, button("Log in", () => openWithAccess(enter(keyring, render)), { class: "primary" }))));
+    if (body.isConnected) focus(document, "h1");
+  }
+  render();
+  return [keyringHeading(keyring, "keys"), body];
+}

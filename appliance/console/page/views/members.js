@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// Inviting and removing members, and changing whether they vote.
+import { actionButton, advice, rowButton } from "../action.js";
+import { get } from "../api.js";
+import { h } from "../dom.js";
+import { duration, time } from "../format.js";
+import { REFRESH_MS, live } from "../live.js";
+import { table } from "../table.js";
+import { badge, copyable, heading } from "../widgets.js";
+
+/** @param {Json} row */
+function state(row) {
+  if (row.alive !== "yes") return badge("critical", "not responding");
+  return row.serving ? badge("good", "serving") : badge("warning", row.state === "authorized" ? "not serving" : row.state);
+}
+
+/** @param {Json} row */
+function contact({ self, contact_ms: ms }) {
+  if (self) return "this member";
+  return typeof ms === "number" ? `${duration(ms)} ago` : ms;
+}
+
+/** @type {Table} */
+export const MEMBERS = {
+  name: "Members",
+  empty: "This member is not in a cluster.",
+  columns: [
+    { title: "Member", field: "name" },
+    { title: "State", cell: state },
+    { title: "Role", cell: ({ role }) => (role === "reader" ? "non-voting" : role) },
+    { title: "Address", field: "address" },
+    { title: "Lag (entries)", field: "lag", numeric: true },
+    { title: "Last contact", cell: contact, numeric: true },
+  ],
+};
+
+/** @type {Action} */
+const INVITE = {
+  title: "Invite member",
+  label: "Invite",
+  command: "member invite",
+  about: "The new member needs this invite and the cluster's domain secret.",
+  repeat: "It is safe to repeat: an unused invite expires after a day.",
+  result: (reply) => [copyable("Invite", reply.token), h("p", {}, `It works once, until ${time(reply.expires)}.`), advice(reply)],
+};
+
+/** @param {Json} row */
+function actions({ name, role, alive }) {
+  const args = { member: name };
+  const remove = { title: `Remove ${name}`, label: "Remove", args, confirm: name };
+  if (alive !== "yes") return rowButton({ ...remove, command: "member delete", about: "It does not respond, so it cannot erase its keys." });
+  return [
+    rowButton(role === "reader"
+      ? { title: `Promote ${name} to a voter`, label: "Promote", command: "member promote", args }
+      : { title: `Demote ${name} to a non-voting member`, label: "Demote", command: "member demote", args }),
+    rowButton({ ...remove, command: "member remove",
+      fields: [{ name: "for_cause", type: "checkbox", optional: true, label: "It is compromised: expel it without contacting it" }] }),
+  ];
+}
+
+export const membersView = () => [
+  heading("Members", "Every member stores all keyrings. Writes require a majority of the voters.", actionButton(INVITE, true)),
+  live((background) => get("/console/overview", {}, background), ({ members }) => table({ ...MEMBERS, actions }, members), REFRESH_MS),
+];

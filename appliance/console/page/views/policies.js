@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+// The policies of this member's core or of a keyring. The core evaluates each change before it is applied.
+import { openAction } from "../action.js";
+import { Failure, get, may, post, read, run, session } from "../api.js";
+import { h } from "../dom.js";
+import { commandLine, plural, sentence } from "../format.js";
+import { logIn, openWithAccess } from "../keyring_login.js";
+import { live } from "../live.js";
+import { ROLE } from "../seal.js";
+import { table } from "../table.js";
+import { badge, button, heading, notice } from "../widgets.js";
+import { keyringHeading } from "./keyring.js";
+
+/** @param {Json} policy */
+const isSwitch = (policy) => policy.most <= 1;
+
+/** @param {Json} policy @param {number | string} value */
+const valueText = (policy, value) => (isSwitch(policy) ? ["off", "on"][Number(value)] : String(value));
+
+/** @param {Json} policy @returns {Field} */
+function valueField(policy) {
+  const { least, most } = policy;
+  const field = { name: "value", label: "Value", value: String(policy.value), errors: ["POLICY"] };
+  if (isSwitch(policy)) return { ...field, choices: { 0: "off", 1: "on" } };
+  return { ...field, type: "number", hint: `From ${least} to ${most}.`,
+    check: (value) => (Number(value) < least || Number(value) > most) && `Enter a number from ${least} to ${most}.` };
+}
+
+/** @param {Json} request @param {Seal} seal */
+async function setOnCore({ policy, value, ...rest }, seal) {
+  const reply = await run("policy set", { changes: { [policy]: Number(value) }, ...rest, logins: await seal() });
+  if (reply.verdicts[0].error !== "OK") throw new Failure("POLICY", "The core does not allow this value together with its other policies.");
+  const others = reply.others_with_smk > 0
+    ? `The keys remain available on ${plural(reply.others_with_smk, "other member")}.`
+    : "No other member responds and holds the SMK: without a backup, all keys of the cluster are lost.";
+  return { changed: reply.done === 1, word: reply.verdicts[0].destroys && reply.word,
+    loss: `This zeroizes the core of ${session.member}: it erases its SMK, roles and identity, and the member must join again. ${others}` };
+}
+
+/** @param {string} keyring @param {Json} request @param {Seal} seal */
+async function setOnKeyring(keyring, request, seal) {
+  const reply = await post("/console/keys/policy", { ...await logIn(keyring, "krso", seal), ...request });
+  return { changed: reply.changed, word: reply.word,
+    loss: `This destroys everything in ${keyring} (${plural(reply.objects || 0, "object")}) and removes its LCO and CU. ` +
+      "The officers must change their passwords before new keys are created." };
+}
+
+/** @param {string} keyring empty for the core @param {Json} policy @returns {Action} */
+function change(keyring, policy) {
+  /** @param {Json} values @param {Seal} seal */
+  function set(values, seal) {
+    const request = { policy: policy.number, ...values };
+    return keyring ? setOnKeyring(keyring, request, seal) : setOnCore(request, seal);
+  }
+  return {
+    ...(keyring ? { command: "console login", logins: `password:${ROLE.krso}:login`, keyring } : { command: "policy set" }),
+    title: `Change ${policy.name} of ${keyring || session.member}`,
+    label: "Apply",
+    about: `${sentence(policy.text)}.`,
+    fields: [valueField(policy)],
+    line: ({ value, word }) => commandLine("policy set", [], { keyring, policy: `${policy.number}=${value}`, confirm: word }),
+    async review({ value }, seal) {
+      const { word, loss } = await set({ value, dry_run: true }, seal);
+      const step = `From ${valueText(policy, policy.value)} to ${valueText(policy, value)}. `;
+      if (!word) return { content: notice("good", step, "This destroys nothing."), values: {} };
+      return { content: notice("critical", step, loss), confirm: keyring || session.member, values: { word } };
+    },
+    async send(values, seal) {
+      if (!(await set(values, seal)).changed) throw new Failure("CONFIRM", "The policy has changed since the preview. Open this form again.");
+      return {};
+    },
+  };
+}
+
+/** @param {string} keyring @returns {Promise<Json[]>} */
+async function load(keyring) {
+  const [{ rows }, values] = await Promise.all([get("/console/policies"), read("policy list", { keyring })]);
+  const [scope, own, effective] = keyring ? ["keyring", values.keyring, values.effective] : ["hsm", values.core, values.core];
+  return rows.filter((/** @type {Json} */ row) => row.scope === scope && row.supported === "yes" && row.least < row.most)
+    .map((/** @type {Json} */ row) => ({ ...row, value: own[row.number], effective: effective[row.number] }));
+}
+
+/** @type {Column[]} */
+const COLUMNS = [
+  { title: "Policy", cell: (row) => [`${row.number} · ${row.name}`, h("span", { class: "hint below" }, sentence(row.text))] },
+  { title: "Value", cell: (row) => [
+    valueText(row, row.value),
+    row.value !== row.initial && h("span", { class: "hint below" }, `default: ${valueText(row, row.initial)}`),
+    row.value !== row.effective && h("span", { class: "hint below" }, `${valueText(row, row.effective)} by HSM policy`),
+  ] },
+  { title: "Destructive", cell: ({ destructive }) => destructive !== "never" && badge("warning", destructive) },
+];
+
+/** @param {string} keyring empty for the core */
+export function policiesView(keyring) {
+  const allowed = keyring ? may("console login") && may("console keys") : may("policy set");
+  const open = keyring ? openWithAccess : openAction;
+  /** @param {Json} row */
+  const actions = (row) => allowed && button("Change", () => open(change(keyring, row)), { "aria-label": `Change ${row.name}` });
+  return [
+    keyring ? keyringHeading(keyring, "keyring-policies")
+      : heading("HSM policies", `These apply to the core of ${session.member}. Set the same values on every member.`),
+    live(() => load(keyring), (rows) => table({ name: "Policies", columns: COLUMNS, empty: "No policy can be set.", actions }, rows)),
+  ];
+}

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The short test: signing in, the first view, sealed passwords, errors beside fields, and markup."""
+from page import CO, MARKUP, check, cli, confirm, has, initial, rows, run, same
+
+
+def first_view(page):
+    since = len(page.seen)
+    page.sign_in()
+    requests = {event["requestId"] for event in page.events("Network.requestWillBeSent", since)
+                if event["request"]["url"].startswith("http") and "x-ringkeep-background" not in map(str.lower, event["request"]["headers"])}
+    size = sum(event["encodedDataLength"] for event in page.events("Network.loadingFinished", since) if event["requestId"] in requests)
+    print(f"# first view: {len(requests)} requests, {size / 1024:.0f} KiB")
+    check("the first view takes at most five requests and 300 KiB", len(requests) <= 5 and 0 < size <= 300 * 1024)
+    same("the link's secret leaves the address", page.value("location.hash"), "")
+    same("the overview lists the members", sorted(page.texts("tbody th")), sorted(rows("member list", "name")))
+    same("it has one verdict and three graphs", (len(page.texts(".verdict")), len(page.texts("svg"))), (1, 3))
+
+
+def create_keyring(page):
+    page.press("Keyrings")
+    page.form("Create keyring")
+    has("a form shows the core's fingerprint", page.text(), cli("status")["fingerprint"])
+    page.submit({"Label": "demo", **initial("première clé 1"), "Repeat the password": "something else"})
+    same("missing and unequal passwords are marked", set(page.errors()), {"CO password", "Repeat the password"})
+    page.submit({**initial("première clé 1"), "CO password": "not the CO's password"})
+    same("a wrong password is reported beside its field", list(page.errors()), ["CO password"])
+    page.submit(CO)
+    same("so is a label in use", list(page.errors()), ["Label"])
+    same("the field has the focus and keeps what was typed", page.value("document.activeElement.value"), "demo")
+    page.finish({"Label": MARKUP})
+    has("the core accepts passwords sealed in the browser", rows("keyring list", "label"), MARKUP)
+    check("a label with markup stays text", MARKUP in page.texts("tbody th") and not page.texts("img"))
+    same("the focus returns to the button", page.value("document.activeElement.textContent"), "Create keyring")
+
+
+def delete_keyring(page):
+    page.form(f"Delete {MARKUP}", CO)
+    has("a deletion shows its effect first", page.text(), f"This will delete keyring {MARKUP} and its 0 objects")
+    page.submit(dict.fromkeys(confirm(MARKUP), "demo"))
+    check("a wrong name deletes nothing", page.errors() and "deleted" not in rows("keyring list", "label")[MARKUP]["state"])
+    page.finish(confirm(MARKUP))
+    has("the right name does", rows("keyring list", "label")[MARKUP]["state"], "deleted")
+
+
+if __name__ == "__main__":
+    run(first_view, create_keyring, delete_keyring)
