@@ -1,0 +1,393 @@
+# SPDX-License-Identifier: Apache-2.0
+"""console_api.py GROUP..: plays a browser against the console of the cluster in $DIR, and checks results on the command line."""
+import hashlib
+import http.client
+import json
+import os
+import signal
+import ssl
+import subprocess
+import sys
+import time
+from pathlib import Path
+from urllib.parse import parse_qsl, urlencode, urlsplit
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, x25519
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
+
+DIR, BASE = Path(os.environ["DIR"]), int(os.environ["BASE"])
+PO = ("--po-pin-file", DIR / "secrets/po.pin")
+DEMO = ("--pin-file", DIR / "secrets/demo.pin")
+SPKI = PublicFormat.SubjectPublicKeyInfo
+failures = []
+
+
+def say(good, name, detail=None):
+    print(f"ok {name}" if good else f"{str(detail)[:1500]}\nnot ok {name}", flush=True)
+    failures.extend([] if good else [name])
+
+
+def refused(answer, status, words, name):
+    say(answer["http"] == status and words in answer.get("text", ""), name, answer)
+
+
+def cli(*words, member="m1", client="client"):
+    done = subprocess.run([f"{os.environ['BUILD']}/ringkeep", "--json", "--socket", DIR / member / "ctl/admin.sock", "--config",
+                           DIR / client / "ringkeep.conf", "--pins", DIR / "secrets/cores", *words], capture_output=True, timeout=120, check=False)
+    assert done.returncode == 0, (words, done.stderr)
+    return json.loads(done.stdout)
+
+
+def until(attempt):
+    end = time.monotonic() + 60
+    while time.monotonic() < end:
+        try:
+            if result := attempt():
+                return result
+        except OSError:
+            pass
+        time.sleep(0.2)
+    raise TimeoutError(attempt)
+
+
+def password(name):
+    return (DIR / f"secrets/{name}.pin").read_bytes().rstrip(b"\n")
+
+
+class Browser:
+    def __init__(self, port=1790, tls=None):
+        self.port, self.tls, self.sent, self.received, self.size = BASE + port, tls, {}, {}, 0
+
+    def ask(self, path, body=None, headers=None):
+        connection = (http.client.HTTPSConnection("127.0.0.1", self.port, timeout=120, context=self.tls) if self.tls
+                      else http.client.HTTPConnection("127.0.0.1", self.port, timeout=120))
+        connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body),
+                           {"Content-Type": "application/json", **self.sent, **(headers or {})})
+        response = connection.getresponse()
+        data, self.received = response.read(), response.headers
+        connection.close()
+        self.size += len(data)
+        return {**(json.loads(data) if "json" in self.received["Content-Type"] else {}), "http": response.status}
+
+    def sign_in(self, **body):
+        answer = self.ask("/console/sign-in", body)
+        if answer["ok"]:
+            self.sent = {"Cookie": self.received["Set-Cookie"].split(";")[0], "X-Ringkeep-Proof": answer["proof"]}
+        return answer
+
+    def works(self, **headers):
+        return self.ask("/api/v1/whoami", headers=headers)["http"] == 200
+
+    def seal(self, purpose, role, command, first, second=b"", keyring=None, secret=bytes(32)):
+        """A PIN envelope (docs/internals/formats.md 3)."""
+        c = self.ask("/api/v1/challenge")
+        recipient = bytes.fromhex(c["login_key"][:64] if keyring else c["ak"])
+        owner, client = (keyring["keyring_id"], keyring["client_hash"]) if keyring else (c["cluster"], "00" * 32)
+        context = bytes.fromhex(f"{c['cluster']}{c['challenge']}{owner}{role:02x}{client}")
+        private = x25519.X25519PrivateKey.generate()
+        public = private.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
+        shared = private.exchange(x25519.X25519PublicKey.from_public_bytes(recipient))
+        key = HKDF(hashes.SHA256(), 32, public + recipient, b"ringkeep/1/pin\0" + context).derive(shared)
+        plain = bytes([command, len(first), len(second)]) + first.ljust(255, b"\0") + second.ljust(255, b"\0") + secret
+        return [{"purpose": purpose, "challenge": c["challenge"], "envelope": (public + AESGCM(key).encrypt(bytes(12), plain, b"pin" + context)).hex()}]
+
+    def as_po(self, path, **body):
+        return self.ask(path, {**body, "logins": self.seal("po", 3, 1, password("po"))})
+
+    def log_in(self, keyring, pin, role="krco"):
+        secret, state = os.urandom(32), self.ask(f"/console/keys?keyring={keyring}")
+        logins = self.seal("password", {"krso": 5, "krco": 6}[role], 4, pin, keyring=state, secret=secret)
+        body = {"keyring": keyring, "role": role}
+        return {**self.ask("/api/v1/console/login", {**body, "logins": logins}), **body, "secret": secret.hex()}
+
+
+def link(*account):
+    return cli("console", *account)["link"].split("=")[1]
+
+
+def signed_in(*account):
+    browser = Browser()
+    answer = browser.sign_in(link=link(*account))
+    assert answer["ok"], answer
+    return browser
+
+
+def configure(lines, outcome="console listener open"):
+    """Reloads m1 with these lines after its original [console] settings."""
+    path, log = DIR / "m1/ringkeepd.conf", DIR / "m1/log/ringkeepd.log"
+    before = log.read_text().count(outcome)
+    path.write_text("".join(path.read_text().partition("command = ./ringkeep\n")[:2]) + lines + "\n")
+    os.kill(int((DIR / "m1/run.pid").read_text().split()[0]), signal.SIGHUP)
+    return until(lambda: log.read_text().count(outcome) > before)
+
+
+def sessions():
+    secret, mia, root = link("mia"), Browser(), signed_in()
+    session = mia.sign_in(link=secret)
+    say("HttpOnly; SameSite=Strict" in mia.received["Set-Cookie"] and mia.works(), "a link signs in", session)
+    say("status" in session["may"] and "keyring create" not in session["may"], "the session lists only its role's commands", session)
+    refused(Browser().sign_in(link=secret), 401, "has been used", "a link works once")
+    say(not any(Browser().works(**{name: value}) for name, value in mia.sent.items()), "neither the cookie nor the proof is enough")
+    refused(Browser().sign_in(link=mia.sent["Cookie"][-32:] + session["proof"]), 401, "link", "a session's secret is no link")
+    refused(mia.ask("/api/v1/console", {}), 403, "prolong", "a session makes no links")
+    refused(mia.ask("/api/v1/console/sign-in", {}), 400, "only the web console", "sign-in records cannot be forged")
+    for path, body in (("audit", {}), ("keys", None), ("keys/list", {"keyring": "demo"}), ("backup-check", {"backup": "x"}),
+                       ("client", {"name": "x", "spki": "00"})):
+        refused(mia.ask(f"/console/{path}", body), 403, "your role is monitor", f"a monitor may not use {path}")
+        refused(Browser().ask(f"/console/{path}", body), 401, "authentication", f"nor may a stranger use {path}")
+    say([r["account"] for r in mia.ask("/api/v1/console/sessions")["rows"]] == ["mia"], "a monitor sees only its own sessions")
+    refused(mia.ask("/api/v1/console/end", {"session": root.ask("/console/session")["session"]}), 404, "no such", "and ends no other")
+    say(cli("console", "end", session["session"])["ended"] == 1 and not mia.works() and root.works(), "root ends one session")
+    say(root.ask("/console/sign-out", {})["ok"] and not root.works(), "signing out ends the session on the member")
+    cli("account", "create", "tom", "admin", *PO)
+    token, tom, old = cli("account", "add-token", "tom", *PO), Browser(), signed_in("tom")
+    bearer = {"Authorization": f"Bearer {token['token']}"}
+    refused(tom.ask("/api/v1/console", {"account": "root"}, bearer), 409, "only root", "an account gets no link for root")
+    links = [tom.ask("/api/v1/console", {}, bearer)["link"] for _ in range(2)]
+    say(tom.sign_in(link=links[0].split("=")[1])["account"] == "tom", "but one for itself")
+    cli("account", "remove-key", "tom", token["id"], *PO)
+    say(not tom.works() and not tom.sign_in(link=links[1].split("=")[1])["ok"], "sessions and links end with their credential")
+    cli("account", "delete", "tom", *PO)
+    cli("account", "create", "tom", "admin", *PO)
+    say(not old.works(), "a new account of the same name inherits no session")
+
+
+def guards():
+    root = signed_in()
+    for headers in ({"Origin": "http://other.invalid"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "same-site"}):
+        for path in ("/api/v1/console/end", "/console/sign-in"):
+            refused(root.ask(path, {"session": "all"}, headers), 403, "cross-site", f"{path} refuses {headers}")
+    say(root.works(Origin=f"http://127.0.0.1:{root.port}"), "the console's own origin is served")
+    refused(root.ask("/", headers={"Host": "127.0.0.1.other.invalid"}), 403, "localhost", "a rebound name is refused")
+    refused(root.ask("/console/sign-out", {}, {"Content-Type": "text/plain"}), 415, "json", "so is a form's content type")
+    status, policy = root.ask("/", headers={"Sec-Fetch-Site": "cross-site"})["http"], root.received["Content-Security-Policy"]
+    say(status == 200 and "frame-ancestors 'none'" in policy and "unsafe" not in policy, "the page can be linked to, but not framed", policy)
+    for query in ("limit=0", "limit=501", "offset=-1", "order=up", "search=%ff"):
+        refused(root.ask(f"/console/list/keyring/list?{query}"), 400, "", f"a list refuses {query}")
+    refused(root.ask("/console/list/client/revoke?client=x"), 404, "no such list", "a GET changes nothing")
+
+
+def authorize(provider=None, **extra):
+    start, provider = Browser().ask("/console/oidc", {}), provider or Browser(1791)
+    assert start["ok"], start
+    provider.ask(f"/authorize?{urlsplit(start['url']).query}&{urlencode(extra)}")
+    return {"flow": start["flow"], **dict(parse_qsl(urlsplit(provider.received["Location"]).query))}
+
+
+def oidc():
+    browser, back = Browser(), authorize()
+    session = browser.sign_in(**back)
+    say(session.get("account") == "mia" and browser.works(), "OpenID Connect signs in", session)
+    refused(Browser().sign_in(**back), 401, "invalid_grant", "a code works once")
+    refused(Browser().sign_in(**{**authorize(), "flow": back["flow"]}), 401, "another tab", "another tab's state is refused")
+    refused(Browser().sign_in(**{**back, "code": authorize()["code"]}), 401, "invalid_grant", "and its code")
+    for claims in ({"aud": "other"}, {"aud": ["ringkeep", "other"]}, {"nonce": "x"}, {"iss": "x"}, {"exp": 1000}, {"sub": ""}):
+        refused(Browser().sign_in(**authorize(claims=json.dumps(claims))), 401, "ID token is refused", f"a token with {claims}")
+    for forge in ("none", "wrong"):
+        refused(Browser().sign_in(**authorize(forge=forge)), 401, "ID token is refused", f"a token with signature {forge}")
+    refused(Browser().sign_in(**authorize(claims='{"sub": "mia"}')), 401, "add-key ACCOUNT 'oidc:", "an unknown identity learns the command")
+
+
+def oidc_tls():
+    crt, key, both = DIR / "m1/provider.crt", DIR / "provider.key", DIR / "provider.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=id", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", key, "-out", crt], capture_output=True, check=True)
+    both.write_text(key.read_text() + crt.read_text())
+    crt.chmod(0o644)
+    provider = Browser(1801, ssl.create_default_context(cafile=crt))
+    issuer = f"https://127.0.0.1:{provider.port}"
+    lines = f"oidc_issuer = {issuer}\noidc_client_id = ringkeep\noidc_secret_file = oidc.secret\noidc_claim = email\n"
+    configure(lines)
+    refused(Browser().ask("/console/oidc", {}), 503, "connect", "a provider that is down is named as the cause")
+    process = subprocess.Popen([sys.executable, Path(__file__).parent / "../lib/oidc_provider.py", str(provider.port), str(os.getpid()), both],
+                               stderr=subprocess.DEVNULL)
+    until(lambda: provider.ask("/keys"))
+    refused(Browser().ask("/console/oidc", {}), 503, "certificate", "so is its untrusted certificate")
+    configure(lines + "oidc_ca = provider.crt")
+    cli("account", "add-key", "mia", f"oidc:{issuer}#mia@example.com", *PO)
+    for verified in (True, False):
+        answer = Browser().sign_in(**authorize(provider, claims=json.dumps({"email": "mia@example.com", "email_verified": verified})))
+        say(answer["ok"] == verified, f"over TLS, by email, verified: {verified}", answer)
+    process.terminate()
+
+
+def keys():
+    root, name = signed_in(), "--out=<b>x"
+    refused(root.log_in("demo", password("demo")), 409, "register it", "the console has no keyring at first")
+    say(root.as_po("/console/keys/register")["ok"], "the PO registers its client")
+    refused(root.log_in("demo", password("demo")), 409, "assign", "which needs an assignment")
+    root.as_po("/api/v1/keyring/assign", keyring="demo", client="console-m1")
+    before = cli("keyring", "roles", "demo")["rows"]
+    refused(root.log_in("demo", b"not the password"), 403, "KRCO", "a wrong password is refused")
+    say(cli("keyring", "roles", "demo")["rows"] != before, "and counted")
+    login = root.log_in("demo", password("demo"))
+
+    def act(action, **body):
+        return root.ask(f"/console/keys/{action}", {**login, **body})
+    made = act("create", name=name, type="ecdsa-p256")
+    say(made["ok"], "a key is made, whose name stays text", (login, made))
+    say(act("create", name=name, type="ecdsa-p256").get("error") == "EXISTS", "a repeat makes no second one")
+    rotated = [act("rotate", name=name, version=1) for _ in range(2)]
+    say(all(r["ok"] for r in rotated) and cli(*DEMO, "--", "key", "show", "demo", name)["latest_version"] == 2, "a repeated rotation adds one version", rotated)
+    page = act("list", limit=1)
+    say(len(page["rows"]) == 1 and page["all"] == len(cli("key", "list", "demo", *DEMO)["rows"]), "keys are paged", page)
+    request = x509.load_pem_x509_csr(act("csr", name=name, subject="/CN=a", san=["a.example", "b.example"])["pem"].encode())
+    say(request.is_signature_valid and request.public_key().public_bytes(Encoding.PEM, SPKI).decode() == act("public", name=name)["pem"],
+        "the CSR is valid and has the public key")
+    refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 403, "", "a forged ticket is refused")
+    refused(act("list", ticket=""), 403, "log in", "and a missing one")
+    login = root.log_in("demo", password("demo"), "krso")
+    preview = act("policy", policy=1, value=1, dry_run=True)
+    say(preview.get("destroys") and preview["objects"] > 0 and not preview["changed"], "a policy's preview counts what it destroys", preview)
+    say(act("policy", policy=1, value=1).get("error") == "CONFIRM", "which needs its confirmation")
+    cli("keyring", "create", "fresh", "--co-pin-file", DIR / "secrets/co.pin", "--password-pin-file", DEMO[1])
+    cli("keyring", "assign", "fresh", "console-m1", *PO)
+    logins = root.seal("password", 6, 2, password("demo"), b"a new password", root.ask("/console/keys?keyring=fresh"))
+    changed = root.ask("/api/v1/console/passwd", {"keyring": "fresh", "role": "krco", "logins": logins})
+    login = root.log_in("fresh", b"a new password")
+    say(act("create", name="k")["ok"], "a new keyring works once its first password is changed", (changed, login))
+    cli("client", "revoke", "console-m1", *PO)
+    refused(act("list"), 403, "register it", "revoking the client ends its logins")
+    say(root.as_po("/console/keys/register")["ok"], "it can be registered again, with a new key")
+
+
+def bundle():
+    root, key, directory = signed_in(), ec.generate_private_key(ec.SECP256R1()), DIR / "bundle"
+    answers = [root.as_po("/console/client", name="web", spki=key.public_key().public_bytes(Encoding.DER, SPKI).hex()) for _ in range(2)]
+    say(all(a["ok"] for a in answers), "registering a client can be repeated", answers)
+    directory.mkdir()
+    private = {"name": "client.key", "mode": 0o600, "data": key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).hex()}
+    for file in answers[1]["files"] + [private]:
+        (directory / file["name"]).write_bytes(bytes.fromhex(file["data"]))
+        (directory / file["name"]).chmod(file["mode"])
+    cli("keyring", "assign", "demo", "web", *PO)
+    say(cli("key", "list", "demo", *DEMO, client="bundle")["rows"], "its bundle logs in")
+
+
+def backup():
+    cli("backup", "key", "1", "ann", "--out", DIR / "shares", *PO)
+    root, name = signed_in(), cli("backup", "create")["backup"]
+    answer = root.ask("/console/backup-check", {"backup": name})
+    say(answer.get("result") == "whole and unchanged", "a backup is checked", answer)
+    path = DIR / "m1/backup" / name
+    path.write_bytes(path.read_bytes()[:-40])
+    say(not root.ask("/console/backup-check", {"backup": name})["ok"], "a truncated one fails")
+    for name in ("../tls/server.key", "ringkeepd.conf", "-"):
+        answer = root.ask("/console/backup-check", {"backup": name})
+        say(answer["http"] in (400, 404), f"{name} is no backup", answer)
+
+
+def audit():
+    root = signed_in()
+    for terms in (["console sign-in", "account=mia", "note=oidc", "from=127.0.0.1"], ["console sign-out"], ["console keys", "note=rotate"]):
+        found = root.ask("/console/audit", {"terms": terms})
+        say(found.get("total", 0) > 0 and found["rows"][0]["member"] == "m1", f"the audit log has {terms}", found)
+    rows = root.ask("/console/audit", {"limit": 3})["rows"]
+    say(len(rows) == 3 and rows[0]["n"] > rows[2]["n"], "the newest record comes first", rows)
+    refused(root.ask("/console/audit", {"terms": ["--in=ringkeepd.conf"]}), 400, "no field", "a term is never an option")
+    secrets = [root.sent["X-Ringkeep-Proof"], link(), "s3cret"]
+    say(not any(s in p.read_text() for s in secrets for p in [*DIR.glob("m1/log/*.log"), *DIR.glob("m1/audit/*.*")]), "no log has a secret")
+
+
+def passwords():
+    root = signed_in()
+
+    def reason(query):
+        return root.ask(f"/console/passwords?command={query}")["reason"]
+    say(reason("console+login&keyring=demo") == "", "passwords are allowed by default")
+    cli("keyring", "create", "strict", "--policy", "force_stc=1", "--co-pin-file", DIR / "secrets/co.pin", "--password-pin-file", DEMO[1])
+    say((reason("console+login&keyring=strict"), reason("keyring+assign&keyring=strict")) == ("stc", ""), "but not a keyring's under STC")
+    cli("policy", "set", "--policy", "browser_passwords=0", "--so-pin-file", DIR / "secrets/so-m1.pin")
+    say(reason("affinity+create") == "policy", "HSM policy 61 turns them off")
+    refused(root.as_po("/api/v1/affinity/create", group="g"), 409, "policy 61", "and the member refuses them")
+    say(cli("affinity", "create", "g", *PO)["ok"], "but not from the command line")
+
+
+def load():
+    root = signed_in()
+
+    def total(field):
+        return sum(row[field] for row in root.ask("/console/overview")["load"]["rows"])
+    operations = total("operations")
+    for _ in range(10):
+        cli("key", "list", "demo", *DEMO, client="at-m3")
+    say(until(lambda: total("operations") >= operations + 40) and total("latency_us") > 0, "m1's graphs count the work of m3")
+    view = until(lambda: (v := root.ask("/console/overview"))["level"] == "HEALTHY" and v)
+    say(view["advice"] and not view["problems"] and not view["steps"] and len(view["members"]) == 3, "advice is kept apart from problems", view)
+    say(not Browser(1800).works(**root.sent), "a session is valid on its member only")
+
+
+def settings():
+    for lines, words in (("url = http://other.invalid", "url must be"), ("oidc_client_id = x", "given together"),
+                         ("oidc_issuer = http://other.invalid\noidc_client_id = x", "oidc_issuer must be"),
+                         ("oidc_secret_file = ringkeep", "chmod 600")):
+        say(configure(lines, words) and signed_in().works(), f"a bad setting is named and ignored: {words}")
+
+
+def certificate():
+    configure(f"[rest]\nlisten = 127.0.0.1:{BASE + 1811}")
+    plain, tls = (ssl.create_default_context(cafile=DIR / "client/ca.crt") for _ in range(2))
+    tls.load_cert_chain(DIR / "client/client.crt", DIR / "client/client.key")
+    browser = Browser(1811, tls)
+    key = hashlib.sha256(x509.load_pem_x509_certificate((DIR / "client/client.crt").read_bytes()).public_key().public_bytes(Encoding.DER, SPKI))
+    refused(browser.sign_in(certificate=True), 401, key.hexdigest(), "an unknown certificate learns its hash")
+    cli("account", "add-key", "mia", key.hexdigest(), *PO)
+    session, cookie = browser.sign_in(certificate=True), browser.received["Set-Cookie"]
+    say(browser.works() and cookie.startswith("__Host-") and "Secure" in cookie, "a certificate signs in", session)
+    say(not Browser(1811, plain).works(**browser.sent), "its session needs the certificate")
+    say(not Browser(1811, tls).works(Origin="https://other.invalid"), "which another site cannot use")
+
+
+def expiry():
+    configure("idle_seconds = 2")
+    browser = signed_in()
+    say(until(lambda: not browser.works(**{"X-Ringkeep-Background": "1"})), "an idle session expires despite refreshes")
+    configure("session_seconds = 2")
+    browser = signed_in()
+    say(until(lambda: not browser.works()), "a busy one expires too")
+    configure("")
+    browser = signed_in()
+    for _ in range(20):
+        link("mia")
+    say(len(cli("console", "sessions")["rows"]) == 17 and browser.works(), "an account displaces only its own sessions")
+
+
+def degraded():
+    root = signed_in()
+    view = until(lambda: (v := root.ask("/console/overview"))["level"] == "DEGRADED" and v)
+    say([p["severity"] for p in view["problems"]] == ["warning"] and view["steps"] and view["load"]["missing"] == "m3", "the overview names m3", view)
+    found = root.ask("/console/audit", {"limit": 500})
+    say({r["member"] for r in found["rows"]} == {"m1", "m2"} and "m3" in found["warning"], "so does the audit search of the others", found)
+
+
+def critical():
+    root = signed_in()
+    view = until(lambda: (v := root.ask("/console/overview"))["level"] == "CRITICAL" and v)
+    say([p["severity"] for p in view["problems"]] == ["critical"] * 2, "without a quorum one can sign in and see why", view)
+    page = root.ask("/console/list/client/list")
+    say("stale" in page.get("as_of", "") and page["all"] == int(os.environ["CLIENTS"]), "and lists say that they may be stale", page)
+
+
+def lists():
+    root, clients = signed_in(), int(os.environ["CLIENTS"])
+    answers = [root.ask(path) for path in ("/", "/console.css", "/console.js", "/console/overview")]
+    say(all(a["http"] == 200 for a in answers) and root.size <= 300 * 1024, f"the first view's five requests have {root.size // 1024} KiB")
+    start, page = time.monotonic(), root.ask("/console/list/client/list?search=HOST-&sort=name&order=desc&offset=10&limit=5")
+    print(f"# one page of {clients} clients: {time.monotonic() - start:.2f} s")
+    say([r["name"] for r in page["rows"]] == [f"host-{clients - 12 - n}" for n in range(5)] and (page["total"], page["all"]) == (clients - 2, clients),
+        "clients are searched, sorted and paged", page)
+    page = root.ask("/console/list/keyring/list?search=12&limit=500")
+    say(page["rows"] == [r for r in cli("keyring", "list")["rows"] if "12" in r["label"]] and page["all"] == int(os.environ["KEYRINGS"]),
+        "keyrings agree with the command line", page)
+
+
+for group in sys.argv[1:]:
+    try:
+        globals()[group]()
+    except (AssertionError, KeyError, OSError) as error:
+        say(False, f"{group} runs to its end", f"line {error.__traceback__.tb_next.tb_lineno}: {error!r}")
+sys.exit(1 if failures else 0)
