@@ -3,8 +3,11 @@
  * field, and the check of a command that a session sends. */
 #include "appliance/console/passwords.h"
 
+#include <stdio.h>
+
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "proto/ped/quorum.h"
 #include "proto/policy.h"
 
 #include <command.pb-c.h>
@@ -37,6 +40,61 @@ static void decide(struct admin_request *r, const char *reason, const char *text
     }
 }
 
+/* The keyring that the command logs in to, or NULL. */
+static Ringkeep__KeyringRow *keyring_of(const struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    Ringkeep__KeyringRow *row = NULL;
+    uint8_t id[ID_SIZE];
+    const bool found = strstr(command_of(r)->logins, "password:") != NULL &&
+                       store_view_open(r->a->store, &view) == ERR_OK &&
+                       admin_find_is_keyring(view, admin_argument(r, "keyring"), id) &&
+                       query_keyring(view, id, &row) == ERR_OK;
+    return found ? row : NULL;
+}
+
+static bool logs_in(const struct admin_request *r, unsigned role)
+{
+    const char *logins = command_of(r)->logins, *named = admin_argument(r, "role");
+    char mark[16];
+    if (role >= ROLE_KRSO && named != NULL) {
+        return role == role_find(named);
+    }
+    (void)snprintf(mark, sizeof mark, ":%u:", role);
+    const char *found = strstr(logins, mark);
+    return found != NULL && strncmp(found + strlen(mark), "set", 3) != 0;
+}
+
+static void ask_next_role(struct admin_request *r);
+
+static void on_holders(void *arg, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK && core != NULL && core->number == PED_INACTIVE) {
+        decide(arg, "quorum",
+               "this role belongs to key holders: use the command line with --ped, or activate a "
+               "keyring's role");
+    } else {
+        ask_next_role(arg);
+    }
+}
+
+/* r->role is the last role that the core was asked about. */
+static void ask_next_role(struct admin_request *r)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = keyring_of(r);
+    while (++r->role < (keyring != NULL ? ROLE_COUNT : ROLE_KRSO)) {
+        struct core_request q = { .command = CORE_PED_HOLDERS, .number = r->role };
+        if (keyring != NULL && r->role >= ROLE_KRSO) {
+            q.section[CORE_IN(PED_HOLDERS, record)] = wire_bytes(keyring->record);
+        }
+        if (logs_in(r, r->role)) {
+            task_core(&r->task, &q, on_holders);
+            return;
+        }
+    }
+    decide(r, "", "");
+}
+
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
     struct policy_set hsm, keyring;
@@ -49,22 +107,11 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
     } else if (has_keyring && keyring.value[POLICY_FORCE_STC] != 0) {
         decide(r, "stc",
                "this keyring requires a secure trusted channel (policy 37): use the command line");
+    } else if (only_asks(r)) { /* the core refuses such a password itself */
+        ask_next_role(r);
     } else {
         decide(r, "", "");
     }
-}
-
-/* The keyring that the command logs in to, or NULL. */
-static Ringkeep__KeyringRow *keyring_of(const struct admin_request *r)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    Ringkeep__KeyringRow *row = NULL;
-    uint8_t id[ID_SIZE];
-    const bool found = strstr(command_of(r)->logins, "password:") != NULL &&
-                       store_view_open(r->a->store, &view) == ERR_OK &&
-                       admin_find_is_keyring(view, admin_argument(r, "keyring"), id) &&
-                       query_keyring(view, id, &row) == ERR_OK;
-    return found ? row : NULL;
 }
 
 void console_passwords_admit(struct admin_request *r)

@@ -33,6 +33,10 @@ api() { curl -s --noproxy '*' -m 20 --cacert client/ca.crt -H "Authorization: Be
 printf '[rest]\nlisten = 127.0.0.1:%s\n' $((BASE + 8443)) >>m1/ringkeepd.conf
 kill -HUP "$(daemon_pid m1)"
 t "REST is on" wait_ok 20 "REST" api whoami
+console_says() { is "$(api "console/passwords?command=$2" | json 'd["reason"]')" "$1"; }
+t "the console takes no password for an enrolled officer" console_says quorum account+create
+t "nor for a keyring role that is not activated" console_says quorum "console+login&keyring=demo&role=krco"
+t "but for other roles" console_says "" "console+login&keyring=demo&role=cu"
 core=$(member_field m1 fingerprint)
 offline() { ringkeep --socket none --pins none seal ped present "$1" --in request.json --core "$core" --holder-key "$2.ped" "${unlock[@]}" --yes; }
 remotely() { api "ped/show?request=$1" >request.json && offline "$@" >body.json && api ped/present --data @body.json; }
