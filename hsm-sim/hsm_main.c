@@ -92,11 +92,13 @@ static int number_from(const char *text, unsigned most)
 int main(int argc, char **argv)
 {
     const char *what = argc > 3 ? argv[1] : "";
-    const bool isolated = argc == 5 && strcmp(argv[4], "--isolated") == 0;
+    const bool control = argc > 5 && strcmp(argv[4], "--control") == 0;
+    const int last = control ? 6 : 4;
+    const bool isolated = argc == last + 1 && strcmp(argv[last], "--isolated") == 0;
     int number = argc > 3 ? number_from(argv[3], LIMIT_WORKERS) : -1;
-    if (strcmp(what, "keeper") == 0 && (argc == 4 || isolated) && number > 0 &&
+    if (strcmp(what, "keeper") == 0 && (argc == last || isolated) && number > 0 &&
         strcmp(argv[2], "--workers") == 0) {
-        return hsm_keymgr_run((unsigned)number, isolated);
+        return hsm_keymgr_run((unsigned)number, isolated, control ? argv[5] : NULL);
     }
     const bool multibuf = argc == 6 && strcmp(argv[4], "--lanes") == 0;
     if (strcmp(what, "worker") == 0 && (argc == 4 || multibuf) && number >= 0 &&
@@ -104,7 +106,7 @@ int main(int argc, char **argv)
         return run_worker(multibuf ? argv[5] : "no");
     }
     (void)fprintf(stderr,
-                  "usage: ringkeep-hsm %s --workers N [--isolated]\n"
+                  "usage: ringkeep-hsm %s --workers N [--control HOW] [--isolated]\n"
                   "       ringkeep-hsm worker --index I [--lanes given|yes|no]\n",
                   "keeper");
     return HSM_CONFIG;

@@ -137,20 +137,23 @@ static void start(unsigned index)
                      at[] = "--index";
     char workers[] = "--workers", isolated[] = "--isolated", daemon[] = "ringkeepd",
          config[] = "--config", file[] = "ringkeepd.conf", multibuf[] = "--lanes",
-         given[] = "given";
-    char *const keymgr_argv[] = {
-        hsm, keymgr, workers, number, run.setup.isolated ? isolated : NULL, NULL
-    };
+         given[] = "given", control[] = "--control";
+    char *const keymgr_argv[] = { hsm,
+                                  keymgr,
+                                  workers,
+                                  number,
+                                  control,
+                                  run.tamper.argument,
+                                  run.setup.isolated ? isolated : NULL,
+                                  NULL };
     char *const worker_argv[] = { hsm,      worker,
                                   at,       number,
                                   multibuf, run.setup.multibuf_fd < 0 ? run.setup.multibuf : given,
                                   NULL };
     char *const daemon_argv[] = { daemon, config, file, workers, number, NULL };
-    char *environment[4] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
-    if (index == KEYMGR) {
-        char **next = &environment[environment[0] != NULL];
-        next[0] = run.tamper.variable;
-        next[1] = run.setup.mtk[0] != 0 ? run.setup.mtk : NULL;
+    char *environment[3] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
+    if (index == KEYMGR && run.setup.mtk[0] != 0) {
+        environment[environment[0] != NULL] = run.setup.mtk;
     }
     if (!c->core && run.managed) {
         environment[environment[0] != NULL] = run.heartbeat.variable;

@@ -296,7 +296,7 @@ enum err run_tamper_before_start(struct run_tamper *t)
     t->channel = pair[0];
     t->given[0] = pair[1];
     const char *start = t->restarted ? "again" : "first";
-    (void)snprintf(t->variable, sizeof t->variable, "RINGKEEP_CONTROL=%s%s",
+    (void)snprintf(t->argument, sizeof t->argument, "%s%s",
                    t->hold == CONTROL_RECOVER ? "recover" : start, e == ERR_OK ? ",tpm" : "");
     t->restarted = true;
     t->greeted = false;

@@ -21,7 +21,7 @@ struct run_tamper {
     struct run_tamper_hooks hooks;
     int listener, channel; /* from root; to the key manager, or -1 */
     int given[2];          /* while a key manager starts: its channel, and the MTK or -1 */
-    char variable[40];     /* for its environment */
+    char argument[16];     /* of its --control option */
     uint32_t tag;
     uint8_t hold;           /* the op of CONTROL_HOLD, or 0 */
     struct control pending; /* op 0: none. No worker may start while there is one. */

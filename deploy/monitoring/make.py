@@ -82,10 +82,10 @@ GOOD_MINUTES = 20
 
 def course(alert):
     """A test series with one value per minute: first exactly at the threshold, then beyond it."""
-    bound, hours = int(alert["bound"]), 200
+    bound, minutes = int(alert["bound"]), 200 + int(alert["seconds"]) // 60
     if alert["test"] == "RISES":
-        return f"0x{GOOD_MINUTES} {bound + 1}+{bound + 1}x{hours}"
-    return f"{bound}x{GOOD_MINUTES} {bound + (1 if alert['test'] == 'ABOVE' else -1)}x{hours}"
+        return f"0x{GOOD_MINUTES} {bound + 1}+{bound + 1}x{minutes}"
+    return f"{bound}x{GOOD_MINUTES} {bound + (1 if alert['test'] == 'ABOVE' else -1)}x{minutes}"
 
 
 def rules_test(alerts):

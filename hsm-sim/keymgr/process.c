@@ -52,7 +52,8 @@ struct files {
     struct secret mtk;
     bool in_state;
     int control_fd, tpm_fd; /* -1: none */
-    bool first, recovers;   /* see RINGKEEP_CONTROL in process.h */
+    const char *control;    /* see process.h */
+    bool first, recovers;
 };
 
 static int open_state(struct files *f)
@@ -370,7 +371,7 @@ static int open_keymgr(struct loop *l, struct files *f, bool isolated)
 /* Returns the first descriptor that the launcher has not given. */
 static int find_descriptors(struct files *f, unsigned workers)
 {
-    const char *how = getenv("RINGKEEP_CONTROL");
+    const char *how = f->control;
     int next = FIRST_FD + (int)workers;
     if (how != NULL) {
         f->control_fd = next++;
@@ -427,10 +428,12 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     return code;
 }
 
-int hsm_keymgr_run(unsigned workers, bool isolated)
+int hsm_keymgr_run(unsigned workers, bool isolated, const char *control)
 {
     static struct loop loop;
-    struct files files = { .state_fd = { -1, -1 }, .control_fd = -1, .tpm_fd = -1 };
+    struct files files = {
+        .state_fd = { -1, -1 }, .control_fd = -1, .tpm_fd = -1, .control = control
+    };
     log_init("keeper", LOG_LEVEL_INFO, false);
     int code = start(&loop, &files, workers, isolated);
     if (code == HSM_STOP) {

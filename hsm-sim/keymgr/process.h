@@ -9,8 +9,8 @@
 /* Sockets to the workers are descriptors 3 .. 3 + workers - 1; the working
  * directory is the member's. `isolated`: under an uid of its own. Returns enum hsm_exit.
  *
- * With RINGKEEP_CONTROL=first|again|recover, the next descriptor is the launcher's channel
+ * If `control` is "first", "again" or "recover", the next descriptor is the launcher's channel
  * (base/control.h). With ",tpm" appended, the one after it is a pipe that holds the MTK. */
-int hsm_keymgr_run(unsigned workers, bool isolated);
+int hsm_keymgr_run(unsigned workers, bool isolated, const char *control);
 
 #endif

@@ -22,6 +22,7 @@ from pathlib import Path
 DIR, BUILD = Path(os.environ["DIR"]), os.environ["BUILD"]
 SOCKET = str(DIR / "m1/ctl/admin.sock")
 # Arguments that a record leaves out or spells differently; and what REST needs instead of text.
+FOR_EVERY_ROLE = {"approval approve", "approval reject"}
 NOT_TEXT = ("token", "spki", "keyring_id", "to", "data", "file", "changes")
 TYPED = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "policy set": {"changes": {"33": 10}}}
 ERRORS = {int(line.split(",")[0][6:]): line.split(",")[1].strip()
@@ -111,7 +112,8 @@ def check_records(ask, door, account):
         if [(r["result"], r.get("account")) for r in found] != [(result, account)] or \
                 not all(word in found[0].get("note", "").split() for word in named) or "token=" in found[0].get("note", ""):
             wrong.append(f"{name} {arguments} gave {result}, and its records are {found}")
-    assert len(sent) > 50 and (account == "root" or {result for *_, result in sent} == {"ROLE"}), sent
+    allowed = {name for name, _, result in sent if result != "ROLE"}
+    assert len(sent) > 50 and (account == "root" or allowed == FOR_EVERY_ROLE), allowed
     return wrong
 
 

@@ -75,6 +75,7 @@ prepare() {
         admin m1 cert import demo "$DIR/client/client.crt" --pin-file "$(pin demo)"
 }
 t "an auditor, two affinity groups, two keys of one name, a certificate" prepare
+t "a keyring without a grace period" admin m1 keyring create graceless --policy 62=0 --co-pin-file "$(pin co)" --password-pin-file "$DIR/new.pin"
 # shellcheck disable=SC2034 # a case names it
 certificate=$(key list demo | awk '/certificate/ { print $1; exit }')
 
@@ -104,6 +105,7 @@ cases <<'EOF'
 2|must be host:port|member address m2 nowhere
 2|ringkeepd.conf|member address m1 127.0.0.1:1
 1|objects from all clients, and destroys it after.*add the argument: delete|keyring delete demo nothing --co-pin-file $(pin co)
+1|this permanently destroys the keyring and its 0 objects|keyring delete graceless nothing --co-pin-file $(pin co)
 1|To destroy it immediately and permanently, add: destroy|keyring delete demo other --co-pin-file $(pin co)
 5|no such deleted keyring, or its grace period has expired|keyring undelete nothing --co-pin-file $(pin co)
 4|starting with rk1-|member join rk1-nonsense --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)

@@ -20,7 +20,8 @@ TLS = ssl.create_default_context(cafile=CA)
 # The document gives types. These are values that mean something, for names whose type says too little.
 VALUES = {"keyring": "demo", "client": "demo-client", "account": "rita", "member": "m1", "role": "monitor",
           "address": "127.0.0.1:1", "spki": "ab" * 32, "needed": "1", "verbs": "status", "classes": "manage",
-          "word": "destroy", "id": "ab" * 16, "key": "ab" * 32}
+          "word": "destroy", "operation": "invite", "interval": "90d", "need": "1",
+          "approvers": "alice=SHA256:" + "A" * 43, "id": "ab" * 16, "key": "ab" * 32}
 # Refusals of a request's form, as opposed to refusals of what it asks for.
 FORM = re.compile(r"' (must be|needs|does not take)|has no argument|must have|is missing")
 # Their required argument is a file or a token that only another cluster or command can produce.

@@ -47,7 +47,7 @@ no_key() { refused_text 1 "^ringkeep: [^;]*: denied by keyring policy 28 .key_ma
 t "no key is made" no_key after
 t "nor by a program that was logged in before" asked create '^error .*policy'
 t "it still signs" asked sign '^ok '
-t "an unsupported policy is refused" refused_text 1 "not supported" krso --policy 37=1
+t "an unsupported policy is refused" refused_text 1 "not supported" krso --policy 16=1
 t "looser than the core's is refused" refused_text 1 "always 0" krso --policy 34=1
 word=$(krso --policy 28=1 --dry-run --json | json "d['word']")
 says_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring .currently [1-9]'; }

@@ -72,7 +72,7 @@ def questions(doc, jsonschema):
     """Whatever can be asked by GET is answered with the fields that the document has."""
     known = {"keyring": "demo", "client": "demo-client", "account": "rita"}
     for path, item in doc["paths"].items():
-        if "get" not in item or path == "/backup/read":  # there is no backup to read
+        if "get" not in item or path in ("/backup/read", "/approval/show"):  # this cluster has none
             continue
         needed = [p["name"] for p in item["get"]["parameters"] if p["required"]]
         query = "?" + urllib.parse.urlencode({n: known[n] for n in needed}) if needed else ""

@@ -27,6 +27,9 @@ static const struct {
     { HSM, 16, "keymgr_policies" },
     { HSM, 21, "keymgr_roles" },
     { HSM, 33, "keymgr_policies" },
+    { HSM, 40, "tests/e2e/sks_tamper_long.sh" },
+    { HSM, 46, "tests/e2e/sks_tamper.sh" },
+    { HSM, 48, "tests/e2e/sks_tamper_long.sh" },
     { HSM, 43, "hsm_multibuf_worker" },
     { HSM, 57, "keymgr_policies" },
     { HSM, 58, "keymgr_roles" },
@@ -128,6 +131,11 @@ Test(policy_coverage, no_policy_that_acts_is_without_a_test)
         char path[64], marker[64], name[64];
         cr_expect_eq(row->acts, test != NULL, "policy %u, %s", row->number, row->name);
         if (test == NULL) {
+            continue;
+        }
+        if (strchr(test, '/') != NULL) { /* a script must set the policy */
+            (void)snprintf(marker, sizeof marker, "--policy %u=", row->number);
+            cr_expect_not_null(strstr(read_all(test), marker), "%s lacks %s", test, marker);
             continue;
         }
         unit_source(test, path, sizeof path);
