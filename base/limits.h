@@ -249,6 +249,10 @@
 #define LIMIT_CERT_SERVER_DAYS 7u
 #define LIMIT_CERT_CLIENT_DAYS 825u
 #define LIMIT_CERT_CA_DAYS 3650u
+#define LIMIT_CA_EARLIER 4u         /* retired CAs whose clients can still get a new certificate */
+#define LIMIT_CA_SPREAD_S 5u        /* for every member to follow a rotation of the CA */
+#define LIMIT_CA_AFTER_SMK_S 86400u /* from an SMK rollover for cause to that of the CA */
+#define LIMIT_CA_ROWS 256u          /* clients, and secrets, in one `ca rotate status` */
 #define LIMIT_CLOCK_EARLIEST_S 1796083200u   /* 2026-12-01: a clock before this date is wrong */
 #define LIMIT_CERT_CA_MISDATED_S 2051222400u /* 2035-01-01: a CA that ends sooner is misdated */
 

@@ -224,7 +224,10 @@ enum err client_login_challenge(struct client_call *call,
     TRY(get_pins(call->client, &pins));
     TRY(ask_challenge(call, keyring_id, &arena, &reply));
     take_successors(call->client, reply, &pins);
-    const enum err e = choose_key(call, keyring_id, &pins, login, reply, &out->key);
+    client_lock(call->client);
+    const bool rotated = call->client->trust.rotated; /* logins then outlast their login key */
+    client_unlock(call->client);
+    const enum err e = choose_key(call, keyring_id, &pins, login || rotated, reply, &out->key);
     if (e == ERR_REFUSED && !login) {
         client_text_set("the cluster has a new login key: log in first");
         return ERR_LOGIN_REQUIRED;

@@ -54,6 +54,7 @@ static enum err load_identity(struct ringkeep_client *c)
     TRY(check_file(f, "certificate", f->certificate));
     TRY(check_file(f, "key", f->key));
     TRY(check_file(f, "CA certificate", f->ca));
+    client_trust_init(c);
     options.trust = TLS_TRUST_CA;
     options.cert_path = f->certificate;
     options.key_path = f->key;

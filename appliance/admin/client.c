@@ -7,6 +7,7 @@
 #include "appliance/admin/handlers.h"
 #include "appliance/periodic/certificate.h"
 #include "base/crypt/x509.h"
+#include "keyring/store/ca.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -19,6 +20,7 @@ struct registration {
     struct buf spki, certificate, login_key, identities;
     uint8_t spki_hash[X509_SPKI_HASH];
     uint64_t affinity; /* 0: none */
+    uint32_t ca_generation;
 };
 
 static void drop_registration(void *state)
@@ -101,6 +103,8 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
     m.cert = wire_data(buf_bytes(&g->certificate));
     m.has_affinity = admin_argument(r, "affinity") != NULL;
     m.affinity = g->affinity;
+    m.has_ca_generation = g->ca_generation != 0;
+    m.ca_generation = g->ca_generation;
     admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "saving the registration", on_put);
 }
 
@@ -127,6 +131,7 @@ static void issue(struct admin_request *r)
     if (!admin_find_affinity(r, view, admin_argument(r, "affinity"), &g->affinity)) {
         return;
     }
+    g->ca_generation = ca_of(row)->generation;
     const struct core_request q = { .command = CORE_ISSUE,
                                     .handle = r->handle,
                                     .number = KEYMGR_SYS_CLIENT,

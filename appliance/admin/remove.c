@@ -55,7 +55,8 @@ static const char *next_text(const struct removal *m)
     if (!m->for_cause) {
         return "its core was not contacted and keeps its copy of the SMK, which decrypts "
                "everything stored so far; this cannot be undone. If the machine may be "
-               "compromised: run ringkeep smk rollover start --for-cause, change the passwords of "
+               "compromised: run ringkeep smk rollover start --for-cause and "
+               "ringkeep ca rotate start --for-cause, change the passwords of "
                "the PO, the CO and the keyrings used there, "
                "end their sessions, and replace the keys that must stay secret";
     }
@@ -64,7 +65,8 @@ static const char *next_text(const struct removal *m)
                  "within seconds: its copies of those keys become useless, and all existing logins "
                  "end. Its copy of the SMK still decrypts everything stored so far, including the "
                  "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
-                 "rollover start --for-cause, change the passwords of "
+                 "rollover start --for-cause and "
+                 "ringkeep ca rotate start --for-cause, change the passwords of "
                  "the PO, the CO and the keyrings used there, and replace the keys that must stay "
                  "secret. Register a client again if it does not trust the new login key"
                : "every listener now rejects it, and it cannot obtain the SMK again. Its copy of "

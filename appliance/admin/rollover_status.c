@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/admin/ca_status.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/rollover/rollover.h"
@@ -212,6 +213,7 @@ static enum err put(struct admin_request *r, bool lists)
     TRY(x.progress.waiting > 0 ? rollover_each_keyring(view, put_keyring, &x) : ERR_OK);
     if (lists) {
         put_details(&x);
+        admin_ca_put_next(r);
     } else {
         const unsigned long long days = rollover_smk_age_s(r->a, c) / DAY_S;
         (void)snprintf(text, sizeof text, "%llu %s old; rollover: %s", days,

@@ -5,6 +5,7 @@
 
 #include "appliance/account/custom_role.h"
 #include "appliance/admin/audit.h"
+#include "appliance/admin/ca_status.h"
 #include "appliance/admin/reachability.h"
 #include "appliance/admin/rollover_status.h"
 #include "appliance/admin/status.h"
@@ -287,6 +288,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     custom_role_put_next(r);
     backups_put_next(r);
     admin_rollover_put(r);
+    admin_ca_put_next(r);
     if (core_port_status(r->a->port)->mtk_in_state != 0) {
         admin_text(
             r, "next",

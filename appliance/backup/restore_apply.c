@@ -355,6 +355,7 @@ void restore_cluster_begin(struct restore *x)
     from.next_account = old->next_account;
     from.recovery = old->recovery;
     from.rollover = old->rollover;
+    from.ca = old->ca;
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));
     m.cluster_id = wire_array(x->head.cluster_id, ID_SIZE);
     m.recovery_epoch = wire_array(x->recovery_epoch, ID_SIZE);

@@ -417,6 +417,11 @@ bool server_live(const struct server_conn *c)
     return !c->closing && !c->ending;
 }
 
+enum err server_peer_certificate(struct server_conn *c, struct buf *der)
+{
+    return c->tls == NULL ? ERR_IDENTITY : tls_peer_certificate(c->tls, der);
+}
+
 enum err server_peer_spki(struct server_conn *c, uint8_t out[X509_SPKI_HASH])
 {
     return c->tls == NULL ? ERR_IDENTITY : tls_peer_spki_hash(c->tls, out);

@@ -82,6 +82,7 @@ void server_release(struct server_conn *c);
 unsigned server_held(const struct server_conn *c);
 bool server_live(const struct server_conn *c); /* replies can still be delivered */
 enum err server_peer_spki(struct server_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
+enum err server_peer_certificate(struct server_conn *c, struct buf *der) MUST_USE;
 /* The peer's address, in the form of struct core_origin. Zero if local or unknown. */
 void server_peer_address(const struct server_conn *c, uint8_t out[16]);
 /* Converts a result of getpeername to that form. */

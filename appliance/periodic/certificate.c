@@ -8,7 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/periodic/ca_files.h"
 #include "appliance/request/client_listener.h"
+#include "base/crypt/x509_chain.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
@@ -30,7 +32,7 @@ static void finish(struct certificate *c, enum err e)
     certificate_cb cb = c->cb;
     c->asking = false;
     c->cb = NULL;
-    if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO &&
+    if (e != ERR_OK && e != ERR_SEALED && e != ERR_IO && e != ERR_LAGGING &&
         e != ERR_BUSY) { /* the listener reports those */
         log_warn("server certificate: %s", syserr_text(e));
     }
@@ -70,20 +72,13 @@ static enum err write_ca(const struct certificate *c, const Ringkeep__ClusterRow
     return open ? client_listener_reload(c->a->clients) : ERR_OK;
 }
 
-static bool is_same_key(struct bytes one, struct bytes other)
-{
-    uint8_t a[X509_SPKI_HASH], b[X509_SPKI_HASH];
-    return x509_cert_spki_hash(one, a) == ERR_OK && x509_cert_spki_hash(other, b) == ERR_OK &&
-           memcmp(a, b, sizeof a) == 0;
-}
-
 enum err certificate_ca(const struct appliance *a, struct bytes stored, struct buf *out)
 {
     char path[TLS_PATH];
     const uint64_t now_s = clock_wall_s(a->clock);
     settings_tls_path(a->settings, "ca.crt", path, sizeof path);
     if (!x509_cert_is_current(stored, now_s) && x509_cert_read(path, out) == ERR_OK &&
-        x509_cert_is_current(buf_bytes(out), now_s) && is_same_key(buf_bytes(out), stored)) {
+        x509_cert_is_current(buf_bytes(out), now_s) && x509_cert_same_key(buf_bytes(out), stored)) {
         return ERR_OK;
     }
     buf_clear(out);
@@ -153,15 +148,13 @@ static enum err sign_ca(struct certificate *c, const Ringkeep__ClusterRow *row)
 static void on_issued(void *arg, enum err e, const struct core_reply *reply)
 {
     struct certificate *c = arg;
-    char path[TLS_PATH];
     if (c->closed != NULL) {
         c->asking = false;
         c->closed(c->owner);
         return;
     }
-    tls_path(c, "server.crt", path);
     if (e == ERR_OK && reply != NULL) {
-        e = x509_cert_write(path, reply->section[CORE_OUT(ISSUE, certificate)]);
+        e = ca_files_write_server(c->a, reply->section[CORE_OUT(ISSUE, certificate)]);
     }
     if (e == ERR_OK && c->a->clients != NULL) {
         e = client_listener_reload(c->a->clients);
@@ -206,12 +199,14 @@ static enum err begin(struct certificate *c, bool with_ca, bool *waits)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct settings_names names;
-    bool stale_ca = false;
+    bool stale_ca = false, rotated = false;
     TRY(store_view_open(c->a->store, &view));
     TRY(query_cluster(view, &row));
     TRY(settings_names(c->a->settings, &names, NULL, 0));
-    TRY(with_ca ? write_ca(c, row, &stale_ca) : ERR_OK);
-    if (!stale_ca && !is_needed(c, &names)) {
+    TRY(ca_files_write(c->a, row, &rotated));
+    TRY(with_ca && row->ca == NULL ? write_ca(c, row, &stale_ca) : ERR_OK);
+    if (!stale_ca && !rotated && !is_needed(c, &names)) {
+        c->a->ca_stage = ca_stage(row);
         return ERR_OK;
     }
     TRY(appliance_state_check(c->a, CORE_AUTHORIZED));

@@ -22,6 +22,7 @@
 #include "appliance/state/sessions.h"
 #include "appliance/task/task.h"
 #include "base/log.h"
+#include "keyring/store/ca.h"
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
 
@@ -76,6 +77,7 @@ struct periodic {
     struct grace grace;
     int64_t clock_offset_s; /* wall clock less boot clock, in the last round */
     bool core_was_ahead;
+    bool ca_changed; /* and the TLS files do not show it yet */
 };
 
 static uint64_t now_ms(const struct periodic *d)
@@ -214,6 +216,7 @@ static void report_cluster(struct periodic *d)
     if (query_cluster(d->view, &row) != ERR_OK) {
         return;
     }
+    d->ca_changed = ca_stage(row) != d->a->ca_stage;
     if (!d->question[REPORT_MEMBERSHIP].asking &&
         (row->membership_version > d->question[REPORT_MEMBERSHIP].reported ||
          version > d->version_reported)) {
@@ -521,7 +524,7 @@ static void as_member(struct periodic *d)
     sweep(d);
     d->view = NULL;
     const bool no_listener = d->a->clients != NULL && !client_listener_listening(d->a->clients);
-    if (news || stepped || d->rounds % CERTIFICATE_ROUNDS == 0 || no_listener) {
+    if (news || stepped || d->ca_changed || d->rounds % CERTIFICATE_ROUNDS == 0 || no_listener) {
         certificate_renew(&d->certificate, NULL, NULL);
     }
 }

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "appliance/request/ca.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/searches.h"
 #include "appliance/request/security.h"
@@ -70,6 +71,7 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     client_listener_share(d, c);
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(d->a->store, &view));
+    TRY(request_ca_admit(c, view));
     if (client_check(c, view) == ERR_OK && server_know(conn) != ERR_OK) {
         log_debug("no free connection slot for client=%s", c->who);
     }
@@ -183,7 +185,10 @@ enum err client_listener_reload(struct client_listener *d)
     struct tls_context *context = NULL;
     settings_tls_path(d->a->settings, "server.key", key, sizeof key);
     settings_tls_path(d->a->settings, "server.crt", cert, sizeof cert);
-    settings_tls_path(d->a->settings, "ca.crt", ca, sizeof ca);
+    settings_tls_path(d->a->settings, "ca-clients.crt", ca, sizeof ca);
+    if (access(ca, F_OK) != 0) {
+        settings_tls_path(d->a->settings, "ca.crt", ca, sizeof ca);
+    }
     if (access(key, R_OK) != 0 || access(cert, R_OK) != 0 || access(ca, R_OK) != 0) {
         return ERR_NOTFOUND;
     }

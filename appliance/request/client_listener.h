@@ -21,6 +21,8 @@ struct client {
     struct ahead *ahead; /* owned by the listener, like `searches` */
     struct searches *searches; /* whose turn it is to search (searches.h) */
     uint32_t minor;            /* what its hello says that it takes (proto/frame.h); 0: none came */
+    uint32_t ca_generation;    /* of its certificate, if that CA was the newest at the handshake */
+    bool ca_retired;           /* that CA was retired by then: only a hello is answered */
     enum err standing;         /* ERR_OK: registered and not revoked when last looked */
     uint64_t checked_index;    /* of the view it was looked up in, +1; 0: never */
     struct store_view

@@ -407,7 +407,7 @@ void dispatch_frame(struct appliance *a, struct client *c, const struct frame *f
     r->task.origin.operation = frame->request;
     memcpy(r->task.origin.address, c->address, sizeof c->address);
     server_hold(c->conn);
-    if (check_standing(a, c) != ERR_OK) {
+    if (check_standing(a, c) != ERR_OK || (c->ca_retired && r->type != FRAME_HELLO)) {
         refuse_identity(r);
         return;
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Renews a client certificate with the same key and name. The unexpired old certificate, which the
  * core verifies, authorizes this without an officer. Loop thread. */
+#include "appliance/request/ca.h"
 #include "appliance/request/ops.h"
 #include "appliance/request/request.h"
 #include "keyring/store/query.h"
@@ -68,6 +69,11 @@ void op_renew(struct request *r)
 {
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    const Ringkeep__Renew *m = r->message;
+    if (m->has_installed) {
+        request_ca_installed(r, wire_bytes(m->installed));
+        return;
+    }
     if (request_state(r, sizeof(struct renewal), drop) == NULL) {
         return;
     }
@@ -77,11 +83,6 @@ void op_renew(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = {
-        .command = CORE_ISSUE,
-        .number = KEYMGR_SYS_CLIENT,
-        .section = { wire_bytes(cluster->ca_blob),
-                     wire_bytes(cluster->ca_cert), [5] = wire_bytes(row->cert) }
-    };
+    const struct core_request q = request_ca_renewal(cluster, row);
     request_core(r, &q, on_issued);
 }

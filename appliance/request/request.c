@@ -91,7 +91,7 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
     reply->has_recovery_epoch = 1;
     reply->recovery_epoch = wire_array(r->recovery_epoch, ID_SIZE);
     reply->has_map_epoch = 1;
-    reply->map_epoch = cluster_map_epoch(r->a->cluster);
+    reply->map_epoch = cluster_map_epoch(r->a->cluster) + r->a->ca_stage;
     if (r->type == FRAME_HELLO) {
         reply->has_minor = 1;
         reply->minor = PROTOCOL_MINOR;

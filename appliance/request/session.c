@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "appliance/request/ca.h"
 #include "appliance/task/core_port.h"
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
@@ -69,7 +70,7 @@ static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *ma
     return group;
 }
 
-static void answer_hello(struct request *r)
+static void answer_hello(struct request *r, Ringkeep__CaNews *news)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     Ringkeep__MapMember rows[LIMIT_MEMBERS], *pointers[LIMIT_MEMBERS];
@@ -79,6 +80,7 @@ static void answer_hello(struct request *r)
     map.epoch = cluster_map_epoch(r->a->cluster); /* first: never of newer members than these */
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     fill_map(members, count, rows, pointers);
+    map.epoch += r->a->ca_stage;
     map.n_members = count;
     map.members = pointers;
     static char software[] = RINGKEEP_VERSION;
@@ -90,6 +92,7 @@ static void answer_hello(struct request *r)
     cluster_id(r->a->cluster, id);
     cluster_member_id(r->a->cluster, member);
     reply.map = &map;
+    reply.ca = news;
     reply.has_cluster_id = 1;
     reply.cluster_id = wire_array(id, sizeof id);
     reply.has_member_id = 1;
@@ -100,7 +103,7 @@ static void answer_hello(struct request *r)
 static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
     r->index = e == ERR_OK ? index : r->index; /* no quorum: what this member has */
-    answer_hello(r);
+    request_ca_hello(r, answer_hello);
 }
 
 /* An application that has seen no state yet starts after a barrier, so it sees an assignment or
@@ -114,7 +117,7 @@ void op_hello(struct request *r)
     }
     r->client->minor = hello->minor;
     if (hello->has_min_index || !cluster_is_member(r->a->cluster)) {
-        answer_hello(r);
+        request_ca_hello(r, answer_hello);
         return;
     }
     request_barrier(r, FRESH_MS, on_fresh);

@@ -67,7 +67,9 @@ uint64_t rollover_smk_age_s(const struct appliance *a, const Ringkeep__ClusterRo
 {
     const uint64_t now = clock_wall_s(a->clock), switched_s = rollover_of(c)->switched_s;
     int64_t age_s = (int64_t)now - (int64_t)switched_s, left_s = 0;
-    if (switched_s == 0) {
+    if (switched_s == 0 && c->ca != NULL) {
+        age_s = (int64_t)now - (int64_t)c->ca->smk_created_s;
+    } else if (switched_s == 0) {
         const enum err e = x509_cert_remaining_s(wire_bytes(c->ca_cert), now, &left_s);
         age_s = e == ERR_OK ? INT64_C(86400) * LIMIT_CERT_CA_DAYS - left_s : 0;
     }

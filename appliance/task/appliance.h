@@ -56,6 +56,9 @@ struct appliance {
     struct audit_heads *heads;  /* likewise */
     struct resealer *resealer;  /* the same */
     struct rollover *rollover;  /* the same */
+    /* The ca_stage that the TLS files reflect. It is added to the map epoch, so that connected
+     * clients repeat their hello. */
+    uint64_t ca_stage;
     /* Tells the resealer of a search, so that it starts without delay; NULL if there is none. */
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,

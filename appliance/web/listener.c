@@ -101,7 +101,12 @@ static enum err refresh(struct web_endpoint *p, bool reload)
     }
     reload = reload || memcmp(&st.st_mtim, &p->loaded, sizeof p->loaded) != 0;
     p->loaded = st.st_mtim;
-    return reload ? load(p, cert, key) : ERR_OK;
+    if (reload) { /* appliance/periodic/ca_files.h */
+        char previous[sizeof cert];
+        settings_tls_path(s, "server-previous.crt", previous, sizeof previous);
+        return load(p, stat(previous, &st) == 0 ? previous : cert, key);
+    }
+    return ERR_OK;
 }
 
 static struct tls_context *context_of(void *arg)

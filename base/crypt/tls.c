@@ -553,14 +553,17 @@ static enum err append_certificate(const X509 *cert, struct buf *out)
     return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), FED_LIMIT);
 }
 
-enum err tls_peer_chain(struct tls_conn *c, struct buf *der)
+enum err tls_peer_certificate(struct tls_conn *c, struct buf *der)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     const X509 *cert = c->checked ? SSL_get0_peer_certificate(c->ssl) : NULL;
-    if (cert == NULL) {
-        return ERR_IDENTITY;
-    }
-    TRY(append_certificate(cert, der));
+    return cert == NULL ? ERR_IDENTITY : append_certificate(cert, der);
+}
+
+enum err tls_peer_chain(struct tls_conn *c, struct buf *der)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    TRY(tls_peer_certificate(c, der));
     const STACK_OF(X509) *others = SSL_get_peer_cert_chain(c->ssl);
     for (int i = 0; i < sk_X509_num(others); i++) {
         TRY(append_certificate(sk_X509_value(others, i), der));

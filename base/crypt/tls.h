@@ -83,6 +83,8 @@ void tls_shutdown(struct tls_conn *c);
 enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH]) MUST_USE;
 /* Whether the peer presented a certificate that has not expired. */
 bool tls_peer_is_current(struct tls_conn *c, uint64_t now_s);
+/* Appends the peer's own certificate in DER. ERR_IDENTITY: there is none. */
+enum err tls_peer_certificate(struct tls_conn *c, struct buf *der) MUST_USE;
 /* Appends the peer's certificates in DER, its own first. Only TLS_TRUST_CA has verified them.
  * Server only. ERR_IDENTITY: there is none. */
 enum err tls_peer_chain(struct tls_conn *c, struct buf *der) MUST_USE;

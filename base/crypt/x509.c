@@ -25,6 +25,7 @@
 #include "base/crypt/fresh.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
+#include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_spki.h"
 #include "base/file.h"
 #include "base/syserr.h"
@@ -353,4 +354,58 @@ enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH])
     TRY(x509_cert_spki(der, &spki));
     x509_spki_hash(buf_bytes(&spki), hash);
     return ERR_OK;
+}
+
+bool x509_cert_same_key(struct bytes one, struct bytes other)
+{
+    BUF_SCOPED a = { 0 }, b = { 0 };
+    return x509_cert_spki(one, &a) == ERR_OK && x509_cert_spki(other, &b) == ERR_OK &&
+           bytes_equal(buf_bytes(&a), buf_bytes(&b));
+}
+
+static bool is_signed(struct bytes der, struct bytes issuer, bool as_ca)
+{
+    if (crypt_init() != ERR_OK) {
+        return false;
+    }
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = NULL;
+    CERT_SCOPED *ca = NULL;
+    return parse_cert(der, &cert) == ERR_OK && parse_cert(issuer, &ca) == ERR_OK &&
+           X509_verify(cert, X509_get0_pubkey(ca)) == 1 && (!as_ca || X509_check_ca(cert) == 1);
+}
+
+bool x509_cert_signed_by(struct bytes der, struct bytes issuer)
+{
+    return is_signed(der, issuer, false);
+}
+
+bool x509_cert_links(struct bytes link, struct bytes previous, struct bytes next)
+{
+    return is_signed(link, previous, true) && is_signed(next, next, true) &&
+           x509_cert_same_key(link, next);
+}
+
+enum err x509_chain_write(const char *path, const struct bytes *der, size_t count, bool *changed)
+{
+    TRY(crypt_init());
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    BIO_SCOPED *bio = BIO_new(BIO_s_mem());
+    SECRET_SCOPED old = { 0 };
+    char *text = NULL;
+    TRY(bio != NULL ? ERR_OK : ERR_NOMEM);
+    for (size_t i = 0; i < count; i++) {
+        CERT_SCOPED *cert = NULL;
+        if (der[i].size > 0) {
+            TRY(parse_cert(der[i], &cert));
+            TRY(from_ossl(PEM_write_bio_X509(bio, cert)));
+        }
+    }
+    const long size = BIO_get_mem_data(bio, &text);
+    if (size > 0 && read_file(path, &old) == ERR_OK &&
+        bytes_equal(bytes_of(old.data, old.size), bytes_of(text, (size_t)size))) {
+        return ERR_OK;
+    }
+    *changed = true;
+    return write_bio(path, bio, 0644);
 }

@@ -86,6 +86,7 @@ struct client_conn {
     bool ready;                  /* hello answered and identity verified */
     uint32_t minor;              /* the version of requests that the member takes */
     enum err error;              /* why it is broken */
+    uint64_t trust;              /* client_trust.swaps when it was dialed */
     struct client_conn *next_all;
 };
 

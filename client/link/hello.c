@@ -61,7 +61,7 @@ static enum err take(struct ringkeep_client *c,
     conn->minor = reply->has_minor ? reply->minor : 0;
     client_call_note(c, conn->member, reply);
     learn(c, conn->member, reply);
-    return ERR_OK;
+    return reply->ca != NULL ? client_trust_follow(c, conn, reply->ca) : ERR_OK;
 }
 
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)

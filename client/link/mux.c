@@ -575,6 +575,7 @@ static void keep_session(struct ringkeep_client *c, struct client_conn *conn)
     if (fresh != NULL) {
         tls_session_drop(r->session);
         r->session = fresh;
+        r->trust = conn->trust;
         memcpy(r->address, conn->address, sizeof(r->address));
     }
     c->mux.resumed += tls_conn_resumed(conn->tls) ? 1 : 0;
@@ -583,7 +584,7 @@ static void keep_session(struct ringkeep_client *c, struct client_conn *conn)
 static void resume(struct ringkeep_client *c, struct client_conn *conn)
 {
     const struct client_resume *r = &c->mux.resume[conn->member];
-    if (r->session != NULL && strcmp(r->address, conn->address) == 0) {
+    if (r->session != NULL && r->trust == conn->trust && strcmp(r->address, conn->address) == 0) {
         tls_conn_resume(conn->tls, r->session);
     }
 }
@@ -600,16 +601,19 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
         return CLIENT_WAITS;
     }
     memcpy(address, c->members[member].address, LIMIT_ADDRESS);
+    struct tls_context *tls = client_trust_context(c);
+    const uint64_t swaps = c->trust.swaps;
     c->mux.dialing[member] = true;
     const uint64_t begun_ms = client_now_ms();
     client_unlock(c);
-    enum err e = client_conn_begin(c->tls, address, &conn);
+    enum err e = client_conn_begin(tls, address, &conn);
     client_lock(c);
     client_check_clock(c);
     c->mux.dialing[member] = false;
     client_mux_notify_changed(c);
     if (e == ERR_OK) {
         conn->member = member;
+        conn->trust = swaps;
         resume(c, conn);
         e = client_hello_put(c, conn);
         e = e == ERR_OK ? client_conn_watch(conn, c->mux.epoll) : e;

@@ -53,6 +53,7 @@ struct client_mux {
     struct client_resume {         /* by member: the newest TLS session with that address */
         char address[LIMIT_ADDRESS];
         struct tls_session *session;
+        uint64_t trust; /* a session restores the certificates that it began with */
     } resume[64];
 };
 

@@ -77,6 +77,7 @@ void client_state_free(struct ringkeep_client *c)
     free(c->slots.slot);
     buf_drop(&c->spki);
     tls_context_close(c->tls);
+    client_trust_drop(&c->trust);
     (void)pthread_mutex_destroy(&c->mutex);
     free(c);
 }

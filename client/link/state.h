@@ -13,6 +13,7 @@
 #include "client/link/catalogue.h"
 #include "client/config.h"
 #include "client/link/mux.h"
+#include "client/link/trust.h"
 #include "client/ringkeep.h"
 #include "client/stc/known.h"
 #include "proto/envelope.h"
@@ -86,6 +87,7 @@ struct ringkeep_client {
     uint64_t boot_ahead_ms;  /* lead of CLOCK_BOOTTIME, refreshed once a second */
     uint64_t boot_check_ms;  /* time of the next refresh */
     struct client_mux mux;
+    struct client_trust trust;
     uint64_t call_ms;
     struct client_member members[CLIENT_MEMBERS];
     unsigned member_end; /* entries from here on are free */

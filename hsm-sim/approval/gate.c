@@ -8,6 +8,7 @@
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
 #include "proto/backup/migration.h"
+#include "proto/ca.h"
 #include "proto/rollover.h"
 
 /* -- descriptions -- */
@@ -58,6 +59,12 @@ static enum err describe_rollover(const struct keymgr_call *call, struct approva
     approval_text_line(t, "For cause: %s", (q->mechanism & ROLLOVER_FOR_CAUSE) != 0 ? "yes" : "no");
     approval_text_line(t, "Members left out: %" PRIu64, q->mechanism >> ROLLOVER_ABSENT_SHIFT);
     return keymgr_admin(call->k, q->handle, RECORD_PO, &po); /* its row admits anyone */
+}
+
+static enum err describe_ca(const struct keymgr_call *call, struct approval_text *t)
+{
+    approval_text_line(t, "For cause: %s", call->request->number == CA_FOR_CAUSE ? "yes" : "no");
+    return ERR_OK;
 }
 
 static enum err describe_schedule(const struct keymgr_call *call, struct approval_text *t)

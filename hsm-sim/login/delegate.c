@@ -8,6 +8,7 @@
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/state/time.h"
 #include "sks/delegation.h"
 
@@ -51,7 +52,7 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(l.cluster_id, k->state.cluster_id, ID_SIZE);
     memcpy(l.account, q->section[CORE_IN(DELEGATE, account)].data, sizeof l.account);
     memcpy(l.salt, row->salt, sizeof l.salt);
-    TRY(delegation_seal(&l, k->set.tk, keymgr_out_space(out, DELEGATION_SIZE)));
+    TRY(delegation_seal(&l, keymgr_ticket_key(k), keymgr_out_space(out, DELEGATION_SIZE)));
     out->number = l.expires;
     keymgr_note(k, "login",
                 l.role == RECORD_PO ? "delegation token issued by the PO"
@@ -90,8 +91,9 @@ enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *ou
     bool newer = false;
     TRY(keymgr_section(q, 1, sizeof l.account));
     TRY(keymgr_home_see(k, q->section[CORE_IN(DELEGATION_LOGIN, cluster_record)], &newer));
-    const enum err e = delegation_open(q->section[CORE_IN(DELEGATION_LOGIN, token)], k->set.tk,
-                                       k->state.cluster_id, &l);
+    const struct bytes token = q->section[CORE_IN(DELEGATION_LOGIN, token)];
+    const enum err e =
+        delegation_open(token, keymgr_ticket_key_of(k, token), k->state.cluster_id, &l);
     if (e != ERR_OK) {
         return e == ERR_WRONG_KEY ? ERR_TICKET_EXPIRED
                                   : keymgr_refuse(k, "login", "delegation token not accepted", e);

@@ -10,6 +10,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/stc/channels.h"
 #include "sks/masking.h"
@@ -318,7 +319,7 @@ static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
     TRY(settle_login(job, out));
     enum err e = make_ticket(job, &t);
     if (e == ERR_OK) {
-        e = ticket_seal(&t, job->k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
+        e = ticket_seal(&t, keymgr_ticket_key(job->k), keymgr_out_space(out, BLOB_TICKET_SIZE));
     }
     ticket_wipe(&t);
     TRY(e);
@@ -381,7 +382,7 @@ static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymg
     struct keymgr *k = job->k;
     struct record *r = &job->record;
     TRY(make_ticket(job, t));
-    TRY(ticket_seal(t, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE)));
+    TRY(ticket_seal(t, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE)));
     MASKING_SCOPED masking = { 0 };
     TRY(masking_unwrap(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id, job->kk, &masking));
     TRY(masking_wrap(&masking, job->copy.kk_id, job->copy.kk, &r->annex));
@@ -400,7 +401,7 @@ static enum err give_copy(struct keymgr_job *job, struct ticket *t, struct keymg
     memcpy(t->keyring_id, job->copy.id, ID_SIZE);
     memcpy(t->kk_id, job->copy.kk_id, ID_SIZE);
     memcpy(t->kk, job->copy.kk, CRYPT_KEY);
-    return ticket_seal(t, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
+    return ticket_seal(t, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
 static enum err finish_copy(struct keymgr_job *job, struct keymgr_out *out)

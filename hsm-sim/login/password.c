@@ -7,6 +7,7 @@
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/share.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "proto/password.h"
 
 #define CHALLENGE_MS (UINT64_C(1000) * LIMIT_CHALLENGE_S)
@@ -106,6 +107,7 @@ enum err keymgr_envelope_open(struct keymgr *k,
     if (cause == ERR_OK) {
         const uint8_t *key = e->by_lk ? k->set.lk_private : k->state.ak_private;
         cause = envelope_pin_open(e->envelope, key, bound, out);
+        cause = cause != ERR_OK && e->by_lk && keymgr_login_key_is_new(k) ? ERR_LAGGING : cause;
     }
     cause = cause == ERR_OK ? check_purpose(k, e, out) : cause;
     if (cause != ERR_OK) {

@@ -12,6 +12,7 @@
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/shares.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/stc/channels.h"
 #include "sks/continuation.h"
@@ -125,11 +126,12 @@ static enum err open_ticket(struct keymgr *k,
     uint8_t tk_id[ID_SIZE];
     enum err e = blob_ticket_parse(sealed, &h);
     if (e == ERR_OK) {
-        TRY(smk_tk_id(k->set.tk, tk_id));
+        const uint8_t *tk = keymgr_ticket_key_of(k, sealed);
+        TRY(smk_tk_id(tk, tk_id));
         if (!keymgr_same_id(tk_id, h.tk_id)) {
             return ERR_TICKET_EXPIRED;
         }
-        e = ticket_open(sealed, k->set.tk, record->owner_id, out);
+        e = ticket_open(sealed, tk, record->owner_id, out);
     }
     return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "ticket", "ticket not accepted", e);
 }
@@ -241,7 +243,7 @@ enum err keymgr_session_refresh(struct keymgr_call *call, struct keymgr_out *out
     const uint64_t life_s =
         h->ticket.expires - h->ticket.issued; /* as policy 56 was at its login */
     TRY(ticket_refresh(&h->ticket, keymgr_now_s(k), life_s));
-    return ticket_seal(&h->ticket, k->set.tk, keymgr_out_space(out, BLOB_TICKET_SIZE));
+    return ticket_seal(&h->ticket, keymgr_ticket_key(k), keymgr_out_space(out, BLOB_TICKET_SIZE));
 }
 
 /* Objects are sealed under other SMKs after a migration or a rollover. */
@@ -356,9 +358,12 @@ enum err keymgr_session_sys_key(struct keymgr_call *call, struct keymgr_out *out
     if (call->request->number == KEYMGR_SYS_CLIENT) {
         TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
     }
+    CA_ROTATION_SCOPED rotation = { .phase = CA_IDLE };
+    TRY(keymgr_rotation(k, &rotation));
     keymgr_out_put(out, k->opener[SMK_SYSTEM].key[0].key, CRYPT_KEY);
     keymgr_out_put(out, k->smk_id, ID_SIZE);
     keymgr_out_put(out, k->state.cluster_id, ID_SIZE);
+    keymgr_out_put(out, rotation.key, get_u32(rotation.generation) != 0 ? sizeof rotation.key : 0);
     return ERR_OK;
 }
 

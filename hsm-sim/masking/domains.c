@@ -8,6 +8,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "proto/domain_secret.h"
 #include "sks/domain.h"
 
@@ -42,8 +43,8 @@ static enum err take_secret(struct keymgr *k,
     TRY(keymgr_admin(k, q->handle, RECORD_CO, &co));
     TRY(keymgr_envelope_open(k, &e, &pin));
     TRY(keymgr_set_check(k, co, &pin));
-    if (ticket_open(q->section[CORE_IN(DOMAIN_ADD, ticket)], k->set.tk, r->owner_id, &krso) !=
-            ERR_OK ||
+    const struct bytes ticket = q->section[CORE_IN(DOMAIN_ADD, ticket)];
+    if (ticket_open(ticket, keymgr_ticket_key_of(k, ticket), r->owner_id, &krso) != ERR_OK ||
         krso.role != RECORD_KRSO || krso.epoch != r->epoch ||
         envelope_pin_check_set(&pin, krso.ts) != ERR_OK) {
         return keymgr_refuse(k, "role", "the KRSO did not log in to add this domain", ERR_ROLE);
@@ -59,6 +60,7 @@ static enum err give(struct keymgr *k,
                      const struct domains *d,
                      struct keymgr_out *out)
 {
+    TRY(ca_exposure_note_domains(&k->state.home.annex, &r->annex));
     TRY(annex_put(&r->annex, ANNEX_DOMAINS, domains_bytes(d)));
     return keymgr_record_give(k, r, out);
 }

@@ -9,6 +9,7 @@
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
+#include "sks/ca_rotation.h"
 #include "sks/container.h"
 #include "sks/masking.h"
 
@@ -67,6 +68,7 @@ static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_o
         return ERR_OK;
     }
     memcpy(call->act->record.object, keys.key[0].id, ID_SIZE);
+    TRY(ca_exposure_note_masking(&call->k->state.home.annex, &r.annex, before, keys.count));
     TRY(masking_wrap(&keys, h->ticket.kk_id, h->ticket.kk, &r.annex));
     return keymgr_record_give(call->k, &r, out);
 }

@@ -10,6 +10,7 @@
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/shares.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/state/time.h"
 
 #ifdef RINGKEEP_TEST_HOOKS
@@ -47,6 +48,7 @@ static void deauthorize(struct keymgr *k)
     bytes_wipe(k->opener, sizeof k->opener);
     bytes_wipe(k->lk_pub, sizeof k->lk_pub);
     bytes_wipe(k->smk_id, sizeof k->smk_id);
+    bytes_wipe(&k->rotation, sizeof k->rotation);
     k->login_key_s = 0;
     k->list_version = 0;
 }
@@ -190,8 +192,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
 {
     struct keymgr_state *s = &k->state;
     uint8_t sealed[SMK_SET_SEALED];
-    if (k->authorized &&
-        !secret_equal(bytes_of(k->set.tk, CRYPT_KEY), bytes_of(m->set->tk, CRYPT_KEY))) {
+    if (k->authorized && !keymgr_ticket_key_continues(k, m->set)) {
         end_logins(k); /* another member has ended them */
     }
     TRY(k->authorized ? keymgr_shares_follow(k, m->set) : ERR_OK);
@@ -201,7 +202,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     memmove(s->domain_id, m->domain_id, ID_SIZE);
     memmove(s->dk, m->dk, sizeof s->dk);
     memcpy(s->set, sealed, sizeof sealed);
-    s->home = *m->home;
+    memmove(&s->home, m->home, sizeof s->home);
     s->membership_size = m->membership.size;
     memcpy(s->membership, m->membership.data, m->membership.size);
     if (m->set->lk_version > s->lk_version) {

@@ -54,6 +54,12 @@ struct keymgr {
     uint64_t list_version; /* version of the membership list whose I it signs; 0: none */
     uint8_t login_key[ENVELOPE_LOGIN_KEY];
     uint64_t login_key_s;
+    struct {
+        uint8_t tk[CRYPT_KEY];    /* the next one (ticket_keys.h) */
+        uint64_t in_flight_ms;    /* until then, envelopes for the previous LK may arrive */
+        uint64_t handle, version; /* what CA_START authorized: for whom, on which cluster record */
+        uint8_t phase;
+    } rotation;
     uint64_t stored_latest_s;   /* the latest time seen, as on disk */
     uint64_t ahead_s, ahead_ms; /* the wall clock when it was last ahead, and the boot clock then */
     struct keymgr_handles *handles;

@@ -10,6 +10,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/shares.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/stc/identities.h"
 #include "sks/masking.h"
 
@@ -241,7 +242,7 @@ enum err keymgr_home_seen(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_home_see(
         call->k, call->request->section[CORE_IN(CLUSTER_RECORD_SEEN, cluster_record)], &newer));
     out->number = call->k->state.home.version;
-    return ERR_OK;
+    return keymgr_ticket_keys_settle(call->k);
 }
 
 /* Only a core with the PO logged in can make a membership list that removes a member. The member's

@@ -12,8 +12,10 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "base/crypt/digest.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/key/template.h"
+#include "sks/ca_rotation.h"
 
 #define BACK_S 3600
 #define DAY_S 86400
@@ -65,11 +67,37 @@ static void free_bn(BIGNUM **n)
 
 /* -- keys ------------------------------------------------------------------------------ */
 
+/* Hashes of the CA's key and the earlier ones. All zero until the first rotation. */
+struct lineage {
+    uint8_t key[1 + LIMIT_CA_EARLIER][CA_KEY_HASH];
+};
+
+static enum err hash_key(const EVP_PKEY *key, uint8_t out[CA_KEY_HASH])
+{
+    uint8_t *der = NULL;
+    const int size = key != NULL ? i2d_PUBKEY(key, &der) : 0;
+    if (size <= 0) {
+        return ERR_DATA_INVALID;
+    }
+    const struct bytes spki = bytes_of(der, (size_t)size);
+    digest_sha256(&spki, 1, out);
+    OPENSSL_free(der);
+    return ERR_OK;
+}
+
+static bool is_among_newest(const struct lineage *l, size_t count, const EVP_PKEY *key)
+{
+    uint8_t hash[CA_KEY_HASH];
+    return hash_key(key, hash) == ERR_OK &&
+           memmem(l->key, count * sizeof hash, hash, sizeof hash) != NULL;
+}
+
 /* The key manager decides whether this handle may have the key for this purpose. */
 static enum err system_ring(struct worker *w,
                             uint64_t handle,
                             enum keymgr_sys what,
                             struct bytes name,
+                            struct lineage *lineage,
                             struct seal_ring *ring)
 {
     static const uint8_t none[ID_SIZE];
@@ -78,6 +106,10 @@ static enum err system_ring(struct worker *w,
     };
     struct core_reply reply;
     enum err e = worker_ask(w, &ask, &reply);
+    memset(lineage, 0, sizeof *lineage);
+    if (e == ERR_OK && reply.section[CORE_OUT(SYS_KEY, ca_keys)].size == sizeof *lineage) {
+        memcpy(lineage, reply.section[CORE_OUT(SYS_KEY, ca_keys)].data, sizeof *lineage);
+    }
     if (e == ERR_OK && (reply.section[CORE_OUT(SYS_KEY, key)].size != CRYPT_KEY ||
                         reply.section[CORE_OUT(SYS_KEY, smk_id)].size != ID_SIZE ||
                         reply.section[CORE_OUT(SYS_KEY, cluster_id)].size != ID_SIZE)) {
@@ -115,10 +147,11 @@ static enum err load_ca_key(const uint8_t *material, EVP_PKEY **out)
     return ERR_OK;
 }
 
-/* For ISSUE: what for, and its handle by whose right. */
+/* ERR_LAGGING: the cluster record that this core has seen names another CA. */
 static enum err open_ca_key(struct worker *w,
                             const struct core_request *r,
                             enum keymgr_sys what,
+                            struct lineage *lineage,
                             EVP_PKEY **out)
 {
     const struct bytes blob = r->section[CORE_IN(ISSUE, blob)];
@@ -131,7 +164,7 @@ static enum err open_ca_key(struct worker *w,
     if (header.kind != BLOB_SYSTEM) {
         return ERR_REFUSED;
     }
-    TRY(system_ring(w, r->handle, what, r->section[CORE_IN(ISSUE, name)], &ring));
+    TRY(system_ring(w, r->handle, what, r->section[CORE_IN(ISSUE, name)], lineage, &ring));
     e = seal_open(blob, &ring, &source, SEAL_K, w->plain.data, w->plain.size, &opened);
     TRY(worker_blob_error(e));
     e = ERR_KEY_TYPE;
@@ -140,7 +173,9 @@ static enum err open_ca_key(struct worker *w,
         e = load_ca_key(opened.info.material.data, out);
     }
     seal_opened_wipe(&opened, w->plain.data, blob.size - BLOB_OVERHEAD);
-    return e;
+    TRY(e);
+    const bool first = bytes_all_zero(bytes_of(lineage, sizeof *lineage));
+    return first || is_among_newest(lineage, 1, *out) ? ERR_OK : ERR_LAGGING;
 }
 
 /* -- certificates ------------------------------------------------------------------------- */
@@ -229,16 +264,11 @@ static bool printable(struct bytes text, const char *more)
 #define NAME_CHARACTERS " .,-_@:/+()"
 #define ALT_CHARACTERS ".-:*_"
 
-static enum err make_ca(struct worker *w, EVP_PKEY *key, struct bytes label, struct answer *a)
+/* Completes x, which has its subject. */
+static enum err make_ca(struct worker *w, EVP_PKEY *key, X509 *x, struct answer *a)
 {
-    X509_SCOPED *x = X509_new();
-    X509_NAME *name;
-    if (x == NULL || !set_basics(w, x, KEYMGR_SYS_CA)) {
-        return ERR_CRYPTO;
-    }
-    name = X509_get_subject_name(x);
-    if (!add_name(name, "O", bytes_of_text("Ringkeep")) || !add_name(name, "CN", label) ||
-        X509_set_issuer_name(x, name) != 1 || X509_set_pubkey(x, key) != 1 ||
+    if (!set_basics(w, x, KEYMGR_SYS_CA) ||
+        X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, key) != 1 ||
         !add_extension(x, x, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
         !add_extension(x, x, NID_key_usage, "critical,keyCertSign,cRLSign") ||
         !add_extension(x, x, NID_subject_key_identifier, "hash") ||
@@ -248,10 +278,10 @@ static enum err make_ca(struct worker *w, EVP_PKEY *key, struct bytes label, str
     return add_der(x, a);
 }
 
-enum err worker_ca_create(struct worker *w, const struct core_request *r, struct answer *a)
+static enum err generate_ca_key(struct worker *w, EVP_PKEY **key, struct answer *a)
 {
     RING_SCOPED ring = { 0 };
-    PKEY_SCOPED *key = NULL;
+    struct lineage lineage;
     OBJECT_SCOPED o = { .kind = BLOB_SYSTEM,
                         .origin = OBJECT_GENERATED,
                         .class = SEAL_CLASS_PRIVATE,
@@ -260,11 +290,7 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
     struct key_info info;
     uint8_t id[ID_SIZE], *material = w->material.data;
     enum err e;
-    if (r->number != 0 ||
-        !printable(r->section[CORE_IN(CA_CREATE, cluster_label)], NAME_CHARACTERS)) {
-        return ERR_ATTRIBUTE;
-    }
-    TRY(system_ring(w, 0, KEYMGR_SYS_CA, bytes_of(NULL, 0), &ring));
+    TRY(system_ring(w, 0, KEYMGR_SYS_CA, bytes_of(NULL, 0), &lineage, &ring));
     TRY(crypt_random(id, sizeof id));
     TRY(object_begin(&o, bytes_of(id, sizeof id)));
     TRY(fastkey_ec_generate(w->mech.ec, SEAL_CURVE_P256, material));
@@ -275,11 +301,26 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
         e = worker_seal(&ring, &o, id, &info, a);
     }
     if (e == ERR_OK) {
-        e = load_ca_key(material, &key);
+        e = load_ca_key(material, key);
     }
     bytes_wipe(material, P256_SCALAR + P256_POINT);
-    TRY(e);
-    return make_ca(w, key, r->section[CORE_IN(CA_CREATE, cluster_label)], a);
+    return e;
+}
+
+enum err worker_ca_create(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    const struct bytes label = r->section[CORE_IN(CA_CREATE, cluster_label)];
+    PKEY_SCOPED *key = NULL;
+    X509_SCOPED *x = X509_new();
+    if (r->number != 0 || !printable(label, NAME_CHARACTERS)) {
+        return ERR_ATTRIBUTE;
+    }
+    if (x == NULL || !add_name(X509_get_subject_name(x), "O", bytes_of_text("Ringkeep")) ||
+        !add_name(X509_get_subject_name(x), "CN", label)) {
+        return ERR_CRYPTO;
+    }
+    TRY(generate_ca_key(w, &key, a));
+    return make_ca(w, key, x, a);
 }
 
 /* -- issuing ---------------------------------------------------------------------------------- */
@@ -397,6 +438,16 @@ static enum err parse_old(struct bytes der, EVP_PKEY *ca_key, uint64_t now_s, X5
     return ERR_OK;
 }
 
+/* The key of the CA that issued the certificate to renew, if the request names one. */
+static enum err find_issuer(struct bytes der, const struct lineage *lineage, EVP_PKEY **out)
+{
+    const uint8_t *at = der.data;
+    X509_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
+    *out = x != NULL ? X509_get_pubkey(x) : NULL;
+    return der.size == 0 || is_among_newest(lineage, 1 + LIMIT_CA_EARLIER, *out) ? ERR_OK
+                                                                                 : ERR_REFUSED;
+}
+
 /* Whose certificate it is to be: of a key and a name, or of the old one. */
 static enum err set_owner(struct worker *w, const struct core_request *r, EVP_PKEY *ca_key, X509 *x)
 {
@@ -423,7 +474,8 @@ static enum err redate_ca(struct worker *w, const struct core_request *r, struct
     PKEY_SCOPED *key = NULL;
     X509_SCOPED *ca = NULL;
     time_t now = (time_t)clock_wall_s(w->clock);
-    TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &key));
+    struct lineage lineage;
+    TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &lineage, &key));
     TRY(parse_ca(r->section[CORE_IN(ISSUE, certificate)], key, &ca));
     time_t misdated = now < LIMIT_CERT_CA_MISDATED_S ? now : LIMIT_CERT_CA_MISDATED_S;
     const bool wrong = X509_cmp_time(X509_get0_notBefore(ca), &now) > 0 ||
@@ -445,6 +497,8 @@ static const char *const purposes[] = {
 enum err worker_issue(struct worker *w, const struct core_request *r, struct answer *a)
 {
     PKEY_SCOPED *ca_key = NULL;
+    PKEY_SCOPED *issuer = NULL;
+    struct lineage lineage;
     X509_SCOPED *ca = NULL;
     X509_SCOPED *x = X509_new();
     const bool renews = r->section[CORE_IN(ISSUE, certificate)].size > 0;
@@ -456,12 +510,14 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
                 : !printable(r->section[CORE_IN(ISSUE, name)], NAME_CHARACTERS))) {
         return ERR_ATTRIBUTE;
     }
-    TRY(open_ca_key(w, r, renews ? KEYMGR_SYS_SERVER : (enum keymgr_sys)r->number, &ca_key));
+    TRY(open_ca_key(w, r, renews ? KEYMGR_SYS_SERVER : (enum keymgr_sys)r->number, &lineage,
+                    &ca_key));
     TRY(parse_ca(r->section[CORE_IN(ISSUE, ca_certificate)], ca_key, &ca));
     if (x == NULL) {
         return ERR_NOMEM;
     }
-    TRY(set_owner(w, r, ca_key, x));
+    TRY(find_issuer(r->section[CORE_IN(ISSUE, issuer)], &lineage, &issuer));
+    TRY(set_owner(w, r, issuer != NULL ? issuer : ca_key, x));
     if (!set_basics(w, x, (enum keymgr_sys)r->number) ||
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
@@ -478,4 +534,53 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
         return ERR_CRYPTO;
     }
     return add_der(x, a);
+}
+
+/* -- rotation --------------------------------------------------------------------------------- */
+
+_Static_assert(CORE_IN(CA_REPLACE, blob) == CORE_IN(ISSUE, blob), "both use open_ca_key");
+
+/* Adds the cluster record that names the new key. Fails unless CA_START has authorized it. */
+static enum err add_record(
+    struct worker *w, uint64_t handle, EVP_PKEY *const pair[2], bool *overlap, struct answer *a)
+{
+    uint8_t keys[2][CA_KEY_HASH];
+    struct core_reply reply;
+    TRY(hash_key(pair[0], keys[0]));
+    TRY(hash_key(pair[1], keys[1]));
+    const struct core_request ask = { .command = CORE_CA_RECORD,
+                                      .handle = handle,
+                                      .section = { bytes_of(keys, sizeof keys) } };
+    TRY(worker_ask(w, &ask, &reply));
+    *overlap = reply.number == CA_OVERLAP;
+    return answer_copy(a, reply.section[CORE_OUT(CA_RECORD, cluster_record)]);
+}
+
+/* The subject stays, so the link is self-issued and exempt from pathlen:0 (RFC 5280 6.1.4). */
+enum err worker_ca_replace(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    PKEY_SCOPED *old_key = NULL;
+    PKEY_SCOPED *key = NULL;
+    X509_SCOPED *old = NULL;
+    X509_SCOPED *x = X509_new();
+    struct lineage lineage;
+    bool overlap = false;
+    TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &lineage, &old_key));
+    TRY(parse_ca(r->section[CORE_IN(CA_REPLACE, ca_certificate)], old_key, &old));
+    if (X509_verify(old, old_key) != 1 || X509_check_ca(old) != 1) {
+        return ERR_REFUSED;
+    }
+    TRY(x != NULL && X509_set_subject_name(x, X509_get_subject_name(old)) == 1 ? ERR_OK
+                                                                               : ERR_NOMEM);
+    TRY(generate_ca_key(w, &key, a));
+    TRY(make_ca(w, key, x, a));
+    EVP_PKEY *const pair[] = { key, old_key };
+    TRY(add_record(w, r->handle, pair, &overlap, a));
+    if (!overlap) {
+        return ERR_OK;
+    }
+    const bool linked = set_serial(x) &&
+                        add_extension(x, old, NID_authority_key_identifier, "keyid:always") &&
+                        X509_sign(x, old_key, EVP_sha256()) > 0;
+    return linked ? add_der(x, a) : ERR_CRYPTO;
 }

@@ -31,6 +31,10 @@ static enum err write_client(struct apply *a,
     }
     row.name = put->name;
     row.cert = put->cert;
+    if (put->has_ca_generation) {
+        row.has_ca_generation = 1;
+        row.ca_generation = put->ca_generation;
+    }
     if (put->has_affinity) {
         row.has_affinity = put->affinity != 0;
         row.affinity = put->affinity;

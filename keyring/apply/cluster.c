@@ -89,6 +89,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.next_account = from->next_account;
         row.has_recovery = row.has_successors = row.has_restoring = row.restoring = 1;
         row.recovery = from->recovery;
+        row.ca = from->ca;
         row.successors = from->successors;
     }
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
@@ -120,6 +121,7 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
         rollover.due_s = a->stamp + rollover.every_s;
         row.rollover = &rollover;
     }
+    TRY(put->ca != NULL ? apply_ca_change(a, put->ca, &row) : ERR_OK);
     row.cluster_record = put->record;
     row.cluster_record_version = fresh.version;
     a->out->number = fresh.version;

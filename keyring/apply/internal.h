@@ -77,6 +77,11 @@ void apply_rollover_forget(const struct apply *a,
 /* In a shallow copy of the row, gives up a rollover that has not switched. */
 struct Ringkeep__RolloverRow;
 void apply_rollover_abort(struct Ringkeep__RolloverRow *r);
+/* ca.c: validates the change, and makes it in `row`, which then borrows from it. */
+struct Ringkeep__CaChange;
+enum err apply_ca_change(const struct apply *a,
+                         const struct Ringkeep__CaChange *m,
+                         struct Ringkeep__ClusterRow *row) MUST_USE;
 /* Deletes a few rows of deleted keyrings; bounded work after each command. */
 enum err apply_keyrings_sweep(struct apply *a) MUST_USE;
 /* Validate and write a MemberRow, both in ClusterInit and later. The row is checked against a

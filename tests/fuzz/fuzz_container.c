@@ -2,6 +2,7 @@
 /* Fuzzes containers, their bodies and password lists, masking keys, and the messages and secrets of
  * cloning domains. Every input goes to every parser. */
 #include "proto/domain_secret.h"
+#include "sks/ca_rotation.h"
 #include "sks/container.h"
 #include "sks/domain.h"
 #include "sks/masking.h"
@@ -55,6 +56,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bytes sealed;
     containers(in);
     fuzz_must(masking_unwrap(in, zero, zero, &keys) != ERR_OK || keys.count == 0, "no forged key");
+    struct ca_rotation rotation;
+    fuzz_must(ca_rotation_decode(in, &rotation) != ERR_OK || rotation.phase <= CA_FOR_CAUSE,
+              "a rotation has a known phase");
     fuzz_must(domains_decode(in, &d) != ERR_OK || bytes_equal(domains_bytes(&d), in),
               "domains have one encoding");
     fuzz_must(domain_offer_check(in, &one_domain, &offer, &common) != ERR_OK || offer.policies == 0,

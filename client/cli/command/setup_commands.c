@@ -199,12 +199,15 @@ enum err cli_member_remove(struct cli *s)
     return output_reply(s, &r);
 }
 
-enum err cli_rollover_start(struct cli *s)
+enum err cli_rotation(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_ask ask = ask_of(s);
     if (s->options.for_cause) {
         ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "for_cause", .text = "yes" };
+    }
+    if (s->options.force) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "force", .text = "yes" };
     }
     if (s->options.without != NULL) {
         ask.extra[ask.extra_count++] =

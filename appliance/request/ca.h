@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Moves clients to a new CA (docs/internals/ca-rotation.md). Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_REQUEST_CA_H
+#define RINGKEEP_APPLIANCE_REQUEST_CA_H
+
+#include "appliance/request/request.h"
+#include "keyring/store/ca.h"
+
+struct Ringkeep__CaNews;
+
+/* After the handshake: notes which CA issued the client's certificate. */
+enum err request_ca_admit(struct client *c, const struct store_view *view) MUST_USE;
+/* Renews the client's registered certificate. Borrows from both rows. */
+struct core_request request_ca_renewal(const struct Ringkeep__ClusterRow *cluster,
+                                       const struct Ringkeep__ClientRow *client);
+/* Calls `answer` with what a hello's reply says about the CA, or NULL; or fails the request. */
+typedef void (*request_ca_cb)(struct request *r, struct Ringkeep__CaNews *news);
+void request_ca_hello(struct request *r, request_ca_cb answer);
+/* Records that the client has stored this certificate and its CA. Ends the request. */
+void request_ca_installed(struct request *r, struct bytes certificate);
+
+#endif

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `client trust`: installs the CA with a given fingerprint, and a certificate from it. The members
+ * are not authenticated yet, so they are sent nothing but a hello. */
+#include <string.h>
+
+#include "base/crypt/digest.h"
+#include "base/crypt/x509_chain.h"
+#include "base/syserr.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
+#include "client/cli/internal.h"
+#include "client/link/call.h"
+
+/* Also as `openssl x509 -fingerprint -sha256` prints it. */
+static enum err parse_fingerprint(const char *text, uint8_t out[DIGEST_SIZE])
+{
+    char digits[2 * DIGEST_SIZE + 1] = "";
+    size_t count = 0;
+    for (; *text != '\0' && count < sizeof digits - 1; text++) {
+        if (*text != ':') {
+            digits[count++] = (char)(*text >= 'A' && *text <= 'F' ? *text - 'A' + 'a' : *text);
+        }
+    }
+    return *text == '\0' && count == sizeof digits - 1 ? hex_to(digits, out, DIGEST_SIZE)
+                                                       : ERR_USAGE;
+}
+
+static enum err ask(const struct client_config *f,
+                    const char *address,
+                    struct message_arena **arena,
+                    Ringkeep__Reply **reply)
+{
+    const struct tls_options options = { .trust = TLS_TRUST_PINNED,
+                                         .cert_path = f->certificate,
+                                         .key_path = f->key };
+    const uint64_t deadline_ms = client_now_ms() + LIMIT_REQUEST_MS;
+    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
+    struct tls_context *tls = NULL;
+    struct client_conn *conn = NULL;
+    hello.major = PROTOCOL_MAJOR;
+    hello.minor = PROTOCOL_MINOR;
+    TRY(tls_context_open(&options, &tls));
+    enum err e = client_conn_open(tls, address, deadline_ms, &conn);
+    e = e == ERR_OK ? client_conn_exchange(conn, FRAME_HELLO, &hello, deadline_ms, arena, reply)
+                    : e;
+    client_conn_close(conn, true);
+    tls_context_close(tls);
+    return e == ERR_OK ? err_from_wire((*reply)->error) : e;
+}
+
+/* ERR_REFUSED: the member has another CA, or that CA does not know this client's key. */
+static enum err install(const struct client_config *f, const char *address, const uint8_t *wanted)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *reply = NULL;
+    BUF_SCOPED own = { 0 };
+    uint8_t hash[DIGEST_SIZE];
+    TRY(ask(f, address, &arena, &reply));
+    if (reply->ca == NULL) {
+        return ERR_REFUSED;
+    }
+    TRY(x509_cert_read(f->certificate, &own));
+    const struct bytes ca = client_pb_bytes(reply->ca->ca);
+    const struct bytes fresh =
+        reply->ca->certificate.len > 0 ? client_pb_bytes(reply->ca->certificate) : buf_bytes(&own);
+    digest_sha256(&ca, 1, hash);
+    if (memcmp(hash, wanted, sizeof hash) != 0 || !x509_cert_signed_by(fresh, ca) ||
+        !x509_cert_same_key(fresh, buf_bytes(&own))) {
+        return ERR_REFUSED;
+    }
+    TRY(x509_cert_write(f->ca, ca));
+    return x509_cert_write(f->certificate, fresh);
+}
+
+/* Over a verified connection, so that the cluster stops listing this client. */
+static enum err confirm(struct client_call *call, void *arg)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *reply = NULL;
+    Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
+    BUF_SCOPED own = { 0 };
+    (void)arg;
+    TRY(x509_cert_read(call->client->config.certificate, &own));
+    m.has_installed = 1;
+    m.installed = client_pb_of(own.data, own.size);
+    return client_call_exchange(call, FRAME_RENEW, &m, &arena, &reply);
+}
+
+static enum err finish(struct cli *s, struct ringkeep_client *c)
+{
+    struct client_request r = { .attempt = confirm };
+    const enum err e = client_call_run(c, &r);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "the new CA is installed, but telling the cluster");
+    }
+    if (s->options.json) {
+        client_use_ok(s);
+    } else {
+        (void)fprintf(s->out, "written  %s\nwritten  %s\n", c->config.ca, c->config.certificate);
+    }
+    return ERR_OK;
+}
+
+static enum err explain(struct cli *s, enum err e)
+{
+    if (e == ERR_IO) {
+        return cli_error(s, e, "%s: run this as the owner of the client's directory",
+                         syserr_text(e));
+    }
+    if (e == ERR_REFUSED) {
+        return cli_error(
+            s, e,
+            "no member offers a new CA with this fingerprint, and nothing was changed: "
+            "check it with your administrator (ringkeep ca rotate status)");
+    }
+    if (e == ERR_TLS || e == ERR_IDENTITY) {
+        return cli_error(s, e,
+                         "the members refuse this client's certificate as revoked, expired or too "
+                         "old: register this client again");
+    }
+    return client_use_fail(s, e, "fetching the new CA");
+}
+
+enum err cli_client_trust(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    uint8_t wanted[DIGEST_SIZE];
+    enum err kept = ERR_UNREACHABLE;
+    if (parse_fingerprint(s->argument[0], wanted) != ERR_OK) {
+        return cli_error(s, ERR_USAGE,
+                         "give the CA's fingerprint: the 64 hexadecimal digits that ringkeep ca "
+                         "rotate status shows on a member");
+    }
+    TRY(client_use_open(s, &c));
+    for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
+        for (const struct client_member *m = at->members; m < at->members + at->member_end; m++) {
+            const enum err e = m->used ? install(&at->config, m->address, wanted) : kept;
+            if (e == ERR_OK || e == ERR_IO) {
+                return e == ERR_OK ? finish(s, at) : explain(s, e);
+            }
+            kept = e == ERR_UNREACHABLE || e == ERR_TIMEOUT ? kept : e;
+        }
+    }
+    return explain(s, kept);
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A new CA is accepted only with a link from the first one in ca.crt, which no daemon can obtain
+ * without the PO. ca.crt is written first, so the files work together after a crash. */
+#include "client/link/trust.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/crypt/x509_chain.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "client.pb-c.h"
+#include "client/base/pb.h"
+#include "client/base/text.h"
+#include "client/link/state.h"
+
+static uint64_t file_stamp(const char *path)
+{
+    struct stat s;
+    if (stat(path, &s) != 0) {
+        return 0;
+    }
+    return (uint64_t)s.st_ctim.tv_sec * 1000000000u + (uint64_t)s.st_ctim.tv_nsec + s.st_ino;
+}
+
+static uint64_t stamp(const struct client_config *f)
+{
+    return file_stamp(f->ca) + file_stamp(f->certificate);
+}
+
+void client_trust_init(struct ringkeep_client *c)
+{
+    c->trust.stamp = stamp(&c->config);
+}
+
+void client_trust_drop(struct client_trust *t)
+{
+    tls_context_close(t->current);
+    tls_context_close(t->next);
+}
+
+/* Logins are bound to the client's key, so another key requires a restart. */
+static enum err reload(struct ringkeep_client *c)
+{
+    const struct tls_options options = { .trust = TLS_TRUST_CA,
+                                         .cert_path = c->config.certificate,
+                                         .key_path = c->config.key,
+                                         .ca_path = c->config.ca,
+                                         .resumption = true };
+    const uint64_t now = stamp(&c->config);
+    struct tls_context *context = NULL;
+    BUF_SCOPED own = { 0 };
+    uint8_t hash[X509_SPKI_HASH];
+    if (now == c->trust.stamp) {
+        return ERR_OK;
+    }
+    TRY(x509_cert_read(c->config.certificate, &own));
+    TRY(x509_cert_spki_hash(buf_bytes(&own), hash));
+    TRY(memcmp(hash, c->spki_hash, sizeof hash) == 0 ? ERR_OK : ERR_IDENTITY);
+    TRY(tls_context_open(&options, &context));
+    tls_context_close(c->trust.next);
+    c->trust.next = context;
+    c->trust.stamp = now;
+    return ERR_OK;
+}
+
+struct tls_context *client_trust_context(struct ringkeep_client *c)
+{
+    struct client_trust *t = &c->trust;
+    (void)reload(c); /* what was loaded before stays in use */
+    bool swaps = t->next != NULL;
+    for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
+        swaps = swaps && !c->mux.dialing[i];
+    }
+    if (swaps) {
+        tls_context_close(t->current);
+        t->current = t->next;
+        t->next = NULL;
+        t->swaps++;
+    }
+    return t->current != NULL ? t->current : c->tls;
+}
+
+static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *news)
+{
+    BUF_SCOPED first = { 0 };
+    bool changed = false;
+    TRY(x509_cert_read(f->ca, &first));
+    const struct bytes both[] = { client_pb_bytes(news->ca), buf_bytes(&first) };
+    if (bytes_equal(both[0], both[1])) {
+        if (news->link.len == 0 && x509_chain_write(f->ca, both, 1, &changed) != ERR_OK) {
+            client_debug("%s: cannot remove the previous CA", f->ca);
+        }
+        return ERR_OK;
+    }
+    return x509_cert_links(client_pb_bytes(news->link), both[1], both[0])
+               ? x509_chain_write(f->ca, both, 2, &changed)
+               : ERR_IDENTITY;
+}
+
+/* The lock on the key's file keeps other processes from writing at the same time. */
+static enum err store(const struct client_config *f, const Ringkeep__CaNews *news, struct buf *own)
+{
+    const struct bytes ca = client_pb_bytes(news->ca), fresh = client_pb_bytes(news->certificate);
+    FD_SCOPED lock = open(f->key, O_RDONLY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0) {
+        return syserr("lock %s", f->key);
+    }
+    TRY(store_ca(f, news));
+    TRY(x509_cert_read(f->certificate, own));
+    if ((news->installed && fresh.size == 0) || x509_cert_signed_by(buf_bytes(own), ca)) {
+        return ERR_OK;
+    }
+    if (!x509_cert_signed_by(fresh, ca) || !x509_cert_same_key(fresh, buf_bytes(own))) {
+        return ERR_IDENTITY;
+    }
+    TRY(x509_cert_write(f->certificate, fresh));
+    return x509_cert_read(f->certificate, own);
+}
+
+/* Moves the logins to the new ticket key, as soon as the cores use it. */
+static void refresh_soon(struct ringkeep_client *c)
+{
+    const uint64_t at_ms = clock_boot_ms(clock_system()) + UINT64_C(1000) * LIMIT_CA_SPREAD_S;
+    for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
+        k->login.refresh_at_ms = k->login.refresh_at_ms < at_ms ? k->login.refresh_at_ms : at_ms;
+    }
+}
+
+enum err client_trust_follow(struct ringkeep_client *c,
+                             struct client_conn *conn,
+                             const Ringkeep__CaNews *news)
+{
+    static const struct client_late unheard = { .take = NULL };
+    Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
+    BUF_SCOPED own = { 0 };
+    if (news->link.len > 0 && !c->trust.overlap) {
+        refresh_soon(c);
+    }
+    c->trust.overlap = news->link.len > 0;
+    c->trust.rotated = true;
+    enum err e = store(&c->config, news, &own);
+    e = e == ERR_OK ? reload(c) : e;
+    if (e != ERR_OK) {
+        client_debug("cannot follow the rotation of the CA: %s", syserr_text(e));
+    }
+    if (news->retired) {
+        (void)snprintf(conn->why, sizeof conn->why,
+                       "this client's certificate is from a retired CA; as the owner of its "
+                       "directory, run: ringkeep client trust FINGERPRINT");
+        return e == ERR_OK ? ERR_UNREACHABLE : ERR_IDENTITY; /* the next connection will do */
+    }
+    m.has_installed = 1;
+    m.installed = client_pb_of(own.data, own.size);
+    return e == ERR_OK && !news->installed ? client_mux_report(c, conn, FRAME_RENEW, &m, &unheard)
+                                           : ERR_OK;
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Follows a rotation of the cluster's CA: replaces ca.crt and the client's certificate, and loads
+ * them again when any process has replaced them. Requires the client's lock. */
+#ifndef RINGKEEP_CLIENT_LINK_TRUST_H
+#define RINGKEEP_CLIENT_LINK_TRUST_H
+
+#include "base/crypt/tls.h"
+
+struct client_conn;
+struct ringkeep_client;
+struct Ringkeep__CaNews;
+
+struct client_trust {
+    struct tls_context *current; /* for new connections; NULL: still that of the start */
+    struct tls_context *next;    /* takes its place once no thread is dialing */
+    uint64_t swaps;              /* how often that happened */
+    uint64_t stamp;              /* of the files, when they were last loaded */
+    bool rotated;                /* the cluster has rotated its CA and login key */
+    bool overlap;                /* as last heard */
+};
+
+/* Call before the files are first loaded. */
+void client_trust_init(struct ringkeep_client *c);
+void client_trust_drop(struct client_trust *t);
+/* Borrowed, and valid for as long as mux.dialing is set. */
+struct tls_context *client_trust_context(struct ringkeep_client *c);
+/* Takes the news of a hello's reply. An error ends the connection. */
+enum err client_trust_follow(struct ringkeep_client *c,
+                             struct client_conn *conn,
+                             const struct Ringkeep__CaNews *news) MUST_USE;
+
+#endif
