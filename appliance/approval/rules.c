@@ -6,6 +6,7 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "appliance/admin/record_edit.h"
 #include "base/crypt/base64.h"
 #include "keyring/store/rollover.h"
@@ -98,15 +99,21 @@ static void on_rules(struct admin_request *r, const struct core_reply *core)
     admin_done(r);
 }
 
-static void list_rules(struct admin_request *r)
+static void read_rules(struct admin_request *r,
+                       void (*then)(struct admin_request *, const struct core_reply *))
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     if (admin_view(r, &view, &row)) {
         const struct core_request q = { .command = CORE_APPROVAL_RULES,
                                         .section = { wire_bytes(row->cluster_record) } };
-        admin_core(r, &q, "reading the approval rules", on_rules);
+        admin_core(r, &q, "reading the approval rules", then);
     }
+}
+
+static void list_rules(struct admin_request *r)
+{
+    read_rules(r, on_rules);
 }
 
 void admin_approval_rules(struct admin_request *r)
@@ -288,4 +295,33 @@ void admin_approval_remove_rule(struct admin_request *r)
     struct approval_rule rule = { 0 };
     char text[LIMIT_ERROR_TEXT];
     begin_change(r, &rule, parse_operation(r, &rule.target, text));
+}
+
+static void preview_removal(struct admin_request *r, const struct core_reply *core)
+{
+    struct bytes list = core->section[CORE_OUT(APPROVAL_RULES, rules)];
+    struct approval_rule named = { 0 }, rule;
+    char text[LIMIT_ERROR_TEXT];
+    const char *problem = parse_operation(r, &named.target, text);
+    if (problem != NULL) {
+        admin_fail(r, ERR_USAGE, problem);
+        return;
+    }
+    if (!resolve_target(r, &named)) {
+        return;
+    }
+    while (list.size > 0 && approval_rule_next(&list, &rule) == ERR_OK) {
+        if (bytes_equal(bytes_of(&rule.target, sizeof rule.target),
+                        bytes_of(&named.target, sizeof named.target))) {
+            admin_preview(r, "remove the rule that %s requires %u of %u approvers",
+                          approval_operation_name(rule.target.operation), rule.need, rule.count);
+            return;
+        }
+    }
+    admin_fail(r, ERR_NOTFOUND, "there is no such rule: see ringkeep approval rules");
+}
+
+void admin_approval_remove_rule_preview(struct admin_request *r)
+{
+    read_rules(r, preview_removal);
 }

@@ -43,6 +43,7 @@ t "two of three suffice, despite the rejection" po m1 member invite
 t "the audit log names the first approver" audited "$(request) approved by alice SHA256:"
 t "and the second" audited "$(request) approved by bob SHA256:"
 t "the approval is used up" refused_text 1 '0 of 2 approvals .the earlier request was used' po m1 member invite
+t "a dry run names the rule" refused_text 0 "would remove the rule that invite requires" admin m1 approval remove-rule invite --dry-run
 t "the PO alone cannot remove the rule" asks po m1 approval remove-rule invite
 
 echo release >file && echo malware >other

@@ -19,6 +19,7 @@ t "an unknown identity" refused_text 5 'has no STC identity' plain stc revoke de
 t "by certificate" plain stc register demo first "$DIR/client/client.crt"
 t "by public key, which renames it" plain stc register demo 'zweiter Schlüssel' "$DIR/client/client.spki"
 t "by hash" plain stc register demo third "${hash//?/a}"
+t "a dry run revokes nothing" refused_text 0 "would revoke STC identity third" plain stc revoke demo third --dry-run
 t "all are listed" listed name 'secure zweiter Schlüssel third'
 t "revoked by hash" plain stc revoke demo "${hash//?/a}"
 t "the audit log names the key" wait_ok 20 "the record" grep -rq "revoke ${hash//?/a}" "$DIR"/m?/audit

@@ -124,6 +124,10 @@ enum err cli_stc_revoke(struct cli *s)
                 0) {
             continue;
         }
+        if (s->options.dry_run) {
+            return output_preview(s, "revoke STC identity %s and close its channels",
+                                  s->argument[1]);
+        }
         const enum err e = client_stc_set(c, id, row->fingerprint, NULL);
         if (e != ERR_OK) {
             return client_use_fail(s, e, "stc revoke");

@@ -55,19 +55,17 @@ Test(shell_table, every_row_can_be_read, .timeout = 60)
             cr_expect(login[i].role <= 8 && login[i].purpose[0] != '\0');
         }
         cr_expect_eq(command_arguments(v, argument, &count), ERR_OK, "%s", v->name);
-        const char *words[2] = { v->name, NULL };
+        const char *words[3] = { NULL };
         char copy[64];
         (void)snprintf(copy, sizeof(copy), "%s", v->name);
-        char *second = strchr(copy, ' ');
-        if (second != NULL) {
-            *second++ = '\0';
-            words[0] = copy;
-            words[1] = second;
+        count = 0;
+        for (char *rest = copy; rest != NULL && count < 3;) {
+            words[count++] = strsep(&rest, " ");
         }
-        const struct cli_command *found = command_find(words, second == NULL ? 1 : 2, &used);
+        const struct cli_command *found = command_find(words, count, &used);
         cr_expect_not_null(found);
         cr_expect_str_eq(found->name, v->name);
-        cr_expect_eq(used, second == NULL ? 1 : 2);
+        cr_expect_eq(used, count);
     }
     cr_expect_geq(rows, 20);
 }

@@ -21,8 +21,7 @@ Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
         const struct cli_command *asked = command_admin(shown->name);
         char path[LIMIT_NAME + 1];
         (void)snprintf(path, sizeof path, "/%s", answer_wire_name(shown->name));
-        char *blank = strchr(path, ' ');
-        if (blank != NULL) {
+        for (char *blank; (blank = strchr(path, ' ')) != NULL;) {
             *blank = '/';
         }
         cr_expect_eq(json_object_get(paths, path) != NULL, asked != NULL, "%s", path);
