@@ -42,9 +42,11 @@ EOF
 
 # The daemon's user may be unable to reach the build directory, so each member gets its own `ringkeep`.
 add_console() { # add_console m1 1
-    ln -f "$BUILD/ringkeep" "$DIR/$1/ringkeep" 2>/dev/null || install -m 755 "$BUILD/ringkeep" "$DIR/$1/ringkeep"
-    grep -q '^\[console]' "$DIR/$1/ringkeepd.conf" ||
-        printf '[console]\nlisten = 127.0.0.1:%s\ncommand = ./ringkeep\n' $((1790 + 10 * ($2 - 1) + BASE)) >>"$DIR/$1/ringkeepd.conf"
+    local pid
+    install -m 755 "$BUILD/ringkeep" "$DIR/$1/ringkeep"
+    grep -q '^\[console]' "$DIR/$1/ringkeepd.conf" && return
+    printf '[console]\nlisten = 127.0.0.1:%s\ncommand = ./ringkeep\n' $((1790 + 10 * ($2 - 1) + BASE)) >>"$DIR/$1/ringkeepd.conf"
+    if pid=$(member_pid "$1"); then kill -HUP "$pid"; fi
 }
 
 start_member() {

@@ -32,11 +32,13 @@ static const struct composite {
     { "backup verify", { "backup put", "backup open", "backup progress" } },
     { "backup restore", { "backup put", "backup open", "backup progress" } },
     { "backup drill", { "backup drilled" } },
+    { "console login", { "console login" } }, /* here so that a role shows it */
     { "policy export", { "policy list" } },
 };
 
-/* These move keys between clusters, so a group's word does not include them. */
-static const char *const named_only[] = { "keyring export", "keyring import" };
+/* These use keys or move them between clusters, so a group's word does not include them. */
+static const char *const named_only[] = { "keyring export", "keyring import", "console login",
+                                          "console passwd", "console keys" };
 
 enum {
     COMMANDS = 0

@@ -59,8 +59,8 @@ static bool is_shown(struct admin_request *r,
     if (w->of_keyring && query_assigned(view, key.data, w->keyring_id) != ERR_OK) {
         return false;
     }
-    const bool known =
-        x509_cert_remaining_s(wire_bytes(row->cert), clock_wall_s(r->a->clock), left_s) == ERR_OK;
+    const bool known = x509_cert_peek_remaining_s(wire_bytes(row->cert), clock_wall_s(r->a->clock),
+                                                  left_s) == ERR_OK;
     *left_s = known ? *left_s : 0;
     return w->within_s == 0 || (!row->revoked && *left_s < w->within_s);
 }

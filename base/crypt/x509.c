@@ -323,6 +323,33 @@ enum err x509_cert_remaining_s(struct bytes der, uint64_t now_s, int64_t *out)
     return seconds_to(der, X509_get0_notAfter, now_s, out);
 }
 
+enum err x509_cert_peek_remaining_s(struct bytes der, uint64_t now_s, int64_t *out)
+{
+    /* Enters the certificate and its body; skips version, serial number, algorithm and issuer;
+     * enters the validity; skips notBefore. */
+    static const bool enters[] = { true, true, false, false, false, false, true, false };
+    TRY(der.size == 0 ? ERR_MALFORMED : crypt_init());
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    const uint8_t *at = der.data, *end = der.data + der.size;
+    struct tm date = { 0 };
+    for (size_t i = 0; i < sizeof enters / sizeof enters[0]; i++) {
+        long size = 0;
+        int tag = 0, tag_class = 0;
+        if ((ASN1_get_object(&at, &size, &tag, &tag_class, end - at) & 0x80) != 0) {
+            return x509_cert_remaining_s(der, now_s, out);
+        }
+        at += enters[i] ? 0 : size;
+    }
+    ASN1_TIME *not_after = d2i_ASN1_TIME(NULL, &at, end - at);
+    const bool valid = not_after != NULL && ASN1_TIME_to_tm(not_after, &date) == 1;
+    ASN1_TIME_free(not_after);
+    if (!valid) {
+        return x509_cert_remaining_s(der, now_s, out);
+    }
+    *out = (int64_t)timegm(&date) - (int64_t)now_s;
+    return ERR_OK;
+}
+
 enum err x509_cert_since_s(struct bytes der, uint64_t now_s, int64_t *out)
 {
     TRY(seconds_to(der, X509_get0_notBefore, now_s, out));

@@ -24,6 +24,8 @@ enum err x509_cert_read(const char *path, struct buf *der) MUST_USE;
 enum err x509_cert_pem(struct bytes der, struct buf *pem) MUST_USE; /* appends */
 /* Seconds until notAfter (negative once past), from wall time now_s. */
 enum err x509_cert_remaining_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
+/* The same for long lists of stored certificates. It skips the slow decoding of the public key. */
+enum err x509_cert_peek_remaining_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
 /* Seconds since notBefore (negative if that is in the future). */
 enum err x509_cert_since_s(struct bytes der, uint64_t now_s, int64_t *out) MUST_USE;
 /* Whether now_s is within the validity period. */

@@ -140,6 +140,15 @@ static void show_command(struct cli *s, const struct cli_command *v)
     if (v->example[0] != '\0') {
         put_example(s, v->example);
     }
+    size_t n = 0;
+    const char *heading = "\nSubcommands:\n";
+    for (const struct cli_command *below; (below = help_next_command(v->name, &n)) != NULL;) {
+        if (strlen(below->name) > strlen(v->name)) {
+            (void)fputs(heading, s->out);
+            put_entry(s, below->name + strlen(v->name) + 1, TOPIC_INDENT - 2, below->help);
+            heading = "";
+        }
+    }
     (void)fputs("\nFor common options and exit codes: ringkeep help options\n", s->out);
 }
 

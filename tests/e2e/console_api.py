@@ -238,7 +238,7 @@ def keys():
     request = x509.load_pem_x509_csr(act("csr", name=name, subject="/CN=a", san=["a.example", "b.example"])["pem"].encode())
     say(request.is_signature_valid and request.public_key().public_bytes(Encoding.PEM, SPKI).decode() == act("public", name=name)["pem"],
         "the CSR is valid and has the public key")
-    refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 403, "", "a forged ticket is refused")
+    refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 409, "refused", "a forged ticket is refused")
     refused(act("list", ticket=""), 403, "log in", "and a missing one")
     login = root.log_in("demo", password("demo"), "krso")
     preview = act("policy", policy=1, value=1, dry_run=True)
@@ -269,7 +269,6 @@ def bundle():
 
 
 def backup():
-    cli("backup", "key", "1", "ann", "--out", DIR / "shares", *PO)
     root, name = signed_in(), cli("backup", "create")["backup"]
     answer = root.ask("/console/backup-check", {"backup": name})
     say(answer.get("result") == "whole and unchanged", "a backup is checked", answer)
@@ -305,6 +304,13 @@ def passwords():
     say(reason("affinity+create") == "policy", "HSM policy 61 turns them off")
     refused(root.as_po("/api/v1/affinity/create", group="g"), 409, "policy 61", "and the member refuses them")
     say(cli("affinity", "create", "g", *PO)["ok"], "but not from the command line")
+
+
+def quorum():
+    root = signed_in()
+    for command, reason in (("keyring+create", "quorum"), ("smk+rollover+start", "quorum"), ("keyring+assign", ""), ("console+login&keyring=demo", "")):
+        answer = root.ask(f"/console/passwords?command={command}")
+        say(answer["reason"] == reason, f"{command} takes {'no' if reason else 'a'} password", answer)
 
 
 def load():
@@ -380,6 +386,8 @@ def lists():
     print(f"# one page of {clients} clients: {time.monotonic() - start:.2f} s")
     say([r["name"] for r in page["rows"]] == [f"host-{clients - 12 - n}" for n in range(5)] and (page["total"], page["all"]) == (clients - 2, clients),
         "clients are searched, sorted and paged", page)
+    ends = x509.load_pem_x509_certificate((DIR / "client/client.crt").read_bytes()).not_valid_after.date().isoformat()
+    say(root.ask("/console/list/client/list?search=demo-client")["rows"][0]["certificate_ends"] == ends, "with their certificates' dates")
     page = root.ask("/console/list/keyring/list?search=12&limit=500")
     say(page["rows"] == [r for r in cli("keyring", "list")["rows"] if "12" in r["label"]] and page["all"] == int(os.environ["KEYRINGS"]),
         "keyrings agree with the command line", page)

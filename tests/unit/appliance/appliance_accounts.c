@@ -123,6 +123,13 @@ static bool may(enum account_role role, const char *command)
 {
     static const char *const holds[] = { "ped holders", "ped list", "ped show", "ped present" };
     static const char *const enrolls[] = { "ped enroll", "ped remove" };
+    static const char *const browses[] = { "console",          "console sessions",
+                                           "console end",      "console sign-in",
+                                           "console sign-out", "console passwords",
+                                           "cluster load" };
+    if (IN(command, browses)) {
+        return true;
+    }
     if (IN(command, holds) || IN(command, enrolls)) {
         return role == ACCOUNT_ADMIN || IN(command, holds);
     }
