@@ -22,7 +22,7 @@ from pathlib import Path
 DIR, BUILD = Path(os.environ["DIR"]), os.environ["BUILD"]
 SOCKET = str(DIR / "m1/ctl/admin.sock")
 # Arguments that a record leaves out or spells differently; and what REST needs instead of text.
-FOR_EVERY_ROLE = {"approval approve", "approval reject"}
+FOR_EVERY_ROLE = {"approval approve", "approval reject", "ped present", "console", "console end", "console sign-in", "console sign-out"}
 NOT_TEXT = ("token", "spki", "keyring_id", "to", "data", "file", "changes")
 TYPED = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "policy set": {"changes": {"33": 10}}}
 ERRORS = {int(line.split(",")[0][6:]): line.split(",")[1].strip()
