@@ -301,13 +301,15 @@ SNMP := $(filter %-snmp,$(PROGRAMS))
 install: programs
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/libexec/ringkeep $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(P11_MODULES) $(DESTDIR)$(P11_CONFIGS)
 	install -m 755 $(BUILD)/ringkeep $(DESTDIR)$(PREFIX)/bin
-	install -m 755 $(BUILD)/ringkeepd $(BUILD)/ringkeep-run $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-people $(DESTDIR)$(PREFIX)/libexec/ringkeep
+	install -m 755 $(BUILD)/ringkeepd $(BUILD)/ringkeep-run $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-module $(BUILD)/ringkeep-people $(DESTDIR)$(PREFIX)/libexec/ringkeep
 	ln -sf ../../bin/ringkeep $(DESTDIR)$(PREFIX)/libexec/ringkeep/ringkeep-shell
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
 	install -m 644 $(BUILD)/libringkeep.so.0 $(DESTDIR)$(LIBDIR)
 	ln -sf libringkeep.so.0 $(DESTDIR)$(LIBDIR)/libringkeep.so
 	install -m 644 $(BUILD)/libringkeep-pkcs11.so $(DESTDIR)$(P11_MODULES)
 	install -m 644 client/ringkeep*.h $(DESTDIR)$(PREFIX)/include
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk client/sdk/Makefile client/sdk/ringkeep_fm.h
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk/examples examples/modules/*.c
 	install -d $(DESTDIR)$(DOCS)/examples
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
 	sed 's|@MODULES@|$(P11_MODULES)|' deploy/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
@@ -325,6 +327,7 @@ install: programs
 	deploy/package/install-docs.sh $(DESTDIR)$(DOCS)
 	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
 	install -m 644 $(RAFT)/usr/share/doc/libraft-dev/copyright $(DESTDIR)$(DOCS)/licenses/libraft
+	install -m 644 $(firstword $(wildcard /usr/share/doc/wabt/copyright) LICENSE) $(DESTDIR)$(DOCS)/licenses/wabt
 	install -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)/licenses/llhttp
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)
 	install -m 755 examples/rest.sh examples/rest.py $(DESTDIR)$(DOCS)/examples

@@ -71,6 +71,7 @@ ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http clust
 group = -Wl,--start-group $(1) -Wl,--end-group
 
 PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUILD)/ringkeep $(BUILD)/ringkeep-people
+PROGRAMS += $(BUILD)/ringkeep-module
 PROGRAMS += $(BUILD)/ringkeep-gateway
 # Built only if the net-snmp and curl libraries are installed; a member does not need it.
 PROGRAMS += $(if $(wildcard /usr/include/net-snmp/agent/*.h),$(if $(wildcard /usr/include/*/curl/curl.h),$(BUILD)/ringkeep-snmp))
@@ -80,6 +81,12 @@ $(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 $(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/hsm_main.o $(CORE_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
+# The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
+$(BUILD)/%.o: %.cc Makefile build.mk
+	@mkdir -p $(@D)
+	$(CXX) -std=c++17 -g1 -fPIE $(OPT_dev) -DNDEBUG -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I. -c $< -o $@
+$(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o message.o confine.o) $(call A,base)
+	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
 # Test scripts log in thousands of times, which would otherwise take most of their CPU time.
 QUICK_O := $(BUILD)/tests/lib/quick_core.o
 QUICK_CORE := $(BUILD)/tests/quick/ringkeep-hsm
@@ -115,6 +122,9 @@ $(BUILD)/ringkeep-bench: $(BUILD)/bench/bench_main.o $(call A,bench) $(CLIENT_LI
 $(BUILD)/ringkeep-bench-blobs: $(BUILD)/bench/blobs_main.o $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT)
 bench-build: $(BUILD)/ringkeep-bench-blobs
+$(BUILD)/ringkeep-bench-module: $(BUILD)/bench/module_main.o $(call A,bench) $(CLIENT_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT)
+bench-build tests-build: $(BUILD)/ringkeep-bench-module
 # The benchmark for any PKCS#11 module.
 $(BUILD)/ringkeep-bench-p11: $(BUILD)/bench/p11_loop_main.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,base)) -lssl -lcrypto -lpthread -ldl

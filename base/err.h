@@ -131,6 +131,16 @@
       "allows")                                                                                    \
     X(84, DAMAGED, RETRY, "this member's state is damaged and is being replaced")                  \
     X(85, DOUBT, RETRY, "the members' states have diverged, and no majority agrees on one")        \
+    X(162, MODULE_INVALID, CALLER, "the module is unsigned, altered, outdated or invalid")         \
+    X(163, MODULE_ABSENT, CALLER, "no module of this name is loaded: see ringkeep module list")    \
+    X(164, MODULE_REFUSED, CALLER, "the module refused the request")                               \
+    X(165, MODULE_FAILED, CALLER,                                                                  \
+      "the module trapped or exceeded a limit; its state is unchanged")                            \
+    X(166, MODULE_RETRY, RETRY, "the module is starting, or other calls keep changing its state")  \
+    X(167, KEY_BOUND, CALLER, "the key is bound to a module, and only that module can use it")     \
+    X(168, MODULE_PROCESS, RETRY,                                                                  \
+      "the member cannot start ringkeep-module: check its installation")                           \
+    X(169, MODULE_KEY, CALLER, "the module needs a key that the call did not name")                \
     X(117, CONFLICT, CALLER, "another caller changed it in the meantime: try again")               \
     X(118, KEY_VERSION, CALLER, "the key has no such version, or no longer allows it")             \
     X(96, APPROVAL, CALLER, "the operation requires approval")                                     \

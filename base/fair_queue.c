@@ -20,7 +20,7 @@ struct fair_queue_client {
     uint64_t slow_turn; /* when it last had a slow key generated */
     struct fair_queue_call *first[FAIR_QUEUE_KINDS], **last[FAIR_QUEUE_KINDS];
     size_t place[FAIR_QUEUE_KINDS]; /* heap position, from 1; 0: no such call waits */
-    unsigned waiting, slow_waiting, working;
+    unsigned waiting, slow_waiting, working, working_of[FAIR_QUEUE_KINDS];
     bool lately; /* it had a call since the last sweep */
 };
 
@@ -316,6 +316,7 @@ void fair_queue_take(struct fair_queue *t, struct fair_queue_call *call)
     call->next = NULL;
     end_wait(t, c, call->kind);
     c->working++;
+    c->working_of[call->kind]++;
     c->slow_turn = call->kind == FAIR_QUEUE_SLOW ? ++t->slow_turn : c->slow_turn;
     if (c->share != FAIR_QUEUE_OWN) {
         t->now_ns = c->served_ns > t->now_ns ? c->served_ns : t->now_ns;
@@ -329,6 +330,7 @@ void fair_queue_end(struct fair_queue *t, struct fair_queue_call *call, uint32_t
     struct fair_queue_client *c = call->client;
     assert(c->working > 0);
     c->working--;
+    c->working_of[call->kind]--;
     if (c->share != FAIR_QUEUE_OWN) {
         c->served_ns += cost_ns;
         c->served_ns -= call->cost_ns < c->served_ns ? call->cost_ns : c->served_ns;
@@ -371,6 +373,11 @@ struct fair_queue_call *fair_queue_expire(struct fair_queue *t, uint64_t now_ms)
         }
     }
     return expired;
+}
+
+unsigned fair_queue_working(const struct fair_queue_call *call)
+{
+    return call->client->working_of[call->kind];
 }
 
 unsigned fair_queue_waiting(const struct fair_queue *t)

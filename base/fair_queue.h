@@ -16,13 +16,15 @@
 /* Kinds of calls. Capacity may be available for one kind while another has to wait.
  *   MIDDLE  Takes longer than a client needs between a reply and its next call.
  *   HEAVY   Occupies a worker for a long time.
- *   SLOW    Runs alongside other work, one at a time. Clients alternate regardless of cost. */
+ *   SLOW    Runs alongside other work, one at a time. Clients alternate regardless of cost.
+ *   MODULE  Runs alongside other work. Its cost is known only afterwards. */
 enum fair_queue_kind {
     FAIR_QUEUE_SMALL,
     FAIR_QUEUE_LARGE,
     FAIR_QUEUE_MIDDLE,
     FAIR_QUEUE_HEAVY,
     FAIR_QUEUE_SLOW,
+    FAIR_QUEUE_MODULE,
     FAIR_QUEUE_KINDS
 };
 #define FAIR_QUEUE_OWN 0u /* the share of the member itself */
@@ -58,6 +60,8 @@ void fair_queue_end(struct fair_queue *t, struct fair_queue_call *c, uint32_t co
  * removes all of them. */
 struct fair_queue_call *fair_queue_expire(struct fair_queue *t, uint64_t now_ms);
 
+/* How many calls of this kind the call's client has in progress. */
+unsigned fair_queue_working(const struct fair_queue_call *c);
 unsigned fair_queue_waiting(const struct fair_queue *t);
 /* Whether more than one client has been active recently. */
 bool fair_queue_shared(const struct fair_queue *t);

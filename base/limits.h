@@ -312,6 +312,41 @@
 #define LIMIT_AUDIT_UNSEALED 4096u /* search results that wait for the seal naming their member */
 #define LIMIT_AUDIT_IDS 64u        /* ids that one name in a search may stand for */
 
+/* Functionality modules. */
+#define LIMIT_MODULES 32u /* names per keyring, loaded or not */
+#define LIMIT_MODULE_NAME 32u
+#define LIMIT_MODULE_CODE 122880u
+#define LIMIT_MODULE_CHUNK 30720u   /* of code, per stored object */
+#define LIMIT_MODULE_FILE 129024u   /* the code with its signature, or its seals */
+#define LIMIT_MODULE_FUEL 10000000u /* instructions per call, by default */
+#define LIMIT_MODULE_FUEL_MOST 100000000u
+#define LIMIT_MODULE_MIB 16u /* memory, by default */
+#define LIMIT_MODULE_MIB_MOST 32u
+#define LIMIT_MODULE_PROCESS_MIB 160u /* address space, with the interpreter */
+#define LIMIT_MODULE_DEPTH 1000u      /* nested functions */
+#define LIMIT_MODULE_LOCALS 1024u     /* per function */
+#define LIMIT_MODULE_TABLE 4096u      /* function pointers */
+#define LIMIT_MODULE_DATA 16384u      /* input, output, or an argument of an import */
+#define LIMIT_MODULE_SMALL 2048u      /* output that fits a small ring slot */
+#define LIMIT_MODULE_STATE 1024u      /* per module and key */
+#define LIMIT_MODULE_STATE_BLOB 1536u /* with its seal and tags */
+#define LIMIT_MODULE_TEXT 200u        /* a reason or an audit note */
+#define LIMIT_MODULE_KEYS 4u          /* per call */
+#define LIMIT_MODULE_REQUESTS 64u     /* to the core, per call */
+#define LIMIT_MODULE_MS 3000u         /* to run a call, and to wait for a process */
+#define LIMIT_MODULE_IDLE_MS 60000u   /* an unused process is then ended */
+#define LIMIT_MODULE_PROCESSES 16u    /* per worker */
+#define LIMIT_MODULE_CALLS 160u       /* in progress, per worker */
+#define LIMIT_MODULE_CLIENT_CALLS 64u /* of those, per client */
+#define LIMIT_MODULE_LARGE_CALLS 3u   /* of those, in large ring slots */
+#define LIMIT_MODULE_BATCH 32u        /* calls per wakeup of a process */
+#define LIMIT_MODULE_BATCH_MS 3u      /* it then starts no more of them */
+#define LIMIT_MODULE_PAUSE_US 100u    /* least time for a busy ring between two rounds */
+#define LIMIT_MODULE_PACKET 131072u
+#define LIMIT_MODULE_LOOKUPS 256u /* manifests that a worker caches */
+#define LIMIT_MODULE_CACHE 128u   /* chunks that the key manager caches */
+#define LIMIT_MODULE_ATTEMPTS 16u /* of one request whose state changed meanwhile */
+
 /* The ring between daemon and worker */
 #define LIMIT_RING_SMALL_SLOTS 256u
 #define LIMIT_RING_SMALL 4096u

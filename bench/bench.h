@@ -16,6 +16,15 @@
 
 _Noreturn void bench_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* -- bench_login.c -- */
+
+struct ringkeep_client;
+void bench_must(int error, const char *what);
+void bench_log_in(struct ringkeep_client *c,
+                  const char *label,
+                  const char *pin_file,
+                  uint8_t id[16]);
+
 /* -- bench_measure.c ------------------------------------------------------------- */
 struct bench_cpu {
     double client_us, daemon_us, core_us; /* user and system, all threads */

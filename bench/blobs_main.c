@@ -25,13 +25,6 @@ static struct {
     struct bench_public public[CHECKED];
 } b;
 
-static void must(int error, const char *what)
-{
-    if (error != RINGKEEP_OK) {
-        bench_fail("%s: %s; %s", what, ringkeep_error_text(error), ringkeep_last_text());
-    }
-}
-
 static void *copy_of(const void *data, size_t size)
 {
     void *copy = malloc(size);
@@ -41,30 +34,11 @@ static void *copy_of(const void *data, size_t size)
     return memcpy(copy, data, size);
 }
 
-static void log_in(const char *label, const char *pin_file, uint8_t id[ID_SIZE])
-{
-    struct ringkeep_slot slots[16];
-    size_t count = 0;
-    char pin[256] = "";
-    FILE *f = fopen(pin_file, "r");
-    if (f == NULL || fgets(pin, sizeof pin, f) == NULL) {
-        bench_fail("cannot read %s", pin_file);
-    }
-    (void)fclose(f);
-    must(ringkeep_slots(b.client, slots, 16, &count), "slots");
-    for (size_t i = 0; i < count && i < 16; i++) {
-        if (strcmp(slots[i].label, label) == 0) {
-            memcpy(id, slots[i].keyring_id, ID_SIZE);
-        }
-    }
-    must(ringkeep_login(b.client, id, RINGKEEP_ROLE_KRCO, pin, strcspn(pin, "\n")), label);
-}
-
 /* Keeps both objects of a stored pair, or the private key of a session pair. */
 static void on_pair(void *arg, const struct ringkeep_result *r)
 {
     (void)arg;
-    must(r->error, "generating a key");
+    bench_must(r->error, "generating a key");
     const struct ringkeep_object *o = r->objects;
     if (o[0].blob_size == 0) {
         b.keys[b.count++].object_id = copy_of(o[0].object_id, ID_SIZE);
@@ -83,14 +57,14 @@ static void generate(size_t count, bool token)
 {
     static const uint8_t p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
     struct ringkeep_data private = { 0 }, public = { 0 };
-    must(ringkeep_put_flag(&private, CKA_TOKEN, token), "template");
-    must(ringkeep_put_flag(&public, CKA_TOKEN, token), "template");
-    must(ringkeep_put(&public, CKA_EC_PARAMS, p256, sizeof p256), "template");
+    bench_must(ringkeep_put_flag(&private, CKA_TOKEN, token), "template");
+    bench_must(ringkeep_put_flag(&public, CKA_TOKEN, token), "template");
+    bench_must(ringkeep_put(&public, CKA_EC_PARAMS, p256, sizeof p256), "template");
     const struct ringkeep_keygen_params with = { CKM_EC_KEY_PAIR_GEN, private.data, private.size,
                                                  public.data,         public.size,  token };
     while (count > 0 || ringkeep_queue_pending(b.queue) > 0) {
         for (; count > 0 && ringkeep_queue_pending(b.queue) < DEPTH; count--) {
-            must(ringkeep_queue_generate(b.queue, &with, on_pair, NULL), "generating a key");
+            bench_must(ringkeep_queue_generate(b.queue, &with, on_pair, NULL), "generating a key");
         }
         (void)ringkeep_queue_poll(b.queue, 1000);
     }
@@ -112,12 +86,12 @@ static void extract(size_t i)
     uint8_t out[4096];
     size_t size = sizeof out;
     const struct ringkeep_extraction with = { .objects = &b.keys[i], .count = 1 };
-    must(ringkeep_extract(b.client, b.keyring, &with, out, &size), "extracting");
+    bench_must(ringkeep_extract(b.client, b.keyring, &with, out, &size), "extracting");
     free((void *)(uintptr_t)b.keys[i].blob);
     b.keys[i] = (struct ringkeep_key){ .blob = copy_of(out, size), .blob_size = size };
     if (i < CHECKED) {
         const struct ringkeep_use use = use_of(&b.keys[i]);
-        must(ringkeep_operate_with(b.client, b.keyring, &use, out, &size), "signing");
+        bench_must(ringkeep_operate_with(b.client, b.keyring, &use, out, &size), "signing");
         if (!bench_verify_ec(&b.public[i], digest, out, size)) {
             bench_fail("the signature of blob %zu is wrong", i);
         }
@@ -127,7 +101,7 @@ static void extract(size_t i)
 static void on_signed(void *arg, const struct ringkeep_result *r)
 {
     (void)arg;
-    must(r->error, "signing");
+    bench_must(r->error, "signing");
     b.done++;
 }
 
@@ -140,7 +114,7 @@ static double signing_rate(const struct ringkeep_key *keys, size_t count, double
         const bool more = b.next < count || bench_now_us() - start < seconds * 1e6;
         while (more && ringkeep_queue_pending(b.queue) < DEPTH) {
             const struct ringkeep_use use = use_of(&keys[b.next++ % count]);
-            must(ringkeep_queue_operate(b.queue, &use, on_signed, NULL), "signing");
+            bench_must(ringkeep_queue_operate(b.queue, &use, on_signed, NULL), "signing");
         }
         (void)ringkeep_queue_poll(b.queue, 1000);
     } while (b.done < b.next || b.next < count || bench_now_us() - start < seconds * 1e6);
@@ -178,7 +152,7 @@ static void measure_cloning(size_t count, const uint8_t target[ID_SIZE])
     const double start = bench_now_us();
     generate(count, true);
     const double created = bench_now_us();
-    must(ringkeep_clone(&from, &to, b.keys, b.count, on_cloned, NULL), "cloning");
+    bench_must(ringkeep_clone(&from, &to, b.keys, b.count, on_cloned, NULL), "cloning");
     const double cloning = bench_now_us() - created;
     printf("bench clone_p256_pairs time_ratio=%.3f objects=%zu clone_s=%.2f create_s=%.2f\n",
            cloning / (created - start), b.done, cloning / 1e6, (created - start) / 1e6);
@@ -196,10 +170,10 @@ int main(int argc, char **argv)
     if (b.keys == NULL || ringkeep_open(argv[2], &b.client, &text) != RINGKEEP_OK) {
         bench_fail("%s", text);
     }
-    log_in(argv[3], argv[4], b.keyring);
-    must(ringkeep_queue_open(b.client, b.keyring, DEPTH, 0, &b.queue), "queue");
+    bench_log_in(b.client, argv[3], argv[4], b.keyring);
+    bench_must(ringkeep_queue_open(b.client, b.keyring, DEPTH, 0, &b.queue), "queue");
     if (strcmp(argv[1], "clone") == 0) {
-        log_in(argv[6], argv[4], target);
+        bench_log_in(b.client, argv[6], argv[4], target);
         measure_cloning(count, target);
     } else {
         measure_signing(count, strtod(argv[6], NULL));

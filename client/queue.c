@@ -12,6 +12,7 @@
 #include "client.pb-c.h"
 #include "client/batch.h"
 #include "client/link/pool.h"
+#include "client/module.h"
 #include "client/ops.h"
 #include "client/route.h"
 
@@ -32,6 +33,7 @@ struct place {
     Ringkeep__KeyRef key;
     Ringkeep__Generate generate;
     Ringkeep__Derive derive;
+    Ringkeep__ModuleCall module;
     Ringkeep__Write write;
     struct ringkeep_object made[LIMIT_OBJECTS_PER_COMMAND]; /* of the reply, for the callback */
     size_t made_count;
@@ -83,6 +85,7 @@ static enum err read_reply(struct place *p, struct ringkeep_result *out)
 {
     const struct Ringkeep__Reply *reply = p->request.reply;
     const bool generates = p->request.type == FRAME_GENERATE;
+    TRY(p->request.type == FRAME_MODULE_CALL ? client_module_verdict(reply) : ERR_OK);
     if (generates || p->request.type == FRAME_DERIVE) {
         const size_t wanted = generates && p->generate.has_public_template ? 2 : 1;
         p->made_count = 0;
@@ -149,6 +152,16 @@ int ringkeep_queue_operate(struct ringkeep_queue *q,
     struct place *p = NULL;
     TRY(take_place(q, &p));
     return submit(q, p, cb, arg, client_ops_operate(use, &p->key, &p->operate, &p->request));
+}
+
+int ringkeep_queue_module_call(struct ringkeep_queue *q,
+                               const struct ringkeep_module_request *request,
+                               ringkeep_done_cb cb,
+                               void *arg)
+{
+    struct place *p = NULL;
+    TRY(take_place(q, &p));
+    return submit(q, p, cb, arg, client_module_request(request, &p->module, &p->request));
 }
 
 int ringkeep_queue_generate(struct ringkeep_queue *q,

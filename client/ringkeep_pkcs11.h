@@ -17,6 +17,11 @@ extern "C" {
 #define CKU_LIMITED_CRYPTO_OFFICER 0x80000003UL
 #endif
 
+/* C_Sign through the functionality module that the key's CKA_RINGKEEP_MODULE names. No parameter.
+ */
+#define CKM_RINGKEEP_MODULE 0xd24b0070UL
+#define CKA_RINGKEEP_MODULE 0xd24b0070UL
+
 /* Values of `form`. Without authorization, n and m are 0. */
 #ifndef CKA_SIM_NO_AUTHORIZATION
 #define CKA_SIM_NO_AUTHORIZATION 0UL

@@ -3,13 +3,16 @@
  * manager, and `worker --index I [--lanes HOW]` runs a worker. Only ringkeep-run starts it, and
  * passes the descriptors (for the key manager, see hsm-sim/keymgr/process.h). A worker gets 3 (key
  * manager socket), 4 (ring), and 5 and 6 (its eventfds). HOW selects the multi-buffer library:
- * `given` for descriptor 7, `yes` for the system's, `no` for none. */
+ * `given` for descriptor 7, `yes` for the system's, `no` for none. The last descriptor is a socket
+ * to the launcher, for module processes. */
 #include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -58,13 +61,16 @@ static int run_worker(const char *multibuf)
     char why[512] = "";
     log_init("worker", LOG_LEVEL_INFO, false);
     const bool given = strcmp(multibuf, "given") == 0;
-    if (sandbox_begin(given ? MULTIBUF_FD + 1 : WORKER_FDS) != ERR_OK) {
+    const int launcher = given ? MULTIBUF_FD + 1 : WORKER_FDS;
+    const bool has_launcher = isfdtype(launcher, S_IFSOCK) == 1;
+    if (sandbox_begin(has_launcher ? launcher + 1 : launcher) != ERR_OK) {
         return refuse_worker("the sandbox cannot be prepared");
     }
     if (sandbox_lock(WORKER_MEMORY, why, sizeof why) != ERR_OK) {
         return refuse_worker(why);
     }
     enum err e = worker_loop_open(clock_system(), ring, 3, &running);
+    e = e == ERR_OK && has_launcher ? worker_loop_use_modules(running, launcher) : e;
     if (e != ERR_OK) {
         log_error("cannot start the worker: %s", syserr_text(e));
         return HSM_RESTART;

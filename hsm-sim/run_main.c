@@ -19,6 +19,7 @@
 #include "base/syserr.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
+#include "hsm-sim/module/launch.h"
 #include "hsm-sim/run_child.h"
 #include "hsm-sim/run_log.h"
 #include "hsm-sim/run_notify.h"
@@ -41,7 +42,8 @@ struct child {
     bool core; /* key manager or worker */
     uint64_t born_ms, due_ms, backoff_ms;
     struct run_log log;
-    unsigned stop_ms; /* patience after SIGTERM */
+    struct module_launcher modules; /* of a worker */
+    unsigned stop_ms;               /* patience after SIGTERM */
 };
 
 static struct {
@@ -113,7 +115,11 @@ static unsigned choose_fds(unsigned index, int *fds)
         fds[0] = run.pair[index - 1][1];
         memcpy(&fds[1], run.ring[index - 1], sizeof run.ring[0]);
         fds[4] = run.setup.multibuf_fd;
-        return run.setup.multibuf_fd < 0 ? 4 : 5;
+        count = run.setup.multibuf_fd < 0 ? 4 : 5;
+        if (module_launcher_open(&run.child[index].modules)) {
+            fds[count++] = run.child[index].modules.given;
+        }
+        return count;
     }
     for (unsigned i = 0; i < run.setup.workers; i++) {
         unsigned each = index == KEYMGR ? 1 : 3;
@@ -191,6 +197,7 @@ static void end(struct child *c)
     if (c->pid == 0) {
         return;
     }
+    module_launcher_close(&c->modules);
     uint64_t until = now_ms() + c->stop_ms;
     int status = 0;
     (void)kill(c->pid, SIGTERM);
@@ -256,6 +263,7 @@ static bool on_exit_of(unsigned index, int status)
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
     bool daemon = index == run.count - 1;
     c->pid = 0;
+    module_launcher_close(&c->modules);
     say(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
     if (daemon && run.managed) {
         run_heartbeat_reset(&run.heartbeat);
@@ -380,13 +388,17 @@ static void reload(void)
 /* Passes on what is said until a signal comes, a tick long at most; 0: none came. */
 static int next_signal(int signals)
 {
-    struct pollfd waits[LIMIT_WORKERS + 4] = { { signals, POLLIN, 0 } };
+    struct pollfd waits[2 * LIMIT_WORKERS + 4] = { { signals, POLLIN, 0 } };
     struct signalfd_siginfo got = { 0 };
     for (unsigned i = 0; i < run.count; i++) {
         waits[i + 1] = (struct pollfd){ run.child[i].log.from, POLLIN, 0 };
     }
     waits[run.count + 1] = (struct pollfd){ run.tamper.listener, POLLIN, 0 };
-    (void)poll(waits, run.count + 2, TICK_MS);
+    for (unsigned i = 1; i <= run.setup.workers; i++) {
+        const int fd = run.child[i].modules.own;
+        waits[run.count + 1 + i] = (struct pollfd){ fd > 0 ? fd : -1, POLLIN, 0 };
+    }
+    (void)poll(waits, run.count + 2 + run.setup.workers, TICK_MS);
     pass_logs();
     return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
 }
@@ -422,6 +434,19 @@ static void report_ready(void)
     run_notify(whole ? "READY=1\nSTATUS=running; see 'ringkeep status'" : "READY=1");
 }
 
+static void serve_modules(void)
+{
+    for (unsigned i = 1; i <= run.setup.workers; i++) {
+        const struct run_child child = { .bin_fd = run.setup.module_fd,
+                                         .log_fd = run.child[i].log.to,
+                                         .core = true,
+                                         .drop = run.setup.isolated,
+                                         .uid = run.setup.uid[1],
+                                         .gid = run.setup.gid[1] };
+        module_launcher_serve(&run.child[i].modules, child);
+    }
+}
+
 static void live(void)
 {
     const int signals = watch_signals();
@@ -432,6 +457,7 @@ static void live(void)
         }
         start_due();
         run_tamper_serve(&run.tamper);
+        serve_modules();
         report_ready();
         got = next_signal(signals);
     } while (got != SIGTERM && got != SIGINT && !reap());

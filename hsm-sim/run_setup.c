@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
+#include <libgen.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,9 +95,21 @@ static void find_users(struct run_setup *s)
     s->isolated = s->isolated && s->uid[0] != s->uid[1];
 }
 
+/* Beside the other executables, or else beside the launcher. A member runs without it. */
+static int open_module(const struct run_setup *s)
+{
+    char own[sizeof s->binaries] = "", path[sizeof s->binaries + 32];
+    (void)snprintf(path, sizeof path, "%s/ringkeep-module", s->binaries);
+    if (access(path, F_OK) != 0 && readlink("/proc/self/exe", own, sizeof own - 1) > 0) {
+        (void)snprintf(path, sizeof path, "%s/ringkeep-module", dirname(own));
+    }
+    return open(path, O_PATH | O_CLOEXEC);
+}
+
 static void open_binaries(struct run_setup *s)
 {
     static const char *const names[2] = { "ringkeepd", "ringkeep-hsm" };
+    s->module_fd = open_module(s);
     for (unsigned i = 0; i < 2; i++) {
         char path[sizeof s->binaries + 32];
         (void)snprintf(path, sizeof path, "%s/%s", s->binaries, names[i]);

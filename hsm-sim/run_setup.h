@@ -17,6 +17,7 @@ struct run_setup {
     uid_t uid[2];        /* of daemon, core */
     gid_t gid[2];
     int bin_fd[2];    /* O_PATH: service users need no way to the binaries */
+    int module_fd;    /* ringkeep-module, or -1 */
     char multibuf[4]; /* "yes" or "no" */
     int multibuf_fd;  /* the multi-buffer library if it is beside the executables, or -1 */
 };

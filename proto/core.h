@@ -182,6 +182,7 @@ struct core_request {
     struct bytes section[CORE_SECTIONS]; /* borrowed */
     struct bytes sealed;
     const struct stc_exchange *exchange; /* set by the worker that opened `sealed`; not encoded */
+    struct bytes module; /* the module that makes this request inside a worker; not encoded */
     uint64_t share; /* the client's share for fair scheduling (base/fair_queue.h); not encoded */
 };
 struct core_reply {

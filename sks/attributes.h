@@ -57,4 +57,11 @@ bool attributes_find(struct bytes list, uint32_t type, struct bytes *out);
 bool attributes_find_u64(struct bytes list, uint32_t type, uint64_t *out);
 bool attributes_find_bool(struct bytes list, uint32_t type, bool *out);
 
+#define ATTRIBUTES_MODULE 0xd24b0070u /* CKA_RINGKEEP_MODULE */
+static inline bool attributes_name_module(struct bytes a)
+{
+    struct bytes name = { NULL, 0 };
+    return attributes_find(a, ATTRIBUTES_MODULE, &name) && name.size > 0;
+}
+
 #endif

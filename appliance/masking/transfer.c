@@ -28,7 +28,7 @@ static void on_record_seen(struct request *r, enum err e, const struct core_repl
     dispatch_again(r);
 }
 
-static bool core_is_current(struct request *r)
+bool transfer_core_is_current(struct request *r)
 {
     const struct session_keyring *k = sessions_keyring(r->a->sessions, r->session.keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
@@ -50,7 +50,7 @@ bool transfer_key_passes(struct request *r, const void *key)
 {
     const Ringkeep__KeyRef *ref = key;
     return ref == NULL || !ref->has_blob || !container_is(wire_bytes(ref->blob)) ||
-           core_is_current(r);
+           transfer_core_is_current(r);
 }
 
 /* An extraction takes all objects or none. Cloning takes as many as fit, and the client goes on. */
@@ -120,7 +120,7 @@ void op_transfer(struct request *r)
         request_fail(r, ERR_RELEASE);
     } else if (step->confirmed && !r->confirmed) {
         dispatch_confirm(r);
-    } else if (core_is_current(r)) {
+    } else if (transfer_core_is_current(r)) {
         ask(r, step);
     }
 }

@@ -13,4 +13,7 @@ bool transfer_key_passes(struct request *r, const void *key) MUST_USE;
  */
 void transfer_insert(struct request *r, enum err e, const struct core_reply *core);
 
+/* True if the core has seen the keyring's record. Otherwise the handler runs again once it has. */
+bool transfer_core_is_current(struct request *r);
+
 #endif

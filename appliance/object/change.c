@@ -11,6 +11,7 @@
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
+#include "proto/module.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -218,7 +219,9 @@ void op_destroy(struct request *r)
     const struct bytes chunk = wire_bytes(m->object_id);
     enum err e = wire_copy(m->object_id, op->object_id, ID_SIZE);
     if (e == ERR_OK) {
-        e = op_create_origin(r, m->write, &chunk, 1, &op->origin);
+        /* No core checks an absent object, and a module's first state may be on its way. */
+        e = module_owns_id(op->object_id) ? ERR_PROHIBITED
+                                          : op_create_origin(r, m->write, &chunk, 1, &op->origin);
     }
     if (e != ERR_OK) {
         request_fail(r, e);

@@ -19,6 +19,7 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
 #include "proto/key/template.h"
+#include "proto/module.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -368,7 +369,7 @@ static enum err take_row(void *arg,
     if (blob_parse(blob, &h) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    const bool hidden = is_hidden(r, h.kind != BLOB_PUBLIC);
+    const bool hidden = is_hidden(r, h.kind != BLOB_PUBLIC) || module_owns_id(h.object_id);
     if (!hidden && op->count == LIMIT_FIND_ROWS) {
         op->full = op->more = true;
         return ERR_NOTFOUND;
@@ -412,7 +413,7 @@ static enum err take_change(void *arg, const struct change *c)
         op->at = c->index;
     }
     op->looked++;
-    if (is_hidden(r, c->is_private)) {
+    if (is_hidden(r, c->is_private) || module_owns_id(c->object_id)) {
         return ERR_OK;
     }
     if (c->generation == 0) {

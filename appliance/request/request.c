@@ -115,6 +115,9 @@ static enum err known_to(const struct client *c, enum err e)
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_APPROVAL && e <= ERR_APPROVAL_ELSEWHERE) {
         return ERR_POLICY;
     }
+    if (c->minor < MINOR_WITH_APPROVALS && (e == ERR_KEY_BOUND || e == ERR_MODULE_ABSENT)) {
+        return ERR_KEY_USAGE;
+    }
     return c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY) ? ERR_MECHANISM : e;
 }
 

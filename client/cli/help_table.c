@@ -154,7 +154,8 @@ static void add_passwords(struct listing *l)
         (void)snprintf(name, sizeof(name), "%.16s-pin-file", login[i].purpose);
         (void)snprintf(help, sizeof(help), "FILE  %s%s",
                        login[i].set && login[i].role != 0 ? "New " : "", password_name(&login[i]));
-        add(l, name, help);
+        /* `module load` fills that envelope itself. */
+        add(l, name, login[i].role == 0 && l->command->run == cli_module_load ? NULL : help);
         fresh = login[i].change ? "FILE  New password" : fresh;
     }
     add(l, "new-pin-file", fresh);

@@ -185,6 +185,14 @@ struct cli_ask {
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
 /* For a command without passwords. */
 enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
+/* The id of the first argument's keyring, from the reply to the command `list` (command/domain.c).
+ */
+enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE]) MUST_USE;
+/* Signs with --ssh-key. The result is armored text (command/approval_votes.c). */
+enum err cli_ssh_sign(struct cli *s,
+                      const char *name_space,
+                      struct bytes message,
+                      struct buf *signature) MUST_USE;
 /* Sends the command unchanged and prints its reply. */
 enum err admin_command_run(struct cli *s) MUST_USE;
 

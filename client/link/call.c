@@ -40,7 +40,7 @@ static bool is_elsewhere(enum err e)
 {
     /* ERR_BLOB_FOREIGN: the member may not have the newest masking key yet. */
     return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_APPROVAL_ELSEWHERE || e == ERR_BLOB_FOREIGN ||
-           e == ERR_ALGORITHM;
+           e == ERR_ALGORITHM || e == ERR_MODULE_RETRY || e == ERR_MODULE_PROCESS;
 }
 
 static enum verdict evaluate(enum err e)
@@ -51,7 +51,8 @@ static enum verdict evaluate(enum err e)
         return DONE; /* never elsewhere: it would end a worker there too */
     }
     if (is_elsewhere(e)) {
-        return e == ERR_APPROVAL_ELSEWHERE ? AGAIN : NEXT; /* its own member is asked twice */
+        /* These two need a second request at the same member. */
+        return e == ERR_APPROVAL_ELSEWHERE || e == ERR_MODULE_RETRY ? AGAIN : NEXT;
     }
     for (size_t i = 0; i < sizeof(unhealthy) / sizeof(unhealthy[0]); i++) {
         if (e == unhealthy[i]) {

@@ -43,6 +43,24 @@ static void plan_operate(struct stc_plan *p, void *message)
     STC_RETURNS(p, CORE_RESULT, data);
 }
 
+static void plan_module_call(struct stc_plan *p, void *message)
+{
+    Ringkeep__ModuleCall *m = message;
+    p->request.number = m->output_max;
+    for (size_t i = 0; i < m->key_ids.len / ID_SIZE; i++) {
+        stc_stored(p, CORE_IN(MODULE_CALL, key) + i,
+                   client_pb_of(m->key_ids.data + i * ID_SIZE, ID_SIZE));
+    }
+    stc_bind(p, CORE_IN(MODULE_CALL, authorization), m->authorization);
+    stc_bind(p, CORE_IN(MODULE_CALL, name), m->name);
+    stc_hide(p, CORE_IN(MODULE_CALL, input), &m->input);
+    stc_leave(p, CORE_IN(MODULE_CALL, state));
+    STC_RETURNS(p, CORE_OUT(MODULE_CALL, output), data);
+    STC_RETURNS(p, CORE_OUT(MODULE_CALL, reason), module_reason);
+    stc_shows(p, CORE_OUT(MODULE_CALL, state));
+    stc_shows(p, CORE_OUT(MODULE_CALL, tags));
+}
+
 static void plan_part(struct stc_plan *p, void *message)
 {
     Ringkeep__Part *m = message;
@@ -384,6 +402,7 @@ static const struct stc_row rows[FRAME_ADMIN] = {
     SEALED(VERIFY, Operate, VERIFY, plan_operate),
     SEALED(ENCRYPT, Operate, ENCRYPT, plan_operate),
     SEALED(DECRYPT, Operate, DECRYPT, plan_operate),
+    SEALED(MODULE_CALL, ModuleCall, MODULE_CALL, plan_module_call),
     SEALED(PART, Part, PART, plan_part),
     SEALED(DIGEST, Digest, DIGEST, plan_digest),
     SEALED(RANDOM, Random, RANDOM, plan_random),

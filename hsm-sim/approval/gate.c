@@ -9,6 +9,7 @@
 #include "hsm-sim/state/memory.h"
 #include "proto/backup/migration.h"
 #include "proto/ca.h"
+#include "proto/module.h"
 #include "proto/rollover.h"
 
 /* -- descriptions -- */
@@ -141,6 +142,29 @@ static enum err describe_new_domain(const struct keymgr_call *call, struct appro
     approval_text_quoted(t, "Label", call->request->section[CORE_IN(DOMAIN_ADD, label)]);
     approval_text_hex(t, "Domain", call->request->section[CORE_IN(DOMAIN_ADD, domain_id)]);
     return keymgr_section(call->request, CORE_IN(DOMAIN_ADD, domain_id), ID_SIZE);
+}
+
+static enum err describe_new_module(const struct keymgr_call *call, struct approval_text *t)
+{
+    const struct bytes *in = call->request->section;
+    struct module_entry e;
+    if (module_manifest_verify(in[CORE_IN(MODULE_LOAD, manifest)],
+                               in[CORE_IN(MODULE_LOAD, signature)], &e) != NULL) {
+        return ERR_MODULE_INVALID;
+    }
+    approval_text_quoted(t, "Module", module_name(&e.manifest));
+    approval_text_line(t, "Version: %u", get_u32(e.manifest.version));
+    approval_text_line(t, "Limits: %u instructions, %u MiB", get_u32(e.manifest.fuel),
+                       get_u32(e.manifest.memory_mib));
+    approval_text_hex(t, "Code SHA-256", bytes_of(e.manifest.hash, DIGEST_SIZE));
+    approval_text_hex(t, "Publisher", bytes_of(e.publisher, DIGEST_SIZE));
+    return ERR_OK;
+}
+
+static enum err describe_old_module(const struct keymgr_call *call, struct approval_text *t)
+{
+    approval_text_quoted(t, "Module", call->request->section[CORE_IN(MODULE_UNLOAD, name)]);
+    return ERR_OK;
 }
 
 static enum err describe_old_domain(const struct keymgr_call *call, struct approval_text *t)

@@ -23,12 +23,12 @@
 #include "hsm-sim/boundary/core_deaths.h"
 #include "hsm-sim/boundary/ring.h"
 #include "proto/key/mechanism.h"
-#include "proto/stc/message.h"
 
 #define SLOTS (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define LARGE_SLOTS_OF_CLIENTS (LIMIT_RING_LARGE_SLOTS - LIMIT_RING_OWN_LARGE)
 #define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)
 #define MIDDLE_NS (UINT32_C(1000) * LIMIT_CORE_MIDDLE_US)
+#define MODULE_NS 1000u /* enough to spread such calls over the workers */
 #define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)
 
 struct call {
@@ -55,7 +55,7 @@ struct channel {
     struct ring *ring;
     uv_poll_t poll;
     struct call *call[SLOTS];
-    unsigned in_flight, large;
+    unsigned in_flight, large, modules;
     uint64_t load_ns;                   /* what they are expected to take */
     unsigned alike[CORE_COSTS_CLASSES]; /* of each class that rides */
     bool broken; /* its worker broke the protocol: unused until another comes */
@@ -112,25 +112,6 @@ static void call_finish(struct call *c, enum err e, const struct core_reply *rep
     }
 }
 
-/* What the slot must hold for the answer, as far as it may pass the request. */
-static size_t expected_reply(const struct core_command_row *row, const struct core_request *request)
-{
-    static const bool may_be_large[] = {
-        [CORE_LEAVES_BLOB] = true,      [CORE_LEAVES_INVITE] = true,
-        [CORE_LEAVES_HANDSHAKE] = true, [CORE_LEAVES_RANDOM] = false,
-        [CORE_LEAVES_REVEALED] = true,  [CORE_LEAVES_CONTINUATION] = false,
-        [CORE_LEAVES_RECORDS] = true,
-    };
-    const size_t head = CORE_REPLY_HEAD + (request->sealed.size > 0 ? STC_REPLY_OVERHEAD : 0);
-    if (row->leaves == CORE_LEAVES_RANDOM && request->number <= LIMIT_DATA) {
-        return head + (size_t)request->number;
-    }
-    if (row->leaves == CORE_LEAVES_SIGNATURE) {
-        return head + mechanism_signature_most(request->mechanism);
-    }
-    return may_be_large[row->leaves] ? LIMIT_RING_LARGE : CORE_REPLY_HEAD;
-}
-
 /* A key that takes seconds is made beside the worker's other work; what else keeps a worker
  * for long leaves one to others. */
 static enum fair_queue_kind kind_of(const struct core_request *request, const struct call *c)
@@ -165,7 +146,7 @@ static enum err call_make(struct core_rings *r,
                         .share = request->share,
                         .own = request->share == FAIR_QUEUE_OWN };
     c->repeats = core_deaths_may_repeat(request);
-    c->reply_size = expected_reply(row, request);
+    c->reply_size = core_costs_reply_size(row, request);
     c->is_large = c->size > LIMIT_RING_SMALL || c->reply_size > LIMIT_RING_SMALL;
     c->in_worker = row->runs == CORE_RUNS_WORKER;
     c->class = core_costs_class(request);
@@ -174,6 +155,11 @@ static enum err call_make(struct core_rings *r,
         c->turn.cost_ns = HEAVY_NS; /* the only kind whose duration is random */
     }
     c->turn.kind = kind_of(request, c);
+    if (request->command ==
+        CORE_MODULE_CALL) { /* it leaves the worker free, however long it runs */
+        c->turn.kind = FAIR_QUEUE_MODULE;
+        c->turn.cost_ns = MODULE_NS;
+    }
     c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
                request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR;
     core_request_encode(request, c->request);
@@ -206,6 +192,7 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->call[slot] = c;
     c->order = ++l->owner->order;
     l->in_flight++;
+    l->modules += c->turn.kind == FAIR_QUEUE_MODULE ? 1 : 0;
     l->large += c->is_large ? 1 : 0;
     l->load_ns += c->turn.cost_ns;
     l->alike[c->class] += c->rides ? 1 : 0;
@@ -234,6 +221,12 @@ static bool channel_takes(const struct channel *l, const struct call *c)
 {
     const bool shared = fair_queue_shared(l->owner->fair_queue);
     const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
+    if (c->turn.kind == FAIR_QUEUE_MODULE &&
+        (l->modules >= LIMIT_MODULE_CALLS ||
+         (c->is_large && l->large >= LIMIT_MODULE_LARGE_CALLS) ||
+         fair_queue_working(&c->turn) >= LIMIT_MODULE_CLIENT_CALLS * l->owner->channels)) {
+        return false;
+    }
     return !l->broken && !l->over &&
            (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || channel_has_company(l, c)) &&
                        l->in_flight < SLOTS_OF_CLIENTS &&
@@ -340,6 +333,7 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->turn.cost_ns);
     l->call[slot] = NULL;
     l->in_flight--;
+    l->modules -= c->turn.kind == FAIR_QUEUE_MODULE ? 1 : 0;
     l->large -= c->is_large ? 1 : 0;
     l->load_ns -= c->turn.cost_ns;
     l->alike[c->class] -= c->rides ? 1 : 0;
@@ -348,7 +342,7 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
         fair_queue_shared(r->fair_queue)) {
         r->short_ns = now_ns();
     }
-    if (cost_ns > 0 && c->in_worker) {
+    if (cost_ns > 0 && c->in_worker && c->turn.kind != FAIR_QUEUE_MODULE) {
         core_costs_learn(&r->costs, c->class, cost_ns);
     }
     fair_queue_end(r->fair_queue, &c->turn, cost_ns > 0 ? cost_ns : c->turn.cost_ns);

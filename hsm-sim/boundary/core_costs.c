@@ -3,6 +3,8 @@
 #include "hsm-sim/boundary/core_costs.h"
 
 #include "base/limits.h"
+#include "proto/key/mechanism.h"
+#include "proto/stc/message.h"
 
 /* A key's size in steps of 16 bytes tells curves and moduli apart. */
 #define KEY_STEP 16u
@@ -40,4 +42,25 @@ void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns)
     const uint32_t before = c->ns[class];
     const int64_t step = ((int64_t)ns - before) / MEAN_OF;
     c->ns[class] = before == 0 ? ns : (uint32_t)(before + step);
+}
+
+size_t core_costs_reply_size(const struct core_command_row *row, const struct core_request *request)
+{
+    static const bool may_be_large[] = {
+        [CORE_LEAVES_BLOB] = true,      [CORE_LEAVES_INVITE] = true,
+        [CORE_LEAVES_HANDSHAKE] = true, [CORE_LEAVES_RANDOM] = false,
+        [CORE_LEAVES_REVEALED] = true,  [CORE_LEAVES_CONTINUATION] = false,
+        [CORE_LEAVES_RECORDS] = true,
+    };
+    const size_t head = CORE_REPLY_HEAD + (request->sealed.size > 0 ? STC_REPLY_OVERHEAD : 0);
+    if (row->leaves == CORE_LEAVES_RANDOM && request->number <= LIMIT_DATA) {
+        return head + (size_t)request->number;
+    }
+    if (request->command == CORE_MODULE_CALL) {
+        return request->number > LIMIT_MODULE_SMALL ? LIMIT_RING_LARGE : LIMIT_RING_SMALL;
+    }
+    if (row->leaves == CORE_LEAVES_SIGNATURE) {
+        return head + mechanism_signature_most(request->mechanism);
+    }
+    return may_be_large[row->leaves] ? LIMIT_RING_LARGE : CORE_REPLY_HEAD;
 }

@@ -18,4 +18,8 @@ unsigned core_costs_class(const struct core_request *r);
 uint32_t core_costs_expect(const struct core_costs *c, unsigned class);
 void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns);
 
+/* What the ring slot must hold for the reply, where that may exceed the request. */
+size_t core_costs_reply_size(const struct core_command_row *row,
+                             const struct core_request *request);
+
 #endif

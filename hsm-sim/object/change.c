@@ -8,6 +8,7 @@
 #include "hsm-sim/object/object.h"
 #include "hsm-sim/object/rules.h"
 #include "proto/key/template.h"
+#include "proto/module.h"
 #include "sks/attributes.h"
 
 #define CKA_UNIQUE_ID_ 0x4u
@@ -52,6 +53,11 @@ static enum err change_one(const struct object_rule *rule,
                            struct key_info *info)
 {
     if (rule->change == OBJECT_FREE) {
+        return template_put(a, rule->type, value);
+    }
+    if (rule->type == ATTRIBUTES_MODULE && value.size > 0 && info != NULL &&
+        (info->flags & SEAL_MODULE) == 0) {
+        info->flags |= SEAL_MODULE;
         return template_put(a, rule->type, value);
     }
     if (rule->change == OBJECT_FIXED) {
@@ -117,7 +123,7 @@ enum err object_copy(struct bytes template,
     char hex[2 * ID_SIZE + 1];
     bool copyable = true;
     (void)attributes_find_bool(buf_bytes(a), CKA_COPYABLE, &copyable);
-    if (!copyable) {
+    if (!copyable || module_owns_id(id)) {
         return ERR_PROHIBITED;
     }
     TRY(change_all(template, &token, a, info));

@@ -12,6 +12,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
+#include "proto/module.h"
 #include "sks/attributes.h"
 
 #define LAST_SECOND 86399u
@@ -359,7 +360,7 @@ bool object_private_of(struct bytes template, unsigned class)
 enum err object_begin(struct object *o, struct bytes id)
 {
     assert(o->class <= SEAL_CLASS_SECRET && o->a.data == NULL);
-    if (id.size != ID_SIZE || bytes_all_zero(id)) {
+    if (id.size != ID_SIZE || bytes_all_zero(id) || module_owns_id(id.data)) {
         return ERR_ATTRIBUTE;
     }
     memcpy(o->id, id.data, ID_SIZE);
@@ -483,7 +484,7 @@ void object_info(const struct object *o, unsigned bits, struct key_info *out)
     out->type = o->type;
     out->bits = (uint16_t)bits;
     out->usage = o->usage;
-    out->flags = o->flags;
+    out->flags = o->flags | (attributes_name_module(buf_bytes(&o->a)) ? SEAL_MODULE : 0u);
     out->not_before = o->not_before;
     out->not_after = o->not_after;
     out->mech_count = o->mech_count;

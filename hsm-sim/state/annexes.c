@@ -45,4 +45,7 @@ void keymgr_annexes_clear(struct keymgr *k)
     for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
         secret_drop(&k->annex[i]);
     }
+    for (unsigned i = 0; i < LIMIT_MODULE_CACHE; i++) { /* the code that they pinned */
+        secret_drop(&k->module_code[i]);
+    }
 }

@@ -66,7 +66,9 @@ struct keymgr {
     struct keymgr_grants *grants;
     struct keymgr_proofs *proofs;
     struct keymgr_challenge challenge[LIMIT_CHALLENGES];
-    struct secret annex[LIMIT_KEYRING_FLOORS]; /* annexes.h */
+    struct secret annex[LIMIT_KEYRING_FLOORS];     /* annexes.h */
+    struct secret module_code[LIMIT_MODULE_CACHE]; /* hsm-sim/module/registry.c */
+    unsigned module_chunks;                        /* cached so far */
     struct secret drafts; /* hsm-sim/approval/quorum.c; allocated at first use */
     struct ped_memory ped;
     struct keymgr_runs runs;

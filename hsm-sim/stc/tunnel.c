@@ -49,8 +49,11 @@ enum err worker_stc_gate(struct worker *w,
 
 /* Replayed at another worker, these only repeat a reply that the daemon cannot read. */
 static const bool repeatable[CORE_COMMAND_NUMBERS] = {
-    [CORE_SIGN] = true, [CORE_VERIFY] = true, [CORE_ENCRYPT] = true, [CORE_DECRYPT] = true,
-    [CORE_PART] = true, [CORE_DIGEST] = true, [CORE_RANDOM] = true,  [CORE_SEARCH_TAGS] = true,
+    [CORE_SIGN] = true,        [CORE_VERIFY] = true,
+    [CORE_ENCRYPT] = true,     [CORE_DECRYPT] = true,
+    [CORE_PART] = true,        [CORE_DIGEST] = true,
+    [CORE_RANDOM] = true,      [CORE_SEARCH_TAGS] = true,
+    [CORE_MODULE_CALL] = true, /* spent later, if the module changes its state */
 };
 
 static enum err spend(struct worker *w, uint64_t handle, struct stc_head head)

@@ -10,6 +10,7 @@
 #include "proto/key/pqc.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
+#include "proto/module.h"
 #include "sks/attributes.h"
 
 void worker_container_end(struct container_job *job)
@@ -145,6 +146,10 @@ static enum err may_enter(const struct container_job *job,
 {
     uint64_t policies = keys->session_info.policies;
     unsigned curve = 0;
+    /* No core packs these, but whoever knows a domain's secret can. */
+    if ((info->flags & SEAL_MODULE) != 0 || module_owns_id(job->object.header.object_id)) {
+        return ERR_BLOB_INVALID;
+    }
     TRY(worker_container_gate(job->w, keys, job->gate, info->class));
     if (job->object.header.kind == BLOB_SESSION && job->header.purpose == CONTAINER_MASKED) {
         policies |= UINT64_C(1) << POLICY_KEY_MANAGEMENT;

@@ -57,6 +57,7 @@ struct worker {
     struct mech mech;
     struct stc_tunnel stc;
     struct worker_generator *generator; /* borrowed; NULL: keys are generated inline */
+    struct module_pool *modules;        /* borrowed; NULL: there is no launcher */
     struct multibuf *multibuf;          /* borrowed */
     struct job *job;                    /* of the current request; NULL: not batched */
     bool unhealthy;                     /* the self-test failed: all operations are refused */

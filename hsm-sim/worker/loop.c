@@ -17,6 +17,7 @@
 #include "base/crypt/crypt.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
+#include "hsm-sim/module/pool.h"
 #include "hsm-sim/worker/gather.h"
 #include "hsm-sim/worker/linger.h"
 #include "hsm-sim/worker/worker.h"
@@ -25,6 +26,7 @@
 #define PENDING (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define ASK_MS LIMIT_REQUEST_MS
 #define RELAY_MS LIMIT_ADMIN_MS
+#define OWN_FDS 3u /* that an idle worker polls */
 #define HEAD CORE_FRAME_HEAD
 
 /* An operation that was relayed to the key manager. */
@@ -53,6 +55,8 @@ struct worker_loop {
     struct multibuf *multibuf; /* NULL: every request is computed alone */
     uint64_t alone_until_ns;   /* so is it for a while after a worker that crashed */
     struct gather *gather;
+    struct module_pool *modules;
+    uint64_t modules_due_ns; /* of their next round while the ring is busy */
     struct lingering linger;
     uint64_t sequence;
     struct pending pending[PENDING];
@@ -305,7 +309,8 @@ static uint32_t lap(struct worker_loop *l)
 static bool is_short(const struct core_request *request)
 {
     return request->command == CORE_SIGN || request->command == CORE_VERIFY ||
-           request->command == CORE_ENCRYPT || request->command == CORE_DECRYPT;
+           request->command == CORE_ENCRYPT || request->command == CORE_DECRYPT ||
+           request->command == CORE_MODULE_CALL;
 }
 
 static void defer(struct worker_loop *l)
@@ -352,7 +357,7 @@ static void work(struct worker_loop *l, unsigned slot, const struct core_request
         keep(l, slot, request);
         return;
     }
-    if (worker_multibuf_waits(l->worker)) {
+    if (worker_multibuf_waits(l->worker) || module_pool_took(l->modules, slot)) {
         ring_mark(l->ring, slot, RING_SET_ASIDE);
         return;
     }
@@ -459,6 +464,42 @@ static enum err glance_at_keymgr(struct worker_loop *l)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
+static void reply_of_module(void *arg,
+                            unsigned slot,
+                            const struct core_request *request,
+                            const struct core_reply *reply,
+                            uint32_t cost_ns)
+{
+    struct worker_loop *l = arg;
+    defer(l);
+    ring_report_cost(l->ring, cost_ns);
+    if (request->exchange != NULL) {
+        reply_sealed(l, slot, request->exchange, reply);
+        return;
+    }
+    const size_t size = core_reply_size(reply);
+    core_reply_encode(reply, l->reply.data);
+    reply_bytes(l, slot, bytes_of(l->reply.data, size));
+    bytes_wipe(l->reply.data, size);
+}
+
+enum err worker_loop_use_modules(struct worker_loop *l, int launcher)
+{
+    return module_pool_open(l->worker, launcher, (struct module_replies){ reply_of_module, l },
+                            &l->modules);
+}
+
+/* Modules get at most half of the time while other requests wait. True: they have more to do. */
+static bool serve_modules(struct worker_loop *l)
+{
+    const uint64_t least_ns = UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
+    const bool more = module_pool_step(l->modules);
+    const uint64_t took_ns = lap(l);
+    l->modules_due_ns = l->began_ns + (took_ns > least_ns ? took_ns : least_ns);
+    kick_in_time(l);
+    return more;
+}
+
 static enum err take_all(struct worker_loop *l)
 {
     while (!atomic_load(&l->stop)) {
@@ -479,6 +520,13 @@ static enum err take_all(struct worker_loop *l)
             return ERR_PROTOCOL;
         }
         TRY(glance_at_keymgr(l));
+        if (!module_pool_has_calls(l->modules)) {
+            l->modules_due_ns = 0;
+        } else if (l->modules_due_ns == 0) { /* let the first batch fill */
+            l->modules_due_ns = l->began_ns + UINT64_C(1000) * LIMIT_MODULE_PAUSE_US;
+        } else if (l->began_ns >= l->modules_due_ns) {
+            (void)serve_modules(l);
+        }
         answer_kept(l);
         worker_tick(l->worker, l->began_ns);
     }
@@ -488,7 +536,11 @@ static enum err take_all(struct worker_loop *l)
 /* Nothing waits for a wake-up when this returns. */
 static enum err drain_ring(struct worker_loop *l)
 {
-    const enum err e = take_all(l);
+    enum err e = take_all(l);
+    while (e == ERR_NOTFOUND && serve_modules(l)) {
+        e = take_all(l);
+    }
+    l->modules_due_ns = 0;
     ring_kick(l->ring);
     return e;
 }
@@ -496,7 +548,8 @@ static enum err drain_ring(struct worker_loop *l)
 /* Do not poll while a key manager reply is outstanding, because polling would not see it. */
 static void stay_awake(struct worker_loop *l)
 {
-    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0;
+    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0 &&
+                 !module_pool_has_calls(l->modules);
     while (stays && !ring_has_requests(l->ring)) {
         (void)sched_yield();
         stays = linger_on(&l->linger, l->clock->mono_ns(l->clock->impl));
@@ -506,14 +559,16 @@ static void stay_awake(struct worker_loop *l)
 /* Returns true if the key manager may have sent something. */
 static bool sleep_a_while(struct worker_loop *l)
 {
-    struct pollfd p[] = { { .fd = ring_wake_fd(l->ring), .events = POLLIN },
-                          { .fd = l->keymgr, .events = POLLIN },
-                          { .fd = worker_generator_fd(l->generator), .events = POLLIN } };
+    struct pollfd p[OWN_FDS + LIMIT_MODULE_PROCESSES] = {
+        { .fd = ring_wake_fd(l->ring), .events = POLLIN },
+        { .fd = l->keymgr, .events = POLLIN },
+        { .fd = worker_generator_fd(l->generator), .events = POLLIN }
+    };
     int n;
     if (!ring_sleep_begin(l->ring)) {
         return false;
     }
-    n = poll(p, sizeof p / sizeof p[0], (int)LIMIT_RING_WAIT_MS);
+    n = poll(p, OWN_FDS + module_pool_fds(l->modules, p + OWN_FDS), (int)LIMIT_RING_WAIT_MS);
     ring_sleep_end(l->ring, n == 0);
     return n < 0 || p[1].revents != 0;
 }
@@ -608,6 +663,7 @@ void worker_loop_close(struct worker_loop *l)
     if (l == NULL) {
         return;
     }
+    module_pool_close(l->modules);
     worker_generator_close(l->generator);
     worker_close(l->worker);
     multibuf_close(l->multibuf);

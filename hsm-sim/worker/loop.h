@@ -23,6 +23,8 @@ enum err worker_loop_open(const struct clock *clock,
 /* Enables multi-buffer batches (hsm-sim/multibuf/multibuf.h). False: not available on this machine.
  * Call before the sandbox is sealed. */
 bool worker_loop_use_multibuf(struct worker_loop *l, int library);
+/* Enables functionality modules. launcher: the socket of hsm-sim/module/launch.h. */
+enum err worker_loop_use_modules(struct worker_loop *l, int launcher) MUST_USE;
 /* Announces itself on the ring and works. Returns enum hsm_exit. */
 int worker_loop_run(struct worker_loop *l);
 /* Safe in a signal handler: the loop returns HSM_STOP within LIMIT_RING_WAIT_MS. */

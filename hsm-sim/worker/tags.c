@@ -3,6 +3,7 @@
  * seals it, so a session can compute only the tags of objects that it can open. */
 #include <string.h>
 
+#include "hsm-sim/module/binding.h"
 #include "hsm-sim/worker/internal.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
@@ -60,6 +61,9 @@ enum err worker_tags_add(struct worker *w, const struct core_request *r, struct 
     const unsigned count = objects_in_answer(r->command);
     if (count == 0 || a->sections != 2 * count) {
         return ERR_OK;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        TRY(module_binding_check(w, a->reply->section[i], a->reply->section[count + i]));
     }
     const struct session_keys *keys = worker_keys_known(w, r->handle);
     for (unsigned i = 0; i < count; i++) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/approval/key.h"
+#include "hsm-sim/module/binding.h"
 #include "hsm-sim/object/bounds.h"
 #include "hsm-sim/worker/policy.h"
 #include "hsm-sim/worker/internal.h"
@@ -175,6 +176,7 @@ enum err key_use_open(
     u->worker = w;
     u->size = blob.size - BLOB_OVERHEAD;
     u->info = &u->opened.info;
+    TRY(module_binding_gate(u));
     if (worker_approval_applies(u->keys) && (sections & SEAL_K) != 0) {
         TRY(worker_approval_key(u, blob));
     }

@@ -198,7 +198,8 @@ static enum err open_sections(struct seal_pass *p,
         o->info.class != SEAL_CLASS_SECRET) {
         return ERR_BAD_CONTENT;
     }
-    if ((sections & SEAL_A) == 0 && o->has_info && (o->info.flags & SEAL_HAS_TEMPLATE) != 0) {
+    if ((sections & SEAL_A) == 0 && o->has_info &&
+        (o->info.flags & (SEAL_HAS_TEMPLATE | SEAL_MODULE)) != 0) {
         TRY(open_section(p, SEAL_A, buffer));
         o->a = bytes_of(buffer, len_a);
     }

@@ -74,7 +74,8 @@ enum seal_flag {
     SEAL_DESTROYABLE = 1 << 10,
     SEAL_PKA_ASSIGNED = 1 << 11,
     SEAL_HAS_TEMPLATE = 1 << 12,
-    SEAL_FLAG_ALL = (1 << 13) - 1
+    SEAL_MODULE = 1 << 14, /* a key that is bound to a module, or a module's state */
+    SEAL_FLAG_ALL = ((1 << 13) - 1) | SEAL_MODULE
 };
 
 #define SEAL_MECHANISMS 64u
@@ -192,7 +193,7 @@ struct seal_opened {
     bool has_info;
 };
 /* `sections`: SEAL_A, SEAL_K or both. SEAL_K alone also opens A where K has
- * SEAL_HAS_TEMPLATE. The buffer needs blob.size - BLOB_OVERHEAD bytes at least.
+ * SEAL_HAS_TEMPLATE or SEAL_MODULE. The buffer needs blob.size - BLOB_OVERHEAD bytes at least.
  * The caller wipes *out and buffer when done (seal_opened_wipe). */
 enum err seal_open(struct bytes blob,
                    const struct seal_ring *ring,

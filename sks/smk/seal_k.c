@@ -272,6 +272,9 @@ static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info 
                    sizeof(flag_attribute) / sizeof(flag_attribute[0]))) {
         return ERR_BAD_CONTENT;
     }
+    if (class != SEAL_CLASS_DATA && attributes_name_module(a) != ((k->flags & SEAL_MODULE) != 0)) {
+        return ERR_BAD_CONTENT;
+    }
     return has_template(a) == ((k->flags & SEAL_HAS_TEMPLATE) != 0) ? ERR_OK : ERR_BAD_CONTENT;
 }
 

@@ -12,7 +12,8 @@ modules=$(pkg-config --variable=p11_module_path p11-kit-1) modules=${modules#/us
 configs=$(pkg-config --variable=p11_module_configs p11-kit-1)
 is_there() {
     local f
-    for f in bin/ringkeep libexec/ringkeep/ringkeepd libexec/ringkeep/ringkeep-run libexec/ringkeep/ringkeep-hsm lib/libringkeep.so.0 \
+    for f in bin/ringkeep libexec/ringkeep/ringkeepd libexec/ringkeep/ringkeep-run libexec/ringkeep/ringkeep-hsm \
+        libexec/ringkeep/ringkeep-module share/ringkeep/sdk/Makefile share/ringkeep/sdk/ringkeep_fm.h lib/libringkeep.so.0 \
         libexec/ringkeep/ringkeep-tamper lib/systemd/system/ringkeep-tamper@.service \
         bin/ringkeep-gateway lib/systemd/system/ringkeep-gateway.service \
         lib/libringkeep.so "$modules/libringkeep-pkcs11.so" include/ringkeep.h lib/pkgconfig/ringkeep.pc \

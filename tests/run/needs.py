@@ -13,6 +13,7 @@ SCRIPT = re.compile(r"\b(?:tests|bench)/[\w/.-]+\.(?:sh|py)\b|\.\./lib/[\w.-]+\.
 PROGRAMS = {
     "ringkeep-bench": ["ringkeep-bench", "ringkeep-bench-p11"],
     "ringkeep-hsm-hooks": ["ringkeep-hsm-hooks"],
+    "ringkeep-bench-module": ["ringkeep-bench-module"],
     "ringkeep-sim": ["ringkeep-sim"],
     "tests/attacks/attacks": ["tests/attacks/attacks"],
     "tests/chaos/bin": ["tests/chaos/bin/ringkeepd", "tests/chaos/chaos_client"],

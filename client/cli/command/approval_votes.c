@@ -154,14 +154,16 @@ static int run_signer(const char *key, const char *name_space, int in, int out)
                                                                            : 1;
 }
 
-static enum err sign(struct cli *s, const char *name_space, const char *text, struct buf *signature)
+enum err cli_ssh_sign(struct cli *s,
+                      const char *name_space,
+                      struct bytes message,
+                      struct buf *signature)
 {
     DESCRIPTOR_SCOPED in = memfd_create("request", MFD_CLOEXEC);
     DESCRIPTOR_SCOPED out = memfd_create("signature", MFD_CLOEXEC);
-    if (in < 0 || out < 0 || pwrite(in, text, strlen(text), 0) != (ssize_t)strlen(text)) {
+    if (in < 0 || out < 0 || pwrite(in, message.data, message.size, 0) != (ssize_t)message.size) {
         return ERR_NOMEM;
     }
-    (void)fprintf(s->err, "%s\n", text);
     (void)fflush(s->err);
     const int code = run_signer(s->options.ssh_key, name_space, in, out);
     if (code != 0 || lseek(out, 0, SEEK_SET) != 0) {
@@ -186,8 +188,10 @@ enum err cli_approval_vote(struct cli *s)
     }
     TRY(s->options.ssh_key != NULL || s->options.in != NULL ? fetch(s, &r) : ERR_OK);
     if (s->options.ssh_key != NULL) {
-        TRY(sign(s, approves ? APPROVAL_APPROVE : APPROVAL_REJECT, backup_field(&r, "text"),
-                 &signature));
+        const char *text = backup_field(&r, "text");
+        (void)fprintf(s->err, "%s\n", text);
+        TRY(cli_ssh_sign(s, approves ? APPROVAL_APPROVE : APPROVAL_REJECT, bytes_of_text(text),
+                         &signature));
     } else if (s->options.signature != NULL) {
         TRY(cli_file_text(s, s->options.signature, ARMORED, &signature));
     }

@@ -61,10 +61,10 @@ static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[
 }
 
 /* The KRSO's password is sealed for the keyring's id. */
-static enum err find_keyring(struct cli *s, uint8_t id[ID_SIZE])
+enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE])
 {
     REPLY_SCOPED r = { 0 };
-    const struct cli_ask ask = { .command = command_admin("domain list"),
+    const struct cli_ask ask = { .command = command_admin(list),
                                  .argument = s->argument,
                                  .argument_count = 1 };
     if (hex_to(s->argument[0], id, ID_SIZE) == ERR_OK) {
@@ -90,7 +90,7 @@ enum err cli_domain_add(struct cli *s)
                                  .extra_count = 1,
                                  .keyring_id = id,
                                  .domain = &secret };
-    TRY(find_keyring(s, id));
+    TRY(cli_keyring_id(s, "domain list", id));
     TRY(read_secret(s, &secret, domain_id));
     TRY(admin_command_ask(s, &ask, &r));
     return output_reply(s, &r);

@@ -83,6 +83,12 @@ static void put_attributes(json_t *to, const struct key_match *m)
     json_decref(l.rows);
     put_text(to, "algorithm", type.name);
     put_number(to, "bits", type.bits);
+    struct bytes module = { NULL, 0 };
+    if (template_get(buf_bytes(&m->attributes), CKA_RINGKEEP_MODULE, &module) == ERR_OK &&
+        module.size > 0) {
+        (void)json_object_set_new(to, "module",
+                                  json_stringn((const char *)module.data, module.size));
+    }
     (void)json_object_set_new(to, "usage", json_array());
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         bool on = false;

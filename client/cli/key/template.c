@@ -14,6 +14,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
+#include "proto/module.h"
 
 enum err key_template_names(struct cli *s, struct buf *list)
 {
@@ -41,6 +42,12 @@ static enum err put_head(struct cli *s, struct buf *list, uint64_t class, uint64
     if (class != CKO_PUBLIC_KEY) {
         TRY(template_put_bool(list, CKA_SENSITIVE, true));
         TRY(template_put_bool(list, CKA_EXTRACTABLE, s->options.extractable));
+    }
+    if (class != CKO_PUBLIC_KEY && s->options.module != NULL) {
+        const struct bytes name = bytes_of_text(s->options.module);
+        TRY(module_is_name(name)
+                ? template_put(list, CKA_RINGKEEP_MODULE, name)
+                : cli_error(s, ERR_USAGE, "--module needs a name that ringkeep module list shows"));
     }
     return key_template_names(s, list);
 }

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/ringkeep_pkcs11.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
@@ -92,6 +93,10 @@ bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MEC
         out->flags |=
             is_curve(row->key_type[0]) ? CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS : 0;
         return uses != 0;
+    }
+    if (type == CKM_RINGKEEP_MODULE) { /* not listed, because it works only with a bound key */
+        *out = (CK_MECHANISM_INFO){ 0, 0, CKF_HW | CKF_SIGN };
+        return true;
     }
     if (!p11_mechanism_digest(type, &kind)) {
         return false;

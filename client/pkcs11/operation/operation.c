@@ -9,6 +9,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/ringkeep_module.h"
+#include "client/ringkeep_pkcs11.h"
 #include "proto/key/curve.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
@@ -70,6 +72,26 @@ static size_t known_output(struct bytes attributes)
     return 0;
 }
 
+/* For CKM_RINGKEEP_MODULE, the parameter that is kept is the name of the key's module. */
+static CK_RV take_parameter(const CK_MECHANISM *mechanism, struct bytes attributes, struct buf *out)
+{
+    struct bytes name = { 0 };
+    if (mechanism->mechanism != CKM_RINGKEEP_MODULE) {
+        return p11_attr_takes(attributes, mechanism->mechanism) ? p11_param_encode(mechanism, out)
+                                                                : CKR_MECHANISM_INVALID;
+    }
+    if (mechanism->ulParameterLen != 0) {
+        return CKR_MECHANISM_PARAM_INVALID;
+    }
+    if (template_get(attributes, CKA_RINGKEEP_MODULE, &name) != ERR_OK || name.size == 0) {
+        return p11_refuse(CKR_KEY_FUNCTION_NOT_PERMITTED,
+                          "the key is not bound to a module: see ringkeep module bind");
+    }
+    const enum err e = buf_append(out, name, LIMIT_MODULE_NAME);
+    return rv_from_err(
+        (int)(e == ERR_OK ? buf_append(out, bytes_of("", 1), LIMIT_MODULE_NAME + 1) : e));
+}
+
 static CK_RV begin(struct p11_session *s,
                    enum p11_operation kind,
                    const CK_MECHANISM *mechanism,
@@ -95,15 +117,16 @@ static CK_RV begin(struct p11_session *s,
         return fits ? CKR_KEY_FUNCTION_NOT_PERMITTED : CKR_KEY_TYPE_INCONSISTENT;
     }
     p11_work_reset(w);
-    rv = p11_attr_takes(buf_bytes(&o.attributes), mechanism->mechanism)
-             ? p11_param_encode(mechanism, &w->parameter)
-             : CKR_MECHANISM_INVALID;
+    rv = take_parameter(mechanism, buf_bytes(&o.attributes), &w->parameter);
     rv = rv == CKR_OK && kind != P11_VERIFY_RECOVER ? p11_local_prepare(s, &o, false) : rv;
     if (rv == CKR_OK) {
         w->kind = kind;
         w->number = ++s->begun;
         w->mechanism = mechanism->mechanism;
         w->output = known_output(buf_bytes(&o.attributes));
+        if (w->mechanism == CKM_RINGKEEP_MODULE) {
+            w->output = w->output > LIMIT_MODULE_SMALL ? LIMIT_MODULE_DATA : LIMIT_MODULE_SMALL;
+        }
         w->plain_cbc = p11_attr_takes(buf_bytes(&o.attributes), CKM_AES_CBC);
         memcpy(w->object_id, o.object_id, ID_SIZE);
         w->key = o.handle;
@@ -146,6 +169,11 @@ static size_t output_bound(const struct p11_work *w, size_t size)
                : p11_size_of_result(w->kind, w->mechanism, buf_bytes(&w->parameter), size);
 }
 
+static bool has_exact_size(const struct p11_work *w)
+{
+    return w->kind != P11_DECRYPT && w->mechanism != CKM_RINGKEEP_MODULE;
+}
+
 /* What the error says of the operation. */
 static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 {
@@ -177,7 +205,7 @@ static CK_RV take_result(struct p11_work *w, size_t size, size_t bound)
     if (w->kind == P11_VERIFY) {
         return CKR_OK;
     }
-    if (size > bound || (w->kind != P11_DECRYPT && size != bound)) {
+    if (size > bound || (has_exact_size(w) && size != bound)) {
         return CKR_DEVICE_ERROR;
     }
     w->result.size = size;
@@ -247,6 +275,12 @@ static int run_once(struct p11_session *s,
                                       .data_size = data.size,
                                       .signature = signature.data,
                                       .signature_size = signature.size };
+    if (w->mechanism == CKM_RINGKEEP_MODULE) {
+        const struct ringkeep_module_request request = {
+            use.parameter, data.data, data.size, w->object_id, 1, use.key.authorization, w->output
+        };
+        return ringkeep_module_call(p11_client(), keyring, &request, out, size);
+    }
     if (w->sealed != NULL) {
         return ringkeep_finish(p11_client(), keyring, &use, w->sealed, out, size);
     }
@@ -331,7 +365,7 @@ static CK_RV finish(struct p11_session *s,
                     bool *keep)
 {
     const size_t bound = output_bound(w, data.size);
-    const bool exact = w->kind != P11_DECRYPT;
+    const bool exact = has_exact_size(w);
     if (out == NULL) {
         *out_size = w->finished ? w->result.size : bound;
         *keep = true;

@@ -85,23 +85,36 @@ static const char *field(const Ringkeep__AdminReply *reply, const char *name)
 
 /* What stands here is written by hand: a verb in the wrong column of admin.def is found. */
 static const char *const read_only[] = {
-    "status",        "challenge",       "whoami",           "member list",        "domain list",
-    "affinity list", "client list",     "keyring list",     "policy list",        "keyring roles",
-    "hsm roles",     "tamper show",     "objects",          "account list",       "account keys",
-    "account roles", "keyring clients", "client keyrings",  "audit status",       "audit heads",
-    "backup list",   "backup progress", "ca rotate status", "smk rollover status"
+    "status",           "challenge",          "whoami",          "member list",
+    "domain list",      "module list",        "module show",     "affinity list",
+    "client list",      "keyring list",       "policy list",     "keyring roles",
+    "hsm roles",        "tamper show",        "objects",         "account list",
+    "account keys",     "account roles",      "keyring clients", "client keyrings",
+    "audit status",     "audit heads",        "backup list",     "backup progress",
+    "ca rotate status", "smk rollover status"
 };
 static const char *const audits[] = { "auditor init",  "auditor password", "auditor status",
                                       "audit classes", "audit rotate",     "audit read" };
 /* What opens backups, what takes them away, and keyrings that leave or come. */
-static const char *const governs[] = {
-    "backup key",         "backup delete",    "backup put",
-    "backup open",        "backup try",       "smk backup",
-    "domain add",         "domain remove",    "smk restore",
-    "ca rotate start",    "ca rotate end",    "smk rollover start",
-    "smk rollover abort", "smk rollover end", "smk rollover schedule",
-    "keyring export",     "keyring import"
-};
+static const char *const governs[] = { "backup key",
+                                       "backup delete",
+                                       "backup put",
+                                       "backup open",
+                                       "backup try",
+                                       "smk backup",
+                                       "domain add",
+                                       "module load",
+                                       "module unload",
+                                       "domain remove",
+                                       "smk restore",
+                                       "ca rotate start",
+                                       "ca rotate end",
+                                       "smk rollover start",
+                                       "smk rollover abort",
+                                       "smk rollover end",
+                                       "smk rollover schedule",
+                                       "keyring export",
+                                       "keyring import" };
 
 /* Every account may vote: the signature is the credential. */
 static const char *const approves[] = { "approval rules", "approval list", "approval show",

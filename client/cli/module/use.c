@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The client commands `module bind` and `module call`. */
+#include <p11-kit/pkcs11.h>
+#include <string.h>
+
+#include "client/cli/key/match.h"
+#include "client/cli/key/owner.h"
+#include "client/cli/staged_file.h"
+#include "client/ringkeep_module.h"
+#include "proto/key/template.h"
+#include "proto/module.h"
+
+#define FIRST_KEY 2u /* among the arguments */
+
+static enum err fail(struct cli *s, enum err e)
+{
+    if (e == ERR_MODULE_REFUSED || e == ERR_MODULE_FAILED) {
+        return cli_error(s, e, "%s", ringkeep_last_text());
+    }
+    if (e == ERR_ATTRIBUTE_READ_ONLY) {
+        return cli_error(s, e,
+                         "the key is bound to another module, or is not modifiable: generate a new "
+                         "one with --module");
+    }
+    return client_use_fail(s, e, s->command->name);
+}
+
+struct target {
+    struct ringkeep_client *client;
+    uint8_t keyring_id[ID_SIZE], key_ids[LIMIT_MODULE_KEYS * ID_SIZE];
+    struct key_owned first;
+};
+
+static void target_close(struct target *t)
+{
+    key_owner_release(t->client, t->keyring_id, &t->first);
+    client_use_close(&t->client);
+}
+#define TARGET_SCOPED __attribute__((cleanup(target_close))) struct target
+
+static enum err target_open(struct cli *s, struct target *t)
+{
+    const size_t count = s->argument_count - FIRST_KEY;
+    if (!module_is_name(bytes_of_text(s->argument[1])) || count > LIMIT_MODULE_KEYS) {
+        return cli_error(s, ERR_USAGE,
+                         "give a name that ringkeep module list shows, and at most %u keys",
+                         LIMIT_MODULE_KEYS);
+    }
+    TRY(key_use_keyring(s, &t->client, t->keyring_id));
+    for (size_t i = 0; i < count; i++) {
+        KEY_MATCH_SCOPED m = { .name = s->argument[FIRST_KEY + i],
+                               .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY },
+                               .or_public = true };
+        TRY(key_match_one(s, t->client, t->keyring_id, &m));
+        memcpy(t->key_ids + i * ID_SIZE, m.found[0], ID_SIZE);
+    }
+    t->first.key.object_id = t->key_ids;
+    return count > 0 ? key_owner_authorize(s, t->client, t->keyring_id, &t->first) : ERR_OK;
+}
+
+enum err cli_module_bind(struct cli *s)
+{
+    TARGET_SCOPED t = { 0 };
+    BUF_SCOPED list = { 0 };
+    char hex[2 * ID_SIZE + 1];
+    TRY(target_open(s, &t));
+    if (s->options.dry_run) {
+        return output_preview(s, "bind key %s to module %s; this cannot be undone",
+                              hex_from(bytes_of(t.key_ids, ID_SIZE), hex), s->argument[1]);
+    }
+    TRY(template_put(&list, RINGKEEP_CKA_MODULE, bytes_of_text(s->argument[1])));
+    const enum err e = (enum err)ringkeep_change(t.client, t.keyring_id, &t.first.key, list.data,
+                                                 list.size, NULL, NULL);
+    if (e != ERR_OK) {
+        return fail(s, e);
+    }
+    client_use_ok(s);
+    return ERR_OK;
+}
+
+static enum err show(struct cli *s, struct bytes output)
+{
+    SECRET_SCOPED hex = { 0 };
+    TRY(secret_alloc(&hex, 2 * output.size + 1));
+    const char *text = hex_from(output, (char *)hex.data);
+    if (s->options.json) {
+        output_json(s, json_pack("{sbss}", "ok", 1, "output", text));
+    } else {
+        (void)fprintf(s->out, "%s\n", text);
+    }
+    return ERR_OK;
+}
+
+enum err cli_module_call(struct cli *s)
+{
+    TARGET_SCOPED t = { 0 };
+    BUF_SCOPED input = { 0 };
+    SECRET_SCOPED output = { 0 };
+    STAGED_SCOPED file = { .fd = -1 };
+    size_t size = LIMIT_MODULE_DATA;
+    TRY(s->options.in != NULL ? cli_file_read(s, s->options.in, LIMIT_MODULE_DATA, &input)
+                              : ERR_OK);
+    TRY(secret_alloc(&output, size));
+    TRY(target_open(s, &t));
+    /* Before the call, which may change the module's state. */
+    TRY(s->options.out != NULL ? staged_open(s, s->options.out, &file) : ERR_OK);
+    const struct ringkeep_module_request request = { .module = s->argument[1],
+                                                     .input = input.data,
+                                                     .input_size = input.size,
+                                                     .key_ids = t.key_ids,
+                                                     .key_count = s->argument_count - FIRST_KEY,
+                                                     .authorization = t.first.key.authorization,
+                                                     .output_max = size };
+    const enum err e =
+        (enum err)ringkeep_module_call(t.client, t.keyring_id, &request, output.data, &size);
+    if (e != ERR_OK || s->options.out == NULL) {
+        return e != ERR_OK ? fail(s, e) : show(s, bytes_of(output.data, size));
+    }
+    TRY(staged_write(s, &file, bytes_of(output.data, size)));
+    TRY(staged_commit(s, &file));
+    if (!file.direct || s->options.json) {
+        client_use_ok(s);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The signed file of a functionality module, its entry in a keyring's annex, and the ids of the
+ * objects that hold its code and state (docs/internals/modules.md). Thread-safe. */
+#ifndef RINGKEEP_PROTO_MODULE_H
+#define RINGKEEP_PROTO_MODULE_H
+
+#include "base/crypt/digest.h"
+#include "base/limits.h"
+
+#define MODULE_NAMESPACE "ringkeep-module"
+#define MODULE_PAGE 65536u
+#define MODULE_PAGES_PER_MIB 16u
+#define MODULE_CHUNKS (LIMIT_MODULE_CODE / LIMIT_MODULE_CHUNK)
+
+/* What the publisher signs. These structures contain only bytes, and are their own encoding. */
+struct module_manifest {
+    uint8_t magic[8];
+    uint8_t name[LIMIT_MODULE_NAME]; /* zero-padded */
+    uint8_t version[4], fuel[4], memory_mib[4], size[4];
+    uint8_t hash[DIGEST_SIZE]; /* of the code */
+};
+/* An unloaded module keeps its entry, so that older versions stay refused. */
+struct module_entry {
+    struct module_manifest manifest;
+    uint8_t publisher[DIGEST_SIZE];
+    uint8_t loaded;
+};
+struct module_file {
+    struct module_entry entry;
+    struct bytes code, signature; /* borrowed */
+};
+
+/* Letters, digits, '.', '_' and '-'. */
+bool module_is_name(struct bytes name);
+struct bytes module_name(const struct module_manifest *m);
+/* Sets all but the version and the limits. The name must be valid. */
+void module_manifest_init(struct module_manifest *m, struct bytes name, struct bytes code);
+/* Both return NULL, or the cause of a refusal. The caller must trust the resulting publisher. */
+const char *module_manifest_verify(struct bytes manifest,
+                                   struct bytes signature,
+                                   struct module_entry *out);
+const char *module_file_verify(struct bytes file, struct module_file *out);
+/* The publisher's fingerprint, as ssh-keygen prints it. Returns out. */
+#define MODULE_PUBLISHER 51u
+const char *module_publisher(const struct module_entry *e, char out[MODULE_PUBLISHER]);
+/* The text that the officers' command line seals to the core along with their passwords. */
+#define MODULE_CONSENT ((size_t)2 * DIGEST_SIZE)
+void module_consent(const struct module_entry *e, char out[MODULE_CONSENT + 1]);
+
+/* Searches the annex section. NULL: not found. */
+const struct module_entry *module_find(struct bytes entries, struct bytes name);
+/* A higher version may replace an entry, and so may the same manifest. */
+bool module_may_replace(const struct module_entry *old, const struct module_entry *next);
+
+static inline uint64_t module_code_tag(const struct module_manifest *m)
+{
+    return get_u64(m->hash);
+}
+static inline unsigned module_chunk_count(size_t size)
+{
+    return (unsigned)((size + LIMIT_MODULE_CHUNK - 1) / LIMIT_MODULE_CHUNK);
+}
+struct bytes module_chunk(struct bytes code, unsigned index);
+
+/* Whether the id is reserved: no client may create, see or destroy such an object. */
+bool module_owns_id(const uint8_t id[ID_SIZE]);
+void module_code_id(struct bytes name, uint64_t tag, unsigned chunk, uint8_t out[ID_SIZE]);
+/* key_id is empty for calls without a key. */
+void module_state_id(struct bytes name, struct bytes key_id, uint8_t out[ID_SIZE]);
+
+/* The reply number of MODULE_CALL, if the result depends on the state that the daemon supplied. */
+#define MODULE_READ_STATE 1u
+
+#endif
