@@ -84,8 +84,8 @@ $(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/hsm_main.o $(CORE_LIBS)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
 $(BUILD)/%.o: %.cc Makefile build.mk
 	@mkdir -p $(@D)
-	$(CXX) -std=c++17 -g1 -fPIE $(OPT_dev) -DNDEBUG -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I. -c $< -o $@
-$(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o message.o confine.o) $(call A,base)
+	$(CXX) -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I. -c $< -o $@
+$(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o message.o) $(BUILD)/hsm-sim/boundary/sandbox_module.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
 # Test scripts log in thousands of times, which would otherwise take most of their CPU time.
 QUICK_O := $(BUILD)/tests/lib/quick_core.o

@@ -17,7 +17,8 @@
  *   MIDDLE  Takes longer than a client needs between a reply and its next call.
  *   HEAVY   Occupies a worker for a long time.
  *   SLOW    Runs alongside other work, one at a time. Clients alternate regardless of cost.
- *   MODULE  Runs alongside other work. Its cost is known only afterwards. */
+ *   MODULE  Runs alongside other work. Its cost is known only afterwards, so the client with the
+ *           fewest such calls in progress goes first. The same holds for MODULE_LARGE. */
 enum fair_queue_kind {
     FAIR_QUEUE_SMALL,
     FAIR_QUEUE_LARGE,
@@ -25,6 +26,7 @@ enum fair_queue_kind {
     FAIR_QUEUE_HEAVY,
     FAIR_QUEUE_SLOW,
     FAIR_QUEUE_MODULE,
+    FAIR_QUEUE_MODULE_LARGE,
     FAIR_QUEUE_KINDS
 };
 #define FAIR_QUEUE_OWN 0u /* the share of the member itself */

@@ -7,6 +7,7 @@
 #include "appliance/masking/transfer.h"
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
+#include "appliance/request/ops.h"
 #include "appliance/state/uses.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"

@@ -10,6 +10,7 @@
 #include "appliance/admin/keyring_login.h"
 #include "appliance/admin/preview.h"
 #include "appliance/admin/record_edit.h"
+#include "appliance/state/sessions.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"
 

@@ -33,6 +33,7 @@ void op_operate(struct request *r);
 void op_wrap(struct request *r);
 void op_reveal(struct request *r);
 /* appliance/object/part.c */
+void op_module_call(struct request *r);
 void op_part(struct request *r);
 void op_digest(struct request *r);
 /* appliance/object/key.c */

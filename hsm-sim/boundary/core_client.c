@@ -157,7 +157,7 @@ static enum err call_make(struct core_rings *r,
     c->turn.kind = kind_of(request, c);
     if (request->command ==
         CORE_MODULE_CALL) { /* it leaves the worker free, however long it runs */
-        c->turn.kind = FAIR_QUEUE_MODULE;
+        c->turn.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
         c->turn.cost_ns = MODULE_NS;
     }
     c->rides = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
@@ -192,7 +192,7 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->call[slot] = c;
     c->order = ++l->owner->order;
     l->in_flight++;
-    l->modules += c->turn.kind == FAIR_QUEUE_MODULE ? 1 : 0;
+    l->modules += c->turn.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
     l->large += c->is_large ? 1 : 0;
     l->load_ns += c->turn.cost_ns;
     l->alike[c->class] += c->rides ? 1 : 0;
@@ -221,7 +221,7 @@ static bool channel_takes(const struct channel *l, const struct call *c)
 {
     const bool shared = fair_queue_shared(l->owner->fair_queue);
     const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
-    if (c->turn.kind == FAIR_QUEUE_MODULE &&
+    if (c->turn.kind >= FAIR_QUEUE_MODULE &&
         (l->modules >= LIMIT_MODULE_CALLS ||
          (c->is_large && l->large >= LIMIT_MODULE_LARGE_CALLS) ||
          fair_queue_working(&c->turn) >= LIMIT_MODULE_CLIENT_CALLS * l->owner->channels)) {
@@ -333,7 +333,7 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->turn.cost_ns);
     l->call[slot] = NULL;
     l->in_flight--;
-    l->modules -= c->turn.kind == FAIR_QUEUE_MODULE ? 1 : 0;
+    l->modules -= c->turn.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
     l->large -= c->is_large ? 1 : 0;
     l->load_ns -= c->turn.cost_ns;
     l->alike[c->class] -= c->rides ? 1 : 0;
@@ -342,7 +342,7 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
         fair_queue_shared(r->fair_queue)) {
         r->short_ns = now_ns();
     }
-    if (cost_ns > 0 && c->in_worker && c->turn.kind != FAIR_QUEUE_MODULE) {
+    if (cost_ns > 0 && c->in_worker && c->turn.kind < FAIR_QUEUE_MODULE) {
         core_costs_learn(&r->costs, c->class, cost_ns);
     }
     fair_queue_end(r->fair_queue, &c->turn, cost_ns > 0 ? cost_ns : c->turn.cost_ns);

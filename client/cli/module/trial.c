@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "admin.pb-c.h"
 #include "client/cli/backup/backup.h"
 
 #define WORDS 24u

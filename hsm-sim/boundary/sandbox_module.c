@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sets a module process's resource limits and system call filter. */
-#include "hsm-sim/module/confine.h"
+#include "hsm-sim/boundary/sandbox_module.h"
 
 #include <seccomp.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The sandbox of a module process. wabt is not hardened, so the process is the boundary. */
-#ifndef RINGKEEP_HSM_SIM_MODULE_CONFINE_H
-#define RINGKEEP_HSM_SIM_MODULE_CONFINE_H
+#ifndef RINGKEEP_HSM_SIM_BOUNDARY_SANDBOX_MODULE_H
+#define RINGKEEP_HSM_SIM_BOUNDARY_SANDBOX_MODULE_H
 
 #include <stdbool.h>
 
