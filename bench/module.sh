@@ -20,7 +20,7 @@ measure() { # NAME KEY MODULE [CORE_PIDS]: rate, p99, and processor time in clie
         awk -v name="$1" '{ print name, $3, $5, $7, $8, $9, $7 + $8 + $9 } $6 > 0 { exit 1 }' | tee -a rates >&2 || fail "$1 had errors"
 }
 beside() { # NAME KEY MODULE LETTER: the other client's load
-    AS=other drive "$2" "$3" "$4" 600 "$DEPTH" >/dev/null &
+    AS=other drive "$2" "$3" "$4" 600 "$DEPTH" >/dev/null 2>&1 &
     local shell=$!
     nap 1
     bench_pids=("$(pgrep -P "$shell" || echo "$shell")")

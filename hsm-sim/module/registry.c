@@ -9,6 +9,7 @@
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "proto/module.h"
 
 enum err keymgr_module_enabled(struct keymgr_call *call, struct keymgr_out *out)
@@ -29,6 +30,7 @@ static enum err check_consent(struct keymgr *k,
     __attribute__((cleanup(envelope_pin_wipe))) struct envelope_pin pin = { 0 };
     __attribute__((cleanup(ticket_wipe))) struct ticket krso = { 0 };
     struct keymgr_handle *po = NULL;
+    const struct bytes ticket = q->section[CORE_IN(MODULE_LOAD, ticket)];
     char consent[MODULE_CONSENT + 1];
     const struct keymgr_envelope e = { .challenge = q->section[CORE_IN(MODULE_LOAD, challenge)],
                                        .envelope = q->section[CORE_IN(MODULE_LOAD, envelope)],
@@ -39,8 +41,7 @@ static enum err check_consent(struct keymgr *k,
     TRY(keymgr_envelope_open(k, &e, &pin));
     TRY(keymgr_set_check(k, po, &pin));
     module_consent(entry, consent);
-    if (ticket_open(q->section[CORE_IN(MODULE_LOAD, ticket)], k->set.tk, r->owner_id, &krso) !=
-            ERR_OK ||
+    if (ticket_open(ticket, keymgr_ticket_key_of(k, ticket), r->owner_id, &krso) != ERR_OK ||
         krso.role != RECORD_KRSO || krso.epoch != r->epoch ||
         envelope_pin_check_set(&pin, krso.ts) != ERR_OK ||
         !bytes_equal(keymgr_new_pin(&pin), bytes_of_text(consent))) {
