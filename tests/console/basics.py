@@ -35,7 +35,7 @@ def create_keyring(page):
 
 def delete_keyring(page):
     page.form(f"Delete {MARKUP}", CO)
-    has("a deletion shows its effect first", page.text(), f"This will delete keyring {MARKUP} and its 0 objects")
+    has("a deletion shows its effect first", page.text(), f"This would delete keyring {MARKUP} and its 0 objects")
     page.submit(dict.fromkeys(confirm(MARKUP), "demo"))
     check("a wrong name deletes nothing", page.errors() and "deleted" not in rows("keyring list", "label")[MARKUP]["state"])
     page.finish(confirm(MARKUP))

@@ -18,7 +18,7 @@ def as_web1(command):
 def empty_views(page):
     for view in ("partitions", "affinity", "backups", "rollover", "accounts", "approvals", "keys/demo"):
         page.go(view)
-        same(f"{view} loads", page.texts(".notice.critical"), [])
+        same(f"{view} loads", (page.texts(".notice.critical"), len(page.texts("#sidebar [aria-current]"))), ([], 1))
         page.inspect(f"empty-{view.split('/')[0]}")
 
 

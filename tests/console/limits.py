@@ -42,6 +42,13 @@ def openid_connect(page):
     same("OpenID Connect signs in, and its code leaves the address", page.value("location.search"), "")
 
 
+def certificate(page):
+    page.open(os.environ["HTTPS_URL"])
+    page.press("Sign in with your certificate")
+    page.shows("mona at m3")
+    has("a client certificate signs in", [row["method"] for row in cli("console sessions", member="m3")["rows"]], "certificate")
+
+
 def keyboard(page):
     page.sign_in()
     page.go("keyrings")
@@ -163,4 +170,4 @@ def failing_views(page):
         page.inspect(f"failing-{view.split('/')[0]}")
 
 
-run(sessions, openid_connect, keyboard, refused_passwords, lost_replies, member_dies, full_cluster, failing_views)
+run(sessions, openid_connect, certificate, keyboard, refused_passwords, lost_replies, member_dies, full_cluster, failing_views)

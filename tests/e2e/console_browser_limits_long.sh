@@ -10,8 +10,22 @@
 # shellcheck source=tests/lib/console.sh
 . "$here/tests/lib/console.sh"
 
+export HTTPS_URL=https://127.0.0.1:$((BASE + 1843))
+# The preference answers Chromium's question which certificate to present.
+install_certificate() {
+    cd "$DIR" && mkdir -p .pki/nssdb profile/Default &&
+        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=mona -keyout mona.key -out mona.crt &&
+        openssl pkcs12 -export -inkey mona.key -in mona.crt -passout pass: -out mona.p12 &&
+        certutil -N -d sql:.pki/nssdb --empty-password && pk12util -i mona.p12 -d sql:.pki/nssdb -W '' &&
+        printf '{"profile": {"content_settings": {"exceptions": {"auto_select_certificate": {"%s,*": {"setting": {"filters": [{}]}}}}}}}' \
+            "$HTTPS_URL" >profile/Default/Preferences &&
+        po m1 account add-key mona "$(openssl pkey -in mona.key -pubout -outform DER | sha256sum | cut -c 1-64)"
+}
+
 MEMBERS=3 t "a cluster with a console" up
 t "a monitor" po m1 account create mona monitor
+printf '[rest]\nlisten = %s\n' "${HTTPS_URL#https://}" >>"$DIR/m3/ringkeepd.conf"
+t "with a certificate in the browser" install_certificate
 console_oidc m3 mona
 in_browser limits || e2e_failed=1
 e2e_finish

@@ -72,6 +72,7 @@ function show(content, current) {
   byId("sidebar").hidden = !session.signed_in;
   fill(byId("sidebar"), session.signed_in && sidebar(current));
   fill(byId("main"), content);
+  fill(byId("toast"));
   document.title = `${document.getElementsByTagName("h1")[0].textContent} · Ringkeep`;
   focus(document, "h1");
   scrollTo(0, 0);

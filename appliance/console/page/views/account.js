@@ -4,7 +4,7 @@ import { actionButton, rowButton } from "../action.js";
 import { rowsOf } from "../api.js";
 import { h } from "../dom.js";
 import { list } from "../table.js";
-import { copyable, heading } from "../widgets.js";
+import { copyable, heading, shortId } from "../widgets.js";
 
 /** @param {string} account @returns {Action} */
 const addKey = (account) => ({
@@ -36,7 +36,7 @@ export const accountView = (account) => [
     empty: "This account has no key, certificate or token.",
     columns: [
       { title: "Kind", field: "kind" },
-      { title: "ID", field: "id", cell: ({ id }) => h("code", {}, id) },
+      { title: "ID", field: "id", cell: ({ id }) => shortId(id) },
       { title: "Comment", field: "note" },
       { title: "Expires", field: "ends" },
     ],

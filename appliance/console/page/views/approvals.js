@@ -20,8 +20,9 @@ const votes = ({ approvals, need }) => `${approvals} of ${need}`;
 /** @param {string} request */
 async function show(request) {
   const reply = await read("approval show", { request });
-  new Dialog(`Request for ${reply.operation}`).show(
+  new Dialog(`Request ${request.slice(0, 8)}`).show(
     properties({
+      Operation: reply.operation,
       State: state(reply),
       Approvals: votes(reply),
       "Approved by": reply.approved_by || "nobody yet",
@@ -47,10 +48,10 @@ const REQUESTS = {
     { title: "Expires", field: "expires", cell: ({ expires }) => time(expires) },
     { title: "ID", field: "request", cell: ({ request }) => shortId(request) },
   ],
-  actions: ({ request, operation }) => [
+  actions: ({ request }) => [
     may("approval show") && button("Show votes", () => show(request), { "aria-label": `Show votes on ${request.slice(0, 8)}` }),
     rowButton({ title: `Discard request ${request.slice(0, 8)}`, label: "Discard", command: "approval cancel", args: { request },
-      about: "This discards the request and its votes.", confirm: operation }),
+      about: "This discards the request and its votes.", confirm: request.slice(0, 8) }),
   ],
 };
 

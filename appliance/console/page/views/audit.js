@@ -16,7 +16,7 @@ const RECORDS = {
   columns: [
     { title: "Event", cell: ({ what, note }) => [what, h("span", { class: "hint below" }, note)] },
     { title: "Result", cell: ({ result }) => result && badge(result === "OK" ? "good" : "critical", result) },
-    { title: "By", cell: ({ account, role }) => [account, role].filter(Boolean).join(" as ") },
+    { title: "By", cell: ({ account, role }) => [account, role].filter(Boolean).join("\u00a0as\u00a0") },
     { title: "Member", field: "member" },
     { title: "Time (UTC)", cell: ({ time = "" }) => h("time", {}, time.replace("T", " ").replace("Z", "")) },
   ],

@@ -57,7 +57,7 @@ const check = (backup) => ({
   about: "This checks that the file is complete. To prove that it can be restored, run “ringkeep backup drill” with the recovery shares.",
   line: () => commandLine("backup verify", [backup]),
   send: () => post("/console/backup-check", { backup }),
-  result: replyProperties,
+  result: (reply) => replyProperties({ ...reply, time: time(reply.time) }),
 });
 
 export const backupsView = () => [

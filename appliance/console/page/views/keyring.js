@@ -20,7 +20,6 @@ const ROLES = {
   columns: [
     { title: "Role", cell: ({ role }) => role.toUpperCase() },
     { title: "State", field: "state" },
-    { title: "Must change password", field: "must_change" },
     { title: "Attempts left", field: "tries_left", numeric: true },
     { title: "Reset by", field: "reset_by" },
   ],

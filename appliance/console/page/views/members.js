@@ -21,7 +21,7 @@ function contact({ self, contact_ms: ms }) {
 }
 
 /** @type {Table} */
-export const MEMBERS = {
+const MEMBERS = {
   name: "Members",
   empty: "This member is not in a cluster.",
   columns: [
@@ -33,6 +33,10 @@ export const MEMBERS = {
     { title: "Last contact", cell: contact, numeric: true },
   ],
 };
+
+/** @param {Json[]} members @param {Table["actions"]} [buttons] */
+export const memberTable = (members, buttons) =>
+  table({ ...MEMBERS, actions: buttons }, [...members].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })));
 
 /** @type {Action} */
 const INVITE = {
@@ -60,5 +64,5 @@ function actions({ name, role, alive }) {
 
 export const membersView = () => [
   heading("Members", "Every member stores all keyrings. Writes require a majority of the voters.", actionButton(INVITE, true)),
-  live((background) => get("/console/overview", {}, background), ({ members }) => table({ ...MEMBERS, actions }, members), REFRESH_MS),
+  live((background) => get("/console/overview", {}, background), ({ members }) => memberTable(members, actions), REFRESH_MS),
 ];

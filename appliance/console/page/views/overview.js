@@ -5,9 +5,8 @@ import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { duration, rounded, sentence } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
-import { table } from "../table.js";
 import { badge, bullets, heading, notice, properties, section } from "../widgets.js";
-import { MEMBERS } from "./members.js";
+import { memberTable } from "./members.js";
 
 /** @type {Record<string, Tone>} */
 const TONES = { HEALTHY: "good", DEGRADED: "warning", "NOT SET UP": "neutral" };
@@ -36,10 +35,10 @@ function graphs(load) {
 function render({ level, verdict, problems, steps, advice, members, status, load }) {
   return [
     h("div", { class: `verdict ${TONES[level] || "critical"}`, role: level === "HEALTHY" ? "status" : "alert" },
-      h("h2", {}, sentence(level.toLowerCase())), h("p", {}, sentence(verdict.replace(`${level}: `, "")))),
+      h("h2", {}, sentence(level.toLowerCase())), h("p", {}, verdict.replace(`${level}, `, ""))),
     problems.length + steps.length > 0 && section("Problems", problemList(problems, steps)),
-    section("Last hour, all members", graphs(load)),
-    section("Members", table(MEMBERS, members)),
+    section("Load of all members", graphs(load)),
+    section("Members", memberTable(members)),
     advice.length > 0 && section("Standing advice", h("div", { class: "card" }, bullets(advice))),
     section("This member", h("div", { class: "card" }, properties({
       Cluster: status.label,
