@@ -35,7 +35,7 @@ def sessions(page):
 
 
 def openid_connect(page):
-    page.open(cli("console", member="m3")["link"].split("#")[0])
+    page.open(f"http://127.0.0.1:{int(os.environ['BASE']) + 1810}/")
     page.inspect("empty-sign-in")
     page.press("Sign in with OpenID Connect")
     page.shows("mona at m3")

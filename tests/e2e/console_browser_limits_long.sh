@@ -24,8 +24,8 @@ install_certificate() {
 
 MEMBERS=3 t "a cluster with a console" up
 t "a monitor" po m1 account create mona monitor
-printf '[rest]\nlisten = %s\n' "${HTTPS_URL#https://}" >>"$DIR/m3/ringkeepd.conf"
+sed -i "1i [rest]\\nlisten = ${HTTPS_URL#https://}" "$DIR/m3/ringkeepd.conf"
 t "with a certificate in the browser" install_certificate
-console_oidc m3 mona
+t "and an OpenID identity" console_oidc m3 mona
 in_browser limits || e2e_failed=1
 e2e_finish
