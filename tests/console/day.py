@@ -50,6 +50,28 @@ def keyrings(page):
     check("a deleted keyring is destroyed", odd not in rows("keyring list", "label"))
 
 
+def partitions(page):
+    page.go("partitions")
+    page.form("Create partition")
+    page.submit({"Label": "tenant", "Size": "plenty", **initial(FIRST), **CO})
+    same("an invalid size is reported beside its field", list(page.errors()), ["Size"])
+    page.fill({"Size": "512K", "Version": "V1"})
+    sh('ringkeep() { admin m1 "$@" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"; }; ' + page.texts("pre")[0])
+    page.finish({"Label": "shop"})
+    same("form and command line create the same partition",
+         [(row["size_bytes"], int(row["partition_version"])) for row in (cli("partition show tenant"), cli("partition show shop"))], [(512 << 10, 1)] * 2)
+    page.act("Resize shop", {"Size": "1M", "Rate limit": "200", **CO})
+    page.act("Rename shop", {"Label": "store", **CO})
+    page.act("Assign store to a client", {"Client": "demo-client", **PO})
+    page.inspect("full-partitions")
+    page.act("Delete store", {**confirm("store"), **CO})
+    has("a partition is deleted", rows("keyring list", "label")["store"]["state"], "deleted")
+    page.act("Undelete store", CO)
+    store = rows("partition list", "label")["store"]
+    same("and returns with its new label, limits and client",
+         (store["size_bytes"], store["rate"], list(rows("keyring clients store", "name"))), (1 << 20, 200, ["demo-client"]))
+
+
 def affinity(page):
     page.go("affinity")
     page.act("Create group", {"Name": "nord", **PO})
@@ -72,6 +94,9 @@ def clients(page):
     sh('tar xf "$1"', page.downloaded("web1.tar"))
     same("the bundle's key is private", (DIR / "web1/client.key").stat().st_mode & 0o777, 0o600)
     same("the client is registered", rows("client list", "name")["web1"]["affinity"], "north")
+    page.dismiss()
+    page.act("Set affinity of demo-client", {"Affinity group": "north", **PO})
+    same("another one joins its group", rows("affinity list", "group")["north"]["clients"], 2)
     page.go("client/web1")
     page.inspect("empty-client")
     page.act("Assign keyring", {"Keyring": "demo", **PO})
@@ -220,6 +245,12 @@ def approvals(page):
     cli("approval approve --ssh-key ben", request)
     page.go("members")
     has("the approved invite is shown", page.act("Invite member", PO), "rk1-")
+    page.form("Invite member")
+    page.submit(PO)
+    request = rows("approval list", "state")["pending"]["request"][:8]
+    page.go("approvals")
+    page.act(f"Discard request {request}", {**confirm(request), **PO})
+    check("a request is discarded", "pending" not in rows("approval list", "state"))
 
 
 def audit(page):
@@ -246,11 +277,15 @@ def members(page):
     page.inspect("full-overview")
     page.go("members")
     page.inspect("full-members")
+    page.act("Demote m3 to a non-voting member", PO)
+    wait("the demotion", lambda: rows("member list", "name")["m3"]["vote"] == "reader")
+    page.act("Promote m3 to a voter", PO)
+    check("a member is demoted and promoted", wait("the promotion", lambda: rows("member list", "name")["m3"]["vote"] == "voter"))
     page.form("Remove m3")
     page.inspect("form-remove")
     page.finish({**confirm("m3"), **PO})
     same("a member is removed", set(rows("member list", "name")), {"m1", "m2"})
 
 
-run(basics.first_view, empty_views, basics.create_keyring, basics.delete_keyring, keyrings, affinity, clients, keys, policies,
-    revoke, accounts, backups, rollover, approvals, audit, members)
+run(basics.first_view, empty_views, basics.create_keyring, basics.delete_keyring, keyrings, partitions, affinity, clients, keys,
+    policies, revoke, accounts, backups, rollover, approvals, audit, members)

@@ -6,12 +6,13 @@ import re
 
 import basics
 from browser import wait
-from page import CO, PO, check, cli, has, initial, rows, run, same, sh
+from page import CO, PO, check, cli, confirm, has, initial, rows, run, same, sh
 
 KEYRINGS, CLIENTS = int(os.environ.get("KEYRINGS", 3500)), int(os.environ.get("CLIENTS", 10000))
 
 
 def sessions(page):
+    cli("console end all")
     link = page.sign_in("mona")
     check("a monitor is not offered the audit log", "Audit log" not in page.texts("nav a"))
     for view in ("keyrings", "keyring/demo", "clients", "members", "policies", "backups", "rollover", "accounts"):
@@ -136,6 +137,13 @@ def member_dies(page):
     page.submit()
     has("repeating the action says that it was done", page.text(), "earlier attempt probably took effect")
     same("and changes nothing", [row["keyring"] for row in cli("keyring list")["rows"] if row["label"] == "midway"], [created])
+    page.dismiss()
+    page.form("Delete midway", {**confirm("midway"), **CO})
+    lose_reply(page, "/keyring/delete")
+    page.submit()
+    page.dismiss()
+    page.act("Undelete midway", CO)
+    same("a repeated deletion can still be undone", rows("keyring list", "label")["midway"]["keyring"], created)
 
 
 def full_cluster(page):

@@ -57,7 +57,7 @@ class Form {
       action.about && h("p", {}, action.about),
       h("div", { class: "stack", input: () => this.setReview(null), change: () => reload(this.preview) }, this.inputs.map(({ element }) => element)),
       this.preview,
-      passwords.refusal ? notice("warning", h("p", {}, sentence(passwords.refusal)), h("p", {}, "Run this command instead.")) : this.confirm,
+      passwords.refusal ? notice("warning", `${sentence(passwords.refusal)}.`) : this.confirm,
       this.secrets.map(({ element }) => element), passwords.note, this.line, this.outcome,
       h("div", { class: "buttons" }, button("Cancel", () => dialog.close()), !passwords.refusal && this.submitter));
     const form = h("form", { novalidate: true }, this.fieldset);

@@ -20,7 +20,7 @@ const accessTo = (keyring) => get("/console/keys", { keyring });
 export async function openWithAccess(action) {
   const { keyring } = action;
   const { client, assigned } = await accessTo(keyring);
-  if (assigned || await passwordRefusal(action.command, keyring)) return openAction(action);
+  if (assigned || await passwordRefusal(action)) return openAction(action);
   if (!may("keyring assign")) throw new Failure("ROLE", `Ask an administrator to assign ${keyring} to the client ${client} first.`);
   return openAction({
     title: `Let the console use ${keyring}`,

@@ -40,12 +40,12 @@ function fieldsOf({ purpose, role, act }) {
 
 /**
  * Returns why the console takes no password for this command, or "".
- * @param {string} command @param {string} [keyring]
+ * @param {Action} action
  */
-export async function passwordRefusal(command, keyring) {
-  const rule = await get("/console/passwords", { command, keyring });
+export async function passwordRefusal({ command, keyring, role }) {
+  const rule = await get("/console/passwords", { command, keyring, role });
   if (!rule.allowed) return String(rule.text);
-  return await canSeal() ? "" : "This browser cannot seal passwords: it lacks X25519 or Ed25519 in WebCrypto.";
+  return await canSeal() ? "" : "this browser lacks X25519 or Ed25519 and cannot seal passwords: use the command line";
 }
 
 /**
@@ -63,13 +63,13 @@ export async function passwordsOf(action) {
     const [purpose, role, act] = entry.split(":");
     return { purpose, role: Number(role), act };
   });
-  const refusal = column && await passwordRefusal(action.command, action.keyring);
+  const refusal = column && await passwordRefusal(action);
   if (!column || refusal) return { refusal, fields: [], note: null, seal: () => Promise.resolve([]) };
 
   const shown = await read("challenge");
   const changed = ![null, identity(shown)].includes(localStorage.getItem(PINNED));
   const fields = [...logins.filter(({ act }) => act === "set"), ...logins.filter(({ act }) => act !== "set")].flatMap(fieldsOf);
-  if (changed) fields.push({ name: "trust", type: "checkbox", label: "This member was reinitialized, and the fingerprint matches" });
+  if (changed) fields.push({ name: "trust", type: "checkbox", label: "I expected another core, and its fingerprint matches" });
   return {
     refusal,
     fields,

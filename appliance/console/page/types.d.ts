@@ -62,8 +62,9 @@ interface Action {
   fields?: Field[];
   /** Replaces the command's own logins. */
   logins?: string;
-  /** The keyring whose password is asked for. */
+  /** The keyring whose password is asked for, and the role if it is not the KRCO. */
   keyring?: string;
+  role?: string;
   /** The name to type: marks the action as destructive. */
   confirm?: string;
   /** What to know before repeating it after a lost reply. */

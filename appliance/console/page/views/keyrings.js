@@ -49,23 +49,23 @@ export const assign = (keyring) => ({
 });
 
 /** @param {Json} row */
-const isDeleted = (row) => row.state.startsWith("deleted");
+export const isDeleted = (row) => row.state.startsWith("deleted");
 
 /** @param {Json} row */
-export function keyringActions(row) {
+export function keyringActions(row, deletion = "keyring delete") {
   const { label } = row;
   if (isDeleted(row)) { // by ID: another keyring may have the same label
     return [
       rowButton({ title: `Undelete ${label}`, label: "Undelete", command: "keyring undelete", args: { keyring: row.keyring },
         fields: [{ ...LABEL, value: label }] }),
-      rowButton({ title: `Destroy ${label}`, label: "Destroy", command: "keyring delete", args: { keyring: row.keyring, word: "destroy" },
+      rowButton({ title: `Destroy ${label}`, label: "Destroy", command: deletion, args: { keyring: row.keyring, word: "destroy" },
         confirm: label }),
     ];
   }
   return [
     rowButton(assign(label)),
     rowButton({ title: `Rename ${label}`, label: "Rename", command: "keyring rename", args: { keyring: label }, fields: [{ ...LABEL, value: label }] }),
-    rowButton({ title: `Delete ${label}`, label: "Delete", command: "keyring delete", args: { keyring: label, word: "delete" }, confirm: label }),
+    rowButton({ title: `Delete ${label}`, label: "Delete", command: deletion, args: { keyring: label, word: "delete" }, confirm: label }),
   ];
 }
 

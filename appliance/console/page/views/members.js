@@ -29,7 +29,7 @@ const MEMBERS = {
     { title: "State", cell: state },
     { title: "Role", cell: ({ role }) => (role === "reader" ? "non-voting" : role) },
     { title: "Address", field: "address" },
-    { title: "Lag (entries)", field: "lag", numeric: true },
+    { title: "Lag (entries)", cell: ({ alive, lag }) => alive === "yes" && lag, numeric: true },
     { title: "Last contact", cell: contact, numeric: true },
   ],
 };

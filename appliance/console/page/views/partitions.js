@@ -1,11 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 // Partitions: keyrings with separate officers and a quota.
+import { actionButton, rowButton } from "../action.js";
 import { rowsOf } from "../api.js";
+import { commandLine, count, size } from "../format.js";
+import { ROLE } from "../seal.js";
 import { list } from "../table.js";
 import { heading } from "../widgets.js";
-import { KEYRING_COLUMNS, keyringActions } from "./keyrings.js";
+import { KEYRING_COLUMNS, LABEL, createKeyring, isDeleted, keyringActions } from "./keyrings.js";
+
+/** @type {Field} */
+const SIZE = { name: "size", label: "Size", hint: "In bytes, or with a unit: 512K, 4M." };
+
+/** @type {Field} */
+const RATE = { name: "rate", label: "Rate limit", type: "number", optional: true, hint: "Operations per second at each member; 0 is unlimited." };
+
+/** @type {Action} */
+const CREATE = {
+  title: "Create partition",
+  label: "Create",
+  command: "partition create",
+  about: "The initial password is for the partition's Security Officer (KRSO), who creates its other roles.",
+  fields: [LABEL, SIZE, RATE, { name: "partition_version", label: "Version", choices: { 0: "V0: cloning only", 1: "V1: also blobs" } }],
+  line: ({ label, partition_version: version, ...options }) => commandLine("partition create", [label], { ...options, version }),
+  send: (values, seal) => createKeyring("partition create", values, seal, ROLE.krso),
+};
+
+/** @param {Json} row */
+const actions = (row) => [
+  !isDeleted(row) && rowButton({
+    title: `Resize ${row.label}`, label: "Resize", command: "partition resize", args: { keyring: row.label },
+    fields: [{ ...SIZE, value: String(row.size_bytes) }, { ...RATE, value: String(row.rate) }],
+  }),
+  keyringActions(row, "partition delete"),
+];
 
 export const partitionsView = () => [
-  heading("Partitions", "A partition is a keyring for a tenant, with its own officers and a storage quota."),
-  list({ name: "Partitions", load: rowsOf("partition list"), empty: "There are no partitions yet.", columns: KEYRING_COLUMNS, actions: keyringActions }),
+  heading("Partitions", "A partition is a keyring for a tenant, with its own officers and a storage quota.", actionButton(CREATE, true)),
+  list({
+    name: "Partitions",
+    load: rowsOf("partition list"),
+    empty: "There are no partitions yet.",
+    columns: [
+      ...KEYRING_COLUMNS,
+      { title: "Used", field: "used_bytes", numeric: true, cell: (row) => `${size(row.used_bytes)} of ${size(row.size_bytes)}` },
+      { title: "Rate limit", field: "rate", numeric: true, cell: ({ rate }) => rate > 0 && `${count(rate)} / s` },
+    ],
+    actions,
+  }),
 ];

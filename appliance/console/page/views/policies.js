@@ -53,7 +53,7 @@ function change(keyring, policy) {
     return keyring ? setOnKeyring(keyring, request, seal) : setOnCore(request, seal);
   }
   return {
-    ...(keyring ? { command: "console login", logins: `password:${ROLE.krso}:login`, keyring } : { command: "policy set" }),
+    ...(keyring ? { command: "console login", logins: `password:${ROLE.krso}:login`, keyring, role: "krso" } : { command: "policy set" }),
     title: `Change ${policy.name} of ${keyring || session.member}`,
     label: "Apply",
     about: `${sentence(policy.text)}.`,
