@@ -10,6 +10,9 @@ import { list } from "../table.js";
 import { button, copyable, section, shortId } from "../widgets.js";
 import { keyringHeading } from "./keyring.js";
 
+/** Labels of the objects that accompany a named key. */
+const AUXILIARY = /^ringkeep\/|@\d+\/hmac$/;
+
 const TYPES = {
   "ec:P-256": "ECDSA P-256", "ec:P-384": "ECDSA P-384", ed25519: "Ed25519", "rsa:2048": "RSA 2048", "rsa:3072": "RSA 3072",
   "rsa:4096": "RSA 4096", "ml-dsa:65": "ML-DSA-65", "aes:256": "AES 256", chacha20: "ChaCha20", "hmac:256": "HMAC 256",
@@ -94,7 +97,7 @@ function downloads(keys, { label, object }) {
 
 /** @param {Keys} keys @param {Json} row */
 function actions(keys, row) {
-  const rotates = keys.role !== "cu" && /private|secret/.test(row.class) && row.label && !/@\d+\/hmac$/.test(row.label);
+  const rotates = keys.role !== "cu" && /private|secret/.test(row.class) && row.label && !AUXILIARY.test(row.label);
   return [
     row.class.includes("private") && downloads(keys, row),
     rotates && button("Rotate", () => rotate(keys, row.label.replace(/@\d+$/, "")), { "aria-label": `Rotate ${row.label}` }),
@@ -117,7 +120,7 @@ function keyList(login, logOut) {
     load: (query) => keys.call("list", query),
     empty: "This keyring has no keys yet.",
     columns: [
-      { title: "Label", field: "label" },
+      { title: "Label", field: "label", cell: ({ label }) => (AUXILIARY.test(label) ? h("span", { class: "hint" }, label) : label) },
       { title: "Class", field: "class" },
       { title: "Object ID", field: "object", cell: ({ object }) => shortId(object) },
     ],

@@ -2,7 +2,7 @@
 // Partitions: keyrings with separate officers and a quota.
 import { actionButton, rowButton } from "../action.js";
 import { rowsOf } from "../api.js";
-import { commandLine, count, size } from "../format.js";
+import { count, size } from "../format.js";
 import { ROLE } from "../seal.js";
 import { list } from "../table.js";
 import { heading } from "../widgets.js";
@@ -21,7 +21,6 @@ const CREATE = {
   command: "partition create",
   about: "The initial password is for the partition's Security Officer (KRSO), who creates its other roles.",
   fields: [LABEL, SIZE, RATE, { name: "partition_version", label: "Version", choices: { 0: "V0: cloning only", 1: "V1: also blobs" } }],
-  line: ({ label, partition_version: version, ...options }) => commandLine("partition create", [label], { ...options, version }),
   send: (values, seal) => createKeyring("partition create", values, seal, ROLE.krso),
 };
 

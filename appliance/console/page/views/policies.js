@@ -80,6 +80,9 @@ async function load(keyring) {
     .map((/** @type {Json} */ row) => ({ ...row, value: own[row.number], effective: effective[row.number] }));
 }
 
+/** @type {Values} */
+const DIRECTIONS = { up: "off to on", down: "on to off", both: "both ways" };
+
 /** @type {Column[]} */
 const COLUMNS = [
   { title: "Policy", cell: (row) => [`${row.number} · ${row.name}`, h("span", { class: "hint below" }, sentence(row.text))] },
@@ -88,7 +91,7 @@ const COLUMNS = [
     row.value !== row.initial && h("span", { class: "hint below" }, `default: ${valueText(row, row.initial)}`),
     row.value !== row.effective && h("span", { class: "hint below" }, `${valueText(row, row.effective)} by HSM policy`),
   ] },
-  { title: "Destructive", cell: ({ destructive }) => destructive !== "never" && badge("warning", destructive) },
+  { title: "Destructive", cell: ({ destructive }) => destructive !== "never" && badge("warning", DIRECTIONS[destructive]) },
 ];
 
 /** @param {string} keyring empty for the core */
