@@ -82,7 +82,7 @@ help:
 ##   make chaos [SECONDS=60] [SEED=x]  real processes under kills, partitions, bad disks and clocks
 ##   make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  the same for hours
 ##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
-##   make admin-test                 every role with every command; the status page; Ansible
+##   make admin-test                 every role with every command; Ansible
 ##   make service-test [RELEASE=13]  the packages on three machines with systemd
 ##   make record-log                 record the golden log of the unreleased command version
 ## Measure

@@ -66,6 +66,7 @@ def partitions(page):
     page.inspect("full-partitions")
     page.act("Delete store", {**confirm("store"), **CO})
     has("a partition is deleted", rows("keyring list", "label")["store"]["state"], "deleted")
+    page.go("keyrings")
     page.act("Undelete store", CO)
     store = rows("partition list", "label")["store"]
     same("and returns with its new label, limits and client",

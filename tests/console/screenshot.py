@@ -8,5 +8,5 @@ from page import Page
 with Page() as page:
     page.sign_in("alice")
     page.shows("Healthy")
-    page.screen(1280, page.value("Math.ceil(probe.all('table')[0].getBoundingClientRect().bottom) + 22"))
+    page.screen(1280, page.value("Math.ceil(probe.all('section')[2].getBoundingClientRect().bottom) + 22"))
     page.screenshot(Path(sys.argv[1]))

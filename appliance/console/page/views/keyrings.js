@@ -49,7 +49,7 @@ export const assign = (keyring) => ({
 });
 
 /** @param {Json} row */
-export const isDeleted = (row) => row.state.startsWith("deleted");
+const isDeleted = (row) => row.state.startsWith("deleted");
 
 /** @param {Json} row */
 export function keyringActions(row, deletion = "keyring delete") {

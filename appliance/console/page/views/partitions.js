@@ -6,7 +6,7 @@ import { count, size } from "../format.js";
 import { ROLE } from "../seal.js";
 import { list } from "../table.js";
 import { heading } from "../widgets.js";
-import { KEYRING_COLUMNS, LABEL, createKeyring, isDeleted, keyringActions } from "./keyrings.js";
+import { KEYRING_COLUMNS, LABEL, createKeyring, keyringActions } from "./keyrings.js";
 
 /** @type {Field} */
 const SIZE = { name: "size", label: "Size", hint: "In bytes, or with a unit: 512K, 4M." };
@@ -26,7 +26,7 @@ const CREATE = {
 
 /** @param {Json} row */
 const actions = (row) => [
-  !isDeleted(row) && rowButton({
+  rowButton({
     title: `Resize ${row.label}`, label: "Resize", command: "partition resize", args: { keyring: row.label },
     fields: [{ ...SIZE, value: String(row.size_bytes) }, { ...RATE, value: String(row.rate) }],
   }),
@@ -34,7 +34,8 @@ const actions = (row) => [
 ];
 
 export const partitionsView = () => [
-  heading("Partitions", "A partition is a keyring for a tenant, with its own officers and a storage quota.", actionButton(CREATE, true)),
+  heading("Partitions", "A partition is a tenant's keyring with its own officers and a quota. Undelete one under Keyrings.",
+    actionButton(CREATE, true)),
   list({
     name: "Partitions",
     load: rowsOf("partition list"),
