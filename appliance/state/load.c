@@ -14,7 +14,10 @@ void load_sample(struct counts *c, uint64_t now_s)
         const unsigned kind = i / COUNTS_STRICT, strict = i % COUNTS_STRICT;
         const uint64_t answered = counts_answered(c, kind, strict);
         now.operations += answered;
-        now.errors += answered - counts_read(&c->request[kind][strict][ERR_OK]);
+        /* A follower is briefly behind after each write; the client retries that unnoticed. */
+        now.errors += answered - counts_read(&c->request[kind][strict][ERR_OK]) -
+                      counts_read(&c->request[kind][strict][ERR_LAGGING]) -
+                      counts_read(&c->request[kind][strict][ERR_TICKET_LATE]);
         now.time_ns += counts_read(&c->times[kind][strict].sum_ns);
     }
     if (step->number != now.number) {
