@@ -7,7 +7,7 @@
 #include "sks/domain.h"
 #include "sks/masking.h"
 
-_Static_assert(sizeof(struct ca_rotation) == 238 && sizeof(struct ca_exposure) == 81, "stored");
+_Static_assert(sizeof(struct ca_rotation) == 286 && sizeof(struct ca_exposure) == 81, "stored");
 
 void ca_rotation_wipe(struct ca_rotation *r)
 {

@@ -19,6 +19,8 @@ struct ca_rotation {
     uint8_t lk_pub[32]; /* of the set whose keys it replaces */
     uint8_t salt[32];
     uint8_t key[1 + LIMIT_CA_EARLIER][CA_KEY_HASH]; /* of the CAs, newest first */
+    uint8_t tk_id[2][ID_SIZE];                      /* the old and the next one; zero for cause */
+    uint8_t first_tk_id[ID_SIZE]; /* from which those descend by routine rotations */
 };
 void ca_rotation_wipe(struct ca_rotation *r);
 #define CA_ROTATION_SCOPED __attribute__((cleanup(ca_rotation_wipe))) struct ca_rotation

@@ -255,6 +255,7 @@ static enum err choose_member(struct client_call *call)
         }
         call->may_pass = call->may_pass || !may;
         if (!pause_call(call)) {
+            client_trust_advise(&c->trust);
             return call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : call->kept;
         }
     }

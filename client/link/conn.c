@@ -430,11 +430,7 @@ static enum err shake(struct client_conn *c)
     const enum err e = tls_handshake(c->tls, &done);
     const enum err pushed = push_some(c); /* an alert says why, too */
     if (e != ERR_OK) {
-        const char *reason = tls_reason(c->tls);
-        const bool other_ca =
-            strstr(reason, "signed cert") != NULL || strstr(reason, "issuer") != NULL;
-        (void)snprintf(c->why, sizeof(c->why), "%.128s: TLS: %s%s", c->address, reason,
-                       other_ca ? "; if the CA was replaced, run ringkeep client trust" : "");
+        (void)snprintf(c->why, sizeof(c->why), "%s: TLS: %s", c->address, tls_reason(c->tls));
         return e;
     }
     if (done) {

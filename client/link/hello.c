@@ -58,6 +58,7 @@ static enum err take(struct ringkeep_client *c,
                        "%s: the member's cluster does not match [cluster] id", conn->address);
         return ERR_IDENTITY;
     }
+    c->trust.other_ca = false;
     conn->minor = reply->has_minor ? reply->minor : 0;
     client_call_note(c, conn->member, reply);
     learn(c, conn->member, reply);

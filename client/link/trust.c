@@ -85,6 +85,22 @@ struct tls_context *client_trust_context(struct ringkeep_client *c)
     return t->current != NULL ? t->current : c->tls;
 }
 
+void client_trust_note(struct client_trust *t, const char *why)
+{
+    t->other_ca = t->other_ca || strstr(why, "signed certificate") != NULL ||
+                  strstr(why, "issuer certificate") != NULL;
+}
+
+void client_trust_advise(const struct client_trust *t)
+{
+    char last[128];
+    if (t->other_ca) {
+        (void)snprintf(last, sizeof last, "%.127s", client_text_get());
+        client_text_set(
+            "%s; a member has an unknown CA: if it was replaced, run ringkeep client trust", last);
+    }
+}
+
 static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *news)
 {
     BUF_SCOPED first = { 0 };

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "hsm-sim/login/session.h"
+#include "hsm-sim/ped/internal.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/ticket_keys.h"
@@ -45,6 +46,20 @@ enum err keymgr_ca_start(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
+/* Activated roles stay so through a routine rotation. */
+static enum err name_ticket_keys(const struct keymgr *k, struct ca_rotation *r)
+{
+    __attribute__((cleanup(smk_set_wipe))) struct smk_set next = { .count = 0 };
+    TRY(keymgr_first_tk_id(k, r->first_tk_id));
+    if (r->for_cause != 0) {
+        memset(r->tk_id, 0, sizeof r->tk_id);
+        return ERR_OK;
+    }
+    TRY(ca_rotation_next_keys(r, k->state.cluster_id, &k->set, &next));
+    TRY(smk_tk_id(k->set.tk, r->tk_id[0]));
+    return smk_tk_id(next.tk, r->tk_id[1]);
+}
+
 enum err keymgr_ca_record(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -65,6 +80,7 @@ enum err keymgr_ca_record(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(r.key, q->section[CORE_IN(CA_RECORD, keys)].data, 2 * sizeof r.key[0]);
     memcpy(call->act->record.object, r.key[0], ID_SIZE);
     TRY(crypt_random(r.salt, sizeof r.salt));
+    TRY(name_ticket_keys(k, &r));
     out->number = r.phase;
     return give(k, &r, out);
 }
@@ -84,7 +100,9 @@ static uint64_t old_passwords(const struct ca_rotation *r, const struct record *
 {
     uint64_t roles = 0;
     for (const struct record_row *row = record->row; row < record->row + record->row_count; row++) {
-        roles |= row->changed_at <= get_u64(r->started_s) ? UINT64_C(1) << row->role : 0;
+        struct record_row saved; /* the key holders' secret, while the role is activated */
+        const struct record_row *oldest = ped_saved_row(record, row->role, &saved) ? &saved : row;
+        roles |= oldest->changed_at <= get_u64(r->started_s) ? UINT64_C(1) << row->role : 0;
     }
     return roles;
 }

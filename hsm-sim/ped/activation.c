@@ -6,6 +6,7 @@
 #include "hsm-sim/ped/internal.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/state/time.h"
 
 /* The section has one for each keyring role, all zero where it is deactivated. */
@@ -57,7 +58,7 @@ enum err ped_activate(struct keymgr *k,
         return ERR_NOTFOUND;
     }
     memcpy(a.salt, row->salt, KEYMGR_SALT);
-    TRY(smk_tk_id(k->set.tk, a.tk_id));
+    TRY(keymgr_first_tk_id(k, a.tk_id));
     put_u64(a.since_s, keymgr_now_s(k));
     put_u64(a.until_s, until_s);
     record_row_encode(own, a.saved);
@@ -148,7 +149,7 @@ enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *
         policy_on(policies, POLICY_AUTO_ACTIVATION) ? k->ped.activations_from_s : k->started_s;
     struct activation a;
     uint8_t tk_id[ID_SIZE];
-    if (!find(r, role, &a) || smk_tk_id(k->set.tk, tk_id) != ERR_OK ||
+    if (!find(r, role, &a) || keymgr_first_tk_id(k, tk_id) != ERR_OK ||
         !keymgr_same_id(tk_id, a.tk_id) || get_u64(a.since_s) < from_s) {
         return PED_INACTIVE;
     }

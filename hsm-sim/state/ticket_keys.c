@@ -57,6 +57,17 @@ const uint8_t *keymgr_ticket_key_of(struct keymgr *k, struct bytes sealed)
     return old ? k->set.tk : k->rotation.tk;
 }
 
+enum err keymgr_first_tk_id(const struct keymgr *k, uint8_t out[ID_SIZE])
+{
+    CA_ROTATION_SCOPED r = { .phase = CA_IDLE };
+    TRY(keymgr_rotation(k, &r));
+    TRY(smk_tk_id(k->set.tk, out));
+    if (keymgr_same_id(out, r.tk_id[0]) || keymgr_same_id(out, r.tk_id[1])) {
+        memcpy(out, r.first_tk_id, ID_SIZE);
+    }
+    return ERR_OK;
+}
+
 bool keymgr_ticket_key_continues(struct keymgr *k, const struct smk_set *set)
 {
     CA_ROTATION_SCOPED r = { .phase = CA_IDLE };

@@ -31,7 +31,7 @@ t "the application drops the old CA" wait_ok 20 "its ca.crt" holds client/ca.crt
 application_end
 t "a new login signs" signs short
 
-t "the idle client is told what to do" refused_text 3 'client trust' as idle slots
+t "the idle client is told what to do" refused_text 3 'client trust' as idle client doctor
 t "a cut fingerprint is refused" refused_text 2 '64 hexadecimal digits' as idle client trust "${old:3}"
 t "and so is another CA's" refused_text 1 'nothing was changed' as idle client trust "$old"
 t "which leaves ca.crt alone" is "$(fingerprint idle/ca.crt)" "$old"

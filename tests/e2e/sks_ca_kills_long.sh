@@ -4,6 +4,8 @@
 # joins during one, and an application keeps its login through new connections.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/scale.sh
+. "$here/tests/lib/scale.sh"
 # shellcheck source=tests/lib/ca.sh
 . "$here/tests/lib/ca.sh"
 t "a cluster of three is up" up

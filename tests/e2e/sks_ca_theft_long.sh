@@ -31,13 +31,14 @@ call() { echo "$1" >&"${app[1]}" && read -r -t 60 said <&"${app[0]}"; }
 read -r -t 60 said <&"${app[0]}" && call sign
 t "an application signs" is "$said" 0x0
 cp -r client stale
+rm -f stale/*.members && sed -i "/:$((BASE + 1812))$/d" stale/ringkeep.conf # or it retries m3 for 20 s
 t "the rotation is approved and starts" approved rotate start --for-cause
 t "the approvers saw its kind" shows '^For cause: yes'
 t "the members renew their certificates" members_renew m1 m2
 t "without a link" holds m1/tls/server.crt 1
 t "a client does not follow by itself" refused_text 3 'client trust' as idle slots
 xz -dc "$here/tests/vectors/release-4db5461/ringkeep.xz" >released && chmod +x released && cp m1/tls/ca.crt stale/
-CLI=./released t "an old certificate gets no service" refused_text 4 'identity|regist' as stale slots
+CLI=./released t "an old certificate gets no service" refused_text 4 'not known here' as stale slots
 t "a client is revoked" po m1 client revoke revoked
 t "and gets no new certificate" refused_text 4 'register this client again' as revoked client trust "$(ca_field ca_fingerprint)"
 for c in client idle; do t "$c takes the fingerprint" as $c client trust "$(ca_field ca_fingerprint)"; done

@@ -21,7 +21,8 @@ fingerprint() { openssl x509 -noout -fingerprint -sha256 -in "$1" | cut -d = -f 
 has_new_ca() { is "$(fingerprint "$1/ca.crt" | tr -d : | tr A-F a-f)" "$(ca_field ca_fingerprint)"; }
 # is_renewed DIRECTORY FILE: the first certificate of its ca.crt is the cluster's, and has issued this one.
 is_renewed() { has_new_ca "$1" && openssl verify -trusted <(openssl x509 -in "$1/ca.crt") "$1/$2"; }
-members_renew() { for m; do wait_ok 20 "the certificate of $m" is_renewed "$m/tls" server.crt || return 1; done; }
+# A request whose worker is killed is blocked for a minute.
+members_renew() { for m; do wait_ok 70 "the certificate of $m" is_renewed "$m/tls" server.crt || return 1; done; }
 restart_daemon() {
     local old
     old=$(daemon_pid "$1") && kill -KILL "$old" && wait_ok 20 "its end" test ! -e "/proc/$old" &&

@@ -37,6 +37,8 @@ static void add_address(struct visit *v, const char *address)
 /* What a TLS failure says, in the words of what is to be done. */
 static const char *advise_tls(const char *reason)
 {
+    static const char other_ca[] = "ca.crt does not belong to this cluster: register this client "
+                                   "again, or after a CA rotation run ringkeep client trust";
     static const struct {
         const char *word, *advice;
     } table[] = {
@@ -45,10 +47,10 @@ static const char *advise_tls(const char *reason)
                      "register this client again" },
         { "unknown ca", "the member does not trust this client's CA, so it belongs to another "
                         "cluster; register this client there" },
-        { "self-signed", "ca.crt does not belong to this cluster: register this client again" },
-        { "self signed", "ca.crt does not belong to this cluster: register this client again" },
-        { "issuer", "ca.crt does not belong to this cluster: register this client again" },
-        { "signature", "ca.crt does not belong to this cluster: register this client again" },
+        { "self-signed", other_ca },
+        { "self signed", other_ca },
+        { "issuer", other_ca },
+        { "signature", other_ca },
         { "wrong version", "this port is not a Ringkeep client listener: the default is 1792" },
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
