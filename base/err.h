@@ -122,6 +122,13 @@
     X(115, DOMAIN, CALLER,                                                                         \
       "the keyrings have no cloning domain in common; compare ringkeep domain list for both, and " \
       "give them the same secret with ringkeep domain add")                                        \
+    X(138, PARTITION_COUNT, CALLER,                                                                \
+      "HSM policy 62 (partitions) allows no more partitions; raise it, or destroy one")            \
+    X(139, PARTITION_STORAGE, CALLER,                                                              \
+      "the sizes would exceed HSM policy 63 (partition_storage); raise it, or shrink a partition") \
+    X(140, PARTITION_USED, CALLER,                                                                 \
+      "the partition's objects need more than this size; see ringkeep partition show")             \
+    X(141, NOT_PARTITION, CALLER, "this keyring is not a partition; see ringkeep partition list")  \
     X(116, CLONE_LOOSER, CALLER,                                                                   \
       "the target keyring's policies are more permissive than the source's; compare ringkeep "     \
       "policy list --keyring for both")                                                            \

@@ -61,6 +61,14 @@
 #define LIMIT_CLUSTER_SLOTS 10000000u /* PKCS#11 slot numbers per cluster */
 #define LIMIT_VOTERS 9u
 #define LIMIT_KEYRINGS 3500u
+#define LIMIT_PARTITION_LEAST 1024u
+#define LIMIT_PARTITION 268435456u    /* bytes of a quota */
+#define LIMIT_PARTITION_RATE 1000000u /* operations per second */
+#define LIMIT_PARTITION_BURST_MS 50u  /* how early an operation may take its turn */
+#define LIMIT_PARTITION_WAIT_MS 2000u /* for a turn; beyond it the member is busy */
+#define LIMIT_ARCHIVE 335544320u      /* bytes of a partition archive */
+#define LIMIT_ARCHIVES 100u           /* per Backup HSM */
+#define LIMIT_ADOPT_SLOTS 4096u       /* of a foreign PKCS#11 library */
 #define LIMIT_CLIENTS 10000u
 #define LIMIT_ASSIGNMENTS_PER_CLIENT 3500u
 #define LIMIT_OBJECTS_PER_KEYRING 1000000u

@@ -178,6 +178,8 @@ static void take_bounds(const Ringkeep__Reply *reply, struct ringkeep_pin_bounds
                        reply->pin_min <= reply->pin_max && reply->pin_max <= LIMIT_PASSWORD;
     out->least = there ? reply->pin_min : LIMIT_PASSWORD_MIN;
     out->greatest = there ? reply->pin_max : LIMIT_PASSWORD;
+    out->quota = reply->quota;
+    out->free = reply->quota > reply->used ? reply->quota - reply->used : 0;
 }
 
 int ringkeep_roles_bounds(struct ringkeep_client *c,

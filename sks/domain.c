@@ -120,6 +120,24 @@ enum err domain_send(const struct domain *common,
     return agree(common, ephemeral, offer->lk_pub, out);
 }
 
+static enum err archive_key(const struct domain *d, struct domain_transfer *t)
+{
+    return crypt_hk(bytes_of(d->key, CRYPT_KEY), bytes_of(NULL, 0), "domain-archive",
+                    bytes_of(t->head, sizeof t->head), t->key, CRYPT_KEY);
+}
+
+enum err domain_archive(const struct domain *d,
+                        const struct domain_offer *source,
+                        struct domain_transfer *out)
+{
+    const struct bytes mark = bytes_of_text(CONTAINER_ARCHIVE);
+    write_head(source, out->head);
+    memcpy(out->head, mark.data, mark.size);
+    memcpy(out->domain_id, d->id, ID_SIZE);
+    TRY(crypt_random(out->head + DOMAIN_OFFER_HEAD, sizeof out->head - DOMAIN_OFFER_HEAD));
+    return archive_key(d, out);
+}
+
 enum err domain_transfer_parse(struct bytes transfer,
                                enum container_purpose purpose,
                                struct domain_transfer *t,
@@ -144,7 +162,9 @@ enum err domain_receive(const struct domains *d,
     read_head(t->head, offer);
     for (unsigned i = 0; i < d->count; i++) {
         if (blob_id_order(d->domain[i].id, t->domain_id) == 0) {
-            return agree(&d->domain[i], lk_private, t->head + DOMAIN_OFFER_HEAD, t);
+            return container_is_archive(bytes_of(t->head, sizeof t->head))
+                       ? archive_key(&d->domain[i], t)
+                       : agree(&d->domain[i], lk_private, t->head + DOMAIN_OFFER_HEAD, t);
         }
     }
     return ERR_DOMAIN;

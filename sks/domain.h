@@ -53,6 +53,11 @@ void domain_transfer_wipe(struct domain_transfer *t);
 enum err domain_send(const struct domain *common,
                      const struct domain_offer *offer,
                      struct domain_transfer *out) MUST_USE;
+/* A transfer that any keyring of the domain can receive, at any time. `source` describes the
+ * sender. */
+enum err domain_archive(const struct domain *d,
+                        const struct domain_offer *source,
+                        struct domain_transfer *out) MUST_USE;
 /* Splits a transfer, setting t->head and t->domain_id. ERR_BLOB_INVALID, also for another purpose.
  */
 enum err domain_transfer_parse(struct bytes transfer,

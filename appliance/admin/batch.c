@@ -18,8 +18,8 @@
 
 #include "appliance/task/wire.h"
 
-#define KEYRINGS 64u /* of one request */
-#define UNDER_WAY 3u
+#define KEYRINGS 64u                         /* of one request */
+#define UNDER_WAY (2 * LIMIT_SCRYPT_THREADS) /* each thread has work while a result commits */
 
 enum item_state { ITEM_WAITS, ITEM_MADE, ITEM_THERE };
 
@@ -126,7 +126,7 @@ static enum err begin(struct item *i)
     struct core_request q = { .command = CORE_KEYRING_CREATE,
                               .handle = i->r->handle,
                               .number = b->identity };
-    put_u64(there_are, b->keyrings + (uint64_t)(i - b->item));
+    put_u64(there_are, b->keyrings + b->made + b->running);
     q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(i->id, ID_SIZE);
     q.section[CORE_IN(KEYRING_CREATE, challenge)] = wire_bytes(i->envelope->challenge);
     q.section[CORE_IN(KEYRING_CREATE, envelope)] = wire_bytes(i->envelope->envelope);

@@ -71,6 +71,8 @@ static const struct {
       "can change this password (ringkeep co password)" },
     { "client register", ERR_EXISTS,
       "a client with this name or key is already registered: see ringkeep client list" },
+    { "partition create", ERR_EXISTS,
+      "a partition or keyring has this label: see ringkeep keyring list" },
     { "keyring create", ERR_EXISTS,
       "another keyring has this label: choose another label (ringkeep keyring list)" },
     { "keyring export", ERR_EXISTS,

@@ -22,14 +22,9 @@
 
 /* -- create ------------------------------------------------------------------------ */
 
-struct creation {
-    uint8_t keyring_id[ID_SIZE];
-    unsigned identity; /* enum keymgr_identity */
-};
-
 /* Says who can reset a forgotten password and how to choose otherwise. The choice is permanent, so
  * this is shown while starting over still loses nothing. */
-static const char *reset_warning(const struct creation *c, bool resets)
+static const char *reset_warning(const struct admin_creation *c, bool resets)
 {
     if (c->identity == KEYMGR_IDENTITY_SINGLE) {
         return resets
@@ -50,7 +45,7 @@ static const char *reset_warning(const struct creation *c, bool resets)
 static void say_next(struct admin_request *r)
 {
     char text[3 * LIMIT_LABEL + 256];
-    const struct creation *c = r->state;
+    const struct admin_creation *c = r->state;
     const char *label = admin_argument(r, "label");
     const bool dual = c->identity != KEYMGR_IDENTITY_SINGLE;
     (void)snprintf(text, sizeof text,
@@ -64,7 +59,7 @@ static void say_next(struct admin_request *r)
 
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
-    const struct creation *c = r->state;
+    const struct admin_creation *c = r->state;
     admin_hex(r, "keyring", bytes_of(c->keyring_id, ID_SIZE));
     admin_text(r, "label", admin_argument(r, "label"));
     admin_text(r, "identity", c->identity == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
@@ -101,7 +96,7 @@ void admin_keyring_fill(const struct admin_request *r,
 
 static void on_record(struct admin_request *r, const struct core_reply *core)
 {
-    const struct creation *c = r->state;
+    const struct admin_creation *c = r->state;
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     struct new_record record = { 0 };
     const enum err e = new_record_take(&record, core, 0);
@@ -110,6 +105,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
         return;
     }
     new_record_put(&record, &m);
+    m.partition = c->limits;
     admin_keyring_fill(r, core->number, c->identity == KEYMGR_IDENTITY_SINGLE,
                        admin_argument(r, "label"), &m);
     admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "saving the keyring", on_keyring_put);
@@ -129,7 +125,7 @@ static bool count_keyrings(struct admin_request *r, uint8_t out[8])
 
 static void make_record(struct admin_request *r)
 {
-    const struct creation *c = r->state;
+    const struct admin_creation *c = r->state;
     struct core_request q = { .command = CORE_KEYRING_CREATE,
                               .handle = r->handle,
                               .number = c->identity };
@@ -139,7 +135,7 @@ static void make_record(struct admin_request *r)
     }
     q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(c->keyring_id, ID_SIZE);
     q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(there_are, sizeof there_are);
-    (void)admin_argument_data(r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
+    q.section[CORE_IN(KEYRING_CREATE, policies)] = c->policies;
     if (admin_envelope(r, "password", &q.section[CORE_IN(KEYRING_CREATE, challenge)],
                        &q.section[CORE_IN(KEYRING_CREATE, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the keyring's initial password is missing");
@@ -150,7 +146,7 @@ static void make_record(struct admin_request *r)
 
 /* The initial password's envelope is bound to the keyring's id, so the caller that seals it
  * generates the id (argument `keyring_id`). */
-static bool take_id(struct admin_request *r, struct creation *c)
+static bool take_id(struct admin_request *r, struct admin_creation *c)
 {
     struct bytes id;
     const char *text = admin_argument(r, "keyring_id");
@@ -170,20 +166,12 @@ bool admin_keyring_identity(const struct admin_request *r, unsigned *identity)
     return text == NULL || strcmp(text, "single") == 0 || strcmp(text, "dual") == 0;
 }
 
-void admin_keyring_create(struct admin_request *r)
+void admin_keyring_make(struct admin_request *r)
 {
     const char *label = admin_argument(r, "label");
-    struct creation *c = admin_state(r, sizeof *c, NULL);
-    if (c == NULL) {
-        return;
-    }
+    struct admin_creation *c = r->state;
     if (label == NULL || label[0] == '\0' || strlen(label) > LIMIT_LABEL) {
         admin_fail(r, ERR_USAGE, "the label must have 1 to 32 characters");
-        return;
-    }
-    if (!admin_keyring_identity(r, &c->identity)) {
-        admin_fail(r, ERR_USAGE,
-                   "identity must be single (one password for KRSO and KRCO) or dual");
         return;
     }
     if (!take_id(r, c)) {
@@ -193,6 +181,21 @@ void admin_keyring_create(struct admin_request *r)
         return;
     }
     admin_act(r, "co", ROLE_CO, make_record);
+}
+
+void admin_keyring_create(struct admin_request *r)
+{
+    struct admin_creation *c = admin_state(r, sizeof *c, NULL);
+    if (c == NULL) {
+        return;
+    }
+    if (!admin_keyring_identity(r, &c->identity)) {
+        admin_fail(r, ERR_USAGE,
+                   "identity must be single (one password for KRSO and KRCO) or dual");
+        return;
+    }
+    (void)admin_argument_data(r, "policies", &c->policies);
+    admin_keyring_make(r);
 }
 
 /* -- rename ----------------------------------------------------------------------------- */

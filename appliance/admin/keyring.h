@@ -5,6 +5,16 @@
 
 #include "appliance/admin/request.h"
 
+/* The start of r->state for admin_keyring_make, which sets keyring_id. */
+struct admin_creation {
+    uint8_t keyring_id[ID_SIZE];
+    unsigned identity; /* enum keymgr_identity */
+    struct bytes policies;
+    struct Ringkeep__PartitionLimits *limits; /* NULL: not a partition */
+};
+/* A tail call: logs the CO in, creates the keyring and replies. */
+void admin_keyring_make(struct admin_request *r);
+
 /* Parses the argument `identity` (enum keymgr_identity), which is fixed for a keyring's life. */
 bool admin_keyring_identity(const struct admin_request *r, unsigned *identity);
 /* Fills the Ringkeep__KeyringPut of a new keyring from the number in the core's reply.

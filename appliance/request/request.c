@@ -128,6 +128,10 @@ static enum err send_failure(struct request *r, enum err e)
     char denial[LIMIT_ERROR_TEXT];
     const bool named = e == ERR_POLICY && policy_denial_text(r->denial, denial);
     reply.text = wire_text(named ? denial : appliance_advice(e));
+    if (e == ERR_FULL && r->in_partition && dispatch_writes(r)) {
+        reply.text = wire_text("the partition is full: destroy objects, or ask the CO to run "
+                               "ringkeep partition resize");
+    }
     if (r->advice != NULL) {
         reply.text = r->advice;
     }

@@ -51,9 +51,10 @@ struct request {
     uint64_t denial;          /* policy_denial() behind an ERR_POLICY, or 0 */
     struct bytes sealed;      /* by the client, for one of this request's core calls */
     struct buf sealed_reply;
-    uint64_t awaited; /* strict.c */
-    bool counts_uses; /* policy 63 of that keyring */
-    uint32_t strict;  /* policy 52 of the session's keyring when the checks were made */
+    uint64_t awaited;  /* strict.c */
+    bool counts_uses;  /* policy 63 of that keyring */
+    bool in_partition; /* and it has been given its turn */
+    uint32_t strict;   /* policy 52 of the session's keyring when the checks were made */
     uint8_t recovery_epoch[ID_SIZE]; /* as the reply names it */
 };
 

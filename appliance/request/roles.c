@@ -257,6 +257,9 @@ static void on_roles(struct request *r, enum err e, const struct core_reply *cor
     reply.has_pin_min = reply.has_pin_max = 1;
     reply.pin_min = pin_min;
     reply.pin_max = pin_max;
+    reply.has_quota = reply.has_used = row->has_quota;
+    reply.quota = row->quota;
+    reply.used = row->used;
     reply.n_roles = l.count;
     reply.roles = l.pointer;
     request_reply(r, &reply);

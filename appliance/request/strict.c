@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Delays a request on a strict keyring until this member's view and core are known to be
- * current. */
+ * current, and a request on a partition until its turn. */
 #include "appliance/request/strict.h"
 
 #include <string.h>
@@ -79,6 +79,26 @@ static bool is_fresh_enough(const struct request *r, const struct query_uses *us
            cluster_stale_s(r->a->cluster) <= (uint64_t)uses->max_stale_h * 3600u;
 }
 
+/* Key operations in a partition take turns. Destroying a key never waits. */
+static bool rate_passes(struct request *r, const struct query_uses *uses)
+{
+    unsigned wait_ms = 0;
+    if (r->type == FRAME_DESTROY ||
+        (strcmp(r->row->audit, "use") != 0 && strcmp(r->row->audit, "key") != 0)) {
+        return true;
+    }
+    r->in_partition = true;
+    const enum err e =
+        rates_take(&r->a->rates, uses->order, uses->rate, clock_mono_ms(r->a->clock), &wait_ms);
+    if (e != ERR_OK) {
+        r->advice = strdup("the partition is over its rate limit; see ringkeep partition show");
+        request_fail(r, e);
+    } else if (wait_ms > 0) {
+        request_later(r, wait_ms, dispatch_again);
+    }
+    return e == ERR_OK && wait_ms == 0;
+}
+
 bool strict_passes(struct request *r, const struct store_view *view)
 {
     struct query_uses uses;
@@ -96,6 +116,9 @@ bool strict_passes(struct request *r, const struct store_view *view)
     }
     r->strict = uses.strict;
     r->counts_uses = uses.counts;
+    if (uses.partition && !r->in_partition && !rate_passes(r, &uses)) {
+        return false;
+    }
     if (uses.strict == POLICY_STRICT_NONE) {
         if (!is_fresh_enough(r, &uses)) {
             request_fail(r, ERR_STALE);

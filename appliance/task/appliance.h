@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "base/clock.h"
+#include "appliance/task/rates.h"
 #include "base/limits.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
@@ -63,7 +64,8 @@ struct appliance {
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
                           const uint8_t *keyring_id);
-    struct counts *counts;             /* NULL: monitoring is off */
+    struct counts *counts; /* NULL: monitoring is off */
+    struct rates rates;
     struct uses *uses;                 /* NULL in most tests */
     struct web *web;                   /* the same */
     struct backups *backups;           /* NULL in most tests */

@@ -154,6 +154,11 @@ enum err cli_client_doctor(struct cli *s);
 enum err cli_client_register(struct cli *s);
 enum err cli_keyring_create(struct cli *s);
 enum err cli_keyring_many(struct cli *s); /* of create, with --count */
+enum err cli_keyring_adopt(struct cli *s);
+enum err cli_partition_resize(struct cli *s);
+enum err cli_archive_backup(struct cli *s);
+enum err cli_archive_restore(struct cli *s);
+enum err cli_archive_list(struct cli *s);
 enum err cli_keyring_passwd(struct cli *s);
 enum err cli_policy_list(struct cli *s);
 enum err cli_policy_set(struct cli *s);

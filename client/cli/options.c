@@ -65,6 +65,7 @@ static void add_purposes(struct table *t)
     add_purpose(t, "new");
     add_purpose(t, "file");
     add_purpose(t, "target");
+    add_purpose(t, "source");
     for (size_t n = 0; command_at(n) != NULL; n++) {
         size_t count = 0;
         if (command_logins(command_at(n), login, &count) != ERR_OK) {
@@ -237,6 +238,17 @@ static enum err take_options(struct cli *s, const struct table *t, int argc, cha
     }
 }
 
+/* Luna's `partition create` takes --version 0 or 1. */
+static void accept_luna_version(int argc, char **argv)
+{
+    static char option[] = "--partition-version";
+    bool partition = false;
+    for (int i = 1; i < argc; i++) {
+        partition = partition || strcmp(argv[i], "partition") == 0;
+        argv[i] = partition && strcmp(argv[i], "--version") == 0 ? option : argv[i];
+    }
+}
+
 enum err options_count(struct cli *s)
 {
     struct command_argument argument[CLI_ARGUMENTS];
@@ -321,6 +333,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
 {
     struct table t;
     size_t used = 0;
+    accept_luna_version(argc, argv);
     make_table(&t);
     TRY(take_options(s, &t, argc, argv));
     TRY(reach_member(s));

@@ -20,6 +20,7 @@ int ringkeep_slots_again(struct ringkeep_client *c,
  * most_ms is the timeout; 0 means the default. */
 struct ringkeep_pin_bounds {
     unsigned least, greatest; /* bytes */
+    uint64_t quota, free;     /* bytes of a partition; 0 for a keyring */
 };
 int ringkeep_roles_bounds(struct ringkeep_client *c,
                           const uint8_t keyring_id[16],

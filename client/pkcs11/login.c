@@ -78,7 +78,8 @@ static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
 struct p11_pins p11_slot_pins(struct p11_slot *slot)
 {
     static const struct p11_pins usual = { .flags = CKF_USER_PIN_INITIALIZED, /* try it */
-                                           .bounds = { LIMIT_PASSWORD_MIN, LIMIT_PASSWORD } };
+                                           .bounds = { .least = LIMIT_PASSWORD_MIN,
+                                                       .greatest = LIMIT_PASSWORD } };
     static uint64_t away_until_ms[LIMIT_CLUSTERS];
     struct p11_pins pins;
     uint64_t *until_ms = &away_until_ms[slot->info.slot / LIMIT_CLUSTER_SLOTS % LIMIT_CLUSTERS];

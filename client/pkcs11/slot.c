@@ -116,6 +116,10 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
     info->ulFreePublicMemory = CK_UNAVAILABLE_INFORMATION;
     info->ulTotalPrivateMemory = CK_UNAVAILABLE_INFORMATION;
     info->ulFreePrivateMemory = CK_UNAVAILABLE_INFORMATION;
+    if (pins.bounds.quota != 0) {
+        info->ulTotalPublicMemory = info->ulTotalPrivateMemory = pins.bounds.quota;
+        info->ulFreePublicMemory = info->ulFreePrivateMemory = pins.bounds.free;
+    }
     p11_pad(info->utcTime, sizeof(info->utcTime), "");
     p11_unlock();
     return CKR_OK;

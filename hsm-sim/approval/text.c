@@ -78,6 +78,10 @@ void approval_text_digest(struct approval_text *t, const char *name, struct byte
 enum err approval_text_offer(struct approval_text *t, struct bytes offer)
 {
     struct domain_offer target;
+    if (container_is_archive(offer)) {
+        approval_text_line(t, "Destination: an archive that any keyring of the domain can restore");
+        return ERR_OK;
+    }
     TRY(domain_offer_read(offer, &target));
     approval_text_hex(t, "Destination keyring", bytes_of(target.keyring_id, ID_SIZE));
     approval_text_hex(t, "Destination login key", bytes_of(target.lk_pub, sizeof target.lk_pub));

@@ -56,6 +56,12 @@ enum err keymgr_cloning_send(struct keymgr *k,
     struct domain_offer target;
     const struct domain *common = NULL;
     TRY(usable_domains(k, h, &domains));
+    if (container_is_archive(offer)) {
+        struct domain_offer source = { .policies = h->policies };
+        memcpy(source.keyring_id, h->ticket.keyring_id, ID_SIZE);
+        keymgr_note(k, "backup", "transfer to a partition archive", ERR_OK);
+        return domain_archive(&domains.domain[0], &source, out);
+    }
     TRY(domain_offer_check(offer, &domains, &target, &common));
     if (policy_looser(h->policies, target.policies) != NULL) {
         return ERR_CLONE_LOOSER;
@@ -71,6 +77,9 @@ enum err keymgr_cloning_receive(struct keymgr *k,
     struct domain_offer offer;
     TRY(usable_domains(k, h, &domains));
     TRY(domain_receive(&domains, k->set.lk_private, t, &offer));
+    if (container_is_archive(bytes_of(t->head, sizeof t->head))) {
+        return policy_looser(offer.policies, h->policies) == NULL ? ERR_OK : ERR_CLONE_LOOSER;
+    }
     if (!keymgr_same_id(offer.keyring_id, h->ticket.keyring_id) ||
         keymgr_challenge_spend(k, offer.challenge) != ERR_OK) {
         return keymgr_refuse(k, "clone", "the transfer is replayed, expired or for another keyring",

@@ -76,6 +76,7 @@ static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_o
 /* A key that nothing can be extracted under would only strand the blobs of its predecessor. */
 static enum err generate(struct keymgr *k, const struct keymgr_handle *h, struct masking_keys *keys)
 {
+    TRY(keymgr_cloning_require(k, h, POLICY_PARTITION_VERSION));
     TRY(keymgr_cloning_require(k, h,
                                policy_on(h->policies, POLICY_SECRET_MASKING)
                                    ? POLICY_SECRET_MASKING
@@ -175,6 +176,7 @@ static enum err receive(struct keymgr_call *call,
     CONTAINER_KEY_SCOPED key = { 0 };
     struct container_header header;
     struct bytes sealed;
+    TRY(keymgr_cloning_require(call->k, h, POLICY_PARTITION_VERSION));
     TRY(may_clone(call->k, h));
     TRY(domain_transfer_parse(call->request->section[CORE_IN(MASKING_RECEIVE, transfer)],
                               CONTAINER_MASKING_KEYS, &t, &header, &sealed));

@@ -41,6 +41,16 @@ enum err apply_affinity_known(struct apply *a, uint64_t affinity) MUST_USE;
 /* Returns the keyring's grace period, during which it can be recovered after deletion. */
 struct Ringkeep__KeyringRow;
 uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row);
+/* These change only *row, which the caller then writes. _charge accounts for objects, and returns
+ * ERR_FULL if a partition would grow beyond its quota. */
+struct Ringkeep__PartitionLimits;
+enum err apply_partition_charge(struct Ringkeep__KeyringRow *row,
+                                uint64_t added,
+                                uint64_t freed) MUST_USE;
+enum err apply_partition_recount(const struct apply *a, struct Ringkeep__KeyringRow *row) MUST_USE;
+enum err apply_partition_limit(const struct apply *a,
+                               const struct Ringkeep__PartitionLimits *m,
+                               struct Ringkeep__KeyringRow *row) MUST_USE;
 /* Checks that a keyring may be added with this label. ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
 enum err apply_keyrings_admit(const struct apply *a, const char *label) MUST_USE;
 /* Removes a keyring, and leaves its objects to apply_keyrings_sweep. */

@@ -114,6 +114,7 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
 {
     Ringkeep__KeyringRow row = RINGKEEP__KEYRING_ROW__INIT;
     TRY(check_create(a, put));
+    TRY(put->partition != NULL ? apply_partition_limit(a, put->partition, &row) : ERR_OK);
     Ringkeep__ClusterRow cluster = *a->cluster;
     row.keyring_id = put->keyring_id;
     row.label = put->label;
@@ -371,6 +372,7 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     row.object_count = 0;
     row.changed_index = a->index;
     row.active = 0;
+    row.used = 0;
     row.census = NULL;
     row.max_fail = reset->has_max_fail ? reset->max_fail : old->max_fail;
     if (reset->has_delay) {

@@ -193,6 +193,7 @@ static enum err replace_object(struct apply *a,
     TRY(e == ERR_EXISTS ? check_able(a, create) : e);
     const struct rows_key key = object_key(create->keyring_id, object->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
+    TRY(apply_partition_charge(keyring, object->blob.len, old->blob.len));
     const bool was_private =
         blob_parse(apply_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
     const struct rows_key handle_key =
@@ -218,6 +219,9 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
         return replace_object(a, create, keyring);
     }
     TRY(check_create(a, create, keyring));
+    for (size_t i = 0; i < create->n_objects; i++) {
+        TRY(apply_partition_charge(keyring, create->objects[i]->blob.len, 0));
+    }
     a->out->number = keyring->next_handle;
     a->out->object_count = (unsigned)create->n_objects;
     for (size_t i = 0; i < create->n_objects; i++) {
@@ -266,6 +270,7 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
         bool is_new = false;
         TRY(check_inserted(a, keyring, m, i, &is_new));
         if (is_new) {
+            TRY(apply_partition_charge(keyring, m->objects[i]->blob.len, 0));
             added[count++] = m->objects[i];
         }
     }
@@ -314,6 +319,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     if (keyring->object_count >= LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;
     }
+    TRY(apply_partition_charge(keyring, m->object->blob.len, 0));
     a->out->number = keyring->next_handle;
     TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
     TRY(m->failed > 0 ? set_failed(a, &key, m->failed) : ERR_OK);
@@ -349,6 +355,7 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
         fresh.kind != stored.kind) {
         return ERR_REFUSED;
     }
+    TRY(apply_partition_charge(keyring, update->blob.len, old->blob.len));
     Ringkeep__ObjectRow row = *old;
     row.blob = update->blob;
     apply_rollover_forget(a, keyring, apply_bytes(old->blob));
@@ -383,6 +390,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     if (blob_parse(apply_bytes(old->blob), &h) != ERR_OK) {
         h.kind = BLOB_TOKEN; /* one that cannot be read can be destroyed, too */
     }
+    TRY(apply_partition_charge(keyring, 0, old->blob.len));
     a->out->number = old->handle;
     apply_rollover_forget(a, keyring, apply_bytes(old->blob));
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));

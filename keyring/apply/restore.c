@@ -253,6 +253,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     Ringkeep__ClusterRow cluster = *a->cluster;
     Ringkeep__KeyringRow row = *given;
     row.order = cluster.next_order++;
+    TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
     TRY(write_keyring(a, &row));
     TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
     if (waiting > 0) {

@@ -41,6 +41,9 @@ enum err query_keyring(const struct store_view *v,
 #define STRICT_FIELD 60u  /* KeyringRow.strict */
 #define STALE_FIELD 85u   /* KeyringRow.max_stale */
 #define COUNT_FIELD 451u  /* KeyringRow.count_uses */
+#define ORDER_FIELD 11u   /* KeyringRow.order */
+#define QUOTA_FIELD 656u  /* KeyringRow.quota */
+#define RATE_FIELD 658u   /* KeyringRow.rate */
 #define VERSION_FIELD 11u /* ClusterRow.cluster_version */
 
 static bool take_varint(struct bytes *b, uint64_t *out)
@@ -94,6 +97,9 @@ enum err query_uses(const struct store_view *v,
         out->strict = field == STRICT_FIELD ? (uint32_t)value : out->strict;
         out->max_stale_h = field == STALE_FIELD ? (uint32_t)value : out->max_stale_h;
         out->counts = field == COUNT_FIELD ? value != 0 : out->counts;
+        out->order = field == ORDER_FIELD ? value : out->order;
+        out->partition = out->partition || field == QUOTA_FIELD;
+        out->rate = field == RATE_FIELD ? (uint32_t)value : out->rate;
     }
     return ERR_OK;
 }

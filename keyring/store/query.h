@@ -25,6 +25,9 @@ struct query_uses {
     uint32_t strict;      /* strict mode (policy 52) */
     uint32_t max_stale_h; /* maximum staleness (policy 53); LIMIT_STALE_FOR_EVER: none */
     bool counts;          /* count key uses (policy 63) */
+    bool partition;
+    uint32_t rate; /* of a partition; 0: no limit */
+    uint64_t order;
 };
 enum err query_uses(const struct store_view *v,
                     const uint8_t keyring_id[ID_SIZE],

@@ -94,5 +94,12 @@ enum container_step {
 };
 /* What precedes the container in a transfer between keyrings (sks/domain.h). */
 #define CONTAINER_TRANSFER_HEAD 112u
+/* In place of an offer, this asks for a transfer to an archive. It also begins that transfer. */
+#define CONTAINER_ARCHIVE "RKARCHV1"
+static inline bool container_is_archive(struct bytes b)
+{
+    const struct bytes mark = bytes_of_text(CONTAINER_ARCHIVE);
+    return b.size >= mark.size && bytes_equal(bytes_of(b.data, mark.size), mark);
+}
 
 #endif

@@ -7,11 +7,16 @@
 #include <limits.h>
 
 #include "client/cli/internal.h"
+#include "proto/backup/archive.h"
 #include "proto/backup/smk.h"
 
 /* -- the directory (smk_slots.c) ---------------------------------------------------------- */
 /* Letters, digits, '.', '_' and '-', at most LIMIT_SMK_NAME of them, the first no '.' or '-'. */
 bool smk_slots_is_name(const char *name);
+enum err smk_slots_path(struct cli *s,
+                        const char *directory,
+                        const char *name,
+                        char out[PATH_MAX]) MUST_USE;
 /* Checks that the directory exists, the slot is unused, and another slot fits. */
 enum err smk_slots_free(struct cli *s, const char *directory, const char *name) MUST_USE;
 /* Stores only a complete file from a core, and never overwrites one. */
@@ -28,6 +33,26 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
 #define SMK_SLOT (LIMIT_SMK_NAME + SMK_BACKUP)
 enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out) MUST_USE;
 
+/* -- partition archives (archive_slots.c) -- */
+#define ARCHIVE_PUT "p-put"
+#define ARCHIVE_GET "p-get"
+#define ARCHIVE_LIST "p-list"
+struct archive_slot {
+    uint8_t name[LIMIT_SMK_NAME];
+    struct archive_head head;
+};
+/* data is the file to put, or receives the file or the list of struct archive_slot. */
+enum err archive_slots_do(struct cli *s,
+                          const char *action,
+                          const char *directory,
+                          const char *name,
+                          struct buf *data) MUST_USE;
+/* archive_read with a message. */
+enum err archive_slots_check(struct cli *s,
+                             struct bytes file,
+                             struct archive_head *head,
+                             struct bytes *transfers) MUST_USE;
+
 /* -- local or remote (smk_location.c) ----------------------------------------------------- */
 /* "DIRECTORY/SLOT" or "USER@HOST:SLOT". For a list, the slot is omitted. */
 struct smk_location {
@@ -42,5 +67,9 @@ enum err smk_location_free(struct cli *s, const struct smk_location *p) MUST_USE
 enum err smk_location_put(struct cli *s, const struct smk_location *p, struct bytes file) MUST_USE;
 enum err smk_location_get(struct cli *s, const struct smk_location *p, struct buf *out) MUST_USE;
 enum err smk_location_list(struct cli *s, const struct smk_location *p, struct buf *out) MUST_USE;
+enum err smk_location_archive(struct cli *s,
+                              const struct smk_location *p,
+                              const char *action,
+                              struct buf *data) MUST_USE;
 
 #endif

@@ -13,7 +13,7 @@
 
 #define OK "ok\n"
 #define OK_SIZE 3u
-#define ANSWER ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT + OK_SIZE)
+#define SMK_ANSWER ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT + OK_SIZE)
 
 /* -- what was typed ----------------------------------------------------------------------- */
 
@@ -62,7 +62,7 @@ enum err smk_location_parse(struct cli *s, const char *text, bool list, struct s
 
 /* -- requests to a remote host ------------------------------------------------------------ */
 
-static enum err exchange(int fd, struct bytes file, struct buf *out)
+static enum err exchange(int fd, struct bytes file, size_t most, struct buf *out)
 {
     while (file.size > 0) {
         const ssize_t n = send(fd, file.data, file.size, MSG_NOSIGNAL);
@@ -72,7 +72,7 @@ static enum err exchange(int fd, struct bytes file, struct buf *out)
         file = n > 0 ? bytes_of(file.data + n, file.size - (size_t)n) : file;
     }
     (void)shutdown(fd, SHUT_WR);
-    return buf_read(out, fd, ANSWER);
+    return buf_read(out, fd, most);
 }
 
 static enum err ask(struct cli *s,
@@ -88,13 +88,14 @@ static enum err ask(struct cli *s,
     (void)snprintf(command, sizeof(command), "exec ssh -T %s %s %s", p->host, action, p->name);
     there.options.via = command;
     TRY(admin_relay_open(&there, &ssh));
-    const enum err e = exchange(ssh.fd, file, &answer);
+    const size_t most = strcmp(action, ARCHIVE_GET) == 0 ? LIMIT_ARCHIVE + OK_SIZE : SMK_ANSWER;
+    const enum err e = exchange(ssh.fd, file, most, &answer);
     admin_relay_close(&ssh);
     if (e != ERR_OK || answer.size < OK_SIZE || memcmp(answer.data, OK, OK_SIZE) != 0) {
         return cli_error(s, ERR_UNREACHABLE, "the Backup HSM at %s failed: see its message above",
                          p->host);
     }
-    return buf_append(out, bytes_of(answer.data + OK_SIZE, answer.size - OK_SIZE), ANSWER);
+    return buf_append(out, bytes_of(answer.data + OK_SIZE, answer.size - OK_SIZE), most);
 }
 
 static const struct bytes nothing = { NULL, 0 };
@@ -125,12 +126,28 @@ enum err smk_location_list(struct cli *s, const struct smk_location *p, struct b
                               : ask(s, p, "list", nothing, out);
 }
 
+enum err smk_location_archive(struct cli *s,
+                              const struct smk_location *p,
+                              const char *action,
+                              struct buf *data)
+{
+    return p->host[0] == '\0' ? archive_slots_do(s, action, p->directory, p->name, data)
+                              : ask(s, p, action, buf_bytes(data), data);
+}
+
 /* -- the remote side ---------------------------------------------------------------------- */
 
 static enum err serve(struct cli *s, const char *action, const char *name, struct buf *out)
 {
     const char *directory = s->argument[0];
     BUF_SCOPED file = { 0 };
+    if (strcmp(action, ARCHIVE_PUT) == 0) {
+        TRY(cli_file_read(s, "-", LIMIT_ARCHIVE, &file));
+        return archive_slots_do(s, action, directory, name, &file);
+    }
+    if (strcmp(action, ARCHIVE_GET) == 0 || strcmp(action, ARCHIVE_LIST) == 0) {
+        return archive_slots_do(s, action, directory, name, out);
+    }
     if (strcmp(action, "list") == 0) {
         return smk_slots_list(s, directory, out);
     }

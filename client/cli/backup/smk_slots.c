@@ -21,7 +21,7 @@ bool smk_slots_is_name(const char *name)
            name[0] != '-';
 }
 
-static enum err path_of(struct cli *s, const char *directory, const char *name, char out[PATH_MAX])
+enum err smk_slots_path(struct cli *s, const char *directory, const char *name, char out[PATH_MAX])
 {
     if (!smk_slots_is_name(name)) {
         return cli_error(
@@ -39,7 +39,7 @@ enum err smk_slots_free(struct cli *s, const char *directory, const char *name)
 {
     BUF_SCOPED all = { 0 };
     char path[PATH_MAX];
-    TRY(path_of(s, directory, name, path));
+    TRY(smk_slots_path(s, directory, name, path));
     TRY(smk_slots_list(s, directory, &all));
     if (access(path, F_OK) == 0) {
         return cli_error(
@@ -73,14 +73,14 @@ enum err smk_slots_put(struct cli *s, const char *directory, const char *name, s
     char path[PATH_MAX];
     TRY(check(s, "the uploaded file", file));
     TRY(smk_slots_free(s, directory, name));
-    TRY(path_of(s, directory, name, path));
+    TRY(smk_slots_path(s, directory, name, path));
     return cli_file_write(s, path, file, 0600, false);
 }
 
 enum err smk_slots_get(struct cli *s, const char *directory, const char *name, struct buf *out)
 {
     char path[PATH_MAX];
-    TRY(path_of(s, directory, name, path));
+    TRY(smk_slots_path(s, directory, name, path));
     TRY(cli_file_read(s, path, SMK_BACKUP + 1, out));
     return check(s, path, buf_bytes(out));
 }
@@ -90,7 +90,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
 {
     BUF_SCOPED all = { 0 };
     char path[PATH_MAX];
-    TRY(path_of(s, directory, name, path));
+    TRY(smk_slots_path(s, directory, name, path));
     TRY(smk_slots_list(s, directory, &all));
     for (size_t at = 0; at < all.size; at += SMK_SLOT) {
         if (strncmp((const char *)all.data + at, name, LIMIT_SMK_NAME) == 0) {

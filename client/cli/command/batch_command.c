@@ -18,7 +18,7 @@
 #include "client/cli/progress.h"
 #include "proto/role.h"
 
-#define PART 32u /* keyrings of one request */
+#define PART 64u /* keyrings of one request */
 #define ENVELOPES (PART + 1u)
 #define FILE_LIMIT ((size_t)1 << 20)
 #define EXTRAS 2u /* identity, policies */

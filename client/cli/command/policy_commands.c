@@ -438,7 +438,7 @@ static enum err set_keyring(struct cli *s, struct setting *x)
 enum err cli_policy_set(struct cli *s)
 {
     struct setting x = { .scope = s->options.keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING };
-    if (s->options.policy_template != NULL) {
+    if (s->options.policy_template != NULL || s->options.profile != NULL) {
         TRY(policy_text_given(s, x.scope, &x.changes));
     } else {
         TRY(policy_text_options(s, x.scope, &x.changes));

@@ -302,6 +302,29 @@ enum err policy_text_export(const struct policy_set *hsm,
                            : export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
 }
 
+/* The built-in templates. Policies that are given explicitly take precedence. */
+static enum err add_profile(struct cli *s, enum policy_scope scope, struct policy_changes *out)
+{
+    static const struct {
+        const char *name;
+        uint32_t partitions, mib;
+    } profiles[] = { { "standard", 5, 4 },
+                     { "enterprise", 20, 32 },
+                     { "maximum", 100, 64 },
+                     { "unlimited", 0, 0 } };
+    for (size_t i = 0; scope == POLICY_OF_HSM && i < sizeof profiles / sizeof profiles[0]; i++) {
+        if (strcmp(s->options.profile, profiles[i].name) == 0) {
+            enum err e = policy_change_add(out, POLICY_HSM_PARTITIONS, profiles[i].partitions);
+            TRY(e == ERR_EXISTS ? ERR_OK : e);
+            e = policy_change_add(out, POLICY_HSM_PARTITION_STORAGE, profiles[i].mib);
+            return e == ERR_EXISTS ? ERR_OK : e;
+        }
+    }
+    return cli_error(s, ERR_USAGE,
+                     "--profile must be standard, enterprise, maximum or unlimited, and applies to "
+                     "a core, not a keyring");
+}
+
 enum err policy_text_given(struct cli *s, enum policy_scope scope, struct policy_changes *out)
 {
     struct policy_changes template = { .count = 0 };
@@ -316,5 +339,5 @@ enum err policy_text_given(struct cli *s, enum policy_scope scope, struct policy
         const enum err e = policy_change_add(out, template.row[i].number, template.row[i].value);
         TRY(e == ERR_EXISTS ? ERR_OK : e);
     }
-    return ERR_OK;
+    return s->options.profile != NULL ? add_profile(s, scope, out) : ERR_OK;
 }

@@ -163,7 +163,9 @@ static enum err ask_policy(struct setup *x)
 static enum err apply_given_policies(struct cli *s, struct policy_set *set)
 {
     struct policy_changes given = { .count = 0 };
-    if (s->options.policy_template != NULL) {
+    if (s->options.profile != NULL) {
+        TRY(policy_text_given(s, POLICY_OF_HSM, &given));
+    } else if (s->options.policy_template != NULL) {
         TRY(policy_text_template(s, s->options.policy_template, POLICY_OF_HSM, &given));
     } else if (s->options.policy_count > 0) {
         TRY(policy_text_options(s, POLICY_OF_HSM, &given));
@@ -195,6 +197,7 @@ static enum err adopt_policies(struct cli *s, const struct policy_set *cluster)
     policy_set_initial(POLICY_OF_HSM, &initial);
     (void)invite_policies_compare(&initial, &own, text);
     s->options.policy_template = NULL;
+    s->options.profile = NULL;
     s->options.value = NULL;
     s->options.policy[0] = text;
     s->options.policy_count = text[0] != '\0' ? 1 : 0;

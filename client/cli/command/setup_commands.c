@@ -219,6 +219,28 @@ enum err cli_rotation(struct cli *s)
 
 /* -- keyring create -------------------------------------------------------------------------- */
 
+static void add_limits(const struct cli *s, struct cli_ask *ask)
+{
+    const struct cli_extra given[] = { { .name = "size", .text = s->options.size },
+                                       { .name = "rate", .text = s->options.rate },
+                                       { .name = "partition_version",
+                                         .text = s->options.partition_version } };
+    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
+        if (given[i].text != NULL) {
+            ask->extra[ask->extra_count++] = given[i];
+        }
+    }
+}
+
+enum err cli_partition_resize(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    add_limits(s, &ask);
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
 enum err cli_keyring_create(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
@@ -231,6 +253,10 @@ enum err cli_keyring_create(struct cli *s)
     ask.keyring_id = id;
     ask.extra[0] = (struct cli_extra){ "keyring_id", bytes_of(id, sizeof(id)), NULL };
     ask.extra_count = 1;
+    if (option_is_own(s->command, "size") && s->options.size == NULL) {
+        return cli_error(s, ERR_USAGE, "a partition requires a size, such as --size 512K");
+    }
+    add_limits(s, &ask);
     TRY(add_template(s, POLICY_OF_KEYRING, policies, &ask));
     if (s->options.identity != NULL) {
         ask.extra[ask.extra_count++] =

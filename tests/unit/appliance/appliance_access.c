@@ -300,6 +300,9 @@ static void begin(struct admin_ask *a,
         add_argument(a, "need", "1");
         add_argument(a, "approvers", "a=SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA");
     }
+    if (strncmp(command, "partition ", 10) == 0) {
+        add_argument(a, "size", "4K");
+    }
     if (strcmp(command, "audit classes") == 0) {
         add_argument(a, "classes", "access");
     }
@@ -388,6 +391,7 @@ Test(access,
          * keyring_migration.sh. */
         const bool elsewhere =
             strcmp(rows[i].logins, "password:6:change") == 0 || /* keymgr_ped.c */
+            strcmp(rows[i].command, "partition delete") == 0 || /* partition_basics.sh */
             strcmp(rows[i].command, "backup open") == 0 ||
             strcmp(rows[i].command, "smk restore") == 0 ||
             strcmp(rows[i].command, "keyring import") == 0;

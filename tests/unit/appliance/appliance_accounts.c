@@ -85,13 +85,13 @@ static const char *field(const Ringkeep__AdminReply *reply, const char *name)
 
 /* What stands here is written by hand: a verb in the wrong column of admin.def is found. */
 static const char *const read_only[] = {
-    "status",           "challenge",          "whoami",          "member list",
-    "domain list",      "module list",        "module show",     "affinity list",
-    "client list",      "keyring list",       "policy list",     "keyring roles",
-    "hsm roles",        "tamper show",        "objects",         "account list",
-    "account keys",     "account roles",      "keyring clients", "client keyrings",
-    "audit status",     "audit heads",        "backup list",     "backup progress",
-    "ca rotate status", "smk rollover status"
+    "partition list",  "partition show",  "status",           "challenge",
+    "whoami",          "member list",     "domain list",      "module list",
+    "module show",     "affinity list",   "client list",      "keyring list",
+    "policy list",     "keyring roles",   "hsm roles",        "tamper show",
+    "objects",         "account list",    "account keys",     "account roles",
+    "keyring clients", "client keyrings", "audit status",     "audit heads",
+    "backup list",     "backup progress", "ca rotate status", "smk rollover status"
 };
 static const char *const audits[] = { "auditor init",  "auditor password", "auditor status",
                                       "audit classes", "audit rotate",     "audit read" };

@@ -22,6 +22,8 @@ static const struct {
     const char *test;
 } covered[] = {
     { HSM, 7, "keymgr_policies" },
+    { HSM, 62, "keyring_log" },
+    { HSM, 63, "keyring_log" },
     { HSM, 12, "keymgr_policies" },
     { HSM, 15, "keymgr_roles" },
     { HSM, 16, "keymgr_policies" },

@@ -321,6 +321,38 @@ static void edit_active(void *op)
     Ringkeep__KeyringPut *put = op;
     put->has_active = put->active = 1;
 }
+/* The bounds are those of policy HSM 62 and policy HSM 63. */
+static Ringkeep__PartitionLimits *limits_of(uint64_t quota)
+{
+    static Ringkeep__PartitionLimits m = RINGKEEP__PARTITION_LIMITS__INIT;
+    m.has_quota = m.has_rate = 1;
+    m.quota = quota;
+    m.rate = 10;
+    m.most_partitions = 1;
+    m.most_bytes = 8192;
+    return &m;
+}
+static void edit_partition(void *op)
+{
+    edit_active(op);
+    ((Ringkeep__KeyringPut *)op)->partition = limits_of(4096);
+}
+static void partition_set(struct buf *o, struct sample *s, Ringkeep__PartitionLimits *limits)
+{
+    Ringkeep__PartitionSet m = RINGKEEP__PARTITION_SET__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'K', 65);
+    m.keyring_id = (ProtobufCBinaryData){ sizeof id, id };
+    m.limits = limits;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_PARTITION_SET, &m);
+}
+ENTRY(partition_made, RECOVERED(EDIT(edit_partition, sample_keyring_put(o, s, 65, "shop", 1, 1))))
+ENTRY(partition_surplus,
+      RECOVERED(EDIT(edit_partition, sample_keyring_put(o, s, 66, "bank", 1, 1))))
+ENTRY(partition_used, RECOVERED(sample_objects_create(o, s, 65, 1, 1)))
+ENTRY(partition_resized, partition_set(o, s, limits_of(8192)))
+ENTRY(partition_too_large, partition_set(o, s, limits_of(8193)))
+ENTRY(partition_migrated, partition_set(o, s, NULL))
 ENTRY(records_keyring, RECOVERED(EDIT(edit_active, sample_keyring_put(o, s, 63, "records", 1, 1))))
 ENTRY(record_created, RECOVERED(sample_objects_create(o, s, 63, 1, 1)))
 ENTRY(record_replaced, RECOVERED(EDIT(edit_replace, sample_objects_create(o, s, 63, 1, 1))))
@@ -404,6 +436,12 @@ static void (*const more[])(struct buf *, struct sample *) = {
     audit_classes,
     audit_classes_older,
     raise_6,
+    partition_made,
+    partition_surplus,
+    partition_used,
+    partition_resized,
+    partition_too_large,
+    partition_migrated,
     records_keyring,
     record_created,
     record_replaced,

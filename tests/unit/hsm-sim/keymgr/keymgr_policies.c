@@ -603,7 +603,7 @@ Test(keymgr_policies, without_policy_23_no_ticket_of_before_the_start_opens)
     }
 }
 
-/* policy KEYRING 21, policy KEYRING 41, policy HSM 57: one value alone */
+/* policy KEYRING 21, policy KEYRING 41, policy HSM 57: no value outside the range */
 Test(keymgr_policies, what_this_system_always_does_is_not_set_otherwise)
 {
     struct world w;
@@ -611,7 +611,7 @@ Test(keymgr_policies, what_this_system_always_does_is_not_set_otherwise)
     cr_expect_eq(set_core(&w.c, "57=0"), ERR_POLICY);
     cr_expect_eq(set_core(&w.c, "57=1"), ERR_OK);
     cr_expect_eq(set_keyring(&w, "21=0"), ERR_POLICY);
-    cr_expect_eq(set_keyring(&w, "41=0"), ERR_POLICY);
+    cr_expect_eq(set_keyring(&w, "41=2"), ERR_POLICY);
     cr_expect_eq(set_keyring(&w, "21=1 41=1"), ERR_OK);
     fixture_drop(&w.c);
 }

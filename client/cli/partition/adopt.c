@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `keyring adopt`: stores each object of the source that the keyring lacks, and reports on all.
+ * Objects are recognized by content, so a repeated run needs no saved state. */
+#include "client/cli/partition/adopt.h"
+
+#include <string.h>
+
+#include "client/cli/progress.h"
+
+static void adoption_drop(struct adoption *a)
+{
+    struct buf *all[] = { &a->handles,         &a->receiver.blob, &a->receiver.attributes,
+                          &a->wrapped_carrier, &a->parameter,     &a->claimed };
+    for (size_t i = 0; i < ADOPT_COUNT(all); i++) {
+        buf_drop(all[i]);
+    }
+    if (a->p11 != NULL) {
+        (void)a->p11->C_Finalize(NULL);
+    }
+    client_use_close(&a->client);
+}
+
+static void object_drop(struct adopt_object *o)
+{
+    bytes_wipe(o->template.data, o->template.size);
+    buf_drop(&o->template);
+    buf_drop(&o->wrapped);
+    buf_drop(&o->copy.blob);
+    buf_drop(&o->copy.attributes);
+}
+
+struct search {
+    struct adoption *a;
+    struct adopt_object *o;
+    enum err error;
+};
+
+/* Two keys can share a label and a 3-byte check value, so each copy answers for one original. */
+static bool claim(void *arg, const struct ringkeep_object *found)
+{
+    struct search *x = arg;
+    x->error = buf_append(&x->a->claimed, bytes_of(found->object_id, ID_SIZE),
+                          (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
+    return false;
+}
+
+static struct bytes value_of(const struct ringkeep_object *found, uint32_t type)
+{
+    struct bytes b = { 0 };
+    return ringkeep_get(found, type, &b.data, &b.size) == ERR_OK ? b : bytes_of(NULL, 0);
+}
+
+static enum err compare_value(const struct search *x, const struct ringkeep_object *found)
+{
+    SECRET_SCOPED hidden = { 0 };
+    struct bytes value = value_of(found, CKA_VALUE);
+    if (value.size == 0 && found->is_private) {
+        const struct ringkeep_key key = { .object_id = found->object_id };
+        TRY(secret_alloc(&hidden, LIMIT_BLOB));
+        value = bytes_of(hidden.data, LIMIT_BLOB);
+        TRY((enum err)ringkeep_reveal(x->a->client, x->a->id, &key, hidden.data, &value.size));
+    }
+    x->o->present = bytes_equal(value, adopt_get(&x->o->template, CKA_VALUE));
+    return ERR_OK;
+}
+
+static bool on_candidate(void *arg, const struct ringkeep_object *found)
+{
+    struct search *x = arg;
+    struct adopt_object *o = x->o;
+    const struct buf *claimed = &x->a->claimed;
+    if (!bytes_equal(value_of(found, CKA_LABEL), adopt_get(&o->template, CKA_LABEL)) ||
+        !bytes_equal(value_of(found, CKA_ID), adopt_get(&o->template, CKA_ID))) {
+        return true;
+    }
+    if (o->class == CKO_DATA || o->class == CKO_CERTIFICATE) {
+        x->error = compare_value(x, found);
+    } else {
+        /* A source may give a point without its DER header. */
+        const uint32_t mark = o->type == CKK_AES   ? CKA_CHECK_VALUE
+                              : o->type == CKK_RSA ? CKA_MODULUS
+                                                   : CKA_EC_POINT;
+        const struct bytes has = value_of(found, mark);
+        const struct bytes want =
+            adopt_get(o->class == CKO_PUBLIC_KEY ? &o->template : &o->copy.attributes, mark);
+        o->present = want.size > 0 && has.size >= want.size &&
+                     bytes_equal(bytes_of(has.data + has.size - want.size, want.size), want);
+    }
+    o->present = o->present && (claimed->size == 0 || memmem(claimed->data, claimed->size,
+                                                             found->object_id, ID_SIZE) == NULL);
+    return o->present ? claim(x, found) : x->error == ERR_OK;
+}
+
+static enum err look_up(struct search *x)
+{
+    static const uint32_t names[] = { CKA_CLASS, CKA_LABEL, CKA_ID, CKA_APPLICATION };
+    BUF_SCOPED list = { 0 };
+    for (size_t i = 0; i < ADOPT_COUNT(names); i++) {
+        const struct bytes value = adopt_get(&x->o->template, names[i]);
+        TRY(value.size > 0 ? template_put(&list, names[i], value) : ERR_OK);
+    }
+    TRY((enum err)ringkeep_find_matching(x->a->client, x->a->id, list.data, list.size, on_candidate,
+                                         x));
+    return x->error;
+}
+
+static enum err store(struct search *x)
+{
+    const struct adoption *a = x->a;
+    const struct buf *all = &x->o->template;
+    BUF_SCOPED list = { 0 };
+    struct template_entry entry;
+    bool is_private = true;
+    if (x->o->wrapped.size > 0) {
+        const struct ringkeep_unwrapping with = adopt_unwrapping(a, x->o, all, true);
+        return (enum err)ringkeep_unwrap_with(a->client, a->id, &with, claim, x);
+    }
+    TRY(template_get_bool(buf_bytes(all), CKA_PRIVATE, &is_private));
+    if (!is_private) {
+        return (enum err)ringkeep_create_public(a->client, a->id, all->data, all->size, claim, x);
+    }
+    for (size_t at = 0; template_next(buf_bytes(all), &at, &entry) == ERR_OK;) {
+        TRY(entry.type != CKA_VALUE ? template_put(&list, entry.type, entry.value) : ERR_OK);
+    }
+    const struct bytes value = adopt_get(all, CKA_VALUE);
+    return (enum err)ringkeep_import(a->client, a->id, list.data, list.size, value.data, value.size,
+                                     true, claim, x);
+}
+
+static enum err move(struct adoption *a, struct adopt_object *o)
+{
+    struct search x = { a, o, ERR_OK };
+    a->why[0] = '\0';
+    TRY(adopt_describe(a, o));
+    TRY(o->class == CKO_PRIVATE_KEY || o->class == CKO_SECRET_KEY ? adopt_try_key(a, o) : ERR_OK);
+    TRY(look_up(&x));
+    TRY(o->present || a->s->options.dry_run ? ERR_OK : store(&x));
+    return x.error;
+}
+
+/* -- the report -- */
+
+enum result { COPIED, PRESENT, LEFT, RESULTS };
+
+static void show(const struct adoption *a,
+                 const struct adopt_object *o,
+                 enum result result,
+                 json_t *rows)
+{
+    static const char *const classes[] = { "data", "certificate", "public key", "private key",
+                                           "secret key" };
+    const char *const results[] = { a->s->options.dry_run ? "would copy" : "copied", "present",
+                                    "cannot move" };
+    const char *class = o->class < ADOPT_COUNT(classes) ? classes[o->class] : "other";
+    const char *note = result == LEFT       ? a->why
+                       : !o->narrowed       ? ""
+                       : o->type == CKK_AES ? "the copy can only encrypt or decrypt"
+                                            : "the copy cannot wrap or unwrap";
+    const struct bytes name = adopt_get(&o->template, CKA_LABEL),
+                       id = adopt_get(&o->template, CKA_ID);
+    char label[256] = "", hex[129] = "";
+    if (name.size > 0) {
+        memcpy(label, name.data, name.size < sizeof label ? name.size : sizeof label - 1);
+    }
+    output_clean(label);
+    (void)hex_from(bytes_of(id.data, id.size < 64 ? id.size : 64), hex);
+    if (a->s->options.json) {
+        (void)json_array_append_new(rows, json_pack("{ssssso?ssss}", "result", results[result],
+                                                    "class", class, "label", json_string(label),
+                                                    "id", hex, "note", note));
+        return;
+    }
+    progress_clear();
+    (void)fprintf(a->s->out, "%-11s  %s '%s'%s%s%s%s\n", results[result], class, label,
+                  id.size > 0 ? " id " : "", hex, note[0] != '\0' ? ": " : "", note);
+}
+
+static enum err move_all(struct adoption *a, json_t *rows, int count[RESULTS])
+{
+    PROGRESS_SCOPED bar = { .s = a->s,
+                            .what = "Adopting",
+                            .unit = "objects",
+                            .total = a->handles.size / sizeof(CK_OBJECT_HANDLE) };
+    for (size_t i = 0; i < bar.total; i++) {
+        __attribute__((cleanup(object_drop))) struct adopt_object o = { 0 };
+        memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
+        bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the previous row erased it */
+        (void)progress_show(&bar, i);
+        const enum err e = move(a, &o);
+        if (e != ERR_OK && (e == ERR_FULL || e == ERR_ROLE || !err_is_refusal(e) ||
+                            err_class_of(e) != ERR_CLASS_CALLER)) {
+            return client_use_fail(a->s, e, "keyring adopt stopped; run it again to resume");
+        }
+        if (e != ERR_OK && a->why[0] == '\0') {
+            (void)snprintf(a->why, sizeof a->why, "the keyring refuses it: %.300s",
+                           e == ERR_POLICY ? ringkeep_last_text() : err_text(e));
+        }
+        const enum result result = e != ERR_OK ? LEFT : o.present ? PRESENT : COPIED;
+        count[result]++;
+        show(a, &o, result, rows);
+    }
+    return ERR_OK;
+}
+
+enum err cli_keyring_adopt(struct cli *s)
+{
+    __attribute__((cleanup(adoption_drop))) struct adoption a = { .s = s };
+    int count[RESULTS] = { 0 };
+    if (s->options.module == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "keyring adopt requires --module with the source's PKCS#11 library");
+    }
+    TRY(key_use_keyring(s, &a.client, a.id));
+    TRY(adopt_open(&a));
+    json_auto_t *rows = json_array();
+    TRY(move_all(&a, rows, count));
+    s->problem = count[LEFT] > 0;
+    if (s->options.json) {
+        output_json(s,
+                    json_pack("{sbsisisisO}", "ok", 1, s->options.dry_run ? "would_copy" : "copied",
+                              count[COPIED], "present", count[PRESENT], "cannot_move", count[LEFT],
+                              "rows", rows));
+    } else {
+        (void)fprintf(s->out, "%d %s, %d already present, %d cannot move\n", count[COPIED],
+                      s->options.dry_run ? "would be copied" : "copied", count[PRESENT],
+                      count[LEFT]);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A partition archive: transfers that cores sealed for a cloning domain, between a descriptive head
+ * and a checksum (docs/internals/partitions.md). Only the transfers are authenticated. Thread-safe.
+ */
+#ifndef RINGKEEP_PROTO_BACKUP_ARCHIVE_H
+#define RINGKEEP_PROTO_BACKUP_ARCHIVE_H
+
+#include "proto/key/container.h"
+
+#define ARCHIVE_MAGIC "RKPART01"
+/* The struct is the encoding. */
+struct archive_head {
+    uint8_t magic[8], keyring_id[ID_SIZE], label[LIMIT_LABEL], made_s[8], objects[8];
+};
+enum err archive_add(struct buf *file, struct bytes transfer) MUST_USE;
+enum err archive_end(struct buf *file) MUST_USE;
+enum err archive_transfer(struct bytes transfer, struct container_header *out) MUST_USE;
+/* *transfers borrows from the file, for container_list_next. ERR_MALFORMED: not an archive.
+ * ERR_BAD_TAG: damaged or incomplete. */
+enum err archive_read(struct bytes file,
+                      struct archive_head *head,
+                      struct bytes *transfers) MUST_USE;
+
+#endif

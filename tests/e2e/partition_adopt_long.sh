@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# keyring adopt from SoftHSM2 and from the soft token of NSS.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/partition.sh
+. "$here/tests/lib/partition.sh"
+MEMBERS=1 t "a member starts" start
+softhsm=/usr/lib/softhsm/libsofthsm2.so
+export SOFTHSM2_CONF=$DIR/softhsm.conf
+mkdir "$DIR/tokens" "$DIR/nss"
+echo "directories.tokendir = $DIR/tokens" >"$SOFTHSM2_CONF"
+old() { pkcs11-tool --module "$softhsm" --token-label old --login --pin the-tenant-password "$@"; }
+fill_nss() {
+    local db=(-d "sql:$DIR/nss" -f "$(pin tenant)") k
+    certutil -N "${db[@]}" || return
+    for k in "rsa -g 2048" "ec -q nistp256"; do
+        # shellcheck disable=SC2086
+        certutil -S "${db[@]}" -z "$SOFTHSM2_CONF" -x -t ,, -n "nss-${k%% *}" -s "CN=${k%% *}" -k $k || return
+    done
+    certutil -L "${db[@]}" -n nss-ec -r >"$DIR/cert"
+}
+fill_softhsm() {
+    softhsm2-util --init-token --free --label old --pin the-tenant-password --so-pin the-first-password &&
+        old --keypairgen --key-type rsa:2048 --label rsa --id 01 --extractable &&
+        old --keypairgen --key-type EC:prime256v1 --label ec --id 02 --extractable &&
+        old --keygen --key-type AES:32 --label aes --extractable &&
+        old --keygen --key-type AES:16 --label aes --extractable &&
+        old --keygen --key-type AES:32 --label fixed &&
+        old --write-object "$DIR/cert" --type cert --label cert &&
+        old --write-object "$DIR/cert" --type data --label open &&
+        old --write-object "$DIR/cert" --type data --label hidden --private
+}
+t "an NSS database" fill_nss
+t "a SoftHSM token" fill_softhsm
+sources() { cat "$DIR"/tokens/*/*-*.object "$DIR"/nss/*.db | sha256sum; }
+before=$(sources)
+adopt() { as_user keyring adopt "$@" --module "${MODULE:-$softhsm}" --source-pin-file "$(pin "${PIN:-tenant}")"; }
+t "a small partition" new_partition shop --size 3K
+t "no library" refused_text 2 'requires --module' as_user keyring adopt shop
+MODULE=$DIR/cert t "not a library" refused_text 2 'not a PKCS#11 library' adopt shop
+PIN=first t "a wrong PIN" refused_text 4 'wrong PIN for the source' adopt shop
+t "a wrong token" refused_text 2 "the library has 'old'" adopt shop --source-token new
+t "a dry run" refused_text 8 '9 would be copied, 0 already present, 1 cannot' adopt shop --dry-run
+t "stores nothing" is "$(figure shop objects)" 0
+t "a full partition interrupts" refused_text 1 'partition is full' adopt shop
+t "it grows" partition resize shop --size 64K
+t "the next run names what stays" refused_text 8 "'fixed'.*not extractable" adopt shop
+t "a third has nothing to do" refused_text 8 '^0 copied, 9 already present' adopt shop
+t "nothing is there twice" is "$(figure shop objects)" 9
+signs_for_old() {
+    as_user sign shop "$1" --in "$DIR/cert" --out "$DIR/signature" --raw &&
+        says 'signature is valid' old --verify --id "$2" -m "$3" -i "$4" --signature-file "$DIR/signature"
+}
+openssl dgst -sha256 -binary -out "$DIR/hash" "$DIR/cert"
+t "the RSA key matches its old public key" signs_for_old rsa 01 SHA256-RSA-PKCS "$DIR/cert"
+t "the EC key does" signs_for_old ec 02 ECDSA "$DIR/hash"
+echo 'slots.mechanisms = CKM_AES_KEY_GEN,CKM_RSA_PKCS_OAEP' >>"$SOFTHSM2_CONF"
+t "a source that refuses to wrap" refused_text 8 'refuses to wrap' adopt demo --dry-run
+nss() {
+    MODULE=libsoftokn3.so adopt demo --source-token 'NSS Certificate DB' --source-config "configdir=sql:$DIR/nss flags=readOnly"
+}
+t "NSS's objects move, except for its trust records" refused_text 8 '^6 copied' nss
+t "once" refused_text 8 '^0 copied, 6 already present' nss
+for k in rsa ec; do
+    certutil -L -d "sql:$DIR/nss" -n "nss-$k" -a | openssl x509 -pubkey -noout >"$DIR/public"
+    t "NSS's $k key matches its certificate" signs_as demo "nss-$k" "$DIR/public"
+done
+t "the sources are unchanged" is "$(sources)" "$before"
+e2e_finish
