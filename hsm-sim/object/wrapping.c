@@ -437,8 +437,9 @@ enum err wrapping_decode_private(
     struct material m = { out, capacity, 0 };
     struct wrapping_private p = { 0 };
     struct bytes body, algorithm, key;
+    const bool aligned = in.size % WHOLE_UNIT == 0; /* SoftHSM2 pads to this with zeros */
     TRY(take(&in, SEQUENCE, &body));
-    TRY(must_be(in.size == 0));
+    TRY(must_be(in.size == 0 || (aligned && in.size < WHOLE_UNIT && bytes_all_zero(in))));
     TRY(take_small(&body, 0));
     TRY(take(&body, SEQUENCE, &algorithm));
     TRY(take_algorithm(algorithm, &p));

@@ -64,7 +64,8 @@ t "NSS's objects move, except for its trust records" refused_text 8 '^6 copied' 
 t "once" refused_text 8 '^0 copied, 6 already present' nss
 for k in rsa ec; do
     certutil -L -d "sql:$DIR/nss" -n "nss-$k" -a | openssl x509 -pubkey -noout >"$DIR/public"
-    t "NSS's $k key matches its certificate" signs_as demo "nss-$k" "$DIR/public"
+    id=$(nss | sed -n "s/.*certificate 'nss-$k' id //p") # NSS labels only the certificate
+    t "NSS's $k key matches its certificate" signs_as demo "$id" "$DIR/public"
 done
 t "the sources are unchanged" is "$(sources)" "$before"
 e2e_finish

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/partition.sh
 . "$here/tests/lib/partition.sh"
 MEMBERS=1 t "a member starts" start
-t "a profile is set" admin m1 policy set --profile standard --so-pin-file "$(pin so)"
+t "a profile is set" admin m1 policy set --profile standard --so-pin-file "$(pin so-m1)"
 t "an unknown profile" refused_text 2 'must be standard, enterprise' admin m1 policy set --profile huge
 t "no size" refused_text 2 'requires a size' partition create shop
 for size in -1 5 1G 4Kx 99999999999999999999M; do

@@ -61,7 +61,7 @@ t "the masking key is back" as_user key insert spare "$DIR/blob"
 t "a rate is set" partition resize shop --size 128K --rate 25
 t "and kept within 10%" between 90 "$(CONF=$(at m1) application shop rate 4)" 110
 many() { admin m1 keyring create many --count "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin first)"; }
-t "room for 70 more keyrings" admin m1 policy set --policy keyrings=75 --so-pin-file "$(pin so)"
+t "room for 70 more keyrings" admin m1 policy set --policy keyrings=75 --so-pin-file "$(pin so-m1)"
 t "bulk creation shows progress" says '64 of 68' many 68
 t "and resumes up to the limit" says 'made +2' many 70
 stop_member m1

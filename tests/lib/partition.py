@@ -6,9 +6,14 @@ import sys
 import time
 from ctypes import byref, c_ulong
 from pathlib import Path
+from types import SimpleNamespace
 
 CKR_DEVICE_MEMORY = 0x31
-p11 = ctypes.CDLL(sys.argv[1])
+POSITIONS = {"C_Initialize": 1, "C_Finalize": 2, "C_GetSlotList": 5, "C_GetTokenInfo": 7, "C_OpenSession": 13,
+             "C_Login": 19, "C_SignInit": 43, "C_Sign": 44, "C_GenerateKey": 59}
+functions = ctypes.POINTER(ctypes.CFUNCTYPE(c_ulong))()
+ctypes.CDLL(sys.argv[1]).C_GetFunctionList(byref(functions))
+p11 = SimpleNamespace(**{name: functions[at] for name, at in POSITIONS.items()})
 session, count, key = c_ulong(), c_ulong(64), c_ulong()
 
 
