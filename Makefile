@@ -60,6 +60,7 @@ help:
 ##   make status | down | clean-run  show it; stop it and keep its data; remove its data
 ##   make demo                       a CA and TLS servers on the keyring; kills the leader under load
 ##   make compose-up [MEMBERS=3]     the same in containers; also compose-demo, -status, -down, -clean
+##   make compose-up CLUSTERS=2      two clusters in containers, joined in an HA group
 ##   make install [PREFIX=/usr/local] [DESTDIR=]
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ## Test
@@ -245,6 +246,7 @@ $(FEATURE_BENCHES): bench-%:
 	@$(MAKE) -s -j$$(nproc) bench-build
 	@set -e; for script in bench/$**.sh; do $$script; done
 bench-build: programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11
+bench-build: $(BUILD)/tests/standalone/ha_client
 .PHONY: $(FEATURE_BENCHES) bench-build
 bench-build: $(BUILD)/tests/standalone/index_client $(BUILD)/tests/standalone/key_generator
 # PAGE= writes no page.

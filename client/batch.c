@@ -163,6 +163,10 @@ int ringkeep_operate_many(struct ringkeep_client *c,
         (void)ringkeep_queue_poll(b->queue, BATCH_POLL_MS);
         next = submit_some(b, items, next, count);
     }
-    keep(c, b);
+    if (client_is_virtual(c, keyring_id)) {
+        end_batch(b, ringkeep_queue_close); /* an idle queue would count as load on its member */
+    } else {
+        keep(c, b);
+    }
     return first_error(items, count);
 }

@@ -233,6 +233,16 @@ static enum err find(struct ringkeep_client *c,
     return e;
 }
 
+int client_find_all(struct ringkeep_client *c,
+                    const uint8_t *keyring_id,
+                    bool linearizable,
+                    struct client_catalogue **out)
+{
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .linearizable = linearizable,
+                      .out = (void *)out);
+    return (int)find(client_route(c, keyring_id), keyring_id, linearizable, out);
+}
+
 static enum err show(struct ringkeep_client *c,
                      const uint8_t *keyring_id,
                      bool linearizable,
@@ -240,7 +250,7 @@ static enum err show(struct ringkeep_client *c,
                      void *arg)
 {
     struct client_catalogue *k = NULL;
-    TRY(find(client_route(c, keyring_id), keyring_id, linearizable, &k));
+    TRY((enum err)client_find_all(c, keyring_id, linearizable, &k));
     client_catalogue_each(k, cb, arg);
     client_catalogue_drop(k);
     return ERR_OK;
@@ -266,7 +276,7 @@ int ringkeep_check(struct ringkeep_client *c,
                    const uint8_t keyring_id[16],
                    struct client_catalogue **out)
 {
-    return (int)find(client_route(c, keyring_id), keyring_id, false, out);
+    return client_find_all(c, keyring_id, false, out);
 }
 
 void ringkeep_check_end(struct client_catalogue *k)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/crypt/gate.h"
+#include "client/link/virtual.h"
 
 static pthread_mutex_t open_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t watch_once = PTHREAD_ONCE_INIT;
@@ -119,6 +120,9 @@ static void forget(struct ringkeep_client *c)
 
 void ringkeep_forked(struct ringkeep_client *c)
 {
+    if (c != NULL && c->groups != NULL) {
+        c->groups->close(c, ringkeep_forked);
+    }
     while (c != NULL) {
         struct ringkeep_client *more = c->more;
         forget(c);

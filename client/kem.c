@@ -103,6 +103,8 @@ int ringkeep_encapsulate(struct ringkeep_client *c,
                          ringkeep_object_cb cb,
                          void *arg)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ENCAPSULATE, .key = &with->base, .with = with,
+                      .token = with->token, .cb = cb, .arg = arg, .out = out, .out_size = out_size);
     BUF_SCOPED list = { 0 };
     c = client_route(c, keyring_id);
     if (with->template_size > LIMIT_TEMPLATE) {
@@ -122,6 +124,8 @@ int ringkeep_decapsulate(struct ringkeep_client *c,
                          ringkeep_object_cb cb,
                          void *arg)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DECAPSULATE, .key = &with->by, .with = with,
+                      .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Decapsulate m = RINGKEEP__DECAPSULATE__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;

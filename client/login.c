@@ -417,6 +417,9 @@ static enum err attempt_probe(struct client_call *call, void *arg)
 
 enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
 {
+    if (client_is_virtual(c, keyring_id)) {
+        return ERR_OK;
+    }
     struct attempt a = { .keyring_id = keyring_id };
     struct client_request r = { .attempt = attempt_probe, .arg = &a };
     return client_call_run(client_route(c, keyring_id), &r);
@@ -498,6 +501,8 @@ int ringkeep_context_login(struct ringkeep_client *c,
                            size_t size,
                            uint8_t authorization[16])
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CONTEXT_LOGIN, .with = object_id,
+                      .data = bytes_of(password, size), .out = authorization);
     c = client_route(c, keyring_id);
     Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
     CONTEXT_SCOPED x = { .message = &m };
@@ -550,6 +555,8 @@ int ringkeep_login(struct ringkeep_client *c,
                    const void *password,
                    size_t size)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN, .number = role,
+                      .data = bytes_of(password, size));
     c = client_route(c, keyring_id);
     struct attempt a = { .keyring_id = keyring_id,
                          .role = role,
@@ -578,6 +585,7 @@ int ringkeep_change_password(struct ringkeep_client *c,
                              size_t new_size,
                              unsigned flags)
 {
+    TRY(client_call_real_only(c, keyring_id));
     c = client_route(c, keyring_id);
     struct attempt a = { .keyring_id = keyring_id,
                          .role = role,
@@ -600,6 +608,7 @@ int ringkeep_change_password(struct ringkeep_client *c,
 
 int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGOUT);
     c = client_route(c, keyring_id);
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, keyring_id, false);
@@ -614,8 +623,22 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
     return was ? ERR_OK : ERR_LOGIN_REQUIRED;
 }
 
+unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16])
+{
+    if (client_is_virtual(c, keyring_id)) {
+        return (unsigned)VIRTUAL_CALL(c, keyring_id, VIRTUAL_LOGIN_ROLE);
+    }
+    c = client_route(c, keyring_id);
+    client_lock(c);
+    const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
+    const unsigned role = k == NULL || k->login.serial == 0 ? 0 : k->login.role;
+    client_unlock(c);
+    return role;
+}
+
 bool ringkeep_logged_in(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN_ROLE);
     c = client_route(c, keyring_id);
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, keyring_id, false);

@@ -9,6 +9,7 @@
 #include "base/crypt/crypt.h"
 #include "client/base/text.h"
 #include "client/batch.h"
+#include "client/ha/group.h"
 #include "client/link/pool.h"
 #include "client/route.h"
 #include "client/link/internal.h"
@@ -90,7 +91,7 @@ static bool open_mutex(pthread_mutex_t *mutex)
 }
 
 /* One cluster of the file. */
-static enum err open_one(const char *where, unsigned index, struct ringkeep_client **out)
+enum err client_open_cluster(const char *where, unsigned index, struct ringkeep_client **out)
 {
     struct ringkeep_client *c = calloc(1, sizeof(*c));
     if (c == NULL || !open_mutex(&c->mutex)) {
@@ -122,14 +123,15 @@ static enum err open_more(const char *where, struct ringkeep_client *c)
 {
     struct ringkeep_client **at = &c->more;
     for (unsigned i = 1; i < LIMIT_CLUSTERS; i++) {
-        const enum err e = open_one(where, i, at);
+        const enum err e = client_open_cluster(where, i, at);
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }
         at = e == ERR_OK ? &(*at)->more : at;
     }
-    open_text[0] = '\0';
-    return ERR_OK;
+    const enum err e = ha_open(c, client_open_cluster);
+    (void)snprintf(open_text, sizeof(open_text), "%s", e == ERR_OK ? "" : client_text_get());
+    return e;
 }
 
 static enum err open_all(const char *path, struct ringkeep_client **out)
@@ -137,7 +139,7 @@ static enum err open_all(const char *path, struct ringkeep_client **out)
     char where[CLIENT_PATH];
     struct ringkeep_client *c = NULL;
     TRY(client_config_find(path, where, open_text, sizeof(open_text)));
-    TRY(open_one(where, 0, &c));
+    TRY(client_open_cluster(where, 0, &c));
     const enum err e = open_more(where, c);
     if (e != ERR_OK) {
         ringkeep_close(c);
@@ -161,6 +163,9 @@ int ringkeep_open(const char *path, struct ringkeep_client **out, const char **t
 
 void ringkeep_close(struct ringkeep_client *c)
 {
+    if (c != NULL && c->groups != NULL) {
+        c->groups->close(c, ringkeep_close);
+    }
     while (c != NULL) {
         struct ringkeep_client *more = c->more;
         client_batches_close(c);
@@ -187,16 +192,6 @@ void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms)
         c->call_ms = ms;
         client_unlock(c);
     }
-}
-
-unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16])
-{
-    c = client_route(c, keyring_id);
-    client_lock(c);
-    const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    const unsigned role = k == NULL || k->login.serial == 0 ? 0 : k->login.role;
-    client_unlock(c);
-    return role;
 }
 
 void ringkeep_counters(struct ringkeep_client *c, struct ringkeep_counters *out)

@@ -143,6 +143,8 @@ int ringkeep_generate_with(struct ringkeep_client *c,
                            ringkeep_object_cb cb,
                            void *arg)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_GENERATE, .with = with, .token = with->token, .cb = cb,
+                      .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Generate m;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
@@ -223,6 +225,8 @@ int ringkeep_import_with(struct ringkeep_client *c,
                          ringkeep_object_cb cb,
                          void *arg)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_IMPORT, .with = with, .token = with->token, .cb = cb,
+                      .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Import m = RINGKEEP__IMPORT__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
@@ -272,6 +276,8 @@ int ringkeep_create_public(struct ringkeep_client *c,
                            ringkeep_object_cb cb,
                            void *arg)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CREATE_PUBLIC, .token = true,
+                      .data = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__CreatePublic m = RINGKEEP__CREATE_PUBLIC__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
@@ -308,6 +314,8 @@ int ringkeep_change(struct ringkeep_client *c,
                     ringkeep_object_cb cb,
                     void *arg)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHANGE, .key = key, .token = key->blob == NULL,
+                      .data = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__SetAttributes m = RINGKEEP__SET_ATTRIBUTES__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
@@ -339,7 +347,6 @@ int ringkeep_destroy(struct ringkeep_client *c,
                      const uint8_t keyring_id[16],
                      const uint8_t object_id[16])
 {
-    c = client_route(c, keyring_id);
     const struct ringkeep_key key = { .object_id = object_id };
     return ringkeep_destroy_key(c, keyring_id, &key);
 }
@@ -348,6 +355,8 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
                          const uint8_t keyring_id[16],
                          const struct ringkeep_key *key)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DESTROY, .key = key, .token = true);
+    struct ringkeep_client *root = c;
     c = client_route(c, keyring_id);
     Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
@@ -358,7 +367,9 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     m.has_authorization = key->authorization != NULL;
     m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
-    return (int)client_call_report(c, &r);
+    TRY(client_call_report(c, &r));
+    return (int)(root->groups != NULL ? root->groups->destroyed(root, keyring_id, key->object_id)
+                                      : ERR_OK);
 }
 
 /* -- use ---------------------------------------------------------------------------------- */
@@ -460,6 +471,8 @@ int ringkeep_operate_with(struct ringkeep_client *c,
                           void *out,
                           size_t *out_size)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_OPERATE, .with = with, .key = &with->key, .out = out,
+                      .out_size = out_size);
     c = client_route(c, keyring_id);
     Ringkeep__Operate m;
     Ringkeep__KeyRef ref;
@@ -532,6 +545,10 @@ static const uint8_t *any_login(struct ringkeep_client *c)
 
 int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
 {
+    if (c->groups != NULL) {
+        return VIRTUAL_CALL(c, c->groups->slot[0].keyring_id, VIRTUAL_RANDOM, .out = out,
+                            .number = size);
+    }
     uint8_t *at = out;
     const uint8_t *keyring_id = c->config.stc ? any_login(c) : NULL;
     if (c->config.stc && keyring_id == NULL) {

@@ -45,6 +45,7 @@ struct line {
 
 struct ringkeep_queue {
     struct ringkeep_client *client;
+    struct ha_queue *group; /* does all the work for a virtual slot */
     uint8_t keyring_id[ID_SIZE];
     unsigned depth, pending, finished, members;
     int epoll,
@@ -149,6 +150,9 @@ int ringkeep_queue_operate(struct ringkeep_queue *q,
                            ringkeep_done_cb cb,
                            void *arg)
 {
+    if (q->group != NULL) {
+        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_OPERATE, use, cb, arg);
+    }
     struct place *p = NULL;
     TRY(take_place(q, &p));
     return submit(q, p, cb, arg, client_ops_operate(use, &p->key, &p->operate, &p->request));
@@ -169,6 +173,9 @@ int ringkeep_queue_generate(struct ringkeep_queue *q,
                             ringkeep_done_cb cb,
                             void *arg)
 {
+    if (q->group != NULL) {
+        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_GENERATE, recipe, cb, arg);
+    }
     struct place *p = NULL;
     TRY(take_place(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
@@ -181,6 +188,9 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
                           ringkeep_done_cb cb,
                           void *arg)
 {
+    if (q->group != NULL) {
+        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_DERIVE, with, cb, arg);
+    }
     struct place *p = NULL;
     TRY(take_place(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
@@ -284,6 +294,9 @@ static void call_back(struct ringkeep_queue *q)
 
 unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
 {
+    if (q->group != NULL) {
+        return q->client->groups->queue_poll(q->group, timeout_ms);
+    }
     struct ringkeep_client *c = q->client;
     assert(!q->inside);
     q->inside = true;
@@ -308,6 +321,9 @@ unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
 
 unsigned ringkeep_queue_pending(const struct ringkeep_queue *q)
 {
+    if (q->group != NULL) {
+        return q->client->groups->queue_pending(q->group);
+    }
     return q->pending;
 }
 
@@ -315,6 +331,10 @@ unsigned ringkeep_queue_pending(const struct ringkeep_queue *q)
  * it. */
 int ringkeep_queue_fd(const struct ringkeep_queue *q)
 {
+    if (q->group != NULL) {
+        q->client->groups->queue_watch(q->group);
+        return q->epoll;
+    }
     struct epoll_event e = { .events = EPOLLIN };
     const int fds[] = { q->event, q->client->mux.epoll };
     for (unsigned i = 0; i < 2; i++) {
@@ -327,6 +347,10 @@ int ringkeep_queue_fd(const struct ringkeep_queue *q)
 
 static enum err set_up(struct ringkeep_queue *q)
 {
+    if (client_is_virtual(q->client, q->keyring_id) && q->epoll >= 0) {
+        return q->client->groups->queue_open(q->client, q->keyring_id, q->depth, q->epoll,
+                                             &q->group);
+    }
     struct client_request r = { .keyring_id = q->keyring_id, .most_ms = LIMIT_REQUEST_MS };
     q->places = calloc(q->depth, sizeof(*q->places));
     if (q->places == NULL || q->epoll < 0 || q->event < 0) {
@@ -387,6 +411,11 @@ void client_queue_forget(struct ringkeep_queue *q)
 void ringkeep_queue_close(struct ringkeep_queue *q)
 {
     if (q == NULL) {
+        return;
+    }
+    if (q->group != NULL) {
+        q->client->groups->queue_close(q->group);
+        client_queue_forget(q);
         return;
     }
     assert(!q->inside);

@@ -74,6 +74,23 @@ CK_RV CA_SMKRollover(CK_SESSION_HANDLE session, CK_ULONG start);
 /* Ends the activation of a role with key holders, and every login to the token. Needs no session.
  */
 CK_RV CA_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user);
+
+#ifndef CK_HA_MAX_MEMBERS
+#define CK_HA_MAX_MEMBERS 32
+typedef struct CK_HA_MEMBER {
+    CK_CHAR memberSerial[20]; /* as in CK_TOKEN_INFO, followed by zeros */
+    CK_RV memberStatus;
+} CK_HA_MEMBER;
+typedef struct CK_HA_STATUS {
+    CK_CHAR groupSerial[20];
+    CK_HA_MEMBER memberList[CK_HA_MAX_MEMBERS];
+    CK_ULONG listSize;
+} CK_HA_STATUS;
+#endif
+/* Contacts the members of a virtual slot. Each status is CKR_OK, CKR_TOKEN_NOT_PRESENT,
+ * CKR_USER_NOT_LOGGED_IN (it missed the login) or CKR_DEVICE_ERROR (it missed a change). */
+CK_RV CA_GetHAState(CK_SLOT_ID slot, CK_HA_STATUS *state);
+
 /* Copies an object to another keyring of the same cloning domain. `type` is ignored. */
 CK_RV CA_CloneObject(CK_SESSION_HANDLE target,
                      CK_SESSION_HANDLE source,

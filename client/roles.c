@@ -190,6 +190,8 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
                           struct ringkeep_pin_bounds *bounds,
                           uint64_t most_ms)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ROLES, .out = out, .number = capacity,
+                      .out_size = count, .second_out = bounds);
     c = client_route(c, keyring_id);
     Ringkeep__Roles m = RINGKEEP__ROLES__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLES, m), .most_ms = most_ms };

@@ -140,9 +140,11 @@ static int list(struct ringkeep_client *c,
 {
     const bool several = c->more != NULL;
     enum err e = ERR_OK;
-    bool any = false;
+    const struct virtual_slots *groups = c->groups;
+    const bool hidden = groups != NULL && groups->only;
+    bool any = hidden;
     size_t all = 0;
-    for (; c != NULL; c = c->more) {
+    for (; c != NULL && !hidden; c = c->more) {
         const uint64_t soon = knows_slots(c) ? LIMIT_READ_BARRIER_MS : LIMIT_CONNECT_MS;
         const enum err one = ask_slots(c, again || several ? soon : 0);
         any = any || one == ERR_OK || (several && knows_slots(c));
@@ -151,6 +153,11 @@ static int list(struct ringkeep_client *c,
     }
     if (!any) {
         return (int)e;
+    }
+    for (size_t i = 0; groups != NULL && i < groups->count; i++, all++) {
+        if (all < capacity) {
+            out[all] = groups->slot[i];
+        }
     }
     *count = all;
     return ERR_OK;
@@ -193,7 +200,7 @@ static struct ringkeep_client *find(struct ringkeep_client *c, const uint8_t key
 
 struct ringkeep_client *client_route(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
 {
-    if (c->more == NULL) {
+    if (c->more == NULL || client_is_virtual(c, keyring_id)) {
         return c;
     }
     struct ringkeep_client *found = find(c, keyring_id);

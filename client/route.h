@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_CLIENT_ROUTE_H
 #define RINGKEEP_CLIENT_ROUTE_H
 
-#include "client/link/state.h"
+#include "client/link/virtual.h"
 
 /* Returns the client for the keyring's cluster, or for the first cluster if none has reported the
  * keyring. Every public function that takes a keyring calls this first. May query the clusters. */

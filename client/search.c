@@ -177,6 +177,9 @@ int ringkeep_list(struct ringkeep_client *c,
                   ringkeep_object_cb cb,
                   void *arg)
 {
+    if (client_is_virtual(c, keyring_id)) {
+        return (linearizable ? ringkeep_find_linearizable : ringkeep_find)(c, keyring_id, cb, arg);
+    }
     struct pager p = { .keyring_id = keyring_id, .linearizable = linearizable, .more = true };
     struct visitor v = { .cb = cb, .arg = arg };
     enum err e = ERR_OK;
@@ -212,6 +215,7 @@ int ringkeep_check_up(struct ringkeep_client *c,
                       const struct ringkeep_filter *filter,
                       struct client_catalogue **out)
 {
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .with = filter, .out = (void *)out);
     BUF_SCOPED indexed = { 0 };
     struct ringkeep_filter sent = *filter;
     size_t most = LIMIT_OBJECTS_PER_KEYRING;

@@ -40,6 +40,7 @@ enum err client_transfer_begin(struct client_transfer *t,
                                enum container_step step,
                                struct bytes data)
 {
+    TRY(client_call_real_only(c, keyring_id));
     const struct transfer_step *row = transfer_step_find(step);
     assert(row != NULL);
     client_transfer_drop(t);

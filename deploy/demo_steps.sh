@@ -12,6 +12,7 @@ demo_end() {
 }
 trap demo_end EXIT
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+DEMO_TOKEN=demo
 PIN_FILE=$DIR/secrets/demo.pin
 
 write_openssl_conf() {
@@ -44,7 +45,7 @@ extendedKeyUsage = serverAuth
 EOF
 }
 ssl() { OPENSSL_CONF="$work/openssl.cnf" openssl "$@"; }
-uri() { printf 'pkcs11:token=demo;object=%s;type=private;pin-source=file:%s' "$1" "$PIN_FILE"; }
+uri() { printf 'pkcs11:token=%s;object=%s;type=private;pin-source=file:%s' "$DEMO_TOKEN" "$1" "$PIN_FILE"; }
 ringkeep() { "$BUILD/ringkeep" --config "$RINGKEEP_CONF" "$@"; }
 quietly() { # its output only where it fails
     "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; fail "$1 $2 $3"; }
@@ -56,8 +57,8 @@ make_certificates() {
     ca=demo-ca-$run_id server=demo-server-$run_id
     write_openssl_conf
     say "1. keys $ca and $server in the keyring"
-    ringkeep key generate demo --type ec:P-256 --label "$ca" --pin-file "$PIN_FILE" >/dev/null
-    ringkeep key generate demo --type ec:P-256 --label "$server" --pin-file "$PIN_FILE" >/dev/null
+    ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$ca" --pin-file "$PIN_FILE" >/dev/null
+    ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$server" --pin-file "$PIN_FILE" >/dev/null
     say "2. a CA certificate, by openssl req and its PKCS#11 engine"
     quietly ssl req -new -x509 -engine pkcs11 -keyform engine -key "$(uri "$ca")" -subj "/CN=$ca" -days 30 -extensions ca -out "$work/ca.pem"
     say "3. a server certificate, signed by it"

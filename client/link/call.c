@@ -11,9 +11,28 @@
 #include "client/link/pool.h"
 #include "client/link/session.h"
 #include "client/link/hedge.h"
+#include "client/link/virtual.h"
 
 #define PAUSE_FIRST_MS 25u
 #define PAUSE_LAST_MS 400u
+
+static _Thread_local uint64_t patience_ms;
+
+uint64_t client_call_patience(uint64_t ms)
+{
+    const uint64_t before = patience_ms;
+    patience_ms = ms;
+    return before;
+}
+
+enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id)
+{
+    if (!client_is_virtual(c, id)) {
+        return ERR_OK;
+    }
+    client_text_set("an HA group does not offer this operation; run it on the group's keyrings");
+    return ERR_UNSUPPORTED;
+}
 
 /* -- what an error means ---------------------------------------------------------- */
 
@@ -202,7 +221,8 @@ static bool pause_call(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
     const uint64_t left = c->now_ms < call->deadline_ms ? call->deadline_ms - c->now_ms : 0;
-    if (!call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
+    const bool gone = c->in_group && patience_ms > 0 && call->kept == ERR_UNREACHABLE;
+    if (gone || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
         return false;
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
@@ -283,6 +303,9 @@ void client_call_begin(struct client_call *call,
 {
     uint64_t call_ms = c->call_ms > r->whole_ms ? c->call_ms : r->whole_ms;
     call_ms = r->most_ms > 0 ? r->most_ms : call_ms;
+    if (c->in_group && patience_ms > 0 && r->whole_ms == 0) {
+        call_ms = patience_ms;
+    }
     call->client = c;
     call->request = r;
     call->deadline_ms = c->now_ms + call_ms;
@@ -341,6 +364,7 @@ static enum err run_once(struct ringkeep_client *c, struct client_request *r)
 
 enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
 {
+    TRY(client_call_real_only(c, r->keyring_id));
     uint64_t waited_s = 0;
     enum err e = run_once(c, r);
     while (e == ERR_APPROVAL && client_approval_wait(&waited_s)) {

@@ -79,6 +79,8 @@ struct ringkeep_client {
     uint8_t spki_hash[X509_SPKI_HASH];
     struct ringkeep_client *next_open; /* client/fork.c */
     struct ringkeep_client *more;      /* of the file's next cluster (client/route.c) */
+    struct virtual_slots *groups;      /* of the first cluster's client; NULL: no HA groups */
+    bool in_group;                     /* the private client of a group member */
     unsigned index_of_cluster;
     bool debugs; /* client_debugs, which takes too long for each request */
 

@@ -3,6 +3,8 @@
 #ifndef RINGKEEP_CLIENT_PKCS11_FUNCTIONS_H
 #define RINGKEEP_CLIENT_PKCS11_FUNCTIONS_H
 
+struct CK_HA_STATUS;
+
 #define FUNCTION(name, parameters, ...) CK_RV p11_##name parameters;
 #define FUNCTION_3 FUNCTION
 #define FUNCTION_3_2 FUNCTION

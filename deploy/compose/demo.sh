@@ -13,6 +13,7 @@ for m in $(members); do
     running "$m" || fail "$m is not running: run make compose-up first"
     member_is "$m" authorized || fail "$m is not authorized: run make compose-up first"
 done
+[ ! -d "$DIR/second" ] || exec "$repo/deploy/compose/group_demo.sh"
 # shellcheck source=deploy/steps.sh
 . "$repo/deploy/steps.sh"
 # shellcheck source=deploy/demo_steps.sh

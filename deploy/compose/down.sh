@@ -6,6 +6,7 @@
 . "$(dirname "$0")/lib.sh"
 need_compose
 [ -z "${1:-}" ] || [ "$1" = --volumes ] || fail "usage: down.sh [--volumes]"
+[ ! -d "$DIR/second" ] || DIR=$DIR/second "$0" "$@"
 if [ -z "$(containers)" ]; then say "no container of $DIR is there"; else say "stopping $(containers | wc -l) containers"; fi
 # Any values do: down goes by the project's name.
 RINGKEEP_NET=${RINGKEEP_NET:-10.89.0} compose down ${1:+"$1"}

@@ -8,6 +8,7 @@
 . "$repo/deploy/steps.sh"
 MEMBERS=${MEMBERS:-3}
 [[ $MEMBERS =~ ^[1-4]$ ]] || fail "MEMBERS is a number from 1 to 4 with containers, not '$MEMBERS'"
+[[ ${CLUSTERS:=1} =~ ^[12]$ ]] || fail "CLUSTERS must be 1 or 2, not '$CLUSTERS'"
 need_compose
 
 # Secrets and data belong together.
@@ -54,4 +55,8 @@ listens() { timeout 2 bash -c "</dev/tcp/$(address m1)/1795"; }
 ( wait_for 20 "m1 to listen" listens ) 2>/dev/null ||
     no_engine "the members run, but their network $RINGKEEP_NET.0/24 cannot be reached from here (a remote engine, or one in a virtual machine?): run this where the engine runs; see $(where_logs)"
 serve
-tell compose-
+if [ "$CLUSTERS" = 2 ] || [ -d "$DIR/second" ]; then
+    MEMBERS=$MEMBERS "$repo/deploy/compose/group_up.sh"
+elif [ "${1:-}" != --no-summary ]; then
+    tell compose-
+fi

@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The `hagroup` commands. They edit the client's group file, and never a cluster's configuration.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <jansson.h>
+
+#include "base/file.h"
+#include "base/random.h"
+#include "client/cli/internal.h"
+#include "client/ha/group.h"
+#include "client/named/record.h"
+#include "client/ringkeep_blobs.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+#include "proto/policy.h"
+
+struct edit {
+    struct cli *s;
+    struct ringkeep_client *client;
+    int lock;
+    char path[HA_PATH];
+    struct ha_file file;
+    struct ha_definition *d; /* named by the first argument */
+    struct ha_group group;
+    json_t *rows;
+};
+
+static void edit_drop(struct edit *x)
+{
+    ha_group_close(&x->group, ringkeep_close);
+    ringkeep_close(x->client);
+    ha_file_drop(&x->file);
+    file_close(&x->lock);
+    json_decref(x->rows);
+}
+#define EDIT_SCOPED __attribute__((cleanup(edit_drop))) struct edit
+
+static enum err result(struct edit *x, enum err e)
+{
+    return e == ERR_OK ? e : client_use_fail(x->s, e, x->s->command->name);
+}
+
+static struct ha_definition *find_group(struct edit *x, const char *label)
+{
+    for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
+        if (strcmp(x->file.group[i].label, label) == 0) {
+            return &x->file.group[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err begin(struct cli *s, struct edit *x, bool named)
+{
+    x->s = s;
+    x->lock = -1;
+    x->rows = json_array();
+    TRY(client_use_open(s, &x->client));
+    x->lock = open(x->client->config.path, O_RDONLY | O_CLOEXEC);
+    if (s->command->effect != ANSWER_READS && flock(x->lock, LOCK_EX | LOCK_NB) != 0 &&
+        errno == EWOULDBLOCK) {
+        return cli_error(s, ERR_BUSY,
+                         "another hagroup command is running; try again when it has ended");
+    }
+    TRY(result(x, ha_file_read(x->client->config.path, x->path, &x->file)));
+    x->d = named ? find_group(x, s->argument[0]) : x->file.group;
+    if (x->d == NULL || (named && x->d->count == 0)) {
+        (void)cli_error(s, ERR_NOTFOUND, "no HA group '%s'; see 'ringkeep hagroup list'",
+                        s->argument[0]);
+        return ERR_NOTFOUND;
+    }
+    return ERR_OK;
+}
+
+/* The file belongs to whoever owns the client's key. */
+static enum err save(struct edit *x)
+{
+    BUF_SCOPED text = { 0 };
+    struct stat key;
+    TRY(ha_file_format(&x->file, &text));
+    TRY(cli_file_write(x->s, x->path, buf_bytes(&text), 0600, true));
+    if (geteuid() == 0 && stat(x->client->config.key, &key) == 0 &&
+        lchown(x->path, key.st_uid, key.st_gid) != 0) {
+        return cli_error(x->s, ERR_IO, "%s was saved; give it to the owner of the client's key",
+                         x->path);
+    }
+    return ERR_OK;
+}
+
+static enum err save_and_confirm(struct edit *x)
+{
+    TRY(save(x));
+    client_use_ok(x->s);
+    return ERR_OK;
+}
+
+/* -- naming members: LABEL, LABEL@CLUSTER or the keyring's id -- */
+
+static bool is_named(const struct edit *x, const struct ha_keyring *k, const char *name)
+{
+    char text[LIMIT_NAME] = "";
+    for (const struct ringkeep_client *c = x->client; c != NULL; c = c->more) {
+        if (memcmp(c->config.cluster_id, k->cluster_id, ID_SIZE) == 0) {
+            (void)snprintf(text, sizeof text, "%s@%u", k->label, c->index_of_cluster);
+        }
+    }
+    return strcmp(name, k->label) == 0 || strcmp(name, text) == 0 ||
+           strcmp(name, hex_from(bytes_of(k->id, ID_SIZE), text)) == 0;
+}
+
+static enum err check_unique(struct edit *x, const char *name, unsigned matches)
+{
+    if (matches > 1) {
+        return cli_error(
+            x->s, ERR_USAGE,
+            "several clusters have a keyring '%s'; add the cluster's number, as in %s@1", name,
+            name);
+    }
+    return matches == 1
+               ? ERR_OK
+               : cli_error(
+                     x->s, ERR_NOTFOUND,
+                     "keyring '%s' was not found; see 'ringkeep slots' and 'ringkeep hagroup list'",
+                     name);
+}
+
+static enum err find_member(struct edit *x, const char *name, unsigned *index)
+{
+    unsigned matches = 0;
+    for (unsigned i = 0; i < x->d->count; i++) {
+        if (is_named(x, &x->d->member[i], name)) {
+            matches++;
+            *index = i;
+        }
+    }
+    return check_unique(x, name, matches);
+}
+
+static unsigned find_keyring(const struct edit *x, const char *name, struct ha_keyring *out)
+{
+    unsigned matches = 0;
+    for (const struct ringkeep_client *c = x->client; c != NULL; c = c->more) {
+        for (size_t i = 0; i < c->slots.count; i++) {
+            struct ha_keyring k = { 0 };
+            memcpy(k.cluster_id, c->config.cluster_id, ID_SIZE);
+            memcpy(k.id, c->slots.slot[i].keyring_id, ID_SIZE);
+            memcpy(k.label, c->slots.slot[i].label, sizeof k.label);
+            output_clean(k.label);
+            if (is_named(x, &k, name)) {
+                matches++;
+                *out = k;
+            }
+        }
+    }
+    return matches;
+}
+
+static enum err add_member(struct edit *x, const char *name)
+{
+    struct ha_keyring k = { 0 };
+    TRY(check_unique(x, name, find_keyring(x, name, &k)));
+    for (const struct ha_definition *d = x->file.group; d < x->file.group + LIMIT_HA_GROUPS; d++) {
+        for (unsigned i = 0; i < d->count; i++) {
+            if (memcmp(d->member[i].id, k.id, ID_SIZE) == 0) {
+                return cli_error(x->s, ERR_EXISTS, "keyring '%s' is already in group '%s'", name,
+                                 d->label);
+            }
+        }
+    }
+    if (x->d->count == RINGKEEP_HA_MEMBERS) {
+        return cli_error(x->s, ERR_USAGE, "a group has at most %u members; remove one first",
+                         RINGKEEP_HA_MEMBERS);
+    }
+    x->d->member[x->d->count++] = k;
+    return ERR_OK;
+}
+
+/* -- synchronizing -- */
+
+static enum err log_in(struct edit *x)
+{
+    PASSWORD_SCOPED p = { .size = 0 };
+    TRY(result(x, ha_group_open(x->client, x->d, client_open_cluster, &x->group)));
+    TRY(password_get(x->s, "", "keyring password", false, &p));
+    return result(x, ha_login(&x->group, RINGKEEP_ROLE_KRCO, bytes_of(p.data, p.size)));
+}
+
+static void on_refused(void *arg,
+                       const char *member,
+                       const struct ringkeep_object *o,
+                       const char *why)
+{
+    struct edit *x = arg;
+    char label[RINGKEEP_NAME_MAX + 1] = "", id[2 * ID_SIZE + 1];
+    (void)record_name_of(o, CKA_LABEL, label);
+    (void)hex_from(bytes_of(o->object_id, ID_SIZE), id);
+    output_clean(label);
+    if (x->s->options.json) {
+        (void)json_array_append_new(x->rows,
+                                    json_pack("{ssssso?ss}", "member", member, "object", id,
+                                              "label", json_string(label), "reason", why));
+    } else {
+        (void)fprintf(x->s->out, "%s refused '%s' (%s): %s\n", member, label, id, why);
+    }
+}
+
+static enum err synchronize(struct edit *x)
+{
+    struct cli *s = x->s;
+    struct ringkeep_ha_sync r = { .prune = s->options.prune, .on_refused = on_refused, .arg = x };
+    TRY(result(x, ha_synchronize(&x->group, &r)));
+    s->problem = r.refused > 0 || r.absent > 0;
+    HA_EACH (&x->group, m) {
+        if (m->error != 0) {
+            (void)fprintf(s->err, "ringkeep: warning: %s was not synchronized: %s\n", m->name,
+                          ringkeep_error_text(m->error));
+        }
+    }
+    if (s->options.json) {
+        output_json(s, json_pack("{sbsisisisisO}", "ok", 1, "copied", (int)r.copied, "changed",
+                                 (int)r.changed, "destroyed", (int)r.destroyed, "absent",
+                                 (int)r.absent, "refused", x->rows));
+    } else {
+        (void)fprintf(s->out, "%s: %d copied, %d changed, %d destroyed, %d refused\n", x->d->label,
+                      (int)r.copied, (int)r.changed, (int)r.destroyed, (int)r.refused);
+    }
+    return ERR_OK;
+}
+
+enum err cli_hagroup_synchronize(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    TRY(begin(s, &x, true));
+    TRY(log_in(&x));
+    return synchronize(&x);
+}
+
+enum err cli_hagroup_recover(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    TRY(begin(s, &x, true));
+    if (s->argument_count == 1) {
+        TRY(log_in(&x));
+        return synchronize(&x);
+    }
+    x.d->manual = strcmp(s->argument[1], "manual") == 0;
+    x.d->keep_password = strcmp(s->argument[1], "relogin") == 0;
+    if (!x.d->manual && !x.d->keep_password && strcmp(s->argument[1], "automatic") != 0) {
+        return cli_error(s, ERR_USAGE, "the recovery mode must be automatic, relogin or manual");
+    }
+    return save_and_confirm(&x);
+}
+
+/* -- joining -- */
+
+/* Cloning a session key proves a common domain and compatible policies, and stores nothing. */
+static enum err check_member(const struct ha_member *first, const struct ha_member *m)
+{
+    BUF_SCOPED list = { 0 };
+    HA_OBJECTS_SCOPED made = { 0 };
+    struct ringkeep_policies p;
+    TRY(ha_ping(m, LIMIT_REQUEST_MS));
+    TRY((enum err)m->error);
+    TRY((enum err)ringkeep_policies(m->client, m->id, &p));
+    if (p.effective[POLICY_PRIVATE_CLONING] == 0 || p.effective[POLICY_SECRET_CLONING] == 0) {
+        client_text_set("cloning is off; turn on the policies private_cloning and secret_cloning");
+        return ERR_POLICY;
+    }
+    if (m == first) {
+        return ERR_OK;
+    }
+    TRY(template_put_u64(&list, CKA_VALUE_LEN, 32));
+    TRY((enum err)ringkeep_generate(first->client, first->id, CKM_AES_KEY_GEN, list.data, list.size,
+                                    NULL, 0, false, ha_objects_keep, &made));
+    const struct ringkeep_key key = { made.object[0].object_id, made.blob[0].data,
+                                      made.blob[0].size, NULL };
+    const struct ringkeep_keyring from = { first->client, first->id }, to = { m->client, m->id };
+    return (enum err)ringkeep_clone(&from, &to, &key, 1, NULL, NULL);
+}
+
+static enum err join(struct edit *x)
+{
+    struct ha_keyring same;
+    size_t count = 0;
+    const unsigned before = x->d->count;
+    if (x->client->groups != NULL) {
+        x->client->groups->only = false;
+    }
+    TRY(result(x, (enum err)ringkeep_slots(x->client, NULL, 0, &count)));
+    if (before == 0 && find_keyring(x, x->d->label, &same) > 0) {
+        return cli_error(x->s, ERR_EXISTS, "a keyring is labeled '%s'; choose another label",
+                         x->d->label);
+    }
+    for (size_t i = 1; i < x->s->argument_count; i++) {
+        TRY(add_member(x, x->s->argument[i]));
+    }
+    TRY(log_in(x));
+    HA_EACH (&x->group, m) {
+        const enum err e = check_member(x->group.member, m);
+        TRY(e == ERR_OK ? e : result(x, ha_blame(m, e, "; nothing was changed")));
+    }
+    /* If the copying is interrupted, the new members must not serve. */
+    TRY(result(x,
+               ha_markers_put(&x->group, x->group.member, x->group.all & (~0u << before) & ~1u)));
+    TRY(save(x));
+    return synchronize(x);
+}
+
+enum err cli_hagroup_create(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    TRY(begin(s, &x, false));
+    if (!ha_label_is_valid(s->argument[0])) {
+        return cli_error(
+            s, ERR_USAGE,
+            "a group's label must have 1 to %u letters, digits, dots, hyphens or underscores",
+            LIMIT_LABEL);
+    }
+    if (find_group(&x, s->argument[0]) != NULL) {
+        return cli_error(s, ERR_EXISTS, "group '%s' exists; extend it with 'ringkeep hagroup add'",
+                         s->argument[0]);
+    }
+    x.d = find_group(&x, "");
+    if (x.d == NULL) {
+        return cli_error(s, ERR_USAGE, "a client has at most %u groups; remove one first",
+                         LIMIT_HA_GROUPS);
+    }
+    (void)snprintf(x.d->label, sizeof x.d->label, "%s", s->argument[0]);
+    TRY(secret_alloc(&x.d->secret, HA_SECRET));
+    random_fill(random_system(), x.d->secret.data, HA_SECRET);
+    return join(&x);
+}
+
+enum err cli_hagroup_add(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    TRY(begin(s, &x, true));
+    return join(&x);
+}
+
+/* -- settings -- */
+
+enum err cli_hagroup_remove(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    unsigned i = 0;
+    TRY(begin(s, &x, true));
+    TRY(find_member(&x, s->argument[1], &i));
+    x.d->count--;
+    memmove(x.d->member + i, x.d->member + i + 1, (x.d->count - i) * sizeof x.d->member[0]);
+    if (x.d->count == 0) {
+        x.d->label[0] = '\0';
+    }
+    return save_and_confirm(&x);
+}
+
+static enum err read_switch(struct cli *s, const char *word, bool *out)
+{
+    *out = strcmp(word, "on") == 0;
+    return *out || strcmp(word, "off") == 0
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "expected on or off, not '%s'", word);
+}
+
+enum err cli_hagroup_standby(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    unsigned i = 0;
+    TRY(begin(s, &x, true));
+    TRY(find_member(&x, s->argument[1], &i));
+    TRY(read_switch(s, s->argument[2], &x.d->member[i].standby));
+    return save_and_confirm(&x);
+}
+
+enum err cli_hagroup_only(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    TRY(begin(s, &x, false));
+    TRY(read_switch(s, s->argument[0], &x.file.only));
+    return save_and_confirm(&x);
+}
+
+/* -- listing -- */
+
+static const char *state_of(const struct ringkeep_ha_member *m, bool logged_in)
+{
+    if (m->error != 0) {
+        return m->error == (int)ERR_REFUSED ? "strict" : ringkeep_error_text(m->error);
+    }
+    return m->behind ? "behind" : logged_in ? "current" : "reachable";
+}
+
+static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, bool login)
+{
+    struct cli *s = x->s;
+    struct ringkeep_ha_state state;
+    const struct ha_definition *d = &x->file.group[slot->slot % LIMIT_CLUSTER_SLOTS];
+    const char *recovery = d->manual ? "manual" : d->keep_password ? "relogin" : "automatic";
+    TRY(login ? client_use_login(s, x->client, slot->keyring_id) : ERR_OK);
+    TRY(result(x, (enum err)ringkeep_ha_state(x->client, slot->keyring_id, &state)));
+    if (!s->options.json) {
+        (void)fprintf(s->out, "%s: slot %d, %s recovery%s\n", slot->label, (int)slot->slot,
+                      recovery, x->file.only ? ", real slots hidden" : "");
+    }
+    for (const struct ringkeep_ha_member *m = state.member; m < state.member + state.count; m++) {
+        char id[2 * ID_SIZE + 1];
+        (void)hex_from(bytes_of(m->keyring_id, ID_SIZE), id);
+        s->problem = s->problem || (s->options.check && (m->error != 0 || m->behind));
+        if (s->options.json) {
+            (void)json_array_append_new(
+                x->rows,
+                json_pack("{sssisssssisssbss}", "group", slot->label, "slot", (int)slot->slot,
+                          "recovery", recovery, "label", m->label, "cluster", (int)m->cluster,
+                          "keyring", id, "standby", m->standby, "state", state_of(m, login)));
+        } else {
+            (void)fprintf(s->out, "  %s  %-7s  %s@%u: %s\n", id, m->standby ? "standby" : "active",
+                          m->label, m->cluster, state_of(m, login));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err cli_hagroup_list(struct cli *s)
+{
+    EDIT_SCOPED x = { 0 };
+    const bool named = s->argument_count > 0;
+    TRY(begin(s, &x, named));
+    const struct virtual_slots *all = x.client->groups;
+    for (size_t i = 0; all != NULL && i < all->count; i++) {
+        TRY(!named || strcmp(all->slot[i].label, x.d->label) == 0
+                ? list_group(&x, &all->slot[i], named)
+                : ERR_OK);
+    }
+    if (s->options.json) {
+        output_json(s, json_pack("{sbsbsO}", "ok", 1, "only", x.file.only, "rows", x.rows));
+    } else if (all == NULL) {
+        (void)fprintf(s->out, "no HA groups; create one with 'ringkeep hagroup create'\n");
+    }
+    return ERR_OK;
+}

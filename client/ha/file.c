@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and writes the group file (docs/internals/ha-groups.md). */
+#include "client/ha/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "base/text.h"
+#include "client/base/text.h"
+
+void ha_file_drop(struct ha_file *f)
+{
+    for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
+        secret_drop(&f->group[i].secret);
+    }
+}
+
+bool ha_label_is_valid(const char *label)
+{
+    const size_t size =
+        strspn(label, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return size > 0 && size <= LIMIT_LABEL && label[size] == '\0';
+}
+
+/* The read_ functions return what is wrong, or NULL. */
+static const char *read_flag(const char *value, bool *out)
+{
+    *out = strcmp(value, "yes") == 0;
+    return *out || strcmp(value, "no") == 0 ? NULL : "expected yes or no";
+}
+
+static const char *read_member(char *value, bool standby, struct ha_definition *d)
+{
+    struct ha_keyring k = { .standby = standby };
+    const char *cluster = strsep(&value, " ");
+    const char *keyring = strsep(&value, " ");
+    if (value == NULL || strlen(value) > LIMIT_LABEL ||
+        hex_to(cluster, k.cluster_id, ID_SIZE) != ERR_OK ||
+        hex_to(keyring, k.id, ID_SIZE) != ERR_OK) {
+        return "expected a cluster id, a keyring id and a label";
+    }
+    memcpy(k.label, value, strlen(value));
+    for (unsigned i = 0; i < d->count; i++) {
+        if (memcmp(d->member[i].id, k.id, ID_SIZE) == 0) {
+            return "the keyring is listed twice";
+        }
+    }
+    if (d->count == RINGKEEP_HA_MEMBERS) {
+        return "a group has at most 10 members";
+    }
+    d->member[d->count++] = k;
+    return NULL;
+}
+
+static const char *read_section(char *line, struct ha_file *f, struct ha_definition **d)
+{
+    char *label = NULL;
+    line[strlen(line) - 1] = '\0';
+    const unsigned long number = strtoul(line + 1, &label, 10);
+    if (number >= LIMIT_HA_GROUPS || *label++ != ' ' || !ha_label_is_valid(label)) {
+        return "expected [NUMBER LABEL] with a number from 0 to 15";
+    }
+    for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
+        if (strcmp(f->group[i].label, label) == 0 || f->group[number].label[0] != '\0') {
+            return "another group has this number or label";
+        }
+    }
+    *d = &f->group[number];
+    memcpy((*d)->label, label, strlen(label) + 1);
+    return NULL;
+}
+
+static const char *read_setting(char *value, struct ha_file *f, struct ha_definition *d)
+{
+    const char *name = text_trim(strsep(&value, "="));
+    if (value == NULL) {
+        return "expected NAME = VALUE";
+    }
+    value = text_trim(value);
+    if (d == NULL) {
+        return strcmp(name, "only") == 0 ? read_flag(value, &f->only)
+                                         : "expected a group's section";
+    }
+    if (strcmp(name, "member") == 0 || strcmp(name, "standby") == 0) {
+        return read_member(value, name[0] == 's', d);
+    }
+    if (strcmp(name, "secret") == 0) {
+        const bool good = d->secret.data == NULL && secret_alloc(&d->secret, HA_SECRET) == ERR_OK &&
+                          hex_to(value, d->secret.data, HA_SECRET) == ERR_OK;
+        return good ? NULL : "expected one secret of 64 hex digits";
+    }
+    if (strcmp(name, "manual") == 0) {
+        return read_flag(value, &d->manual);
+    }
+    return strcmp(name, "keep_password") == 0 ? read_flag(value, &d->keep_password)
+                                              : "unknown setting";
+}
+
+static enum err check_complete(const char *path, const struct ha_file *f)
+{
+    for (const struct ha_definition *d = f->group; d < f->group + LIMIT_HA_GROUPS; d++) {
+        if (d->label[0] != '\0' && (d->count == 0 || d->secret.data == NULL)) {
+            client_text_set("%s: group '%s' lacks its secret or members; copy the file again", path,
+                            d->label);
+            return ERR_CONFIG;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out)
+{
+    struct ha_definition *d = NULL;
+    const char *why = "is too large";
+    if (text_clean(text, LIMIT_HA_FILE, &why) != ERR_OK) {
+        client_text_set("%s %s", path, why);
+        return ERR_CONFIG;
+    }
+    char *rest = (char *)text->data;
+    for (unsigned number = 1; rest != NULL; number++) {
+        char *line = text_trim(strsep(&rest, "\n"));
+        if (line[0] == '\0' || line[0] == '#') {
+            continue;
+        }
+        why = line[0] == '[' && line[strlen(line) - 1] == ']' ? read_section(line, out, &d)
+                                                              : read_setting(line, out, d);
+        if (why != NULL) {
+            client_text_set("%s:%u: %s", path, number, why);
+            return ERR_CONFIG;
+        }
+    }
+    return check_complete(path, out);
+}
+
+enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *out)
+{
+    BUF_SCOPED text = { 0 };
+    (void)snprintf(path, HA_PATH, "%s.ha", config);
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) {
+        return ERR_OK;
+    }
+    const enum err e = fd < 0 ? ERR_IO : buf_read(&text, fd, LIMIT_HA_FILE);
+    if (e != ERR_OK) {
+        client_text_set("%s: %s; the application's user must be able to read this group file", path,
+                        e == ERR_IO ? client_text_errno(errno) : err_text(e));
+        return ERR_CONFIG;
+    }
+    return ha_file_parse(path, &text, out);
+}
+
+static enum err format_group(unsigned number, const struct ha_definition *d, struct buf *out)
+{
+    char line[256], hex[2][2 * HA_SECRET + 1];
+    (void)snprintf(line, sizeof line, "\n[%u %s]\nsecret = %s\nmanual = %s\nkeep_password = %s\n",
+                   number, d->label, hex_from(secret_bytes(&d->secret), hex[0]),
+                   d->manual ? "yes" : "no", d->keep_password ? "yes" : "no");
+    enum err e = buf_append(out, bytes_of_text(line), LIMIT_HA_FILE);
+    bytes_wipe(line, sizeof line);
+    bytes_wipe(hex, sizeof hex);
+    for (const struct ha_keyring *k = d->member; k < d->member + d->count && e == ERR_OK; k++) {
+        (void)snprintf(line, sizeof line, "%s = %s %s %.32s\n", k->standby ? "standby" : "member",
+                       hex_from(bytes_of(k->cluster_id, ID_SIZE), hex[0]),
+                       hex_from(bytes_of(k->id, ID_SIZE), hex[1]), k->label);
+        e = buf_append(out, bytes_of_text(line), LIMIT_HA_FILE);
+    }
+    return e;
+}
+
+enum err ha_file_format(const struct ha_file *f, struct buf *out)
+{
+    TRY(buf_append(out, bytes_of_text(f->only ? "only = yes\n" : "only = no\n"), LIMIT_HA_FILE));
+    for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
+        TRY(f->group[i].label[0] == '\0' ? ERR_OK : format_group(i, &f->group[i], out));
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The group file, which is the client's configuration file with ".ha" appended. */
+#ifndef RINGKEEP_CLIENT_HA_FILE_H
+#define RINGKEEP_CLIENT_HA_FILE_H
+
+#include "client/config.h"
+#include "client/ringkeep_ha.h"
+
+#define LIMIT_HA_GROUPS 16u /* per client */
+#define LIMIT_HA_FILE 65536u
+#define LIMIT_HA_SILENCE_MS 400u  /* before a key operation moves to another cluster */
+#define LIMIT_HA_CHECK_MS 2000u   /* between health checks */
+#define LIMIT_HA_RETRY_MS 30000u  /* between automatic synchronizations that fail */
+#define LIMIT_HA_BATCH 1024u      /* objects per cloning call */
+#define LIMIT_HA_HANDLES 4194304u /* objects that one process has seen in a group */
+
+#define HA_PATH (CLIENT_PATH + 4)
+#define HA_SECRET 32u
+
+struct ha_keyring {
+    uint8_t cluster_id[ID_SIZE], id[ID_SIZE];
+    char label[LIMIT_LABEL + 1];
+    bool standby;
+};
+struct ha_definition {
+    char label[LIMIT_LABEL + 1]; /* "": this number is free */
+    struct secret secret;        /* authenticates tombstones */
+    bool manual, keep_password;
+    unsigned count;
+    struct ha_keyring member[RINGKEEP_HA_MEMBERS];
+};
+struct ha_file {
+    bool only;
+    struct ha_definition group[LIMIT_HA_GROUPS];
+};
+void ha_file_drop(struct ha_file *f);
+#define HA_FILE_SCOPED __attribute__((cleanup(ha_file_drop))) struct ha_file
+
+bool ha_label_is_valid(const char *label);
+/* These fill a zeroed *out, and explain errors in ringkeep_last_text. Parsing alters the text. A
+ * missing file defines no groups. */
+enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out) MUST_USE;
+enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *out) MUST_USE;
+enum err ha_file_format(const struct ha_file *f, struct buf *out) MUST_USE;
+
+#endif

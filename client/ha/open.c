@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Opens a client's groups as virtual slots, and implements ringkeep_ha.h. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/crypt/digest.h"
+#include "client/ha/group.h"
+
+struct groups {
+    struct virtual_slots base; /* first */
+    struct ha_file file;
+    struct ringkeep_slot slot[LIMIT_HA_GROUPS];
+    struct ha_group group[LIMIT_HA_GROUPS];
+};
+
+enum err ha_group_open(struct ringkeep_client *c,
+                       const struct ha_definition *d,
+                       ha_open_cb open_cluster,
+                       struct ha_group *g)
+{
+    g->root = c;
+    g->definition = d;
+    for (const struct ha_keyring *k = d->member; k < d->member + d->count; k++) {
+        struct ha_member *m = &g->member[g->count];
+        const struct ringkeep_client *cluster = c;
+        while (cluster != NULL && memcmp(cluster->config.cluster_id, k->cluster_id, ID_SIZE) != 0) {
+            cluster = cluster->more;
+        }
+        if (cluster == NULL) {
+            client_text_set("%s lacks the cluster of keyring '%s' in HA group '%s'; add its "
+                            "section, or delete the member's line in the .ha file",
+                            c->config.path, k->label, d->label);
+            return ERR_CONFIG;
+        }
+        TRY(open_cluster(c->config.path, cluster->index_of_cluster, &m->client));
+        m->client->in_group = true;
+        m->id = k->id;
+        m->standby = k->standby;
+        m->bit = 1u << g->count++;
+        g->all |= m->bit;
+        (void)snprintf(m->name, sizeof m->name, "%.32s@%u", k->label,
+                       cluster->index_of_cluster % LIMIT_CLUSTERS);
+    }
+    return ERR_OK;
+}
+
+void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c))
+{
+    HA_EACH (g, m) {
+        end(m->client);
+    }
+    secret_drop(&g->password);
+    client_catalogue_drop(g->real);
+    client_catalogue_drop(g->translated);
+    free(g->handles);
+}
+
+static void close_all(struct ringkeep_client *c, void (*end)(struct ringkeep_client *c))
+{
+    struct groups *x = (struct groups *)c->groups;
+    for (size_t i = 0; i < x->base.count; i++) {
+        ha_group_close(&x->group[i], end);
+    }
+    ha_file_drop(&x->file);
+    free(x);
+    c->groups = NULL;
+}
+
+static struct ha_group *find(struct ringkeep_client *c, const uint8_t *id)
+{
+    struct groups *x = (struct groups *)c->groups;
+    for (size_t i = 0; x != NULL && i < x->base.count; i++) {
+        if (memcmp(x->slot[i].keyring_id, id, ID_SIZE) == 0) {
+            return &x->group[i];
+        }
+    }
+    return NULL;
+}
+
+static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct virtual_call *call)
+{
+    struct ha_group *g = find(c, id);
+    if (call->op == VIRTUAL_LOGIN_ROLE) {
+        return g == NULL ? 0 : (int)ha_login_role(g);
+    }
+    return (int)(g == NULL ? ERR_NOTFOUND : ha_call(g, call));
+}
+
+static enum err on_queue(
+    struct ringkeep_client *c, const uint8_t *id, unsigned depth, int epoll, struct ha_queue **out)
+{
+    struct ha_group *g = find(c, id);
+    return g == NULL ? ERR_NOTFOUND : ha_queue_open(g, depth, epoll, out);
+}
+
+static enum err on_destroyed(struct ringkeep_client *c,
+                             const uint8_t *keyring_id,
+                             const uint8_t *object_id)
+{
+    struct groups *x = (struct groups *)c->groups;
+    const struct ha_member real = { .client = c, .id = keyring_id };
+    for (struct ha_group *g = x->group; g < x->group + x->base.count; g++) {
+        HA_EACH (g, m) {
+            const enum err e = memcmp(m->id, keyring_id, ID_SIZE) == 0
+                                   ? ha_tombstone_put(g, &real, object_id)
+                                   : ERR_OK;
+            if (e != ERR_OK) {
+                return ha_blame(m, e,
+                                "; the object has no tombstone: destroy it through its group too");
+            }
+        }
+    }
+    return ERR_OK;
+}
+
+static void describe(const struct ha_definition *d, unsigned number, struct ringkeep_slot *out)
+{
+    uint8_t hash[DIGEST_SIZE];
+    const struct bytes label = bytes_of_text(d->label), suffix = bytes_of_text(VIRTUAL_SUFFIX);
+    digest_sha256(&label, 1, hash);
+    memcpy(out->keyring_id, hash, ID_SIZE / 2);
+    memcpy(out->keyring_id + ID_SIZE / 2, suffix.data, ID_SIZE / 2);
+    memcpy(out->label, d->label, sizeof out->label);
+    out->slot = (uint64_t)LIMIT_CLUSTERS * LIMIT_CLUSTER_SLOTS + number;
+    out->active = true;
+}
+
+enum err ha_open(struct ringkeep_client *c, ha_open_cb open_cluster)
+{
+    char path[HA_PATH];
+    struct groups *x = calloc(1, sizeof *x);
+    if (x == NULL) {
+        return ERR_NOMEM;
+    }
+    x->base = (struct virtual_slots){ .slot = x->slot,
+                                      .call = on_call,
+                                      .destroyed = on_destroyed,
+                                      .close = close_all,
+                                      .queue_open = on_queue,
+                                      .queue_submit = ha_queue_submit,
+                                      .queue_poll = ha_queue_poll,
+                                      .queue_pending = ha_queue_pending,
+                                      .queue_watch = ha_queue_watch,
+                                      .queue_close = ha_queue_close };
+    c->groups = &x->base;
+    TRY(ha_file_read(c->config.path, path, &x->file));
+    x->base.only = x->file.only;
+    for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
+        if (x->file.group[i].count > 0) {
+            describe(&x->file.group[i], i, &x->slot[x->base.count]);
+            TRY(ha_group_open(c, &x->file.group[i], open_cluster, &x->group[x->base.count++]));
+        }
+    }
+    if (x->base.count == 0) {
+        c->groups = NULL;
+        free(x);
+    }
+    return ERR_OK;
+}
+
+int ringkeep_ha_state(struct ringkeep_client *c,
+                      const uint8_t group_id[16],
+                      struct ringkeep_ha_state *out)
+{
+    struct ha_group *g = find(c, group_id);
+    *out = (struct ringkeep_ha_state){ 0 };
+    if (g == NULL) {
+        return ERR_NOTFOUND;
+    }
+    (void)ha_check(g, g->all, LIMIT_CONNECT_MS);
+    HA_EACH (g, m) {
+        struct ringkeep_ha_member *row = &out->member[out->count];
+        memcpy(row->keyring_id, m->id, ID_SIZE);
+        memcpy(row->label, g->definition->member[out->count++].label, sizeof row->label);
+        row->cluster = m->client->index_of_cluster;
+        row->standby = m->standby;
+        row->behind = (ha_behind(g) & m->bit) != 0;
+        row->error = m->error;
+        row->uses = m->uses;
+    }
+    return ERR_OK;
+}
+
+int ringkeep_ha_synchronize(struct ringkeep_client *c,
+                            const uint8_t group_id[16],
+                            struct ringkeep_ha_sync *sync)
+{
+    struct ha_group *g = find(c, group_id);
+    return (int)(g == NULL ? ERR_NOTFOUND : ha_synchronize(g, sync));
+}

@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A queue on a virtual slot. Key operations pass through a real queue at one member, and move when
+ * it stops answering. Creations, and operations that this member cannot serve, run synchronously
+ * within the poll. */
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+#include "client/ha/group.h"
+
+#define OUTPUT_MAX ((size_t)2 * LIMIT_DATA)
+
+struct entry {
+    struct ha_queue *queue;
+    struct entry *next;
+    enum virtual_op op;
+    union {
+        struct ringkeep_use use;
+        struct ringkeep_keygen_params generate;
+        struct ringkeep_derivation derive;
+    } with;
+    unsigned moves;
+    bool synchronous;
+    ringkeep_done_cb cb;
+    void *arg;
+};
+
+struct ha_queue {
+    struct ha_group *group;
+    struct ha_member *member;
+    struct ringkeep_queue *real; /* or NULL */
+    unsigned depth, pending, finished;
+    int epoll;
+    bool watched, closing;
+    uint64_t silent_ms, polled_ms;
+    struct entry *free, *waiting, **last;
+    struct entry entries[];
+};
+
+static void finish(struct entry *x, const struct ringkeep_result *result)
+{
+    struct ha_queue *q = x->queue;
+    x->next = q->free;
+    q->free = x;
+    q->pending--;
+    q->finished++;
+    x->cb(x->arg, result);
+}
+
+static void defer(struct entry *x)
+{
+    x->next = NULL;
+    *x->queue->last = x;
+    x->queue->last = &x->next;
+}
+
+static void on_done(void *arg, const struct ringkeep_result *result)
+{
+    struct entry *x = arg;
+    struct ha_queue *q = x->queue;
+    const enum err e = (enum err)result->error;
+    q->silent_ms = 0;
+    if (e == ERR_CANCELLED || ha_is_elsewhere(e) || ha_failed(q->group, q->member, e)) {
+        x->synchronous = ha_is_elsewhere(e) || ++x->moves >= q->group->count;
+        defer(x);
+        return;
+    }
+    q->member->uses++;
+    finish(x, result);
+}
+
+static bool pass_on(struct entry *x)
+{
+    const struct ha_queue *q = x->queue;
+    if (x->synchronous || q->real == NULL) {
+        return false;
+    }
+    struct ringkeep_use use = x->with.use;
+    return ha_key_at(&x->with.use.key, q->member->bit, &use.key) &&
+           ringkeep_queue_operate(q->real, &use, on_done, x) == ERR_OK;
+}
+
+static void run_now(struct entry *x)
+{
+    HA_OBJECTS_SCOPED made = { 0 };
+    BUF_SCOPED output = { 0 };
+    uint8_t *at = NULL;
+    size_t size = x->op == VIRTUAL_OPERATE ? OUTPUT_MAX : 0;
+    enum err e = size > 0 ? buf_reserve(&output, size, size, &at) : ERR_OK;
+    struct virtual_call call = { .op = x->op,
+                                 .with = &x->with,
+                                 .out = at,
+                                 .out_size = &size,
+                                 .cb = ha_objects_keep,
+                                 .arg = &made };
+    if (x->op == VIRTUAL_OPERATE) {
+        call.key = &x->with.use.key;
+    } else if (x->op == VIRTUAL_DERIVE) {
+        call.key = &x->with.derive.base;
+        call.token = x->with.derive.token;
+    } else {
+        call.token = x->with.generate.token;
+    }
+    e = e == ERR_OK ? ha_call(x->queue->group, &call) : e;
+    output.size = e == ERR_OK ? size : 0;
+    finish(x, &(struct ringkeep_result){ (int)(e == ERR_OK ? made.error : e), at, output.size,
+                                         made.object, made.count });
+}
+
+static void leave_member(struct ha_queue *q)
+{
+    if (q->real != NULL) {
+        ringkeep_queue_close(q->real);
+        q->member->busy--;
+        q->real = NULL;
+    }
+}
+
+static void choose_member(struct ha_queue *q)
+{
+    struct ha_member *best = ha_choose(q->group, 0, true);
+    if (q->real != NULL && best != NULL && q->member->error == 0 &&
+        q->member->standby == best->standby &&
+        ha_choose(q->group, ~q->member->bit, false) != NULL) {
+        return;
+    }
+    leave_member(q);
+    if (best == NULL || best->error != 0) {
+        return;
+    }
+    const uint64_t before = client_call_patience(LIMIT_HA_SILENCE_MS);
+    best->error = ringkeep_queue_open(best->client, best->id, q->depth, 0, &q->real);
+    (void)client_call_patience(before);
+    q->member = best;
+    q->silent_ms = 0;
+    best->busy += q->real != NULL ? 1 : 0;
+    if (q->watched) {
+        ha_queue_watch(q);
+    }
+}
+
+static void start_waiting(struct ha_queue *q)
+{
+    struct entry *next = q->waiting;
+    q->waiting = NULL;
+    q->last = &q->waiting;
+    while (next != NULL) {
+        struct entry *x = next;
+        next = x->next;
+        if (q->closing) {
+            finish(x, &(struct ringkeep_result){ .error = ERR_CANCELLED });
+        } else if (!pass_on(x)) {
+            run_now(x);
+        }
+    }
+}
+
+unsigned ha_queue_poll(struct ha_queue *q, unsigned timeout_ms)
+{
+    q->finished = 0;
+    ha_maintain(q->group);
+    choose_member(q);
+    start_waiting(q);
+    if (q->real == NULL) {
+        return q->finished;
+    }
+    /* Time in which the application did not poll is not the member's silence. */
+    const uint64_t now = client_now_ms(), passed = now - q->polled_ms;
+    q->polled_ms = now;
+    if (ringkeep_queue_pending(q->real) > 0) {
+        q->silent_ms += passed < LIMIT_HEDGE_LAST_MS ? passed : LIMIT_HEDGE_LAST_MS;
+    }
+    (void)ringkeep_queue_poll(q->real, q->finished > 0 ? 0 : timeout_ms);
+    if (q->silent_ms >= LIMIT_HA_SILENCE_MS) {
+        (void)ha_failed(q->group, q->member, ERR_TIMEOUT);
+    }
+    return q->finished;
+}
+
+enum err ha_queue_submit(
+    struct ha_queue *q, enum virtual_op op, const void *with, ringkeep_done_cb cb, void *arg)
+{
+    struct entry *x = q->free;
+    if (q->closing || x == NULL) {
+        return q->closing ? ERR_CANCELLED : ERR_BUSY;
+    }
+    q->free = x->next;
+    q->pending++;
+    *x = (struct entry){ .queue = q, .op = op, .synchronous = true, .cb = cb, .arg = arg };
+    if (op == VIRTUAL_OPERATE) {
+        x->with.use = *(const struct ringkeep_use *)with;
+        x->synchronous = ha_is_slow(&(struct virtual_call){ .op = op, .with = with });
+    } else if (op == VIRTUAL_DERIVE) {
+        x->with.derive = *(const struct ringkeep_derivation *)with;
+    } else {
+        x->with.generate = *(const struct ringkeep_keygen_params *)with;
+    }
+    if (!pass_on(x)) {
+        defer(x);
+    }
+    return ERR_OK;
+}
+
+unsigned ha_queue_pending(const struct ha_queue *q)
+{
+    return q->pending;
+}
+
+void ha_queue_watch(struct ha_queue *q)
+{
+    struct epoll_event e = { .events = EPOLLIN };
+    q->watched = true;
+    if (q->real != NULL) {
+        (void)epoll_ctl(q->epoll, EPOLL_CTL_ADD, ringkeep_queue_fd(q->real), &e);
+    }
+}
+
+enum err ha_queue_open(struct ha_group *g, unsigned depth, int epoll, struct ha_queue **out)
+{
+    struct ha_queue *q = calloc(1, sizeof *q + depth * sizeof q->entries[0]);
+    if (q == NULL) {
+        return ERR_NOMEM;
+    }
+    q->group = g;
+    q->depth = depth;
+    q->epoll = epoll;
+    q->last = &q->waiting;
+    for (unsigned i = 0; i < depth; i++) {
+        q->entries[i].next = q->free;
+        q->free = &q->entries[i];
+    }
+    *out = q;
+    return ERR_OK;
+}
+
+void ha_queue_close(struct ha_queue *q)
+{
+    q->closing = true;
+    leave_member(q);
+    start_waiting(q);
+    free(q);
+}

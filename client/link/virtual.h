@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passes calls on a virtual slot up to client/ha, which repeats them on real keyrings. */
+#ifndef RINGKEEP_CLIENT_LINK_VIRTUAL_H
+#define RINGKEEP_CLIENT_LINK_VIRTUAL_H
+
+#include <string.h>
+
+#include "client/link/internal.h"
+#include "client/link/state.h"
+
+#define VIRTUAL_SUFFIX "HA group" /* the second half of a group's id */
+
+/* VIRTUAL_X stands for ringkeep_x. */
+enum virtual_op {
+    /* Served by one member: */
+    VIRTUAL_OPERATE,
+    VIRTUAL_FINISH,
+    VIRTUAL_PART,
+    VIRTUAL_DIGEST,
+    VIRTUAL_WRAP,
+    VIRTUAL_REVEAL,
+    VIRTUAL_RANDOM,
+    VIRTUAL_POLICIES,
+    VIRTUAL_ROLES,
+    VIRTUAL_AUDIT_NOTE,
+    VIRTUAL_KEY_RELEASE,
+    VIRTUAL_KEY_AUTHORIZE,
+    VIRTUAL_CONTEXT_LOGIN,
+    VIRTUAL_CHECK,
+    /* Created by one member, and cloned: */
+    VIRTUAL_GENERATE,
+    VIRTUAL_IMPORT,
+    VIRTUAL_CREATE_PUBLIC,
+    VIRTUAL_UNWRAP,
+    VIRTUAL_DERIVE,
+    VIRTUAL_COPY,
+    VIRTUAL_ENCAPSULATE,
+    VIRTUAL_DECAPSULATE,
+    /* Repeated on every member: */
+    VIRTUAL_CHANGE,
+    VIRTUAL_DESTROY,
+    VIRTUAL_LOGIN,
+    VIRTUAL_LOGOUT,
+    VIRTUAL_LOGIN_ROLE
+};
+
+/* The arguments of any of these functions. */
+struct virtual_call {
+    enum virtual_op op;
+    const void *with;                       /* the function's struct, or its filter */
+    const struct ringkeep_key *key, *other; /* also if `with` contains them */
+    struct bytes data;                      /* input, template or password */
+    uint64_t number;                        /* mechanism, role or capacity */
+    enum ringkeep_operation operation;
+    bool token, linearizable;
+    const struct ringkeep_parts *parts;
+    void *out, *second_out;
+    size_t *out_size;
+    ringkeep_object_cb cb;
+    void *arg;
+};
+
+struct ha_queue;
+struct virtual_slots {
+    bool only; /* real slots are hidden */
+    size_t count;
+    const struct ringkeep_slot *slot;
+    int (*call)(struct ringkeep_client *c, const uint8_t *id, const struct virtual_call *call);
+    /* After an object was destroyed through a real slot. */
+    enum err (*destroyed)(struct ringkeep_client *c,
+                          const uint8_t *keyring_id,
+                          const uint8_t *object_id);
+    void (*close)(struct ringkeep_client *c, void (*end)(struct ringkeep_client *c));
+    enum err (*queue_open)(struct ringkeep_client *c,
+                           const uint8_t *id,
+                           unsigned depth,
+                           int epoll,
+                           struct ha_queue **out);
+    enum err (*queue_submit)(
+        struct ha_queue *q, enum virtual_op op, const void *with, ringkeep_done_cb cb, void *arg);
+    unsigned (*queue_poll)(struct ha_queue *q, unsigned timeout_ms);
+    unsigned (*queue_pending)(const struct ha_queue *q);
+    void (*queue_watch)(struct ha_queue *q);
+    void (*queue_close)(struct ha_queue *q);
+};
+
+static inline bool client_is_virtual(const struct ringkeep_client *c, const uint8_t *id)
+{
+    return c->groups != NULL && id != NULL &&
+           memcmp(id + ID_SIZE / 2, VIRTUAL_SUFFIX, ID_SIZE / 2) == 0;
+}
+
+#define VIRTUAL_CALL(c, id, ...)                                                                   \
+    (c)->groups->call(c, id, &(const struct virtual_call){ .op = __VA_ARGS__ })
+#define RETURN_IF_VIRTUAL(c, id, ...)                                                              \
+    if (client_is_virtual(c, id)) {                                                                \
+        return VIRTUAL_CALL(c, id, __VA_ARGS__);                                                   \
+    }
+
+/* Shortens this thread's calls to group members, and ends them once every address has refused the
+ * connection. 0 restores the default. Returns the previous value. (client/link/call.c) */
+uint64_t client_call_patience(uint64_t ms);
+/* ERR_UNSUPPORTED, with an explanation, for a virtual slot. */
+enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
+/* ringkeep_check with a choice of consistency. (client/find.c) */
+int client_find_all(struct ringkeep_client *c,
+                    const uint8_t *keyring_id,
+                    bool linearizable,
+                    struct client_catalogue **out);
+/* A client for one cluster of a configuration, without groups. (client/open.c) */
+enum err client_open_cluster(const char *where,
+                             unsigned index,
+                             struct ringkeep_client **out) MUST_USE;
+
+#endif

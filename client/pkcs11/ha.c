@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* CA_GetHAState: the members of a virtual slot. */
+#include "client/pkcs11/p11.h"
+
+#include <string.h>
+
+#include "client/ringkeep_ha.h"
+#include "client/ringkeep_pkcs11.h"
+
+CK_RV p11_GetHAState(CK_SLOT_ID slot, CK_HA_STATUS *state)
+{
+    struct p11_slot *found = NULL;
+    struct ringkeep_ha_state group;
+    uint8_t id[ID_SIZE];
+    const CK_RV rv = p11_token_begin(slot, state, &found);
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    memcpy(id, found->info.keyring_id, ID_SIZE);
+    p11_busy();
+    p11_unlock();
+    const int error = ringkeep_ha_state(p11_client(), id, &group);
+    p11_lock();
+    p11_idle();
+    p11_unlock();
+    if (error != 0) {
+        return CKR_SLOT_ID_INVALID;
+    }
+    *state = (CK_HA_STATUS){ .listSize = group.count };
+    (void)hex_from(bytes_of(id, ID_SIZE / 2), (char *)state->groupSerial);
+    for (unsigned i = 0; i < group.count; i++) {
+        const struct ringkeep_ha_member *m = &group.member[i];
+        (void)hex_from(bytes_of(m->keyring_id, ID_SIZE / 2),
+                       (char *)state->memberList[i].memberSerial);
+        state->memberList[i].memberStatus = m->error == (int)ERR_LOGIN_REQUIRED
+                                                ? CKR_USER_NOT_LOGGED_IN
+                                            : m->error != 0 ? CKR_TOKEN_NOT_PRESENT
+                                            : m->behind     ? CKR_DEVICE_ERROR
+                                                            : CKR_OK;
+    }
+    return CKR_OK;
+}

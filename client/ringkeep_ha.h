@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* libringkeep: HA groups (docs/operations/ha-groups.md). ringkeep_slots lists each group as a
+ * virtual slot, whose id takes the place of a keyring id. */
+#ifndef RINGKEEP_HA_H
+#define RINGKEEP_HA_H
+
+#include "ringkeep.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define RINGKEEP_HA_MEMBERS 10u
+struct ringkeep_ha_member {
+    uint8_t keyring_id[16];
+    char label[33];
+    unsigned cluster; /* its number in the configuration */
+    bool standby;
+    bool behind;   /* missed a change, and serves nothing until synchronized; known after a login */
+    int error;     /* 0: reachable */
+    uint64_t uses; /* key operations that it served for this client */
+};
+struct ringkeep_ha_state {
+    unsigned count;
+    struct ringkeep_ha_member member[RINGKEEP_HA_MEMBERS];
+};
+/* Contacts every member. ERR_NOTFOUND: this is not a group's id. */
+RINGKEEP_API int ringkeep_ha_state(struct ringkeep_client *c,
+                                   const uint8_t group_id[16],
+                                   struct ringkeep_ha_state *out);
+
+struct ringkeep_ha_sync {
+    bool prune; /* remove the tombstones if every member is reachable and refuses nothing */
+    /* Optional. Receives each object that a member would not store, change or destroy. */
+    void (*on_refused)(void *arg,
+                       const char *member,
+                       const struct ringkeep_object *object,
+                       const char *why);
+    void *arg;
+    uint64_t copied, changed, destroyed, refused; /* results */
+    unsigned absent;                              /* members that took no part */
+};
+/* Brings the reachable members up to date with each other. Requires a KRCO login. */
+RINGKEEP_API int ringkeep_ha_synchronize(struct ringkeep_client *c,
+                                         const uint8_t group_id[16],
+                                         struct ringkeep_ha_sync *sync);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

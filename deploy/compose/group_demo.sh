@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `make compose-demo` with two clusters: kills every container of the serving cluster under TLS load, creates a key
+# meanwhile, and lets the cluster catch up. demo.sh has checked the first cluster.
+# shellcheck source=deploy/compose/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=deploy/steps.sh
+. "$repo/deploy/steps.sh"
+# shellcheck source=deploy/demo_steps.sh
+. "$repo/deploy/demo_steps.sh"
+# shellcheck source=deploy/ha_steps.sh
+. "$repo/deploy/ha_steps.sh"
+export RINGKEEP_CONF=$HA_CONF DEMO_TOKEN=demo-ha
+PAUSE=${PAUSE:-5}
+grouped hagroup synchronize demo-ha >/dev/null || fail "both clusters must be running: run make compose-up first"
+each_container() { local m; for m in $(members); do docker "$1" "$(container "$m")" >/dev/null; done; }
+trap 'each_container start || true; demo_end' EXIT
+
+make_certificates
+say "5. TLS handshakes at four openssl s_server while a whole cluster fails"
+start_servers
+start_load 300
+sleep "$PAUSE"
+now "killing every container of the first cluster"
+each_container kill
+sleep "$PAUSE"
+late=demo-late-$(date +%s)
+now "creating the key $late without it"
+grouped key generate demo-ha --label "$late" >/dev/null
+grouped hagroup list
+now "starting the first cluster again"
+each_container start
+serve
+wait_for 60 "the first cluster to catch up" grouped hagroup list demo-ha --check
+quietly keyring key export-public demo "$late" --pin-file "$HA_PIN"
+now "it has caught up by itself, and holds $late"
+sleep "$PAUSE"
+load_runs || fail "the load ended before the demo did"
+stop_load
+end_load

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Bad input to HA groups, members that refuse keys, and forged tombstones.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/ha.sh
+. "$here/tests/lib/ha.sh"
+trap 'ha_end; e2e_end' EXIT
+t "two clusters" two_clusters
+cloning=(private_cloning=1 secret_cloning=1)
+keyrings() {
+    new_keyring foreign "${cloning[@]}" && client domain new "$DIR/other" && add_domain foreign "$DIR/other" &&
+        new_keyring exact "${cloning[@]}" strict=1 && new_keyring closed &&
+        new_keyring fips "${cloning[@]}" non_fips=0 && add_domain fips "$HA_DOMAIN" &&
+        new_keyring locked && as_user keyring passwd locked --new-pin-file "$(pin co)"
+}
+t "unsuitable keyrings" keyrings
+rejects() { local said; ! said=$("${@:2}" 2>&1) && echo "$said" && grep -qE "$1" <<<"$said"; }
+t "another domain" rejects 'foreign@0.*domain' grouped hagroup create g demo@1 foreign
+t "another password" rejects 'locked@0.*passwords differ' grouped hagroup create g demo@1 locked
+t "a strict keyring" rejects 'exact@0.*strict' grouped hagroup create g demo@1 exact
+t "cloning is off" rejects 'private_cloning' grouped hagroup create g demo@1 closed
+t "an ambiguous label" rejects 'demo@1' grouped hagroup create g demo
+t "a keyring twice" rejects 'already' grouped hagroup create g demo@1 demo@1
+t "none of these left a file" test ! -e "$HA_CONF.ha"
+t "create the group" make_group
+[ -e "$HA_CONF.ha" ] || exit 1
+roles=$(second client role list demo)
+t "a typo" rejects 'password' "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$(pin co)" key list demo-ha
+t "counts at one keyring only" is "$(second client role list demo)" "$roles"
+cp "$HA_CONF.ha" "$DIR/saved"
+sed 's/$/\r/' "$DIR/saved" | iconv -t UTF-16 >"$HA_CONF.ha"
+t "a group file saved on Windows" refused_text 0 'demo@1: reachable' grouped hagroup list
+sed 's/manual/manuel/' "$DIR/saved" >"$HA_CONF.ha"
+t "a misspelled setting" rejects 'conf.ha:5: unknown setting' grouped slots
+cp "$DIR/saved" "$HA_CONF.ha"
+t "named keys are refused" rejects 'HA group' grouped key create demo-ha orders --type aes:256
+
+t "a key that FIPS forbids" grouped key generate demo-ha --type ec:secp256k1 --label coin
+t "an approved key" grouped key generate demo-ha --label fine
+t "synchronization names the refused key" refused_text 8 "fips@0 refused 'coin'" grouped hagroup add demo-ha fips
+t "and copies the other" refused_text 0 fine as_user key list fips
+t "a creation that a member refuses" rejects 'fips@0.*nothing was created' grouped key generate demo-ha --type ec:secp256k1 --label half
+t "leaves nothing" both lacks half
+t "remove that member" grouped hagroup remove demo-ha fips
+
+t "change one copy" foreign env RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" \
+    --token-label demo --pin "$(cat "$HA_PIN")" --type privkey --label fine --set-id c0ffee
+t "destroy a key through a real slot" grouped key destroy demo coin
+t "both changes spread" refused_text 0 '0 copied, 1 changed, 2 destroyed' grouped hagroup synchronize demo-ha --prune
+t "the tombstones are pruned" both lacks ha-destroyed
+sed "s/^secret.*/secret = $(printf '%064d' 0)/" "$DIR/saved" >"$HA_CONF.ha"
+t "another key" grouped key generate demo-ha --label victim
+t "write its tombstone without the group's secret" grouped key destroy demo victim
+cp "$DIR/saved" "$HA_CONF.ha"
+t "the forgery is reported" refused_text 8 'victim.*tombstone' grouped hagroup synchronize demo-ha
+t "and destroys nothing" second holds victim
+e2e_finish
