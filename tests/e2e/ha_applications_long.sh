@@ -29,7 +29,9 @@ ha_state() {
     foreign python3 -c '
 import ctypes as c, os, struct
 m, state = c.CDLL(os.environ["PKCS11_MODULE_PATH"]), c.create_string_buffer(1056)
-assert m.C_Initialize(None) == 0 and m.CA_GetHAState(c.c_ulong(100000000), state) == 0
+functions = c.POINTER(c.CFUNCTYPE(c.c_ulong, c.c_void_p))()  # the version, then C_Initialize
+m.C_GetFunctionList(c.byref(functions))
+assert functions[1](None) == 0 and m.CA_GetHAState(c.c_ulong(100000000), state) == 0
 print(*struct.unpack("48xL24xL960xL", state), len(os.listdir("/proc/self/task")))'
 }
 t "pkcs11-tool creates a key" pair tls 01

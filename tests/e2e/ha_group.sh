@@ -34,7 +34,7 @@ for old in set(re.findall("[0-9a-f]{32}", open(sys.argv[2]).read())):
 sys.exit(found != 2)' "$HA_CONF.ha" "$DIR/before"
 }
 t "its tombstones have the documented format" tombstones_match
-t "synchronize names the absent member" refused_text 8 'demo@0 was not' grouped hagroup synchronize demo-ha --prune
+t "synchronize names the absent member" refused_text 8 'warning: demo@0 was not synchronized: ' grouped hagroup synchronize demo-ha --prune
 t "the cluster returns" start_cluster
 t "it is behind" refused_text 8 'demo@0: behind' grouped hagroup list demo-ha --check
 t "it still has the destroyed key" holds doomed

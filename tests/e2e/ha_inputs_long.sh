@@ -20,17 +20,32 @@ t "another domain" rejects 'foreign@0.*domain' grouped hagroup create g demo@1 f
 t "another password" rejects 'locked@0.*passwords differ' grouped hagroup create g demo@1 locked
 t "a strict keyring" rejects 'exact@0.*strict' grouped hagroup create g demo@1 exact
 t "cloning is off" rejects 'private_cloning' grouped hagroup create g demo@1 closed
-t "an ambiguous label" rejects 'demo@1' grouped hagroup create g demo
-t "a keyring twice" rejects 'already' grouped hagroup create g demo@1 demo@1
+t "an ambiguous label" rejects "several clusters have a keyring 'demo'; add the cluster's number, as in demo@1" grouped hagroup create g demo
+t "a keyring twice" rejects "keyring 'demo@1' is already in group 'g'" grouped hagroup create g demo@1 demo@1
 t "none of these left a file" test ! -e "$HA_CONF.ha"
 t "create the group" make_group
 [ -e "$HA_CONF.ha" ] || exit 1
+t "an unknown group" rejects "no HA group 'g'; see 'ringkeep hagroup list'" grouped hagroup list g
+t "an unknown keyring" rejects "keyring 'x' was not found; see 'ringkeep slots' and 'ringkeep hagroup list'" grouped hagroup add demo-ha x
+t "an unknown mode" rejects "the recovery mode must be automatic, relogin or manual" grouped hagroup recover demo-ha x
+t "an unknown switch" rejects "expected on or off, not 'x'" grouped hagroup only x
+t "a keyring's label" rejects "a keyring is labeled 'fips'; choose another label" grouped hagroup create fips fips
+t "a bad label" rejects "a group's label must have 1 to 32 letters, digits, dots, hyphens or underscores" grouped hagroup create 'a]' fips
+t "a group twice" rejects "group 'demo-ha' exists; extend it with 'ringkeep hagroup add'" grouped hagroup create demo-ha fips
+t "two editors" rejects "another hagroup command is running; try again when it has ended" flock "$HA_CONF" "$BUILD/ringkeep" --config "$HA_CONF" hagroup only on
 roles=$(second client role list demo)
 t "a typo" rejects 'password' "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$(pin co)" key list demo-ha
 t "counts at one keyring only" is "$(second client role list demo)" "$roles"
 cp "$HA_CONF.ha" "$DIR/saved"
 sed 's/$/\r/' "$DIR/saved" | iconv -t UTF-16 >"$HA_CONF.ha"
 t "a group file saved on Windows" refused_text 0 'demo@1: reachable' grouped hagroup list
+{
+    cat "$DIR/saved"
+    for i in {1..8}; do tail -n 1 "$DIR/saved" | awk -v i="$i" '{ $4 = sprintf("%032d", i); print }'; done
+    for i in {1..15}; do sed "1d; s/0 demo-ha/$i g$i/" "$DIR/saved"; done
+} >"$HA_CONF.ha"
+t "too many members" rejects "a group has at most 10 members; remove one first" grouped hagroup add demo-ha fips
+t "too many groups" rejects "a client has at most 16 groups; remove one first" grouped hagroup create g fips
 sed 's/manual/manuel/' "$DIR/saved" >"$HA_CONF.ha"
 t "a misspelled setting" rejects 'conf.ha:5: unknown setting' grouped slots
 cp "$DIR/saved" "$HA_CONF.ha"

@@ -50,7 +50,7 @@ appliance/snmp
 appliance
 client/base
 client/link
-client
+client client/ha
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
 client/cli client/cli/command client/cli/key client/cli/backup
 gateway gateway/api gateway/auth gateway/kmip gateway/kms gateway/transit
