@@ -414,6 +414,15 @@
 #define LIMIT_ROLLBACK_MS 1000u   /* between writes of the rollback detection state */
 #define LIMIT_HAND_OVER_MS 2000u  /* for a leadership transfer; then an election follows */
 
+/* HA groups */
+#define LIMIT_HA_GROUPS 16u /* per client */
+#define LIMIT_HA_FILE 65536u
+#define LIMIT_HA_SILENCE_MS 400u  /* before a key operation moves to another cluster */
+#define LIMIT_HA_CHECK_MS 2000u   /* between health checks */
+#define LIMIT_HA_RETRY_MS 30000u  /* between automatic synchronizations that fail */
+#define LIMIT_HA_BATCH 1024u      /* objects per cloning call */
+#define LIMIT_HA_HANDLES 4194304u /* objects that one process has seen in a group */
+
 /* SMK rollover (docs/internals/rollover.md) */
 #define LIMIT_SYSTEM_BLOB 2048u         /* the sealed key of the CA */
 #define LIMIT_ROLLOVER_DRAFT_MS 300000u /* a core keeps a new SMK for its start to be committed */

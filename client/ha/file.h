@@ -6,14 +6,6 @@
 #include "client/config.h"
 #include "client/ringkeep_ha.h"
 
-#define LIMIT_HA_GROUPS 16u /* per client */
-#define LIMIT_HA_FILE 65536u
-#define LIMIT_HA_SILENCE_MS 400u  /* before a key operation moves to another cluster */
-#define LIMIT_HA_CHECK_MS 2000u   /* between health checks */
-#define LIMIT_HA_RETRY_MS 30000u  /* between automatic synchronizations that fail */
-#define LIMIT_HA_BATCH 1024u      /* objects per cloning call */
-#define LIMIT_HA_HANDLES 4194304u /* objects that one process has seen in a group */
-
 #define HA_PATH (CLIENT_PATH + 4)
 #define HA_SECRET 32u
 
