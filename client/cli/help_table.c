@@ -161,6 +161,7 @@ static void add_passwords(struct listing *l)
     add(l, "new-pin-file", fresh);
     add(l, "file-pin-file", NULL);
     add(l, "target-pin-file", NULL);
+    add(l, "source-pin-file", NULL);
 }
 
 size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPTIONS])
