@@ -358,10 +358,13 @@ static void try_password(struct appliance_fixture *k,
     be_in(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
     begin(&a, row->command, row->logins, need);
     k->right_role = role;
+    const uint32_t version = k->version;
+    k->version = strcmp(row->command, "partition create") == 0 ? 6 : version;
     k->calls[CORE_LOGIN_CORE] = 0;
     k->calls[CORE_ROLE_PASSWORD] = 0;
     const unsigned proposals = k->proposals;
     const enum err e = ask_admin(k, &a);
+    k->version = version;
     cr_expect_gt(k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD], 0,
                  "%s by %s never asked for a password: %s", row->command, role_name(role),
                  err_name(e));
