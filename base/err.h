@@ -103,6 +103,15 @@
     X(129, STC_IDENTITY, CALLER, "this client's key is not registered for STC with the keyring")   \
     X(130, STC_CHANNEL, RETRY, "a message of the secure trusted channel was altered or replayed")  \
     X(131, STC_PRIVATE, CALLER, "the request failed; only its client can read the cause")          \
+    X(158, SUITE, CALLER,                                                                          \
+      "suite 2 is required: both sides need release 0.4.0 and OpenSSL 3.5 (Debian 13), and "       \
+      "another cluster needs ringkeep cluster suite 2")                                            \
+    X(159, DOWNGRADE, CALLER,                                                                      \
+      "the member did not prove its suite 2 key, so no secret was sent; check its OpenSSL with "   \
+      "ringkeep status, or treat it as compromised")                                               \
+    X(160, SUITE_RECOVERY, CALLER,                                                                 \
+      "the recovery key is still suite 1; present its shares with ringkeep cluster suite 2 "       \
+      "--share FILE, or run ringkeep backup key under suite 2")                                    \
     X(109, BLOB_INVALID, CALLER,                                                                   \
       "the blob is truncated or altered; use an intact copy, stored as binary data")               \
     X(110, BLOB_FOREIGN, CALLER,                                                                   \

@@ -16,6 +16,14 @@
 #define LIMIT_ATTRIBUTES 64u
 #define LIMIT_TEMPLATE 49152u /* all attributes, with data or certificate value */
 #define LIMIT_IMPORT_MATERIAL LIMIT_TEMPLATE
+
+/* What suite 2 adds (docs/internals/hybrid.md) */
+#define LIMIT_KEM_PUBLIC 1184u
+#define LIMIT_KEM_CIPHERTEXT 1088u
+#define LIMIT_KEM_LEAD (8u + LIMIT_KEM_CIPHERTEXT)
+#define LIMIT_KEM_OFFER (1u + LIMIT_KEM_PUBLIC + 64u)
+#define LIMIT_PIN_ENVELOPE (593u + LIMIT_KEM_CIPHERTEXT)
+
 #define LIMIT_WRAPPED 16384u /* the largest PKCS#8 key plus the mechanism's overhead */
 #define LIMIT_PASSWORD 255u
 #define LIMIT_PASSWORD_MIN 8u
@@ -52,7 +60,7 @@
 #define LIMIT_CONTAINER_INPUT 86016u  /* those objects, each under its own seal */
 #define LIMIT_CONTAINER_REPLY 126976u /* the same with their attributes; fits a client frame */
 #define LIMIT_DOMAINS 3u              /* per keyring */
-#define LIMIT_DOMAIN_OFFER (80u + 32u * LIMIT_DOMAINS)
+#define LIMIT_DOMAIN_OFFER (80u + LIMIT_KEM_PUBLIC + 32u * LIMIT_DOMAINS)
 
 /* The cluster */
 #define LIMIT_MEMBERS 32u
@@ -439,8 +447,8 @@
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_SHARES 16u       /* shares of a recovery key */
 #define LIMIT_SHARES_NEEDED 7u /* largest threshold for opening a backup */
-#define LIMIT_BACKUP_SHARE_MANIFEST (8u + LIMIT_SHARES * 48u)
-#define LIMIT_BACKUP_BOX 20992u /* the part of a backup that the core seals */
+#define LIMIT_BACKUP_SHARE_MANIFEST (8u + LIMIT_SHARES * 48u + LIMIT_KEM_PUBLIC)
+#define LIMIT_BACKUP_BOX 22080u /* the part of a backup that the core seals */
 #define LIMIT_BACKUP_FRONT (200u + LIMIT_BACKUP_SHARE_MANIFEST + LIMIT_BACKUP_BOX)
 #define LIMIT_BACKUP_CHUNK 1048576u     /* rows that are sealed together */
 #define LIMIT_BACKUP_READ 98304u        /* backup bytes per admin frame */

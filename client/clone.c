@@ -47,10 +47,8 @@ static enum err ask_source(struct round *x)
     TRY(client_transfer_objects(&x->source, x->objects, x->count));
     TRY(client_transfer_run(&x->source));
     const struct bytes b = client_transfer_result(&x->source);
-    if (b.size < CONTAINER_TRANSFER_HEAD ||
-        container_parse(
-            bytes_of(b.data + CONTAINER_TRANSFER_HEAD, b.size - CONTAINER_TRANSFER_HEAD), &h) !=
-            ERR_OK ||
+    const size_t front = hybrid_lead(b) + CONTAINER_TRANSFER_HEAD;
+    if (b.size < front || container_parse(bytes_of(b.data + front, b.size - front), &h) != ERR_OK ||
         (x->objects != NULL && h.count > x->count)) {
         return ERR_PROTOCOL;
     }

@@ -31,6 +31,8 @@ static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
     struct envelope_pinned there;
     const enum err e = client_pins_load(c->config.state, &there);
     client_lock(c);
+    client_pins_raise(&c->pins, there.suite);
+    client_pins_raise(&there, c->pins.suite);
     if (e == ERR_OK && (!c->have_pins || client_pins_older(&c->pins, &there))) {
         c->pins = there;
         c->have_pins = true;
@@ -56,6 +58,8 @@ static void set_pins(struct ringkeep_client *c,
 {
     uint8_t before[CLIENT_PINS_MAX], after[CLIENT_PINS_MAX];
     client_lock(c);
+    p->suite = c->pins.suite;
+    client_pins_raise(p, ch->offer.level);
     if (!ch->list_counts) {
         p->identities = c->pins.identities;
     }
@@ -66,6 +70,7 @@ static void set_pins(struct ringkeep_client *c,
     if (news) {
         c->pins = *p;
     }
+    c->pins.suite = p->suite;
     client_unlock(c);
     if (news && client_pins_save(c->config.state, p) != ERR_OK) {
         client_debug("%s: cannot be written: %s", c->config.state, syserr_text(ERR_IO));
@@ -81,12 +86,15 @@ void client_challenge_drop(struct client_challenge *c)
 
 static enum err ask_challenge(struct client_call *call,
                               const uint8_t keyring_id[ID_SIZE],
+                              const uint8_t *probe,
                               struct message_arena **arena,
                               struct Ringkeep__Reply **out)
 {
     Ringkeep__Challenge m = RINGKEEP__CHALLENGE__INIT;
     Ringkeep__Reply *reply = NULL;
     m.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    m.has_probe = probe != NULL;
+    m.probe = client_pb_of(probe, probe != NULL ? 32 : 0);
     TRY(client_call_exchange(call, FRAME_CHALLENGE, &m, arena, &reply));
     if (!reply->has_challenge || reply->challenge.len != ID_SIZE || !reply->has_login_key ||
         reply->login_key.len != ENVELOPE_LOGIN_KEY || !reply->has_identities) {
@@ -105,9 +113,10 @@ static enum err ask_other(struct client_call *call,
                           struct message_arena **arena,
                           struct Ringkeep__Reply **reply)
 {
+    static const uint8_t any_probe[32] = { 9 }; /* nothing is sealed to that member */
     struct client_call other;
     TRY(client_call_other(call, tried, &other));
-    const enum err e = ask_challenge(&other, keyring_id, arena, reply);
+    const enum err e = ask_challenge(&other, keyring_id, any_probe, arena, reply);
     client_call_leave(&other);
     return e;
 }
@@ -213,6 +222,26 @@ static void take_successors(struct ringkeep_client *c,
     client_unlock(c);
 }
 
+/* probe_private is NULL if this OpenSSL lacks ML-KEM. */
+static enum err choose_suite(unsigned pinned,
+                             const uint8_t *probe_private,
+                             struct bytes offer,
+                             struct client_challenge *out)
+{
+    out->hybrid = false;
+    out->offer.level = SUITE_CLASSICAL;
+    if (probe_private == NULL) {
+        return pinned == SUITE_REQUIRED ? ERR_SUITE : ERR_OK;
+    }
+    if (pinned == SUITE_CLASSICAL && suite_offer_level(offer) == SUITE_CLASSICAL) {
+        return ERR_OK;
+    }
+    out->hybrid = true;
+    return suite_offer_read_tagged(offer, out->key.lk_pub, probe_private, &out->offer) == ERR_OK
+               ? ERR_OK
+               : ERR_DOWNGRADE;
+}
+
 enum err client_login_challenge(struct client_call *call,
                                 const uint8_t keyring_id[ID_SIZE],
                                 bool login,
@@ -222,7 +251,14 @@ enum err client_login_challenge(struct client_call *call,
     Ringkeep__Reply *reply = NULL;
     struct envelope_pinned pins;
     TRY(get_pins(call->client, &pins));
-    TRY(ask_challenge(call, keyring_id, &arena, &reply));
+    SECRET_SCOPED probe_private = { 0 };
+    uint8_t probe[32];
+    if (hybrid_available()) {
+        TRY(secret_alloc(&probe_private, sizeof probe));
+        TRY(crypt_random(probe_private.data, sizeof probe));
+        TRY(x25519_public(probe_private.data, probe));
+    }
+    TRY(ask_challenge(call, keyring_id, probe_private.data != NULL ? probe : NULL, &arena, &reply));
     take_successors(call->client, reply, &pins);
     client_lock(call->client);
     const bool rotated = call->client->trust.rotated; /* logins then outlast their login key */
@@ -237,6 +273,7 @@ enum err client_login_challenge(struct client_call *call,
                         "recovered, register this client again");
         return ERR_IDENTITY;
     }
+    TRY(choose_suite(pins.suite, probe_private.data, client_pb_bytes(reply->suite_offer), out));
     out->list_counts = login && list_counts(call, keyring_id, &pins, reply);
     /* With STC, never send an unnamed purpose: a daemon could relay it as a login without STC. */
     out->has_purposes = call->client->config.stc ||
@@ -256,6 +293,7 @@ struct attempt {
     const uint8_t *object_id; /* the key whose use the password is for; NULL: a login */
     bool change;
     bool end_sessions;
+    bool hybrid;     /* what a probe found */
     bool divergence; /* an attempt to change ended without an answer */
     bool logged_out; /* the change ended the logins of before */
 };
@@ -263,7 +301,7 @@ struct attempt {
 /* What one exchange needs besides: kept together to be wiped together. */
 struct sealed {
     struct envelope_pin pin;
-    uint8_t envelope[ENVELOPE_PIN];
+    uint8_t envelope[LIMIT_PIN_ENVELOPE];
     uint8_t request_id[ID_SIZE];
 };
 
@@ -311,7 +349,7 @@ static enum err seal_password(const struct client_call *call,
         }
         s->pin.command = a->object_id == NULL ? (uint8_t)ENVELOPE_ENTER_STC : s->pin.command;
     }
-    return envelope_pin_seal(ch->key.lk_pub, packed, &s->pin, s->envelope);
+    return envelope_pin_seal_to(client_challenge_key(ch), packed, &s->pin, s->envelope);
 }
 
 static enum err keep_ticket(struct ringkeep_client *c,
@@ -348,6 +386,10 @@ enum err client_login_adopt(struct ringkeep_client *c,
     const struct attempt a = { .keyring_id = keyring_id, .role = role };
     if (login.size <= ENVELOPE_TS) {
         return ERR_MALFORMED;
+    }
+    if (client_route(c, keyring_id)->config.stc) { /* the channel uses the pinned suite */
+        struct envelope_pinned pins;
+        TRY(get_pins(client_route(c, keyring_id), &pins));
     }
     return keep_ticket(client_route(c, keyring_id), &a,
                        bytes_of(login.data + ENVELOPE_TS, login.size - ENVELOPE_TS), login.data);
@@ -390,7 +432,7 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     m.keyring_id = client_pb_of(a->keyring_id, ID_SIZE);
     m.role = a->role;
     m.challenge = client_pb_of(ch.challenge, ID_SIZE);
-    m.envelope = client_pb_of(s.envelope, sizeof(s.envelope));
+    m.envelope = client_pb_of(s.envelope, envelope_pin_size(ch.hybrid));
     m.request_id = client_pb_of(s.request_id, ID_SIZE);
     m.min_index = client_call_index(call->client);
     m.has_min_index = m.min_index != 0;
@@ -410,19 +452,25 @@ static enum err attempt_login(struct client_call *call, void *arg)
 
 static enum err attempt_probe(struct client_call *call, void *arg)
 {
-    const struct attempt *a = arg;
+    struct attempt *a = arg;
     CLIENT_CHALLENGE_SCOPED ch = { 0 };
-    return client_login_challenge(call, a->keyring_id, true, &ch);
+    TRY(client_login_challenge(call, a->keyring_id, true, &ch));
+    a->hybrid = ch.hybrid;
+    return ERR_OK;
 }
 
-enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+enum err client_login_probe(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            bool *hybrid)
 {
     if (client_is_virtual(c, keyring_id)) {
         return ERR_OK;
     }
     struct attempt a = { .keyring_id = keyring_id };
     struct client_request r = { .attempt = attempt_probe, .arg = &a };
-    return client_call_run(client_route(c, keyring_id), &r);
+    TRY(client_call_run(client_route(c, keyring_id), &r));
+    *hybrid = a.hybrid;
+    return ERR_OK;
 }
 
 /* A change whose answer was lost may have happened: then the old password is
@@ -469,7 +517,7 @@ static enum err prepare_context(struct client_call *call, void *arg)
     TRY(client_login_challenge(call, x->attempt.keyring_id, true, &x->challenge));
     TRY(seal_password(call, &x->attempt, &x->challenge, &x->sealed));
     x->message->challenge = client_pb_of(x->challenge.challenge, ID_SIZE);
-    x->message->envelope = client_pb_of(x->sealed.envelope, sizeof(x->sealed.envelope));
+    x->message->envelope = client_pb_of(x->sealed.envelope, envelope_pin_size(x->challenge.hybrid));
     x->message->request_id = client_pb_of(x->sealed.request_id, ID_SIZE);
     return ERR_OK;
 }

@@ -4,6 +4,7 @@
 #define RINGKEEP_CLIENT_LOGIN_H
 
 #include "client/link/call.h"
+#include "proto/suite.h"
 
 /* A member's challenge with the login key that may be used for it. */
 struct client_challenge {
@@ -12,7 +13,13 @@ struct client_challenge {
     struct buf identities; /* I, as it came */
     bool list_counts;      /* it may be pinned: members of the pinned one signed it */
     bool has_purposes;     /* the core tells one purpose of a password from another */
+    bool hybrid;           /* envelopes are of suite 2, sealed to the key in `offer` too */
+    struct suite_offer offer;
 };
+static inline struct hybrid_public client_challenge_key(const struct client_challenge *c)
+{
+    return (struct hybrid_public){ c->key.lk_pub, c->hybrid ? c->offer.kem : NULL };
+}
 void client_challenge_drop(struct client_challenge *c);
 #define CLIENT_CHALLENGE_SCOPED                                                                    \
     __attribute__((cleanup(client_challenge_drop))) struct client_challenge
@@ -26,8 +33,11 @@ enum err client_login_challenge(struct client_call *call,
                                 struct client_challenge *out) MUST_USE;
 
 /* Does every step of a login that needs no password: reads the pins, gets a challenge, and checks
- * that the cluster's login key is trusted. Counts no attempt and saves nothing. */
-enum err client_login_probe(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]) MUST_USE;
+ * that the cluster's login key is trusted. Counts no attempt and saves nothing. Reports whether a
+ * login would use suite 2. */
+enum err client_login_probe(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            bool *hybrid) MUST_USE;
 /* Continues a login that another process made for this client. `login` is ts, then the ticket. */
 enum err client_login_adopt(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],

@@ -201,10 +201,10 @@ enum err client_ops_envelope(struct client_call *call,
     memcpy(context.kr_id, keyring_id, ID_SIZE);
     memcpy(context.client_spki, call->client->spki_hash, X509_SPKI_HASH);
     envelope_import_context(&context, list, packed);
-    const size_t size = material.size + ENVELOPE_IMPORT_OVERHEAD;
+    const size_t size = material.size + ENVELOPE_IMPORT_OVERHEAD + (ch.hybrid ? LIMIT_KEM_LEAD : 0);
     buf_clear(envelope);
-    TRY(buf_reserve(envelope, size, ENVELOPE_IMPORT_MAX, &at));
-    TRY(envelope_import_seal(ch.key.lk_pub, packed, material, at));
+    TRY(buf_reserve(envelope, size, ENVELOPE_IMPORT_MAX + LIMIT_KEM_LEAD, &at));
+    TRY(envelope_import_seal_to(client_challenge_key(&ch), packed, material, at));
     envelope->size = size;
     return ERR_OK;
 }

@@ -21,7 +21,7 @@ struct setting {
     struct bytes password;
     ProtobufCBinaryData *to_challenge, *to_envelope; /* of the message */
     uint8_t challenge[ID_SIZE];
-    uint8_t envelope[ENVELOPE_PIN];
+    uint8_t envelope[LIMIT_PIN_ENVELOPE];
 };
 
 static enum err copy_ts(struct ringkeep_client *c,
@@ -69,7 +69,7 @@ static enum err seal_set(struct client_call *call,
     envelope_pin_context(&context, packed);
     enum err e = fill_pin(call->client, s, ch, &pin);
     if (e == ERR_OK) {
-        e = envelope_pin_seal(ch->key.lk_pub, packed, &pin, s->envelope);
+        e = envelope_pin_seal_to(client_challenge_key(ch), packed, &pin, s->envelope);
     }
     envelope_pin_wipe(&pin);
     return e;
@@ -84,7 +84,7 @@ static enum err prepare_set(struct client_call *call, void *arg)
     TRY(seal_set(call, s, &ch));
     memcpy(s->challenge, ch.challenge, ID_SIZE);
     *s->to_challenge = client_pb_of(s->challenge, ID_SIZE);
-    *s->to_envelope = client_pb_of(s->envelope, ENVELOPE_PIN);
+    *s->to_envelope = client_pb_of(s->envelope, envelope_pin_size(ch.hybrid));
     return ERR_OK;
 }
 

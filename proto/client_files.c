@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encodes the files of a client directory. */
 #include "proto/client_files.h"
+#include "proto/suite.h"
 
 #include <stdio.h>
 #include <string.h>
+
+#define AT_SUITE 7u
 
 static const uint8_t pins_head[8] = { 'R', 'K', 'L', 'S', 1, 0, 0, 0 };
 
 size_t client_pins_encode(const struct envelope_pinned *p, uint8_t out[CLIENT_PINS_MAX])
 {
     memcpy(out, pins_head, sizeof(pins_head));
+    out[AT_SUITE] = p->suite;
     memcpy(out + 8, p->lk_pub, sizeof(p->lk_pub));
     put_u64(out + 40, p->lk_version);
     return CLIENT_PINS_HEAD + envelope_identities_encode(&p->identities, out + CLIENT_PINS_HEAD);
@@ -19,10 +23,11 @@ enum err client_pins_decode(struct bytes in, struct envelope_pinned *out)
 {
     struct envelope_pinned p = { 0 };
     if (in.size <= CLIENT_PINS_HEAD || in.size > CLIENT_PINS_MAX ||
-        memcmp(in.data, pins_head, sizeof(pins_head)) != 0) {
+        memcmp(in.data, pins_head, AT_SUITE) != 0 || in.data[AT_SUITE] > SUITE_REQUIRED) {
         return ERR_MALFORMED;
     }
     memcpy(p.lk_pub, in.data + 8, sizeof(p.lk_pub));
+    p.suite = in.data[AT_SUITE];
     p.lk_version = get_u64(in.data + 40);
     const struct bytes list = bytes_of(in.data + CLIENT_PINS_HEAD, in.size - CLIENT_PINS_HEAD);
     TRY(envelope_identities_decode(list, &p.identities));

@@ -262,7 +262,9 @@ enum {
     STATUS_CLOCK_AHEAD = 180,
     STATUS_TAMPERED = 188,
     STATUS_TAMPER_TIME = 192,
-    STATUS_END = 200
+    STATUS_SUITE = 200,
+    STATUS_BACKUP_SUITE = 201,
+    STATUS_END = 202
 };
 
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE])
@@ -287,6 +289,8 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     put_u64(out + STATUS_CLOCK_AHEAD, s->clock_ahead_s);
     put_u32(out + STATUS_TAMPERED, s->tampered);
     put_u64(out + STATUS_TAMPER_TIME, s->tamper_s);
+    out[STATUS_SUITE] = s->suite;
+    out[STATUS_BACKUP_SUITE] = s->backup_suite;
 }
 
 enum err core_status_decode(struct bytes b, struct core_status *out)
@@ -315,6 +319,8 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.clock_ahead_s = get_u64(b.data + STATUS_CLOCK_AHEAD);
     s.tampered = get_u32(b.data + STATUS_TAMPERED);
     s.tamper_s = get_u64(b.data + STATUS_TAMPER_TIME);
+    s.suite = b.data[STATUS_SUITE];
+    s.backup_suite = b.data[STATUS_BACKUP_SUITE];
     if (s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 || s.locked > 1 ||
         s.unhealthy > 1 || s.tampered > 1) {
         return ERR_PROTOCOL;

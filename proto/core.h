@@ -204,6 +204,8 @@ struct core_status {
     uint64_t clock_ahead_s; /* host clock's lead, if it causes refused logins; else 0 */
     uint32_t tampered;      /* 1: locked by a tamper event */
     uint64_t tamper_s;      /* time of that event, or of a cleared one until authorized; else 0 */
+    uint8_t suite;          /* enum suite_level */
+    uint8_t backup_suite; /* of new backups; 0 in a cluster of suite 1, or without a recovery key */
 };
 #define CORE_STATUS_SIZE 256u
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE]);

@@ -47,56 +47,13 @@ void envelope_import_context(const struct envelope_context *c,
     digest_sha256(&template_list, 1, out + 80);
 }
 
-/* What both envelopes have in common: label, context. */
-struct binding {
-    const char *label;
-    struct bytes context;
-};
-
 /* label || context */
-static struct bytes binding_aad(const struct binding *b, uint8_t out[AAD_MAX])
+static struct bytes binding_aad(const struct hybrid_use *b, uint8_t out[AAD_MAX])
 {
     const size_t named = strlen(b->label);
     memcpy(out, b->label, named);
     memcpy(out + named, b->context.data, b->context.size);
     return bytes_of(out, named + b->context.size);
-}
-
-/* k = HK(X25519, e_pub||recipient_pub, label, context, 32) */
-static enum err derive_key(const uint8_t own_private[32],
-                           const uint8_t other_pub[32],
-                           const uint8_t salt[64],
-                           const struct binding *b,
-                           uint8_t k[CRYPT_KEY])
-{
-    KEY_SCOPED(shared);
-    TRY(x25519_shared(own_private, other_pub, shared));
-    return crypt_hk(bytes_of(shared, sizeof(shared)), bytes_of(salt, 64), b->label, b->context, k,
-                    CRYPT_KEY);
-}
-
-static enum err sender_key(const uint8_t e_private[32],
-                           const uint8_t recipient_pub[32],
-                           const struct binding *b,
-                           uint8_t e_pub[32],
-                           uint8_t k[CRYPT_KEY])
-{
-    uint8_t salt[64];
-    TRY(x25519_public(e_private, e_pub));
-    memcpy(salt, e_pub, 32);
-    memcpy(salt + 32, recipient_pub, 32);
-    return derive_key(e_private, recipient_pub, salt, b, k);
-}
-
-static enum err recipient_key(const uint8_t recipient_private[32],
-                              const uint8_t e_pub[32],
-                              const struct binding *b,
-                              uint8_t k[CRYPT_KEY])
-{
-    uint8_t salt[64];
-    memcpy(salt, e_pub, 32);
-    TRY(x25519_public(recipient_private, salt + 32));
-    return derive_key(recipient_private, e_pub, salt, b, k);
 }
 
 /* ---- PIN envelope ---- */
@@ -188,10 +145,36 @@ static enum err decode_pin(const uint8_t plain[PIN_PLAIN], struct envelope_pin *
     return ERR_OK;
 }
 
-static struct binding pin_binding(const uint8_t context[ENVELOPE_PIN_CONTEXT])
+static struct hybrid_use pin_binding(const uint8_t context[ENVELOPE_PIN_CONTEXT])
 {
-    const struct binding b = { "pin", bytes_of(context, ENVELOPE_PIN_CONTEXT) };
+    const struct hybrid_use b = { "pin", bytes_of(context, ENVELOPE_PIN_CONTEXT) };
     return b;
+}
+
+static enum err seal_pin(struct hybrid_public to,
+                         const uint8_t context[ENVELOPE_PIN_CONTEXT],
+                         const struct envelope_pin *pin,
+                         const uint8_t e_private[32],
+                         uint8_t *out)
+{
+    KEY_SCOPED(k);
+    const struct hybrid_use b = pin_binding(context);
+    uint8_t aad[AAD_MAX];
+    uint8_t made[LIMIT_PIN_ENVELOPE];
+    const size_t share = hybrid_share_size(to.kem != NULL);
+    uint8_t plain[PIN_PLAIN];
+    if (!lengths_fit(pin->command, pin->pin_size, pin->new_pin_size)) {
+        return ERR_PIN_LENGTH;
+    }
+    TRY(hybrid_send(to, e_private, &b, made, k));
+    encode_pin(pin, plain);
+    const enum err e = gcm_seal(k, zero_iv, binding_aad(&b, aad), bytes_of(plain, sizeof(plain)),
+                                made + share, made + share + PIN_PLAIN);
+    bytes_wipe(plain, sizeof(plain));
+    if (e == ERR_OK) {
+        memcpy(out, made, envelope_pin_size(to.kem != NULL));
+    }
+    return e;
 }
 
 enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
@@ -200,23 +183,7 @@ enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
                                 const uint8_t e_private[32],
                                 uint8_t out[ENVELOPE_PIN])
 {
-    KEY_SCOPED(k);
-    const struct binding b = pin_binding(context);
-    uint8_t aad[AAD_MAX];
-    uint8_t made[ENVELOPE_PIN];
-    uint8_t plain[PIN_PLAIN];
-    if (!lengths_fit(pin->command, pin->pin_size, pin->new_pin_size)) {
-        return ERR_PIN_LENGTH;
-    }
-    TRY(sender_key(e_private, recipient_pub, &b, made, k));
-    encode_pin(pin, plain);
-    const enum err e = gcm_seal(k, zero_iv, binding_aad(&b, aad), bytes_of(plain, sizeof(plain)),
-                                made + 32, made + 32 + PIN_PLAIN);
-    bytes_wipe(plain, sizeof(plain));
-    if (e == ERR_OK) {
-        memcpy(out, made, sizeof(made));
-    }
-    return e;
+    return seal_pin((struct hybrid_public){ recipient_pub, NULL }, context, pin, e_private, out);
 }
 
 enum err envelope_pin_seal(const uint8_t recipient_pub[32],
@@ -224,9 +191,17 @@ enum err envelope_pin_seal(const uint8_t recipient_pub[32],
                            const struct envelope_pin *pin,
                            uint8_t out[ENVELOPE_PIN])
 {
+    return envelope_pin_seal_to((struct hybrid_public){ recipient_pub, NULL }, context, pin, out);
+}
+
+enum err envelope_pin_seal_to(struct hybrid_public to,
+                              const uint8_t context[ENVELOPE_PIN_CONTEXT],
+                              const struct envelope_pin *pin,
+                              uint8_t *out)
+{
     KEY_SCOPED(e_private);
     TRY(crypt_random(e_private, sizeof(e_private)));
-    return envelope_pin_seal_with(recipient_pub, context, pin, e_private, out);
+    return seal_pin(to, context, pin, e_private, out);
 }
 
 enum err envelope_pin_open(struct bytes envelope,
@@ -234,18 +209,28 @@ enum err envelope_pin_open(struct bytes envelope,
                            const uint8_t context[ENVELOPE_PIN_CONTEXT],
                            struct envelope_pin *out)
 {
+    return envelope_pin_open_as(envelope, (struct hybrid_private){ recipient_private, NULL },
+                                context, out);
+}
+
+enum err envelope_pin_open_as(struct bytes envelope,
+                              struct hybrid_private own,
+                              const uint8_t context[ENVELOPE_PIN_CONTEXT],
+                              struct envelope_pin *out)
+{
     KEY_SCOPED(k);
-    const struct binding b = pin_binding(context);
+    const struct hybrid_use b = pin_binding(context);
     uint8_t aad[AAD_MAX];
-    uint8_t copy[ENVELOPE_PIN];
+    uint8_t copy[LIMIT_PIN_ENVELOPE];
+    const size_t share = hybrid_share_size(own.seed != NULL);
     uint8_t plain[PIN_PLAIN];
-    if (envelope.size != sizeof(copy)) {
+    if (envelope.size != envelope_pin_size(own.seed != NULL)) {
         return ERR_MALFORMED;
     }
-    memcpy(copy, envelope.data, sizeof(copy));
-    TRY(recipient_key(recipient_private, copy, &b, k));
-    TRY(gcm_unseal(k, zero_iv, binding_aad(&b, aad), bytes_of(copy + 32, PIN_PLAIN),
-                   copy + 32 + PIN_PLAIN, plain));
+    memcpy(copy, envelope.data, envelope.size);
+    TRY(hybrid_receive(own, copy, &b, k));
+    TRY(gcm_unseal(k, zero_iv, binding_aad(&b, aad), bytes_of(copy + share, PIN_PLAIN),
+                   copy + share + PIN_PLAIN, plain));
     const enum err e = decode_pin(plain, out);
     bytes_wipe(plain, sizeof(plain));
     return e;
@@ -262,21 +247,21 @@ enum err envelope_pin_check_set(const struct envelope_pin *p, const uint8_t tick
 
 /* ---- Import envelope ---- */
 
-static struct binding import_binding(const uint8_t context[ENVELOPE_IMPORT_CONTEXT])
+static struct hybrid_use import_binding(const uint8_t context[ENVELOPE_IMPORT_CONTEXT])
 {
-    const struct binding b = { "import", bytes_of(context, ENVELOPE_IMPORT_CONTEXT) };
+    const struct hybrid_use b = { "import", bytes_of(context, ENVELOPE_IMPORT_CONTEXT) };
     return b;
 }
 
-enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
-                                   const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                                   struct bytes material,
-                                   const uint8_t e_private[32],
-                                   uint8_t *out)
+static enum err seal_import(struct hybrid_public to,
+                            const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                            struct bytes material,
+                            const uint8_t e_private[32],
+                            uint8_t *out)
 {
     KEY_SCOPED(k);
     SECRET_SCOPED plain = { 0 };
-    const struct binding b = import_binding(context);
+    const struct hybrid_use b = import_binding(context);
     uint8_t aad[AAD_MAX];
     if (material.size > LIMIT_IMPORT_MATERIAL) {
         return ERR_TOO_LARGE;
@@ -286,9 +271,23 @@ enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
     if (material.size > 0) {
         memcpy(plain.data + 4, material.data, material.size);
     }
-    TRY(sender_key(e_private, recipient_pub, &b, out, k));
-    return gcm_seal(k, zero_iv, binding_aad(&b, aad), secret_bytes(&plain), out + 32,
-                    out + 32 + plain.size);
+    if (to.kem != NULL) {
+        hybrid_mark(out);
+        out += HYBRID_MARK;
+    }
+    TRY(hybrid_send(to, e_private, &b, out, k));
+    out += hybrid_share_size(to.kem != NULL);
+    return gcm_seal(k, zero_iv, binding_aad(&b, aad), secret_bytes(&plain), out, out + plain.size);
+}
+
+enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
+                                   const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                                   struct bytes material,
+                                   const uint8_t e_private[32],
+                                   uint8_t *out)
+{
+    return seal_import((struct hybrid_public){ recipient_pub, NULL }, context, material, e_private,
+                       out);
 }
 
 enum err envelope_import_seal(const uint8_t recipient_pub[32],
@@ -296,9 +295,18 @@ enum err envelope_import_seal(const uint8_t recipient_pub[32],
                               struct bytes material,
                               uint8_t *out)
 {
+    return envelope_import_seal_to((struct hybrid_public){ recipient_pub, NULL }, context, material,
+                                   out);
+}
+
+enum err envelope_import_seal_to(struct hybrid_public to,
+                                 const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                                 struct bytes material,
+                                 uint8_t *out)
+{
     KEY_SCOPED(e_private);
     TRY(crypt_random(e_private, sizeof(e_private)));
-    return envelope_import_seal_with(recipient_pub, context, material, e_private, out);
+    return seal_import(to, context, material, e_private, out);
 }
 
 enum err envelope_import_key(const uint8_t e_pub[32],
@@ -306,8 +314,17 @@ enum err envelope_import_key(const uint8_t e_pub[32],
                              const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                              uint8_t k[CRYPT_KEY])
 {
-    const struct binding b = import_binding(context);
-    return recipient_key(recipient_private, e_pub, &b, k);
+    return envelope_import_key_as(e_pub, (struct hybrid_private){ recipient_private, NULL },
+                                  context, k);
+}
+
+enum err envelope_import_key_as(const uint8_t *share,
+                                struct hybrid_private own,
+                                const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                                uint8_t k[CRYPT_KEY])
+{
+    const struct hybrid_use b = import_binding(context);
+    return hybrid_receive(own, share, &b, k);
 }
 
 enum err envelope_import_open(struct bytes envelope,
@@ -316,7 +333,7 @@ enum err envelope_import_open(struct bytes envelope,
                               uint8_t *out,
                               size_t *size)
 {
-    const struct binding b = import_binding(context);
+    const struct hybrid_use b = import_binding(context);
     uint8_t aad[AAD_MAX];
     if (envelope.size < ENVELOPE_IMPORT_OVERHEAD || envelope.size > ENVELOPE_IMPORT_MAX) {
         return ERR_MALFORMED;

@@ -16,7 +16,7 @@
 #define RINGKEEP_PROTO_ENVELOPE_H
 
 #include "base/bytes.h"
-#include "base/crypt/crypt.h"
+#include "base/crypt/hybrid.h"
 #include "base/limits.h"
 
 /* ---- Context of an envelope: what it is bound to ---- */
@@ -70,6 +70,23 @@ enum err envelope_pin_open(struct bytes envelope,
                            const uint8_t recipient_private[32],
                            const uint8_t context[ENVELOPE_PIN_CONTEXT],
                            struct envelope_pin *out) MUST_USE;
+/* The same in either suite. Suite 2 puts the ML-KEM ciphertext first. */
+static inline size_t envelope_pin_size(bool hybrid)
+{
+    return hybrid ? LIMIT_PIN_ENVELOPE : ENVELOPE_PIN;
+}
+static inline bool envelope_pin_fits(size_t size)
+{
+    return size == ENVELOPE_PIN || size == LIMIT_PIN_ENVELOPE;
+}
+enum err envelope_pin_seal_to(struct hybrid_public to,
+                              const uint8_t context[ENVELOPE_PIN_CONTEXT],
+                              const struct envelope_pin *pin,
+                              uint8_t *out) MUST_USE;
+enum err envelope_pin_open_as(struct bytes envelope,
+                              struct hybrid_private own,
+                              const uint8_t context[ENVELOPE_PIN_CONTEXT],
+                              struct envelope_pin *out) MUST_USE;
 /* ENVELOPE_SET is authorized by the request's handle, so its ts must equal that of the handle's
  * ticket (whose client_spki is in the context). Otherwise ERR_REFUSED. Other commands always
  * pass. */
@@ -96,8 +113,18 @@ enum err envelope_import_key(const uint8_t e_pub[32],
                              const uint8_t recipient_private[32],
                              const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                              uint8_t k[CRYPT_KEY]) MUST_USE;
-/* The worker's half. out: envelope.size - ENVELOPE_IMPORT_OVERHEAD + 4 bytes
- * (scratch for the length field); the material, *size bytes, starts at out[0]. */
+/* The same in either suite. Suite 2 adds a lead of LIMIT_KEM_LEAD bytes. */
+enum err envelope_import_seal_to(struct hybrid_public to,
+                                 const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                                 struct bytes material,
+                                 uint8_t *out) MUST_USE;
+enum err envelope_import_key_as(const uint8_t *share,
+                                struct hybrid_private own,
+                                const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                                uint8_t k[CRYPT_KEY]) MUST_USE;
+/* The worker's half, given the envelope without its lead. out: envelope.size -
+ * ENVELOPE_IMPORT_OVERHEAD + 4 bytes (scratch for the length field); the material, *size bytes,
+ * starts at out[0]. */
 enum err envelope_import_open(struct bytes envelope,
                               const uint8_t k[CRYPT_KEY],
                               const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
@@ -193,6 +220,7 @@ struct envelope_pinned {
     uint8_t lk_pub[32];
     uint64_t lk_version;
     struct envelope_identities identities;
+    uint8_t suite; /* the highest enum suite_level seen */
 };
 /* The login key that an envelope is sealed to. */
 struct envelope_chosen {

@@ -207,11 +207,11 @@ static json_t *of_object(const char *description,
     of_object(description, names, types, sizeof(types) / sizeof((types)[0]))
 
 /* Fixes the size of a hexadecimal property. */
-static json_t *with_size(json_t *object, const char *name, size_t bytes)
+static json_t *with_size(json_t *object, const char *name, size_t least, size_t most)
 {
     json_t *property = json_object_get(json_object_get(object, "properties"), name);
-    (void)json_object_set_new(property, "minLength", json_integer(2 * (json_int_t)bytes));
-    (void)json_object_set_new(property, "maxLength", json_integer(2 * (json_int_t)bytes));
+    (void)json_object_set_new(property, "minLength", json_integer(2 * (json_int_t)least));
+    (void)json_object_set_new(property, "maxLength", json_integer(2 * (json_int_t)most));
     return object;
 }
 
@@ -233,7 +233,8 @@ static json_t *schemas(void)
         OBJECT("a password, sealed to the core that issued the challenge", login, login_types);
     return json_pack(
         "{s:{s:[o,o]}, s:o, s:o, s:o, s:{s:s, s:s, s:o}}", "Login", "anyOf",
-        with_size(with_size(sealed, "challenge", ID_SIZE), "envelope", ENVELOPE_PIN),
+        with_size(with_size(sealed, "challenge", ID_SIZE, ID_SIZE), "envelope", ENVELOPE_PIN,
+                  LIMIT_PIN_ENVELOPE),
         OBJECT("a delegation token from 'ringkeep po delegate' or 'co delegate', in place of a "
                "password",
                delegation, delegation_types),

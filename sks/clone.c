@@ -124,6 +124,31 @@ static enum err expand(const uint8_t prk[32],
     return crypt_hkdf_expand(prk, labelled(label, bytes_of(th2, 32), info), out, 32);
 }
 
+static enum err agree(struct clone_run *r, const uint8_t e_other[32], uint8_t out[CRYPT_KEY])
+{
+    static const struct hybrid_use use = { "clone", { NULL, 0 } };
+    if (!r->params.hybrid) {
+        return x25519_shared(r->ephemeral, e_other, out);
+    }
+    if (r->step == CLONE_BEGUN) { /* at the donor */
+        memcpy(r->share + LIMIT_KEM_CIPHERTEXT, e_other, 32);
+        return hybrid_receive((struct hybrid_private){ r->ephemeral, r->kem_seed }, r->share, &use,
+                              out);
+    }
+    return hybrid_send((struct hybrid_public){ e_other, r->kem_pub }, r->ephemeral, &use, r->share,
+                       out);
+}
+
+static const char *m1_label(const struct clone_params *p)
+{
+    return p->hybrid ? "ringkeep/2/clone M1" : "ringkeep/1/clone M1";
+}
+
+static bool m1_fits(struct bytes m1)
+{
+    return m1.size == CLONE_M1 || m1.size == CLONE_M1 + LIMIT_KEM_PUBLIC;
+}
+
 /* th2 and the three keys. e_other, and M2's clear half for th2. */
 static enum err derive_keys(struct clone_run *r,
                             const uint8_t e_other[32],
@@ -133,12 +158,15 @@ static enum err derive_keys(struct clone_run *r,
 {
     PAIR_SCOPED(ikm);
     KEY_SCOPED(prk);
-    TRY(x25519_shared(r->ephemeral, e_other, ikm));
+    TRY(agree(r, e_other, ikm));
     memset(ikm + 32, 0, 32);
     if (invite_secret != NULL) {
         memcpy(ikm + 32, invite_secret, 32);
     }
-    hash2(bytes_of(r->m1, CLONE_M1), bytes_of(m2_clear, 64), r->th2);
+    const struct bytes sent[] = { bytes_of(r->m1, CLONE_M1), bytes_of(m2_clear, 64),
+                                  bytes_of(r->kem_pub, LIMIT_KEM_PUBLIC),
+                                  bytes_of(r->share, LIMIT_KEM_CIPHERTEXT) };
+    digest_sha256(sent, r->params.hybrid ? 4 : 2, r->th2);
     TRY(crypt_hkdf_extract(bytes_of(dk, CRYPT_KEY), bytes_of(ikm, sizeof(ikm)), prk));
     TRY(expand(prk, "ringkeep/1/clone-J", r->th2, r->kj));
     TRY(expand(prk, "ringkeep/1/clone-D", r->th2, r->kd));
@@ -196,10 +224,14 @@ static enum err donor_m1(struct clone_run *r,
         return ERR_REFUSED;
     }
     TRY(take_randomness(r, randomness));
+    if (params->hybrid) {
+        TRY(crypt_random(r->kem_seed, sizeof r->kem_seed));
+        TRY(hybrid_kem_public(r->kem_seed, r->kem_pub));
+    }
     clone_params_encode(params, r->m1);
     memcpy(r->m1 + M1_E, r->ephemeral_pub, 32);
     memcpy(r->m1 + M1_N, r->nonce, 32);
-    return sign(id_private, "ringkeep/1/clone M1", bytes_of(r->m1, M1_SIG), r->m1 + M1_SIG);
+    return sign(id_private, m1_label(params), bytes_of(r->m1, M1_SIG), r->m1 + M1_SIG);
 }
 
 enum err clone_donor_begin(struct clone_donor *d,
@@ -224,10 +256,11 @@ static enum err donor_m2(struct clone_run *r,
     if (r->step != CLONE_BEGUN || (invite_secret == NULL) == (r->params.purpose == CLONE_JOIN)) {
         return ERR_WRONG_STATE;
     }
-    if (m2.size != CLONE_M2) {
+    if (m2.size != CLONE_M2 + (r->params.hybrid ? LIMIT_KEM_CIPHERTEXT : 0)) {
         return ERR_MALFORMED;
     }
     memcpy(copy, m2.data, CLONE_M2);
+    memcpy(r->share, m2.data + CLONE_M2, m2.size - CLONE_M2);
     TRY(derive_keys(r, copy + M2_E, copy, dk, invite_secret));
     TRY(verify(r->params.joiner_id_pub, "ringkeep/1/clone J", bytes_of(r->th2, 32), copy + M2_SIG));
     TRY(check_mac(r->kj, r->th2, copy + M2_SIG, copy + M2_MAC));
@@ -411,10 +444,11 @@ enum err clone_joiner_check_m1(struct bytes m1,
                                struct clone_params *out)
 {
     struct clone_params p;
-    if (m1.size != CLONE_M1) {
+    if (!m1_fits(m1)) {
         return ERR_MALFORMED;
     }
     TRY(clone_params_decode(m1.data, &p));
+    p.hybrid = m1.size > CLONE_M1;
     if (is_reflection(&p) || !is_own(&p, own)) {
         return ERR_REFUSED;
     }
@@ -422,7 +456,7 @@ enum err clone_joiner_check_m1(struct bytes m1,
         (membership == NULL || !is_active(membership, p.donor_id, p.donor_id_pub))) {
         return ERR_REFUSED;
     }
-    TRY(verify(p.donor_id_pub, "ringkeep/1/clone M1", bytes_of(m1.data, M1_SIG), m1.data + M1_SIG));
+    TRY(verify(p.donor_id_pub, m1_label(&p), bytes_of(m1.data, M1_SIG), m1.data + M1_SIG));
     *out = p;
     return ERR_OK;
 }
@@ -434,14 +468,15 @@ static enum err joiner_m2(struct clone_run *r,
                           const struct clone_proof *proof,
                           uint8_t m2[CLONE_M2])
 {
-    if (m1.size != CLONE_M1) {
+    if (!m1_fits(m1)) {
         return ERR_MALFORMED;
     }
     if ((proof->invite_secret == NULL) == (own->purpose == CLONE_JOIN)) {
         return ERR_WRONG_STATE;
     }
     memcpy(r->m1, m1.data, CLONE_M1);
-    TRY(clone_joiner_check_m1(bytes_of(r->m1, CLONE_M1), own, membership, &r->params));
+    memcpy(r->kem_pub, m1.data + CLONE_M1, m1.size - CLONE_M1);
+    TRY(clone_joiner_check_m1(m1, own, membership, &r->params));
     memcpy(m2 + M2_E, r->ephemeral_pub, 32);
     memcpy(m2 + M2_N, r->nonce, 32);
     TRY(derive_keys(r, r->m1 + M1_E, m2, proof->dk, proof->invite_secret));

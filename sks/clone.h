@@ -54,6 +54,7 @@ struct clone_params {
     uint64_t membership_version; /* D's */
     uint8_t invite_id[ID_SIZE];  /* zero unless join */
     uint8_t domain_id[ID_SIZE];
+    bool hybrid; /* D chose suite 2; not in P, but M1's size and signature show it */
 };
 void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P]);
 /* ERR_MALFORMED. */
@@ -84,6 +85,8 @@ struct clone_run {
     uint8_t ephemeral[32], ephemeral_pub[32], nonce[32];
     uint8_t kj[32], kd[32], ks[32];
     uint8_t th2[32], th3[32], th4[32];
+    /* In suite 2, the owner appends kem_pub to M1, and the ciphertext of J's share to M2. */
+    uint8_t kem_seed[HYBRID_SEED], kem_pub[LIMIT_KEM_PUBLIC], share[HYBRID_SHARE];
 };
 
 /* --- Donor --- */

@@ -92,6 +92,7 @@ enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out
     }
     out->purpose = in[AT_PURPOSE];
     out->suite = in[AT_SUITE];
+    out->hybrid = false;
     memcpy(out->cluster_id, in + AT_CLUSTER, ID_SIZE);
     memcpy(out->donor_id, in + AT_DONOR, ID_SIZE);
     memcpy(out->joiner_id, in + AT_JOINER, ID_SIZE);

@@ -54,19 +54,42 @@ static void read_head(const uint8_t in[DOMAIN_OFFER_HEAD], struct domain_offer *
     memcpy(offer->keyring_id, in + AT_KEYRING_ID, ID_SIZE);
     memcpy(offer->lk_pub, in + AT_LK, sizeof offer->lk_pub);
     offer->policies = get_u64(in + AT_POLICIES);
+    offer->kem = NULL;
 }
 
-static enum err offer_mac(const struct domain *d, const uint8_t *head, uint8_t out[DOMAIN_MAC])
+size_t domain_offer_size(const struct domain_offer *offer, unsigned domains)
 {
-    return crypt_hk(bytes_of(d->key, CRYPT_KEY), bytes_of(NULL, 0), "domain-offer",
-                    bytes_of(head, DOMAIN_OFFER_HEAD), out, DOMAIN_MAC);
+    return DOMAIN_OFFER_HEAD + domains * DOMAIN_MAC + (offer->kem != NULL ? LIMIT_KEM_PUBLIC : 0);
+}
+
+bool domain_transfer_is_hybrid(const struct domain_transfer *t)
+{
+    return hybrid_lead(bytes_of(t->lead, sizeof t->lead)) != 0;
+}
+
+struct bytes domain_transfer_front(const struct domain_transfer *t)
+{
+    return domain_transfer_is_hybrid(t) ? bytes_of(t, sizeof t->lead + sizeof t->head)
+                                        : bytes_of(t->head, sizeof t->head);
+}
+
+static enum err offer_mac(const struct domain *d,
+                          const uint8_t *kem,
+                          const uint8_t *head,
+                          uint8_t out[DOMAIN_MAC])
+{
+    return crypt_hk(bytes_of(d->key, CRYPT_KEY), bytes_of(kem, kem != NULL ? LIMIT_KEM_PUBLIC : 0),
+                    "domain-offer", bytes_of(head, DOMAIN_OFFER_HEAD), out, DOMAIN_MAC);
 }
 
 enum err domain_offer_write(const struct domain_offer *offer, const struct domains *d, uint8_t *out)
 {
     write_head(offer, out);
+    if (offer->kem != NULL) {
+        memcpy(out + DOMAIN_OFFER_HEAD, offer->kem, LIMIT_KEM_PUBLIC);
+    }
     for (unsigned i = 0; i < d->count; i++) {
-        TRY(offer_mac(&d->domain[i], out, out + DOMAIN_OFFER_HEAD + i * DOMAIN_MAC));
+        TRY(offer_mac(&d->domain[i], offer->kem, out, out + domain_offer_size(offer, i)));
     }
     return ERR_OK;
 }
@@ -75,7 +98,10 @@ enum err domain_offer_read(struct bytes encoded, struct domain_offer *offer)
 {
     TRY(blob_prefix_check(encoded, DOMAIN_OFFER_HEAD, LIMIT_DOMAIN_OFFER, BLOB_DOMAIN_OFFER));
     read_head(encoded.data, offer);
-    return ERR_OK;
+    if (encoded.size > DOMAIN_OFFER_HEAD + LIMIT_KEM_PUBLIC) {
+        offer->kem = encoded.data + DOMAIN_OFFER_HEAD;
+    }
+    return encoded.size <= domain_offer_size(offer, LIMIT_DOMAINS) ? ERR_OK : ERR_MALFORMED;
 }
 
 enum err domain_offer_check(struct bytes encoded,
@@ -86,8 +112,9 @@ enum err domain_offer_check(struct bytes encoded,
     uint8_t mac[DOMAIN_MAC];
     TRY(domain_offer_read(encoded, offer));
     for (unsigned i = 0; i < d->count; i++) {
-        TRY(offer_mac(&d->domain[i], encoded.data, mac));
-        for (size_t at = DOMAIN_OFFER_HEAD; at + DOMAIN_MAC <= encoded.size; at += DOMAIN_MAC) {
+        TRY(offer_mac(&d->domain[i], offer->kem, encoded.data, mac));
+        for (size_t at = domain_offer_size(offer, 0); at + DOMAIN_MAC <= encoded.size;
+             at += DOMAIN_MAC) {
             if (secret_equal(bytes_of(mac, sizeof mac), bytes_of(encoded.data + at, sizeof mac))) {
                 *common = &d->domain[i];
                 return ERR_OK;
@@ -97,14 +124,13 @@ enum err domain_offer_check(struct bytes encoded,
     return ERR_DOMAIN;
 }
 
-static enum err agree(const struct domain *d,
-                      const uint8_t own[32],
-                      const uint8_t other[32],
-                      struct domain_transfer *t)
+static const struct hybrid_use cloning = { "domain-share", { NULL, 0 } };
+
+static enum err derive(const struct domain *d,
+                       const uint8_t shared[CRYPT_KEY],
+                       struct domain_transfer *t)
 {
-    KEY_SCOPED(shared);
-    TRY(x25519_shared(own, other, shared));
-    return crypt_hk(bytes_of(shared, sizeof shared), bytes_of(d->key, CRYPT_KEY), "domain-transfer",
+    return crypt_hk(bytes_of(shared, CRYPT_KEY), bytes_of(d->key, CRYPT_KEY), "domain-transfer",
                     bytes_of(t->head, sizeof t->head), t->key, CRYPT_KEY);
 }
 
@@ -113,11 +139,34 @@ enum err domain_send(const struct domain *common,
                      struct domain_transfer *out)
 {
     KEY_SCOPED(ephemeral);
+    KEY_SCOPED(shared);
+    uint8_t share[HYBRID_SHARE];
+    memset(out->lead, 0, sizeof out->lead);
     write_head(offer, out->head);
     memcpy(out->domain_id, common->id, ID_SIZE);
     TRY(crypt_random(ephemeral, sizeof ephemeral));
     TRY(x25519_public(ephemeral, out->head + DOMAIN_OFFER_HEAD));
-    return agree(common, ephemeral, offer->lk_pub, out);
+    if (offer->kem == NULL) {
+        TRY(x25519_shared(ephemeral, offer->lk_pub, shared));
+    } else {
+        TRY(hybrid_send((struct hybrid_public){ offer->lk_pub, offer->kem }, ephemeral, &cloning,
+                        share, shared));
+        hybrid_mark(out->lead);
+        memcpy(out->lead + HYBRID_MARK, share, LIMIT_KEM_CIPHERTEXT);
+    }
+    return derive(common, shared, out);
+}
+
+static enum err agree(const struct domain *d, struct hybrid_private own, struct domain_transfer *t)
+{
+    KEY_SCOPED(shared);
+    uint8_t share[HYBRID_SHARE];
+    const uint8_t *other = t->head + DOMAIN_OFFER_HEAD;
+    memcpy(share, t->lead + HYBRID_MARK, LIMIT_KEM_CIPHERTEXT);
+    memcpy(share + LIMIT_KEM_CIPHERTEXT, other, 32);
+    TRY(domain_transfer_is_hybrid(t) ? hybrid_receive(own, share, &cloning, shared)
+                                     : x25519_shared(own.x25519, other, shared));
+    return derive(d, shared, t);
 }
 
 static enum err archive_key(const struct domain *d, struct domain_transfer *t)
@@ -131,6 +180,7 @@ enum err domain_archive(const struct domain *d,
                         struct domain_transfer *out)
 {
     const struct bytes mark = bytes_of_text(CONTAINER_ARCHIVE);
+    memset(out->lead, 0, sizeof out->lead);
     write_head(source, out->head);
     memcpy(out->head, mark.data, mark.size);
     memcpy(out->domain_id, d->id, ID_SIZE);
@@ -144,18 +194,21 @@ enum err domain_transfer_parse(struct bytes transfer,
                                struct container_header *h,
                                struct bytes *container)
 {
-    if (transfer.size < sizeof t->head) {
+    const size_t lead = hybrid_lead(transfer), front = lead + sizeof t->head;
+    if (transfer.size < front) {
         return ERR_BLOB_INVALID;
     }
-    *container = bytes_of(transfer.data + sizeof t->head, transfer.size - sizeof t->head);
+    *container = bytes_of(transfer.data + front, transfer.size - front);
     TRY(container_parse(*container, h));
-    memcpy(t->head, transfer.data, sizeof t->head);
+    memset(t->lead, 0, sizeof t->lead);
+    memcpy(t->lead, transfer.data, lead);
+    memcpy(t->head, transfer.data + lead, sizeof t->head);
     memcpy(t->domain_id, h->key_id, ID_SIZE);
     return h->purpose == purpose ? ERR_OK : ERR_BLOB_INVALID;
 }
 
 enum err domain_receive(const struct domains *d,
-                        const uint8_t lk_private[32],
+                        struct hybrid_private own,
                         struct domain_transfer *t,
                         struct domain_offer *offer)
 {
@@ -164,7 +217,7 @@ enum err domain_receive(const struct domains *d,
         if (blob_id_order(d->domain[i].id, t->domain_id) == 0) {
             return container_is_archive(bytes_of(t->head, sizeof t->head))
                        ? archive_key(&d->domain[i], t)
-                       : agree(&d->domain[i], lk_private, t->head + DOMAIN_OFFER_HEAD, t);
+                       : agree(&d->domain[i], own, t);
         }
     }
     return ERR_DOMAIN;

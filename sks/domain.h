@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_SKS_DOMAIN_H
 #define RINGKEEP_SKS_DOMAIN_H
 
-#include "base/crypt/crypt.h"
+#include "base/crypt/hybrid.h"
 #include "proto/key/container.h"
 
 struct domain {
@@ -27,10 +27,11 @@ struct bytes domains_bytes(const struct domains *d);
 struct domain_offer {
     uint8_t challenge[ID_SIZE], keyring_id[ID_SIZE], lk_pub[32];
     uint64_t policies;
+    const uint8_t *kem; /* the core's ML-KEM key, borrowed; NULL in suite 1 */
 };
 #define DOMAIN_OFFER_HEAD 80u
 #define DOMAIN_MAC ((size_t)32)
-/* Writes DOMAIN_OFFER_HEAD + d->count * DOMAIN_MAC bytes. */
+size_t domain_offer_size(const struct domain_offer *offer, unsigned domains);
 enum err domain_offer_write(const struct domain_offer *offer,
                             const struct domains *d,
                             uint8_t *out) MUST_USE;
@@ -44,10 +45,14 @@ enum err domain_offer_check(struct bytes encoded,
 
 /* The head of a transfer repeats the offer, and adds the source's ephemeral key. */
 struct domain_transfer {
+    uint8_t lead[LIMIT_KEM_LEAD]; /* zero in suite 1 */
     uint8_t head[CONTAINER_TRANSFER_HEAD];
     uint8_t domain_id[ID_SIZE];
     uint8_t key[CRYPT_KEY];
 };
+bool domain_transfer_is_hybrid(const struct domain_transfer *t);
+/* What precedes the container. Borrows from t. */
+struct bytes domain_transfer_front(const struct domain_transfer *t);
 void domain_transfer_wipe(struct domain_transfer *t);
 #define DOMAIN_TRANSFER_SCOPED __attribute__((cleanup(domain_transfer_wipe))) struct domain_transfer
 enum err domain_send(const struct domain *common,
@@ -67,7 +72,7 @@ enum err domain_transfer_parse(struct bytes transfer,
                                struct bytes *container) MUST_USE;
 /* Sets t->key. The offer is authentic once that key has opened the container. ERR_DOMAIN. */
 enum err domain_receive(const struct domains *d,
-                        const uint8_t lk_private[32],
+                        struct hybrid_private own,
                         struct domain_transfer *t,
                         struct domain_offer *offer) MUST_USE;
 

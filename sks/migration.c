@@ -9,20 +9,20 @@
 #include "sks/wipe.h"
 
 #define FIXED ((size_t)4 * CRYPT_KEY)
-_Static_assert(KEY_BOX_AROUND + FIXED + LIMIT_RECORD <= LIMIT_BACKUP_BOX, "it fits");
+_Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_RECORD <= LIMIT_BACKUP_BOX, "it fits");
 
 void migration_box_wipe(struct migration_box *b)
 {
     bytes_wipe(b, sizeof(*b));
 }
 
-size_t migration_box_size(const struct migration_box *b)
+size_t migration_box_size(const struct migration_box *b, bool hybrid)
 {
-    return KEY_BOX_AROUND + FIXED + b->record_size;
+    return key_box_around(hybrid) + FIXED + b->record_size;
 }
 
 enum err migration_box_seal(const struct migration_box *b,
-                            const uint8_t ak_pub[32],
+                            struct hybrid_public to,
                             struct bytes clear,
                             uint8_t *out)
 {
@@ -33,22 +33,22 @@ enum err migration_box_seal(const struct migration_box *b,
     memcpy(plain.data + 64, b->ks, CRYPT_KEY);
     memcpy(plain.data + 96, b->pub, CRYPT_KEY);
     memcpy(plain.data + FIXED, b->record, b->record_size);
-    return key_box_seal("house", ak_pub, clear, secret_bytes(&plain), out);
+    return key_box_seal("house", to, clear, secret_bytes(&plain), out);
 }
 
 enum err migration_box_open(struct bytes sealed,
-                            const uint8_t ak_private[32],
+                            struct hybrid_private own,
                             struct bytes clear,
                             struct migration_box *out)
 {
     SECRET_SCOPED plain = { 0 };
-    if (sealed.size <= KEY_BOX_AROUND + FIXED ||
-        sealed.size > KEY_BOX_AROUND + FIXED + LIMIT_RECORD) {
+    const size_t around = key_box_around(own.seed != NULL);
+    if (sealed.size <= around + FIXED || sealed.size > around + FIXED + LIMIT_RECORD) {
         return ERR_MALFORMED;
     }
-    const size_t size = sealed.size - KEY_BOX_AROUND;
+    const size_t size = sealed.size - around;
     TRY(secret_alloc(&plain, size));
-    TRY(key_box_open("house", ak_private, clear, sealed, plain.data));
+    TRY(key_box_open("house", own, clear, sealed, plain.data));
     memcpy(out->rows_key, plain.data, CRYPT_KEY);
     memcpy(out->record_key, plain.data + 32, CRYPT_KEY);
     memcpy(out->ks, plain.data + 64, CRYPT_KEY);

@@ -6,7 +6,7 @@
 #ifndef RINGKEEP_SKS_MIGRATION_H
 #define RINGKEEP_SKS_MIGRATION_H
 
-#include "base/crypt/crypt.h"
+#include "base/crypt/hybrid.h"
 #include "base/limits.h"
 
 struct migration_box {
@@ -17,16 +17,16 @@ struct migration_box {
     uint8_t record[LIMIT_RECORD];
 };
 void migration_box_wipe(struct migration_box *b);
-size_t migration_box_size(const struct migration_box *b); /* size when sealed */
+size_t migration_box_size(const struct migration_box *b, bool hybrid); /* size when sealed */
 /* `clear` is the file's header and request, which record migration_box_size. out receives that many
  * bytes. */
 enum err migration_box_seal(const struct migration_box *b,
-                            const uint8_t ak_pub[32],
+                            struct hybrid_public to,
                             struct bytes clear,
                             uint8_t *out) MUST_USE;
 /* ERR_MALFORMED, ERR_BAD_TAG. */
 enum err migration_box_open(struct bytes sealed,
-                            const uint8_t ak_private[32],
+                            struct hybrid_private own,
                             struct bytes clear,
                             struct migration_box *out) MUST_USE;
 

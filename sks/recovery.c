@@ -11,7 +11,8 @@
 /* CUK, DK, domain id, chunk key, SMK set, sizes of membership list and record */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
 #define AT_SIZES (FIXED - 8u)
-_Static_assert(KEY_BOX_AROUND + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <= LIMIT_BACKUP_BOX,
+_Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <=
+                   LIMIT_BACKUP_BOX,
                "it fits");
 
 void recovery_key_wipe(struct recovery_key *key)
@@ -36,6 +37,8 @@ enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
     const struct bytes context = bytes_of(whose, sizeof(whose));
     TRY(crypt_hk(key, none, "recovery", context, out->ak_private, 32));
     TRY(crypt_hk(key, none, "heir", context, out->id_private, 32));
+    TRY(crypt_hk(key, none, "recovery-kem", context, out->kem_seed, HYBRID_SEED));
+    out->hybrid = false;
     TRY(x25519_public(out->ak_private, out->ak_pub));
     return ed25519_public(out->id_private, out->id_pub);
 }
@@ -84,7 +87,8 @@ enum err membership_put_recovery(struct membership *r,
                                  const struct recovery_key *key,
                                  const uint8_t share_manifest_hash[32])
 {
-    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_REMOVED, .suite = BLOB_SUITE };
+    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_REMOVED,
+                                       .suite = key->hybrid ? 2 : BLOB_SUITE };
     take_out_recovery(r);
     TRY(membership_make_space(r));
     r->version++;
@@ -101,9 +105,9 @@ enum err membership_put_recovery(struct membership *r,
 /* -- the box -------------------------------------------------------------------------------------
  */
 
-size_t recovery_box_size(const struct recovery_box *b)
+size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
 {
-    return KEY_BOX_AROUND + FIXED + b->membership_size + b->record_size;
+    return key_box_around(hybrid) + FIXED + b->membership_size + b->record_size;
 }
 
 static void encode(const struct recovery_box *b, uint8_t *out)
@@ -143,27 +147,28 @@ static enum err decode(struct bytes plain, struct recovery_box *out)
 }
 
 enum err recovery_box_seal(const struct recovery_box *b,
-                           const uint8_t ak_pub[32],
+                           struct hybrid_public to,
                            struct bytes clear,
                            uint8_t *out)
 {
     SECRET_SCOPED plain = { 0 };
-    TRY(secret_alloc(&plain, recovery_box_size(b) - KEY_BOX_AROUND));
+    TRY(secret_alloc(&plain, FIXED + b->membership_size + b->record_size));
     encode(b, plain.data);
-    return key_box_seal("backup", ak_pub, clear, secret_bytes(&plain), out);
+    return key_box_seal("backup", to, clear, secret_bytes(&plain), out);
 }
 
 enum err recovery_box_open(struct bytes sealed,
-                           const uint8_t ak_private[32],
+                           struct hybrid_private own,
                            struct bytes clear,
                            struct recovery_box *out)
 {
     SECRET_SCOPED plain = { 0 };
-    if (sealed.size < KEY_BOX_AROUND + FIXED || sealed.size > LIMIT_BACKUP_BOX) {
+    const size_t around = key_box_around(own.seed != NULL);
+    if (sealed.size < around + FIXED || sealed.size > LIMIT_BACKUP_BOX) {
         return ERR_MALFORMED;
     }
-    const size_t size = sealed.size - KEY_BOX_AROUND;
+    const size_t size = sealed.size - around;
     TRY(secret_alloc(&plain, size));
-    TRY(key_box_open("backup", ak_private, clear, sealed, plain.data));
+    TRY(key_box_open("backup", own, clear, sealed, plain.data));
     return decode(secret_bytes(&plain), out);
 }

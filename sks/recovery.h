@@ -15,6 +15,8 @@
 struct recovery_key {
     uint8_t ak_private[32], ak_pub[32]; /* X25519: backups are sealed to it */
     uint8_t id_private[32], id_pub[32]; /* Ed25519: signs the member list after a restore */
+    uint8_t kem_seed[HYBRID_SEED];      /* ML-KEM, for backups of suite 2 */
+    bool hybrid;                        /* its share manifest has the ML-KEM public key */
 };
 void recovery_key_wipe(struct recovery_key *key);
 enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
@@ -36,16 +38,16 @@ struct recovery_box {
     uint8_t membership[LIMIT_MEMBERSHIP], record[LIMIT_RECORD]; /* both sealed */
 };
 void recovery_box_wipe(struct recovery_box *b);
-size_t recovery_box_size(const struct recovery_box *b); /* size when sealed */
+size_t recovery_box_size(const struct recovery_box *b, bool hybrid); /* size when sealed */
 /* `clear` is the backup's header and share manifest, which record recovery_box_size. out receives
  * that many bytes. */
 enum err recovery_box_seal(const struct recovery_box *b,
-                           const uint8_t ak_pub[32],
+                           struct hybrid_public to,
                            struct bytes clear,
                            uint8_t *out) MUST_USE;
 /* ERR_MALFORMED, ERR_BAD_TAG, ERR_BAD_CONTENT. */
 enum err recovery_box_open(struct bytes sealed,
-                           const uint8_t ak_private[32],
+                           struct hybrid_private own,
                            struct bytes clear,
                            struct recovery_box *out) MUST_USE;
 

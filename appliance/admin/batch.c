@@ -197,7 +197,7 @@ static bool take_items(struct admin_request *r, struct batch *b)
     for (size_t i = 0; i < m->n_envelopes; i++) {
         const Ringkeep__AdminEnvelope *e = m->envelopes[i];
         if (strcmp(e->purpose, "password") == 0 && sealed < b->count &&
-            e->challenge.len == ID_SIZE && e->envelope.len == ENVELOPE_PIN) {
+            e->challenge.len == ID_SIZE && envelope_pin_fits(e->envelope.len)) {
             b->item[sealed++].envelope = e;
         }
     }

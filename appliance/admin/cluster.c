@@ -60,6 +60,9 @@ static void on_challenge(struct admin_request *r, const struct core_reply *core)
     admin_data(r, "core", bytes_of(s->core_id, sizeof s->core_id));
     admin_data(r, "cluster", bytes_of(s->cluster_id, sizeof s->cluster_id));
     admin_number(r, "state", s->state);
+    if (core->section[CORE_OUT(CHALLENGE, offer)].size > 0) {
+        admin_data(r, "suite_offer", core->section[CORE_OUT(CHALLENGE, offer)]);
+    }
     if (core->section[CORE_OUT(CHALLENGE, login_key)].size > 0) {
         admin_data(r, "login_key", core->section[CORE_OUT(CHALLENGE, login_key)]);
         admin_data(r, "identities", core->section[CORE_OUT(CHALLENGE, identities)]);

@@ -111,6 +111,9 @@ static const struct {
     { "smk restore", ERR_NO_QUORUM,
       "no quorum without the lost members: stop this member and run ringkeep cluster recover first "
       "(docs/operations/disaster-recovery.md)" },
+    { "cluster suite", ERR_KEY_AUTH,
+      "the shares are too few, or not those of the present recovery key; nothing was changed" },
+    { "cluster suite", ERR_NOTFOUND, "the cluster has no recovery key: omit --share" },
     { "smk backup", ERR_POLICY,
       "exporting the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)" },
     { "smk backup", ERR_FULL,

@@ -367,7 +367,7 @@ enum err admin_envelope(const struct admin_request *r,
     for (size_t i = 0; i < m->n_envelopes; i++) {
         const Ringkeep__AdminEnvelope *e = m->envelopes[i];
         if (strcmp(e->purpose, purpose) == 0) {
-            if (e->challenge.len != ID_SIZE || e->envelope.len != ENVELOPE_PIN) {
+            if (e->challenge.len != ID_SIZE || !envelope_pin_fits(e->envelope.len)) {
                 return ERR_USAGE;
             }
             *challenge = wire_bytes(e->challenge);

@@ -10,6 +10,7 @@
 #include "appliance/admin/deletion.h"
 #include "appliance/admin/handlers.h"
 #include "appliance/admin/reachability.h"
+#include "appliance/admin/suite.h"
 #include "appliance/backup/backup.h"
 #include "appliance/request/client_listener.h"
 #include "appliance/state/catalogue.h"
@@ -60,6 +61,7 @@ static void put_core(struct admin_request *r)
     }
     admin_text(r, "self_test", s->unhealthy != 0 ? "FAILED" : "passed");
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
+    admin_put_suite(r);
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
     const char *apart = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
     admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : apart);

@@ -174,7 +174,7 @@ static enum err parse_import(struct request *r, struct create_op *op)
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
     op->count = 1;
     if (m->challenge.len != ID_SIZE || m->envelope.len < ENVELOPE_IMPORT_OVERHEAD ||
-        m->envelope.len > ENVELOPE_IMPORT_MAX) {
+        m->envelope.len > ENVELOPE_IMPORT_MAX + hybrid_lead(wire_bytes(m->envelope))) {
         return ERR_MALFORMED;
     }
     if (!m->token) {

@@ -407,7 +407,7 @@ static enum err begin(struct request *r, struct login_op *op)
 {
     const Ringkeep__Login *m = r->message;
     TRY(wire_copy(m->keyring_id, op->turn.keyring_id, ID_SIZE));
-    if (m->challenge.len != ID_SIZE || m->envelope.len != ENVELOPE_PIN ||
+    if (m->challenge.len != ID_SIZE || !envelope_pin_fits(m->envelope.len) ||
         m->request_id.len != ID_SIZE) {
         return ERR_MALFORMED;
     }

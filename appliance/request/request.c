@@ -118,6 +118,9 @@ static enum err known_to(const struct client *c, enum err e)
     if (c->minor < MINOR_WITH_APPROVALS && (e == ERR_KEY_BOUND || e == ERR_MODULE_ABSENT)) {
         return ERR_KEY_USAGE;
     }
+    if (c->minor < MINOR_WITH_APPROVALS && e == ERR_SUITE) {
+        return ERR_POLICY;
+    }
     return c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY) ? ERR_MECHANISM : e;
 }
 

@@ -142,7 +142,7 @@ void op_role_set(struct request *r)
 {
     const Ringkeep__RoleSet *m = r->message;
     struct core_request q = { .command = CORE_KEYRING_ROLE_SET, .number = m->role };
-    if (m->challenge.len != ID_SIZE || m->envelope.len != ENVELOPE_PIN || m->role < ROLE_KRCO ||
+    if (m->challenge.len != ID_SIZE || !envelope_pin_fits(m->envelope.len) || m->role < ROLE_KRCO ||
         m->role > ROLE_CU) {
         request_fail(r, ERR_MALFORMED);
         return;
@@ -174,7 +174,7 @@ void op_init_token(struct request *r)
 {
     const Ringkeep__InitToken *m = r->message;
     struct core_request q = { .command = CORE_KEYRING_INIT_TOKEN };
-    if (m->challenge.len != ID_SIZE || m->envelope.len != ENVELOPE_PIN) {
+    if (m->challenge.len != ID_SIZE || !envelope_pin_fits(m->envelope.len)) {
         request_fail(r, ERR_MALFORMED);
         return;
     }

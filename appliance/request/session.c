@@ -9,6 +9,7 @@
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
 #include "keyring/store/query.h"
+#include "proto/suite.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -214,6 +215,14 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
         request_fail(r, e);
         return;
     }
+    const Ringkeep__Challenge *m = r->message;
+    const struct bytes offer = core->section[CORE_OUT(CHALLENGE, offer)];
+    if (!m->has_probe && suite_offer_level(offer) == SUITE_REQUIRED) {
+        request_fail(r, ERR_SUITE); /* before the client seals a password in suite 1 */
+        return;
+    }
+    reply.has_suite_offer = m->has_probe && offer.size > 0;
+    reply.suite_offer = wire_data(offer);
     reply.has_challenge = 1;
     reply.challenge = wire_data(core->section[CORE_OUT(CHALLENGE, challenge)]);
     reply.has_login_key = 1;
@@ -229,7 +238,13 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
 
 void op_challenge(struct request *r)
 {
-    const struct core_request q = { .command = CORE_CHALLENGE };
+    const Ringkeep__Challenge *m = r->message;
+    const struct core_request q = { .command = CORE_CHALLENGE,
+                                    .section = { wire_bytes(m->probe) } };
+    if (m->has_probe && m->probe.len != 32) {
+        request_fail(r, ERR_MALFORMED);
+        return;
+    }
     request_core(r, &q, on_challenge);
 }
 

@@ -137,6 +137,8 @@ static const struct advice advices[] = {
     { ERR_PED_SCOPE, "ask them again with a new credential" },
     { ERR_TAMPERED, "inspect its machine, then have the HSM SO run ringkeep tamper clear" },
     { ERR_ONLY_COPY, "first add a member, or create a recovery key and a backup" },
+    { ERR_SUITE, "suite 2 is required: use release 0.4.0 with OpenSSL 3.5 (Debian 13) and log in "
+                 "again; another cluster needs ringkeep cluster suite 2" },
     { ERR_STC_REQUIRED, "set stc = yes in the client's configuration" },
     { ERR_STC_IDENTITY, "ask the KRSO to run ringkeep stc register" },
     { ERR_STC_CHANNEL, "if this repeats, treat the member's daemon as compromised" },

@@ -19,7 +19,7 @@ struct sealed {
     uint8_t ts[ENVELOPE_TS];     /* one for all: sets stand by right of the login */
     bool delegation[CLI_LOGINS]; /* a delegation token instead of a password */
     uint8_t challenge[CLI_LOGINS][ID_SIZE];
-    uint8_t envelope[CLI_LOGINS][ENVELOPE_PIN];
+    uint8_t envelope[CLI_LOGINS][LIMIT_PIN_ENVELOPE];
     Ringkeep__AdminEnvelope message[CLI_LOGINS];
     Ringkeep__AdminEnvelope *pointer[CLI_LOGINS];
 };
@@ -78,7 +78,7 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
                        x->envelope[i]));
     memcpy(x->challenge[i], c.challenge, ID_SIZE);
     x->message[i].challenge = client_pb_of(x->challenge[i], ID_SIZE);
-    x->message[i].envelope = client_pb_of(x->envelope[i], ENVELOPE_PIN);
+    x->message[i].envelope = client_pb_of(x->envelope[i], c.envelope_size);
     return ERR_OK;
 }
 

@@ -9,11 +9,13 @@
 #include "client/cli/internal.h"
 #include "proto/envelope_purpose.h"
 #include "proto/role.h"
+#include "proto/suite.h"
 
 void cli_challenge_drop(struct cli_challenge *c)
 {
     buf_drop(&c->login_key);
     buf_drop(&c->identities);
+    buf_drop(&c->suite_offer);
 }
 
 static enum err copy_field(const struct cli_reply *r,
@@ -46,6 +48,7 @@ enum err challenge_get(struct cli *s, struct cli_challenge *out)
         memcpy(out->cluster_id, cluster->data.data, ID_SIZE);
     }
     TRY(copy_field(&r, "login_key", ENVELOPE_LOGIN_KEY, &out->login_key));
+    TRY(copy_field(&r, "suite_offer", LIMIT_KEM_OFFER, &out->suite_offer));
     return copy_field(&r, "identities", ENVELOPE_IDENTITIES_MAX, &out->identities);
 }
 
@@ -109,14 +112,43 @@ bool challenge_delegation(const struct command_login *login,
     return true;
 }
 
+/* A core outside any cluster may be about to join or restore one of suite 2, so it gets suite 2 if
+ * it offers it. `cluster suite` never sends recovery shares (role 0) in suite 1. */
+static enum err choose_suite(struct cli *s,
+                             const struct cli_challenge *c,
+                             unsigned role,
+                             struct suite_offer *offer,
+                             bool *hybrid)
+{
+    const struct bytes given = buf_bytes(&c->suite_offer);
+    const bool valid = suite_offer_read_signed(given, c->core.id_pub, offer) == ERR_OK;
+    const unsigned level = suite_offer_level(given);
+    const bool raises = s->command != NULL && strcmp(s->command->name, "cluster suite") == 0;
+    const bool early = raises || bytes_all_zero(bytes_of(c->cluster_id, ID_SIZE));
+    *hybrid = false;
+    if (hybrid_available()) {
+        TRY(known_cores_suite(s, &c->core, valid && level != SUITE_CLASSICAL, hybrid));
+        *hybrid = *hybrid || level != SUITE_CLASSICAL || (early && given.size > 0);
+    }
+    if (*hybrid && !valid) {
+        return cli_error(s, ERR_DOWNGRADE, "%s", err_text(ERR_DOWNGRADE));
+    }
+    if (!*hybrid && (level == SUITE_REQUIRED || (raises && role == 0))) {
+        return cli_error(s, ERR_SUITE,
+                         "suite 2 is required, so no secret was sent: use OpenSSL 3.5 (Debian 13) "
+                         "on this host and on the member");
+    }
+    return ERR_OK;
+}
+
 enum err challenge_seal(struct cli *s,
-                        const struct cli_challenge *c,
+                        struct cli_challenge *c,
                         const struct command_login *login,
                         const struct cli_password *p,
                         const struct cli_password *fresh,
                         const uint8_t ts[ENVELOPE_TS],
                         const uint8_t *keyring_id,
-                        uint8_t out[ENVELOPE_PIN])
+                        uint8_t out[LIMIT_PIN_ENVELOPE])
 {
     struct envelope_context context;
     struct envelope_pin pin = { 0 };
@@ -131,6 +163,10 @@ enum err challenge_seal(struct cli *s,
     } else {
         memcpy(recipient, c->core.ak_pub, sizeof(recipient));
     }
+    struct suite_offer offer;
+    bool hybrid = false;
+    TRY(choose_suite(s, c, login->role, &offer, &hybrid));
+    c->envelope_size = envelope_pin_size(hybrid);
     fill_context(c, login, keyring_id, &context);
     envelope_pin_context(&context, packed);
     enum err e = login->set ? envelope_pin_fill(ENVELOPE_SET, none, secret, ts, &pin)
@@ -141,7 +177,8 @@ enum err challenge_seal(struct cli *s,
                                                                        : (unsigned)ENVELOPE_LOGIN,
                            secret, none, ts, &pin);
     if (e == ERR_OK) {
-        e = envelope_pin_seal(recipient, packed, &pin, out);
+        e = envelope_pin_seal_to((struct hybrid_public){ recipient, hybrid ? offer.kem : NULL },
+                                 packed, &pin, out);
     }
     envelope_pin_wipe(&pin);
     return e == ERR_OK ? e

@@ -187,6 +187,7 @@ enum err cli_seal(struct cli *s);
 enum err cli_shell(struct cli *s);
 enum err cli_approval_rule(struct cli *s);
 enum err cli_approval_remove_rule(struct cli *s);
+enum err cli_cluster_suite(struct cli *s);
 enum err cli_approval_show(struct cli *s);
 enum err cli_approval_vote(struct cli *s);
 enum err cli_delegate(struct cli *s);

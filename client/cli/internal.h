@@ -120,6 +120,11 @@ struct known_core {
 enum err known_cores_check(struct cli *s, const struct known_core *core) MUST_USE;
 /* After init: what was known of this socket is replaced. */
 enum err known_cores_replace(struct cli *s, const struct known_core *core) MUST_USE;
+/* Reports whether suite 2 is pinned for this core. With `pin`, pins it for later commands. */
+enum err known_cores_suite(struct cli *s,
+                           const struct known_core *core,
+                           bool pin,
+                           bool *pinned) MUST_USE;
 /* Finds by core id anywhere in the file. */
 bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32]);
 
@@ -128,7 +133,8 @@ struct cli_challenge {
     struct known_core core;
     uint8_t challenge[ID_SIZE];
     uint8_t cluster_id[ID_SIZE]; /* zero: no cluster yet */
-    struct buf login_key, identities;
+    struct buf login_key, identities, suite_offer;
+    size_t envelope_size; /* set by challenge_seal */
 };
 void cli_challenge_drop(struct cli_challenge *c);
 #define CHALLENGE_SCOPED __attribute__((cleanup(cli_challenge_drop))) struct cli_challenge
@@ -148,13 +154,13 @@ bool challenge_delegation(const struct command_login *login,
 /* Seals one of a command's passwords, together with `fresh` for a change. keyring_id is for keyring
  * roles. */
 enum err challenge_seal(struct cli *s,
-                        const struct cli_challenge *c,
+                        struct cli_challenge *c,
                         const struct command_login *login,
                         const struct cli_password *p,
                         const struct cli_password *fresh,
                         const uint8_t ts[ENVELOPE_TS],
                         const uint8_t *keyring_id,
-                        uint8_t out[ENVELOPE_PIN]) MUST_USE;
+                        uint8_t out[LIMIT_PIN_ENVELOPE]) MUST_USE;
 
 /* -- daemon commands (admin_command.c) ---------------------------------------------------- */
 #define CLI_EXTRAS 8u

@@ -161,13 +161,12 @@ static bool copy_entry(void *arg, const struct entry *e, const char *line)
     return w->error == ERR_OK;
 }
 
-enum err known_cores_replace(struct cli *s, const struct known_core *core)
+static enum err put_entry(struct cli *s, const struct known_core *core, const char *socket)
 {
     BUF_SCOPED content = { 0 };
-    char path[PATH_MAX], socket[PATH_MAX];
+    char path[PATH_MAX];
     char hex_core[HEX_CORE + 1], hex_id[HEX_KEY + 1], hex_ak[HEX_KEY + 1], line[LINE_LIMIT];
     TRY(file_path(s, path, true));
-    socket_name(s, core, socket);
     struct rewrite w = { socket, &content, ERR_OK };
     TRY(each_entry(s, path, copy_entry, &w));
     TRY(w.error);
@@ -177,6 +176,28 @@ enum err known_cores_replace(struct cli *s, const struct known_core *core)
                    hex_from(bytes_of(core->ak_pub, 32), hex_ak), socket);
     TRY(buf_append(&content, bytes_of_text(line), FILE_LIMIT));
     return cli_file_write(s, path, buf_bytes(&content), 0600, true);
+}
+
+enum err known_cores_replace(struct cli *s, const struct known_core *core)
+{
+    char socket[PATH_MAX];
+    socket_name(s, core, socket);
+    return put_entry(s, core, socket);
+}
+
+/* The pin is one more line of the same form, so older releases still read the file. */
+enum err known_cores_suite(struct cli *s, const struct known_core *core, bool pin, bool *pinned)
+{
+    char path[PATH_MAX], hex[HEX_CORE + 1], name[sizeof hex + 16];
+    struct search x = { .socket = name };
+    (void)snprintf(name, sizeof name, "suite 2 of core %s",
+                   hex_from(bytes_of(core->core_id, ID_SIZE), hex));
+    TRY(file_path(s, path, false));
+    TRY(each_entry(s, path, match_entry, &x));
+    *pinned = x.found;
+    /* A read-only file must not stop commands that worked before. */
+    return pin && !x.found && !s->confined && access(path, W_OK) == 0 ? put_entry(s, core, name)
+                                                                      : ERR_OK;
 }
 
 void format_fingerprint(const uint8_t id_pub[32], char out[FINGERPRINT_TEXT])

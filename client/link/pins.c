@@ -59,6 +59,11 @@ bool client_pins_older(const struct envelope_pinned *a, const struct envelope_pi
            a->identities.membership_version < b->identities.membership_version;
 }
 
+void client_pins_raise(struct envelope_pinned *p, uint8_t suite)
+{
+    p->suite = suite > p->suite ? suite : p->suite;
+}
+
 static enum err write_new(int fd, struct bytes data)
 {
     enum err e = fchmod(fd, S_IRUSR | S_IWUSR) == 0 ? ERR_OK : ERR_IO;
@@ -75,10 +80,11 @@ enum err client_pins_save(const char *path, const struct envelope_pinned *p)
 {
     uint8_t content[CLIENT_PINS_MAX];
     char temporary[1100];
-    struct envelope_pinned there;
+    struct envelope_pinned there, next = *p;
     if (client_pins_load(path, &there) == ERR_OK && client_pins_older(p, &there)) {
         return ERR_OK;
     }
+    client_pins_raise(&next, there.suite);
     const int n = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     if (n < 0 || (size_t)n >= sizeof(temporary)) {
         return ERR_TOO_LARGE;
@@ -87,7 +93,7 @@ enum err client_pins_save(const char *path, const struct envelope_pinned *p)
     if (fd < 0) {
         return syserr("write %s", path);
     }
-    enum err e = write_new(fd, bytes_of(content, client_pins_encode(p, content)));
+    enum err e = write_new(fd, bytes_of(content, client_pins_encode(&next, content)));
     if (e == ERR_OK && rename(temporary, path) != 0) {
         e = ERR_IO;
     }

@@ -13,5 +13,7 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out) MUST_US
 enum err client_pins_save(const char *path, const struct envelope_pinned *p) MUST_USE;
 /* True if a has an older login key or membership list than b. */
 bool client_pins_older(const struct envelope_pinned *a, const struct envelope_pinned *b);
+/* The pinned suite level never falls. */
+void client_pins_raise(struct envelope_pinned *p, uint8_t suite);
 
 #endif

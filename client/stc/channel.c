@@ -14,6 +14,7 @@
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "proto/stc/handshake.h"
+#include "proto/suite.h"
 
 _Static_assert(STC_SLOTS == LIMIT_REQUESTS_PER_CONNECTION,
                "a connection's slots are the channel's");
@@ -70,7 +71,8 @@ enum err client_stc_hello(struct ringkeep_client *c,
     ch->memory = memory;
     client_stc_release(&t->channel);
     t->channel = client_stc_share(ch);
-    ch->handshake.suite = STC_X25519;
+    ch->handshake.suite =
+        c->pins.suite != SUITE_CLASSICAL && hybrid_available() ? STC_HYBRID : STC_X25519;
     memcpy(ch->handshake.ts, login->ts, ENVELOPE_TS);
     TRY(crypt_random(ch->handshake.seed, STC_SEED));
     TRY(aead_open(&ch->requests));

@@ -6,12 +6,11 @@
 #include <string.h>
 
 #include "hsm-sim/approval/quorum.h"
-#include "hsm-sim/login/password.h"
+#include "hsm-sim/login/recovery_shares.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/seen.h"
 #include "proto/account.h"
-#include "proto/backup/share.h"
 #include "sks/recovery.h"
 
 /* -- the recovery shares -- */
@@ -29,52 +28,22 @@ static enum err recovery_public(const struct keymgr *k, uint8_t out[32])
     return ERR_OK;
 }
 
-struct shares {
-    struct envelope_pin pin;
-    struct shamir_share share[LIMIT_SHARES_NEEDED];
-    uint8_t secret[SHAMIR_SECRET];
-    struct recovery_key key;
-};
-
-static void shares_wipe(struct shares *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
-
 /* Only the recovery key from the rule's time counts: the PO may be able to create another. */
 static enum err check_shares(struct keymgr_call *call, const struct approval_rule *rule)
 {
     struct keymgr *k = call->k;
-    __attribute__((cleanup(shares_wipe))) struct shares s = { 0 };
-    struct keymgr_handle *handle = NULL;
+    __attribute__((cleanup(recovery_key_wipe))) struct recovery_key key = { 0 };
     uint8_t current[32];
-    const struct keymgr_envelope e = {
+    const struct keymgr_recovery_shares shares = {
         .challenge = call->request->section[CORE_IN(APPROVAL_RULE, challenge)],
         .envelope = call->request->section[CORE_IN(APPROVAL_RULE, envelope)],
-        .command = ENVELOPE_SET,
-        .kr_id = k->state.core_id,
+        .smk_id = call->request->section[CORE_IN(APPROVAL_RULE, recovery_smk_id)],
     };
     TRY(recovery_public(k, current));
     if (!approval_names(rule->recovery) || !keymgr_same_id(rule->recovery, current)) {
         return ERR_WRONG_KEY;
     }
-    TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
-    TRY(keymgr_envelope_open(k, &e, &s.pin));
-    TRY(keymgr_set_check(k, handle, &s.pin));
-    const struct bytes given = keymgr_new_pin(&s.pin);
-    const size_t count = given.size / BACKUP_SHARE_SENT;
-    if (count == 0 || count > LIMIT_SHARES_NEEDED || given.size % BACKUP_SHARE_SENT != 0) {
-        return ERR_MALFORMED;
-    }
-    for (size_t i = 0; i < count; i++) {
-        s.share[i].x = given.data[i * BACKUP_SHARE_SENT];
-        memcpy(s.share[i].y, given.data + i * BACKUP_SHARE_SENT + 1, SHAMIR_SECRET);
-    }
-    TRY(shamir_join(s.share, (unsigned)count, s.secret));
-    const struct bytes then = call->request->section[CORE_IN(APPROVAL_RULE, recovery_smk_id)];
-    TRY(recovery_key_make(s.secret, k->state.cluster_id,
-                          then.size == ID_SIZE ? then.data : k->smk_id, &s.key));
-    return keymgr_same_key(s.key.ak_pub, current) ? ERR_OK : ERR_KEY_AUTH;
+    return keymgr_recovery_join(call, &shares, current, &key);
 }
 
 /* -- changing a rule -- */

@@ -12,6 +12,7 @@
 #include "hsm-sim/login/officer.h"
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/tamper/tamper.h"
@@ -34,6 +35,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
         .locked = k->locked,
         .policies = keymgr_policies_number(k),
         .unhealthy = k->unhealthy,
+        .suite = (uint8_t)keymgr_suite(k),
         .clock_ahead_s = keymgr_clock_ahead_s(k),
     };
     memcpy(s.core_id, k->state.core_id, ID_SIZE);
@@ -43,6 +45,8 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(s.smk_id, k->smk_id, ID_SIZE);
     if (keymgr_state_membership(&k->state, &membership) == ERR_OK) {
         s.membership_version = membership.version;
+        s.backup_suite =
+            s.suite != SUITE_CLASSICAL ? keymgr_suite_of_backups(&k->state.home, &membership) : 0;
     }
     tamper_put_status(k, &s);
     core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));

@@ -8,6 +8,7 @@
 #include "hsm-sim/login/password.h"
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/time.h"
 
 #define LOGIN_KEY_S 3600u /* an older statement is signed again */
@@ -58,6 +59,16 @@ enum err keymgr_identity_login_key(struct keymgr_call *call, struct keymgr_out *
     return keymgr_login_key(call->k, keymgr_out_space(out, ENVELOPE_LOGIN_KEY));
 }
 
+static enum err put_offer(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct bytes probe = call->request->section[CORE_IN(CHALLENGE, probe)];
+    while (out->count < CORE_OUT(CHALLENGE, offer)) {
+        (void)keymgr_out_space(out, 0);
+    }
+    return keymgr_suite_offer(call->k, probe.size == 32 && call->k->authorized ? probe.data : NULL,
+                              keymgr_out_space(out, LIMIT_KEM_OFFER));
+}
+
 enum err keymgr_identity_challenge(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -74,5 +85,5 @@ enum err keymgr_identity_challenge(struct keymgr_call *call, struct keymgr_out *
         keymgr_out_put(out, i, size);
         keymgr_out_put(out, signature, sizeof signature);
     }
-    return ERR_OK;
+    return keymgr_suite_able(k) ? put_offer(call, out) : ERR_OK;
 }

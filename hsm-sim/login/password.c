@@ -7,6 +7,7 @@
 #include "hsm-sim/state/answer.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/share.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/ticket_keys.h"
 #include "proto/password.h"
 
@@ -91,7 +92,7 @@ enum err keymgr_envelope_open(struct keymgr *k,
 {
     struct envelope_context context = { .role = e->role };
     uint8_t bound[ENVELOPE_PIN_CONTEXT];
-    if (e->challenge.size != ID_SIZE || e->envelope.size != ENVELOPE_PIN) {
+    if (e->challenge.size != ID_SIZE || !envelope_pin_fits(e->envelope.size)) {
         return ERR_MALFORMED;
     }
     memcpy(context.challenge, e->challenge.data, ID_SIZE);
@@ -104,9 +105,12 @@ enum err keymgr_envelope_open(struct keymgr *k,
     }
     envelope_pin_context(&context, bound);
     enum err cause = keymgr_challenge_spend(k, context.challenge);
+    const bool hybrid = e->envelope.size == envelope_pin_size(true);
+    cause = cause == ERR_OK ? keymgr_suite_allow(k, hybrid) : cause;
     if (cause == ERR_OK) {
         const uint8_t *key = e->by_lk ? k->set.lk_private : k->state.ak_private;
-        cause = envelope_pin_open(e->envelope, key, bound, out);
+        const struct hybrid_private own = { key, hybrid ? k->kem_seed : NULL };
+        cause = envelope_pin_open_as(e->envelope, own, bound, out);
         cause = cause != ERR_OK && e->by_lk && keymgr_login_key_is_new(k) ? ERR_LAGGING : cause;
     }
     cause = cause == ERR_OK ? check_purpose(k, e, out) : cause;

@@ -12,6 +12,7 @@
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/shares.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/ticket_keys.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/stc/channels.h"
@@ -325,7 +326,10 @@ enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *
     struct keymgr_handle *h = NULL;
     uint8_t context[ENVELOPE_IMPORT_CONTEXT];
     uint8_t key[CRYPT_KEY];
-    TRY(keymgr_section(q, 0, 32));
+    const struct bytes share = q->section[CORE_IN(IMPORT_KEY, share)];
+    const bool hybrid = share.size == HYBRID_SHARE;
+    const struct hybrid_private own = { k->set.lk_private, hybrid ? k->kem_seed : NULL };
+    TRY(keymgr_section(q, 0, hybrid_share_size(hybrid)));
     TRY(keymgr_section(q, 1, ID_SIZE));
     TRY(keymgr_section(q, 2, 32));
     TRY(keymgr_session(k, q->handle, &h));
@@ -333,10 +337,10 @@ enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *
         return ERR_LOGIN_REQUIRED;
     }
     enum err e = keymgr_challenge_spend(k, q->section[CORE_IN(IMPORT_KEY, challenge)].data);
+    e = e == ERR_OK ? keymgr_suite_allow(k, hybrid) : e;
     if (e == ERR_OK) {
         import_context(k, h, q, context);
-        e = envelope_import_key(q->section[CORE_IN(IMPORT_KEY, ephemeral_key)].data,
-                                k->set.lk_private, context, key);
+        e = envelope_import_key_as(share.data, own, context, key);
     }
     if (e != ERR_OK) {
         return keymgr_refuse(k, "import", "envelope not accepted", e);

@@ -8,6 +8,7 @@
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/annexes.h"
 #include "hsm-sim/state/memory.h"
+#include "hsm-sim/state/suite.h"
 
 enum err keymgr_cloning_require(struct keymgr *k, const struct keymgr_handle *h, enum policy policy)
 {
@@ -42,9 +43,14 @@ enum err keymgr_cloning_offer(struct keymgr_call *call, struct keymgr_out *out)
     struct domain_offer offer = { .policies = h->policies };
     memcpy(offer.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(offer.lk_pub, k->lk_pub, sizeof offer.lk_pub);
+    uint8_t kem[LIMIT_KEM_PUBLIC];
+    if (keymgr_suite(k) != SUITE_CLASSICAL) {
+        TRY(hybrid_kem_public(k->kem_seed, kem));
+        offer.kem = kem;
+    }
     TRY(keymgr_challenge_make(k, get_u64(h->ticket.client_spki), offer.challenge));
-    return domain_offer_write(
-        &offer, &domains, keymgr_out_space(out, DOMAIN_OFFER_HEAD + domains.count * DOMAIN_MAC));
+    return domain_offer_write(&offer, &domains,
+                              keymgr_out_space(out, domain_offer_size(&offer, domains.count)));
 }
 
 enum err keymgr_cloning_send(struct keymgr *k,
@@ -66,6 +72,7 @@ enum err keymgr_cloning_send(struct keymgr *k,
     if (policy_looser(h->policies, target.policies) != NULL) {
         return ERR_CLONE_LOOSER;
     }
+    TRY(keymgr_suite_allow(k, target.kem != NULL));
     return domain_send(common, &target, out);
 }
 
@@ -76,10 +83,14 @@ enum err keymgr_cloning_receive(struct keymgr *k,
     DOMAINS_SCOPED domains = { 0 };
     struct domain_offer offer;
     TRY(usable_domains(k, h, &domains));
-    TRY(domain_receive(&domains, k->set.lk_private, t, &offer));
+    TRY(domain_receive(&domains, (struct hybrid_private){ k->set.lk_private, k->kem_seed }, t,
+                       &offer));
     if (container_is_archive(bytes_of(t->head, sizeof t->head))) {
+        /* An archive uses no public key, so it has no suite. */
+        TRY(domain_transfer_is_hybrid(t) ? ERR_BLOB_INVALID : ERR_OK);
         return policy_looser(offer.policies, h->policies) == NULL ? ERR_OK : ERR_CLONE_LOOSER;
     }
+    TRY(keymgr_suite_allow(k, domain_transfer_is_hybrid(t)));
     if (!keymgr_same_id(offer.keyring_id, h->ticket.keyring_id) ||
         keymgr_challenge_spend(k, offer.challenge) != ERR_OK) {
         return keymgr_refuse(k, "clone", "the transfer is replayed, expired or for another keyring",

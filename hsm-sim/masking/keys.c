@@ -155,10 +155,11 @@ enum err keymgr_masking_send(struct keymgr_call *call, struct keymgr_out *out)
                                        .count = keys.count,
                                        .body_size = (uint32_t)body.size };
     const size_t size = container_size(&header);
-    uint8_t *at = keymgr_out_space(out, sizeof t.head + size);
-    memcpy(at, t.head, sizeof t.head);
+    const struct bytes front = domain_transfer_front(&t);
+    uint8_t *at = keymgr_out_space(out, front.size + size);
+    memcpy(at, front.data, front.size);
     TRY(container_key_open(t.domain_id, t.key, &key));
-    return container_seal(&key, NULL, &header, body, at + sizeof t.head, size);
+    return container_seal(&key, NULL, &header, body, at + front.size, size);
 }
 
 static bool same_key(const struct masking_key *a, const struct masking_key *b)

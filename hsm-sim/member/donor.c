@@ -8,6 +8,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/time.h"
 
 #define INVITE_FAILURES 5u
@@ -108,6 +109,7 @@ static void fill_params(const struct keymgr *k,
 {
     p->purpose = (uint8_t)purpose;
     p->suite = request->suite;
+    p->hybrid = keymgr_suite(k) != SUITE_CLASSICAL;
     p->membership_version = membership_version;
     memcpy(p->cluster_id, k->state.cluster_id, ID_SIZE);
     memcpy(p->donor_id, k->state.core_id, ID_SIZE);
@@ -159,7 +161,7 @@ enum err keymgr_donor_m1(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     struct clone_request request;
     struct keymgr_donor fresh = { 0 };
-    uint8_t m1[CLONE_M1];
+    uint8_t m1[CLONE_M1 + LIMIT_KEM_PUBLIC];
     TRY(keymgr_policies_clone(k));
     enum err e = evaluate(k, call->request, &request, &fresh);
     struct keymgr_donor *d = e == ERR_OK ? place_for(k, request.joiner_id) : NULL;
@@ -178,7 +180,8 @@ enum err keymgr_donor_m1(struct keymgr_call *call, struct keymgr_out *out)
     keymgr_note(k, "clone",
                 call->request->number == CLONE_JOIN ? "join started" : "unseal from a peer started",
                 ERR_OK);
-    keymgr_out_put(out, m1, sizeof m1);
+    memcpy(m1 + CLONE_M1, d->donor.run.kem_pub, LIMIT_KEM_PUBLIC);
+    keymgr_out_put(out, m1, d->params.hybrid ? sizeof m1 : CLONE_M1);
     out->number = d->id;
     return ERR_OK;
 }
@@ -290,6 +293,7 @@ enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
     }
     enum err e =
         choose_record(k, call->request->section[CORE_IN(CLONE_M3, cluster_record)], record, &size);
+    e = e == ERR_OK ? keymgr_suite_allow(k, d->params.hybrid) : e;
     if (e == ERR_OK) {
         const struct clone_key_set key_set = {
             .cuk = k->cuk,

@@ -10,6 +10,7 @@
 #include "hsm-sim/login/session.h"
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
+#include "hsm-sim/state/suite.h"
 
 static enum err fail(struct keymgr *k, const char *what, enum err cause)
 {
@@ -155,11 +156,16 @@ enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
     if (j->until_ms == 0 || j->begun) {
         return fail(k, "no handshake is waiting for M1", ERR_NOTFOUND);
     }
-    enum err e = answer_m1(k, call->request->section[CORE_IN(CLONE_M2, m1)],
-                           keymgr_out_space(out, CLONE_M2));
+    const struct bytes m1 = call->request->section[CORE_IN(CLONE_M2, m1)];
+    const bool hybrid = m1.size == CLONE_M1 + LIMIT_KEM_PUBLIC;
+    uint8_t m2[CLONE_M2 + LIMIT_KEM_CIPHERTEXT];
+    enum err e = keymgr_suite_allow(k, hybrid);
+    e = e == ERR_OK ? answer_m1(k, m1, m2) : e;
     if (e != ERR_OK) {
         return fail(k, "M1 not accepted", e);
     }
+    memcpy(m2 + CLONE_M2, j->joiner.run.share, LIMIT_KEM_CIPHERTEXT);
+    keymgr_out_put(out, m2, hybrid ? sizeof m2 : CLONE_M2);
     j->begun = true;
     j->until_ms = clock_boot_ms(k->clock) + KEYMGR_CLONE_MS;
     return ERR_OK;

@@ -12,6 +12,7 @@
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
 #include "hsm-sim/state/shares.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/time.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/migration.h"
@@ -36,8 +37,10 @@ enum err keymgr_migration_request(struct keymgr_call *call, struct keymgr_out *o
     memcpy(q.label, label.data, label.size);
     TRY(crypt_random(q.request_id, ID_SIZE));
     out->number = q.until;
-    return migration_request_write(&q, k->state.id_private,
-                                   keymgr_out_space(out, MIGRATION_REQUEST));
+    q.hybrid = keymgr_suite(k) != SUITE_CLASSICAL;
+    uint8_t *at = keymgr_out_space(out, MIGRATION_REQUEST + (q.hybrid ? LIMIT_KEM_OFFER : 0));
+    TRY(migration_request_write(&q, k->state.id_private, at));
+    return q.hybrid ? keymgr_suite_offer(k, NULL, at + MIGRATION_REQUEST) : ERR_OK;
 }
 
 /* Checks that the daemon presents the same data that the officer's client displayed. */
@@ -121,6 +124,23 @@ static enum err fill_head(struct keymgr *k,
     return crypt_random(h->backup_id, ID_SIZE);
 }
 
+/* A core without ML-KEM falls back to suite 1, unless either cluster requires suite 2. */
+static enum err choose_suite(struct keymgr *k,
+                             struct bytes request,
+                             const struct migration_request *to,
+                             struct suite_offer *offer,
+                             bool *hybrid)
+{
+    *hybrid = to->hybrid && keymgr_suite_able(k);
+    if (to->hybrid) {
+        TRY(suite_offer_read_signed(
+            bytes_of(request.data + MIGRATION_REQUEST, request.size - MIGRATION_REQUEST),
+            to->id_pub, offer));
+        TRY(*hybrid || offer->level != SUITE_REQUIRED ? ERR_OK : ERR_SUITE);
+    }
+    return keymgr_suite_allow(k, *hybrid);
+}
+
 static enum err seal(struct keymgr *k,
                      const struct core_request *q,
                      struct record *r,
@@ -132,18 +152,21 @@ static enum err seal(struct keymgr *k,
     uint8_t front[BACKUP_HEAD + MIGRATION_REQUEST];
     TRY(migration_request_read(q->section[CORE_IN(MIGRATION_SEAL, request)], &to));
     TRY(check_request(k, &to));
+    struct suite_offer offer;
+    TRY(choose_suite(k, q->section[CORE_IN(MIGRATION_SEAL, request)], &to, &offer, &head.hybrid));
     TRY(keymgr_record_see(k, q->section[CORE_IN(MIGRATION_SEAL, record)], r));
     TRY(check_record(k, r));
     TRY(keymgr_shares_carry(k, r));
     TRY(fill_box(k, r, q->section[CORE_IN(MIGRATION_SEAL, rows_key)], b));
     TRY(fill_head(k, q, &to, &head));
-    head.box_size = (uint32_t)migration_box_size(b);
+    head.box_size = (uint32_t)migration_box_size(b, head.hybrid);
     backup_head_write(&head, front);
     memcpy(front + BACKUP_HEAD, q->section[CORE_IN(MIGRATION_SEAL, request)].data,
            MIGRATION_REQUEST);
     uint8_t *at = keymgr_out_space(out, sizeof front + head.box_size);
     memcpy(at, front, sizeof front);
-    return migration_box_seal(b, to.ak_pub, bytes_of(front, sizeof front), at + sizeof front);
+    const struct hybrid_public key = { to.ak_pub, head.hybrid ? offer.kem : NULL };
+    return migration_box_seal(b, key, bytes_of(front, sizeof front), at + sizeof front);
 }
 
 enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
@@ -234,7 +257,8 @@ static enum err open_keyring(struct keymgr *k,
     }
     TRY(check_own(k, bytes_of(front.data + BACKUP_HEAD, MIGRATION_REQUEST), &own));
     TRY(backup_end_verify(&head, q->section[CORE_IN(MIGRATION_OPEN, end)], &end));
-    TRY(migration_box_open(bytes_of(front.data + clear, head.box_size), k->state.ak_private,
+    const struct hybrid_private key = { k->state.ak_private, head.hybrid ? k->kem_seed : NULL };
+    TRY(migration_box_open(bytes_of(front.data + clear, head.box_size), key,
                            bytes_of(front.data, clear), b));
     TRY(take_record(k, &head, b, &run->record));
     TRY(crypt_random(&run->id, sizeof run->id));

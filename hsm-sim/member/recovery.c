@@ -10,6 +10,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/time.h"
 #include "proto/backup/share.h"
 
@@ -46,6 +47,9 @@ static enum err make_shares(const struct keymgr *k,
 {
     TRY(crypt_random(m->secret, sizeof m->secret));
     TRY(recovery_key_make(m->secret, k->state.cluster_id, k->smk_id, &m->key));
+    m->key.hybrid = keymgr_suite(k) != SUITE_CLASSICAL;
+    share_manifest->hybrid = m->key.hybrid;
+    TRY(m->key.hybrid ? hybrid_kem_public(m->key.kem_seed, share_manifest->kem_pub) : ERR_OK);
     TRY(shamir_split(m->secret, share_manifest->needed, share_manifest->count, m->share));
     for (unsigned i = 0; i < share_manifest->count; i++) {
         uint8_t *at = m->sent + (size_t)i * BACKUP_SHARE_SENT;
@@ -181,14 +185,22 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_membership_see(k, q->section[CORE_IN(BACKUP_BEGIN, membership)], &membership));
     TRY(check_key(&membership, q->section[CORE_IN(BACKUP_BEGIN, share_manifest)], &recovery));
     TRY(fill_head(k, q, recovery, &head));
+    struct backup_share_manifest manifest;
+    TRY(backup_share_manifest_parse(q->section[CORE_IN(BACKUP_BEGIN, share_manifest)], &manifest));
+    const struct hybrid_public to = { head.recovery_pub,
+                                      manifest.hybrid
+                                          ? manifest.kem_pub
+                                          : keymgr_suite_recovery(&k->state.home, recovery) };
+    head.hybrid = to.kem != NULL;
+    TRY(head.hybrid || keymgr_suite(k) != SUITE_REQUIRED ? ERR_OK : ERR_SUITE_RECOVERY);
     enum err e = fill_box(k, q->section[CORE_IN(BACKUP_BEGIN, rows_key)], &box);
     const size_t clear = BACKUP_HEAD + q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
-    head.box_size = (uint32_t)recovery_box_size(&box);
+    head.box_size = (uint32_t)recovery_box_size(&box, head.hybrid);
     backup_head_write(&head, front);
     memcpy(front + BACKUP_HEAD, q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].data,
            q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size);
     if (e == ERR_OK) {
-        e = recovery_box_seal(&box, head.recovery_pub, bytes_of(front, clear), front + clear);
+        e = recovery_box_seal(&box, to, bytes_of(front, clear), front + clear);
     }
     recovery_box_wipe(&box);
     TRY(e);

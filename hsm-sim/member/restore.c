@@ -175,7 +175,9 @@ static enum err open_backup(struct keymgr_call *call, struct opening *o, struct 
     TRY(keymgr_section(q, 4, 32));
     TRY(read_front(q->section[CORE_IN(RESTORE_OPEN, front)], o));
     TRY(take_shares(call, o, &out->number));
-    TRY(recovery_box_open(o->box, o->key.ak_private, o->clear, &o->r->box));
+    const struct hybrid_private own = { o->key.ak_private,
+                                        o->head.hybrid ? o->key.kem_seed : NULL };
+    TRY(recovery_box_open(o->box, own, o->clear, &o->r->box));
     TRY(check_box(o, q->section[CORE_IN(RESTORE_OPEN, end)]));
     if (q->number == KEYMGR_ROWS_ONLY) {
         keymgr_out_put(out, o->r->box.rows_key, CRYPT_KEY);

@@ -54,7 +54,9 @@ void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enu
 enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *what, enum err cause)
 {
     keymgr_note(k, class_name, what, cause);
-    return cause == ERR_IO || cause == ERR_NOMEM || cause == ERR_CRYPTO ? cause : ERR_REFUSED;
+    return cause == ERR_IO || cause == ERR_NOMEM || cause == ERR_CRYPTO || cause == ERR_SUITE
+               ? cause
+               : ERR_REFUSED;
 }
 
 enum err keymgr_deny(struct keymgr *k, enum policy_scope scope, enum policy policy)

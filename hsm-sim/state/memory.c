@@ -72,6 +72,9 @@ static void end_all(struct keymgr *k)
 static enum err derive_own_keys(struct keymgr *k)
 {
     TRY(ed25519_public(k->state.id_private, k->id_pub));
+    /* Breaking Ed25519 yields the scalar, which is a hash of this seed, but not the seed. */
+    TRY(crypt_hk(bytes_of(k->state.id_private, sizeof k->state.id_private), bytes_of(NULL, 0),
+                 "core-kem", bytes_of(k->state.core_id, ID_SIZE), k->kem_seed, sizeof k->kem_seed));
     return x25519_public(k->state.ak_private, k->ak_pub);
 }
 

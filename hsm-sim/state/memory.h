@@ -41,6 +41,7 @@ struct keymgr {
     struct keymgr_events acts;
     struct keymgr_slots slots;
     uint8_t id_pub[32], ak_pub[32];
+    uint8_t kem_seed[HYBRID_SEED]; /* this core's ML-KEM key, which never leaves it */
     /* while authorized */
     bool authorized;
     uint8_t cuk[CRYPT_KEY];

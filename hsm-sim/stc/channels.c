@@ -9,6 +9,7 @@
 #include "hsm-sim/state/memory.h"
 #include "hsm-sim/state/policy.h"
 #include "hsm-sim/state/seen.h"
+#include "hsm-sim/state/suite.h"
 #include "hsm-sim/state/time.h"
 #include "hsm-sim/stc/gate.h"
 #include "hsm-sim/stc/identities.h"
@@ -60,6 +61,7 @@ enum err keymgr_stc_open(struct keymgr *k,
     if (!stc) {
         return ERR_OK;
     }
+    TRY(keymgr_suite_allow(k, q->section[CORE_IN(OPEN, hello)].data[0] == STC_HYBRID));
     TRY(secret_alloc(&h->channel, sizeof(struct stc_channel)));
     channel_of(h)->expires = keymgr_now_s(k) + LIMIT_STC_S;
     const enum err e = respond(q, &h->ticket, accept, &channel_of(h)->keys);

@@ -39,7 +39,7 @@ enum err worker_domain_send(struct worker *w, const struct core_request *r, stru
     CONTAINER_KEY_SCOPED key = { 0 };
     TRY(ask_key(&job, CONTAINER_SEND, r->section[CORE_IN(DOMAIN_SEND, offer)], &t, &key));
     TRY(worker_container_pack(&job, r->section[CORE_IN(DOMAIN_SEND, blobs)]));
-    return worker_container_seal(&job, &key, NULL, bytes_of(t.head, sizeof t.head), a);
+    return worker_container_seal(&job, &key, NULL, domain_transfer_front(&t), a);
 }
 
 enum err worker_domain_receive(struct worker *w, const struct core_request *r, struct answer *a)

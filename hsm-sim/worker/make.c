@@ -470,12 +470,15 @@ enum err worker_envelope_open(struct worker *w,
     struct core_reply reply;
     uint8_t hash[DIGEST_SIZE];
     enum err e;
-    if (challenge.size != ID_SIZE || envelope.size < ENVELOPE_IMPORT_OVERHEAD ||
-        envelope.size > ENVELOPE_IMPORT_MAX) {
+    const size_t lead = hybrid_lead(envelope);
+    if (challenge.size != ID_SIZE || envelope.size < ENVELOPE_IMPORT_OVERHEAD + lead ||
+        envelope.size > ENVELOPE_IMPORT_MAX + lead) {
         return ERR_DATA_LENGTH;
     }
     digest_sha256(&template, 1, hash);
-    ask.section[CORE_IN(IMPORT_KEY, ephemeral_key)] = bytes_of(envelope.data, 32);
+    ask.section[CORE_IN(IMPORT_KEY, share)] =
+        lead != 0 ? bytes_of(envelope.data + HYBRID_MARK, HYBRID_SHARE)
+                  : bytes_of(envelope.data, 32);
     ask.section[CORE_IN(IMPORT_KEY, challenge)] = challenge;
     ask.section[CORE_IN(IMPORT_KEY, template_hash)] = bytes_of(hash, sizeof hash);
     e = worker_ask(w, &ask, &reply);
@@ -483,7 +486,8 @@ enum err worker_envelope_open(struct worker *w,
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        e = envelope_import_open(envelope, reply.section[CORE_OUT(IMPORT_KEY, key)].data,
+        e = envelope_import_open(bytes_of(envelope.data + lead, envelope.size - lead),
+                                 reply.section[CORE_OUT(IMPORT_KEY, key)].data,
                                  reply.section[CORE_OUT(IMPORT_KEY, context)].data,
                                  w->material.data, size);
     }

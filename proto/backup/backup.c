@@ -22,6 +22,7 @@ void backup_head_write(const struct backup_head *h, uint8_t out[BACKUP_HEAD])
 {
     memset(out, 0, BACKUP_HEAD);
     memcpy(out, prefixes[h->migration ? 1 : 0], 8);
+    out[3] = h->hybrid ? 2 : 1;
     memcpy(out + 8, h->cluster_id, ID_SIZE);
     memcpy(out + 24, h->smk_id, ID_SIZE);
     memcpy(out + 40, h->backup_id, ID_SIZE);
@@ -72,7 +73,10 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out)
         return ERR_MALFORMED;
     }
     h.migration = at[4] == prefixes[1][4];
-    const uint8_t *prefix = prefixes[h.migration ? 1 : 0];
+    h.hybrid = at[3] == 2;
+    uint8_t prefix[8];
+    memcpy(prefix, prefixes[h.migration ? 1 : 0], sizeof prefix);
+    prefix[3] = h.hybrid ? 2 : 1;
     if (!bytes_equal(bytes_of(at, 8), bytes_of(prefix, 8))) {
         return at[4] == prefix[4] ? ERR_UNSUPPORTED : ERR_MALFORMED;
     }
@@ -109,7 +113,10 @@ size_t backup_share_manifest_write(const struct backup_share_manifest *s,
         memcpy(at, s->row[i].commit, BACKUP_COMMIT);
         memcpy(at + BACKUP_COMMIT, s->row[i].holder, LIMIT_LABEL);
     }
-    return FIRST_COMMIT + (size_t)s->count * SHARE_MANIFEST_ROW;
+    const size_t end = FIRST_COMMIT + (size_t)s->count * SHARE_MANIFEST_ROW;
+    const size_t key = s->hybrid ? sizeof s->kem_pub : 0;
+    memcpy(out + end, s->kem_pub, key);
+    return end + key;
 }
 
 enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manifest *out)
@@ -120,10 +127,13 @@ enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manife
     }
     s.needed = in.data[0];
     s.count = in.data[1];
+    const size_t end = FIRST_COMMIT + (size_t)s.count * SHARE_MANIFEST_ROW;
+    s.hybrid = in.size == end + sizeof s.kem_pub;
     if (s.needed == 0 || s.needed > LIMIT_SHARES_NEEDED || s.count < s.needed ||
-        s.count > LIMIT_SHARES || in.size != FIRST_COMMIT + (size_t)s.count * SHARE_MANIFEST_ROW) {
+        s.count > LIMIT_SHARES || (in.size != end && !s.hybrid)) {
         return ERR_MALFORMED;
     }
+    memcpy(s.kem_pub, in.data + end, in.size - end);
     for (unsigned i = 0; i < s.count; i++) {
         const uint8_t *at = in.data + FIRST_COMMIT + (size_t)i * SHARE_MANIFEST_ROW;
         memcpy(s.row[i].commit, at, BACKUP_COMMIT);

@@ -16,6 +16,7 @@
 
 #define BACKUP_HEAD 200u
 struct backup_head {
+    bool hybrid;    /* the box is of suite 2 */
     bool migration; /* a keyring migration file; recovery_pub is the destination core's key */
     uint8_t cluster_id[ID_SIZE], smk_id[ID_SIZE], backup_id[ID_SIZE];
     uint8_t core_id[ID_SIZE], id_pub[32]; /* the core that signed the trailer */
@@ -45,6 +46,8 @@ struct backup_share_manifest {
         uint8_t commit[BACKUP_COMMIT]; /* share n + 1 */
         char holder[LIMIT_LABEL + 1];
     } row[LIMIT_SHARES];
+    bool hybrid; /* the key was created under suite 2, and has kem_pub */
+    uint8_t kem_pub[LIMIT_KEM_PUBLIC];
 };
 /* Returns the size written. */
 size_t backup_share_manifest_write(const struct backup_share_manifest *s,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "proto/suite.h"
 
 #define LABEL "ringkeep/1/house"
 #define TEXT (sizeof(LABEL) - 1 + MIGRATION_SAID)
@@ -29,6 +30,7 @@ enum err migration_request_write(const struct migration_request *q,
     uint8_t text[TEXT];
     memset(out, 0, MIGRATION_REQUEST);
     memcpy(out, prefix, sizeof(prefix));
+    out[3] = q->hybrid ? 2 : 1;
     memcpy(out + 8, q->cluster_id, ID_SIZE);
     memcpy(out + 24, q->core_id, ID_SIZE);
     memcpy(out + 40, q->request_id, ID_SIZE);
@@ -56,10 +58,14 @@ enum err migration_request_read(struct bytes in, struct migration_request *out)
     const uint8_t *at = in.data;
     uint8_t text[TEXT];
     struct migration_request q = { .made = 0 };
-    if (in.size != MIGRATION_REQUEST || memcmp(at, prefix, 2) != 0 || at[4] != prefix[4]) {
+    q.hybrid = in.size >= MIGRATION_REQUEST && at[3] == 2;
+    const bool has_offer = q.hybrid && in.size == MIGRATION_REQUEST + LIMIT_KEM_OFFER;
+    if ((in.size != MIGRATION_REQUEST && !has_offer) || memcmp(at, prefix, 2) != 0 ||
+        at[4] != prefix[4]) {
         return ERR_MALFORMED;
     }
-    if (memcmp(at, prefix, sizeof(prefix)) != 0) {
+    if (at[2] != prefix[2] || (at[3] != prefix[3] && !q.hybrid) ||
+        memcmp(at + 4, prefix + 4, 4) != 0) {
         return ERR_UNSUPPORTED;
     }
     memcpy(q.cluster_id, at + 8, ID_SIZE);
@@ -76,6 +82,11 @@ enum err migration_request_read(struct bytes in, struct migration_request *out)
     }
     signed_text(at, text);
     TRY(ed25519_verify(q.id_pub, bytes_of(text, sizeof(text)), at + MIGRATION_SAID));
+    if (has_offer) {
+        struct suite_offer offer;
+        TRY(suite_offer_read_signed(bytes_of(at + MIGRATION_REQUEST, LIMIT_KEM_OFFER), q.id_pub,
+                                    &offer));
+    }
     *out = q;
     return ERR_OK;
 }

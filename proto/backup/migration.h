@@ -16,6 +16,7 @@ struct migration_request {
     uint8_t cluster_id[ID_SIZE], core_id[ID_SIZE], request_id[ID_SIZE];
     uint8_t id_pub[32], ak_pub[32]; /* the core's: it signs, and the keyring is sealed to it */
     uint64_t made, until;
+    bool hybrid; /* the core's signed offer (proto/suite.h) follows, except in a migration file */
     char label[LIMIT_LABEL + 1]; /* the cluster's */
 };
 /* Signs with the core's private key. */

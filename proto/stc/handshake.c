@@ -37,6 +37,35 @@ static enum err x25519_respond(const uint8_t *seed,
     return x25519_offer(seed, share);
 }
 
+static const struct hybrid_use channel = { "stc", { NULL, 0 } };
+
+static enum err hybrid_offer(const uint8_t *seed, struct buf *share)
+{
+    uint8_t kem[LIMIT_KEM_PUBLIC];
+    TRY(hybrid_kem_public(seed + 32, kem));
+    TRY(x25519_offer(seed, share));
+    return buf_append(share, bytes_of(kem, sizeof kem), LIMIT_STC_HELLO);
+}
+
+static enum err hybrid_respond(const uint8_t *seed,
+                               struct bytes offer,
+                               struct buf *share,
+                               struct secret *shared)
+{
+    uint8_t made[HYBRID_SHARE];
+    TRY(offer.size == 32 + LIMIT_KEM_PUBLIC ? secret_alloc(shared, CRYPT_KEY) : ERR_MALFORMED);
+    TRY(hybrid_send((struct hybrid_public){ offer.data, offer.data + 32 }, seed, &channel, made,
+                    shared->data));
+    return buf_append(share, bytes_of(made, sizeof made), LIMIT_STC_HELLO);
+}
+
+static enum err hybrid_finish(const uint8_t *seed, struct bytes other, struct secret *shared)
+{
+    TRY(other.size == HYBRID_SHARE ? secret_alloc(shared, CRYPT_KEY) : ERR_MALFORMED);
+    return hybrid_receive((struct hybrid_private){ seed, seed + 32 }, other.data, &channel,
+                          shared->data);
+}
+
 static const struct suite {
     enum err (*offer)(const uint8_t *seed, struct buf *share);
     enum err (*respond)(const uint8_t *seed,
@@ -46,6 +75,7 @@ static const struct suite {
     enum err (*finish)(const uint8_t *seed, struct bytes response, struct secret *shared);
 } suites[] = {
     [STC_X25519] = { x25519_offer, x25519_respond, x25519_finish },
+    [STC_HYBRID] = { hybrid_offer, hybrid_respond, hybrid_finish },
 };
 
 static enum err check_suite(unsigned suite)

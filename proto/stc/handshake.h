@@ -8,8 +8,8 @@
 #include "base/crypt/tls_identity.h"
 #include "proto/envelope.h"
 
-enum stc_suite { STC_X25519 = 1 };
-#define STC_SEED 32u /* from which a suite makes its ephemeral keys */
+enum stc_suite { STC_X25519 = 1, STC_HYBRID = 2 };
+#define STC_SEED (32u + HYBRID_SEED) /* from which a suite makes its ephemeral keys */
 
 struct stc_keys {
     uint8_t request[CRYPT_KEY], reply[CRYPT_KEY];

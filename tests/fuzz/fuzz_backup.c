@@ -57,7 +57,8 @@ static void try_share(struct bytes in)
 static void try_box(struct bytes in)
 {
     struct recovery_box b;
-    fuzz_must(recovery_box_open(in, key, bytes_of(key, sizeof key), &b) != ERR_OK,
+    fuzz_must(recovery_box_open(in, (struct hybrid_private){ key, NULL }, bytes_of(key, sizeof key),
+                                &b) != ERR_OK,
               "nobody sealed this box");
 }
 
@@ -77,7 +78,8 @@ static void try_request(struct bytes in)
 static void try_migration(struct bytes in)
 {
     struct migration_box b;
-    fuzz_must(migration_box_open(in, key, bytes_of(key, sizeof key), &b) != ERR_OK,
+    fuzz_must(migration_box_open(in, (struct hybrid_private){ key, NULL },
+                                 bytes_of(key, sizeof key), &b) != ERR_OK,
               "nobody sealed this box");
 }
 

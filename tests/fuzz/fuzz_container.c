@@ -66,7 +66,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_must(domain_secret_derive(in, t.domain_id, t.key) != ERR_OK || size == DOMAIN_SECRET_TEXT,
               "a secret has one size");
     if (domain_transfer_parse(in, CONTAINER_CLONED, &t, &h, &sealed) == ERR_OK) {
-        (void)!domain_receive(&one_domain, zero, &t, &offer);
+        (void)!domain_receive(&one_domain,
+                              (struct hybrid_private){ zero, (const uint8_t[HYBRID_SEED]){ 0 } },
+                              &t, &offer);
     }
     return 0;
 }

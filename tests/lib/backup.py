@@ -90,8 +90,8 @@ class Backup(NamedTuple):
     end: bytes
 
 
-def parse(data: bytes, kind: int = 0x28) -> Backup:
-    assert data[:8] == b"RK\x01\x01" + bytes([kind, 0, 0, 0]), "a file of this kind"
+def parse(data: bytes, kind: int = 0x28, suite: int = 1) -> Backup:
+    assert data[:8] == b"RK\x01" + bytes([suite, kind, 0, 0, 0]), "a file of this kind"
     sheet, box = struct.unpack("<II", data[192:200])
     at = 200 + sheet + box
     pieces = []

@@ -21,7 +21,7 @@ NUMERIC_MAGIC = re.compile(r"#define STATE_MAGIC 0x([0-9a-f]{8})u")
 HK_USES = (
     ("", r"\b(?:crypt_hk|key_box_seal|key_box_open)\([^;{]*;"),
     ("sks/smk/", r"\b(?:derive|key_of)\([^;{]*;|\buse_label\[\w*\] = \{[^;]*;"),
-    ("proto/envelope.c", r"\bstruct binding \w+ = \{[^;]*;"),
+    ("", r"\bstruct hybrid_use \w+ = \{[^;]*;"),
     ("proto/ped/quorum.c", r"\bstruct box \w+ = \{[^;]*;"),
 )
 

@@ -16,7 +16,8 @@ struct backup_line {
     Ringkeep__AdminRequest m;
     Ringkeep__AdminArgument argument[BACKUP_LINE], *arguments[BACKUP_LINE];
     Ringkeep__AdminEnvelope envelope[BACKUP_LINE], *envelopes[BACKUP_LINE];
-    uint8_t challenge[BACKUP_LINE][ID_SIZE], sealed[BACKUP_LINE][ENVELOPE_PIN], ts[ENVELOPE_TS];
+    uint8_t challenge[BACKUP_LINE][ID_SIZE], sealed[BACKUP_LINE][LIMIT_PIN_ENVELOPE],
+        ts[ENVELOPE_TS];
     bool new_core;             /* is not pinned */
     const uint8_t *keyring_id; /* for roles of a keyring */
 };
@@ -81,6 +82,9 @@ enum err backup_take_out(struct cli *s, int fd, const char *name, char path[BACK
 enum err backup_shares(struct cli *s,
                        const struct backup_looked *b,
                        struct cli_password *out) MUST_USE;
+/* Sends the request with the PO's password and the shares of --share, prints the reply and wipes l.
+ */
+enum err backup_line_present(struct cli *s, struct backup_line *l) MUST_USE;
 /* What the restore of a keyring needs besides, and what the member warns of. */
 struct backup_keyring {
     struct cli_password co, krco; /* krco: empty where the keyring's officer is not asked */

@@ -85,7 +85,7 @@ enum err backup_line_seal(struct cli *s,
     ringkeep__admin_envelope__init(e);
     e->purpose = borrow(purpose);
     e->challenge = client_pb_of(l->challenge[i], ID_SIZE);
-    e->envelope = client_pb_of(l->sealed[i], ENVELOPE_PIN);
+    e->envelope = client_pb_of(l->sealed[i], c.envelope_size);
     l->envelopes[l->m.n_envelopes++] = e;
     return ERR_OK;
 }

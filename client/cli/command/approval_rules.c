@@ -6,7 +6,6 @@
 #include "admin.pb-c.h"
 #include "client/cli/backup/backup.h"
 #include "proto/account.h"
-#include "proto/role.h"
 
 #define APPROVERS 2u /* its place among the arguments */
 
@@ -69,38 +68,16 @@ enum err cli_approval_rule(struct cli *s)
     return output_reply(s, &r);
 }
 
-static void line_wipe(struct backup_line *l)
-{
-    bytes_wipe(l, sizeof *l);
-}
-
 enum err cli_approval_remove_rule(struct cli *s)
 {
     static const char *const names[] = { "operation", "keyring", "key" };
-    REPLY_SCOPED r = { 0 };
-    PASSWORD_SCOPED po = { .size = 0 };
-    PASSWORD_SCOPED shares = { .size = 0 };
-    __attribute__((cleanup(line_wipe))) struct backup_line l;
-    struct backup_looked given = { .share_manifest.count = LIMIT_SHARES };
+    struct backup_line l;
     if (s->options.share_count == 0) {
         return admin_command_run(s);
     }
-    /* More shares than the threshold give the same secret. */
-    given.share_manifest.needed =
-        (uint8_t)(s->options.share_count < LIMIT_SHARES_NEEDED ? s->options.share_count
-                                                               : LIMIT_SHARES_NEEDED);
-    for (unsigned i = 0; i < LIMIT_SHARES; i++) {
-        (void)snprintf(given.share_manifest.row[i].holder,
-                       sizeof given.share_manifest.row[i].holder, "holder %u", i + 1);
-    }
     TRY(backup_line_begin(s, &l, s->command->name));
-    TRY(backup_shares(s, &given, &shares));
-    TRY(password_get(s, "po", "PO password", false, &po));
     for (size_t i = 0; i < s->argument_count && i < sizeof names / sizeof names[0]; i++) {
         backup_line_text(&l, names[i], s->argument[i]);
     }
-    TRY(backup_line_seal(s, &l, "po", ROLE_PO, false, &po));
-    TRY(backup_line_seal(s, &l, "shares", 0, true, &shares));
-    TRY(admin_socket_ask(s, &l.m, &r));
-    return output_reply(s, &r);
+    return backup_line_present(s, &l);
 }

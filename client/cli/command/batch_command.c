@@ -24,7 +24,7 @@
 #define EXTRAS 2u /* identity, policies */
 
 struct sealed {
-    uint8_t challenge[ID_SIZE], envelope[ENVELOPE_PIN];
+    uint8_t challenge[ID_SIZE], envelope[LIMIT_PIN_ENVELOPE];
 };
 
 /* One request under way, and what all have in common. */
@@ -153,7 +153,7 @@ static enum err seal(struct batch *b,
     b->envelope[i] = empty;
     b->envelope[i].purpose = (char *)(uintptr_t)login->purpose;
     b->envelope[i].challenge = client_pb_of(b->sealed[i].challenge, ID_SIZE);
-    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, ENVELOPE_PIN);
+    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, c.envelope_size);
     b->envelope_at[i] = &b->envelope[i];
     b->envelopes++;
     return ERR_OK;

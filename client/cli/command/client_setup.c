@@ -20,6 +20,7 @@
 #include "client/link/pins.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/command/stc_commands.h"
+#include "proto/suite.h"
 
 #define SPKI_LIMIT 1024u
 
@@ -141,6 +142,10 @@ static enum err write_pins(struct cli *s, const struct cli_challenge *c, const c
         client_pins_first(buf_bytes(&c->login_key), buf_bytes(&c->identities), &pins);
     if (e != ERR_OK) {
         return challenge_too_early(s);
+    }
+    /* Until suite 2 is required, the client may be of a release that cannot read this pin. */
+    if (suite_offer_level(buf_bytes(&c->suite_offer)) == SUITE_REQUIRED) {
+        pins.suite = SUITE_REQUIRED;
     }
     const size_t size = client_pins_encode(&pins, content);
     return cli_file_write(s, path, bytes_of(content, size), 0600, true);

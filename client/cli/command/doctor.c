@@ -263,14 +263,20 @@ static void check_login(struct doctor *d,
                         struct ringkeep_client *c,
                         const struct ringkeep_slot *slot)
 {
-    const enum err e = client_login_probe(c, slot->keyring_id);
+    bool hybrid = false;
+    const enum err e = client_login_probe(c, slot->keyring_id, &hybrid);
     const char *why = ringkeep_last_text();
     if (e == ERR_OK) {
-        doctor_find(d, DOCTOR_OK, ERR_OK, "login", "", "the cluster's login key is trusted");
+        doctor_find(d, DOCTOR_OK, ERR_OK, "login", "",
+                    "the cluster's login key is trusted; suite %s",
+                    hybrid               ? "2 (X25519 with ML-KEM-768)"
+                    : hybrid_available() ? "1 (X25519)"
+                                         : "1 (X25519; this OpenSSL lacks ML-KEM)");
         return;
     }
-    const char *advice =
-        e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE : "see the members above";
+    const char *advice = e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE
+                         : e == ERR_SUITE                     ? "upgrade this host to OpenSSL 3.5"
+                                                              : "see the members above";
     doctor_find(d, DOCTOR_FAIL, e, "login", advice, "applications cannot log in: %s",
                 why[0] != '\0' ? why : err_text(e));
 }

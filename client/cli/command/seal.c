@@ -91,6 +91,7 @@ static enum err take_challenge(const json_t *object, struct cli_challenge *out)
         return ERR_MALFORMED;
     }
     TRY(take_blob(object, "login_key", ENVELOPE_LOGIN_KEY, &out->login_key));
+    TRY(take_blob(object, "suite_offer", LIMIT_KEM_OFFER, &out->suite_offer));
     return take_blob(object, "identities", ENVELOPE_IDENTITIES_MAX, &out->identities);
 }
 

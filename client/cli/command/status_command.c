@@ -172,6 +172,23 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
     }
 }
 
+static void show_suite(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    char text[STEP_TEXT];
+    bool classical_backups = false;
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        const Ringkeep__AdminField *f = reply->fields[i];
+        classical_backups |= strcmp(f->name, "backup_suite") == 0 && f->number == 1;
+    }
+    const char *required = status_text(reply, "suite_required");
+    if (*required != '\0') {
+        (void)snprintf(text, sizeof(text), "2 (X25519 with ML-KEM-768), %s%s",
+                       strcmp(required, "yes") == 0 ? "required" : "not required yet",
+                       classical_backups ? "; backups still use suite 1" : "");
+        print_wrapped(s, "Suite:", 15, text);
+    }
+}
+
 /* The command gets a line of its own and is never wrapped, so that it can be copied. */
 static void show_step(struct cli *s, unsigned number, const char *step)
 {
@@ -240,6 +257,7 @@ static void show_summary(struct cli *s, const Ringkeep__AdminReply *reply)
         show_members(s, reply);
     }
     show_backups(s, reply);
+    show_suite(s, reply);
     show_steps(s, reply);
 }
 

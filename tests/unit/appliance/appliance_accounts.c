@@ -119,7 +119,8 @@ static const char *const governs[] = { "backup key",
 /* Every account may vote: the signature is the credential. */
 static const char *const approves[] = { "approval rules", "approval list", "approval show",
                                         "approval approve", "approval reject" };
-static const char *const sets_rules[] = { "approval rule", "approval remove-rule" };
+static const char *const sets_rules[] = { "cluster suite", "approval rule",
+                                          "approval remove-rule" };
 
 static bool is_in(const char *command, const char *const *list, size_t count)
 {

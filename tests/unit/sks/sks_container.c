@@ -100,7 +100,8 @@ Test(container, a_domain_authenticates_an_offer_and_opens_a_transfer)
     }
     cr_assert_eq(domain_transfer_parse(known("transfer"), CONTAINER_CLONED, &t, &h, &sealed),
                  ERR_OK);
-    cr_assert_eq(domain_receive(&d, known("lk").data, &t, &offer), ERR_OK);
+    cr_assert_eq(domain_receive(&d, (struct hybrid_private){ known("lk").data, NULL }, &t, &offer),
+                 ERR_OK);
     container_key_drop(&key);
     cr_assert_eq(container_key_open(t.domain_id, t.key, &key), ERR_OK);
     cr_assert_eq(open_with(sealed, ""), ERR_OK);

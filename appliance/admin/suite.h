@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reports the cluster's suite, as this member's core has seen it. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_ADMIN_SUITE_H
+#define RINGKEEP_APPLIANCE_ADMIN_SUITE_H
+
+#include "appliance/admin/request.h"
+
+void admin_put_suite(struct admin_request *r);
+
+#endif
