@@ -18,7 +18,9 @@
 #ifndef CKK_EC_MONTGOMERY /* p11-kit 0.25 has it */
 #define CKK_EC_MONTGOMERY 0x41UL
 #endif
+#ifndef CKK_CHACHA20
 #define CKK_CHACHA20 0x33UL
+#endif
 #define CKK_AES_XTS 0x35UL
 #define CKK_SHA3_224_HMAC 0x36UL
 #define CKK_SHA3_256_HMAC 0x37UL
