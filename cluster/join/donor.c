@@ -20,7 +20,7 @@
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
 
-#define MESSAGE_MAX 256u /* M2 and M4 */
+#define MESSAGE_MAX (256u + LIMIT_KEM_CIPHERTEXT) /* M2 and M4 */
 
 enum donor_step { DONOR_IDLE, DONOR_BEGUN, DONOR_M1_SENT, DONOR_M3_SENT };
 

@@ -109,7 +109,7 @@ new_member() { # new_member NUMBER
     start_member "m$1" && wait_ok 20 "the admin socket" admin "m$1" --json status && init_core "m$1"
 }
 join() { new_member "$1" && admin "m$1" member join "$invite" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)"; }
-restart() { stop_member "$1" && start_member "$1" && wait_ok 15 "$1 to be authorized" "${@:2}"; }
+restart() { stop_member "$1" && start_member "$1" && wait_ok 8 "$1 to be authorized" "${@:2}"; }
 invite=$(as_po --json member invite | json 'd["token"]')
 mixed "a Debian 12 member cannot join" says 'suite 2 is required' old join 3
 stop_member m3
@@ -124,14 +124,18 @@ t "gives suite 2 backups at once" backup third 2
 t "which the second implementation opens" opens third shares2/share-1.txt
 
 # -- between clusters ------------------------------------------------------------------------------
+cloning=(--policy private_cloning=1 --policy secret_cloning=1)
 export_it() {
     there admin m1 keyring request --out "$DIR/$1" &&
         as_co keyring export second --to "$1" --out exported --core "$(there member_field m1 fingerprint)"
 }
 add_domain() { as_co domain add demo shared --secret-pin-file "$1" --password-pin-file "$(pin demo)"; }
 clone() { plain key clone demo named --to demo --target-config "$OTHER/client/ringkeep.conf" --target-pin-file "$(there pin demo)"; }
-t "a cloning domain here" add_domain "$(pin domain)"
-t "and there" there add_domain "$(pin domain)"
+t "a domain secret" client domain new shared
+for keyring in demo second; do t "keys of $keyring may move" plain policy set --keyring $keyring "${cloning[@]}"; done
+t "and may arrive" there krso "${cloning[@]}"
+t "a cloning domain here" add_domain "$DIR/shared"
+t "and there" there add_domain "$DIR/shared"
 t "an ML-DSA key" wait_ok 10 "the new member's abilities" plain key create demo named --type ml-dsa:65
 t "downgrade: no export to suite 1" refused_text 1 'suite 2 is required' export_it request1
 t "downgrade: no clone to suite 1" refused_text 1 'suite 2 is required' clone
