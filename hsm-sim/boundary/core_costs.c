@@ -62,5 +62,8 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
     if (row->leaves == CORE_LEAVES_SIGNATURE) {
         return head + mechanism_signature_most(request->mechanism);
     }
+    if (row->leaves == CORE_LEAVES_CIPHERTEXT && row->runs == CORE_RUNS_KEYMGR) {
+        return LIMIT_RING_LARGE; /* the front of a backup is larger than its request */
+    }
     return may_be_large[row->leaves] ? LIMIT_RING_LARGE : CORE_REPLY_HEAD;
 }
