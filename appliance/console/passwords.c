@@ -7,8 +7,10 @@
 
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/task/core_port.h"
 #include "proto/ped/quorum.h"
 #include "proto/policy.h"
+#include "proto/suite.h"
 
 #include <command.pb-c.h>
 
@@ -104,6 +106,9 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
         hsm.value[POLICY_HSM_BROWSER_PASSWORDS] == 0) {
         decide(r, "policy",
                "HSM policy 61 (browser_passwords) is off on this member: use the command line");
+    } else if (core_port_status(r->a->port)->suite == SUITE_REQUIRED) {
+        decide(r, "hybrid",
+               "this cluster requires suite 2, which browsers lack: use the command line");
     } else if (has_keyring && keyring.value[POLICY_FORCE_STC] != 0) {
         decide(r, "stc",
                "this keyring requires a secure trusted channel (policy 37): use the command line");
