@@ -72,7 +72,7 @@ Test(hybrid, stc_and_cloning_match_the_known_answers)
     memcpy(h.seed + 32, own.seed, HYBRID_SEED);
     memcpy(&t, known("transfer").data, sizeof t.lead + sizeof t.head);
     if (gives(stc_accept_check(&h, known("accept"), &keys), ERR_OK)) {
-        OK(domain_receive(&d, (struct hybrid_private){ own, NULL }, &t, &offer));
+        OK(domain_receive(&d, own, &t, &offer));
         cr_assert(bytes_equal(bytes_of(t.key, sizeof t.key), known("transferkey")));
     }
 }
