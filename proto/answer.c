@@ -19,7 +19,7 @@ static const struct answer_command commands[] = {
 };
 static const struct field fields[] = {
 #define FIELD(meaning, type, text) { #meaning, ANSWER_##type, text },
-#include "proto/table/admin.def"
+#include "proto/table/admin_field.def"
 };
 
 static const struct {

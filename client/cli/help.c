@@ -7,7 +7,7 @@
 #include "client/cli/internal.h"
 
 #define TEXT 1024u
-#define TOPIC_INDENT 22u
+#define TOPIC_INDENT 25u
 #define COMMAND_INDENT 28u
 #define LIST_INDENT 12u
 
@@ -33,8 +33,7 @@ static void show_overview(struct cli *s)
         put_heading(s, help_topic_at(n));
         put_entry(s, help_topic_at(n)->words, TOPIC_INDENT, help_topic_at(n)->text);
     }
-    (void)fputs("\nMore: ringkeep help keyring, help key generate, help options, help all\n",
-                s->out);
+    (void)fputs("More: ringkeep help keyring, help key generate, help options, help all\n", s->out);
 }
 
 static void list_group(struct cli *s, const char *group, line_may_cb may, const void *arg)

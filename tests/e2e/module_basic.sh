@@ -17,6 +17,8 @@ t "so is altered code" refused_text 1 'altered after signing' load altered
 cp payment.rkm altered && flip_byte altered 40
 t "and an altered version" refused_text 1 'signature is invalid' load altered
 KRSO=po t "the PO alone cannot load" refused_text 4 'KRSO login' load payment.rkm
+t "nor can the KRSO with the CO" refused 4 admin m1 module load demo --in payment.rkm --publisher publisher.pub \
+    --po-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 t "no key is bound to an unknown module" refused_text 5 'no module of this name' user key generate demo --module payment
 t "both officers load the example" install_module payment
 t "show has its hash" refused_text 0 "$(sha256sum <payment.wasm | cut -c1-64)" admin m1 module show demo payment

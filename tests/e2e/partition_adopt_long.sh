@@ -37,10 +37,11 @@ sources() { cat "$DIR"/tokens/*/*-*.object "$DIR"/nss/*.db | sha256sum; }
 before=$(sources)
 adopt() { as_user keyring adopt "$@" --module "${MODULE:-$softhsm}" --source-pin-file "$(pin "${PIN:-tenant}")"; }
 t "a small partition" new_partition shop --size 3K
-t "no library" refused_text 2 'requires --module' as_user keyring adopt shop
+t "no library" refused_text 2 'keyring adopt requires --module' as_user keyring adopt shop
 MODULE=$DIR/cert t "not a library" refused_text 2 'not a PKCS#11 library' adopt shop
 PIN=first t "a wrong PIN" refused_text 4 'wrong PIN for the source' adopt shop
-t "a wrong token" refused_text 2 "the library has 'old'" adopt shop --source-token new
+SOFTHSM2_CONF=$DIR/none t "a library that does not start" refused_text 1 "check the library's configuration" adopt shop
+t "a wrong token" refused_text 2 "name one token with --source-token; the library has 'old'" adopt shop --source-token new
 t "a dry run" refused_text 8 '9 would be copied, 0 already present, 1 cannot' adopt shop --dry-run
 t "stores nothing" is "$(figure shop objects)" 0
 t "a full partition interrupts" refused_text 1 'partition is full' adopt shop

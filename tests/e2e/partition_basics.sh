@@ -15,7 +15,7 @@ done
 t "a bad rate" refused_text 2 'rate must be' partition create shop --size 4K --rate fast
 t "a bad version" refused_text 2 'version must be 0 or 1' partition create shop --size 4K --version 2
 t "a partition gets its officers" new_partition shop --size 4K --policy private_masking=1
-t "a label is taken once" refused_text 6 'has this label' partition create shop --size 4K
+t "a label is taken once" refused_text 6 'a partition or keyring has this label' partition create shop --size 4K
 t "it stores a key" as_user key generate shop --label tls
 t "C_GetTokenInfo reports the quota" is "$(application shop memory)" "4096 $(figure shop free_bytes)"
 t "V0 refuses extraction" refused_text 1 'policy 41' as_user key extract shop tls --out "$DIR/blob"

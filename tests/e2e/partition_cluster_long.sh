@@ -38,12 +38,15 @@ t "a keyring" new_keyring other private_cloning=1 secret_cloning=1
 t "of another domain" add_domain other "$DIR/theirs"
 t "a local backup" archive backup shop "$hsm/one"
 t "a remote backup" archive backup shop backup@127.0.0.1:two
-t "nothing is overwritten" refused_text 6 'already exists' archive backup shop "$hsm/two"
+t "nothing is overwritten" refused_text 6 'already exists: choose another slot name' archive backup shop "$hsm/two"
 t "the local list" says 'one +shop' archive list "$hsm"
 t "the remote list" is "$(archive list backup@127.0.0.1: --json | json 'd["rows"][1]["objects"]')" "$(figure shop objects)"
 t "Python opens it" /usr/bin/python3 "$here/tests/lib/archive.py" "$hsm/one" "$DIR/ours" tenant-key "$hsm/forged"
+mkdir "$DIR/full"
+for n in {1..100}; do ln "$hsm/one" "$DIR/full/$n"; done
+t "a full Backup HSM" refused_text 1 '100 archives: remove an old one' archive backup shop "$DIR/full/more"
 head -c 5000 "$hsm/one" >"$hsm/cut"
-t "a truncated archive" refused_text 1 'damaged or incomplete' archive restore spare "$hsm/cut"
+t "a truncated archive" refused_text 1 'damaged or incomplete; nothing was changed' archive restore spare "$hsm/cut"
 t "another file" refused_text 1 'not a partition archive' archive restore spare "$DIR/blob"
 t "another domain" refused_text 1 'domain' archive restore other "$hsm/one"
 t "looser policies" refused_text 1 'more permissive' archive restore loose "$hsm/one"
@@ -57,11 +60,18 @@ t "all objects are back" is "$(figure spare objects)" "$(figure shop objects)"
 t "the original's public key" as_user key export-public shop tenant-key --out "$DIR/public"
 t "verifies the restored key" signs_as spare tenant-key "$DIR/public"
 t "the masking key is back" as_user key insert spare "$DIR/blob"
+own_masking_key() {
+    new_partition used --size 128K --version 1 && add_domain used "$DIR/ours" co tenant &&
+        as_user key generate used --label own && as_user key extract used own --out "$DIR/own-blob"
+}
+t "a partition with its own masking key" own_masking_key
+t "keeps it" refused_text 6 'has a different masking key' archive restore used "$hsm/one"
+t "and takes the objects alone" archive restore used "$hsm/one" --objects-only
 
 t "a rate is set" partition resize shop --size 128K --rate 25
 t "and kept within 10%" between 90 "$(CONF=$(at m1) application shop rate 4)" 110
 many() { admin m1 keyring create many --count "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin first)"; }
-t "room for 70 more keyrings" admin m1 policy set --policy keyrings=75 --so-pin-file "$(pin so-m1)"
+t "room for 70 more keyrings" admin m1 policy set --policy keyrings=76 --so-pin-file "$(pin so-m1)"
 t "bulk creation shows progress" says '64 of 68' many 68
 t "and resumes up to the limit" says 'made +2' many 70
 stop_member m1

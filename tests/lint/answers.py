@@ -7,8 +7,9 @@ import sys
 from pathlib import Path
 
 TABLE = Path("proto/table/admin.def")
+FIELDS = Path("proto/table/admin_field.def")
 TEXT = r'"((?:[^"\\]|\\.)*)"'
-table = re.sub(r",\n +", ", ", re.sub(r'"\n +"', "", TABLE.read_text(encoding="utf-8")))
+table = re.sub(r",\n +", ", ", re.sub(r'"\n +"', "", TABLE.read_text(encoding="utf-8") + FIELDS.read_text(encoding="utf-8")))
 rows = re.findall(rf'^ADMIN\({TEXT}, (?:\w+, )+{TEXT}, {TEXT}, {TEXT}, {TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', table, re.M)
 fields = re.findall(rf'^FIELD\((\w+), (\w+), {TEXT}\)$', table, re.M)
 sources = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "appliance/*.c"], capture_output=True, text=True, check=True).stdout.split()

@@ -395,6 +395,8 @@ Test(access,
         const bool elsewhere =
             strcmp(rows[i].logins, "password:6:change") == 0 || /* keymgr_ped.c */
             strcmp(rows[i].command, "partition delete") == 0 || /* partition_basics.sh */
+            strcmp(rows[i].command, "module load") == 0 ||      /* module_basic.sh */
+            strcmp(rows[i].command, "console login") == 0 ||    /* console_api.py */
             strcmp(rows[i].command, "backup open") == 0 ||
             strcmp(rows[i].command, "smk restore") == 0 ||
             strcmp(rows[i].command, "keyring import") == 0;
