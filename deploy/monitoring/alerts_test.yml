@@ -6,7 +6,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'up{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepDown, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepDown, exp_alerts: [] }
@@ -30,7 +30,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_raft_has_leader{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepNoLeader, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepNoLeader, exp_alerts: [] }
@@ -42,7 +42,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_authorized{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x202
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepSealed, exp_alerts: [] }
       - { eval_time: 22m, alertname: RingkeepSealed, exp_alerts: [] }
@@ -54,7 +54,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_core_answering{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepCoreSilent, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepCoreSilent, exp_alerts: [] }
@@ -77,7 +77,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_core_fit{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepCoreUnfit, exp_alerts: [] }
       - { eval_time: 22m, alertname: RingkeepCoreUnfit, exp_alerts: [] }
@@ -89,7 +89,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_disk_shortage{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 2x200
+        values: 1x20 2x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepDiskFull, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepDiskFull, exp_alerts: [] }
@@ -101,7 +101,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_audit_full_percent{job="ringkeep",instance="m1:9410"}'
-        values: 90x20 91x200
+        values: 90x20 91x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepAuditFull, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepAuditFull, exp_alerts: [] }
@@ -113,7 +113,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_state_in_doubt{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepInDoubt, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepInDoubt, exp_alerts: [] }
@@ -125,7 +125,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_ready{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x205
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepNotReady, exp_alerts: [] }
       - { eval_time: 25m, alertname: RingkeepNotReady, exp_alerts: [] }
@@ -137,7 +137,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_members_silent{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x205
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepMemberSilent, exp_alerts: [] }
       - { eval_time: 25m, alertname: RingkeepMemberSilent, exp_alerts: [] }
@@ -149,7 +149,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_voters_spare{job="ringkeep",instance="m1:9410"}'
-        values: 1x20 0x200
+        values: 1x20 0x215
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepNoSpare, exp_alerts: [] }
       - { eval_time: 35m, alertname: RingkeepNoSpare, exp_alerts: [] }
@@ -161,7 +161,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_disk_shortage{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x205
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepDiskLow, exp_alerts: [] }
       - { eval_time: 25m, alertname: RingkeepDiskLow, exp_alerts: [] }
@@ -173,7 +173,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_audit_full_percent{job="ringkeep",instance="m1:9410"}'
-        values: 75x20 76x200
+        values: 75x20 76x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepAuditFills, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepAuditFills, exp_alerts: [] }
@@ -196,7 +196,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_state_stale_seconds{job="ringkeep",instance="m1:9410"}'
-        values: 3600x20 3601x200
+        values: 3600x20 3601x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepStale, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepStale, exp_alerts: [] }
@@ -208,7 +208,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_raft_lag_entries{job="ringkeep",instance="m1:9410"}'
-        values: 10000x20 10001x200
+        values: 10000x20 10001x205
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepBehind, exp_alerts: [] }
       - { eval_time: 25m, alertname: RingkeepBehind, exp_alerts: [] }
@@ -220,7 +220,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_clock_ahead_seconds{job="ringkeep",instance="m1:9410"}'
-        values: 30x20 31x200
+        values: 30x20 31x205
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepClockWrong, exp_alerts: [] }
       - { eval_time: 25m, alertname: RingkeepClockWrong, exp_alerts: [] }
@@ -254,7 +254,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_keyrings_locked{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x201
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepKeyringLocked, exp_alerts: [] }
       - { eval_time: 21m, alertname: RingkeepKeyringLocked, exp_alerts: [] }
@@ -266,7 +266,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_certificate_server_seconds{job="ringkeep",instance="m1:9410"}'
-        values: 172800x20 172799x200
+        values: 172800x20 172799x210
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepCertificateEnds, exp_alerts: [] }
       - { eval_time: 30m, alertname: RingkeepCertificateEnds, exp_alerts: [] }
@@ -278,7 +278,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_certificate_ca_seconds{job="ringkeep",instance="m1:9410"}'
-        values: 7776000x20 7775999x200
+        values: 7776000x20 7775999x210
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepCaEnds, exp_alerts: [] }
       - { eval_time: 30m, alertname: RingkeepCaEnds, exp_alerts: [] }
@@ -290,7 +290,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_client_certificates_ending{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x260
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepClientCertificateEnds, exp_alerts: [] }
       - { eval_time: 80m, alertname: RingkeepClientCertificateEnds, exp_alerts: [] }
@@ -313,7 +313,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_smk_age_seconds{job="ringkeep",instance="m1:9410"}'
-        values: 63072000x20 63072001x200
+        values: 63072000x20 63072001x260
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepSmkOld, exp_alerts: [] }
       - { eval_time: 80m, alertname: RingkeepSmkOld, exp_alerts: [] }
@@ -325,7 +325,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_smk_rollover_phase{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x1640
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepSmkRolloverOpen, exp_alerts: [] }
       - { eval_time: 1460m, alertname: RingkeepSmkRolloverOpen, exp_alerts: [] }
@@ -337,7 +337,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_smk_keyrings_waiting{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x1640
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepSmkKeyringsWaiting, exp_alerts: [] }
       - { eval_time: 1460m, alertname: RingkeepSmkKeyringsWaiting, exp_alerts: [] }
@@ -349,7 +349,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_age_seconds{job="ringkeep",instance="m1:9410"}'
-        values: 691200x20 691201x200
+        values: 691200x20 691201x260
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepBackupOld, exp_alerts: [] }
       - { eval_time: 80m, alertname: RingkeepBackupOld, exp_alerts: [] }
@@ -361,7 +361,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_missing{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x260
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepBackupMissing, exp_alerts: [] }
       - { eval_time: 80m, alertname: RingkeepBackupMissing, exp_alerts: [] }
@@ -373,7 +373,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'ringkeep_backup_schedule_failing{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x200
+        values: 0x20 1x215
     alert_rule_test:
       - { eval_time: 20m, alertname: RingkeepBackupScheduleFailing, exp_alerts: [] }
       - { eval_time: 35m, alertname: RingkeepBackupScheduleFailing, exp_alerts: [] }

@@ -70,12 +70,12 @@ def document():
 
 def questions(doc, jsonschema):
     """Whatever can be asked by GET is answered with the fields that the document has."""
-    known = {"keyring": "demo", "client": "demo-client", "account": "rita"}
+    known = {"keyring": "demo", "client": "demo-client", "account": "rita", "role": "po"}
     for path, item in doc["paths"].items():
-        if "get" not in item or path in ("/backup/read", "/approval/show"):  # this cluster has none
+        if "get" not in item or path in ("/backup/read", "/approval/show", "/module/show", "/ped/show"):  # this cluster has none
             continue
         needed = [p["name"] for p in item["get"]["parameters"] if p["required"]]
-        query = "?" + urllib.parse.urlencode({n: known[n] for n in needed}) if needed else ""
+        query = "?" + urllib.parse.urlencode({n: "shop" if path == "/partition/show" else known[n] for n in needed}) if needed else ""
         status, _, answer = ask("GET", "/api/v1" + path + query)
         good = status == 200 and answer["ok"] is True
         say(good, f"GET {path}", answer)
@@ -99,6 +99,7 @@ REFUSED = (
     ("an unknown argument", "POST", "/api/v1/member/promote", ADMIN, '{"name": "m1"}', "application/json", 400, "USAGE", "it takes member"),
     ("no password", "POST", "/api/v1/member/promote", ADMIN, '{"member": "m1"}', "application/json", 400, "USAGE", "envelope"),
     ("an unknown name", "GET", "/api/v1/keyring/roles?keyring=none", ADMIN, None, "", 404, "NOTFOUND", "no such keyring"),
+    ("an unknown module", "GET", "/api/v1/module/show?keyring=demo&name=none", ADMIN, None, "", 404, "NOTFOUND", "module"),
     ("a body of 1 MB", "POST", "/api/v1/member/promote", ADMIN, " " * 1000000, "application/json", 413, "TOO_LARGE", "exceeds"),
 )
 

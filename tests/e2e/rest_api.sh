@@ -24,6 +24,7 @@ named() {
     admin m1 account create cert monitor "${po[@]}" && admin m1 account add-key cert "$key" "${po[@]}"
 }
 t "one that a certificate proves" named
+t "a partition" admin m1 partition create shop --size 4K --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 
 # Somebody at another address sends bad HTTP all the time.
 python3 "$here/tests/e2e/bad_http.py" "$PORT" "$DIR/client/ca.crt" "$(cat "$DIR/rita.token")" >"$DIR/bad" 2>&1 &
