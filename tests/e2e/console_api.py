@@ -255,6 +255,24 @@ def keys():
     say(root.as_po("/console/keys/register")["ok"], "it can be registered again, with a new key")
 
 
+def ca_rotation():
+    root = signed_in()
+    root.as_po("/console/keys/register")
+    cli("keyring", "assign", "demo", "console-m1", *PO)
+
+    def works(when):
+        deadline = time.monotonic() + 20
+        while not (answer := root.ask("/console/keys/list", root.log_in("demo", password("demo"))))["ok"] and time.monotonic() < deadline:
+            time.sleep(1)
+        say(answer["ok"], f"the console's client works {when}", answer)
+    cli("ca", "rotate", "start", *PO)
+    works("during a CA rotation")
+    for step in (["end", "--force"], ["start"], ["end", "--force"]):
+        cli("ca", "rotate", *step, *PO)
+        time.sleep(3)  # the member rewrites its TLS files
+    works("after one that it missed")
+
+
 def bundle():
     root, key, directory = signed_in(), ec.generate_private_key(ec.SECP256R1()), DIR / "bundle"
     answers = [root.as_po("/console/client", name="web", spki=key.public_key().public_bytes(Encoding.DER, SPKI).hex()) for _ in range(2)]

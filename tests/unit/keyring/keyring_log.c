@@ -242,7 +242,8 @@ ENTRY(account_instance, put_account_instance(o, s, ID_SIZE))
 ENTRY(account_role, put_account(o, s, false, "maker"))
 ENTRY(ssh_key, put_account_key(o, s, 1))
 ENTRY(certificate, put_account_key(o, s, 2))
-ENTRY(token, put_account_key(o, s, 3)) /* is over when the next command comes */
+ENTRY(token, put_account_key(o, s, 3))         /* is over when the next command comes */
+ENTRY(oidc_identity, put_account_key(o, s, 4)) /* version 6 */
 /* Version 4: heads of audit logs. */
 ENTRY(audit_head, RECOVERED(sample_audit_head(o, s, 1, "a log", 0, 5)))
 ENTRY(audit_on, RECOVERED(sample_audit_head(o, s, 1, "a log", 5, 9)))
@@ -435,7 +436,9 @@ static void (*const more[])(struct buf *, struct sample *) = {
     backup_made,
     audit_classes,
     audit_classes_older,
+    oidc_identity, /* too early */
     raise_6,
+    oidc_identity,
     partition_made,
     partition_surplus,
     partition_used,
