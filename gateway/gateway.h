@@ -20,6 +20,7 @@ struct gateway {
     /* Separate, so that writes, uses of keys, cache refreshes and unauthenticated callers cannot
      * delay one another. */
     struct gateway_pool *work, *bulk, *lookups, *logins;
+    struct gateway_pool *kms, *kmip; /* NULL unless the protocol is configured */
     struct access_log *log;
     struct net_listener *listener; /* of the transit API, or NULL */
     unsigned active;               /* its requests in progress */

@@ -49,8 +49,9 @@ static void on_stopping(uv_timer_t *timer)
     const struct process *p = timer->data;
     const struct gateway *g = &p->gateway;
     const unsigned sending = g->listener == NULL ? 0 : net_connections(g->listener);
-    if (g->active + sending + gateway_pool_pending(g->work) + gateway_pool_pending(g->bulk) == 0 ||
-        clock_mono_ms(clock_system()) >= p->stop_at_ms) {
+    const unsigned jobs = gateway_pool_pending(g->work) + gateway_pool_pending(g->bulk) +
+                          gateway_pool_pending(g->kms) + gateway_pool_pending(g->kmip);
+    if (g->active + sending + jobs == 0 || clock_mono_ms(clock_system()) >= p->stop_at_ms) {
         uv_stop(g->loop);
     }
 }

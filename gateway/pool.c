@@ -136,5 +136,5 @@ enum err gateway_pool_post(
 
 unsigned gateway_pool_pending(const struct gateway_pool *p)
 {
-    return p->pending;
+    return p == NULL ? 0 : p->pending;
 }

@@ -17,7 +17,7 @@ enum err gateway_pool_post(struct gateway_pool *p,
                            executor_work_cb work,
                            executor_done_cb done,
                            void *arg) MUST_USE;
-/* Jobs whose `done` has not run yet. */
+/* Jobs whose `done` has not run yet. NULL has none. */
 unsigned gateway_pool_pending(const struct gateway_pool *p);
 
 #endif

@@ -47,6 +47,16 @@ enum err net_listen(const char *address, int *out)
     return ERR_OK;
 }
 
+const char *net_address_text(const uint8_t address[NET_ADDRESS], char out[NET_ADDRESS_TEXT])
+{
+    struct in6_addr aligned;
+    memcpy(&aligned, address, sizeof aligned);
+    const bool mapped = IN6_IS_ADDR_V4MAPPED(&aligned);
+    (void)uv_inet_ntop(mapped ? AF_INET : AF_INET6, address + (mapped ? 12 : 0), out,
+                       NET_ADDRESS_TEXT);
+    return out;
+}
+
 /* For IPv6 only the network counts, since one host can use all of it. */
 static void identify(struct net_stream *s)
 {

@@ -12,6 +12,7 @@
 #include "base/crypt/tls.h"
 
 #define NET_ADDRESS 16u
+#define NET_ADDRESS_TEXT 46u
 #define NET_SHARES 8192u
 
 struct net_listener;
@@ -57,6 +58,7 @@ void *net_arg(const struct net_stream *s);
 struct tls_conn *net_tls(struct net_stream *s); /* NULL: no TLS */
 /* IPv6, or IPv4 mapped into it; zero for a Unix socket. */
 const uint8_t *net_address(const struct net_stream *s);
+const char *net_address_text(const uint8_t address[NET_ADDRESS], char out[NET_ADDRESS_TEXT]);
 /* A keyed hash of the address below NET_SHARES, for accounting. */
 unsigned net_share(const struct net_stream *s);
 

@@ -2,7 +2,6 @@
 /* Vault's response envelope and errors, and the end of a call. */
 #include "gateway/api/call.h"
 
-#include <arpa/inet.h>
 #include <stdarg.h>
 
 #include "gateway/auth/auth.h"
@@ -163,16 +162,12 @@ enum err call_charge(struct call *c, size_t size)
 
 static void log_call(const struct call *c)
 {
-    struct in6_addr address;
-    char peer[INET6_ADDRSTRLEN];
-    memcpy(&address, c->request->address, sizeof(address));
-    const bool mapped = IN6_IS_ADDR_V4MAPPED(&address);
+    char peer[NET_ADDRESS_TEXT];
     const struct access_entry entry = {
         .protocol = "transit",
         .operation = c->route == NULL ? "unknown" : c->route->operation,
         .request_id = c->id,
-        .peer = inet_ntop(mapped ? AF_INET : AF_INET6, address.s6_addr + (mapped ? 12 : 0), peer,
-                          sizeof(peer)),
+        .peer = net_address_text(c->request->address, peer),
         .accessor = c->token == NULL ? NULL : c->token->accessor,
         .name = c->token == NULL ? c->subject_name : c->token->name,
         .mount = c->mount == NULL ? NULL : c->mount->config->name,

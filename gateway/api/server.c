@@ -52,8 +52,10 @@ static enum err dispatch(struct call *c)
     if ((flags & ROUTE_ON_LOOP) != 0) {
         return c->route->handler(c);
     }
-    struct gateway_pool *pool =
-        c->mount != NULL && (flags & ROUTE_CHANGES) == 0 ? g->bulk : g->work;
+    /* Without a majority, writes occupy their threads until they time out. */
+    const bool reads =
+        (c->mount != NULL || (flags & ROUTE_ANY_TOKEN) != 0) && (flags & ROUTE_CHANGES) == 0;
+    struct gateway_pool *pool = reads ? g->bulk : g->work;
     return gateway_pool_post(c->token == NULL ? g->logins : pool, c->waiter.share, run_handler,
                              on_handled, c);
 }

@@ -149,6 +149,14 @@ static enum err choose(struct kmip_call *c, struct cipher *x)
     if (x->tag_size == 0 && (x->tag.size > 0 || ttlv_find(c->in, TAG_AAD).value.size > 0)) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "only GCM takes additional data or a tag");
     }
+    /* The standard counts bits, but some clients count bytes. */
+    const uint64_t asked = ttlv_number_in(x->how, TAG_IV_LENGTH),
+                   made = x->tag_size > 0 ? NONCE : BLOCK;
+    if (x->makes_iv && asked != 0 && asked != made && asked != 8 * made) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                         "a generated IV has %u bits in this mode: omit IV Length",
+                         8 * (unsigned)made);
+    }
     return ERR_OK;
 }
 

@@ -2,7 +2,6 @@
 /* The KMIP listener: authenticates clients, collects messages and hands them to the pool. */
 #include "gateway/kmip/kmip.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,8 +9,8 @@
 #include "base/clock.h"
 #include "base/crypt/base64.h"
 #include "base/log.h"
-#include "base/syserr.h"
 #include "gateway/kmip/call.h"
+#include "gateway/services.h"
 #include "http/stream.h"
 
 struct kmip {
@@ -30,7 +29,7 @@ struct job {
     struct buf request;
     struct ttlv_writer response;
     struct kmip_call call;
-    char accessor[BASE64_SIZE(X509_SPKI_HASH)], peer[INET6_ADDRSTRLEN];
+    char accessor[BASE64_SIZE(X509_SPKI_HASH)], peer[NET_ADDRESS_TEXT];
 };
 
 struct connection {
@@ -65,7 +64,7 @@ static void done(void *arg)
                                             .key = o->uid,
                                             .status = o->reason,
                                             .failed = o->reason != KMIP_SUCCESS,
-                                            .items = 1 };
+                                            .items = j->posted ? 1 : 0 };
         access_log_add(g->log, &entry);
     }
     if (j->stream != NULL) {
@@ -87,11 +86,7 @@ static void done(void *arg)
 static bool authenticate(struct job *j, uint8_t hash[X509_SPKI_HASH])
 {
     const struct gateway_kmip_config *c = &j->kmip->g->config->kmip;
-    struct in6_addr from;
-    memcpy(&from, net_address(j->stream), sizeof from);
-    const bool mapped = IN6_IS_ADDR_V4MAPPED(&from);
-    (void)inet_ntop(mapped ? AF_INET : AF_INET6, from.s6_addr + (mapped ? 12 : 0), j->peer,
-                    sizeof j->peer);
+    (void)net_address_text(net_address(j->stream), j->peer);
     if (tls_peer_spki_hash(net_tls(j->stream), hash) != ERR_OK) {
         return false;
     }
@@ -126,7 +121,7 @@ static void submit(struct job *j, const char *defect)
         refuse(j, KMIP_INVALID_MESSAGE, defect);
     } else if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
         refuse(j, KMIP_GENERAL_FAILURE, "the gateway is not ready: see its log");
-    } else if (gateway_pool_post(k->g->work, get_u64(hash), work, done, j) != ERR_OK) {
+    } else if (gateway_pool_post(k->g->kmip, get_u64(hash), work, done, j) != ERR_OK) {
         refuse(j, KMIP_GENERAL_FAILURE, "too many requests are waiting: retry shortly");
     } else {
         j->posted = true;
@@ -262,11 +257,8 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
         }
     }
     TRY(context_of(k) == NULL ? ERR_CONFIG : ERR_OK);
-    const enum err e = net_listen(c->listen, &o.fd);
-    if (e != ERR_OK) {
-        log_error("[kmip] listen: %s", e == ERR_CONFIG ? "expected IP:PORT" : syserr_text(e));
-        return e;
-    }
+    TRY(gateway_pool_open(k->g->loop, &k->g->kmip));
+    TRY(gateway_listen("kmip", c->listen, &o.fd));
     log_info("kmip listener open address=%s", c->listen);
     return net_listener_open(k->g->loop, &o, &k->listener);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/named/key.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -161,16 +162,6 @@ struct version {
     bool versioned, below_encryption, below_decryption;
 };
 
-/* Returns the length of NAME in "NAME@VERSION" or "NAME@VERSION/hmac", or 0. */
-static size_t stem_of(const char *label)
-{
-    const char *at = strrchr(label, '@');
-    const size_t digits = at == NULL ? 0 : strspn(at + 1, "0123456789");
-    return digits > 0 && (at[1 + digits] == '\0' || strcmp(at + 1 + digits, "/hmac") == 0)
-               ? (size_t)(at - label)
-               : 0;
-}
-
 /* A name always means the same key, as clients assume: NAME is version 1, NAME@2 the next. */
 static enum err find_version(struct kmip_call *c,
                              const char *label,
@@ -179,7 +170,7 @@ static enum err find_version(struct kmip_call *c,
 {
     char name[RINGKEEP_NAME_MAX + 1] = "", *end = name;
     struct ringkeep_named *key = NULL;
-    const size_t stem = stem_of(label);
+    const size_t stem = named_label_stem(label);
     const unsigned long number = stem == 0 ? 1 : strtoul(label + stem + 1, &end, 10);
     if (*end != '\0' || number == 0 ||
         !kmip_text(bytes_of(label, stem == 0 ? strlen(label) : stem), name)) {
@@ -371,7 +362,7 @@ enum err kmip_claim(struct kmip_call *c, const char *name, const struct kmip_obj
 {
     KMIP_OBJECT_SCOPED owner = { 0 };
     struct ringkeep_record record = name_record(name, is_public_key(o));
-    if (stem_of(name) > 0) {
+    if (named_label_stem(name) > 0) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "names that end in @ and a number are reserved for versions");
     }

@@ -4,8 +4,8 @@
 
 #include "base/crypt/base64.h"
 #include "base/crypt/x509_keyfile.h"
+#include "client/base/public_key.h"
 #include "gateway/kmip/object.h"
-#include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define RSA_SPKI_HEAD 24u /* bytes before the PKCS#1 key, for 2,048 bits and more */
@@ -44,14 +44,7 @@ static enum err public_der(const struct kmip_object *o, struct buf *out)
 {
     __attribute__((cleanup(x509_keyfile_drop_public))) struct keyfile_public key = { 0 };
     BUF_SCOPED pem = { 0 };
-    TRY(buf_append(&key.modulus, kmip_native(o, CKA_MODULUS), LIMIT_TEMPLATE));
-    TRY(buf_append(&key.exponent, kmip_native(o, CKA_PUBLIC_EXPONENT), LIMIT_TEMPLATE));
-    TRY(buf_append(&key.params, kmip_native(o, CKA_EC_PARAMS), LIMIT_TEMPLATE));
-    TRY(buf_append(&key.point, kmip_native(o, CKA_EC_POINT), LIMIT_TEMPLATE));
-    const struct curve_row *curve = curve_of_params(buf_bytes(&key.params));
-    if (curve != NULL && key.point.size > curve->public_size) {
-        buf_consume(&key.point, key.point.size - curve->public_size);
-    }
+    TRY(client_public_key(buf_bytes(&o->native), &key));
     TRY(x509_keyfile_public_pem(&key, &pem));
     TRY(buf_append(&pem, bytes_of("", 1), LIMIT_TEMPLATE));
     for (char *rest = (char *)pem.data; rest != NULL && *rest != '\0';) {

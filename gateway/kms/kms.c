@@ -232,7 +232,7 @@ static void done(void *arg)
                                         .key = g->config->kms.key,
                                         .status = status_of(j->error),
                                         .failed = j->error != ERR_OK,
-                                        .items = 1 };
+                                        .items = j->key == NULL ? 0 : 1 };
     access_log_add(g->log, &entry);
     grpc_reply(j->call, status_of(j->error),
                j->error == ERR_OK ? buf_bytes(&j->response)
@@ -258,7 +258,7 @@ static enum err start(struct kms *k, struct job *j)
     if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
         return fail(j, ERR_BUSY, "the gateway is not ready: see its log");
     }
-    return gateway_pool_post(k->g->work, (uintptr_t)k, work, done, j);
+    return gateway_pool_post(k->g->kms, (uintptr_t)k, work, done, j);
 }
 
 static void on_call(void *arg, struct grpc_call *call)
@@ -314,6 +314,7 @@ static enum err open_kms(struct gateway *g, void **out)
         log_error("[kms] requires socket, key, and mount with the name of a [mount] section");
         return ERR_CONFIG;
     }
+    TRY(gateway_pool_open(g->loop, &g->kms));
     struct kms *k = malloc(sizeof *k);
     if (k == NULL) {
         return ERR_NOMEM;

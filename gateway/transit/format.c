@@ -65,6 +65,9 @@ enum err batch_read_options(struct batch *b)
     }
     TRY(call_check_fields(c));
     b->listed = b->data_key_size == 0 && fields_has(f, FIELD_BATCH_INPUT);
+    if (b->listed && b->use < USE_SIGN && fields_has(f, FIELD_ASSOCIATED_DATA)) {
+        return call_fail(c, 400, "associated_data belongs in each item of batch_input");
+    }
     b->count = b->listed ? fields_count(f->value[FIELD_BATCH_INPUT]) : 1;
     if (b->count == 0 || b->count > LIMIT_GATEWAY_BATCH) {
         return call_fail(c, 400, "batch_input must be a list of 1 to %u objects",

@@ -37,9 +37,12 @@ crash() {
     kill -KILL "$(gateway_pid gateway)" && wait_ok 20 "its end" gone && nap 0.5 && gateway_start gateway
 }
 t "a killed gateway replaces its socket" crash
+writers() { gateway gateway root-token >"$DIR/writers" && gateway gateway root-token >>"$DIR/writers"; }
+t "two more tokens" writers
 for m in m1 m2; do
     t "$m stops" stop_member $m
     t "kube-apiserver reads the old Secret" real gateway stale "$DIR/one"
     t "and the new one" real gateway2 current "$DIR/two"
     t "OpenBao's seal still works" seal "$(cat "$DIR/uid")" AES_GCM
 done
+rules kms crowded gateway

@@ -143,6 +143,8 @@ def ciphers(p, r):
         iv, tag = r.last["iv_counter_nonce"][0], r.last["authenticated_encryption_tag"][0]
         back = r.get("data", "decrypt", uid, data=data, iv_counter_nonce=iv, authenticated_encryption_tag=tag, **gcm)
         check(f"GCM of {len(text)} bytes", (data + tag, back), (aead.AESGCM(KEY).encrypt(iv, text, b"aad"), [text]))
+    check("an IV Length that is not generated", [r.ask("encrypt", uid, data=TEXT, cryptographic_parameters={**GCM, "iv_length": n})
+                                                 == "INVALID_FIELD" for n in (96, 12, 128)], [False, False, True])
     gcm["iv_counter_nonce"] = iv
     check("before 1.4 the tag follows the data", r.get("data", "encrypt", uid, 2, data=TEXT, **gcm), [data + tag])
     check("a wrong and a shortened tag", [r.ask("decrypt", uid, data=data, authenticated_encryption_tag=t, **gcm)

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the KMS v2 socket with curl as the HTTP/2 client: kms_rules.py missing|calls|slow GATEWAY.
+"""Tests the KMS v2 socket with curl as the HTTP/2 client: kms_rules.py missing|calls|slow|crowded GATEWAY.
 For `calls`, version 1 of the key is $DIR/etcd.hex."""
 import base64
+import http.client
 import re
 import socket
 import subprocess
@@ -74,6 +75,7 @@ def calls():
         check("KMS: " + what, post("Status", body), [code])
     check("KMS: v1", post("Version", bytes(5), "v1beta1"), [12])
     check("KMS: HTTP/1.1 is disconnected", raw(b"GET / HTTP/1.1\r\n\r\n").read(), b"")
+    check("KMS: a refused call counts no item, so it cannot fill a broken log's backlog", G.logged("kms", "unknown", 1), False)
     check("KMS: the access log has the request id", G.logged("kms", "encrypt", "request-1"))
 
 
@@ -84,5 +86,19 @@ def slow():
     check("KMS: a request without its message gets status 4", b"\x014" in frames.read(head[2]))
 
 
-{"missing": missing, "calls": calls, "slow": slow}[sys.argv[1]]()
+def crowded():
+    """Without a majority. Each token in $DIR/writers has its own share of the threads."""
+    def send(token, path):
+        c = http.client.HTTPSConnection("127.0.0.1", G.port, timeout=60, context=G.tls())
+        c.request("PUT", "/v1/" + path, "{}", {"X-Vault-Token": token})
+        return c
+
+    tokens = (DIR / "writers").read_text().split()
+    writes = [send(token, "transit/keys/etcd/rotate") for token in tokens * 4]
+    lookups = [send(token, "auth/token/lookup-self").getresponse().status for token in tokens]
+    check(f"KMS and lookup-self overtake {len(writes)} writes that wait for a majority",
+          (lookups, call("Status")[0], G.logged("key-rotate", 503)), ([200, 200], 0, False))
+
+
+{"missing": missing, "crowded": crowded, "calls": calls, "slow": slow}[sys.argv[1]]()
 sys.exit(1 if failed else 0)

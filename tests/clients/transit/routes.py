@@ -59,6 +59,10 @@ def check_the_life_of_a_key(api):
     api.refuses(400, "not found", "transit/decrypt/life", ciphertext=second)
 
 
+def check_associated_data_beside_a_batch_is_not_dropped(api):
+    api.refuses(400, "each item", "transit/encrypt/batched", associated_data=DATA, batch_input=[{"plaintext": DATA}])
+
+
 def check_ciphers_and_derived_keys(api):
     for kind in ("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305"):
         for derived in (False, True):
