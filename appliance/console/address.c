@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives the console's address, and checks the addresses and files of [console]. */
+/* Checks the addresses and files of [console]. */
 #include <stdio.h>
 #include <strings.h>
 
@@ -34,22 +34,6 @@ bool console_is_safe_url(const char *url)
     return snprintf(authority, sizeof authority, "%.*s", (int)strcspn(url, "/"), url) <
                (int)sizeof authority &&
            console_is_loopback(authority);
-}
-
-void console_url(const struct settings *s, char out[CONSOLE_PATH])
-{
-    const char *url = s->console.url, *port = strrchr(s->rest_listen, ':'),
-               *host_end = strrchr(s->client, ':');
-    if (url[0] != '\0') {
-        (void)snprintf(out, CONSOLE_PATH, "%s%s", url, url[strlen(url) - 1] == '/' ? "" : "/");
-    } else if (s->console.listen[0] != '\0' || port == NULL || host_end == NULL) {
-        (void)snprintf(out, CONSOLE_PATH, HTTP "%s/", s->console.listen);
-    } else if (settings_is_local(s->rest_listen)) {
-        (void)snprintf(out, CONSOLE_PATH, HTTPS "%s/", s->rest_listen);
-    } else { /* the host that the member's certificate names */
-        (void)snprintf(out, CONSOLE_PATH, HTTPS "%.*s%.6s/", (int)(host_end - s->client), s->client,
-                       port);
-    }
 }
 
 static const char *problem_of(const struct settings_console *s)

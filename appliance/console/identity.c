@@ -16,39 +16,12 @@
 
 #include "appliance/task/wire.h"
 
-static const char *path_of(const struct appliance *a, const char *name, char out[CONSOLE_PATH])
-{
-    (void)snprintf(out, CONSOLE_PATH, "%s/console/%.32s", a->settings->tls, name);
-    return out;
-}
-
 static json_t *hex_of(struct bytes b)
 {
     char *hex = malloc(2 * b.size + 1);
     json_t *text = hex == NULL ? NULL : json_string(hex_from(b, hex));
     free(hex);
     return text;
-}
-
-static enum err find_row(const struct appliance *a,
-                         const struct store_view *view,
-                         uint8_t hash[X509_SPKI_HASH],
-                         Ringkeep__ClientRow **row)
-{
-    BUF_SCOPED spki = { 0 };
-    char path[CONSOLE_PATH];
-    TRY(x509_key_spki(path_of(a, "client.key", path), &spki, hash));
-    return query_client(view, hash, row);
-}
-
-bool console_identity_has(const struct appliance *a,
-                          const struct store_view *view,
-                          const uint8_t keyring_id[ID_SIZE],
-                          uint8_t hash[X509_SPKI_HASH])
-{
-    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
-    return find_row(a, view, hash, &row) == ERR_OK && !row->revoked &&
-           query_assigned(view, hash, keyring_id) == ERR_OK;
 }
 
 /* Makes a key if there is none, or if the last one was revoked. */
@@ -59,13 +32,13 @@ static enum err describe(const struct appliance *a, const char *keyring, json_t 
     BUF_SCOPED spki = { 0 };
     char key[CONSOLE_PATH], certificate[CONSOLE_PATH];
     uint8_t hash[X509_SPKI_HASH], id[ID_SIZE];
-    if (mkdir(path_of(a, "", key), 0700) != 0 && errno != EEXIST) {
+    if (mkdir(console_identity_path(a, "", key), 0700) != 0 && errno != EEXIST) {
         return syserr("create %s", key);
     }
-    (void)path_of(a, "client.key", key);
-    (void)path_of(a, "client.crt", certificate);
+    (void)console_identity_path(a, "client.key", key);
+    (void)console_identity_path(a, "client.crt", certificate);
     TRY(store_view_open(a->store, &view));
-    const bool known = find_row(a, view, hash, &row) == ERR_OK;
+    const bool known = console_identity_row(a, view, hash, &row) == ERR_OK;
     if (known && row->revoked) {
         (void)unlink(certificate);
         (void)unlink(key);
@@ -133,7 +106,8 @@ static enum err update_file(const struct appliance *a, const json_t *file)
     BUF_SCOPED wanted = { 0 };
     BUF_SCOPED present = { 0 };
     char path[CONSOLE_PATH];
-    FD_SCOPED fd = open(path_of(a, console_text(file, "name"), path), O_RDONLY | O_CLOEXEC);
+    FD_SCOPED fd =
+        open(console_identity_path(a, console_text(file, "name"), path), O_RDONLY | O_CLOEXEC);
     TRY(console_hex(file, "data", &wanted));
     if (fd >= 0 && buf_read(&present, fd, LIMIT_FRAME_ADMIN) == ERR_OK &&
         bytes_equal(buf_bytes(&present), buf_bytes(&wanted))) {
@@ -150,7 +124,7 @@ enum err console_identity_refresh(const struct appliance *a, json_t *challenge)
     uint8_t hash[X509_SPKI_HASH];
     char path[CONSOLE_PATH];
     TRY(store_view_open(a->store, &view));
-    if (find_row(a, view, hash, &row) != ERR_OK || row->revoked) {
+    if (console_identity_row(a, view, hash, &row) != ERR_OK || row->revoked) {
         return ERR_ROLE;
     }
     settings_tls_path(a->settings, "ca.crt", path, sizeof path);

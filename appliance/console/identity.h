@@ -17,4 +17,14 @@ bool console_identity_has(const struct appliance *a,
 /* Updates the directory from the store and a reply of `challenge`, which it modifies. */
 enum err console_identity_refresh(const struct appliance *a, json_t *challenge) MUST_USE;
 
+/* The path of one of the client's files. */
+const char *console_identity_path(const struct appliance *a,
+                                  const char *name,
+                                  char out[CONSOLE_PATH]);
+struct Ringkeep__ClientRow;
+enum err console_identity_row(const struct appliance *a,
+                              const struct store_view *view,
+                              uint8_t hash[X509_SPKI_HASH],
+                              struct Ringkeep__ClientRow **row) MUST_USE;
+
 #endif

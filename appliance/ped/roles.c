@@ -3,13 +3,11 @@
  * role's record. Loop thread. */
 #include "appliance/admin/find.h"
 #include "appliance/admin/handlers.h"
+#include "appliance/admin/preview.h"
 #include "appliance/admin/record_edit.h"
-#include "appliance/request/ops.h"
-#include "appliance/request/record_edit.h"
 #include "keyring/store/command.h"
 #include "proto/ped/quorum.h"
 
-#include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "appliance/task/wire.h"
@@ -104,7 +102,7 @@ static void read_holders(struct admin_request *r)
     } else if (keyring != NULL) {
         q.section[CORE_IN(PED_HOLDERS, record)] = wire_bytes(keyring->record);
     }
-    admin_core(r, &q, "reading the role", on_holders);
+    admin_core(r, &q, "reading the role", t->done);
 }
 
 /* The HSM SO, the Auditor and a domain need no cluster. */
@@ -123,11 +121,34 @@ static void after_barrier(struct admin_request *r,
     }
 }
 
-void admin_ped_holders(struct admin_request *r)
+static void ask_holders(struct admin_request *r, admin_core_cb done)
 {
-    if (begin(r) != NULL) {
+    struct target *t = begin(r);
+    if (t != NULL) {
+        t->done = done;
         after_barrier(r, admin_read_barrier, read_holders);
     }
+}
+
+void admin_ped_holders(struct admin_request *r)
+{
+    ask_holders(r, on_holders);
+}
+
+static void preview_removal(struct admin_request *r, const struct core_reply *core)
+{
+    struct ped_quorum q = { 0 };
+    if (ped_quorum_decode(core->section[CORE_OUT(PED_HOLDERS, quorum)], &q) != ERR_OK) {
+        admin_fail(r, ERR_PED_NOT_ENROLLED, NULL);
+        return;
+    }
+    admin_preview(r, "replace the key holders of role %s (%u of %u) with a password",
+                  admin_argument(r, "role"), (unsigned)q.need, (unsigned)q.count);
+}
+
+void admin_ped_remove_preview(struct admin_request *r)
+{
+    ask_holders(r, preview_removal);
 }
 
 /* -- changes -- */
@@ -242,36 +263,4 @@ void admin_role_deactivate(struct admin_request *r)
     if (begin(r) != NULL) {
         admin_quorum(r, deactivate);
     }
-}
-
-static void on_deactivated(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
-}
-
-/* A member that lags would report success for an activation that it has not seen. */
-static void on_current(struct request *r, enum err e, uint64_t index)
-{
-    const Ringkeep__Deactivate *m = r->message;
-    const struct core_request q = { .command = CORE_PED_DEACTIVATE, .number = m->role };
-    (void)index;
-    STORE_VIEW_SCOPED *view = NULL;
-    e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    r->view = view;
-    request_record_edit(r, m->write, &q, on_deactivated);
-}
-
-void op_deactivate(struct request *r)
-{
-    request_see(r, cluster_read_index, 0, on_current);
 }

@@ -12,16 +12,6 @@ static struct ped_pending *pending_at(const struct keymgr *k, unsigned i)
     return (void *)k->ped.pending[i].data;
 }
 
-void ped_sweep(struct keymgr *k, uint64_t now_ms)
-{
-    for (unsigned i = 0; i < LIMIT_PED_REQUESTS; i++) {
-        const struct ped_pending *p = pending_at(k, i);
-        if (p != NULL && (p->until_ms <= now_ms || p->life != k->life)) {
-            secret_drop(&k->ped.pending[i]);
-        }
-    }
-}
-
 void ped_call_begin(struct keymgr *k, const struct core_request *q)
 {
     k->ped.running = q;

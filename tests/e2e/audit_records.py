@@ -23,7 +23,7 @@ DIR, BUILD = Path(os.environ["DIR"]), os.environ["BUILD"]
 SOCKET = str(DIR / "m1/ctl/admin.sock")
 # Arguments that a record leaves out or spells differently; and what REST needs instead of text.
 FOR_EVERY_ROLE = {"approval approve", "approval reject", "ped present", "console", "console end", "console sign-in", "console sign-out"}
-NOT_TEXT = ("token", "spki", "keyring_id", "to", "data", "file", "changes")
+NOT_TEXT = ("token", "spki", "keyring_id", "to", "data", "file", "changes", "plan", "answer", "quorum")
 TYPED = {"keyring batch": {"keyring": [{"label": "00", "id": "00" * 16}]}, "policy set": {"changes": {"33": 10}}}
 ERRORS = {int(line.split(",")[0][6:]): line.split(",")[1].strip()
           for line in (Path(__file__).parents[2] / "base/err.h").read_text().splitlines() if line.startswith("    X(")}

@@ -57,6 +57,7 @@ t "synchronization names the refused key" refused_text 8 "fips@0 refused 'coin'"
 t "and copies the other" refused_text 0 fine as_user key list fips
 t "a creation that a member refuses" rejects 'fips@0.*nothing was created' grouped key generate demo-ha --type ec:secp256k1 --label half
 t "leaves nothing" both lacks half
+t "a dry run" refused_text 0 'would remove keyring fips' grouped hagroup remove demo-ha fips --dry-run
 t "remove that member" grouped hagroup remove demo-ha fips
 
 t "change one copy" foreign env RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" \

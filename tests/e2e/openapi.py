@@ -22,11 +22,19 @@ VALUES = {"keyring": "demo", "client": "demo-client", "account": "rita", "member
           "address": "127.0.0.1:1", "spki": "ab" * 32, "needed": "1", "verbs": "status", "classes": "manage",
           "word": "destroy", "operation": "invite", "interval": "90d", "need": "1",
           "approvers": "alice=SHA256:" + "A" * 43, "id": "ab" * 16, "key": "ab" * 32}
+VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K"}
+# Where a name means something else on one route.
+ROUTE_VALUES = {"/ped/present": {"answer": "ab" * 80}, "/partition/create": {"rate": "10", "partition_version": "1"},
+                "/partition/resize": {"rate": "10"}}
+ROUTE_VALUES |= dict.fromkeys(("/ped/enroll", "/ped/holders", "/ped/remove"), {"role": "po"})
+ROUTE_VALUES |= dict.fromkeys(("/ped/login", "/role/activate", "/role/deactivate"), {"role": "krco"})
 # Refusals of a request's form, as opposed to refusals of what it asks for.
 FORM = re.compile(r"' (must be|needs|does not take)|has no argument|must have|is missing")
 # Their required argument is a file or a token that only another cluster or command can produce.
 OPAQUE = {"/member/join", "/keyring/export", "/keyring/import", "/backup/open", "/smk/restore", "/client/register",
-          "/member/address"}
+          "/member/address", "/ped/load"}
+# These refuse a bearer token; console_api.py tests them with a session.
+CONSOLE = {"/console/sign-in", "/console/sign-out", "/console/login", "/console/passwd", "/console/keys"}
 faults = []
 
 
@@ -89,7 +97,7 @@ def inputs(operation):
 
 def check(path, method, operation):
     schema, url = inputs(operation), DOC["servers"][0]["url"] + path
-    every = {n: sample(s, n) for n, s in schema["properties"].items()}
+    every = {n: sample(s, n) for n, s in schema["properties"].items()} | ROUTE_VALUES.get(path, {})
     required = schema.get("required", [])
     least = {n: v for n, v in every.items() if n in required or n == "logins"}
     assert not errors(schema, every), path
@@ -102,7 +110,10 @@ def check(path, method, operation):
         status, answer = ask(method, url, values)
         text = answer.get("text", "") if status != 200 else ""
         expect(not FORM.search(text), f"refuses the form of {sorted(values)}", answer)
-        expect(status != 400 or values is every or path in OPAQUE, "needs more than is required", answer)
+        if path in CONSOLE:
+            expect(status == 400 and "console" in text, "does not require a console session", answer)
+        else:
+            expect(status != 400 or values is every or path in OPAQUE, "needs more than is required", answer)
         response = operation["responses"]["200"] if status == 200 else DOC["components"]["responses"]["Failure"]
         wrong = errors(response["content"]["application/json"]["schema"], answer)
         expect(not wrong, "answers against its schema", wrong)

@@ -48,6 +48,7 @@ t "m1 is emptied again" empty m1
 t "the cluster is restored" admin m1 backup restore "$DIR/full" --share shares/share-1.txt "${so[@]}"
 t "also without the activation" wait_ok 20 "the role" state_is quorum
 t "a client is registered" new_client second
+t "a dry run needs no holder" refused_text 0 'would replace the key holders of role krco' admin m1 ped remove krco demo --dry-run
 t "the holders return the role to a password" both ped remove krco demo --new-pin-file other.pin
 t "and the key signs" wait_ok 20 "a signature" signs
 invite=$(both --json member invite --ped po 2>/dev/null | json 'd["token"]')

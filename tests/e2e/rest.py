@@ -99,7 +99,7 @@ REFUSED = (
     ("an unknown argument", "POST", "/api/v1/member/promote", ADMIN, '{"name": "m1"}', "application/json", 400, "USAGE", "it takes member"),
     ("no password", "POST", "/api/v1/member/promote", ADMIN, '{"member": "m1"}', "application/json", 400, "USAGE", "envelope"),
     ("an unknown name", "GET", "/api/v1/keyring/roles?keyring=none", ADMIN, None, "", 404, "NOTFOUND", "no such keyring"),
-    ("an unknown module", "GET", "/api/v1/module/show?keyring=demo&name=none", ADMIN, None, "", 404, "NOTFOUND", "module"),
+    ("an unknown module", "GET", "/api/v1/module/show?keyring=demo&name=none", ADMIN, None, "", 409, "MODULE_ABSENT", "no module of this name"),
     ("a body of 1 MB", "POST", "/api/v1/member/promote", ADMIN, " " * 1000000, "application/json", 413, "TOO_LARGE", "exceeds"),
 )
 

@@ -11,13 +11,14 @@ from includes import ALLOWED
 
 BUILD = Path("build/dev")
 # The lowest first, as the folders of docs/ARCHITECTURE.md. Rooms on one line may call each other.
+# Where a feature's folder spans layers, a file that is listed has that layer instead of its folder's.
 LAYERS = """
 base
 base/crypt
 http
 proto/key
 proto
-proto/audit proto/backup
+proto/audit proto/backup proto/ped proto/stc
 sks sks/membership sks/smk
 keyring/store
 keyring/apply
@@ -30,29 +31,36 @@ cluster/transfer
 cluster/join
 cluster
 hsm-sim/audit hsm-sim/boundary hsm-sim/object hsm-sim/mechanism hsm-sim/multibuf
-hsm-sim/state
-hsm-sim/login hsm-sim/member hsm-sim/tamper
+hsm-sim/state hsm-sim/stc/identities.c hsm-sim/ped/lifetime.c
+hsm-sim/login hsm-sim/member hsm-sim/tamper hsm-sim/approval hsm-sim/ped hsm-sim/stc
 hsm-sim/masking
-hsm-sim/keymgr
-hsm-sim/worker
+hsm-sim/ca
+hsm-sim/rollover
+hsm-sim/keymgr hsm-sim/module/registry.c
+hsm-sim/run_child.c
+hsm-sim/worker hsm-sim/module hsm-sim/approval/key.c hsm-sim/stc/tunnel.c
 hsm-sim
 appliance/task
 appliance/state
 appliance/ssh
 appliance/listener
-appliance/request appliance/object appliance/masking
+appliance/request appliance/object appliance/masking appliance/stc appliance/rollover appliance/module \
+    appliance/approval/obtain.c appliance/approval/tally.c
 appliance/periodic
-appliance/admin appliance/account appliance/backup
+appliance/admin appliance/account appliance/backup appliance/approval appliance/ca appliance/partition appliance/ped \
+    appliance/module/commands.c appliance/console/commands.c appliance/console/passwords.c \
+    appliance/console/lookup.c appliance/console/sessions.c
 appliance/monitoring
 appliance/rest
+appliance/console
 appliance/web
 appliance/snmp
 appliance
 client/base
-client/link
-client client/ha
+client/link client/stc
+client client/ha client/named client/stc/identities.c
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
-client/cli client/cli/command client/cli/key client/cli/backup
+client/cli client/cli/command client/cli/key client/cli/backup client/cli/module client/cli/partition client/cli/ped
 gateway gateway/api gateway/auth gateway/kmip gateway/kms gateway/transit
 """
 LEVEL = {room: level for level, line in enumerate(LAYERS.split("\n")) for room in line.split()}
@@ -76,7 +84,7 @@ def symbols(sources: list[str]) -> tuple[dict[str, str], list[tuple[str, str]]]:
 
 
 def room(source: str) -> str:
-    return str(Path(source).parent)
+    return source if source in LEVEL else str(Path(source).parent)
 
 
 def may_call(source: str, target: str) -> bool:

@@ -351,6 +351,10 @@ enum err cli_hagroup_remove(struct cli *s)
     unsigned i = 0;
     TRY(begin(s, &x, true));
     TRY(find_member(&x, s->argument[1], &i));
+    if (s->options.dry_run) {
+        return output_preview(s, "remove keyring %s from group %s%s", s->argument[1], x.d->label,
+                              x.d->count == 1 ? ", and delete the group" : "");
+    }
     x.d->count--;
     memmove(x.d->member + i, x.d->member + i + 1, (x.d->count - i) * sizeof x.d->member[0]);
     if (x.d->count == 0) {

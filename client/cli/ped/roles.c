@@ -203,6 +203,14 @@ static enum err set_password(struct cli *s, const char *role, const char *keyrin
 
 enum err cli_ped_remove(struct cli *s)
 {
+    if (s->options.dry_run) {
+        REPLY_SCOPED r = { 0 };
+        const struct cli_ask ask = { .command = command_admin("ped remove"),
+                                     .argument = s->argument,
+                                     .argument_count = s->argument_count };
+        TRY(admin_command_ask(s, &ask, &r));
+        return output_reply(s, &r);
+    }
     return set_password(s, s->argument[0], s->argument_count > 1 ? s->argument[1] : NULL,
                         "password");
 }

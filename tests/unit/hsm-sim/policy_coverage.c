@@ -22,6 +22,8 @@ static const struct {
     const char *test;
 } covered[] = {
     { HSM, 7, "keymgr_policies" },
+    { HSM, 50, "module_registry" },
+    { HSM, 61, "tests/console/limits.py" },
     { HSM, 62, "keyring_log" },
     { HSM, 63, "keyring_log" },
     { HSM, 12, "keymgr_policies" },

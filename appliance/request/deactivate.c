@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Handles a client's request to deactivate a keyring role. Loop thread. */
+#include "appliance/request/ops.h"
+#include "appliance/request/record_edit.h"
+
+#include <client.pb-c.h>
+
+static void on_deactivated(struct request *r, enum err e, const struct core_reply *core)
+{
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    (void)core;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    request_reply(r, &reply);
+}
+
+/* A member that lags would report success for an activation that it has not seen. */
+static void on_current(struct request *r, enum err e, uint64_t index)
+{
+    const Ringkeep__Deactivate *m = r->message;
+    const struct core_request q = { .command = CORE_PED_DEACTIVATE, .number = m->role };
+    (void)index;
+    STORE_VIEW_SCOPED *view = NULL;
+    e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    r->view = view;
+    request_record_edit(r, m->write, &q, on_deactivated);
+}
+
+void op_deactivate(struct request *r)
+{
+    request_see(r, cluster_read_index, 0, on_current);
+}
